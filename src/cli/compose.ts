@@ -19,6 +19,8 @@ import { CompressionTable } from '../record/compression.ts';
 import { grpcConnect } from '../rpc/grpc-channel.ts';
 import { GrpcProtocol } from '../rpc/grpc-server.ts';
 import { RpcPeerTransport } from '../rpc/peer-transport.ts';
+import { singleStreamConnect } from '../rpc/single-stream/channel.ts';
+import { SingleStreamProtocol } from '../rpc/single-stream/protocol.ts';
 
 /** `probes`: what the broker's listeners answer over HTTP. Default: its own. */
 export async function composeBroker(
@@ -38,13 +40,14 @@ export async function composeBroker(
     openStateStore: async (path) => (await import('../platform/state-store.ts')).openLevelStore(path),
     connect: grpcConnect,
     // Each lane has a connection of its own, so that heartbeats don't wait behind appends.
-    createTransport: (options) => new RpcPeerTransport({ ...options, connect: grpcConnect }),
+    createTransport: (options) => new RpcPeerTransport({ ...options, connect: singleStreamConnect }),
     serve: ({ listeners, service, operations }) =>
       openPorts({
         listeners,
         log,
         openFileLimit: limit,
         protocols: ({ name }) => [
+          new SingleStreamProtocol({ listener: name, service, log }),
           new GrpcProtocol({ listener: name, service, log }),
           new KafkaProtocol({ listener: name, operations, log }),
           new HttpProtocol({ routes: probes.routes, names: namesOf(config), log }),

@@ -4,6 +4,7 @@
  */
 import { Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { InvariantError } from '../base/assert.ts';
+import type { Logger } from '../base/environment.ts';
 import { type ErrorCode, FlotillaError, messageOf } from '../base/errors.ts';
 
 const CODE_TRAILER = 'flotilla-code';
@@ -69,6 +70,26 @@ export function fromServiceError(error: Partial<ServiceError> & Error, address: 
       if (details.startsWith('Request message serialization failure')) return failure('INVALID_REQUEST', details);
       return failure('NETWORK_EXCEPTION', `${address} can't be reached: ${details}`);
   }
+}
+
+/** The status of a call as HTTP/2 trailers. Undefined: it succeeded. */
+export function toTrailers(error: Error | undefined): Record<string, string> {
+  if (error === undefined) return { 'grpc-status': String(status.OK) };
+  const { code, details, metadata } = toServiceError(error);
+  return { 'grpc-status': String(code), 'grpc-message': encodeURIComponent(details.toWellFormed()), ...metadata.getMap() };
+}
+
+/** The reverse of {@link toTrailers}. */
+export function fromTrailers(trailers: Readonly<Record<string, string>>, address: string): FlotillaError | undefined {
+  if (trailers['grpc-status'] === String(status.OK)) return undefined;
+  const message = decodeURIComponent(trailers['grpc-message'] ?? `${address} ended the call without a reason.`);
+  return FlotillaError.fromNumber(Number(trailers[CODE_TRAILER]), message);
+}
+
+/** A refusal is routine. Any other error is a defect. */
+export function logFailedCall(log: Logger, method: string, error: unknown): void {
+  if (error instanceof FlotillaError) log.debug('call-refused', { method, code: error.code, error: error.message });
+  else log.error('call-failed', { method, error: messageOf(error), stack: error instanceof Error ? error.stack : undefined });
 }
 
 /** Lets a broken invariant end the process, out of reach of gRPC's own catch blocks. Says whether it was one. */

@@ -3,10 +3,10 @@ import type { Socket } from 'node:net';
 import type { Message } from '@bufbuild/protobuf';
 import { type handleBidiStreamingCall, type handleUnaryCall, Server, ServerCredentials } from '@grpc/grpc-js';
 import type { Logger } from '../base/environment.ts';
-import { FlotillaError, messageOf } from '../base/errors.ts';
+import { messageOf } from '../base/errors.ts';
 import { beginsWith, type Protocol } from '../port/protocol.ts';
 import { codecFor, FLOW_CONTROL_WINDOW_BYTES, MAX_MESSAGE_BYTES } from './grpc-codec.ts';
-import { crashOnInvariant, toServiceError } from './grpc-errors.ts';
+import { crashOnInvariant, logFailedCall, toServiceError } from './grpc-errors.ts';
 import { ServerStream } from './grpc-server-stream.ts';
 import type { CallContext, RpcService, StreamHandler, UnaryHandler } from './types.ts';
 
@@ -124,8 +124,7 @@ export class GrpcProtocol implements Protocol {
   }
 
   private failed(key: string, error: unknown): ReturnType<typeof toServiceError> {
-    if (error instanceof FlotillaError) this.log.debug('call-refused', { method: key, code: error.code, error: error.message });
-    else this.log.error('call-failed', { method: key, error: messageOf(error), stack: error instanceof Error ? error.stack : undefined });
+    logFailedCall(this.log, key, error);
     return toServiceError(error);
   }
 

@@ -1,0 +1,192 @@
+/**
+ * Either end of an HTTP/2 connection that carries one gRPC stream: settings, pings and flow control.
+ *
+ * Both ends begin with {@link SETTINGS}. Its first setting is Flotilla's own, which other implementations ignore (RFC 9113, 6.5.2). It promises one
+ * stream, plain headers, and no padding or compression. The windows are 2 GiB, far more than TCP holds in flight, so a sender never has to count.
+ */
+import type { Socket } from 'node:net';
+import type { Message } from '@bufbuild/protobuf';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { borrowReads } from '../../port/borrowed-reads.ts';
+import type { MessageCodec } from '../grpc-codec.ts';
+import { crashOnInvariant } from '../grpc-errors.ts';
+import { MessageParts } from '../message-parts.ts';
+import {
+  encodeFrame,
+  encodeMessage,
+  Flag,
+  FrameDecoder,
+  FrameType,
+  HEADER_BYTES,
+  MAX_DATA_BYTES,
+  PREFIX_BYTES,
+  StreamId,
+} from './frames.ts';
+import { decodeHeaders, encodeHeaders, type Headers } from './headers.ts';
+
+const Setting = { singleStream: 0xf107, initialWindowSize: 4, maxFrameSize: 5 } as const;
+const DEFAULT_WINDOW_BYTES = 65_535;
+const WINDOW_BYTES = 2 ** 31 - 1;
+/** The windows are opened again after this many bytes. */
+const WINDOW_STEP_BYTES = 16 << 20;
+
+/** What a client sends before its first frame. */
+export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+export const SETTINGS = encodeFrame(
+  FrameType.settings,
+  0,
+  StreamId.connection,
+  Buffer.concat([
+    setting(Setting.singleStream, 1),
+    setting(Setting.initialWindowSize, WINDOW_BYTES),
+    setting(Setting.maxFrameSize, MAX_DATA_BYTES),
+  ]),
+);
+
+export const PING_MS = 2_000;
+/** A connection ends after so many pings without a byte (hazard B18). Counting pings, not time, keeps a pause of this process from ending it. */
+export const MAX_SILENT_PINGS = 3;
+
+export interface ConnectionEvents {
+  /** The other side sent its settings. False: it is an ordinary HTTP/2 peer. */
+  settings?(isSingleStream: boolean): void;
+  /** `isLast`: they end the other side's half of the stream. */
+  headers(headers: Headers, isLast: boolean): void;
+  message(bytes: Uint8Array): void;
+  /** The other side ended its half of the stream without headers. */
+  ended(): void;
+  drained(): void;
+  /** The connection broke, or one of these methods threw. Nothing follows. */
+  failed(error: Error): void;
+}
+
+export class Connection {
+  readonly #socket: Socket;
+  readonly #peer: string;
+  /** Undefined once it is closed. */
+  #events: ConnectionEvents | undefined;
+  #silentPings = 0;
+  #receivedBytes = 0;
+
+  /** `peer` names the other side in errors. */
+  constructor(socket: Socket, peer: string, events: ConnectionEvents) {
+    this.#socket = socket;
+    this.#peer = peer;
+    this.#events = events;
+    const pings = setInterval(() => this.#ping(), PING_MS).unref();
+    socket.on('drain', () => this.#events?.drained());
+    socket.on('error', (error: NodeJS.ErrnoException) => this.#lost(error.message || String(error.code)));
+    socket.once('close', () => {
+      clearInterval(pings);
+      this.#lost('the connection was closed');
+    });
+  }
+
+  /** Greets the other side and starts to read. The socket must be connected. */
+  start(preface = Buffer.alloc(0)): void {
+    this.#socket.write(Buffer.concat([preface, SETTINGS, windowUpdate(StreamId.connection, WINDOW_BYTES - DEFAULT_WINDOW_BYTES)]));
+    const decoder = new FrameDecoder({
+      message: (bytes) => this.#message(bytes),
+      control: (type, flags, payload) => this.#control(type, flags, payload),
+      ended: () => this.#events?.ended(),
+    });
+    borrowReads(this.#socket, (bytes) => {
+      if (this.#events === undefined) return;
+      this.#silentPings = 0;
+      try {
+        decoder.add(bytes);
+      } catch (error) {
+        crashOnInvariant(error);
+        this.#fail(error instanceof Error ? error : new Error(messageOf(error)));
+      }
+    });
+  }
+
+  sendHeaders(headers: Headers, isLast: boolean): void {
+    this.#write(encodeFrame(FrameType.headers, Flag.endHeaders | (isLast ? Flag.endStream : 0), StreamId.call, encodeHeaders(headers)));
+  }
+
+  /** See RpcStream.send. The bytes go to the system before this returns, if it has room for them. */
+  sendMessage(codec: MessageCodec, message: Message, sent?: () => void): boolean {
+    const socket = this.#socket;
+    if (!socket.writable) return true;
+    const serialized = codec.serialize(message);
+    const buffers = encodeMessage(serialized instanceof MessageParts ? serialized.parts : [serialized]);
+    if (buffers.length === 1) return socket.write(buffers[0] as Uint8Array, sent);
+    socket.cork();
+    for (let at = 0; at < buffers.length; at++) socket.write(buffers[at] as Uint8Array, at === buffers.length - 1 ? sent : undefined);
+    socket.uncork();
+    return !socket.writableNeedDrain;
+  }
+
+  sendEnd(): void {
+    this.#write(encodeFrame(FrameType.data, Flag.endStream, StreamId.call));
+  }
+
+  /** Closes after what was sent. If the other side does not close too, the pings run out. No event follows. */
+  close(): void {
+    this.#events = undefined;
+    this.#socket.end();
+  }
+
+  /** Closes at once. No event follows. */
+  destroy(): void {
+    this.#events = undefined;
+    this.#socket.destroy();
+  }
+
+  #message(bytes: Uint8Array): void {
+    this.#events?.message(bytes);
+    this.#receivedBytes += PREFIX_BYTES + bytes.length;
+    if (this.#receivedBytes < WINDOW_STEP_BYTES) return;
+    this.#write(Buffer.concat([windowUpdate(StreamId.connection, this.#receivedBytes), windowUpdate(StreamId.call, this.#receivedBytes)]));
+    this.#receivedBytes = 0;
+  }
+
+  #control(type: number, flags: number, payload: Buffer): void {
+    if (type === FrameType.headers) this.#events?.headers(decodeHeaders(payload), (flags & Flag.endStream) !== 0);
+    else if (type === FrameType.reset) this.#lost('the stream was cancelled');
+    else if (type === FrameType.ping && flags !== Flag.ack) this.#acknowledge(type, payload);
+    else if (type === FrameType.settings && flags !== Flag.ack) {
+      this.#acknowledge(type);
+      this.#events?.settings?.(payload.equals(SETTINGS.subarray(HEADER_BYTES)));
+    }
+  }
+
+  /** Answers to a peer that does not read would pile up without a bound. */
+  #acknowledge(type: number, payload?: Buffer): void {
+    if (!this.#socket.writableNeedDrain) this.#write(encodeFrame(type, Flag.ack, StreamId.connection, payload));
+  }
+
+  #ping(): void {
+    if (++this.#silentPings > MAX_SILENT_PINGS) this.#lost('it does not answer');
+    else if (!this.#socket.connecting) this.#write(encodeFrame(FrameType.ping, 0, StreamId.connection, Buffer.alloc(8)));
+  }
+
+  #write(frame: Buffer): void {
+    if (this.#socket.writable) this.#socket.write(frame);
+  }
+
+  #lost(why: string): void {
+    this.#fail(new FlotillaError('NETWORK_EXCEPTION', `${this.#peer} can't be reached: ${why}`));
+  }
+
+  #fail(error: Error): void {
+    const events = this.#events;
+    this.destroy();
+    events?.failed(error);
+  }
+}
+
+function setting(id: number, value: number): Buffer {
+  const bytes = Buffer.alloc(6);
+  bytes.writeUint16BE(id);
+  bytes.writeUint32BE(value, 2);
+  return bytes;
+}
+
+function windowUpdate(stream: number, bytes: number): Buffer {
+  const increment = Buffer.alloc(4);
+  increment.writeUint32BE(bytes);
+  return encodeFrame(FrameType.windowUpdate, 0, stream, increment);
+}

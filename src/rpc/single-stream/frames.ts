@@ -1,0 +1,171 @@
+/**
+ * The HTTP/2 frames (RFC 9113) of a connection that carries one gRPC stream. A frame, big-endian:
+ *
+ *   u24 payload length | u8 type | u8 flags | u32 stream: 0 for the connection, 1 for the call | payload
+ *
+ * The payloads of DATA frames, joined, are gRPC messages: u8 compressed (0) | u32 length | message.
+ */
+import { readUint32, writeInt32 } from '../../base/big-endian.ts';
+import { concat, lengthOf } from '../../base/bytes.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { MAX_MESSAGE_BYTES } from '../grpc-codec.ts';
+
+export const FrameType = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, windowUpdate: 8 } as const;
+export const Flag = { endStream: 1, ack: 1, endHeaders: 4 } as const;
+export const StreamId = { connection: 0, call: 1 } as const;
+
+export const HEADER_BYTES = 9;
+export const PREFIX_BYTES = 5;
+export const MAX_DATA_BYTES = 2 ** 24 - 1;
+/** Limit for all frames but DATA. */
+const MAX_CONTROL_BYTES = 16_384;
+/** A smaller message is copied into one buffer, which costs less than writing its parts. */
+const COPIED_BYTES = 4096;
+
+export function encodeFrame(type: number, flags: number, stream: number, payload: Uint8Array = Buffer.alloc(0)): Buffer {
+  const frame = Buffer.allocUnsafe(HEADER_BYTES + payload.length);
+  writeHeader(frame, payload.length, type, flags, stream);
+  frame.set(payload, HEADER_BYTES);
+  return frame;
+}
+
+/** The DATA frames of one message, as buffers to write in order. Large parts are not copied. */
+export function encodeMessage(parts: readonly Uint8Array[]): readonly Uint8Array[] {
+  const length = lengthOf(parts);
+  const isCopied = length < COPIED_BYTES;
+  const fits = PREFIX_BYTES + length <= MAX_DATA_BYTES;
+  let at = HEADER_BYTES + PREFIX_BYTES;
+  const head = Buffer.allocUnsafe(at + (isCopied ? length : 0));
+  writeHeader(head, PREFIX_BYTES + (fits ? length : 0), FrameType.data, 0, StreamId.call);
+  head[HEADER_BYTES] = 0;
+  writeInt32(head, HEADER_BYTES + 1, length);
+  if (!isCopied) return [head, ...(fits ? parts : dataFrames(concat(parts)))];
+  for (const part of parts) {
+    head.set(part, at);
+    at += part.length;
+  }
+  return [head];
+}
+
+function* dataFrames(bytes: Uint8Array): Iterable<Buffer> {
+  for (let at = 0; at < bytes.length; at += MAX_DATA_BYTES)
+    yield encodeFrame(FrameType.data, 0, StreamId.call, bytes.subarray(at, at + MAX_DATA_BYTES));
+}
+
+function writeHeader(frame: Uint8Array, length: number, type: number, flags: number, stream: number): void {
+  writeInt32(frame, 0, (length << 8) | type);
+  frame[4] = flags;
+  writeInt32(frame, 5, stream);
+}
+
+export interface FrameReceiver {
+  /** A whole gRPC message, which the receiver may keep. */
+  message(bytes: Uint8Array): void;
+  /** A whole frame of any type but DATA. */
+  control(type: number, flags: number, payload: Buffer): void;
+  /** A DATA frame has ended the other side's half of the stream. */
+  ended(): void;
+}
+
+/** Finds frames and messages in a connection's bytes, however those are cut. It keeps no reference to what it is given. */
+export class FrameDecoder {
+  readonly #receiver: FrameReceiver;
+  readonly #header = new Field(HEADER_BYTES);
+  readonly #prefix = new Field(PREFIX_BYTES);
+  #control: Field | undefined;
+  #message: Field | undefined;
+  /** Bytes of the current DATA frame that have yet to come. */
+  #dataLeft = 0;
+
+  constructor(receiver: FrameReceiver) {
+    this.#receiver = receiver;
+  }
+
+  /** @throws FlotillaError CORRUPT_MESSAGE, MESSAGE_TOO_LARGE: the connection must end. */
+  add(bytes: Buffer): void {
+    for (let at = 0; at < bytes.length; ) {
+      if (!this.#header.isWhole) {
+        at = this.#header.fill(bytes, at, bytes.length);
+        if (!this.#header.isWhole) return;
+        this.#beginFrame();
+      }
+      at = this.#control === undefined ? this.#readData(bytes, at) : this.#control.fill(bytes, at, bytes.length);
+      if (this.#control?.isWhole ?? this.#dataLeft === 0) this.#endFrame();
+    }
+  }
+
+  #beginFrame(): void {
+    const header = this.#header.bytes;
+    const length = readUint32(header, 0) >>> 8;
+    const stream = readUint32(header, 5);
+    if (header[3] === FrameType.data) {
+      if (stream !== StreamId.call || (header[4] as number) > Flag.endStream) throw malformed('padded data, or data of another stream');
+      this.#dataLeft = length;
+    } else {
+      if (stream > StreamId.call || length > MAX_CONTROL_BYTES) throw malformed(`a frame of ${length} bytes on stream ${stream}`);
+      this.#control = new Field(length);
+    }
+  }
+
+  #endFrame(): void {
+    const header = this.#header.bytes;
+    const control = this.#control;
+    this.#header.filled = 0;
+    this.#control = undefined;
+    if (control !== undefined) this.#receiver.control(header[3] as number, header[4] as number, control.bytes);
+    else if (header[4] === Flag.endStream) {
+      if (this.#prefix.filled > 0) throw malformed('half a message before the end of its stream');
+      this.#receiver.ended();
+    }
+  }
+
+  #readData(bytes: Buffer, from: number): number {
+    const end = Math.min(bytes.length, from + this.#dataLeft);
+    this.#dataLeft -= end - from;
+    for (let at = from; at < end; ) {
+      at = this.#prefix.fill(bytes, at, end);
+      if (!this.#prefix.isWhole) break;
+      const message = this.#message ?? new Field(messageLength(this.#prefix.bytes));
+      at = message.fill(bytes, at, end);
+      this.#message = message.isWhole ? undefined : message;
+      if (!message.isWhole) break;
+      this.#prefix.filled = 0;
+      this.#receiver.message(message.bytes);
+    }
+    return end;
+  }
+}
+
+/** A known number of bytes that may arrive in pieces. The system commits the memory of a large one only as it is filled. */
+class Field {
+  readonly bytes: Buffer;
+  filled = 0;
+
+  constructor(length: number) {
+    this.bytes = Buffer.allocUnsafe(length);
+  }
+
+  get isWhole(): boolean {
+    return this.filled === this.bytes.length;
+  }
+
+  /** Takes what it still needs from `source`, and returns where it stopped. */
+  fill(source: Buffer, from: number, end: number): number {
+    const to = Math.min(end, from + this.bytes.length - this.filled);
+    // For a few bytes a loop is faster than a call into Node.
+    if (to - from <= HEADER_BYTES) for (let at = from; at < to; at++) this.bytes[this.filled++] = source[at] as number;
+    else this.filled += source.copy(this.bytes, this.filled, from, to);
+    return to;
+  }
+}
+
+function messageLength(prefix: Uint8Array): number {
+  if (prefix[0] !== 0) throw malformed('a compressed message');
+  const length = readUint32(prefix, 1);
+  if (length <= MAX_MESSAGE_BYTES) return length;
+  throw new FlotillaError('MESSAGE_TOO_LARGE', `The peer sent a message of ${length} bytes. The limit is ${MAX_MESSAGE_BYTES}.`);
+}
+
+export function malformed(what: string): FlotillaError {
+  return new FlotillaError('CORRUPT_MESSAGE', `The peer sent ${what}.`);
+}
