@@ -4,6 +4,7 @@ import { Data, FetchRequestSchema, type FetchResponse } from '../../src/gen/flot
 import { openPorts, type Ports, type PortsOptions } from '../../src/port/port.ts';
 import { grpcConnect } from '../../src/rpc/grpc-channel.ts';
 import { GrpcProtocol } from '../../src/rpc/grpc-server.ts';
+import { SingleStreamProtocol } from '../../src/rpc/single-stream/protocol.ts';
 import type { RpcChannel, RpcService, StreamHandler, StreamReceiver, UnaryHandler } from '../../src/rpc/types.ts';
 
 export function serviceOf(unary: [string, UnaryHandler][], streams: [string, StreamHandler][] = []): RpcService {
@@ -16,7 +17,11 @@ export function serveGrpc({
   log,
   ...options
 }: Omit<PortsOptions, 'protocols'> & { readonly service: RpcService; readonly log: Logger }): Promise<Ports> {
-  return openPorts({ ...options, log, protocols: ({ name }) => [new GrpcProtocol({ listener: name, service, log })] });
+  return openPorts({
+    ...options,
+    log,
+    protocols: ({ name }) => [SingleStreamProtocol, GrpcProtocol].map((Kind) => new Kind({ listener: name, service, log })),
+  });
 }
 
 export interface Loopback {
