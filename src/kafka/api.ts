@@ -17,7 +17,7 @@ export interface KafkaCall extends Call {
   /** All that are served. */
   readonly apis: ReadonlyMap<number, Api>;
   /** Aborts when other work waits behind this request, or nobody waits for its answer any more: one that has nothing to tell yet says so then. */
-  readonly patience: AbortSignal;
+  patience(): AbortSignal;
   /** What the connection has between its requests. */
   readonly session: SessionState;
   /** `release` is called once the answer has left, or never will: nobody looks at its bytes any more. */

@@ -1,6 +1,7 @@
 /** A socket that speaks Kafka's protocol, and the session behind it. */
 import type { Socket } from 'node:net';
 import type { ServedOperations } from '../broker/operations/served.ts';
+import { borrowReads } from '../port/borrowed-reads.ts';
 import { checkServed } from './frame.ts';
 import { Frames } from './frames.ts';
 import { KafkaSession } from './session.ts';
@@ -51,11 +52,10 @@ export class KafkaConnection {
         socket.destroySoon();
       },
     });
-    socket.on('data', (chunk: Buffer) => this.#read(chunk));
     socket.on('drain', () => this.#flow());
     socket.once('close', () => this.#session.close());
     socket.setTimeout(this.#maxIdleMs, () => this.#fallenSilent());
-    socket.resume();
+    borrowReads(socket, (chunk) => this.#read(chunk));
   }
 
   get pending(): number {
@@ -67,8 +67,9 @@ export class KafkaConnection {
   }
 
   #read(chunk: Buffer): void {
+    if (this.#isEnding) return;
     try {
-      for (const frame of this.#frames.add(chunk)) this.#session.receive(frame);
+      this.#frames.add(chunk, (frame) => this.#session.receive(frame));
     } catch (error) {
       this.#refuse(error);
       return;
@@ -111,7 +112,7 @@ export class KafkaConnection {
       });
     }
     const last = parts.length - 1;
-    for (const [at, part] of parts.entries()) socket.write(part, at === last ? () => sent() : undefined);
+    for (let at = 0; at <= last; at++) socket.write(parts[at] as Uint8Array, at === last ? sent : undefined);
   }
 
   /** What came before is still answered, if the client takes it soon. */
@@ -119,7 +120,6 @@ export class KafkaConnection {
     const socket = this.#socket;
     this.#options.refused(error);
     this.#isEnding = true;
-    socket.removeAllListeners('data');
     socket.pause();
     socket.setTimeout(FAREWELL_MS, () => socket.destroy());
     if (this.pending === 0) socket.destroySoon();

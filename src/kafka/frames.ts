@@ -2,16 +2,18 @@
 import { MalformedMessageError } from './wire/reader.ts';
 
 const LENGTH_BYTES = 4;
-/** The key and the version, which every request begins with. */
-const HEAD_BYTES = 4;
+/** The length, the key and the version, which every request begins with. */
+const HEAD_BYTES = LENGTH_BYTES + 4;
+/** An unfinished frame gets room for this multiple of what has come, so that most frames are copied once. */
+const GROWTH = 8;
+const NOTHING = Buffer.alloc(0);
 
 export class Frames {
   readonly #maxBytes: number;
   readonly #check: (head: Buffer) => void;
-  readonly #chunks: Buffer[] = [];
+  /** The next frame with its length, of which `#held` bytes have come. */
+  #frame: Buffer = NOTHING;
   #held = 0;
-  /** Of the next frame, with the length before it. */
-  #wanted = LENGTH_BYTES;
 
   /** `check` throws where a frame that begins so is not worth waiting for. */
   constructor(maxBytes: number, check: (head: Buffer) => void) {
@@ -24,26 +26,42 @@ export class Frames {
     return this.#held > 0;
   }
 
-  /** The frames that these bytes complete, without their lengths. @throws MalformedMessageError, and what `check` throws */
-  *add(chunk: Buffer): Iterable<Buffer> {
-    this.#chunks.push(chunk);
-    this.#held += chunk.length;
-    while (this.#held >= this.#wanted) {
-      const bytes = this.#chunks.length === 1 ? (this.#chunks[0] as Buffer) : Buffer.concat(this.#chunks);
-      const length = bytes.readInt32BE(0);
-      if (length < 0 || length > this.#maxBytes)
-        throw new MalformedMessageError(`a request of ${length} bytes, and socket.request.max.bytes=${this.#maxBytes}`);
-      const end = LENGTH_BYTES + length;
-      this.#wanted = end;
-      const isWhole = bytes.length >= end;
-      if (!isWhole && bytes.length >= LENGTH_BYTES + HEAD_BYTES) this.#check(bytes.subarray(LENGTH_BYTES));
-      this.#chunks.length = 0;
-      const rest = isWhole ? bytes.subarray(end) : bytes;
-      if (rest.length > 0) this.#chunks.push(rest);
-      this.#held = rest.length;
-      if (!isWhole) return;
-      this.#wanted = LENGTH_BYTES;
-      yield bytes.subarray(LENGTH_BYTES, end);
+  /** Passes on a copy of each frame that these bytes complete, without its length. @throws MalformedMessageError, and what `check` throws */
+  add(chunk: Buffer, receive: (frame: Buffer) => void): void {
+    for (let at = 0; at < chunk.length; ) {
+      const hasLength = this.#held === 0 && at + LENGTH_BYTES <= chunk.length;
+      at += this.#fill(chunk, at, hasLength ? this.#sizeAt(chunk, at) : this.#size());
+      const frame = this.#frame;
+      if (this.#held === this.#size()) {
+        this.#frame = NOTHING;
+        this.#held = 0;
+        receive(frame.subarray(LENGTH_BYTES));
+      } else if (this.#held >= HEAD_BYTES) this.#check(frame.subarray(LENGTH_BYTES, HEAD_BYTES));
     }
+  }
+
+  /** The size of the next frame, as far as it is known. */
+  #size(): number {
+    return this.#held < LENGTH_BYTES ? LENGTH_BYTES : this.#sizeAt(this.#frame, 0);
+  }
+
+  #sizeAt(bytes: Buffer, at: number): number {
+    const length = bytes.readInt32BE(at);
+    if (length >= 0 && length <= this.#maxBytes) return LENGTH_BYTES + length;
+    throw new MalformedMessageError(`a request of ${length} bytes, and socket.request.max.bytes=${this.#maxBytes}`);
+  }
+
+  /** Copies until `size` bytes are held or the chunk ends. Returns how many it took. */
+  #fill(chunk: Buffer, at: number, size: number): number {
+    const count = Math.min(size - this.#held, chunk.length - at);
+    const held = this.#held + count;
+    if (held > this.#frame.length) {
+      const larger = Buffer.allocUnsafe(Math.min(size, GROWTH * held));
+      this.#frame.copy(larger, 0, 0, this.#held);
+      this.#frame = larger;
+    }
+    chunk.copy(this.#frame, this.#held, at, at + count);
+    this.#held = held;
+    return count;
   }
 }

@@ -154,14 +154,11 @@ export class KafkaSession implements SessionState {
 
   #callOf(begun: Begun): KafkaCall {
     const { clientId, version } = begun.request;
-    const signal = () => this.signal;
+    // No getters here: V8 puts them into its old generation, where they would keep each request's bytes until a full collection.
     return {
       caller: this.#callerOf(clientId),
-      // Made when somebody asks for it: most requests end before anybody could give them up.
-      get signal() {
-        return signal();
-      },
-      get patience() {
+      signal: this.signal,
+      patience: () => {
         begun.patience ??= new AbortController();
         return begun.patience.signal;
       },

@@ -101,7 +101,7 @@ export const fetch = defineApi({
       rack: asked.rackId,
       listener: call.caller.listener,
       leaderOnly: version < FOLLOWERS_SINCE,
-      signal: patience,
+      signal: patience(),
     });
     call.afterAnswer(release);
     const leaders = new NamedLeaders(call);

@@ -54,16 +54,16 @@ export const produce = defineApi({
     throttleTimeMs: from(1, int32),
     nodeEndpoints: tagged(0, 10, nodeEndpoints),
   }),
-  answer: async (asked, call) => {
+  answer: async ({ acks, timeoutMs, transactionalId, topicData }, call) => {
     const leaders = new NamedLeaders(call);
     // All is appended before anything is waited for, in the order of the request.
-    const appending = asked.topicData.map(({ name, topicId, partitionData: all }) => {
+    const appending = topicData.map(({ name, topicId, partitionData: all }) => {
       const topic = topicId === NO_UUID ? { name } : (topicId as TopicId);
-      const partitions = all.map((data) => appended(data, { ...asked, topic }, leaders, call));
+      const partitions = all.map((data) => appended(data, { acks, timeoutMs, transactionalId, topic }, leaders, call));
       return Promise.all(partitions).then((partitionResponses) => ({ name, topicId, partitionResponses }));
     });
     const responses = await Promise.all(appending);
-    if (asked.acks !== 0) return { responses, nodeEndpoints: leaders.endpoints };
+    if (acks !== 0) return { responses, nodeEndpoints: leaders.endpoints };
     const refused = responses.flatMap(({ partitionResponses }) => partitionResponses).find(({ errorCode }) => errorCode !== NO_ERROR);
     if (refused !== undefined) throw new UnansweredRequestError(`a batch with acks=0 was refused: ${refused.errorMessage}`);
     return undefined;

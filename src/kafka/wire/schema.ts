@@ -90,6 +90,10 @@ interface Member {
   readonly absent: unknown;
 }
 
+interface TaggedMember extends Member {
+  readonly tag: number;
+}
+
 export function struct<const F extends Readonly<Record<string, AnyField>>>(fields: F): Type<Out<F>, In<F>> {
   const all = Object.entries(fields).map(([name, field]) => {
     const given = 'at' in field ? from(0, field) : field;
@@ -101,7 +105,7 @@ export function struct<const F extends Readonly<Record<string, AnyField>>>(field
     const member = ({ name, type, absent }: (typeof all)[number]): Member => ({ name, codec: type.at(version), absent });
     const members = here.filter(({ tag }) => tag === undefined).map(member);
     const tags = version.flexible
-      ? new Map(here.flatMap((field) => (field.tag === undefined ? [] : [[field.tag, member(field)]])))
+      ? here.flatMap((field) => (field.tag === undefined ? [] : [{ tag: field.tag, ...member(field) }]))
       : undefined;
     return codecOf(members, tags, empty) as unknown as Codec<Out<F>, In<F>>;
   };
@@ -122,10 +126,10 @@ export function struct<const F extends Readonly<Record<string, AnyField>>>(field
 
 type Values = Record<string, unknown>;
 
-function codecOf(members: readonly Member[], tags: ReadonlyMap<number, Member> | undefined, empty: Values): Codec<Values> {
+function codecOf(members: readonly Member[], tags: readonly TaggedMember[] | undefined, empty: Values): Codec<Values> {
   const shapes = members.map(({ name, codec }) => `${snakeCase(name)}:${codec.shape}`);
   if (tags !== undefined)
-    shapes.push(`_tagged_fields:{${[...tags].map(([tag, { name, codec }]) => `#${tag} ${snakeCase(name)}:${codec.shape}`).join(' ')}}`);
+    shapes.push(`_tagged_fields:{${tags.map(({ tag, name, codec }) => `#${tag} ${snakeCase(name)}:${codec.shape}`).join(' ')}}`);
   return {
     shape: `(${shapes.join(' ')})`,
     read: (r) => {
@@ -142,11 +146,12 @@ function codecOf(members: readonly Member[], tags: ReadonlyMap<number, Member> |
   };
 }
 
-function readTagged(r: WireReader, tags: ReadonlyMap<number, Member>, values: Values): void {
+function readTagged(r: WireReader, tags: readonly TaggedMember[], values: Values): void {
   const count = r.uvarint();
   if (count > MAX_TAGGED_FIELDS) throw new MalformedMessageError(`${count} tagged fields`);
   for (let left = count; left > 0; left--) {
-    const known = tags.get(r.uvarint());
+    const number = r.uvarint();
+    const known = tags.find(({ tag }) => tag === number);
     const size = r.uvarint();
     const end = r.left - size;
     if (known === undefined) r.bytes(size);
@@ -155,10 +160,10 @@ function readTagged(r: WireReader, tags: ReadonlyMap<number, Member>, values: Va
   }
 }
 
-function writeTagged(w: WireWriter, tags: ReadonlyMap<number, Member>, values: Values): void {
-  const given = [...tags].filter(([, { name, absent }]) => isGiven(values[name], absent));
+function writeTagged(w: WireWriter, tags: readonly TaggedMember[], values: Values): void {
+  const given = tags.filter(({ name, absent }) => isGiven(values[name], absent));
   w.uvarint(given.length);
-  for (const [tag, { name, codec }] of given) {
+  for (const { tag, name, codec } of given) {
     const value = new WireWriter();
     codec.write(value, values[name]);
     w.uvarint(tag);

@@ -1,0 +1,48 @@
+import fc from 'fast-check';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Frames } from '../../src/kafka/frames.ts';
+import { lendInPieces } from '../port/pieces.ts';
+
+function lengthOf(length: number): Buffer {
+  const bytes = Buffer.alloc(4);
+  bytes.writeInt32BE(length);
+  return bytes;
+}
+
+test('requests arrive whole and in order, however the bytes are cut', () => {
+  const requests = fc.array(fc.oneof(fc.uint8Array(), fc.uint8Array({ minLength: 290, maxLength: 300 })));
+  fc.assert(
+    fc.property(requests, fc.array(fc.oneof(fc.integer({ min: 1, max: 9 }), fc.constant(400)), { minLength: 1 }), (sent, sizes) => {
+      const frames = new Frames(300, () => {});
+      const received: Buffer[] = [];
+      const bytes = Buffer.concat(sent.flatMap((request) => [lengthOf(request.length), request]));
+      lendInPieces(bytes, sizes, (piece) => frames.add(piece, (frame) => received.push(frame)));
+      expect(received.map((frame) => frame.toString('hex'))).toEqual(sent.map((request) => Buffer.from(request).toString('hex')));
+      expect(frames.isHalf).toBe(false);
+    }),
+  );
+});
+
+test.each([1, 8])('in pieces of %i bytes, a length is checked at once, and so are the key and the version', (size) => {
+  const heads: string[] = [];
+  const add = (bytes: Buffer) => {
+    const frames = new Frames(300, (head) => heads.push(head.toString()));
+    lendInPieces(bytes, [size], (piece) => frames.add(piece, () => {}));
+    return frames.isHalf;
+  };
+  expect(() => add(lengthOf(301))).toThrow('socket.request.max.bytes=300');
+  expect(() => add(lengthOf(-1))).toThrow('-1 bytes');
+  expect(add(Buffer.concat([lengthOf(300), Buffer.from('head')]))).toBe(true);
+  expect(heads).toEqual(['head']);
+});
+
+test('memory grows with what has come, not with what is announced or with the number of pieces', () => {
+  const bytes = Buffer.concat([lengthOf(100 << 20), Buffer.alloc(100_000)]);
+  const allocate = vi.spyOn(Buffer, 'allocUnsafe');
+  onTestFinished(() => allocate.mockRestore());
+  const frames = new Frames(100 << 20, () => {});
+  lendInPieces(bytes, [100], (piece) => frames.add(piece, () => {}));
+  const allocated = allocate.mock.calls.reduce((sum, [size]) => sum + size, 0);
+  expect(allocated).toBeGreaterThanOrEqual(bytes.length);
+  expect(allocated).toBeLessThan(10 * bytes.length);
+});
