@@ -1,4 +1,4 @@
-/** Commits that nothing on its way to a follower tells of: the next entries do, or a message of their own after some milliseconds. */
+/** Followers learn of a commit from the next entries. If none come for a few milliseconds, the commit gets a message of its own. */
 import type { Environment } from '../base/environment.ts';
 import type { RaftReplica } from './replica.ts';
 import type { TurnLoop } from './turn-loop.ts';
@@ -7,7 +7,9 @@ export class LateCommits {
   readonly #environment: Environment;
   readonly #delayMs: number;
   readonly #loop: () => TurnLoop;
-  #replicas = new Set<RaftReplica>();
+  /** Ordered by `dueMs`. `lastIndex` is where the leader's log ended when the wait began. */
+  readonly #owed = new Map<RaftReplica, { readonly dueMs: number; readonly lastIndex: number }>();
+  #isArmed = false;
 
   constructor(environment: Environment, delayMs: number, loop: () => TurnLoop) {
     this.#environment = environment;
@@ -15,17 +17,30 @@ export class LateCommits {
     this.#loop = loop;
   }
 
-  /** A leader that keeps a commit to itself. */
+  /** This leader has not told a follower of a commit. New entries carry the earlier commit, so they start the wait again. */
   add(replica: RaftReplica): void {
-    if (this.#replicas.size === 0) this.#environment.after(this.#delayMs, () => this.#tell());
-    this.#replicas.add(replica);
+    const { lastIndex } = replica.core;
+    if (this.#owed.get(replica)?.lastIndex === lastIndex) return;
+    this.#owed.delete(replica);
+    this.#owed.set(replica, { dueMs: this.#environment.monotonicMs() + this.#delayMs, lastIndex });
+    if (!this.#isArmed) this.#arm(this.#delayMs);
+  }
+
+  #arm(ms: number): void {
+    this.#isArmed = true;
+    this.#environment.after(ms, () => this.#loop().guard(() => this.#tell()));
   }
 
   #tell(): void {
-    const replicas = this.#replicas;
-    this.#replicas = new Set();
-    this.#loop().run(() => {
-      for (const replica of replicas) if (!replica.closed) replica.tellCommit();
-    });
+    this.#isArmed = false;
+    const nowMs = this.#environment.monotonicMs();
+    for (const [replica, { dueMs, lastIndex }] of this.#owed) {
+      if (dueMs > nowMs) {
+        this.#arm(Math.ceil(dueMs - nowMs));
+        return;
+      }
+      this.#owed.delete(replica);
+      if (!replica.closed && replica.core.lastIndex === lastIndex) replica.tellCommit();
+    }
   }
 }

@@ -31,17 +31,21 @@ test('records one after the other cost an append and an answer for each follower
   for (let record = 1; record <= 10; record++) {
     const { index } = cluster.propose(leader, `record ${record}`);
     await cluster.environment.until(() => cluster.owner(leader).appliedIndex >= index, 'the record commits');
+    await cluster.environment.run(LATE_MS - 2);
   }
-  const appends = heard.filter((type) => type === 'append').length;
-  expect(appends).toBeGreaterThanOrEqual(20);
-  // The last commit, or one in a pause, may be told by itself.
-  expect(heard.length).toBeLessThanOrEqual(2 * 20 + 8);
+  expect(heard.filter((type) => type === 'append')).toHaveLength(20);
+  expect(heard).toHaveLength(40);
 });
 
-test('followers hear of a commit soon, though nothing comes after it', async () => {
+test.each([1, 2, 3])('followers hear of the last of %i commits soon, though nothing comes after it', async (records) => {
   const leader = await started();
-  const { index } = cluster.propose(leader, 'the last one');
-  await cluster.environment.until(() => cluster.owner(leader).appliedIndex >= index, 'the record commits');
-  await cluster.environment.run(3 * LATE_MS);
-  for (const broker of brokers) expect(cluster.owner(broker).appliedIndex).toBe(index);
+  for (let round = 0; round < 3; round++) {
+    let index = 0;
+    for (let record = 0; record < records; record++) {
+      index = cluster.propose(leader, 'one more').index;
+      await cluster.environment.until(() => cluster.owner(leader).appliedIndex >= index, 'the record commits');
+    }
+    await cluster.environment.run(3 * LATE_MS);
+    for (const broker of brokers) expect(cluster.owner(broker).appliedIndex).toBe(index);
+  }
 });
