@@ -66,8 +66,12 @@ export function writeGroupKey(bytes: Uint8Array, at: number, group: GroupKey): v
   for (let i = 0; i < GROUP_KEY_BYTES; i++) bytes[at + i] = group.charCodeAt(i);
 }
 
+/** Spreading a typed array would run an iterator for every message. */
+const keyCodes = Array.from({ length: GROUP_KEY_BYTES }, () => 0);
+
 export function readGroupKey(bytes: Uint8Array, at: number): GroupKey {
-  return String.fromCharCode(...bytes.subarray(at, at + GROUP_KEY_BYTES)) as GroupKey;
+  for (let i = 0; i < GROUP_KEY_BYTES; i++) keyCodes[i] = bytes[at + i] as number;
+  return String.fromCharCode.apply(null, keyCodes) as GroupKey;
 }
 
 /** What the groups of a partition have in common, whatever their generation. */

@@ -6,6 +6,7 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 const RANDOM_POOL = 256;
 const pool = new Uint32Array(RANDOM_POOL);
 let poolAt = RANDOM_POOL;
+const settled = Promise.resolve();
 
 /** The real clock, timers and random numbers. */
 export const nodeEnvironment: Environment = {
@@ -16,7 +17,10 @@ export const nodeEnvironment: Environment = {
     const timeout = setTimeout(task, Math.max(0, Math.min(ms, MAX_TIMER_MS)));
     return { cancel: () => clearTimeout(timeout) };
   },
-  soon: queueMicrotask,
+  // queueMicrotask would make an AsyncResource for each task.
+  soon(task) {
+    void settled.then(task);
+  },
   nextTurn(task) {
     setImmediate(task);
   },

@@ -39,6 +39,7 @@
 import { unreachable } from '../base/assert.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { GROUP_KEY_BYTES, type GroupKey, type ReplicaId, readGroupKey, writeGroupKey } from '../base/ids.ts';
+import { transientBytes } from '../base/slab.ts';
 import { ENTRY_HEADER_BYTES, type Entry } from './core/entry.ts';
 import { decodeEntry, entrySize } from './core/entry-codec.ts';
 import type { AppendRequest, LogCheck, Message, PullResponse } from './core/types.ts';
@@ -163,8 +164,8 @@ export class FrameWriter {
   #parted = 0;
 
   constructor(size: number) {
-    this.bytes = new Uint8Array(size);
-    this.#view = new DataView(this.bytes.buffer);
+    this.bytes = transientBytes(size);
+    this.#view = new DataView(this.bytes.buffer, this.bytes.byteOffset, size);
   }
 
   u8(value: number): void {
@@ -202,6 +203,7 @@ export class FrameWriter {
 
   /** All that was written, in the order of writing. */
   parts(): readonly Uint8Array[] {
+    if (this.#parts.length === 0 && this.#at === this.bytes.length) return [this.bytes];
     this.#closePart();
     return this.#parts;
   }

@@ -41,6 +41,7 @@ export interface TurnLoopOptions {
 export class TurnLoop {
   readonly #options: TurnLoopOptions;
   #dirty: RaftReplica[] = [];
+  /** A turn is on its way. */
   #armed = false;
   /** A turn ran in this iteration of the event loop. */
   #busy = false;
@@ -62,18 +63,24 @@ export class TurnLoop {
     this.#dirty.push(replica);
     if (this.#armed) return;
     this.#armed = true;
-    const turn = () => {
-      this.#armed = false;
-      this.run(() => {});
-    };
-    if (this.#busy || this.#flushing > 0) this.#options.scheduler.nextTurn(turn);
-    else this.#options.scheduler.soon(turn);
+    if (this.#busy || this.#flushing > 0) this.#options.scheduler.nextTurn(this.#armedTurn);
+    else this.#options.scheduler.soon(this.#armedTurn);
   }
+
+  readonly #armedTurn = (): void => {
+    this.#armed = false;
+    // A flush that ended meanwhile may have run the turn.
+    if (this.#dirty.length > 0) this.guard(() => this.#turn());
+  };
 
   /** Does `inputs` and runs a turn for what they made dirty. Whatever is thrown in it ends the process. */
   run(inputs: () => void): void {
     this.guard(() => {
+      // Their turn follows at once, so they must not ask for another.
+      const wasArmed = this.#armed;
+      this.#armed = true;
       inputs();
+      this.#armed = wasArmed;
       this.#turn();
     });
   }

@@ -61,7 +61,7 @@ const peerFrameCodec: MessageCodec = {
     let length = lengthOf(parts);
     for (; length >= 0x80; length >>>= 7) prefix.push((length & 0x7f) | 0x80);
     prefix.push(length);
-    return new MessageParts([Uint8Array.from(prefix), ...parts]).asBuffer();
+    return new MessageParts([new Uint8Array(prefix), ...parts]).asBuffer();
   },
   deserialize(bytes) {
     const payload = soleField(bytes);

@@ -1,4 +1,5 @@
 /** Protocol buffers' wire format (https://protobuf.dev/programming-guides/encoding), as far as the messages written by hand need it. */
+import { transientBytes } from '../base/slab.ts';
 
 export const VARINT = 0;
 export const LENGTH_DELIMITED = 2;
@@ -22,7 +23,7 @@ export class ItemWriter {
 
   /** `itemBytes` bounds the small fields of one item. */
   constructor(items: number, itemBytes: number) {
-    this.bytes = new Uint8Array(items * (itemBytes + ITEM_PREFIX_BYTES));
+    this.bytes = transientBytes(items * (itemBytes + ITEM_PREFIX_BYTES));
   }
 
   begin(): void {

@@ -14,7 +14,7 @@ import { FlotillaError } from '../base/errors.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import type { LogPosition } from '../raft/core/types.ts';
 import { BATCH_HEADER_BYTES } from '../record/batch.ts';
-import { type Checksums, payloadIntact } from './payload.ts';
+import { type Checksums, maxTimestampOf, payloadIntact } from './payload.ts';
 import { EXTENSIONS, SegmentFiles, type SegmentName } from './segment-files.ts';
 import {
   BLOCK_ROWS,
@@ -123,9 +123,7 @@ export class Segment {
     if (logPayloads.length > 0) await this.#files.write('log', this.logBytes, logPayloads);
     if (controlPayloads.length > 0) await this.#files.write('control', this.#controlBytes, controlPayloads);
     await this.#files.write('entries', this.#rowCount * INDEX_ROW_BYTES, [rows]);
-    for (let at = 0; at < rows.length; at += INDEX_ROW_BYTES) {
-      index.add(must(readIndexRow(rows, at, this.#checksums.crc32), 'a row reads back'));
-    }
+    for (const entry of entries) index.add({ nextOffset: entry.nextOffset, maxTimestamp: maxTimestampOf(entry) });
     this.logBytes = logEnd;
     this.#controlBytes = controlEnd;
     this.#rowCount += entries.length;

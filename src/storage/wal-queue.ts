@@ -44,8 +44,8 @@ export class WalQueue {
     return this.#bytes;
   }
 
-  push(record: NewRecord): void {
-    this.#add({ ...record, bytes: ROW_BYTES + bytesOf(record.entries), waiter: undefined });
+  push({ group, kind, term, index, extra, entries }: NewRecord): void {
+    this.#add({ group, kind, term, index, extra, entries, bytes: ROW_BYTES + bytesOf(entries), waiter: undefined });
   }
 
   /** Queues entries, in runs that are consecutive and fit a frame. */
@@ -54,7 +54,7 @@ export class WalQueue {
   }
 
   pushBarrier(waiter: Waiter | undefined): void {
-    this.#add({ ...NO_ROW, waiter });
+    this.#add({ group: undefined, kind: RowKind.truncate, term: 0, index: 0, extra: 0, entries: undefined, bytes: 0, waiter });
   }
 
   /** The records of the next frame: as many as fit, at least one. */
@@ -95,16 +95,6 @@ export class WalQueue {
     this.#bytes += record.bytes;
   }
 }
-
-const NO_ROW = {
-  group: undefined,
-  kind: RowKind.truncate,
-  term: 0,
-  index: 0,
-  extra: 0,
-  entries: undefined,
-  bytes: 0,
-} as const;
 
 function entriesRecord(group: WalGroup, kind: RowKind, entries: readonly Entry[]): WalRecord {
   return {

@@ -8,7 +8,6 @@ import {
   type ProduceBatch,
   type ProduceRequest,
   type ProduceResponse,
-  ProduceResponseSchema,
   type ProduceResult,
   ProduceResultSchema,
   Acks as WireAcks,
@@ -98,8 +97,7 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
 
   #flush(): void {
     if (!this.#writable || this.#results.length === 0 || this.#state === 'closed') return;
-    const response = create(ProduceResponseSchema);
-    response.results = this.#results;
+    const response: ProduceResponse = { $typeName: 'flotilla.v1.ProduceResponse', results: this.#results };
     this.#results = [];
     this.#writable = this.#responder.send(response);
     this.#endIfDone();
@@ -118,13 +116,14 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
 }
 
 function success(correlation: number, { baseOffset, leaderEpoch, logAppendTimeMs, logStartOffset }: Produced): ProduceResult {
-  const result = create(ProduceResultSchema);
-  result.correlation = correlation;
-  result.baseOffset = BigInt(baseOffset);
-  result.leaderEpoch = leaderEpoch;
-  result.logAppendTimeMs = BigInt(logAppendTimeMs);
-  result.logStartOffset = BigInt(logStartOffset);
-  return result;
+  return {
+    $typeName: 'flotilla.v1.ProduceResult',
+    correlation,
+    baseOffset: BigInt(baseOffset),
+    leaderEpoch,
+    logAppendTimeMs: BigInt(logAppendTimeMs),
+    logStartOffset: BigInt(logStartOffset),
+  };
 }
 
 function requestOf(batch: ProduceBatch): AppendRequest {

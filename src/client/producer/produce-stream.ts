@@ -1,13 +1,5 @@
-import { create } from '@bufbuild/protobuf';
 import type { Environment, Timer } from '../../base/environment.ts';
-import {
-  type Acks,
-  Data,
-  ProduceBatchSchema,
-  type ProduceRequest,
-  ProduceRequestSchema,
-  type ProduceResult,
-} from '../../gen/flotilla/v1/data_pb.ts';
+import { type Acks, Data, type ProduceRequest, type ProduceResult } from '../../gen/flotilla/v1/data_pb.ts';
 import type { RpcChannel, RpcStream } from '../../rpc/types.ts';
 import type { ProducerBatch } from './batch.ts';
 
@@ -132,7 +124,7 @@ export class ProduceStream {
     if (this.#closed || this.#blocked) return;
     const idle = lingered || this.#inFlight.size === 0;
     const nowMs = this.#environment.monotonicMs();
-    const frame = create(ProduceRequestSchema);
+    const frame: ProduceRequest = { $typeName: 'flotilla.v1.ProduceRequest', batches: [] };
     const listed = this.#listed;
     this.#listed = [];
     let bytes = 0;
@@ -160,16 +152,19 @@ export class ProduceStream {
     batch.correlation = this.#correlation;
     batch.sentAtMs = nowMs;
     this.#inFlight.set(batch.correlation, { queue, batch });
-    frame.batches.push(
-      create(ProduceBatchSchema, {
-        correlation: batch.correlation,
-        topicId: queue.topicId,
-        partition: queue.partition,
-        acks: this.#options.acks,
-        timeoutMs: this.#options.requestTimeoutMs,
-        recordBatch: bytes,
-      }),
-    );
+    frame.batches.push({
+      $typeName: 'flotilla.v1.ProduceBatch',
+      correlation: batch.correlation,
+      topicId: queue.topicId,
+      partition: queue.partition,
+      currentLeaderEpoch: 0,
+      acks: this.#options.acks,
+      timeoutMs: this.#options.requestTimeoutMs,
+      recordBatch: bytes,
+      records: [],
+      topic: '',
+      transactionalId: '',
+    });
     return bytes.length;
   }
 

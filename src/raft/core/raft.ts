@@ -344,7 +344,9 @@ export class RaftCore {
   ready(): Ready {
     this.#leader?.flush();
     const persist = this.#persistence.take(this.#log, this.#elector.term, this.#elector.vote, this.#next.afterPersist.length > 0);
-    return { persist, ...this.#next.take(persist !== undefined), committed: this.#log.surface(), softState: this.#standing.take(this) };
+    const { messages, afterPersist, reads, snapshots, readStates } = this.#next.take(persist !== undefined);
+    const committed = this.#log.surface();
+    return { persist, messages, afterPersist, reads, snapshots, readStates, committed, softState: this.#standing.take(this) };
   }
 
   // Terms and roles
