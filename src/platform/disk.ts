@@ -7,6 +7,7 @@ import fsPromises from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import type { Disk, DiskFile, DiskLock, DiskSpace, OpenOptions } from '../base/environment.ts';
+import { DirectWrites, openDirect } from './direct-writes.ts';
 import { acquireLock } from './disk-lock.ts';
 
 /** Linux's IOV_MAX: more buffers in one writev are refused with EINVAL. */
@@ -24,6 +25,7 @@ const fstat = promisify(fs.fstat);
 
 export class NodeDisk implements Disk {
   readonly openFileLimit: number | undefined;
+  readonly #direct = new DirectWrites();
 
   constructor(limit?: number) {
     this.openFileLimit = limit;
@@ -32,7 +34,9 @@ export class NodeDisk implements Disk {
   async open(path: string, { create, synced = false }: OpenOptions): Promise<DiskFile> {
     const isSynced = synced && SYNCS_WRITES;
     const flags = fs.constants.O_RDWR | (create ? fs.constants.O_CREAT : 0) | (isSynced ? fs.constants.O_DSYNC : 0);
-    return new NodeFile(await open(path, flags, 0o644), isSynced);
+    const fd = await open(path, flags, 0o644);
+    const direct = isSynced ? await openDirect(path) : undefined;
+    return new NodeFile(fd, isSynced, direct === undefined ? undefined : { fd: direct, writes: this.#direct });
   }
 
   /** Level by level: Node's recursive mkdir goes round for ever, at 100% of a processor, where an existing directory says ENOENT, as /proc does. */
@@ -121,12 +125,20 @@ export class ReadOnlyDisk extends NodeDisk {
   }
 }
 
+/** A second descriptor of a file, which bypasses the page cache. */
+interface Direct {
+  readonly fd: number;
+  readonly writes: DirectWrites;
+}
+
 class NodeFile implements DiskFile {
   readonly #fd: number;
   /** What is written is durable when the call returns. */
   readonly #isSynced: boolean;
+  readonly #direct: Direct | undefined;
 
-  constructor(fd: number, isSynced: boolean) {
+  constructor(fd: number, isSynced: boolean, direct?: Direct) {
+    this.#direct = direct;
     this.#fd = fd;
     this.#isSynced = isSynced;
   }
@@ -152,9 +164,12 @@ class NodeFile implements DiskFile {
     });
   }
 
-  async write(position: number, buffers: readonly Uint8Array[]): Promise<void> {
+  write(position: number, buffers: readonly Uint8Array[]): Promise<void> {
     const single = buffers.length === 1 ? buffers[0] : undefined;
-    if (single !== undefined) return this.#writeAll(position, single);
+    return single === undefined ? this.#writeMany(position, buffers) : this.#writeAll(position, single);
+  }
+
+  async #writeMany(position: number, buffers: readonly Uint8Array[]): Promise<void> {
     let at = position;
     for (let from = 0; from < buffers.length; from += IOV_MAX) at += await this.#writeVector(at, buffers.slice(from, from + IOV_MAX));
   }
@@ -163,30 +178,30 @@ class NodeFile implements DiskFile {
     return fdatasync(this.#fd);
   }
 
-  async writeSynced(position: number, buffers: readonly Uint8Array[]): Promise<void> {
-    await this.write(position, buffers);
-    if (!this.#isSynced) await this.sync();
+  writeSynced(position: number, buffers: readonly Uint8Array[]): Promise<void> {
+    const written = this.write(position, buffers);
+    return this.#isSynced ? written : written.then(() => this.sync());
   }
 
   truncate(length: number): Promise<void> {
     return ftruncate(this.#fd, length);
   }
 
-  close(): Promise<void> {
-    return close(this.#fd);
+  async close(): Promise<void> {
+    await Promise.all([close(this.#fd), this.#direct && close(this.#direct.fd)]);
   }
 
   #writeAll(position: number, bytes: Uint8Array): Promise<void> {
     return new Promise((resolve, reject) => {
-      const writeFrom = (done: number): void => {
-        fs.write(this.#fd, bytes, done, bytes.length - done, position + done, (error, count) => {
-          if (error) reject(error);
-          else if (done + count === bytes.length) resolve();
-          else writeFrom(done + count);
-        });
+      let done = 0;
+      const written = (error: Error | null, count: number): void => {
+        done += count;
+        if (error) reject(error);
+        else if (done === bytes.length) resolve();
+        else fs.write(this.#fd, bytes, done, bytes.length - done, position + done, written);
       };
-      if (bytes.length === 0) resolve();
-      else writeFrom(0);
+      if (this.#direct === undefined) written(null, 0);
+      else this.#direct.writes.write(this.#direct.fd, position, bytes, written);
     });
   }
 

@@ -6,9 +6,9 @@ export async function withFile<T>(
   disk: Disk,
   path: string,
   work: (file: DiskFile) => Promise<T>,
-  { create }: OpenOptions = { create: false },
+  options: OpenOptions = { create: false },
 ): Promise<T> {
-  const file = await disk.open(path, { create });
+  const file = await disk.open(path, options);
   try {
     return await work(file);
   } finally {

@@ -99,20 +99,24 @@ export class WalFiles {
     await this.#disk.remove(`${this.#path}/${name}`);
   }
 
-  /** Creates one more free file, its blocks allocated, so that writing to it changes no metadata. */
-  async create(): Promise<void> {
+  /**
+   * Creates one more free file, its blocks allocated, so that writing to it changes no metadata. `inBackground`: frames are written meanwhile, so it is
+   * synced piece by piece. One sync of the whole file would hold them up for a tenth of a second.
+   */
+  async create({ inBackground = false } = {}): Promise<void> {
     const name = `${String(++this.#lastNumber).padStart(8, '0')}.wal`;
     const path = `${this.#path}/${name}`;
-    await withFile(this.#disk, path, (file) => this.#allocate(file), { create: true });
+    await withFile(this.#disk, path, (file) => this.#allocate(file, inBackground), { create: true, synced: inBackground });
     await this.#disk.syncDirectory(this.#path);
     const file = await this.#disk.open(path, { create: false, synced: true });
     this.#free.push({ name, file, size: this.#fileBytes, generation: 0 });
   }
 
-  async #allocate(file: DiskFile): Promise<void> {
+  async #allocate(file: DiskFile, inPieces: boolean): Promise<void> {
     const zeros = new Uint8Array(Math.min(ZERO_FILL_BYTES, this.#fileBytes));
     for (let at = 0; at < this.#fileBytes; at += zeros.length) {
-      await file.write(at, [zeros.subarray(0, Math.min(zeros.length, this.#fileBytes - at))]);
+      const piece = [zeros.subarray(0, Math.min(zeros.length, this.#fileBytes - at))];
+      await (inPieces ? file.writeSynced(at, piece) : file.write(at, piece));
     }
     await file.sync();
   }

@@ -339,7 +339,7 @@ export class WalWriter {
   }
 
   async #create(): Promise<void> {
-    await this.#files.create();
+    await this.#files.create({ inBackground: true });
     this.#preparing = 'no';
   }
 
