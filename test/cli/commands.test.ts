@@ -170,6 +170,17 @@ describe('bench', () => {
     expect(cluster.topics.size).toBe(0);
   });
 
+  it('latency with a rate does not wait for earlier records; without one it does', async () => {
+    const inFlightAt = async (rate: string) => {
+      const cluster = new FakeCluster();
+      await flotilla(['bench', 'latency', '--seconds', '1', '--rate', rate, '--record-size', '1'], { cluster });
+      return cluster.maxUnacknowledged;
+    };
+    const [paced, waiting] = await Promise.all([inFlightAt('5000'), inFlightAt('0')]);
+    expect(paced).toBeGreaterThan(1);
+    expect(waiting).toBe(1);
+  });
+
   it('reads what it wrote', async () => {
     const argv = ['bench', 'consume', '--seconds', '1', '--fill', '100k', '--record-size', '100', '--json'];
     expect((await flotilla(argv)).json).toMatchObject({ bench: 'consume', records: expect.any(Number) });

@@ -176,8 +176,8 @@ export function defineBench(program: Command, choose: Choose): void {
     .option('--fill <bytes>', 'written first, read over and over', value.bytes, 256 * 2 ** 20)
     .addHelpText('after', examples('flotilla bench consume', 'flotilla bench consume --topic orders --seconds 30'))
     .action((options) => choose(async (session) => (await import('../commands/bench.ts')).benchConsume(session, options)));
-  common(bench.command('latency').description('one record in flight'), 10)
-    .option('--rate <records/s>', 'when records are due; 0: each after the one before', value.integer(0, 1_000_000), 500)
+  common(bench.command('latency').description('time from send to acknowledgement, for single records'), 10)
+    .option('--rate <records/s>', 'send at this rate without waiting; 0: wait for each record', value.integer(0, 1_000_000), 500)
     .addHelpText('after', examples('flotilla bench latency', 'flotilla bench latency --rate 0 --acks leader --json'))
     .action((options) => choose(async (session) => (await import('../commands/bench.ts')).benchLatency(session, options)));
 }

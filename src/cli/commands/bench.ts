@@ -1,6 +1,5 @@
 /** `flotilla bench produce | consume | latency`. */
 import { randomBytes } from 'node:crypto';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Client, Producer, ProducerOptions } from '../../client/index.ts';
 import type { CompressionName } from '../../record/types.ts';
 import { Latencies, Pace, type Percentiles } from '../bench/measure.ts';
@@ -30,20 +29,36 @@ const MAX_IN_FLIGHT_BYTES = 32 * 2 ** 20;
 const VALUES = 64;
 /** Sends between two looks at the clock. */
 const BURST = 64;
+/** Node's timers are this coarse. A record that leaves so late is on time: the delay is not the cluster's. */
+const TIMER_SLACK_MS = 1;
 /** The first part of a run warms up connections and compilers; it is not measured. */
 const WARM_UP_SHARE = 0.1;
 
-export async function benchProduce(session: Session, options: BenchOptions): Promise<void> {
+export function benchProduce(session: Session, options: BenchOptions): Promise<void> {
+  return benchSending(session, 'produce', options, windowOf(options));
+}
+
+/** With a rate, records leave on their beat without waiting for earlier ones, as an application's do. Without one, each waits for the one before. */
+export function benchLatency(session: Session, options: BenchOptions): Promise<void> {
+  return benchSending(session, 'latency', options, options.rate ? windowOf(options) : 1);
+}
+
+/** How many records may be in flight. */
+function windowOf({ recordSize }: BenchOptions): number {
+  return Math.max(1, Math.floor(MAX_IN_FLIGHT_BYTES / Math.max(64, recordSize)));
+}
+
+async function benchSending(session: Session, name: string, options: BenchOptions, maxInFlight: number): Promise<void> {
   await withTopic(session, options, async (client, topic) => {
     await using producer = client.producer(producerOptions(options));
-    const sending = new Sending(producer, topic, options);
+    const sending = new Sending(producer, topic, options, maxInFlight);
     const progress = new Progress(session.streams, 'records', () => sending.acknowledged);
     try {
       await sending.run(performance.now() + options.seconds * 1000, Number.POSITIVE_INFINITY, session.signal);
     } finally {
       progress.end();
     }
-    await report(session, 'produce', options, sending.result());
+    await report(session, name, options, sending.result());
   });
 }
 
@@ -52,7 +67,7 @@ export async function benchConsume(session: Session, options: BenchOptions): Pro
     if (options.topic === undefined) {
       await using producer = client.producer(producerOptions(options));
       const records = Math.ceil((options.fill ?? 0) / options.recordSize);
-      const filling = new Sending(producer, topic, { ...options, rate: 0 });
+      const filling = new Sending(producer, topic, { ...options, rate: 0 }, windowOf(options));
       session.note(`writing ${byteSize(records * options.recordSize)} to read …`);
       await filling.run(Number.POSITIVE_INFINITY, records, session.signal);
     }
@@ -62,34 +77,6 @@ export async function benchConsume(session: Session, options: BenchOptions): Pro
     while (total > 0 && performance.now() < until && !session.signal.aborted)
       await readOnce(client, topic, total, until, sums, session.signal);
     await report(session, 'consume', options, { ...sums, latency: undefined });
-  });
-}
-
-export async function benchLatency(session: Session, options: BenchOptions): Promise<void> {
-  await withTopic(session, options, async (client, topic) => {
-    await using producer = client.producer(producerOptions(options));
-    const values = makeValues(options.recordSize);
-    const started = performance.now();
-    const measureFrom = started + options.seconds * 1000 * WARM_UP_SHARE;
-    const until = started + options.seconds * 1000;
-    const pace = options.rate ? new Pace(options.rate, started) : undefined;
-    const latencies = new Latencies();
-    let records = 0;
-    for (let at = 0; performance.now() < until && !session.signal.aborted; at++) {
-      while (pace !== undefined && performance.now() < pace.dueMs) await (pace.dueMs - performance.now() > 2 ? pause(1) : nextTurn());
-      const due = pace?.take() ?? performance.now();
-      await producer.send(topic, { key: null, value: values[at % VALUES] ?? null });
-      if (due < measureFrom) continue;
-      latencies.record(performance.now() - due);
-      records++;
-    }
-    const elapsedMs = performance.now() - measureFrom;
-    await report(session, 'latency', options, {
-      records,
-      bytes: records * options.recordSize,
-      elapsedMs,
-      latency: latencies.percentiles(),
-    });
   });
 }
 
@@ -116,12 +103,12 @@ class Sending {
   #error: unknown;
   #wake: (() => void) | undefined;
 
-  constructor(producer: Producer, topic: string, options: BenchOptions) {
+  constructor(producer: Producer, topic: string, options: BenchOptions, maxInFlight: number) {
     this.#producer = producer;
     this.#topic = topic;
     this.#options = options;
     this.#values = makeValues(options.recordSize);
-    this.#maxInFlight = Math.max(1, Math.floor(MAX_IN_FLIGHT_BYTES / Math.max(64, options.recordSize)));
+    this.#maxInFlight = maxInFlight;
   }
 
   async run(untilMs: number, maxRecords: number, signal: AbortSignal): Promise<void> {
@@ -135,9 +122,9 @@ class Sending {
         continue;
       }
       const now = performance.now();
-      for (let burst = 0; burst < BURST && sent < maxRecords && (pace === undefined || pace.dueMs <= now); burst++) {
-        this.#send(sent++, pace?.take() ?? now);
-      }
+      const last = Math.min(maxRecords, sent + Math.min(BURST, this.#maxInFlight - this.#inFlight));
+      while (sent < last && (pace === undefined || pace.dueMs <= now))
+        this.#send(sent++, Math.min(now, (pace?.take() ?? now) + TIMER_SLACK_MS));
       while (this.#inFlight >= this.#maxInFlight) await this.#change();
     }
     while (this.#inFlight > 0) await this.#change();
@@ -212,7 +199,7 @@ async function recordCount(client: Client, topic: string, call: Call): Promise<n
 
 async function withTopic(session: Session, options: BenchOptions, body: (client: Client, topic: string) => Promise<void>): Promise<void> {
   await using client = await session.connect();
-  if (options.topic !== undefined) return body(client, options.topic);
+  if (options.topic !== undefined) return await body(client, options.topic);
   const topic = `bench-${randomBytes(4).toString('hex')}`;
   const { partitions, replicas } = options;
   await client.admin.createTopic({ name: topic, partitions, replicas }, session.call);
