@@ -79,5 +79,12 @@ async function measure(client: JavaClient, records: number): Promise<Figures> {
     figures.push([`produce, batch.size=${bytes}, MB/s`, produced]);
   }
   const consumed = await client.consumeMBs(`batches-${BATCHES.at(-1)}`, records);
-  return Object.fromEntries([...figures, ['consume, MB/s', consumed]]);
+  await client.createTopic('latency', PARTITIONS);
+  const { p50Ms, p99Ms } = await client.latency('latency');
+  return {
+    ...Object.fromEntries(figures),
+    'consume, MB/s': consumed,
+    '500 records a second, p50 ms': p50Ms,
+    '500 records a second, p99 ms': p99Ms,
+  };
 }

@@ -2,6 +2,7 @@
  * `npm run bench`: starts three brokers as processes, and measures them and their client on one machine.
  *
  *   --only produce,consume   some parts: latency, produce, consume, bare, gaps, catch-up, old-read; `dev to ready` always
+ *   --only timeline          where the time of one record goes, and how many messages brokers exchange for it
  *   --only failover,idle     what many groups cost, in clusters of their own: kill -9 of the leader of 1,000, and 10,000 at rest
  *   --only compaction        produce while a compacted topic is cleaned, in a cluster of its own: 128 MB a replica, or as many as --megabytes says (2048); beside
  *                            producers for --beside seconds (180) at most, the rest alone
@@ -36,6 +37,7 @@ import { chosen, Figures, sum } from './figures.ts';
 import { noteFailover, noteIdle } from './groups.ts';
 import { noteManyPartitions } from './many-partitions.ts';
 import {
+  LATENCY_WARM_UP,
   makeTopic,
   measureCatchUp,
   measureConsume,
@@ -54,6 +56,7 @@ import { noteRecovery, noteRestart } from './restart.ts';
 import { noteSdk, SDK, SMALL_SDK } from './sdk.ts';
 import { measureStalledDisk } from './stalled-disk.ts';
 import { notePackage, noteTesting } from './testing.ts';
+import { noteTimeline } from './timeline.ts';
 
 const BROKERS = [1, 2, 3];
 /** So that steady state is measured: segments synced, files recycled. */
@@ -85,6 +88,7 @@ const { values } = parseArgs({
 });
 const ofSdk = ['groups', 'sdk', 'testing', 'package'] as const;
 const apart = [
+  'timeline',
   'failover',
   'idle',
   'restart',
@@ -104,6 +108,7 @@ const figures = new Figures(values.json);
 const curves: { throughput: readonly Point[]; latency: readonly Point[] } = { throughput: [], latency: [] };
 
 if (values.only !== undefined && [...apart].some((part) => parts.has(part))) {
+  if (parts.has('timeline')) await noteTimeline(figures, Number(values.records ?? latencyRecords));
   if (parts.has('failover')) await noteFailover(figures, Number(values.groups ?? 1000));
   if (parts.has('idle')) await noteIdle(figures, Number(values.groups ?? 10_000));
   if (parts.has('restart')) await noteRestart(figures, Number(values.partitions ?? 1000));
@@ -144,6 +149,11 @@ async function latency(client: Client): Promise<void> {
   figures.note('one in flight, p50 ms', p50Ms);
   figures.note('one in flight, p99 ms', p99Ms);
   curves.latency = curve;
+  // A second run, so that compiling the code is not counted as the cost of a record.
+  const cpuMs = () => 1000 * sum(usages().map((usage) => usage?.cpuSeconds ?? Number.NaN));
+  const before = cpuMs();
+  await measureLatency(client, 'latency', latencyRecords);
+  figures.note('one in flight, CPU ms of brokers and client', (cpuMs() - before) / (LATENCY_WARM_UP + latencyRecords), { atMost: 1.5 });
 }
 
 /** Returns how many records the topic `load` holds then. */

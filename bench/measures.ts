@@ -148,13 +148,15 @@ export interface Latency {
   readonly curve: readonly Point[];
 }
 
+/** Records that {@link measureLatency} sends before it measures. */
+export const LATENCY_WARM_UP = 300;
 const PERCENTILES = [1, 10, 25, 50, 75, 90, 95, 98, 99, 99.5, 99.8, 99.9, 99.95];
 
 /** One record in flight: the time from send to its acknowledgement. */
 export async function measureLatency(client: Client, topic: string, count = 2000): Promise<Latency> {
   await using producer = client.producer();
   const value = new Uint8Array(RECORD_BYTES);
-  for (let i = 0; i < 300; i++) await producer.send(topic, { value, partition: 0 });
+  for (let i = 0; i < LATENCY_WARM_UP; i++) await producer.send(topic, { value, partition: 0 });
   const histogram = build({ lowestDiscernibleValue: 1, highestTrackableValue: 60_000_000, numberOfSignificantValueDigits: 3 });
   for (let i = 0; i < count; i++) {
     const started = performance.now();

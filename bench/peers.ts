@@ -41,8 +41,8 @@ const FIGURES: readonly Figure[] = [
   { name: 'start to ready, ms', of: 'readyMs', goals: {} },
   { name: 'produce, MB/s', of: 'produceMBs', goals: { kafka: { atLeast: 2 }, nats: { atLeast: 1.3 } } },
   { name: 'resident, MB a broker (largest)', of: 'residentMB', goals: {} },
-  { name: 'one in flight, p50 ms', of: 'p50Ms', goals: { nats: { atMost: 1.8 } } },
-  { name: 'one in flight, p99 ms', of: 'p99Ms', goals: { nats: { atMost: 3 } } },
+  { name: 'one in flight, p50 ms', of: 'p50Ms', goals: { nats: { atMost: 1 } } },
+  { name: 'one in flight, p99 ms', of: 'p99Ms', goals: { nats: { atMost: 0.8 } } },
   { name: 'consume, MB/s', of: 'consumeMBs', goals: { kafka: { atLeast: 0.65 } } },
   { name: 'longest gap after kill -9, ms', of: 'gapMs', goals: {} },
 ];

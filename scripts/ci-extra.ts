@@ -77,7 +77,7 @@ const steps: readonly Step[] = [
     ),
     alone: 'node bench/cost.ts --beside . --pairs 1',
   },
-  npm('bench of a cluster that runs itself, short', 'bench', 'bench/main.ts', '--smoke', '--only', 'planned,partitions,replace'),
+  npm('bench of a cluster that runs itself, short', 'bench', 'bench/main.ts', '--smoke', '--only', 'timeline,planned,partitions,replace'),
   npm('install on a bare machine', 'test:install', 'scripts/install-test.ts'),
   npm('API reference', 'reference', 'scripts/reference.ts'),
   npm('the package, from an archive and from git', 'test:package', 'scripts/package-test.ts'),

@@ -19,6 +19,8 @@ export async function measureFlotilla({ parts, records }: Plan): Promise<Result>
     result = { ...result, produceMBs: megabytesPerSecond, residentMB };
   }
   if (parts.has('latency')) {
+    // NATS gets the same warm-up.
+    await measureLatency(client, 'warm', LATENCY_RECORDS);
     const { p50Ms, p99Ms } = await measureLatency(client, 'latency', LATENCY_RECORDS);
     result = { ...result, p50Ms, p99Ms };
   }

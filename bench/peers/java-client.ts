@@ -1,6 +1,9 @@
 /** Kafka's own tools, which produce and consume with its Java client, against whatever speaks its protocol. */
 import { type Peer, PeerError, RECORD_BYTES, recordsToMB } from './system.ts';
 
+const LATENCY_RECORDS = 5000;
+const LATENCY_RECORDS_PER_SECOND = 500;
+
 export class JavaClient {
   readonly #tools: Peer;
   readonly #bootstrap: string;
@@ -34,6 +37,13 @@ export class JavaClient {
 
   async produceMBs(topic: string, records: number, ...settings: string[]): Promise<number> {
     return recordsToMB(numberIn(await this.produce(topic, records, -1, ...settings), /([\d.]+) records\/sec/));
+  }
+
+  /** At 500 records a second, in whole milliseconds as the tool prints them. The first records are left out: they wait for the client's own JVM. */
+  async latency(topic: string): Promise<{ readonly p50Ms: number; readonly p99Ms: number }> {
+    const warmUp = ['--warmup-records', String(LATENCY_RECORDS)];
+    const line = await this.produce(topic, 2 * LATENCY_RECORDS, LATENCY_RECORDS_PER_SECOND, 'linger.ms=0', ...warmUp);
+    return { p50Ms: numberIn(line, /([\d.]+) ms 50th/), p99Ms: numberIn(line, /([\d.]+) ms 99th/) };
   }
 
   /** Without the time of joining a group. */

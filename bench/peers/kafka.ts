@@ -17,8 +17,6 @@ const BROKERS = 3;
 const PORT = 39092;
 export const BOOTSTRAP = `127.0.0.1:${PORT}`;
 const WARM_UP_SHARE = 1 / 3;
-const LATENCY_RECORDS = 5000;
-const LATENCY_RECORDS_PER_SECOND = 500;
 /** Longer than Kafka takes to notice (broker.session.timeout.ms is 9 s) and to elect. */
 const GAP_SECONDS = 30;
 /** Until the load's JVM has started and sends. */
@@ -49,11 +47,9 @@ async function produce(client: JavaClient, peer: Peer, records: number): Promise
   return { produceMBs: await client.produceMBs('load', records), residentMB: largestResident(peer.pids()) };
 }
 
-/** Whole milliseconds: that is what its tool tells. At this rate there is one record in flight for most of the time. */
 async function latency(client: JavaClient): Promise<Result> {
   await client.createTopic('latency', PARTITIONS);
-  const line = await client.produce('latency', LATENCY_RECORDS, LATENCY_RECORDS_PER_SECOND, 'linger.ms=0');
-  return { p50Ms: numberIn(line, /([\d.]+) ms 50th/), p99Ms: numberIn(line, /([\d.]+) ms 99th/) };
+  return client.latency('latency');
 }
 
 /** Under a steady load of one partition the longest latency is that of the record sent when its leader was killed. */
