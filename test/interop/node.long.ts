@@ -38,7 +38,8 @@ const libraries: Record<string, Library> = {
     producer: async (topic) => {
       const producer = platformatic.producer({ idempotent: true });
       return {
-        send: async (values) => void (await producer.send({ messages: values.map((value) => ({ topic, key: value, value })) })),
+        // To one partition each time: it retries a request at the leader of its first record, for ever, even if the others now have another leader.
+        send: async (values) => void (await producer.send({ messages: values.map((value) => ({ topic, key: values[0]!, value })) })),
         [Symbol.asyncDispose]: () => producer.close(),
       };
     },
