@@ -181,6 +181,14 @@ describe('bench', () => {
     expect(waiting).toBe(1);
   });
 
+  it('closes its client only after the run when it is given a topic', async () => {
+    const cluster = ordersWith();
+    const closedAtSend = new Set<number>();
+    cluster.failSend = () => void closedAtSend.add(cluster.closed);
+    const { code } = await flotilla(['bench', 'produce', '--topic', 'orders', '--seconds', '1', '--rate', '200'], { cluster });
+    expect([code, [...closedAtSend], cluster.closed]).toEqual([0, [0], 1]);
+  });
+
   it('reads what it wrote', async () => {
     const argv = ['bench', 'consume', '--seconds', '1', '--fill', '100k', '--record-size', '100', '--json'];
     expect((await flotilla(argv)).json).toMatchObject({ bench: 'consume', records: expect.any(Number) });

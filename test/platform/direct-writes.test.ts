@@ -73,6 +73,15 @@ describe.runIf(hasDirect())('with O_DIRECT', () => {
     expect([ways, await holds(pages(3, 'first'), pages(1, 'second'))]).toEqual([expected, true]);
   });
 
+  it('writes that wait for a thread at the same time keep their own bytes', async () => {
+    // This leaves a used buffer, which only one of the next two may take.
+    await file.writeSynced(0, [pages(1, 'a')]);
+    const { write } = fs;
+    vi.spyOn(fs, 'write').mockImplementation((...given) => void setImmediate(() => write(...given)));
+    await Promise.all([file.writeSynced(PAGE, [pages(1, 'b')]), file.writeSynced(2 * PAGE, [pages(1, 'c')])]);
+    expect(await holds(pages(1, 'a'), pages(1, 'b'), pages(1, 'c'))).toBe(true);
+  });
+
   it('an error of the disk is not retried', async () => {
     const ways = watchWrites('EIO');
     await expect(file.writeSynced(0, [pages(1, 'a')])).rejects.toThrow('EIO');

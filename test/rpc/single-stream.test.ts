@@ -46,7 +46,7 @@ async function serve(protocols: Protocols, dial: Connect = singleStreamConnect) 
         served.closed(error);
         responder.end();
       },
-      drained() {},
+      drained: () => served.drained(),
     };
   });
   const others = [
@@ -141,6 +141,20 @@ describe.each([
   });
 });
 
+test('a caller that had to wait for the connection is told to go on', async () => {
+  const { channel, got } = await serve(lean);
+  expect(channel.stream(Raft.method.exchange, got, {}).send(frameOf(1))).toBe(false);
+  await got.until(({ messages }) => messages.length > 0);
+  expect(got.drains).toBe(1);
+});
+
+test('a handler that filled the socket is told to go on', async () => {
+  const { open, got, served } = await serve(lean);
+  (await open()).send(frameOf(1 << 20));
+  await Promise.all([got.until(({ messages }) => messages.length === 2), served.until(({ drains }) => drains > 0)]);
+  expect(served.drains).toBe(1);
+});
+
 test("only Raft's streams are served", async () => {
   const { channel } = await serve(both);
   const got = new Collector<unknown>();
@@ -193,6 +207,10 @@ test('the server acknowledges settings and pings, and opens its windows again', 
   socket.write(Buffer.concat([PREFACE, SETTINGS, ping, request, ...encodeMessage([message])]));
   await seen.until(({ messages }) => messages.filter((frame) => frame.startsWith('8 ')).length === 3);
   expect(seen.messages).toEqual(expect.arrayContaining(['4 1 ', '6 1 0707070707070707', '8 0 7fff0000', '8 0 0100000a']));
+  // Bytes are given back once: the next small message opens no window. The trailers come last.
+  socket.write(Buffer.concat([...encodeMessage([]), encodeFrame(FrameType.data, Flag.endStream, 1)]));
+  await seen.until(({ messages }) => messages.some((frame) => frame.startsWith('1 5 ')));
+  expect(seen.messages.filter((frame) => frame.startsWith('8 '))).toHaveLength(3);
 });
 
 test.each([

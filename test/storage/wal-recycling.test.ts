@@ -18,6 +18,22 @@ function write(group: WalWrite['group'], entries: readonly Entry[]): WalWrite {
 }
 
 describe('files of the write-ahead log', () => {
+  it('are synced piece by piece when they are made in the background, and once at a start', async () => {
+    const fixture = new Fixture(1, { walFileBytes: 3 << 20, walFiles: 4 });
+    const steps = new Map<string, string[]>();
+    fixture.disk.intercept = ({ kind, path }) => {
+      if (path.endsWith('.wal') && (kind === 'write' || kind === 'sync')) steps.set(path, [...(steps.get(path) ?? []), kind]);
+      return undefined;
+    };
+    const storage = await fixture.open();
+    await storage.openLog(committing, settings, REPLICA);
+    // More than one file holds, so the second is complete afterwards.
+    for (const entry of chainOf(32, { bytes: 100_000 })) await storage.wal.append([write(committing, [entry])]);
+    const [first, next] = steps.values();
+    expect(first?.slice(0, 4)).toEqual(['write', 'write', 'write', 'sync']);
+    expect(next?.slice(0, 6)).toEqual(['write', 'sync', 'write', 'sync', 'write', 'sync']);
+  });
+
   // Groups that lost their majority keep what they appended, uncommitted, for as long as that lasts.
   it.each(seeds([23, 24], 3))('stay few while what is uncommitted fills whole ones, seed %i', async (seed) => {
     const random = seeded(seed);
