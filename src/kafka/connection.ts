@@ -30,6 +30,9 @@ export class KafkaConnection {
   readonly #frames: Frames;
   readonly #maxBytes: number;
   readonly #maxIdleMs: number;
+  /** The rest of a read that brought more requests than there is room for. The socket is paused until it is taken. */
+  #unread: Buffer | undefined;
+  #nextRead: NodeJS.Immediate | undefined;
   #isCorked = false;
   /** Nothing more is read. */
   #isEnding = false;
@@ -47,6 +50,7 @@ export class KafkaConnection {
       listener,
       host: socket.remoteAddress ?? '',
       answer: (parts, sent) => this.#send(parts, sent),
+      unanswered: () => this.#settleSoon(),
       failed: (error) => {
         this.#refuse(error);
         socket.destroySoon();
@@ -67,9 +71,14 @@ export class KafkaConnection {
   }
 
   #read(chunk: Buffer): void {
-    if (this.#isEnding) return;
+    if (this.#isEnding || this.#socket.destroyed) return;
     try {
-      this.#frames.add(chunk, (frame) => this.#session.receive(frame));
+      const taken = this.#frames.add(chunk, (frame) => {
+        this.#session.receive(frame);
+        return !this.#isFull;
+      });
+      if (taken === chunk.length) this.#unread = undefined;
+      else this.#unread = chunk === this.#unread ? chunk.subarray(taken) : Buffer.from(chunk.subarray(taken));
     } catch (error) {
       this.#refuse(error);
       return;
@@ -89,30 +98,43 @@ export class KafkaConnection {
   /** A client that sends faster than it can be served, or reads no answers, waits. Nobody else does. */
   #flow(): void {
     if (this.#isEnding) return;
-    const { pending, pendingBytes } = this.#session;
-    const isFull = pending >= MAX_PENDING || pendingBytes > this.#maxBytes || this.#socket.writableNeedDrain;
-    if (isFull === this.#socket.isPaused()) return;
-    if (isFull) this.#socket.pause();
-    else this.#socket.resume();
+    const unread = this.#unread;
+    const isFull = this.#isFull;
+    if (isFull || unread !== undefined) this.#socket.pause();
+    else if (this.#socket.isPaused()) this.#socket.resume();
+    if (isFull || unread === undefined) return;
+    // After other connections have had their turn.
+    this.#nextRead ??= setImmediate(() => {
+      this.#nextRead = undefined;
+      this.#read(unread);
+    });
   }
 
-  /** Answers of one turn leave in one write. */
+  get #isFull(): boolean {
+    const { pending, pendingBytes } = this.#session;
+    return pending >= MAX_PENDING || pendingBytes > this.#maxBytes || this.#socket.writableNeedDrain;
+  }
+
   #send(parts: readonly Uint8Array[], sent: () => void): void {
-    const socket = this.#socket;
-    if (!this.#isCorked) {
-      this.#isCorked = true;
-      socket.cork();
-      this.#options.operations.broker.environment.soon(() => {
-        this.#isCorked = false;
-        socket.uncork();
-        this.#flow();
-        if (this.pending > 0) return;
-        if (this.#isEnding) socket.destroySoon();
-        else this.#options.quiet();
-      });
-    }
+    this.#settleSoon();
     const last = parts.length - 1;
-    for (let at = 0; at <= last; at++) socket.write(parts[at] as Uint8Array, at === last ? sent : undefined);
+    for (let at = 0; at <= last; at++) this.#socket.write(parts[at] as Uint8Array, at === last ? sent : undefined);
+  }
+
+  /** A request is done. The answers of this turn leave in one write, and make room for more requests. */
+  #settleSoon(): void {
+    if (this.#isCorked) return;
+    const socket = this.#socket;
+    this.#isCorked = true;
+    socket.cork();
+    this.#options.operations.broker.environment.soon(() => {
+      this.#isCorked = false;
+      socket.uncork();
+      this.#flow();
+      if (this.pending > 0) return;
+      if (this.#isEnding) socket.destroySoon();
+      else this.#options.quiet();
+    });
   }
 
   /** What came before is still answered, if the client takes it soon. */

@@ -26,8 +26,11 @@ export class Frames {
     return this.#held > 0;
   }
 
-  /** Passes on a copy of each frame that these bytes complete, without its length. @throws MalformedMessageError, and what `check` throws */
-  add(chunk: Buffer, receive: (frame: Buffer) => void): void {
+  /**
+   * Passes on a copy of each frame that these bytes complete, without its length, until `receive` returns false. Returns how many bytes it took.
+   * @throws MalformedMessageError, and what `check` throws
+   */
+  add(chunk: Buffer, receive: (frame: Buffer) => boolean): number {
     for (let at = 0; at < chunk.length; ) {
       const hasLength = this.#held === 0 && at + LENGTH_BYTES <= chunk.length;
       at += this.#fill(chunk, at, hasLength ? this.#sizeAt(chunk, at) : this.#size());
@@ -35,9 +38,10 @@ export class Frames {
       if (this.#held === this.#size()) {
         this.#frame = NOTHING;
         this.#held = 0;
-        receive(frame.subarray(LENGTH_BYTES));
+        if (!receive(frame.subarray(LENGTH_BYTES))) return at;
       } else if (this.#held >= HEAD_BYTES) this.#check(frame.subarray(LENGTH_BYTES, HEAD_BYTES));
     }
+    return chunk.length;
   }
 
   /** The size of the next frame, as far as it is known. */
@@ -56,7 +60,8 @@ export class Frames {
     const count = Math.min(size - this.#held, chunk.length - at);
     const held = this.#held + count;
     if (held > this.#frame.length) {
-      const larger = Buffer.allocUnsafe(Math.min(size, GROWTH * held));
+      // Batches stay in memory for long, and each would keep a whole pool of Node's alive.
+      const larger = Buffer.allocUnsafeSlow(Math.min(size, GROWTH * held));
       this.#frame.copy(larger, 0, 0, this.#held);
       this.#frame = larger;
     }

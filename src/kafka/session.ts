@@ -20,6 +20,8 @@ export interface SessionOptions {
   readonly host: string;
   /** Takes one answer, with the length before it. `sent` is to be called when nobody looks at its bytes any more. */
   readonly answer: (parts: readonly Uint8Array[], sent: () => void) => void;
+  /** A request is done that gets no answer (acks=0). */
+  readonly unanswered?: () => void;
   /** The connection is to end after the answers that were given: a request is refused that nobody waits for, or we can't answer, which is a defect. */
   readonly failed: (error: unknown) => void;
 }
@@ -182,6 +184,7 @@ export class KafkaSession implements SessionState {
         for (const release of afterwards) release();
       };
       if (response instanceof Error) this.#fail(response);
+      else if (response.length === 0) this.#options.unanswered?.();
       if (this.#isClosed || response instanceof Error || response.length === 0) sent();
       else this.#options.answer(response, sent);
     }

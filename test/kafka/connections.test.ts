@@ -1,8 +1,10 @@
 /** Real connections whose clients do what they should not: their end is quick, and nobody else notices. */
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { ServedOperations } from '../../src/broker/operations/served.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
+import { produce } from '../../src/kafka/api/produce.ts';
 import { KafkaProtocol } from '../../src/kafka/protocol.ts';
+import { KafkaSession } from '../../src/kafka/session.ts';
 import type { Ports } from '../../src/port/port.ts';
 import { contextOf } from '../broker/handlers.ts';
 import { ManualEnvironment } from '../broker/manual-environment.ts';
@@ -14,10 +16,13 @@ const MAX_REQUEST_BYTES = 1 << 20;
 let ports: Ports;
 let port: number;
 let log: Heard;
+/** Requests of an API that succeeded. */
+let counted: (api: string) => number | undefined;
 
 async function open(...settings: string[]): Promise<void> {
   log = new Heard();
   const broker = contextOf([], new ManualEnvironment(), [`socket.request.max.bytes=${MAX_REQUEST_BYTES}`, ...settings]);
+  counted = (api) => broker.requests.methods.get(`Kafka/${api}`)?.succeeded;
   const operations = Promise.resolve({ broker } as unknown as ServedOperations);
   ({ ports, port } = await portWith({ log, protocols: ({ name }) => [new KafkaProtocol({ listener: name, operations, log })] }));
 }
@@ -96,4 +101,31 @@ it('a client that never reads is read no more, and others are answered', async (
   const other = new Caller(port, asks(2));
   await other.hears(answerTo(2));
   deaf.socket.destroy();
+});
+
+it('goes on reading after a burst of requests that get no answer', async () => {
+  const unanswered = framed(frameOf(produce, 3, { correlationId: 0, clientId: 'test' }, { acks: 0, timeoutMs: 0, topicData: [] }));
+  const caller = new Caller(port, unanswered.repeat(500));
+  await vi.waitUntil(() => counted('Produce') === 500, 20_000);
+  caller.socket.write(asks(7), 'latin1');
+  await caller.hears(answerTo(7));
+  caller.socket.end(unanswered.repeat(500), 'latin1');
+  await caller.closed;
+  expect(counted('Produce')).toBe(1000);
+});
+
+it('holds at most 100 requests of a connection, however many one read brings, and answers all', async () => {
+  const { receive } = KafkaSession.prototype;
+  let most = 0;
+  const spy = vi.spyOn(KafkaSession.prototype, 'receive').mockImplementation(function (this: KafkaSession, frame) {
+    receive.call(this, frame);
+    most = Math.max(most, this.pending);
+  });
+  onTestFinished(() => spy.mockRestore());
+  // Two connections, since each read overwrites what the other has not copied.
+  const callers = [new Caller(port, asks(1)), new Caller(port, asks(1))];
+  await Promise.all(callers.map((caller) => caller.hears(answerTo(1))));
+  for (const [at, { socket }] of callers.entries()) socket.write(asks(2).repeat(999) + asks(250 + at), 'latin1');
+  await Promise.all(callers.map((caller, at) => caller.hears(answerTo(250 + at))));
+  expect([most, counted('ApiVersions')]).toEqual([100, 2002]);
 });

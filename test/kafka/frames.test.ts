@@ -16,9 +16,11 @@ test('requests arrive whole and in order, however the bytes are cut', () => {
       const frames = new Frames(300, () => {});
       const received: Buffer[] = [];
       const bytes = Buffer.concat(sent.flatMap((request) => [lengthOf(request.length), request]));
-      lendInPieces(bytes, sizes, (piece) => frames.add(piece, (frame) => received.push(frame)));
+      lendInPieces(bytes, sizes, (piece) => frames.add(piece, (frame) => received.push(frame) > 0));
       expect(received.map((frame) => frame.toString('hex'))).toEqual(sent.map((request) => Buffer.from(request).toString('hex')));
       expect(frames.isHalf).toBe(false);
+      // A batch that is kept holds no memory but its own request's.
+      for (const frame of received) expect(frame.buffer.byteLength).toBe(4 + frame.length);
     }),
   );
 });
@@ -27,7 +29,7 @@ test.each([1, 8])('in pieces of %i bytes, a length is checked at once, and so ar
   const heads: string[] = [];
   const add = (bytes: Buffer) => {
     const frames = new Frames(300, (head) => heads.push(head.toString()));
-    lendInPieces(bytes, [size], (piece) => frames.add(piece, () => {}));
+    lendInPieces(bytes, [size], (piece) => frames.add(piece, () => true));
     return frames.isHalf;
   };
   expect(() => add(lengthOf(301))).toThrow('socket.request.max.bytes=300');
@@ -38,10 +40,10 @@ test.each([1, 8])('in pieces of %i bytes, a length is checked at once, and so ar
 
 test('memory grows with what has come, not with what is announced or with the number of pieces', () => {
   const bytes = Buffer.concat([lengthOf(100 << 20), Buffer.alloc(100_000)]);
-  const allocate = vi.spyOn(Buffer, 'allocUnsafe');
+  const allocate = vi.spyOn(Buffer, 'allocUnsafeSlow');
   onTestFinished(() => allocate.mockRestore());
   const frames = new Frames(100 << 20, () => {});
-  lendInPieces(bytes, [100], (piece) => frames.add(piece, () => {}));
+  lendInPieces(bytes, [100], (piece) => frames.add(piece, () => true));
   const allocated = allocate.mock.calls.reduce((sum, [size]) => sum + size, 0);
   expect(allocated).toBeGreaterThanOrEqual(bytes.length);
   expect(allocated).toBeLessThan(10 * bytes.length);
