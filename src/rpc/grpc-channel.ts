@@ -10,7 +10,7 @@ import type { CallOptions, Connect, RpcChannel, RpcStream, StreamOptions, Stream
 const KEEPALIVE_MS = 4_000;
 const KEEPALIVE_TIMEOUT_MS = 4_000;
 /** What the system has to make a connection, before another one is begun. */
-const CONNECT_TIMEOUT_MS = 4_000;
+export const CONNECT_TIMEOUT_MS = 4_000;
 /** A broker that restarts is back within a second; it is found again as fast. */
 const MIN_RECONNECT_MS = 50;
 const MAX_RECONNECT_MS = 1_000;

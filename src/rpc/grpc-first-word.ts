@@ -37,7 +37,8 @@ export class FirstWord {
     return plain;
   }
 
-  private await(socket: Socket): void {
+  /** Closes a connection that was just made if the peer stays silent. */
+  await(socket: Socket): void {
     this.made.add(socket);
     const deadline = setTimeout(() => {
       if (!isSilent(socket)) return;

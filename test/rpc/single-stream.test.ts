@@ -259,6 +259,46 @@ test('an idle connection sends pings', async () => {
   channel.stream(Raft.method.exchange, got, {});
   const socket = await taken.promise;
   socket.read();
+  socket.write(SETTINGS);
+  const heard = new Collector<Buffer>();
+  socket.on('data', (bytes: Buffer) => heard.message(bytes)).resume();
+  await heard.until(({ messages }) => Buffer.concat(messages).includes(':path'));
+  const before = heard.messages.length;
   vi.advanceTimersByTime(PING_MS);
-  expect(await once(socket.resume(), 'data')).toEqual([encodeFrame(FrameType.ping, 0, 0, Buffer.alloc(8))]);
+  await heard.until(({ messages }) => messages.length > before);
+  expect(heard.messages.at(-1)).toEqual(encodeFrame(FrameType.ping, 0, 0, Buffer.alloc(8)));
 });
+
+test('a connection that a busy peer has not answered yet goes to the next stream', async () => {
+  const late = await serve(lean);
+  const taken = Promise.withResolvers<Socket>();
+  const { channel, open, server } = await serve(raw(taken.resolve));
+  const first = new Collector<PeerFrame>();
+  channel.stream(Raft.method.exchange, first, {}).cancel();
+  channel.stream(Raft.method.exchange, first, {});
+  const socket = await taken.promise;
+  const opened = open();
+  socket.pipe(socketTo(late.channel.address)).pipe(socket);
+  await opened;
+  expect([server.connections, late.contexts.length, first.closes.length]).toEqual([1, 1, 2]);
+});
+
+test.each(['its patience ends', 'the channel is closed', 'the answer comes for nobody'])(
+  'such a connection is closed when %s',
+  async (when) => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] });
+    const taken = Promise.withResolvers<Socket>();
+    const { channel, got } = await serve(raw(taken.resolve));
+    onTestFinished(() => void vi.useRealTimers());
+    const stream = channel.stream(Raft.method.exchange, got, {});
+    const socket = (await taken.promise).resume();
+    if (when === 'its patience ends') vi.advanceTimersByTime(4_000);
+    else if (when === 'the channel is closed') channel.close();
+    else {
+      stream.cancel();
+      socket.write(SETTINGS);
+    }
+    await Promise.all([once(socket, 'close'), got.until(isClosed)]);
+    expect(got.closes).toMatchObject([{ code: 'NETWORK_EXCEPTION' }]);
+  },
+);

@@ -1,51 +1,42 @@
 /** The caller's side: a connection for each stream. If the other side is an ordinary gRPC server or a proxy, the stream goes over grpc-js. */
-import { connect } from 'node:net';
+import type { Socket } from 'node:net';
 import type { DescMethod, Message } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
 import { grpcConnect } from '../grpc-channel.ts';
 import { codecFor, type MessageCodec } from '../grpc-codec.ts';
 import { fromTrailers } from '../grpc-errors.ts';
 import { type Connect, methodKey, type RpcChannel, type RpcStream, type StreamOptions, type StreamReceiver } from '../types.ts';
-import { Connection, PREFACE } from './connection.ts';
+import { Connection } from './connection.ts';
+import { Dialer } from './dialer.ts';
 import { malformed } from './frames.ts';
 
-/** Opens channels for Raft's streams. Addresses are `host:port`. */
+/** Opens channels for Raft's streams, which open one at a time. Addresses are `host:port`. */
 export const singleStreamConnect: Connect = (address) => {
   const grpc = grpcConnect(address);
   const streams = new Set<CallerStream>();
-  let isClosed = false;
+  let dialer = Dialer.to(address);
   return {
     address,
     unary: (method, request, options) => grpc.unary(method, request, options),
     stream(method, receiver, options) {
-      const target = targetOf(address);
-      // grpc-js says what is wrong in both cases.
-      if (isClosed || target === undefined) return grpc.stream(method, receiver, options);
+      // The channel is closed, or its address is bad: grpc-js says which.
+      if (dialer === undefined) return grpc.stream(method, receiver, options);
       const released = (): void => void streams.delete(stream);
-      const stream = new CallerStream({ target, grpc, method, receiver: receiver as StreamReceiver<Message>, options, released });
+      const stream = new CallerStream({ dialer, grpc, method, receiver: receiver as StreamReceiver<Message>, options, released });
       streams.add(stream);
       return stream;
     },
     close() {
-      isClosed = true;
+      dialer?.close();
+      dialer = undefined;
       for (const stream of streams) stream.cancel();
       grpc.close();
     },
   };
 };
 
-interface Target {
-  readonly host: string;
-  readonly port: number;
-}
-
-function targetOf(address: string): Target | undefined {
-  const [, host, port] = /^\[?([\w.:%-]+?)\]?:(\d+)$/.exec(address) ?? [];
-  return host !== undefined && Number(port) < 2 ** 16 ? { host, port: Number(port) } : undefined;
-}
-
 interface Call {
-  readonly target: Target;
+  readonly dialer: Dialer;
   readonly grpc: RpcChannel;
   readonly method: DescMethod;
   readonly receiver: StreamReceiver<Message>;
@@ -57,7 +48,7 @@ interface Call {
 class CallerStream implements RpcStream<Message> {
   readonly #call: Call;
   readonly #input: MessageCodec;
-  readonly #connection: Connection;
+  #connection: Connection | undefined;
   /** What the caller asked for before the other side sent its settings. */
   #early: (() => void)[] | undefined = [];
   #overGrpc: RpcStream<Message> | undefined;
@@ -65,11 +56,17 @@ class CallerStream implements RpcStream<Message> {
   #isClosed = false;
 
   constructor(call: Call) {
-    const { target, grpc, method, receiver } = call;
-    const output = codecFor(method.output);
-    const socket = connect({ ...target, noDelay: true }, () => this.#connection.start(PREFACE));
     this.#call = call;
-    this.#input = codecFor(method.input);
+    this.#input = codecFor(call.method.input);
+    call.dialer.dial({
+      answered: (socket) => (this.#isClosed ? socket.destroy() : this.#read(socket)),
+      failed: (error) => this.#close(error),
+    });
+  }
+
+  #read(socket: Socket): void {
+    const { grpc, method, receiver } = this.#call;
+    const output = codecFor(method.output);
     this.#connection = new Connection(socket, grpc.address, {
       settings: (isSingleStream) => this.#begin(isSingleStream),
       headers: (headers, isLast) => isLast && this.#close(fromTrailers(headers, grpc.address)),
@@ -78,12 +75,13 @@ class CallerStream implements RpcStream<Message> {
       drained: () => receiver.drained(),
       failed: (error) => this.#close(error),
     });
+    this.#connection.start();
   }
 
   send(message: Message, sent?: () => void): boolean {
     if (this.#overGrpc !== undefined) return this.#overGrpc.send(message, sent);
     if (this.#isEnded || this.#isClosed) return true;
-    if (this.#early === undefined) return this.#connection.sendMessage(this.#input, message, sent);
+    if (this.#early === undefined) return this.#connection?.sendMessage(this.#input, message, sent) ?? true;
     this.#early.push(() => this.send(message, sent));
     return false;
   }
@@ -93,7 +91,7 @@ class CallerStream implements RpcStream<Message> {
     else if (this.#overGrpc !== undefined) this.#overGrpc.end();
     else if (!this.#isEnded) {
       this.#isEnded = true;
-      this.#connection.sendEnd();
+      this.#connection?.sendEnd();
     }
   }
 
@@ -109,9 +107,9 @@ class CallerStream implements RpcStream<Message> {
     const { grpc, method, receiver, options, released } = this.#call;
     if (isSingleStream) {
       const request = { ':method': 'POST', ':scheme': 'http', ':path': `/${methodKey(method)}`, ':authority': grpc.address };
-      this.#connection.sendHeaders({ ...request, 'content-type': 'application/grpc', te: 'trailers', ...options.headers }, false);
+      this.#connection?.sendHeaders({ ...request, 'content-type': 'application/grpc', te: 'trailers', ...options.headers }, false);
     } else {
-      this.#connection.destroy();
+      this.#connection?.destroy();
       released();
       this.#overGrpc = grpc.stream(method, receiver, options);
     }
@@ -122,7 +120,7 @@ class CallerStream implements RpcStream<Message> {
   #close(error: Error | undefined): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#connection.destroy();
+    this.#connection?.destroy();
     this.#call.released();
     // Not from within the receiver's own call of `cancel`.
     queueMicrotask(() => this.#call.receiver.closed(error));

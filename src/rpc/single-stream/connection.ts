@@ -42,6 +42,8 @@ export const SETTINGS = encodeFrame(
     setting(Setting.maxFrameSize, MAX_DATA_BYTES),
   ]),
 );
+export const SERVER_GREETING = Buffer.concat([SETTINGS, windowUpdate(StreamId.connection, WINDOW_BYTES - DEFAULT_WINDOW_BYTES)]);
+export const CALLER_GREETING = Buffer.concat([PREFACE, SERVER_GREETING]);
 
 export const PING_MS = 2_000;
 /** A connection ends after so many pings without a byte (hazard B18). Counting pings, not time, keeps a pause of this process from ending it. */
@@ -75,16 +77,15 @@ export class Connection {
     this.#events = events;
     const pings = setInterval(() => this.#ping(), PING_MS).unref();
     socket.on('drain', () => this.#events?.drained());
-    socket.on('error', (error: NodeJS.ErrnoException) => this.#lost(error.message || String(error.code)));
+    socket.on('error', (error) => this.#lost(error.message));
     socket.once('close', () => {
       clearInterval(pings);
       this.#lost('the connection was closed');
     });
   }
 
-  /** Greets the other side and starts to read. The socket must be connected. */
-  start(preface = Buffer.alloc(0)): void {
-    this.#socket.write(Buffer.concat([preface, SETTINGS, windowUpdate(StreamId.connection, WINDOW_BYTES - DEFAULT_WINDOW_BYTES)]));
+  /** Starts to read. The greeting must have been sent. */
+  start(): void {
     const decoder = new FrameDecoder({
       message: (bytes) => this.#message(bytes),
       control: (type, flags, payload) => this.#control(type, flags, payload),
@@ -160,7 +161,7 @@ export class Connection {
 
   #ping(): void {
     if (++this.#silentPings > MAX_SILENT_PINGS) this.#lost('it does not answer');
-    else if (!this.#socket.connecting) this.#write(encodeFrame(FrameType.ping, 0, StreamId.connection, Buffer.alloc(8)));
+    else this.#write(encodeFrame(FrameType.ping, 0, StreamId.connection, Buffer.alloc(8)));
   }
 
   #write(frame: Buffer): void {
@@ -168,7 +169,7 @@ export class Connection {
   }
 
   #lost(why: string): void {
-    this.#fail(new FlotillaError('NETWORK_EXCEPTION', `${this.#peer} can't be reached: ${why}`));
+    this.#fail(outOfReach(this.#peer, why));
   }
 
   #fail(error: Error): void {
@@ -176,6 +177,10 @@ export class Connection {
     this.destroy();
     events?.failed(error);
   }
+}
+
+export function outOfReach(peer: string, why: string): FlotillaError {
+  return new FlotillaError('NETWORK_EXCEPTION', `${peer} can't be reached: ${why}`);
 }
 
 function setting(id: number, value: number): Buffer {

@@ -21,6 +21,8 @@ export const MAX_DATA_BYTES = 2 ** 24 - 1;
 const MAX_CONTROL_BYTES = 16_384;
 /** A smaller message is copied into one buffer, which costs less than writing its parts. */
 const COPIED_BYTES = 4096;
+/** A larger message may hold entries. Those stay in memory for long, and each would keep a whole pool of Node's alive. */
+const POOLED_BYTES = 128;
 
 export function encodeFrame(type: number, flags: number, stream: number, payload: Uint8Array = Buffer.alloc(0)): Buffer {
   const frame = Buffer.allocUnsafe(HEADER_BYTES + payload.length);
@@ -142,7 +144,7 @@ class Field {
   filled = 0;
 
   constructor(length: number) {
-    this.bytes = Buffer.allocUnsafe(length);
+    this.bytes = length < POOLED_BYTES ? Buffer.allocUnsafe(length) : Buffer.allocUnsafeSlow(length);
   }
 
   get isWhole(): boolean {

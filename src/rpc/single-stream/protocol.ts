@@ -9,7 +9,7 @@ import { codecFor, type MessageCodec } from '../grpc-codec.ts';
 import { crashOnInvariant, logFailedCall, toTrailers } from '../grpc-errors.ts';
 import type { GrpcOptions } from '../grpc-server.ts';
 import type { RpcStream, StreamReceiver } from '../types.ts';
-import { Connection, PREFACE, SETTINGS } from './connection.ts';
+import { Connection, PREFACE, SERVER_GREETING, SETTINGS } from './connection.ts';
 import { malformed } from './frames.ts';
 import type { Headers } from './headers.ts';
 
@@ -31,6 +31,7 @@ export class SingleStreamProtocol implements Protocol {
 
   take(socket: Socket): void {
     socket.read(PREFACE.length);
+    socket.write(SERVER_GREETING);
     const stream = new ServedStream(socket, this.#options);
     this.#streams.add(stream);
     socket.once('close', () => this.#streams.delete(stream));
