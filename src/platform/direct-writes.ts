@@ -33,9 +33,10 @@ export class DirectWrites {
     fs.write(fd, stage, 0, bytes.length, position, (error, count) => {
       this.#stages.push(stage);
       // The disk needs another alignment, and nothing was written. Every other error is final (hazard B25).
-      this.#isSupported = error?.code !== 'EINVAL';
-      if (this.#isSupported) done(error, count);
-      else done(null, 0);
+      if (error?.code === 'EINVAL') {
+        this.#isSupported = false;
+        done(null, 0);
+      } else done(error, count);
     });
   }
 }

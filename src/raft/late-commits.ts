@@ -1,5 +1,5 @@
 /** Followers learn of a commit from the next entries. If none come for a few milliseconds, the commit gets a message of its own. */
-import type { Environment } from '../base/environment.ts';
+import type { Environment, Timer } from '../base/environment.ts';
 import type { RaftReplica } from './replica.ts';
 import type { TurnLoop } from './turn-loop.ts';
 
@@ -9,7 +9,7 @@ export class LateCommits {
   readonly #loop: () => TurnLoop;
   /** Ordered by `dueMs`. `lastIndex` is where the leader's log ended when the wait began. */
   readonly #owed = new Map<RaftReplica, { readonly dueMs: number; readonly lastIndex: number }>();
-  #isArmed = false;
+  #timer: Timer | undefined;
 
   constructor(environment: Environment, delayMs: number, loop: () => TurnLoop) {
     this.#environment = environment;
@@ -23,16 +23,20 @@ export class LateCommits {
     if (this.#owed.get(replica)?.lastIndex === lastIndex) return;
     this.#owed.delete(replica);
     this.#owed.set(replica, { dueMs: this.#environment.monotonicMs() + this.#delayMs, lastIndex });
-    if (!this.#isArmed) this.#arm(this.#delayMs);
+    if (this.#timer === undefined) this.#arm(this.#delayMs);
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#owed.clear();
   }
 
   #arm(ms: number): void {
-    this.#isArmed = true;
-    this.#environment.after(ms, () => this.#loop().guard(() => this.#tell()));
+    this.#timer = this.#environment.after(ms, () => this.#loop().guard(() => this.#tell()));
   }
 
   #tell(): void {
-    this.#isArmed = false;
+    this.#timer = undefined;
     const nowMs = this.#environment.monotonicMs();
     for (const [replica, { dueMs, lastIndex }] of this.#owed) {
       if (dueMs > nowMs) {

@@ -71,6 +71,7 @@ class GroupHost implements RaftHost, ReplicaHost {
   readonly #heartbeats: Heartbeats;
   readonly #quiescence: Quiescence;
   readonly #loop: TurnLoop;
+  readonly #commits: LateCommits;
   readonly #catchUp: CatchUp;
   readonly #snapshots: SnapshotTransfer;
   readonly #repairs: Repairs;
@@ -106,13 +107,13 @@ class GroupHost implements RaftHost, ReplicaHost {
     });
     const throttle = new ByteRate(() => settings.throttledBytesPerSecond);
     this.#catchUp = new CatchUp({ scheduler: environment, log, settings, throttle });
-    const commits = new LateCommits(environment, settings.lateCommitMs, () => this.#loop);
+    this.#commits = new LateCommits(environment, settings.lateCommitMs, () => this.#loop);
     this.#loop = new TurnLoop({
       scheduler: environment,
       wal: storage.wal,
       outbox: new Outbox(transport, this.#heartbeats),
       catchUp: this.#catchUp,
-      commitOwed: (replica) => commits.add(replica),
+      commitOwed: (replica) => this.#commits.add(replica),
       snapshotWanted: (replica, to) => this.#snapshots.wanted(replica, to),
       fatal,
     });
@@ -345,6 +346,7 @@ class GroupHost implements RaftHost, ReplicaHost {
     for (const replica of replicas) this.#detach(replica);
     this.#snapshots.stop();
     this.#catchUp.stop();
+    this.#commits.stop();
     try {
       const closed = replicas.map((replica) => this.#settled(replica).then(() => replica.log.close()));
       await this.#waitToEnd('stop', undefined, Promise.all([...closed, Promise.allSettled(this.#closing.values())]));

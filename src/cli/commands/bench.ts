@@ -147,7 +147,7 @@ class Sending {
       () => {
         const now = performance.now();
         this.acknowledged++;
-        if (now >= this.#measureFrom) {
+        if ((this.#options.rate ? dueMs : now) >= this.#measureFrom) {
           this.#measured++;
           this.#latencies.record(now - dueMs);
         }
