@@ -1,16 +1,35 @@
 import { defineConfig } from 'vitest/config';
+import type { InlineConfig } from 'vitest/node';
+
+export const shared = {
+  exclude: ['test/docker/**', 'test/faults/**', 'test/kubernetes/real/**', 'test/languages/**', 'test/operations/**'],
+  setupFiles: ['test/seeds-setup.ts'],
+  // Generous, for busy machines: what hangs is found all the same.
+  testTimeout: 60_000,
+  hookTimeout: 60_000,
+  pool: 'forks',
+  // No module keeps state that a test could leave to the next; loading them anew for each file took a third of the time.
+  isolate: false,
+  maxWorkers: 3,
+} satisfies InlineConfig;
+
+/** These replace a module, which needs Vite's module runner. Node loads all others itself, which is a fifth faster. */
+const mocking = ['test/sim/claims.test.ts'];
 
 export default defineConfig({
   test: {
-    include: ['test/**/*.test.ts', 'examples/**/*.test.ts'],
-    exclude: ['test/docker/**', 'test/faults/**', 'test/kubernetes/real/**', 'test/languages/**', 'test/operations/**'],
-    setupFiles: ['test/seeds-setup.ts'],
-    // Generous, for busy machines: what hangs is found all the same.
-    testTimeout: 60_000,
-    hookTimeout: 60_000,
-    pool: 'forks',
-    // No module keeps state that a test could leave to the next; loading them anew for each file took a third of the time.
-    isolate: false,
-    maxWorkers: 3,
+    maxWorkers: shared.maxWorkers,
+    projects: [
+      { test: { ...shared, name: 'mocking', include: mocking } },
+      {
+        test: {
+          ...shared,
+          name: 'node',
+          include: ['test/**/*.test.ts', 'examples/**/*.test.ts'],
+          exclude: [...shared.exclude, ...mocking],
+          experimental: { viteModuleRunner: false, nodeLoader: false },
+        },
+      },
+    ],
   },
 });

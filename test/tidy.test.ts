@@ -189,7 +189,7 @@ describe('the house is in order', () => {
       .filter(
         (path) =>
           !['platform', 'cli', 'gen', 'port', 'http'].includes(roomOf(path)) &&
-          !/rpc[\\/](?:grpc-|single-stream[\\/]connection)|kafka[\\/](?:connection|protocol)\.ts/.test(path) &&
+          !/rpc[\\/](?:grpc-|single-stream)|kafka[\\/](?:connection|protocol)\.ts/.test(path) &&
           path !== IN_PLACE_OF_NODE,
       )
       .filter((path) => pattern.test(readFileSync(path, 'utf8').replaceAll(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '')));

@@ -13,7 +13,7 @@ export class Follower {
   take(delta: MetadataDelta): void {
     for (const { topicId } of delta.deletedTopics) {
       expect(this.#topics.delete(topicId)).toBe(true);
-      for (const of of [this.#leaders, this.#replicas]) for (const key of of.keys()) if (key.startsWith(topicId)) of.delete(key);
+      for (const map of [this.#leaders, this.#replicas]) for (const key of map.keys()) if (key.startsWith(topicId)) map.delete(key);
     }
     for (const topic of delta.createdTopics) {
       expect(this.#topics.has(topic.topicId)).toBe(false);
