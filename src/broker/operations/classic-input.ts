@@ -9,8 +9,12 @@ import type { ClassicGroupConfig } from '../config/groups.ts';
 /** Of one member: all that it says of itself, or its share. An entry of the log has room for it. */
 export const MAX_MEMBER_BYTES = 512 * 1024;
 const MAX_REBALANCE_TIMEOUT_MS = 86_400_000;
+/** Clients name a handful. The time to choose one grows with the square of their number. */
+const MAX_PROTOCOLS = 100;
+/** Other clients are told these names, in older versions as strings of at most 32,767 bytes. A character takes up to three. */
+const MAX_NAME_LENGTH = 10_000;
 
-/** One that may be kept: its bytes are no part of the message that they came with. Errors: INVALID_SESSION_TIMEOUT, INCONSISTENT_GROUP_PROTOCOL, MESSAGE_TOO_LARGE. */
+/** One that may be kept: its bytes are no part of the message that they came with. Errors: INVALID_SESSION_TIMEOUT, INCONSISTENT_GROUP_PROTOCOL, INVALID_REQUEST, MESSAGE_TOO_LARGE. */
 export function checkedJoin(join: ClassicJoin, { minSessionTimeoutMs, maxSessionTimeoutMs }: ClassicGroupConfig): ClassicJoin {
   const { sessionTimeoutMs, rebalanceTimeoutMs, protocolType, protocols } = join;
   if (sessionTimeoutMs < minSessionTimeoutMs || sessionTimeoutMs > maxSessionTimeoutMs) {
@@ -21,6 +25,11 @@ export function checkedJoin(join: ClassicJoin, { minSessionTimeoutMs, maxSession
   }
   if (protocolType === '' || protocols.length === 0)
     throw new FlotillaError('INCONSISTENT_GROUP_PROTOCOL', 'A member says of what type it is, and names a protocol at least.');
+  if (protocols.length > MAX_PROTOCOLS)
+    throw new FlotillaError('INCONSISTENT_GROUP_PROTOCOL', `A member names at most ${MAX_PROTOCOLS} protocols, not ${protocols.length}.`);
+  const names = [join.instanceId, join.clientId, protocolType, ...protocols.map(({ name }) => name)];
+  if (names.some(({ length }) => length > MAX_NAME_LENGTH))
+    throw new FlotillaError('INVALID_REQUEST', `A member's ids and protocol names have at most ${MAX_NAME_LENGTH} characters.`);
   const bytes = join.instanceId.length + bytesOf(join);
   if (bytes > MAX_MEMBER_BYTES) {
     throw new FlotillaError(

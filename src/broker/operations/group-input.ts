@@ -53,6 +53,7 @@ export function checkedMember(given: GivenMember, config: GroupConfig): MemberDe
   if (memberId === '') throw invalid('A member makes up its own id, such as a UUID: member_id is empty');
   for (const text of [memberId, instanceId, clientId, rack])
     if (text.length > MAX_MEMBER_TEXT_LENGTH) throw invalid(`Ids and racks of members have at most ${MAX_MEMBER_TEXT_LENGTH} characters`);
+  if (given.rebalanceTimeoutMs < 0) throw invalid(`rebalance_timeout_ms is ${given.rebalanceTimeoutMs}, and can't be negative`);
   if (subscription === undefined) throw invalid('A member joins with a subscription');
   return {
     ...{ memberId, instanceId, clientId, host, rack },

@@ -103,10 +103,13 @@ export function keptOf(member: Member, owned: readonly ConsumerAssignment[], gro
   return new Set([...member.held.keys()].filter(isKept));
 }
 
+/** Clients wrote these numbers, and the log can't hold a negative one. */
 function keysOf(assigned: readonly ConsumerAssignment[], { topicIds }: MetadataImage): PartitionKey[] {
   return assigned.flatMap(({ topic, partitions }) => {
     const topicId = topicIds.get(topic);
-    return topicId === undefined ? [] : partitions.map((partition) => partitionKey(topicId, partition));
+    return topicId === undefined
+      ? []
+      : partitions.filter((partition) => partition >= 0).map((partition) => partitionKey(topicId, partition));
   });
 }
 
