@@ -113,3 +113,14 @@ it('a consumer that stands where compaction left nothing is taken to the end by 
   const empty = readBatchHeader(answer?.responses[0]?.partitions[0]?.records?.[0] ?? new Uint8Array());
   expect([empty.recordCount, empty.baseOffset + empty.lastOffsetDelta]).toEqual([0, 2]);
 });
+
+it('a Fetch whose answer is full does not read its other partitions', async () => {
+  send();
+  await commit();
+  const partitions = new Array(100).fill({ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 << 20 });
+  const request = { maxWaitMs: 500, minBytes: 1, maxBytes: 1 << 20, isolationLevel: 0, topics: [{ topic: 'orders', partitions }] };
+  session.receive(frameOf(fetch, 12, { correlationId: ++sent, clientId: 'test' }, request));
+  await settled();
+  // Two batches fit, and the third shows that no more do.
+  expect([answers.length, replica.fakeLog.reads]).toEqual([2, 3]);
+});

@@ -175,6 +175,8 @@ class Pull<P extends FetchPosition> implements FetchesInHand {
     for (const one of this.partitions) {
       if (this.pendingBytes >= this.#maxBytes) return;
       if (this.#hasMore(one)) await this.#readFrom(one);
+      // Each further partition would read a batch only to drop it. But one huge batch must not keep the others out of an answer that has room.
+      if (one.isFull && 2 * this.pendingBytes >= this.#maxBytes) return;
     }
   }
 
