@@ -50,13 +50,17 @@ export class KafkaConnection {
       listener,
       host: socket.remoteAddress ?? '',
       answer: (parts, sent) => this.#send(parts, sent),
+      isBackedUp: () => socket.writableNeedDrain,
       unanswered: () => this.#settleSoon(),
       failed: (error) => {
         this.#refuse(error);
         socket.destroySoon();
       },
     });
-    socket.on('drain', () => this.#flow());
+    socket.on('drain', () => {
+      this.#session.resume();
+      this.#flow();
+    });
     socket.once('close', () => this.#session.close());
     socket.setTimeout(this.#maxIdleMs, () => this.#fallenSilent());
     borrowReads(socket, (chunk) => this.#read(chunk));
@@ -89,8 +93,8 @@ export class KafkaConnection {
   }
 
   #fallenSilent(): void {
-    // A request that takes long is not idleness.
-    if (this.#session.pending > 0) return;
+    // A request that takes long is not idleness, unless it waits for a client that takes no answers.
+    if (this.#session.pending > 0 && !this.#socket.writableNeedDrain) return;
     if (this.#frames.isHalf && !this.#isEnding) this.#refuse(new MalformedMessageError('a request of which the rest never came'));
     else this.#socket.destroy();
   }

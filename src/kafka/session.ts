@@ -20,6 +20,8 @@ export interface SessionOptions {
   readonly host: string;
   /** Takes one answer, with the length before it. `sent` is to be called when nobody looks at its bytes any more. */
   readonly answer: (parts: readonly Uint8Array[], sent: () => void) => void;
+  /** True while the client is behind with taking answers. {@link KafkaSession.resume} follows. */
+  readonly isBackedUp?: () => boolean;
   /** A request is done that gets no answer (acks=0). */
   readonly unanswered?: () => void;
   /** The connection is to end after the answers that were given: a request is refused that nobody waits for, or we can't answer, which is a defect. */
@@ -88,6 +90,11 @@ export class KafkaSession implements SessionState {
     this.#begin();
   }
 
+  /** The client has taken its answers. */
+  resume(): void {
+    this.#begin();
+  }
+
   /** The connection is gone. */
   close(): void {
     if (this.#isClosed) return;
@@ -118,7 +125,8 @@ export class KafkaSession implements SessionState {
   /** A batch more than a connection may have in flight would be refused: it waits here instead. */
   #mayBegin({ api, bytes }: Request): boolean {
     const last = this.#begun.at(-1);
-    if (last === undefined) return true;
+    // Only answers to Produce are sure to be small.
+    if (last === undefined) return api.key === produce.key || this.#options.isBackedUp?.() !== true;
     const areProduced = last.request.api.key === produce.key && api.key === produce.key;
     return areProduced && this.#begunBytes + bytes <= this.#options.operations.broker.config.queuedMaxRequestBytes;
   }

@@ -1,11 +1,15 @@
 /** Real connections whose clients do what they should not: their end is quick, and nobody else notices. */
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { ServedOperations } from '../../src/broker/operations/served.ts';
+import type { Partition } from '../../src/broker/partition/partition.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
+import { fetch } from '../../src/kafka/api/fetch.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
 import { KafkaProtocol } from '../../src/kafka/protocol.ts';
 import { KafkaSession } from '../../src/kafka/session.ts';
 import type { Ports } from '../../src/port/port.ts';
+import { batch, openPartition } from '../broker/batches.ts';
+import { FakeReplica } from '../broker/fake-replica.ts';
 import { contextOf } from '../broker/handlers.ts';
 import { ManualEnvironment } from '../broker/manual-environment.ts';
 import { Caller, Heard, portWith } from '../port/speaking.ts';
@@ -16,12 +20,17 @@ const MAX_REQUEST_BYTES = 1 << 20;
 let ports: Ports;
 let port: number;
 let log: Heard;
+let partitions: Partition[];
+/** Fetches whose records are still held. */
+let fetches: ReadonlySet<unknown>;
 /** Requests of an API that succeeded. */
 let counted: (api: string) => number | undefined;
 
 async function open(...settings: string[]): Promise<void> {
   log = new Heard();
-  const broker = contextOf([], new ManualEnvironment(), [`socket.request.max.bytes=${MAX_REQUEST_BYTES}`, ...settings]);
+  partitions = [];
+  const broker = contextOf(partitions, new ManualEnvironment(), [`socket.request.max.bytes=${MAX_REQUEST_BYTES}`, ...settings]);
+  fetches = broker.fetchLoad.streams;
   counted = (api) => broker.requests.methods.get(`Kafka/${api}`)?.succeeded;
   const operations = Promise.resolve({ broker } as unknown as ServedOperations);
   ({ ports, port } = await portWith({ log, protocols: ({ name }) => [new KafkaProtocol({ listener: name, operations, log })] }));
@@ -128,4 +137,34 @@ it('holds at most 100 requests of a connection, however many one read brings, an
   for (const [at, { socket }] of callers.entries()) socket.write(asks(2).repeat(999) + asks(250 + at), 'latin1');
   await Promise.all(callers.map((caller, at) => caller.hears(answerTo(250 + at))));
   expect([most, counted('ApiVersions')]).toEqual([100, 2002]);
+});
+
+/** A client that sends 60 fetches of 900 kB each, and reads no answer. */
+async function stalledConsumer(): Promise<Caller> {
+  const replica = new FakeReplica();
+  const partition = await openPartition(replica, new ManualEnvironment());
+  partitions.push(partition);
+  await partition.produce(batch(1, { value: 'v'.repeat(900_000) }), { acks: 'none', leaderEpoch: 0, deadlineMs: 1_000 });
+  replica.commitTo(replica.lastIndex);
+  const topics = [{ topic: 'orders', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 }] }];
+  const asked = { maxWaitMs: 0, minBytes: 1, maxBytes: 1, isolationLevel: 0, topics };
+  const caller = new Caller(port, framed(frameOf(fetch, 4, { correlationId: 1, clientId: 'test' }, asked)).repeat(60));
+  caller.socket.removeAllListeners('data').pause();
+  onTestFinished(() => void caller.socket.destroy());
+  await vi.waitUntil(() => fetches.size > 0, 20_000);
+  return caller;
+}
+
+it('reads no more records for a client that takes no answers, and goes on when it does', async () => {
+  const { socket } = await stalledConsumer();
+  expect(fetches.size).toBeLessThan(3);
+  socket.resume();
+  await vi.waitUntil(() => counted('Fetch') === 60 && fetches.size === 0, 20_000);
+});
+
+it('a client that takes no answers counts as idle', async () => {
+  await ports.close(0);
+  await open('connections.max.idle.ms=1000');
+  await stalledConsumer();
+  await vi.waitUntil(() => fetches.size === 0, 20_000);
 });
