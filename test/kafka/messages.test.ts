@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { listPartitionReassignments } from '../../src/kafka/api/list-partition-reassignments.ts';
 import { apis } from '../../src/kafka/apis.ts';
 import type { Codec } from '../../src/kafka/wire/codec.ts';
 import { MalformedMessageError, WireReader } from '../../src/kafka/wire/reader.ts';
@@ -63,4 +64,11 @@ describe.each(all)('%s', (_name, api) => {
       );
     }
   });
+});
+
+test('the limit on elements counts for all arrays of a message together', () => {
+  const { request } = listPartitionReassignments.codecs(0);
+  const topic = { name: 'orders', partitionIndexes: new Array(600_000).fill(0) };
+  const isRefused = (topics: unknown[]) => readOr(request, written(request, { timeoutMs: 0, topics })) instanceof MalformedMessageError;
+  expect([isRefused([topic]), isRefused([topic, topic])]).toEqual([false, true]);
 });

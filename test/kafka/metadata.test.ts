@@ -38,6 +38,13 @@ describe('Metadata', () => {
     expect(await named(12, null)).toEqual(['orders']);
   });
 
+  test('a topic is described once, however often it is asked for', async () => {
+    const { topics } = await caller.ask(metadata, 12, { topics: [{ name: 'orders' }, { name: 'orders' }] });
+    expect(topics).toHaveLength(1);
+    const byId = { name: null, topicId: topics[0]?.topicId };
+    expect((await caller.ask(metadata, 12, { topics: [byId, byId] })).topics).toHaveLength(1);
+  });
+
   // kafkajs takes a partition without a leader, of whatever topic, for a failure of the whole request.
   test.each([
     ['made', 'new', () => world.client.admin.createTopic({ name: 'new', partitions: 3 })],

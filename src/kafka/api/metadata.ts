@@ -87,14 +87,12 @@ async function topicsOf(
   if (topics === null || (call.version === 0 && topics.length === 0)) return allTopics(broker).map(view);
   if (call.version < 12 && topics.some(({ name, topicId }) => name === null || topicId !== NO_UUID))
     throw new FlotillaError('INVALID_REQUEST', 'Topics are asked for by their ids from version 12 on, before it by name.');
-  const names = topics.flatMap(({ name }) => name ?? []);
+  const names = [...new Set(topics.flatMap(({ name }) => name ?? []))];
+  const ids = new Set(topics.flatMap(({ name, topicId }) => (name === null ? [topicId] : [])));
   const named = allowAutoTopicCreation
     ? await autoCreateTopics(call.operations, call, names)
     : names.map((name) => topicAsked(broker, name));
-  return [
-    ...named.map((each) => namedView(each, view)),
-    ...topics.flatMap(({ name, topicId }) => (name === null ? [topicById(topicId, call, view)] : [])),
-  ];
+  return [...named.map((each) => namedView(each, view)), ...Array.from(ids, (topicId) => topicById(topicId, call, view))];
 }
 
 function namedView({ name, topic: image, error }: NamedTopic, view: (image: TopicImage) => TopicView): TopicView {

@@ -1,6 +1,6 @@
 /** Reads Kafka's primitive types off a request (protocol guide, "Protocol Primitive Types"). Every length is checked against what is there before memory is taken for it. */
 
-/** Kafka's own brokers refuse more, whatever the size of the request. */
+/** In all arrays of a message together: an element of a few bytes becomes an object many times that size. */
 const MAX_ELEMENTS = 1_000_000;
 const UUID_BYTES = 16;
 const TWO_32 = 2 ** 32;
@@ -13,6 +13,7 @@ export class MalformedMessageError extends Error {
 export class WireReader {
   readonly #bytes: Buffer;
   #at = 0;
+  #elements = 0;
 
   constructor(bytes: Buffer) {
     this.#bytes = bytes;
@@ -81,8 +82,10 @@ export class WireReader {
 
   /** So many elements follow, each of a byte at least. */
   elements(count: number): number {
-    if (count >= 0 && count <= Math.min(this.left, MAX_ELEMENTS)) return count;
-    throw new MalformedMessageError(`an array claims ${count} elements, and ${this.left} bytes follow`);
+    if (count < 0 || count > this.left) throw new MalformedMessageError(`an array claims ${count} elements, and ${this.left} bytes follow`);
+    this.#elements += count;
+    if (this.#elements > MAX_ELEMENTS) throw new MalformedMessageError(`arrays of more than ${MAX_ELEMENTS} elements in all`);
+    return count;
   }
 
   #take(length: number): number {
