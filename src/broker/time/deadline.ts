@@ -21,11 +21,29 @@ export async function within<T>(
   // Nobody may be listening any more when it aborts.
   aborted.catch(() => undefined);
   if (parent?.aborted) onParent();
-  else parent?.addEventListener('abort', onParent);
+  else if (parent !== undefined) listen(parent, onParent);
   try {
     return await Promise.race([work(controller.signal), aborted]);
   } finally {
     timer.cancel();
-    parent?.removeEventListener('abort', onParent);
+    if (parent !== undefined) unlisten(parent, onParent);
   }
+}
+
+/** Waits share one listener: a signal walks all its listeners to add another, and a request may wait for thousands of partitions. */
+const waits = new WeakMap<AbortSignal, Set<() => void>>();
+
+function abortWaits(this: AbortSignal): void {
+  for (const abort of waits.get(this) ?? []) abort();
+}
+
+function listen(signal: AbortSignal, abort: () => void): void {
+  waits.set(signal, (waits.get(signal) ?? new Set<() => void>()).add(abort));
+  signal.addEventListener('abort', abortWaits);
+}
+
+function unlisten(signal: AbortSignal, abort: () => void): void {
+  const all = waits.get(signal);
+  all?.delete(abort);
+  if (all?.size === 0) signal.removeEventListener('abort', abortWaits);
 }

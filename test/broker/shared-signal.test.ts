@@ -1,0 +1,19 @@
+import { getEventListeners } from 'node:events';
+import { expect, it } from 'vitest';
+import { within } from '../../src/broker/time/deadline.ts';
+import { ManualEnvironment } from './manual-environment.ts';
+
+it('waits under one signal share a listener, which ends them all and leaves with the last', async () => {
+  const environment = new ManualEnvironment();
+  const parent = new AbortController();
+  const listeners = () => getEventListeners(parent.signal, 'abort').length;
+  const wait = (work: Promise<void>) => within(environment, 1_000, parent.signal, 'waiting', () => work);
+  await wait(Promise.resolve());
+  expect(listeners()).toBe(0);
+  const waits = Array.from({ length: 3 }, () => wait(new Promise(() => {})).catch(({ code }) => code));
+  await wait(Promise.resolve());
+  expect(listeners()).toBe(1);
+  parent.abort();
+  expect(await Promise.all(waits)).toEqual(['ABORTED', 'ABORTED', 'ABORTED']);
+  expect(listeners()).toBe(0);
+});
