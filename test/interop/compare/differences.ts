@@ -3,6 +3,8 @@
 export interface Difference {
   /** Kafka's name of it; `*`: any. */
   readonly api: string;
+  /** The case. Default: any. */
+  readonly what?: string;
   /** The field, with `*` for any text. */
   readonly path: string;
   /** What each says; undefined: whatever it is. */
@@ -163,16 +165,49 @@ export const differences: readonly Difference[] = [
     flotilla: '"consumer"',
     reason: 'A group that only has offsets is told as one of consumers.',
   },
+  {
+    api: 'ConsumerGroupDescribe',
+    what: 'an empty group',
+    path: 'groups*',
+    reason: 'A group without members counts as a classic one, so DescribeGroups describes it. Clients ask that next.',
+  },
+  ...['ConsumerGroupHeartbeat', 'ConsumerGroupDescribe'].map((api) => ({
+    ...{ api, path: '*Epoch', kafka: '2', flotilla: '1' },
+    reason: 'The first epoch of a group is 1. In Kafka it is 2.',
+  })),
+  {
+    api: 'ConsumerGroupDescribe',
+    path: '*.subscribedTopicRegex',
+    kafka: '""',
+    flotilla: 'null',
+    reason: 'A member without a pattern has null, where Kafka sends an empty string.',
+  },
+  {
+    api: 'ConsumerGroupHeartbeat',
+    path: 'heartbeatIntervalMs',
+    kafka: '5000',
+    flotilla: '2000',
+    reason: 'By default, members send a heartbeat every 2 s. In Kafka they send one every 5 s.',
+  },
+  {
+    api: 'ConsumerGroupHeartbeat',
+    path: 'errorCode',
+    kafka: '42',
+    flotilla: '24',
+    reason: 'An empty group id gets INVALID_GROUP_ID, as in JoinGroup. Kafka answers INVALID_REQUEST.',
+  },
 ];
 
-export interface Found extends Required<Omit<Difference, 'reason' | 'isOfRun'>> {
-  readonly what: string;
-}
+export type Found = Required<Omit<Difference, 'reason' | 'isOfRun'>>;
 
 export function reasonFor(found: Found): Difference | undefined {
   return differences.find(
-    ({ api, path, kafka = found.kafka, flotilla = found.flotilla }) =>
-      matches(api, found.api) && matches(path, found.path) && matches(kafka, found.kafka) && matches(flotilla, found.flotilla),
+    ({ api, what = found.what, path, kafka = found.kafka, flotilla = found.flotilla }) =>
+      what === found.what &&
+      matches(api, found.api) &&
+      matches(path, found.path) &&
+      matches(kafka, found.kafka) &&
+      matches(flotilla, found.flotilla),
   );
 }
 

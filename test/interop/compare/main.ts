@@ -3,12 +3,15 @@
  *
  *     node test/interop/compare/main.ts --kafka HOST:PORT --flotilla HOST:PORT [--only API] [--table]
  *
- * Both are clusters of one broker, in which this makes topics and groups with names of its own. Exit code 1: a difference without a reason in
+ * Both are clusters of one broker, with the same `num.partitions` and `broker.rack`. This makes topics and groups in them, with names of its own.
+ * Exit code 1: a difference without a reason in
  * `differences.ts`, or a reason without a difference. `--table` prints the reasons as they stand in docs/kafka-compatibility.md.
  */
 import { setTimeout } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { apiVersions } from '../../../src/kafka/api/api-versions.ts';
+import { findCoordinator } from '../../../src/kafka/api/find-coordinator.ts';
+import { initProducerId } from '../../../src/kafka/api/init-producer-id.ts';
 import { metadata } from '../../../src/kafka/api/metadata.ts';
 import { apis } from '../../../src/kafka/apis.ts';
 import { NO_UUID } from '../../../src/kafka/wire/primitives.ts';
@@ -48,8 +51,18 @@ async function introduce(name: string, address: string): Promise<Cluster> {
   using socket = await KafkaSocket.open(address);
   const { apiKeys } = await socket.ask(apiVersions, 0, {});
   const { brokers } = await socket.ask(metadata, 1, { topics: [] });
+  await warmUp(socket);
   const versions = new Map(apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, [minVersion, maxVersion] as const]));
   return { name, address, versions, brokerId: brokers[0]?.nodeId ?? -1 };
+}
+
+/** A new Kafka refuses its first requests for a producer id and for a coordinator, while it prepares them. */
+async function warmUp(socket: KafkaSocket): Promise<void> {
+  for (const until = Date.now() + PATIENCE_MS; Date.now() < until; await setTimeout(200)) {
+    const producer = await socket.ask(initProducerId, 0, { transactionalId: null, transactionTimeoutMs: 60_000 });
+    const coordinator = await socket.ask(findCoordinator, 0, { key: prefix });
+    if (producer.errorCode === 0 && coordinator.errorCode === 0) return;
+  }
 }
 
 /** A connection for each question: some end it. */

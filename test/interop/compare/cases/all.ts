@@ -1,10 +1,20 @@
 /** The questions, in their order: later ones stand on what earlier ones made. */
 import type { Case } from '../case.ts';
 import { cluster } from './cluster.ts';
+import { consumerGroups } from './consumer-groups.ts';
 import { groups } from './groups.ts';
 import { records } from './records.ts';
 import { replicas } from './replicas.ts';
 import { settings } from './settings.ts';
 import { deletions, topics } from './topics.ts';
 
-export const cases: readonly Case[] = [...topics, ...settings, ...cluster, ...replicas, ...records, ...groups, ...deletions];
+export const cases: readonly Case[] = [
+  ...topics,
+  ...settings,
+  ...cluster,
+  ...replicas,
+  ...records,
+  ...groups,
+  ...consumerGroups,
+  ...deletions,
+];

@@ -4,6 +4,7 @@ import { initProducerId } from '../../../../src/kafka/api/init-producer-id.ts';
 import { listOffsets } from '../../../../src/kafka/api/list-offsets.ts';
 import { produce } from '../../../../src/kafka/api/produce.ts';
 import { NO_UUID } from '../../../../src/kafka/wire/primitives.ts';
+import { BatchField } from '../../../../src/record/batch.ts';
 import { forged, sampleBatch } from '../../../record/fixtures.ts';
 import { type Asked, asking, type Case } from '../case.ts';
 
@@ -56,7 +57,11 @@ const finding = (what: string, timestamp: number, { topic = topicOf, partition =
   }));
 
 const never = (asked: Asked) => asked.topic('never');
-const batch = sampleBatch();
+/** With today's times, since retention would delete older records in the middle of the run. */
+const batch = forged(sampleBatch(), (view) => {
+  const age = BigInt(Date.now()) - view.getBigInt64(BatchField.maxTimestamp);
+  for (const at of [BatchField.baseTimestamp, BatchField.maxTimestamp]) view.setBigInt64(at, view.getBigInt64(at) + age);
+});
 
 export const records: readonly Case[] = [
   asking(initProducerId, 'an idempotent producer', () => ({ transactionalId: null, transactionTimeoutMs: 60_000 })),

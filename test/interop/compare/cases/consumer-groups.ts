@@ -1,0 +1,31 @@
+/** Groups of KIP-848: a member joins, is described and leaves, and the usual mistakes. */
+import { consumerGroupDescribe } from '../../../../src/kafka/api/consumer-group-describe.ts';
+import { consumerGroupHeartbeat } from '../../../../src/kafka/api/consumer-group-heartbeat.ts';
+import type { Written } from '../../../../src/kafka/wire/codec.ts';
+import { type Asked, asking, type Case } from '../case.ts';
+
+const groupOf = (asked: Asked) => asked.topic('consumers', { each: true });
+
+const beating = (what: string, changes: Partial<Written<typeof consumerGroupHeartbeat.request>>): Case =>
+  asking(consumerGroupHeartbeat, what, (asked) => ({
+    ...{ groupId: groupOf(asked), memberId: 'first', memberEpoch: 0, instanceId: null, rackId: null, rebalanceTimeoutMs: 30_000 },
+    ...{ subscribedTopicNames: [`${asked.topic('a-topic')}-4`], serverAssignor: null, topicPartitions: [] },
+    ...changes,
+  }));
+
+const describing = (what: string, groupIdOf: (asked: Asked) => string): Case =>
+  asking(consumerGroupDescribe, what, (asked) => ({ groupIds: [groupIdOf(asked)], includeAuthorizedOperations: true }));
+
+export const consumerGroups: readonly Case[] = [
+  beating('joining', {}),
+  describing('a group with a member', groupOf),
+  beating('a stranger', { memberId: 'stranger', memberEpoch: 3 }),
+  beating('a group without a name', { groupId: '' }),
+  beating('an unknown assignor', { memberId: 'second', serverAssignor: 'never' }),
+  beating('joining without topics', { memberId: 'second', subscribedTopicNames: null }),
+  { ...beating('a broken pattern', { memberId: 'second', subscribedTopicRegex: '(' }), since: 1 },
+  beating('an epoch from the future', { memberEpoch: 99 }),
+  beating('leaving', { memberEpoch: -1 }),
+  describing('an empty group', groupOf),
+  describing('a group that does not exist', (asked) => asked.topic('never')),
+];
