@@ -75,7 +75,7 @@ function placed(image: MetadataImage, wanted: Wanted): Pick<CreateTopicRecord, '
 }
 
 function checkPlaces(what: string, brokers: readonly BrokerId[], replicas: number): void {
-  const twice = brokers.find((brokerId, at) => brokers.indexOf(brokerId) !== at);
+  const twice = brokers.toSorted((a, b) => a - b).find((brokerId, at, sorted) => sorted[at - 1] === brokerId);
   if (brokers.length === 0) throw refusal(`${what} needs at least one broker`);
   if (twice !== undefined) throw refusal(`${what} can't be on broker ${twice} twice`);
   if (brokers.length !== replicas) throw refusal(`${what} has ${brokers.length} replicas, and the partitions before it ${replicas}`);
