@@ -33,7 +33,8 @@ test('kcat makes a topic by its first record, produces with every codec and cons
 
 testAtLength('a group of two kcats loses its coordinator, and then a member', async () => {
   const [topic, group] = [fresh('kcat'), fresh('group')];
-  const member = () => open(['-G', group, '-X', 'auto.offset.reset=earliest', '-u', topic]);
+  // Without -E, kcat exits once it has lost each broker: it reconnects only to those that it needs, and counts the others as down.
+  const member = () => open(['-E', '-G', group, '-X', 'auto.offset.reset=earliest', '-u', topic]);
   await kcat(['-P', '-t', topic], 'first\n');
   await using staying = member();
   await using leaving = member();
