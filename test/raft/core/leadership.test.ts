@@ -315,6 +315,15 @@ describe('a group rests', () => {
     expect(sent(one.tick(), 'heartbeat')).toMatchObject([{ quiesce: false }, { quiesce: false }]);
   });
 
+  test('only after every member that is there has answered, though a majority has (B39)', () => {
+    const one = leading({ quiesceTicks: 3 });
+    ticksToRest(one, () => beat(one, 2), 6);
+    expect([one.core.quiesced, one.follower(3).silent]).toEqual([false, false]);
+    beat(one, 3);
+    one.tick();
+    expect(one.core.quiesced).toBe(true);
+  });
+
   test('until anybody asks anything of it', () => {
     const asks: ((one: OneCore) => void)[] = [
       ({ core }) => core.readIndex(1),
