@@ -21,27 +21,32 @@ ALL = [TopicPartition(TOPIC, each) for each in range(PARTITIONS)]
 failures = []
 
 
-class Admin(KafkaAdminClient):
-    """Repeats a call when a leader has just moved, which kafka-python leaves to its user."""
+class Admin:
+    """Repeats a call when a leader has just moved, with a new client: the old one would ask a group's former coordinator for ever."""
 
-    def __getattribute__(self, name):
-        found = super().__getattribute__(name)
-        if name.startswith("_") or not callable(found):
-            return found
+    def __init__(self):
+        self.client = KafkaAdminClient(bootstrap_servers=BOOTSTRAP)
 
+    def __getattr__(self, name):
         def call(*args, **options):
+            deadline = time.monotonic() + 120
             while True:
                 try:
-                    return found(*args, **options)
+                    return getattr(self.client, name)(*args, **options)
                 except KafkaError as error:
-                    if not error.retriable:
+                    if not error.retriable or time.monotonic() > deadline:
                         raise
                     time.sleep(0.1)
+                    self.renew()
 
         return call
 
+    def renew(self):
+        self.client.close()
+        self.client = KafkaAdminClient(bootstrap_servers=BOOTSTRAP)
 
-admin = Admin(bootstrap_servers=BOOTSTRAP)
+
+admin = Admin()
 
 
 def config(name):
@@ -171,7 +176,7 @@ def group():
     until("partitions for both members", lambda: first.owned and second.owned and len(first.owned | second.owned) == PARTITIONS, failures)
     writer = Writer()
     until("first records", lambda: len(read) > len(CODECS) * PER_CODEC, failures)
-    [coordinator] = admin._manager.run(admin._find_coordinator_ids, [TOPIC]).values()
+    [coordinator] = admin.client._manager.run(admin.client._find_coordinator_ids, [TOPIC]).values()
     ask(f"kill {coordinator}")
     before = len(writer.acknowledged)
     until("records after the kill", lambda: len(writer.acknowledged) > before + 200, failures)
@@ -211,5 +216,6 @@ def offsets():
 create_topic()
 produce_and_consume()
 group()
+admin.renew()
 offsets()
 admin.close()
