@@ -28,7 +28,12 @@ export const ErrorCodes = {
   UNKNOWN_MEMBER_ID: { code: 25, retriable: false },
   INVALID_SESSION_TIMEOUT: { code: 26, retriable: false },
   REBALANCE_IN_PROGRESS: { code: 27, retriable: false },
+  TOPIC_AUTHORIZATION_FAILED: { code: 29, retriable: false },
+  GROUP_AUTHORIZATION_FAILED: { code: 30, retriable: false },
+  CLUSTER_AUTHORIZATION_FAILED: { code: 31, retriable: false },
   INVALID_TIMESTAMP: { code: 32, retriable: false },
+  UNSUPPORTED_SASL_MECHANISM: { code: 33, retriable: false },
+  ILLEGAL_SASL_STATE: { code: 34, retriable: false },
   UNSUPPORTED_VERSION: { code: 35, retriable: false },
   TOPIC_ALREADY_EXISTS: { code: 36, retriable: false },
   INVALID_PARTITIONS: { code: 37, retriable: false },
@@ -41,9 +46,18 @@ export const ErrorCodes = {
   DUPLICATE_SEQUENCE_NUMBER: { code: 46, retriable: false },
   INVALID_PRODUCER_EPOCH: { code: 47, retriable: false },
   TRANSACTIONAL_ID_AUTHORIZATION_FAILED: { code: 53, retriable: false },
+  SECURITY_DISABLED: { code: 54, retriable: false },
   STORAGE_ERROR: { code: 56, retriable: true },
+  SASL_AUTHENTICATION_FAILED: { code: 58, retriable: false },
   UNKNOWN_PRODUCER_ID: { code: 59, retriable: false },
   REASSIGNMENT_IN_PROGRESS: { code: 60, retriable: true },
+  DELEGATION_TOKEN_AUTH_DISABLED: { code: 61, retriable: false },
+  DELEGATION_TOKEN_NOT_FOUND: { code: 62, retriable: false },
+  DELEGATION_TOKEN_OWNER_MISMATCH: { code: 63, retriable: false },
+  DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: { code: 64, retriable: false },
+  DELEGATION_TOKEN_AUTHORIZATION_FAILED: { code: 65, retriable: false },
+  DELEGATION_TOKEN_EXPIRED: { code: 66, retriable: false },
+  INVALID_PRINCIPAL_TYPE: { code: 67, retriable: false },
   NON_EMPTY_GROUP: { code: 68, retriable: false },
   GROUP_ID_NOT_FOUND: { code: 69, retriable: false },
   FENCED_LEADER_EPOCH: { code: 74, retriable: true },
@@ -60,6 +74,9 @@ export const ErrorCodes = {
   GROUP_SUBSCRIBED_TO_TOPIC: { code: 86, retriable: false },
   INVALID_RECORD: { code: 87, retriable: false },
   THROTTLING_QUOTA_EXCEEDED: { code: 89, retriable: true },
+  RESOURCE_NOT_FOUND: { code: 91, retriable: false },
+  DUPLICATE_RESOURCE: { code: 92, retriable: false },
+  UNACCEPTABLE_CREDENTIAL: { code: 93, retriable: false },
   INVALID_UPDATE_VERSION: { code: 95, retriable: false },
   FEATURE_UPDATE_FAILED: { code: 96, retriable: false },
   UNKNOWN_TOPIC_ID: { code: 100, retriable: true },
@@ -82,6 +99,10 @@ export const ErrorCodes = {
   LISTENER: { code: 1003, retriable: false },
   /** The application's own handler failed for a record. */
   HANDLER_FAILED: { code: 1004, retriable: false },
+  /** TLS could not be set up with the other side: one of the two does not accept the other's certificate, or does not speak TLS. */
+  SSL_HANDSHAKE_FAILED: { code: 1005, retriable: false },
+  /** The login of a gRPC stream ran out. A new stream logs in again. */
+  LOGIN_EXPIRED: { code: 1006, retriable: true },
 } as const satisfies Record<string, { code: number; retriable: boolean }>;
 
 export type ErrorCode = keyof typeof ErrorCodes;

@@ -10,6 +10,7 @@ import { nativeCompressions } from '../platform/compression-native.ts';
 import { WorkerCompute } from '../platform/compute.ts';
 import { crc32 } from '../platform/crc32.ts';
 import { nativeCrc32c } from '../platform/crc32c.ts';
+import { nodeCryptography } from '../platform/cryptography.ts';
 import { NodeDisk } from '../platform/disk.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 import { openFileLimit } from '../platform/limits.ts';
@@ -40,7 +41,8 @@ export async function composeBroker(
     openStateStore: async (path) => (await import('../platform/state-store.ts')).openLevelStore(path),
     connect: grpcConnect,
     // Each lane has a connection of its own, so that heartbeats don't wait behind appends.
-    createTransport: (options) => new RpcPeerTransport({ ...options, connect: singleStreamConnect }),
+    connectLane: singleStreamConnect,
+    createTransport: (options) => new RpcPeerTransport(options),
     serve: ({ listeners, service, operations }) =>
       openPorts({
         listeners,
@@ -57,6 +59,7 @@ export async function composeBroker(
     crc32c: nativeCrc32c,
     compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]),
     compute: new WorkerCompute(),
+    cryptography: nodeCryptography,
   });
   probes.watch(broker);
   return broker;

@@ -3,9 +3,10 @@
  * batches that are produced one after the other are appended together, and wait for their replicas at the same time. A request that may wait for long ends its wait for others.
  */
 import { messageOf } from '../base/errors.ts';
+import type { Caller } from '../broker/access/caller.ts';
 import { Appends } from '../broker/operations/append.ts';
-import { ANONYMOUS, type Caller } from '../broker/operations/caller.ts';
 import type { ServedOperations } from '../broker/operations/served.ts';
+import { ANONYMOUS } from '../security/principal.ts';
 import { produce } from './api/produce.ts';
 import { type KafkaCall, UnansweredRequestError } from './api.ts';
 import { apis } from './apis.ts';

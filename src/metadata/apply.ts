@@ -25,6 +25,7 @@ import type {
   SetTargetRecord,
   SetTargetsRecord,
 } from './records.ts';
+import { emptySecurity } from './security.ts';
 
 export const emptyImage: MetadataImage = {
   index: 0,
@@ -39,6 +40,7 @@ export const emptyImage: MetadataImage = {
   nextProducerId: 1,
   controllers: undefined,
   recovery: undefined,
+  security: emptySecurity,
 };
 
 /** The image after the records of the entry at `index`; an entry without metadata records has none. */
@@ -218,6 +220,7 @@ class Draft {
       nextProducerId: this.#nextProducerId,
       controllers: this.#controllers,
       recovery: this.#recovery,
+      security: emptySecurity,
     };
     return {
       image,

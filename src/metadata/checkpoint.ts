@@ -46,6 +46,7 @@ import {
   writeReplicas as writeReplicasWithDisks,
   writeRoles,
 } from './records.ts';
+import { emptySecurity } from './security.ts';
 
 /** Replicas do not move yet. */
 const FIRST_FORMAT = 1;
@@ -105,7 +106,7 @@ export function decodeImage(bytes: Uint8Array): MetadataImage {
   const quorum = format === FORMAT ? readQuorum(r) : { controllers: undefined, recovery: undefined };
   r.end();
   const numbers = { index, featureLevel, nextReplicaId, nextProducerId };
-  return { ...numbers, clusterId, brokers, brokerConfigs, removedDirectories, topics, topicIds, ...quorum };
+  return { ...numbers, clusterId, brokers, brokerConfigs, removedDirectories, topics, topicIds, ...quorum, security: emptySecurity };
 }
 
 function writeQuorum(w: ByteWriter, { controllers, recovery }: MetadataImage): void {

@@ -3,6 +3,7 @@
  * Every broker holds one and follows it by deltas. After Kafka's MetadataImage / MetadataDelta.
  */
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
+import type { SecurityImage } from './security.ts';
 
 export interface MetadataImage {
   /** The index of the last applied entry of the metadata log; 0: nothing yet. */
@@ -22,6 +23,8 @@ export interface MetadataImage {
   readonly controllers: ControllersImage | undefined;
   /** The last time that the metadata quorum was formed anew from one survivor. */
   readonly recovery: QuorumRecovery | undefined;
+  /** Empty below feature level 5. */
+  readonly security: SecurityImage;
 }
 
 /** Who keeps the metadata log. Both what is wanted and what is stand in that log, in one order, so neither is ever newer than the other (docs/adr/0012). */

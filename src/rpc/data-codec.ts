@@ -83,6 +83,7 @@ function readProduceBatch(reader: FieldReader): ProduceBatch | undefined {
 }
 
 export function writeProduceResponse(message: ProduceResponse): MessageParts | undefined {
+  if (message.throttleTimeMs > 0) return undefined;
   const writer = new ItemWriter(message.results.length, PRODUCE_RESULT_BYTES);
   for (const result of message.results) {
     if (result.error !== undefined) return undefined;
@@ -108,7 +109,7 @@ export function readProduceResponse(bytes: Uint8Array): ProduceResponse | undefi
     results.push(result);
     reader.leave(outer);
   }
-  return reader.isUnsure ? undefined : { $typeName: 'flotilla.v1.ProduceResponse', results };
+  return reader.isUnsure ? undefined : { $typeName: 'flotilla.v1.ProduceResponse', results, throttleTimeMs: 0 };
 }
 
 function readProduceResult(reader: FieldReader): ProduceResult | undefined {
@@ -132,6 +133,7 @@ function readProduceResult(reader: FieldReader): ProduceResult | undefined {
 }
 
 export function writeFetchResponse(message: FetchResponse): MessageParts | undefined {
+  if (message.throttleTimeMs > 0) return undefined;
   const writer = new ItemWriter(message.results.length, FETCH_RESULT_BYTES);
   for (const result of message.results) {
     if (result.aborted.length > 0 || result.error !== undefined || result.preferredReadReplica !== 0) return undefined;
@@ -159,7 +161,7 @@ export function readFetchResponse(bytes: Uint8Array): FetchResponse | undefined 
     results.push(result);
     reader.leave(outer);
   }
-  return reader.isUnsure ? undefined : { $typeName: 'flotilla.v1.FetchResponse', results };
+  return reader.isUnsure ? undefined : { $typeName: 'flotilla.v1.FetchResponse', results, throttleTimeMs: 0 };
 }
 
 function readFetchResult(reader: FieldReader): FetchResult | undefined {

@@ -27,6 +27,13 @@ export interface CallOptions {
 /** Of a unary Admin call: the position in the metadata log that the caller knows of. A broker answers once it knows as much, so that who changed something sees it. */
 export const METADATA_INDEX_HEADER = 'flotilla-metadata-index';
 
+/** Of any call: `Basic BASE64(user:password)` or `Bearer TOKEN`, as in HTTP. */
+export const AUTHORIZATION_HEADER = 'authorization';
+/** Of a stream: a random name that the client chose for itself. `Logins.Renew` with that name renews the stream's login. */
+export const LOGIN_ID_HEADER = 'flotilla-login-id';
+/** Of any call: what the client calls itself, percent-encoded. Quotas and the audit log use it. */
+export const CLIENT_ID_HEADER = 'flotilla-client-id';
+
 export interface StreamOptions {
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
@@ -49,10 +56,16 @@ export interface RpcStream<I> {
   end(): void;
   /** Tears the stream down; `closed` follows. */
   cancel(): void;
+  /** Of a server's stream: holds the caller's messages back in the transport until `resume`. A few that were read already may still come. */
+  pause?(): void;
+  resume?(): void;
 }
 
 /** Opens channels; injected into the SDK and into what brokers ask of each other. */
 export type Connect = (address: string) => RpcChannel;
+
+/** The same for a broker, which has TLS settings for each of its listeners. `listener` names the one to use. Absent: no TLS. */
+export type Dial = (address: string, listener?: string) => RpcChannel;
 
 /** What a broker serves: handlers by method, the same for every transport. */
 export interface RpcService {
@@ -81,6 +94,10 @@ export interface CallContext {
   readonly listener: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly peer: string;
+  /** The subject (RFC 2253) of the certificate that the caller showed, once TLS has verified it. */
+  readonly certificate?: string | undefined;
+  /** Who the caller proved to be. The broker adds it before a handler sees the call. Absent: nobody asked. */
+  readonly login?: { readonly principal: string; readonly byDelegationToken: boolean } | undefined;
   /** Aborts when the caller is gone or its deadline has passed. */
   readonly signal: AbortSignal;
 }

@@ -79,7 +79,7 @@ export async function openGround(assembly: AssemblyOptions): Promise<Ground> {
   parts.add('state', { stop: () => store.close() });
 
   const identity = { clusterId: cluster.clusterId, brokerId: config.nodeId, directoryId, incarnation, address: peerAddress };
-  const transport = options.createTransport({ identity, connect, environment, log });
+  const transport = options.createTransport({ identity, connect: options.connectLane ?? connect, environment, log });
   switchboard.addStreams(...transport.handlers());
   const raft = raftSettings(dynamic);
   const host = createRaftHost({

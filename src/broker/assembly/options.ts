@@ -1,11 +1,12 @@
 /** All that a broker does not make itself: what is impure, or belongs to a transport. */
 import type { Compute } from '../../base/compute.ts';
+import type { Cryptography } from '../../base/cryptography.ts';
 import type { Disk, Environment, Logger, LogLevel, StateStore } from '../../base/environment.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { MakeCore, PeerIdentity, PeerTransport } from '../../raft/types.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
-import type { Connect, StreamHandler } from '../../rpc/types.ts';
+import type { Connect, Dial, StreamHandler } from '../../rpc/types.ts';
 import type { BrokerConfig } from '../config/config.ts';
 import type { ServedOperations } from '../operations/served.ts';
 import type { Switchboard } from '../rpc/switchboard.ts';
@@ -24,7 +25,9 @@ export interface BrokerOptions {
   readonly environment: Environment;
   readonly disk: Disk;
   readonly openStateStore: (path: string) => Promise<StateStore>;
-  readonly connect: Connect;
+  readonly connect: Dial;
+  /** For Raft's lanes, where they have connections of another kind. Default: `connect`. */
+  readonly connectLane?: Dial | undefined;
   readonly createTransport: (options: {
     readonly identity: PeerIdentity;
     readonly connect: Connect;
@@ -39,6 +42,8 @@ export interface BrokerOptions {
   readonly compression: CompressionTable;
   /** For compaction. Closed with the broker. */
   readonly compute: Compute;
+  /** For logins. */
+  readonly cryptography: Cryptography;
   readonly log: Logger;
   /** What is logged from now on: called at the start, and when flotilla.log.level changes. Default: the log decides. */
   readonly setLogLevel?: ((level: LogLevel) => void) | undefined;

@@ -1,10 +1,17 @@
 /** Which listeners are for brokers, and which for clients alone. */
-import type { BrokerConfig } from './config.ts';
+import type { BrokerId } from '../../base/ids.ts';
+import type { Endpoint, QuorumVoter } from './listeners.ts';
 
-export type ListenerSettings = Pick<
-  BrokerConfig,
-  'nodeId' | 'listeners' | 'advertisedListeners' | 'interBrokerListener' | 'controllerListeners' | 'voters' | 'bootstrapServers'
->;
+/** That part of a broker's configuration. */
+export interface ListenerSettings {
+  readonly nodeId: BrokerId;
+  readonly listeners: readonly Endpoint[];
+  readonly advertisedListeners: readonly Endpoint[];
+  readonly interBrokerListener: string;
+  readonly controllerListeners: readonly string[];
+  readonly voters: readonly QuorumVoter[];
+  readonly bootstrapServers: readonly string[];
+}
 
 /**
  * Names of the listeners that serve other brokers: the one that they are told, those for controllers, and whichever the configuration names when it says

@@ -16,6 +16,7 @@ import { type BrokerKey, brokerKeys, type TopicKey, topicKeys } from './keys.ts'
 import {
   type Endpoint,
   type HttpEndpoint,
+  isSameListener,
   parseEndpoint,
   parseHttpListener,
   parseServer,
@@ -23,7 +24,10 @@ import {
   type QuorumVoter,
 } from './listeners.ts';
 import { allOf, unknownTopicKeys } from './names.ts';
-import { type ConfigLayer, type ConfigSources, type EffectiveSetting, environmentName, readSettings } from './sources.ts';
+import { checkProtection, listenerOfProtocol } from './protection.ts';
+import { type SecurityConfig, type SecurityValues, securityConfig } from './security.ts';
+import { listenerSetting } from './security-keys.ts';
+import { type ConfigLayer, type ConfigSources, type EffectiveSetting, environmentName, readSettings, rowOf } from './sources.ts';
 import { type ConfigKey, type ConfigValue, parseConfigValue, saysNoBound } from './value.ts';
 
 /** What a partition obeys; sizes in bytes, times in milliseconds. */
@@ -101,6 +105,7 @@ export interface BrokerConfig {
   readonly cleaner: CleanerConfig;
   readonly connections: ConnectionConfig;
   readonly groups: GroupConfig;
+  readonly security: SecurityConfig;
   readonly diskMinFreeBytes: number;
   readonly diskMinFreePercent: number;
   readonly diskReserveBytes: number;
@@ -141,15 +146,14 @@ export function overlaid(config: BrokerConfig, layers: readonly ConfigLayer[]): 
 function fromSettings(settings: readonly EffectiveSetting[], known: readonly string[] = []): BrokerConfig {
   const values = new Map<string, ConfigValue>();
   const problems = [...known];
-  const rows: readonly ConfigKey[] = brokerKeys;
-  rows.forEach((row, at) => {
-    const text = settings[at]?.value;
+  for (const { key, value, secret } of settings) {
+    const text = secret?.reveal() ?? value;
     try {
-      values.set(row.key, text === undefined ? undefined : parseConfigValue(row, text));
+      values.set(key, text === undefined ? undefined : parseConfigValue(must(rowOf(key), 'a setting has a row', key), text));
     } catch (error) {
       problems.push(messageOf(error));
     }
-  });
+  }
   if (problems.length > 0) throw new FlotillaError('INVALID_CONFIG', allOf(problems));
   return assemble(new Values(values), settings);
 }
@@ -282,6 +286,18 @@ class Values {
   readonly text = (key: BrokerKey) => this.#values.get(key) as string | undefined;
   readonly list = (key: BrokerKey) => (this.#values.get(key) as readonly string[] | undefined) ?? [];
 
+  readonly security: SecurityValues = (key, listener) => {
+    if (listener === undefined) return this.#values.get(key);
+    const own = [...this.#values].filter(([given]) => {
+      const setting = listenerSetting(given);
+      return setting?.row.key === key && isSameListener(setting.listener, listener);
+    });
+    // Each mechanism has its own JAAS entry, and only PLAIN's holds anything that counts here.
+    const [, value] = own.find(([given]) => given.includes('.plain.')) ?? own[0] ?? [];
+    // An empty text is a value too: it overrides what is set for all listeners.
+    return own.length === 0 ? undefined : (value ?? '');
+  };
+
   /** Kafka has such settings in several units: the finest that is set counts. */
   milliseconds(key: string): number {
     for (const [unit, ms] of [
@@ -327,7 +343,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[]): Broker
 }
 
 /** Where this broker listens, and where it finds others. */
-function endpoints({ text, list }: Values) {
+function endpoints({ text, list, security }: Values) {
   const listeners = list('listeners').map((item) => parseEndpoint('listeners', item));
   const first = listeners[0];
   if (first === undefined) throw new FlotillaError('INVALID_CONFIG', 'listeners is empty. Set it to NAME://host:port.');
@@ -337,7 +353,9 @@ function endpoints({ text, list }: Values) {
   return {
     listeners,
     advertisedListeners: advertised.length === 0 ? listeners : advertised,
-    interBrokerListener: text('inter.broker.listener.name') ?? ofBrokers.name,
+    interBrokerListener:
+      text('inter.broker.listener.name') ?? listenerOfProtocol(security, listeners, controllerListeners) ?? ofBrokers.name,
+    security: securityConfig(security, listeners),
     controllerListeners,
     httpListener: parseHttpListener(text('flotilla.http.listener')),
     httpProfiles: text('flotilla.http.profiles') as BrokerConfig['httpProfiles'],
@@ -456,6 +474,7 @@ function checked(config: BrokerConfig): BrokerConfig {
   if (config.raftHeartbeatIntervalMs * 3 > config.raftElectionTimeoutMs) {
     fail('flotilla.raft.heartbeat.interval.ms is more than a third of flotilla.raft.election.timeout.ms. Make it smaller.');
   }
+  checkProtection(config);
   return config;
 }
 

@@ -21,27 +21,38 @@ interface Row {
 }
 
 const NOT_NEEDED = 'not needed here';
-const TRUSTED = 'leave it out where the network is trusted';
+const KAFKA_SECURITY = 'org.apache.kafka.common.security';
 
 /** The first row that fits counts. */
 const rows: readonly Row[] = [
-  { keys: 'ssl.client.auth', says: `there is no TLS yet; ${TRUSTED}`, refusedUnless: ['none'] },
-  { keys: 'ssl.*', says: `there is no TLS yet; ${TRUSTED}`, refusedUnless: [] },
-  { keys: 'security.inter.broker.protocol', says: `there is neither TLS nor authentication yet; ${TRUSTED}`, refusedUnless: ['PLAINTEXT'] },
-  { keys: 'connections.max.reauth.ms', says: `there is no authentication yet; ${TRUSTED}`, refusedUnless: ['0'] },
   {
-    keys: 'sasl.* principal.builder.class security.providers delegation.token.*',
-    says: `there is no authentication yet; ${TRUSTED}`,
-    refusedUnless: [],
+    keys: 'ssl.protocol ssl.provider ssl.keymanager.algorithm ssl.trustmanager.algorithm ssl.secure.random.implementation ssl.truststore.password',
+    says: "not needed here, where TLS is Node's and truststores are PEM",
+  },
+  { keys: 'ssl.allow.dn.changes ssl.allow.san.changes', says: 'a new certificate is taken up whatever names it has' },
+  {
+    keys: 'sasl.mechanism.inter.broker.protocol sasl.mechanism.controller.protocol sasl.login.* sasl.client.callback.handler.class sasl.oauthbearer.token.endpoint.url',
+    says: 'brokers prove themselves to each other with flotilla.cluster.secret or their certificates',
   },
   {
-    keys: 'allow.everyone.if.no.acl.found',
-    says: `there is no authorization yet, so everybody may do everything; ${TRUSTED}`,
-    refusedUnless: ['true'],
+    keys: 'sasl.oauthbearer.jwks.endpoint.retry.* sasl.oauthbearer.scope.claim.name delegation.token.expiry.check.interval.ms',
+    says: NOT_NEEDED,
+  },
+  { keys: 'sasl.kerberos.*', says: 'there is no Kerberos' },
+  { keys: 'delegation.token.master.key', says: 'set delegation.token.secret.key instead', refusedUnless: [] },
+  {
+    keys: 'sasl.server.callback.handler.class',
+    says: 'Flotilla loads no classes; it checks passwords and tokens itself',
+    refusedUnless: [`${KAFKA_SECURITY}.oauthbearer.OAuthBearerValidatorCallbackHandler`],
   },
   {
-    keys: 'authorizer.class.name super.users',
-    says: `there is no authorization yet, so everybody may do everything; ${TRUSTED}`,
+    keys: 'principal.builder.class',
+    says: 'Flotilla loads no classes; set ssl.principal.mapping.rules',
+    refusedUnless: [`${KAFKA_SECURITY}.authenticator.DefaultKafkaPrincipalBuilder`],
+  },
+  {
+    keys: 'ssl.engine.factory.class security.providers sasl.oauthbearer.jwt.validator.class client.quota.callback.class',
+    says: 'Flotilla loads no classes; leave it out if what is built in will do',
     refusedUnless: [],
   },
   {
@@ -50,13 +61,13 @@ const rows: readonly Row[] = [
     refusedUnless: [],
   },
   {
-    keys: 'client.quota.callback.class quota.consumer.default quota.producer.default',
-    says: 'there are no quotas yet; leave it out if that will do',
+    keys: 'quota.consumer.default quota.producer.default',
+    says: 'set defaults with flotilla quota add --default-client instead',
     refusedUnless: [],
   },
   {
     keys: 'delete.topic.enable',
-    says: 'whoever reaches the broker can delete topics; leave it out if that will do',
+    says: 'topics can always be deleted; deny that with an ACL instead',
     refusedUnless: ['true'],
   },
   {
@@ -77,7 +88,6 @@ const rows: readonly Row[] = [
   { keys: 'broker.id', says: 'read as node.id' },
   { keys: 'host.name port', says: 'set listeners' },
   { keys: 'advertised.host.name advertised.port', says: 'set advertised.listeners' },
-  { keys: 'listener.security.protocol.map', says: 'not needed here, where every listener is PLAINTEXT' },
   {
     keys: 'control.plane.listener.name',
     says: 'not needed here, where the listener of inter.broker.listener.name serves controllers as well',
@@ -98,6 +108,7 @@ const rows: readonly Row[] = [
     keys: 'auto.include.jmx.reporter kafka.metrics.* metric.reporters metrics.* telemetry.*',
     says: 'not needed here, where every listener has /metrics',
   },
+  { keys: 'max.connection.creation.rate', says: 'set a quota with flotilla quota add --default-ip' },
   { keys: 'max.connection.* max.connections max.connections.*', says: 'a listener always takes 10,000 connections' },
   { keys: 'inter.broker.protocol.version log.message.format.version', says: 'flotilla feature upgrade does that' },
   { keys: 'add.partitions.to.txn.* transaction.* transactional.*', says: 'there are no transactions yet' },
@@ -109,7 +120,7 @@ const rows: readonly Row[] = [
     keys: [
       'background.threads num.io.threads num.network.threads num.recovery.threads.per.data.dir num.replica.alter.log.dirs.threads num.replica.fetchers',
       'socket.connection.setup.timeout.max.ms socket.connection.setup.timeout.ms socket.listen.backlog.size socket.receive.buffer.bytes',
-      'socket.send.buffer.bytes queued.max.requests connection.failed.authentication.delay.ms',
+      'socket.send.buffer.bytes queued.max.requests',
       'early.start.listeners fetch.max.bytes max.incremental.fetch.session.cache.slots max.request.partition.size.limit',
       'delete.records.purgatory.purge.interval.requests fetch.purgatory.purge.interval.requests producer.purgatory.purge.interval.requests',
       'log.flush.interval.messages log.flush.interval.ms log.flush.offset.checkpoint.interval.ms log.flush.scheduler.interval.ms',
@@ -192,6 +203,12 @@ export const inKafka: Readonly<Partial<Record<BrokerKey, string>>> = {
   'group.consumer.max.session.timeout.ms': '`1m`',
   'group.consumer.max.size': 'no bound',
   'group.initial.rebalance.delay.ms': '`3s`',
+  'listener.security.protocol.map': 'must name every listener',
+  'ssl.keystore.type': '`JKS`',
+  'ssl.truststore.type': '`JKS`',
+  'sasl.enabled.mechanisms': '`GSSAPI`',
+  'sasl.oauthbearer.expected.issuer': 'optional',
+  'sasl.oauthbearer.expected.audience': 'optional',
 };
 
 /** Settings of topics that Kafka had up to 3.9, with what is here instead. */

@@ -6,6 +6,7 @@
 
 import { connectionKeys } from './connections.ts';
 import { groupKeys } from './groups.ts';
+import { securityKeys } from './security-keys.ts';
 import type { ConfigKey } from './value.ts';
 
 const INT32_MAX = 2_147_483_647;
@@ -45,7 +46,7 @@ export const brokerKeys = [
     type: 'list',
     default: 'PLAINTEXT://127.0.0.1:9400',
     dynamic: false,
-    doc: 'Where to listen, as NAME://host:port. Bind other addresses than 127.0.0.1 only where the network is trusted.',
+    doc: 'Where to listen, as NAME://host:port. Beyond 127.0.0.1, require TLS and a login (listener.security.protocol.map) unless the network is trusted.',
   },
   {
     key: 'advertised.listeners',
@@ -552,6 +553,7 @@ export const brokerKeys = [
   },
   ...connectionKeys,
   ...groupKeys,
+  ...securityKeys,
 ] as const satisfies readonly ConfigKey[];
 
 export type BrokerKey = (typeof brokerKeys)[number]['key'];

@@ -23,9 +23,6 @@ export interface QuorumVoter {
 const LOOPBACK = '127.0.0.1';
 const ENDPOINT = /^([A-Za-z0-9_-]+):\/\/(\[[0-9a-fA-F:]+\]|[^:/[\]]*):(\d{1,5})$/;
 
-/** Kafka's protocols that protect. A listener has the one that it is named after, unless listener.security.protocol.map says otherwise. */
-const PROTECTING = ['SSL', 'SASL_SSL', 'SASL_PLAINTEXT'];
-
 export function parseEndpoint(key: string, text: string): Endpoint {
   const match = ENDPOINT.exec(text);
   const port = Number(match?.[3]);
@@ -36,6 +33,12 @@ export function parseEndpoint(key: string, text: string): Endpoint {
     );
   }
   return { name: match[1] ?? '', host: match[2] === '' ? LOOPBACK : (match[2] ?? ''), port };
+}
+
+/** Keys name a listener in lower case, and variables can't have a hyphen. */
+export function isSameListener(a: string, b: string): boolean {
+  const plain = (name: string) => name.toLowerCase().replaceAll('-', '_');
+  return plain(a) === plain(b);
 }
 
 export function parseHttpListener(text: string | undefined): HttpEndpoint | undefined {
@@ -71,27 +74,6 @@ export function parseServer(text: string): string {
 
 /** The text of a setting, if it is set. */
 type TextOf = (key: string) => string | undefined;
-
-/** Why listeners that promise encryption or passwords are refused: they would serve everybody in plain text. */
-export function protectionProblems(textOf: TextOf): string[] {
-  const protocols = new Map(
-    items(textOf('listener.security.protocol.map')).map((pair) => {
-      const [name = '', protocol = ''] = pair.toUpperCase().split(':');
-      return [name.trim(), protocol.trim()] as const;
-    }),
-  );
-  return ['listeners', 'advertised.listeners'].flatMap((key) =>
-    items(textOf(key)).flatMap((item) => {
-      const name = /^([\w-]+):\/\//.exec(item)?.[1]?.toUpperCase() ?? '';
-      const mapped = protocols.get(name);
-      if (mapped === 'PLAINTEXT' || (mapped === undefined && !PROTECTING.includes(name))) return [];
-      const protocol = mapped ?? name;
-      const plain = protocol === name ? item.replace(/^[\w-]+/, 'PLAINTEXT') : `${name}:PLAINTEXT in listener.security.protocol.map`;
-      const why = `${protocol}, which is not there yet: everybody would be served in plain text, without a password`;
-      return `${key}=${item} promises ${why}. Where the network is trusted, write ${plain}`;
-    }),
-  );
-}
 
 /** Of listeners without a host, what they mean here and what to write for all addresses. Undefined: there are none. */
 export function loopbackWarning(textOf: TextOf): string | undefined {

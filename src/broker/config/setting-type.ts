@@ -23,7 +23,8 @@ const typesInKafka: Readonly<Partial<Record<BrokerKey, SettingType>>> = {
   'offsets.retention.check.interval.ms': 'long',
 };
 
-export function settingType({ key, type, values = [], max = Number.POSITIVE_INFINITY }: ConfigKey): SettingType {
+export function settingType({ key, type, isSecret, values = [], max = Number.POSITIVE_INFINITY }: ConfigKey): SettingType {
+  if (isSecret === true) return 'password';
   const known = (typesInKafka as Readonly<Record<string, SettingType>>)[key];
   if (known !== undefined) return known;
   switch (type) {

@@ -4,18 +4,23 @@
  */
 import { FlotillaError } from '../../base/errors.ts';
 import { nearest } from '../../base/nearest.ts';
+import { HIDDEN, Secret } from '../../base/secret.ts';
 import { unquoted } from '../../base/shown.ts';
 import { kafkaKeyOf } from './kafka.ts';
 import { brokerKeys, topicKeys } from './keys.ts';
-import { loopbackWarning, protectionProblems } from './listeners.ts';
+import { loopbackWarning } from './listeners.ts';
 import { probableName, unknownBrokerKey } from './names.ts';
+import { isSecurityKey, listenerSetting } from './security-keys.ts';
+import type { ConfigKey } from './value.ts';
 
 export type ConfigSource = 'default' | 'file' | 'environment' | 'command line' | 'cluster' | 'broker';
 
 export interface EffectiveSetting {
   readonly key: string;
-  /** As it was written. Undefined: absent. */
+  /** As it was written, or `[hidden]` for a secret. Undefined: absent. */
   readonly value: string | undefined;
+  /** What a hidden value is. */
+  readonly secret?: Secret;
   readonly source: ConfigSource;
   readonly dynamic: boolean;
   readonly doc: string;
@@ -40,7 +45,7 @@ export interface ConfigWarning {
 }
 
 export interface ReadSettings {
-  /** Every setting with its value and where that comes from, in the table's order. */
+  /** Every setting with its value and where that comes from, in the table's order. Those of single listeners follow. */
   readonly settings: readonly EffectiveSetting[];
   /** Why no broker starts with them. */
   readonly problems: readonly string[];
@@ -58,17 +63,18 @@ export function readSettings(sources: ConfigSources): ReadSettings {
     ['environment', environment.found],
     ['file', withSynonym(flatten(sources.file))],
   ];
-  // One of Kafka's that counts all the same stands in the environment alone.
-  const textOf = (key: string) => layers.find(([, given]) => given.has(key))?.[1].get(key) ?? sources.environment?.[environmentName(key)];
-  const settings = brokerKeys.map(({ key, default: standard, dynamic, doc }) => {
-    const layer = layers.find(([, given]) => given.has(key));
-    return { key, value: layer === undefined ? standard : layer[1].get(key), source: layer?.[0] ?? 'default', dynamic, doc };
-  });
+  const textOf = (key: string) => layers.find(([, given]) => given.has(key))?.[1].get(key);
+  const givenKeys = new Set(layers.flatMap(([, given]) => [...given.keys()]));
+  const ofListeners = [...givenKeys].flatMap((key) => (listenerSetting(key) === undefined ? [] : (rowOf(key) ?? [])));
+  const settings = [
+    ...brokerKeys.map((row) => settingOf(row, layers)),
+    ...ofListeners.map((row) => settingOf(row, layers)).filter(({ value }) => value !== undefined),
+  ];
   const others = readOthers(layers);
   const loopback = loopbackWarning(textOf);
   return {
     settings,
-    problems: [...missingId(textOf('node.id'), sources), ...others.problems, ...environment.problems, ...protectionProblems(textOf)],
+    problems: [...missingId(textOf('node.id'), sources), ...others.problems, ...environment.problems],
     warnings: [
       ...(sources.warnings ?? []),
       ...others.warnings,
@@ -76,6 +82,23 @@ export function readSettings(sources: ConfigSources): ReadSettings {
       ...(loopback === undefined ? [] : [{ event: 'config.loopback-only', reason: loopback }]),
     ],
   };
+}
+
+const rowsByKey = new Map<string, ConfigKey>(brokerKeys.map((row) => [row.key, row]));
+
+/** The row of a broker's setting, also of one for a single listener. Undefined: there is no such setting. */
+export function rowOf(key: string): ConfigKey | undefined {
+  const general = rowsByKey.has(key) ? undefined : listenerSetting(key)?.row;
+  return general === undefined ? rowsByKey.get(key) : { ...general, key, default: undefined };
+}
+
+function settingOf({ key, type, default: standard, dynamic, doc, isSecret }: ConfigKey, layers: readonly ConfigLayer[]): EffectiveSetting {
+  // Templates of Kafka's files leave the settings of security empty where there is none.
+  const ignoresEmpty = type !== 'string' && isSecurityKey(key);
+  const layer = layers.find(([, given]) => given.has(key) && !(ignoresEmpty && given.get(key)?.trim() === ''));
+  const value = layer === undefined ? standard : layer[1].get(key);
+  const setting = { key, value, source: layer?.[0] ?? 'default', dynamic, doc };
+  return isSecret === true && value ? { ...setting, value: HIDDEN, secret: new Secret(value) } : setting;
 }
 
 /** Kafka reads broker.id for node.id where that is absent. */
@@ -101,8 +124,6 @@ export function environmentName(key: string): string {
     .toUpperCase()}`;
 }
 
-const isOwn = (key: string) => brokerKeys.some((row) => row.key === key);
-
 /** Keys of a file, or of --set, that are none of ours: Kafka's, or nobody's. */
 function readOthers(layers: readonly ConfigLayer[]): Pick<ReadSettings, 'problems' | 'warnings'> {
   const refused = new Map<string, string[]>();
@@ -111,7 +132,7 @@ function readOthers(layers: readonly ConfigLayer[]): Pick<ReadSettings, 'problem
   for (const [source, given] of layers) {
     if (source === 'environment') continue;
     for (const [key, value] of given) {
-      if (isOwn(key)) continue;
+      if (rowOf(key) !== undefined) continue;
       const kafkas = kafkaKeyOf(key, value);
       if (kafkas === undefined) unknown.push(unknownBrokerKey(key, source === 'file' ? 'in the file' : 'in --set'));
       else append(kafkas.isRefused ? refused : idle, kafkas.says, key);
@@ -155,7 +176,7 @@ function itemOf(key: string, item: unknown): string {
 /** How near a variable must be to one of ours to be taken for a slip of the pen; others belong to other programs. */
 const SLIP_DISTANCE = 2;
 /** What other commands, and the SDK, read. */
-const OTHER_VARIABLES = /^FLOTILLA_(?:BOOTSTRAP|SEED)$/;
+const OTHER_VARIABLES = /^FLOTILLA_(?:BOOTSTRAP|SEED|PROFILES?|USER|PASSWORD(?:_FILE)?|TOKEN(?:_FILE)?|TLS|CA|CERT|KEY|CLIENT_ID)$/;
 /** What Kubernetes sets in each container for a service that is named flotilla, or flotilla-something: `FLOTILLA_PORT=tcp://10.0.0.1:9400` and the like. */
 const SERVICE_LINK =
   /^FLOTILLA_(?:\w+_)?(?:SERVICE_(?:HOST|PORT(?:_\w+)?)=|PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:PROTO|PORT|ADDR))?=|PORT=(?:tcp|udp|sctp):)/;
@@ -167,10 +188,10 @@ function readEnvironment(environment: Readonly<Record<string, string | undefined
   const problems: string[] = [];
   const ignored: string[] = [];
   for (const [name, value] of Object.entries(environment)) {
-    const key = ownVariables.get(name);
+    const key = ownVariables.get(name) ?? listenerKeyOf(name);
     if (key !== undefined && value !== undefined) found.set(key, unquoted(value));
     if (key !== undefined && /\s#\s/.test(value ?? ''))
-      problems.push(`${name}=${value} has a comment as part of its value. Put that on a line of its own.`);
+      problems.push(`${name}=${rowOf(key)?.isSecret ? HIDDEN : value} has a comment as part of its value. Put that on a line of its own.`);
     // An empty one sets nothing.
     if (key !== undefined || !value || !/^flotilla[._]/i.test(name)) continue;
     if (OTHER_VARIABLES.test(name) || SERVICE_LINK.test(`${name}=${value}`)) continue;
@@ -181,6 +202,19 @@ function readEnvironment(environment: Readonly<Record<string, string | undefined
   }
   const reason = `These variables are no settings, and nobody obeys them: ${ignored.join(', ')}.`;
   return { found, problems, warnings: ignored.length === 0 ? [] : [{ event: 'config.unknown-variables', reason }] };
+}
+
+/** `FLOTILLA_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH` is `listener.name.sasl_ssl.ssl.client.auth`. Undefined: it is no such variable. */
+function listenerKeyOf(name: string): string | undefined {
+  const rest = /^FLOTILLA_LISTENER_NAME_(.+)$/.exec(name)?.[1];
+  for (const { key, ofListener } of rest === undefined ? [] : rowsByKey.values()) {
+    const ending = environmentName(key).slice('FLOTILLA'.length);
+    if (ofListener !== true || !rest?.endsWith(ending)) continue;
+    const [, listener = '', mechanism] = /^(.*?)(?:_(PLAIN|SCRAM[_-]+SHA[_-]+\d+|OAUTHBEARER))?$/.exec(rest.slice(0, -ending.length)) ?? [];
+    const parts = [listener, ...(mechanism === undefined ? [] : [mechanism.replaceAll(/[_-]+/g, '-')])];
+    return `listener.name.${parts.join('.').toLowerCase()}.${key}`;
+  }
+  return undefined;
 }
 
 /** What to write instead of a variable that is none of ours. */

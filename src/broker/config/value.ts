@@ -20,6 +20,10 @@ export interface ConfigKey {
   readonly isBound?: boolean;
   /** May change while the broker runs, and is obeyed at once. Else it stands in the broker's file, and takes a restart. */
   readonly dynamic: boolean;
+  /** Its value is never shown. Only texts can be secret, since a message about a wrong number or list would quote it. */
+  readonly isSecret?: boolean;
+  /** One listener may have a value of its own. */
+  readonly ofListener?: boolean;
   readonly doc: string;
 }
 

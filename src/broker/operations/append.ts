@@ -1,10 +1,10 @@
 /** Appending record batches: what one connection has in flight, and where each batch goes. */
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
+import type { Caller } from '../access/caller.ts';
 import type { Acks } from '../partition/partition.ts';
 import type { ProduceResult } from '../partition/partition-state.ts';
 import { timeoutOf } from './call.ts';
-import type { Caller } from './caller.ts';
 import type { BrokerContext } from './context.ts';
 import { PlainBatches, type PlainRecord } from './plain-records.ts';
 

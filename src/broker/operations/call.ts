@@ -1,6 +1,7 @@
 /** How an operation is called: by whom, and what it may take. */
+
+import type { Caller } from '../access/caller.ts';
 import { within } from '../time/deadline.ts';
-import type { Caller } from './caller.ts';
 import type { BrokerContext } from './context.ts';
 
 /** What an operation may take, whoever called it. */

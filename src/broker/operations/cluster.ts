@@ -2,9 +2,9 @@
 import type { BrokerId, ClusterId, TopicId } from '../../base/ids.ts';
 import type { ControllerHint, Operation, Reassignment } from '../../controller/types.ts';
 import type { BrokerRegistration, MetadataImage, QuorumRecovery } from '../../metadata/image.ts';
+import type { Caller } from '../access/caller.ts';
 import { controllerIds } from '../membership/controllers.ts';
 import { type Call, inTime } from './call.ts';
-import type { Caller } from './caller.ts';
 import type { BrokerContext } from './context.ts';
 import { type ControllerContext, controllerFor, decide } from './decisions.ts';
 import { checkNotOffsets, hasLeaders, nameOf } from './topics.ts';

@@ -8,7 +8,7 @@ import { type DynamicConfig, type Ignored, obeyedTopic } from '../config/dynamic
 import { idleTopicKeys } from '../config/idle-topic-keys.ts';
 import { type BrokerKey, brokerKeys, topicKeys } from '../config/keys.ts';
 import { plainValue, settingType } from '../config/setting-type.ts';
-import type { EffectiveSetting } from '../config/sources.ts';
+import { type EffectiveSetting, rowOf } from '../config/sources.ts';
 import type { ConfigKey } from '../config/value.ts';
 import { type Call, inTime } from './call.ts';
 import type { ControllerContext } from './decisions.ts';
@@ -61,8 +61,8 @@ async function describeElsewhere({ broker, others }: ClusterContext, call: Call,
 
 function brokerConfigs(dynamic: DynamicConfig, set: MetadataImage['brokerConfigs']): readonly DescribedSetting[] {
   const problems = problemsOf(dynamic.ignored);
-  return dynamic.now.settings.map((setting, at) =>
-    withFacts(rowAt(at), {
+  return dynamic.now.settings.map(({ secret: _, ...setting }) =>
+    withFacts(must(rowOf(setting.key), 'a setting has a row', setting.key), {
       ...setting,
       sourceKey: undefined,
       problem: problems.get(setting.key),
@@ -144,7 +144,7 @@ function inheritedSettings(dynamic: DynamicConfig, set: MetadataImage['brokerCon
 /** What another broker told of a setting of its own, with what the table says of it. */
 export function describedElsewhere(told: Omit<DescribedSetting, 'type' | 'plainValue' | 'sensitive' | 'synonyms'>): DescribedSetting {
   const { key, value, source } = told;
-  const row = brokerRows.find((each) => each.key === key);
+  const row = rowOf(key);
   if (row === undefined) return { ...told, type: 'string', plainValue: value, sensitive: false, synonyms: [] };
   const synonyms = source === undefined ? [] : [{ key, plainValue: plainValue(row, value), source }];
   return { ...withFacts(row, { ...told, synonyms }), noEffect: told.noEffect };
@@ -157,17 +157,13 @@ function withFacts(row: ConfigKey, setting: Omit<DescribedSetting, 'noEffect' | 
 
 const brokerRows: readonly ConfigKey[] = brokerKeys;
 
-function rowAt(at: number): ConfigKey {
-  return must(brokerRows[at], 'settings are in the order of the table', at);
-}
-
 /** Wherever this broker has a value for one of the keys, in Kafka's order: for it, for the cluster, in its file, by default. */
 function synonymsOf(
   keys: readonly string[],
   { file, ignored }: DynamicConfig,
   set: MetadataImage['brokerConfigs'],
 ): readonly SettingSynonym[] {
-  const rows = keys.flatMap((key) => brokerRows.find((row) => row.key === key) ?? []);
+  const rows = keys.flatMap((key) => rowOf(key) ?? []);
   const layer = (source: SettingSynonym['source'], textOf: (key: string) => string | undefined): readonly SettingSynonym[] =>
     rows.flatMap((row) => {
       const value = textOf(row.key);

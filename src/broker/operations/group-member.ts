@@ -9,9 +9,9 @@ import type { GroupCoordinator } from '../../coordinator/group/coordinator.ts';
 import type { Subscription } from '../../coordinator/group/image.ts';
 import type { PartitionKey } from '../../coordinator/group/partition-key.ts';
 import type { MemberConnection } from '../../coordinator/group/session.ts';
+import type { Caller } from '../access/caller.ts';
 import type { GroupConfig } from '../config/groups.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
-import type { Caller } from './caller.ts';
 import { checkedMember, checkedSubscription, checkGroupId, type GivenMember } from './group-input.ts';
 
 export interface GroupMemberOptions {

@@ -25,11 +25,11 @@ import {
 } from '../../coordinator/group/offsets.ts';
 import type { PartitionKey } from '../../coordinator/group/partition-key.ts';
 import type { GroupRecord } from '../../coordinator/group/records.ts';
+import type { Caller } from '../access/caller.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
 import type { OffsetsTopic } from '../groups/offsets-topic.ts';
 import type { KnownLeader } from '../partition/not-leader.ts';
 import { type Call, inTime } from './call.ts';
-import type { Caller } from './caller.ts';
 import { describedClassicMembers } from './classic-members.ts';
 import type { BrokerContext } from './context.ts';
 import type { DescribedMember } from './described-member.ts';

@@ -5,8 +5,8 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { BatchRun } from '../../storage/types.ts';
+import type { Caller } from '../access/caller.ts';
 import type { Isolation } from '../partition/partition.ts';
-import type { Caller } from './caller.ts';
 import type { BrokerContext } from './context.ts';
 import type { FetchesInHand } from './fetch-load.ts';
 import { checkLosses } from './losses.ts';

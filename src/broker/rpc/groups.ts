@@ -2,8 +2,8 @@
 import { create, type DescMethod, type MessageInitShape, type MessageShape } from '@bufbuild/protobuf';
 import { Groups } from '../../gen/flotilla/v1/group_pb.ts';
 import { type StreamHandler, streamHandler, type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
+import type { Caller } from '../access/caller.ts';
 import type { Call } from '../operations/call.ts';
-import type { Caller } from '../operations/caller.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import type { MemberProtocol } from '../operations/group-member.ts';
 import type { GroupOperations } from '../operations/groups.ts';

@@ -11,7 +11,7 @@ import {
 } from '../../gen/flotilla/v1/group_pb.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { RpcStream, StreamReceiver } from '../../rpc/types.ts';
-import type { Caller } from '../operations/caller.ts';
+import type { Caller } from '../access/caller.ts';
 import type { GroupMember, MemberProtocol } from '../operations/group-member.ts';
 import { keysToWire, messageFromWire, topicPartitions } from './group-wire.ts';
 

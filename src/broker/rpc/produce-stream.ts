@@ -97,7 +97,7 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
 
   #flush(): void {
     if (!this.#writable || this.#results.length === 0 || this.#state === 'closed') return;
-    const response: ProduceResponse = { $typeName: 'flotilla.v1.ProduceResponse', results: this.#results };
+    const response: ProduceResponse = { $typeName: 'flotilla.v1.ProduceResponse', results: this.#results, throttleTimeMs: 0 };
     this.#results = [];
     this.#writable = this.#responder.send(response);
     this.#endIfDone();

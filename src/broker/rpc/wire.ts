@@ -3,8 +3,10 @@ import { create } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
 import { ErrorSchema, LeaderHintSchema, type Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
-import type { CallContext } from '../../rpc/types.ts';
-import { ANONYMOUS, type Caller } from '../operations/caller.ts';
+import { type CallContext, CLIENT_ID_HEADER } from '../../rpc/types.ts';
+import { plainAddress } from '../../security/address.ts';
+import { ANONYMOUS } from '../../security/principal.ts';
+import type { Caller } from '../access/caller.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { failureOf } from '../operations/failures.ts';
 import { NotLeaderError } from '../partition/not-leader.ts';
@@ -30,6 +32,15 @@ export function answerError(context: BrokerContext, listener: string, error: unk
   return toWireError(failureOf(context, error), context.metadata.image, listener);
 }
 
-export function callerOf({ listener, peer }: CallContext): Caller {
-  return { principal: ANONYMOUS, host: peer.replace(/:\d+$/, ''), clientId: '', listener };
+export function callerOf({ listener, peer, headers, login }: CallContext): Caller {
+  const host = plainAddress(peer.replace(/:\d+$/, ''));
+  return { principal: ANONYMOUS, ...login, host, clientId: clientIdOf(headers[CLIENT_ID_HEADER] ?? ''), listener };
+}
+
+function clientIdOf(header: string): string {
+  try {
+    return decodeURIComponent(header);
+  } catch {
+    return header;
+  }
 }

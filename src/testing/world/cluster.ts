@@ -12,6 +12,7 @@ import { inlineCompute } from '../../record/cleaning.ts';
 import { CompressionTable } from '../../record/compression.ts';
 import { RpcPeerTransport } from '../../rpc/peer-transport.ts';
 import { MemoryStateStore } from '../../storage/memory-state-store.ts';
+import { seededCryptography } from './cryptography.ts';
 import type { SimDisk } from './disk.ts';
 import { type DiskContent, SimMachine } from './machine.ts';
 import { SimNetwork } from './network.ts';
@@ -155,6 +156,7 @@ export class SimCluster {
       crc32c: nativeCrc32c,
       compression,
       compute: inlineCompute({ compression, crc32c: nativeCrc32c }),
+      cryptography: seededCryptography(environment),
       log: (this.#options.log ?? silentLogger).child({ broker: id, ...(this.copies.has(machine) && { host }) }),
       makeCore: machine.apart ? undefined : this.#options.makeCore,
       fatal: (error) => this.#endedItself(machine, error),

@@ -1,4 +1,4 @@
-/** What operators bring: Kafka's settings, misspelt ones, variables of others, and listeners that promise protection. */
+/** What operators bring: Kafka's settings, misspelt ones, and variables of others. */
 import { describe, expect, it } from 'vitest';
 import { loadConfig } from '../../../src/broker/config/config.ts';
 import { kafkaSettings } from '../../../src/broker/config/kafka.ts';
@@ -17,20 +17,14 @@ describe('settings of Kafka', () => {
     expect(refused(file)).toBe('none');
     expect(warned({ file })).toEqual({
       'config.kafka-settings':
-        'These settings of Kafka change nothing here: num.io.threads, num.network.threads (not needed here); host.name (set listeners); ' +
-        'authorizer.class.name (there is no authorization yet, so everybody may do everything; leave it out where the network is trusted).',
+        'These settings of Kafka change nothing here: num.io.threads, num.network.threads (not needed here); host.name (set listeners).',
     });
   });
 
   it.each([
-    [
-      { 'ssl.keystore.location': '/a', 'ssl.keystore.password': 'x' },
-      /^INVALID_CONFIG: ssl\.keystore\.location, ssl\.keystore\.password can't be kept: there is no TLS yet/,
-    ],
-    [{ 'listener.name.client.scram-sha-256.sasl.jaas.config': 'x' }, /no authentication yet/],
-    [{ 'super.users': 'User:a' }, /no authorization yet/],
+    [{ 'principal.builder.class': 'com.example.Builder' }, /loads no classes/],
     [{ 'remote.log.storage.system.enable': 'true' }, /no tiered storage/],
-    [{ 'delete.topic.enable': 'false' }, /can delete topics/],
+    [{ 'delete.topic.enable': 'false' }, /can always be deleted/],
     [{ 'zookeeper.connect': 'a:2181' }, /controller\.quorum\.voters/],
     [{ 'remote.log.storage.system.enable': 'false', 'delete.topic.enable': 'TRUE', 'ssl.client.auth': 'none' }, /^none$/],
   ])('%j', (file, message) => expect(refused(file)).toMatch(message));
@@ -54,13 +48,13 @@ describe('settings of Kafka', () => {
   });
 
   it('all that is wrong is told at once', () => {
-    const message = refused({ 'num.partiton': '3', 'ssl.protocol': 'TLS', 'retention.ms': '5', foo: 'bar', 'num.partitions': 'six' });
+    const message = refused({ 'num.partiton': '3', 'security.providers': 'a', 'retention.ms': '5', foo: 'bar', 'num.partitions': 'six' });
     expect(message.split('\n')).toEqual([
       'INVALID_CONFIG: These settings are wrong:',
       '  There is no setting num.partiton (in the file). Did you mean num.partitions?',
       '  There is no setting retention.ms (in the file). Did you mean log.retention.ms?',
       '  There is no setting foo (in the file).',
-      "  ssl.protocol can't be kept: there is no TLS yet; leave it out where the network is trusted.",
+      "  security.providers can't be kept: Flotilla loads no classes; leave it out if what is built in will do.",
       '  num.partitions=six is not valid. Set num.partitions to a whole number, 1 to 100000.',
     ]);
   });
@@ -77,25 +71,6 @@ describe('settings of Kafka', () => {
   ])('%s may be %s', (key, meant) => {
     const hint = meant === undefined ? '' : ` Did you mean ${meant}?`;
     expect(refused({ [key]: '1' })).toBe(`INVALID_CONFIG: There is no setting ${key} (in the file).${hint}`);
-  });
-});
-
-describe('listeners that promise protection', () => {
-  it.each([
-    [{ listeners: 'SASL_SSL://127.0.0.1:9400' }, /SASL_SSL, which is not there yet.* write PLAINTEXT:\/\/127\.0\.0\.1:9400$/],
-    [{ listeners: 'ssl://127.0.0.1:9400' }, /promises SSL/],
-    [{ 'advertised.listeners': 'SASL_PLAINTEXT://a:9400' }, /promises SASL_PLAINTEXT/],
-    [
-      { listeners: 'CLIENT://127.0.0.1:9400', 'listener.security.protocol.map': 'CLIENT:SASL_SSL' },
-      /promises SASL_SSL.* write CLIENT:PLAINTEXT in listener\.security\.protocol\.map$/,
-    ],
-    [{ listeners: 'CLIENT://127.0.0.1:9400', 'listener.security.protocol.map': 'CLIENT:PLAINTEXT,SSL:SSL' }, /^none$/],
-    [{ listeners: 'PLAINTEXT_HOST://127.0.0.1:9400' }, /^none$/],
-  ])('%j', (file, message) => expect(refused(file)).toMatch(message));
-
-  it('by the environment as well', () => {
-    const environment = { FLOTILLA_LISTENERS: 'CLIENT://127.0.0.1:1', FLOTILLA_LISTENER_SECURITY_PROTOCOL_MAP: 'CLIENT:SSL' };
-    expect(refused({}, { environment })).toContain('promises SSL');
   });
 });
 

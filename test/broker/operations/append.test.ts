@@ -1,8 +1,8 @@
 /** What one connection has in flight: all that came is counted out again, however it ended. */
 import { beforeEach, expect, it } from 'vitest';
 import { Appends } from '../../../src/broker/operations/append.ts';
-import { ANONYMOUS } from '../../../src/broker/operations/caller.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
+import { ANONYMOUS } from '../../../src/security/principal.ts';
 import { batch, openPartition } from '../batches.ts';
 import { FakeReplica, topicId } from '../fake-replica.ts';
 import { contextOf } from '../handlers.ts';

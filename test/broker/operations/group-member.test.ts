@@ -1,8 +1,8 @@
 /** A member without any protocol, at a coordinator whose log the test moves by hand. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { messageOf } from '../../../src/base/errors.ts';
-import { ANONYMOUS } from '../../../src/broker/operations/caller.ts';
 import { GroupMember, type MemberMessage } from '../../../src/broker/operations/group-member.ts';
+import { ANONYMOUS } from '../../../src/security/principal.ts';
 import { details, subscription } from '../../coordinator/group/fixtures.ts';
 import { CoordinatedHere } from '../groups/coordinated-here.ts';
 import { settled } from '../manual-environment.ts';

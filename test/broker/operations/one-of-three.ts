@@ -1,12 +1,12 @@
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
 import type { Call } from '../../../src/broker/operations/call.ts';
-import { ANONYMOUS } from '../../../src/broker/operations/caller.ts';
 import type { ClusterContext, OtherBrokers } from '../../../src/broker/operations/other-brokers.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import { applyRecords, emptyImage } from '../../../src/metadata/apply.ts';
 import type { MetadataRecord } from '../../../src/metadata/records.ts';
 import { MetadataStore } from '../../../src/metadata/view.ts';
+import { ANONYMOUS } from '../../../src/security/principal.ts';
 import { formed, topicRecord } from '../../metadata/arbitrary.ts';
 import { topicId } from '../fake-replica.ts';
 import { contextOf } from '../handlers.ts';

@@ -1,0 +1,84 @@
+/** Checks that the settings of security fit together, so that no listener is a way around the others. */
+import { FlotillaError } from '../../base/errors.ts';
+import { isLoopback } from '../../security/address.ts';
+import { ANONYMOUS } from '../../security/principal.ts';
+import { type ListenerSettings, listenersForBrokers } from './broker-listeners.ts';
+import { type Endpoint, isSameListener } from './listeners.ts';
+import { isSecured, protocolsOf, requiresLogin, type SecurityConfig, type SecurityValues } from './security.ts';
+import { listenerSetting } from './security-keys.ts';
+import type { EffectiveSetting } from './sources.ts';
+
+interface Protection extends ListenerSettings {
+  readonly security: SecurityConfig;
+  readonly settings: readonly EffectiveSetting[];
+}
+
+/** The listener that `security.inter.broker.protocol` chooses. Undefined: that is not set. Errors: INVALID_CONFIG. */
+export function listenerOfProtocol(
+  values: SecurityValues,
+  listeners: readonly Endpoint[],
+  controllerListeners: readonly string[],
+): string | undefined {
+  const wanted = values('security.inter.broker.protocol');
+  if (wanted === undefined) return undefined;
+  const protocolOf = protocolsOf(values);
+  const fitting = listeners.map(({ name }) => name).filter((name) => protocolOf(name) === wanted);
+  const chosen = fitting.find((name) => !controllerListeners.includes(name)) ?? fitting[0];
+  return chosen ?? fail(`security.inter.broker.protocol=${wanted}, but no listener has that protocol. Add one to listeners.`);
+}
+
+/** Errors: INVALID_CONFIG. */
+export function checkProtection(config: Protection): void {
+  checkPromises(config);
+  const { listeners, hasAuthorizer, superUsers, clusterSecret } = config.security;
+  for (const name of listenersForBrokers(config)) {
+    const listener = listeners.get(name);
+    if (listener === undefined) continue;
+    if (listener.protocol === 'PLAINTEXT' && hasAuthorizer && !superUsers.has(ANONYMOUS)) {
+      fail(
+        `Listener ${name} is PLAINTEXT and serves brokers, so whoever reaches it could get around the ACLs. Make it SASL_SSL, SSL or SASL_PLAINTEXT. If only brokers can reach it, add ${ANONYMOUS} to super.users.`,
+      );
+    }
+    if (listener.protocol !== 'PLAINTEXT' && clusterSecret === undefined && (listener.tls?.clientAuth ?? 'none') === 'none') {
+      const certificates = listener.tls === undefined ? '' : `, or listener.name.${name.toLowerCase()}.ssl.client.auth=required`;
+      fail(
+        `Brokers have no way to prove themselves on listener ${name}. Set flotilla.cluster.secret, the same on all brokers${certificates}.`,
+      );
+    }
+  }
+}
+
+/** Whoever sets one of these believes that it protects something. */
+function checkPromises({ security, settings, listeners, advertisedListeners }: Protection): void {
+  const all = [...security.listeners.values()];
+  const isSet = (key: string) => settings.some((setting) => setting.key === key && setting.source !== 'default' && Boolean(setting.value));
+  const advice = 'Name a listener SASL_SSL, or give it that protocol in listener.security.protocol.map.';
+  const tlsKey = ['ssl.keystore.location', 'ssl.keystore.key'].find(isSet);
+  if (tlsKey !== undefined && all.every(({ tls }) => tls === undefined)) fail(`${tlsKey} is set, but no listener uses TLS. ${advice}`);
+  const loginKey = ['sasl.enabled.mechanisms', 'sasl.jaas.config'].find(isSet);
+  if (loginKey !== undefined && all.every(({ sasl }) => sasl === undefined))
+    fail(`${loginKey} is set, but no listener asks for a login. ${advice}`);
+  if (security.clusterSecret !== undefined && all.every(({ protocol }) => protocol === 'PLAINTEXT'))
+    fail(`flotilla.cluster.secret is set, but every listener is PLAINTEXT, where nobody proves anything. ${advice}`);
+  if (security.superUsers.size > 0 && !isSecured(security))
+    fail('super.users is set, but everybody may do everything. Set authorizer.class.name=StandardAuthorizer.');
+  const named = advertisedListeners.find(({ name }) => /^(?:SASL_|SSL$)/i.test(name) && !security.listeners.has(name));
+  if (named !== undefined) fail(`advertised.listeners has ${named.name}, but listeners does not. Add ${named.name}://host:port there.`);
+  for (const { key, value } of settings) {
+    const listener = listenerSetting(key)?.listener;
+    if (listener !== undefined && !/^(?:none|0|)$/i.test(value ?? '') && !listeners.some(({ name }) => isSameListener(name, listener)))
+      fail(`${key} names no listener of this broker, which has ${listeners.map(({ name }) => name).join(', ')}.`);
+  }
+}
+
+/** Names of the listeners that other machines can reach, and that lack TLS or a login. */
+export function exposedListeners({ listeners, security }: Pick<Protection, 'listeners' | 'security'>): readonly string[] {
+  return listeners.flatMap(({ name, host }) => {
+    const listener = security.listeners.get(name);
+    return isLoopback(host) || (listener?.tls !== undefined && requiresLogin(listener)) ? [] : name;
+  });
+}
+
+function fail(message: string): never {
+  throw new FlotillaError('INVALID_CONFIG', message);
+}

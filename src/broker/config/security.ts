@@ -1,0 +1,260 @@
+/** How a broker is protected: what each listener requires, and who has rights. A configuration that protects less than it seems to is refused. */
+import { FlotillaError } from '../../base/errors.ts';
+import { Secret } from '../../base/secret.ts';
+import { parseCredential, type SaslMechanism, type ScramCredential } from '../../security/credential.ts';
+import type { Endpoint } from './listeners.ts';
+import { type SecurityKey, type SecurityProtocol, securityProtocols } from './security-keys.ts';
+import type { ConfigValue } from './value.ts';
+
+type StoreType = 'PEM' | 'PKCS12' | 'JKS';
+
+/** Where a listener's certificates are, and what it accepts. Files are read by whoever opens the listener. */
+export interface TlsSettings {
+  /** Has either `location`, or both `key` and `certificateChain`. */
+  readonly keystore: {
+    readonly type: StoreType | undefined;
+    readonly location: string | undefined;
+    readonly keyLocation: string | undefined;
+    readonly password: Secret | undefined;
+    readonly keyPassword: Secret | undefined;
+    readonly key: Secret | undefined;
+    readonly certificateChain: string | undefined;
+  };
+  /** Without `location` and `certificates`: the authorities that Node trusts. */
+  readonly truststore: {
+    readonly type: StoreType | undefined;
+    readonly location: string | undefined;
+    readonly certificates: string | undefined;
+  };
+  readonly clientAuth: 'none' | 'requested' | 'required';
+  readonly principalMappingRules: string;
+  /** This broker checks that the certificate of one that it calls names the host. */
+  readonly checksHostname: boolean;
+  readonly protocols: readonly ('TLSv1.2' | 'TLSv1.3')[];
+  /** IANA names. Empty: Node's defaults. */
+  readonly cipherSuites: readonly string[];
+}
+
+export interface OAuthSettings {
+  readonly jwksUrl: string;
+  readonly jwksRefreshMs: number;
+  readonly issuer: string;
+  /** Never empty. */
+  readonly audiences: readonly string[];
+  readonly subjectClaim: string;
+  readonly clockSkewMs: number;
+}
+
+export interface SaslSettings {
+  readonly mechanisms: readonly SaslMechanism[];
+  /** 0: no limit. */
+  readonly maxReauthMs: number;
+  /** Passwords by user name, from `sasl.jaas.config`. */
+  readonly plainUsers: ReadonlyMap<string, Secret>;
+  /** Present where OAUTHBEARER is among the mechanisms. */
+  readonly oauth: OAuthSettings | undefined;
+}
+
+export interface ListenerSecurity {
+  readonly protocol: SecurityProtocol;
+  /** Present with SSL and SASL_SSL. */
+  readonly tls: TlsSettings | undefined;
+  /** Present with SASL_PLAINTEXT and SASL_SSL. */
+  readonly sasl: SaslSettings | undefined;
+}
+
+export interface SecurityConfig {
+  /** By name, for each of `listeners`. */
+  readonly listeners: ReadonlyMap<string, ListenerSecurity>;
+  /** False: everybody may do everything. */
+  readonly hasAuthorizer: boolean;
+  readonly allowsWithoutAcl: boolean;
+  readonly superUsers: ReadonlySet<string>;
+  readonly clusterSecret: Secret | undefined;
+  /** Credentials by user name. */
+  readonly initialUsers: ReadonlyMap<string, readonly ScramCredential[]>;
+  /** Undefined: there are no delegation tokens. */
+  readonly tokens: { readonly key: Secret; readonly expiryMs: number; readonly maxLifetimeMs: number } | undefined;
+  readonly maxSaslBytes: number;
+  readonly failedLoginDelayMs: number;
+  readonly audit: { readonly file: string | undefined; readonly eventsPerSecond: number };
+}
+
+/** The checked value of a key. With `listener`: what is set for that listener alone, if anything is. */
+export type SecurityValues = (key: SecurityKey, listener?: string) => ConfigValue;
+
+const MIN_SECRET_CHARS = 16;
+const AUTHORIZERS = /^(?:(?:org\.apache\.kafka\.metadata\.authorizer\.)?Standard|kafka\.security\.authorizer\.Acl)Authorizer$/i;
+
+/** Errors: INVALID_CONFIG. */
+export function securityConfig(values: SecurityValues, listeners: readonly Endpoint[]): SecurityConfig {
+  const protocolOf = protocolsOf(values);
+  const clusterSecret = secretOf(values('flotilla.cluster.secret'));
+  if (clusterSecret !== undefined && clusterSecret.reveal().length < MIN_SECRET_CHARS)
+    fail(`flotilla.cluster.secret is too short. Give it ${MIN_SECRET_CHARS} random characters or more: openssl rand -hex 32.`);
+  const key = secretOf(values('delegation.token.secret.key'));
+  const expiryMs = values('delegation.token.expiry.time.ms') as number;
+  return {
+    listeners: new Map(listeners.map(({ name }) => [name, listenerSecurity(values, name, protocolOf(name))])),
+    hasAuthorizer: hasAuthorizer(values('authorizer.class.name') as string | undefined),
+    allowsWithoutAcl: values('allow.everyone.if.no.acl.found') === 'true',
+    superUsers: superUsersOf(values('super.users') as string | undefined),
+    clusterSecret,
+    initialUsers: initialUsersOf(values('flotilla.initial.users') as string | undefined),
+    tokens: key && { key, expiryMs, maxLifetimeMs: values('delegation.token.max.lifetime.ms') as number },
+    maxSaslBytes: values('sasl.server.max.receive.size') as number,
+    failedLoginDelayMs: values('connection.failed.authentication.delay.ms') as number,
+    audit: {
+      file: values('flotilla.audit.log.file') as string | undefined,
+      eventsPerSecond: values('flotilla.audit.events.per.second') as number,
+    },
+  };
+}
+
+/** The protocol of a listener, by its name in any case. Errors: INVALID_CONFIG. */
+export function protocolsOf(values: SecurityValues): (listener: string) => SecurityProtocol {
+  const named = (text: string) => securityProtocols.find((protocol) => protocol === text.trim().toUpperCase());
+  const pairs = ((values('listener.security.protocol.map') ?? []) as readonly string[]).filter((pair) => pair !== '');
+  const mapped = new Map(
+    pairs.map((pair) => {
+      const [name = '', protocol = ''] = pair.split(':');
+      const advice = `Write NAME:PROTOCOL, with one of ${securityProtocols.join(', ')}.`;
+      return [name.trim().toUpperCase(), named(protocol) ?? fail(`listener.security.protocol.map has ${pair}. ${advice}`)];
+    }),
+  );
+  return (listener) => mapped.get(listener.toUpperCase()) ?? named(listener) ?? 'PLAINTEXT';
+}
+
+/** Whether this broker has anything to protect: a listener that requires something, or an authorizer. */
+export function isSecured({ listeners, hasAuthorizer }: SecurityConfig): boolean {
+  return hasAuthorizer || [...listeners.values()].some(({ protocol }) => protocol !== 'PLAINTEXT');
+}
+
+/** Whether every caller of the listener has proved who it is. */
+export function requiresLogin({ tls, sasl }: ListenerSecurity): boolean {
+  return sasl !== undefined || tls?.clientAuth === 'required';
+}
+
+type ValueOf = (key: SecurityKey) => ConfigValue;
+
+function listenerSecurity(values: SecurityValues, name: string, protocol: SecurityProtocol): ListenerSecurity {
+  const value: ValueOf = (key) => values(key, name) ?? values(key);
+  // As in Kafka (KIP-684), whose files set the general key for their SSL listeners alone.
+  const clientAuth = protocol === 'SSL' ? value('ssl.client.auth') : (values('ssl.client.auth', name) ?? 'none');
+  return {
+    protocol,
+    tls: protocol.endsWith('SSL') ? tlsSettings(value, name, clientAuth as TlsSettings['clientAuth']) : undefined,
+    sasl: protocol.startsWith('SASL') ? saslSettings(value, name) : undefined,
+  };
+}
+
+function tlsSettings(value: ValueOf, listener: string, clientAuth: TlsSettings['clientAuth']): TlsSettings {
+  const text = (key: SecurityKey) => (value(key) as string | undefined) || undefined;
+  const keystore = {
+    type: text('ssl.keystore.type') as StoreType | undefined,
+    location: text('ssl.keystore.location'),
+    keyLocation: text('flotilla.ssl.key.location'),
+    password: secretOf(text('ssl.keystore.password')),
+    keyPassword: secretOf(text('ssl.key.password')),
+    key: secretOf(text('ssl.keystore.key')),
+    certificateChain: text('ssl.keystore.certificate.chain'),
+  };
+  const truststore = {
+    type: text('ssl.truststore.type') as StoreType | undefined,
+    location: text('ssl.truststore.location'),
+    certificates: text('ssl.truststore.certificates'),
+  };
+  if (keystore.location === undefined && (keystore.key === undefined || keystore.certificateChain === undefined))
+    fail(`Listener ${listener} uses TLS and has no certificate. Set ssl.keystore.location, or run flotilla security init to make one.`);
+  if (clientAuth !== 'none' && truststore.location === undefined && truststore.certificates === undefined)
+    fail(`Listener ${listener} asks clients for certificates. Set ssl.truststore.location to the authority that signs them.`);
+  const algorithm = text('ssl.endpoint.identification.algorithm');
+  if (algorithm !== undefined && algorithm.toLowerCase() !== 'https')
+    fail(`ssl.endpoint.identification.algorithm=${algorithm} is not valid. Set it to https, or leave its value empty.`);
+  return {
+    keystore,
+    truststore,
+    clientAuth,
+    principalMappingRules: text('ssl.principal.mapping.rules') ?? 'DEFAULT',
+    checksHostname: algorithm !== undefined,
+    protocols: value('ssl.enabled.protocols') as TlsSettings['protocols'],
+    cipherSuites: (value('ssl.cipher.suites') ?? []) as readonly string[],
+  };
+}
+
+function saslSettings(value: ValueOf, listener: string): SaslSettings {
+  const mechanisms = value('sasl.enabled.mechanisms') as readonly SaslMechanism[];
+  return {
+    mechanisms,
+    maxReauthMs: value('connections.max.reauth.ms') as number,
+    plainUsers: mechanisms.includes('PLAIN') ? plainUsersOf((value('sasl.jaas.config') ?? '') as string) : new Map(),
+    oauth: mechanisms.includes('OAUTHBEARER') ? oauthSettings(value, listener) : undefined,
+  };
+}
+
+/** The options `user_NAME="password"` of Kafka's PlainLoginModule. */
+function plainUsersOf(jaas: string): ReadonlyMap<string, Secret> {
+  // Every option is matched, so that `user_x=` inside another option's value makes no user.
+  const options = Array.from(jaas.matchAll(/([^\s=;]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;]+))/gs));
+  return new Map(
+    options.flatMap(([, option = '', double, single, bare]) => {
+      const password = (double ?? single ?? bare ?? '').replaceAll(/\\(.)/gs, '$1');
+      return option.startsWith('user_') && password !== '' ? [[option.slice('user_'.length), new Secret(password)] as const] : [];
+    }),
+  );
+}
+
+function oauthSettings(value: ValueOf, listener: string): OAuthSettings {
+  const needed = ['sasl.oauthbearer.jwks.endpoint.url', 'sasl.oauthbearer.expected.issuer', 'sasl.oauthbearer.expected.audience'] as const;
+  const missing = needed.filter((key) => String(value(key) ?? '') === '');
+  if (missing.length > 0)
+    fail(
+      `Listener ${listener} takes OAUTHBEARER, and a token counts only with its signature, issuer and audience. Set ${missing.join(', ')}.`,
+    );
+  const jwksUrl = value('sasl.oauthbearer.jwks.endpoint.url') as string;
+  if (!/^(?:https?:\/\/[^/@\s]+(?:\/|$)|file:\/)/i.test(jwksUrl))
+    fail('sasl.oauthbearer.jwks.endpoint.url is not valid. Set it to an https://, http:// or file:// address without a user name.');
+  return {
+    jwksUrl,
+    jwksRefreshMs: value('sasl.oauthbearer.jwks.endpoint.refresh.ms') as number,
+    issuer: value('sasl.oauthbearer.expected.issuer') as string,
+    audiences: value('sasl.oauthbearer.expected.audience') as readonly string[],
+    subjectClaim: (value('sasl.oauthbearer.sub.claim.name') as string | undefined) || 'sub',
+    clockSkewMs: (value('sasl.oauthbearer.clock.skew.seconds') as number) * 1000,
+  };
+}
+
+function hasAuthorizer(name: string | undefined): boolean {
+  if (name === undefined || AUTHORIZERS.test(name)) return name !== undefined;
+  return fail(`authorizer.class.name=${name} is not built in, and Flotilla loads no classes. Set it to StandardAuthorizer.`);
+}
+
+function superUsersOf(text = ''): ReadonlySet<string> {
+  const principals = text.split(';').flatMap((principal) => principal.trim() || []);
+  // A certificate's name has commas, but none before `User:`.
+  const wrong = principals.find((principal) => !/^User:./.test(principal) || /,\s*User:/.test(principal));
+  if (wrong !== undefined) fail(`super.users has ${wrong}, which is no principal. Write User:NAME, with semicolons between several.`);
+  return new Set(principals);
+}
+
+function initialUsersOf(text = ''): SecurityConfig['initialUsers'] {
+  const users = new Map<string, ScramCredential[]>();
+  for (const item of text.split(',').flatMap((each) => each.trim() || [])) {
+    const [, name, encoded = ''] = /^(.+?)=(SCRAM-.+)$/.exec(item) ?? [];
+    const credential = parseCredential(encoded);
+    if (name === undefined || credential === undefined)
+      fail(
+        'flotilla.initial.users is not valid. Copy it as flotilla security init wrote it; a shell or compose file may have eaten its $ signs.',
+      );
+    users.set(name, [...(users.get(name) ?? []).filter(({ mechanism }) => mechanism !== credential.mechanism), credential]);
+  }
+  return users;
+}
+
+function secretOf(value: ConfigValue): Secret | undefined {
+  return typeof value === 'string' && value !== '' ? new Secret(value) : undefined;
+}
+
+function fail(message: string): never {
+  throw new FlotillaError('INVALID_CONFIG', message);
+}

@@ -1,0 +1,84 @@
+/** Access control lists, as Kafka has them (KIP-11, KIP-290). Each list of names is in the order of Kafka's numbers. */
+
+/** Kafka's numbers 2 to 7. */
+export const resourceTypes = ['topic', 'group', 'cluster', 'transactional-id', 'delegation-token', 'user'] as const;
+export type ResourceType = (typeof resourceTypes)[number];
+
+/** Kafka's numbers 2 to 14. */
+export const aclOperations = [
+  'all',
+  'read',
+  'write',
+  'create',
+  'delete',
+  'alter',
+  'describe',
+  'cluster-action',
+  'describe-configs',
+  'alter-configs',
+  'idempotent-write',
+  'create-tokens',
+  'describe-tokens',
+] as const;
+export type AclOperation = (typeof aclOperations)[number];
+
+/** Kafka's numbers 3 and 4. */
+export const patternTypes = ['literal', 'prefixed'] as const;
+export type PatternType = (typeof patternTypes)[number];
+
+/** Kafka's numbers 2 and 3. */
+export const permissions = ['deny', 'allow'] as const;
+export type Permission = (typeof permissions)[number];
+
+/** The name of the one resource of type `cluster`. */
+export const CLUSTER_NAME = 'kafka-cluster';
+
+/** One rule: a principal, calling from a host, may or may not do an operation on the resources that a pattern names. */
+export interface Acl {
+  readonly resourceType: ResourceType;
+  /** A literal `*` stands for all resources of the type. */
+  readonly resourceName: string;
+  readonly patternType: PatternType;
+  /** `User:alice`. `User:*` stands for everybody. */
+  readonly principal: string;
+  /** An IP address, a CIDR range, or `*` for all. */
+  readonly host: string;
+  readonly operation: AclOperation;
+  readonly permission: Permission;
+}
+
+/** Selects ACLs. A field that is absent selects all. */
+export interface AclFilter {
+  readonly resourceType?: ResourceType | undefined;
+  readonly resourceName?: string | undefined;
+  /** `match` selects every ACL that applies to the resource of this name: literal, prefixed and `*`. */
+  readonly patternType?: PatternType | 'match' | undefined;
+  readonly principal?: string | undefined;
+  readonly host?: string | undefined;
+  readonly operation?: AclOperation | undefined;
+  readonly permission?: Permission | undefined;
+}
+
+/** May this principal, calling from this host, do this? */
+export interface AccessQuestion {
+  readonly principal: string;
+  readonly host: string;
+  readonly operation: AclOperation;
+  readonly resourceType: ResourceType;
+  readonly resourceName: string;
+}
+
+/** `no-acl`: the resource has none, and `allow.everyone.if.no.acl.found` is on. `no-match`: no ACL allows it. */
+export const decisionReasons = ['no-authorizer', 'super-user', 'acl', 'no-acl', 'no-match'] as const;
+
+export interface AccessDecision {
+  readonly allowed: boolean;
+  readonly reason: (typeof decisionReasons)[number];
+  /** The rule that decided, where the reason is `acl`. */
+  readonly acl?: Acl | undefined;
+}
+
+/** Equal ACLs, and only those, have equal keys. */
+export function aclKey({ resourceType, resourceName, patternType, principal, host, operation, permission }: Acl): string {
+  return JSON.stringify([resourceType, resourceName, patternType, principal, host, operation, permission]);
+}
