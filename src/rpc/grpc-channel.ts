@@ -1,10 +1,15 @@
+import type { Socket } from 'node:net';
+import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import type { DescMethod, Message, MessageShape } from '@bufbuild/protobuf';
 import { Client, type ClientDuplexStream, connectivityState, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { FlotillaError } from '../base/errors.ts';
+import { type Dialing, dialingWith, handshakeFailure, startTls } from './client-tls.ts';
 import { codecFor, FLOW_CONTROL_WINDOW_BYTES, MAX_MESSAGE_BYTES } from './grpc-codec.ts';
 import { crashOnInvariant, fromServiceError } from './grpc-errors.ts';
 import { FirstWord } from './grpc-first-word.ts';
-import type { CallOptions, Connect, RpcChannel, RpcStream, StreamOptions, StreamReceiver } from './types.ts';
+import type { CallOptions, ClientTls, Connect, RpcChannel, RpcStream, StreamOptions, StreamReceiver } from './types.ts';
+
+export type { ClientTls };
 
 /** A connection that went silent costs what waits on it, and where it is a lane between brokers perhaps a leader, this long at most (hazard B18). */
 const KEEPALIVE_MS = 4_000;
@@ -16,14 +21,28 @@ const MIN_RECONNECT_MS = 50;
 const MAX_RECONNECT_MS = 1_000;
 /** A name may lead to another address after a restart, and to the old one for a moment; gRPC asks again after 30 s by default. */
 const MIN_LOOKUP_MS = 1_000;
+/** gRPC tries again within a second. A failed handshake that is older than this no longer explains why calls fail. */
+const HANDSHAKE_FAILURE_MS = 3_000;
 
 const endedStream: RpcStream<never> = { send: () => true, end() {}, cancel() {} };
 
 /** Opens gRPC channels, without TLS, each on a connection of its own. Addresses are `host:port`. */
-export const grpcConnect: Connect = (address) => new GrpcChannel(address);
+export const grpcConnect: Connect = (address) => new GrpcChannel(address, {});
 
-class GrpcChannel implements RpcChannel {
+/**
+ * The same with TLS, if `tls` is given. Calls fail with SSL_HANDSHAKE_FAILED if one side refuses the other.
+ * Errors: INVALID_CONFIG, if the certificates or the key can't be used.
+ */
+export function grpcConnectWith(tls: ClientTls | undefined): Connect {
+  const dialing = tls === undefined ? {} : dialingWith(tls);
+  return (address) => new GrpcChannel(address, dialing);
+}
+
+export class GrpcChannel implements RpcChannel {
   readonly address: string;
+  private readonly dialing: Dialing;
+  /** gRPC passes on only the text of the last error, which may be that of another address of the same host. */
+  private failedHandshake: { readonly error: FlotillaError; readonly atMs: number } | undefined;
   private readonly firstWord = new FirstWord();
   private client: Client;
   /** Of a connection that is to be made. */
@@ -31,13 +50,15 @@ class GrpcChannel implements RpcChannel {
   private readonly openCalls = new Set<{ cancel(): void }>();
   private isClosed = false;
 
-  constructor(address: string) {
+  constructor(address: string, dialing: Dialing) {
     this.address = address;
+    this.dialing = dialing;
     this.client = this.open();
   }
 
   private open(): Client {
-    return new Client(this.address, this.firstWord.credentials(), {
+    const { tls } = this.dialing;
+    return new Client(this.address, this.firstWord.credentials(tls && ((socket) => this.secure(socket, tls()))), {
       'grpc-node.flow_control_window': FLOW_CONTROL_WINDOW_BYTES,
       'grpc.max_receive_message_length': MAX_MESSAGE_BYTES,
       'grpc.max_send_message_length': MAX_MESSAGE_BYTES,
@@ -53,6 +74,27 @@ class GrpcChannel implements RpcChannel {
       'grpc.enable_channelz': 0,
       'grpc.use_local_subchannel_pool': 1,
     });
+  }
+
+  private secure(plain: Socket, options: ConnectionOptions): TLSSocket {
+    const socket = startTls(plain, this.address, options);
+    socket.once('secureConnect', () => {
+      this.failedHandshake = undefined;
+    });
+    // With TLS 1.3 the server refuses a client only after the client's handshake is over.
+    socket.on('error', (cause) => {
+      const error = handshakeFailure(socket, cause, this.address);
+      if (error !== undefined) this.failedHandshake = { error, atMs: performance.now() };
+    });
+    return socket;
+  }
+
+  private failure(ended: ServiceError): FlotillaError {
+    const told = fromServiceError(ended, this.address);
+    const failed = this.failedHandshake;
+    const isExplained = failed !== undefined && told.code === 'NETWORK_EXCEPTION' && performance.now() - failed.atMs < HANDSHAKE_FAILURE_MS;
+    const error = isExplained ? failed.error : told;
+    return error.code === 'SSL_HANDSHAKE_FAILED' ? (this.dialing.handshakeFailed?.(error) ?? error) : error;
   }
 
   /**
@@ -96,7 +138,7 @@ class GrpcChannel implements RpcChannel {
           signal?.removeEventListener('abort', cancel);
           this.openCalls.delete(call);
           if (error === null) resolve(response as MessageShape<M['output']>);
-          else reject(signal?.aborted && error.code === status.CANCELLED ? aborted(method) : fromServiceError(error, this.address));
+          else reject(signal?.aborted && error.code === status.CANCELLED ? aborted(method) : this.failure(error));
         },
       );
       this.openCalls.add(call);
@@ -122,7 +164,8 @@ class GrpcChannel implements RpcChannel {
       {},
     );
     this.openCalls.add(call);
-    return new ClientStream(call, receiver as StreamReceiver<Message>, this.address, () => this.openCalls.delete(call));
+    const failure = (error: ServiceError) => this.failure(error);
+    return new ClientStream(call, receiver as StreamReceiver<Message>, failure, () => this.openCalls.delete(call));
   }
 
   /** Calls and streams that are open end with an error. */
@@ -142,7 +185,12 @@ class ClientStream implements RpcStream<Message> {
   private isClosed = false;
   private isEnded = false;
 
-  constructor(call: ClientDuplexStream<Message, Message>, receiver: StreamReceiver<Message>, address: string, released: () => void) {
+  constructor(
+    call: ClientDuplexStream<Message, Message>,
+    receiver: StreamReceiver<Message>,
+    failure: (error: ServiceError) => Error,
+    released: () => void,
+  ) {
     this.call = call;
     this.receiver = receiver;
     this.released = released;
@@ -155,7 +203,7 @@ class ClientStream implements RpcStream<Message> {
       this.close(undefined);
     });
     // Comes before `end`.
-    call.on('error', (error: ServiceError) => this.close(fromServiceError(error, address)));
+    call.on('error', (error: ServiceError) => this.close(failure(error)));
   }
 
   send(message: Message, sent?: () => void): boolean {

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
 import { type ChannelCredentials, credentials } from '@grpc/grpc-js';
 
 /** What a peer has for its first word on a connection. */
@@ -19,8 +20,8 @@ export class FirstWord {
     return [...this.made].some(isSilent);
   }
 
-  /** For a client that replaces the one before. Without TLS. */
-  credentials(): ChannelCredentials {
+  /** For a client that replaces the one before. `secure` starts TLS on a new connection; the handshake counts as silence. */
+  credentials(secure?: (socket: Socket) => TLSSocket): ChannelCredentials {
     const plain = credentials.createInsecure();
     const connector = plain._createSecureConnector.bind(plain);
     plain._createSecureConnector = (...given) => {
@@ -28,8 +29,9 @@ export class FirstWord {
       const connect: typeof made.connect = (socket) => {
         // gRPC would keep it open, for nobody.
         if (plain !== this.latest) return Promise.reject(new Error('The connection took so long that another one was begun.'));
-        this.await(socket);
-        return made.connect(socket);
+        const encrypted = secure?.(socket);
+        this.await(encrypted ?? socket);
+        return encrypted === undefined ? made.connect(socket) : handshakeOf(encrypted);
       };
       return { ...made, connect };
     };
@@ -52,6 +54,14 @@ export class FirstWord {
       if (!isSilent(socket)) this.patienceMs = PATIENCE_MS;
     });
   }
+}
+
+function handshakeOf(socket: TLSSocket): Promise<{ socket: Socket; secure: boolean }> {
+  return new Promise((resolve, reject) => {
+    socket.once('secureConnect', () => resolve({ socket, secure: true }));
+    socket.on('error', reject);
+    socket.once('close', () => reject(new Error('The TLS handshake got no answer.')));
+  });
 }
 
 function isSilent(socket: Socket): boolean {

@@ -6,6 +6,8 @@ import type { CallContext, RpcStream, StreamHandler, StreamReceiver } from './ty
 
 export interface ServerStreamOptions {
   readonly listener: string;
+  /** See {@link CallContext.certificate}. */
+  readonly certificate: string | undefined;
   /** False for server streaming, where the caller's half-close says nothing. */
   readonly reportsHalfClose: boolean;
   /** Turns what a handler threw into the status to end with. */
@@ -37,6 +39,7 @@ export class ServerStream implements RpcStream<Message> {
       listener: this.options.listener,
       headers: duplex.metadata.getMap() as Record<string, string>,
       peer: duplex.getPeer(),
+      certificate: this.options.certificate,
       signal: this.abort.signal,
     };
     // gRPC says `cancelled` whenever the stream is closed without our status, and destroys it then: `close` always comes.
@@ -69,6 +72,14 @@ export class ServerStream implements RpcStream<Message> {
 
   cancel(): void {
     this.fail(new FlotillaError('ABORTED', 'The broker cancelled the stream.'));
+  }
+
+  pause(): void {
+    if (!this.isEnded) this.duplex.pause();
+  }
+
+  resume(): void {
+    this.duplex.resume();
   }
 
   private guard(task: () => void): void {

@@ -5,6 +5,7 @@ import { type handleBidiStreamingCall, type handleUnaryCall, Server, ServerCrede
 import type { Logger } from '../base/environment.ts';
 import { messageOf } from '../base/errors.ts';
 import { beginsWith, type Protocol } from '../port/protocol.ts';
+import { CallCertificates } from './grpc-certificates.ts';
 import { codecFor, FLOW_CONTROL_WINDOW_BYTES, MAX_MESSAGE_BYTES } from './grpc-codec.ts';
 import { crashOnInvariant, logFailedCall, toServiceError } from './grpc-errors.ts';
 import { ServerStream } from './grpc-server-stream.ts';
@@ -30,6 +31,7 @@ export class GrpcProtocol implements Protocol {
   private readonly grpc: Server;
   private readonly connections: ReturnType<Server['createConnectionInjector']>;
   private readonly streams = new Set<ServerStream>();
+  private readonly certificates = new CallCertificates();
   private calls = 0;
   private onQuiet: (() => void) | undefined;
 
@@ -55,6 +57,7 @@ export class GrpcProtocol implements Protocol {
   }
 
   take(socket: Socket): void {
+    this.certificates.add(socket);
     this.connections.injectConnection(socket);
   }
 
@@ -82,7 +85,8 @@ export class GrpcProtocol implements Protocol {
       const abort = new AbortController();
       incoming.on('cancelled', () => abort.abort());
       const headers = incoming.metadata.getMap() as Record<string, string>;
-      const context: CallContext = { listener: this.listener, headers, peer: incoming.getPeer(), signal: abort.signal };
+      const certificate = this.certificates.subjectOf(incoming);
+      const context: CallContext = { listener: this.listener, headers, peer: incoming.getPeer(), certificate, signal: abort.signal };
       this.calls++;
       this.answer(handle as UnaryCall, incoming.request, context)
         .then(
@@ -110,6 +114,7 @@ export class GrpcProtocol implements Protocol {
     const call: handleBidiStreamingCall<Message, Message> = (duplex) => {
       const stream = new ServerStream(duplex, {
         listener: this.listener,
+        certificate: this.certificates.subjectOf(duplex),
         reportsHalfClose: method.methodKind !== 'server_streaming',
         failed: (error) => this.failed(key, error),
         released: () => {

@@ -61,6 +61,26 @@ export interface RpcStream<I> {
   resume?(): void;
 }
 
+/** How a client uses TLS. The names are those of Node's `tls.connect`. `{}` trusts the authorities that Node trusts. */
+export interface ClientTls {
+  /** The authorities to trust, as PEM. They replace Node's. */
+  readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
+  /** The client's certificate chain, as PEM. Needs `key`. */
+  readonly cert?: string | Uint8Array | undefined;
+  /** The private key of `cert`, as PEM. */
+  readonly key?: string | Uint8Array | undefined;
+  /** A PKCS12 file's bytes, in place of `cert` and `key`. */
+  readonly pfx?: Uint8Array | undefined;
+  /** Of an encrypted `key`, or of `pfx`. */
+  readonly passphrase?: string | undefined;
+  /** The name that every broker's certificate must have. Default: the host of the broker's address. */
+  readonly servername?: string | undefined;
+  /** False accepts any certificate, so anybody on the way can read and change everything. Default: true. */
+  readonly rejectUnauthorized?: boolean | undefined;
+  /** Replaces the check of the host name. It gets Node's `PeerCertificate`, and returns an error to refuse it. */
+  checkServerIdentity?(host: string, certificate: { readonly raw: Uint8Array; readonly fingerprint256: string }): Error | undefined;
+}
+
 /** Opens channels; injected into the SDK and into what brokers ask of each other. */
 export type Connect = (address: string) => RpcChannel;
 

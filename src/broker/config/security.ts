@@ -2,6 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { Secret } from '../../base/secret.ts';
 import { parseCredential, type SaslMechanism, type ScramCredential } from '../../security/credential.ts';
+import { principalMapper } from '../../security/principal-mapping.ts';
 import type { Endpoint } from './listeners.ts';
 import { type SecurityKey, type SecurityProtocol, securityProtocols } from './security-keys.ts';
 import type { ConfigValue } from './value.ts';
@@ -171,11 +172,14 @@ function tlsSettings(value: ValueOf, listener: string, clientAuth: TlsSettings['
   const algorithm = text('ssl.endpoint.identification.algorithm');
   if (algorithm !== undefined && algorithm.toLowerCase() !== 'https')
     fail(`ssl.endpoint.identification.algorithm=${algorithm} is not valid. Set it to https, or leave its value empty.`);
+  const principalMappingRules = text('ssl.principal.mapping.rules') ?? 'DEFAULT';
+  // Wrong rules stop the start here, not the first client later.
+  principalMapper(principalMappingRules);
   return {
     keystore,
     truststore,
     clientAuth,
-    principalMappingRules: text('ssl.principal.mapping.rules') ?? 'DEFAULT',
+    principalMappingRules,
     checksHostname: algorithm !== undefined,
     protocols: value('ssl.enabled.protocols') as TlsSettings['protocols'],
     cipherSuites: (value('ssl.cipher.suites') ?? []) as readonly string[],

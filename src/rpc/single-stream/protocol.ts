@@ -5,6 +5,7 @@ import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { Raft } from '../../gen/flotilla/v1/raft_pb.ts';
 import { beginsWith, type Protocol } from '../../port/protocol.ts';
+import { certificateSubjectOf } from '../../port/tls.ts';
 import { codecFor, type MessageCodec } from '../grpc-codec.ts';
 import { crashOnInvariant, logFailedCall, toTrailers } from '../grpc-errors.ts';
 import type { GrpcOptions } from '../grpc-server.ts';
@@ -45,6 +46,7 @@ export class SingleStreamProtocol implements Protocol {
 class ServedStream implements RpcStream<Message> {
   readonly #options: GrpcOptions;
   readonly #peer: string;
+  readonly #certificate: string | undefined;
   readonly #connection: Connection;
   readonly #abort = new AbortController();
   /** Known once the caller has sent its headers. */
@@ -56,6 +58,7 @@ class ServedStream implements RpcStream<Message> {
   constructor(socket: Socket, options: GrpcOptions) {
     this.#options = options;
     this.#peer = `${socket.remoteAddress}:${socket.remotePort}`;
+    this.#certificate = certificateSubjectOf(socket);
     this.#connection = new Connection(socket, this.#peer, {
       headers: (headers) => this.#guard(() => this.#open(headers)),
       message: (bytes) => this.#guard(() => this.#receive(bytes)),
@@ -89,7 +92,7 @@ class ServedStream implements RpcStream<Message> {
     const handler = service.streams.get(this.#method);
     if (handler?.method.parent !== Raft) throw new FlotillaError('UNSUPPORTED_VERSION', "This connection serves only Raft's streams.");
     this.#codecs = { input: codecFor(handler.method.input), output: codecFor(handler.method.output) };
-    const context = { listener, headers, peer: this.#peer, signal: this.#abort.signal };
+    const context = { listener, headers, peer: this.#peer, certificate: this.#certificate, signal: this.#abort.signal };
     this.#receiver = handler.open(this as RpcStream<never>, context) as StreamReceiver<Message>;
   }
 

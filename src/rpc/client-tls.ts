@@ -1,0 +1,85 @@
+/** The caller's side of TLS, for both gRPC dialers. It runs on Node 20 too. */
+import { isIP, type Socket } from 'node:net';
+import { type ConnectionOptions, connect, createSecureContext, type SecureContextOptions, type TLSSocket } from 'node:tls';
+import { FlotillaError, messageOf } from '../base/errors.ts';
+import type { ClientTls } from './types.ts';
+
+/** How a channel makes its connections. */
+export interface Dialing {
+  /** Asked at each new connection, so that new certificates count. Absent: no TLS. */
+  readonly tls?: (() => ConnectionOptions) | undefined;
+  /** Gives the error that callers see in place of SSL_HANDSHAKE_FAILED. */
+  readonly handshakeFailed?: ((error: FlotillaError) => FlotillaError) | undefined;
+}
+
+/** Errors: INVALID_CONFIG, if the certificates or the key can't be used. */
+export function dialingWith({ ca, cert, key, pfx, passphrase, servername, rejectUnauthorized, checkServerIdentity }: ClientTls): Dialing {
+  for (const [name, value] of Object.entries({ ca, cert, key })) {
+    // Node ignores such a `ca` without a word, and then trusts nobody.
+    if ([value ?? []].flat().some((each) => !Buffer.from(each).includes('-----BEGIN ')))
+      throw new FlotillaError('INVALID_CONFIG', `The TLS option ${name} is not PEM. Give the content of a PEM file, not its path.`);
+  }
+  if ((cert === undefined) !== (key === undefined))
+    throw new FlotillaError('INVALID_CONFIG', 'A client certificate needs both TLS options, cert and key.');
+  const options: ConnectionOptions = {
+    secureContext: contextOf({ ca, cert, key, pfx, passphrase } as SecureContextOptions),
+    rejectUnauthorized: rejectUnauthorized !== false,
+    ...(servername !== undefined && { servername }),
+    ...(checkServerIdentity !== undefined && { checkServerIdentity }),
+  };
+  return { tls: () => options };
+}
+
+function contextOf(options: SecureContextOptions): ReturnType<typeof createSecureContext> {
+  try {
+    return createSecureContext(options);
+  } catch (error) {
+    const advice = 'Check that the key belongs to the certificate, and that the passphrase is right.';
+    throw new FlotillaError('INVALID_CONFIG', `The client certificate can't be used (${messageOf(error)}). ${advice}`, { cause: error });
+  }
+}
+
+/** Starts TLS on a connected socket. Closing either of the two closes both. `address`: `host:port`. */
+export function startTls(socket: Socket, address: string, { servername, ...options }: ConnectionOptions): TLSSocket {
+  const host = servername || address.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
+  // Node checks the certificate against `host`. TLS does not allow an IP address as the server's name.
+  return connect({ ...options, socket, host, ...(isIP(host) === 0 && { servername: host }), ALPNProtocols: ['h2'] });
+}
+
+const UNTRUSTED = /^(?:UNABLE_TO_(?:GET_ISSUER|VERIFY_LEAF)|(?:DEPTH_ZERO_)?SELF_SIGNED|CERT_(?:UNTRUSTED|SIGNATURE_FAILURE))/;
+const CAUSES: readonly (readonly [code: RegExp, cause: string])[] = [
+  [UNTRUSTED, 'its certificate is signed by an unknown authority. Trust that authority: set ca, or ssl.truststore.location on a broker.'],
+  [/^CERT_HAS_EXPIRED/, "its certificate has expired. Renew it, or correct this machine's clock."],
+  [/^CERT_NOT_YET_VALID/, "its certificate is not valid yet. Correct this machine's clock, or wait."],
+  [/^INVALID_PURPOSE/, 'its certificate is not meant for servers. Issue one with the extended key usage serverAuth.'],
+  [/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/, 'it does not speak TLS on this port. Turn TLS off, or use the port of a TLS listener.'],
+  [/ALERT_CERTIFICATE_REQUIRED/, 'it requires a client certificate. Set cert and key.'],
+  [
+    /ALERT_(?:BAD_CERTIFICATE|UNKNOWN_CA|CERTIFICATE_|UNSUPPORTED_CERTIFICATE|ACCESS_DENIED)/,
+    'it refuses the client certificate. Use a valid one from an authority that it trusts.',
+  ],
+  [
+    /ALERT_PROTOCOL_VERSION|UNSUPPORTED_PROTOCOL/,
+    'the two sides have no version of TLS in common. Check ssl.enabled.protocols on the broker.',
+  ],
+  [
+    /ALERT_HANDSHAKE_FAILURE/,
+    'it requires a client certificate, or the two sides have no cipher suite in common. Set cert and key, or check ssl.cipher.suites.',
+  ],
+];
+
+/** What an error of a socket from {@link startTls} means. Undefined: the network failed, so another attempt may succeed. */
+export function handshakeFailure(socket: TLSSocket, error: NodeJS.ErrnoException, address: string): FlotillaError | undefined {
+  // An alert that arrives during a write has the code EPROTO, and its name only in the message.
+  const code = error.code === 'EPROTO' ? error.message.toUpperCase().replaceAll(' ', '_') : String(error.code);
+  const failure = (cause: string) => new FlotillaError('SSL_HANDSHAKE_FAILED', `TLS with ${address} failed: ${cause}`, { cause: error });
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
+    const names = (error as { cert?: { subjectaltname?: string } }).cert?.subjectaltname ?? 'no alternative names';
+    return failure(`its certificate is for another host (it has ${names}). Connect by one of its names, or add this host to it.`);
+  }
+  const cause = CAUSES.find(([pattern]) => pattern.test(code))?.[1];
+  if (cause !== undefined) return failure(cause);
+  // With `rejectUnauthorized: false` a socket keeps its `authorizationError`, and may break later for any other reason.
+  const isRefusal = String(socket.authorizationError) === (error.code ?? error.message);
+  return isRefusal ? failure(`its certificate is refused: ${error.message}`) : undefined;
+}

@@ -1,0 +1,26 @@
+/** Tells a gRPC call the verified certificate of its connection. */
+import type { Socket } from 'node:net';
+import type { DetailedPeerCertificate } from 'node:tls';
+import type { ServerUnaryCall } from '@grpc/grpc-js';
+import { certificateSubjectOf, isEncrypted } from '../port/tls.ts';
+
+export class CallCertificates {
+  /** Undefined until a connection has a certificate, so that calls without TLS pay nothing. */
+  #subjects: WeakMap<object, string> | undefined;
+
+  /** For each connection, before gRPC gets it. */
+  add(socket: Socket): void {
+    const subject = certificateSubjectOf(socket);
+    if (subject === undefined || !isEncrypted(socket)) return;
+    // gRPC asks the socket at each call, and Node would parse and hash the certificate each time.
+    const certificate = socket.getPeerCertificate() as DetailedPeerCertificate;
+    socket.getPeerCertificate = () => certificate;
+    this.#subjects ??= new WeakMap();
+    this.#subjects.set(certificate, subject);
+  }
+
+  subjectOf(call: Pick<ServerUnaryCall<unknown, unknown>, 'getAuthContext'>): string | undefined {
+    const certificate = this.#subjects && call.getAuthContext().sslPeerCertificate;
+    return certificate && this.#subjects?.get(certificate);
+  }
+}

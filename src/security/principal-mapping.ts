@@ -1,0 +1,68 @@
+/** Kafka's `ssl.principal.mapping.rules`: from the subject of a certificate to a user name. */
+import { FlotillaError, messageOf } from '../base/errors.ts';
+import { javaPattern } from './java-pattern.ts';
+
+/** `subject` is in RFC 2253. Undefined: it gets no name. */
+export type PrincipalMapper = (subject: string) => string | undefined;
+
+/** One rule or none, up to its comma. */
+const RULE = /\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?))?\s*(?:,|$)/y;
+
+/**
+ * `rules`: `RULE:pattern/replacement/[L|U]` or `DEFAULT`, with commas between. The first rule whose pattern matches the whole subject decides.
+ * The mapper returns the name without `User:`, and undefined if no rule matches or the name is empty. Errors: INVALID_CONFIG.
+ */
+export function principalMapper(rules: string): PrincipalMapper {
+  const mappers: PrincipalMapper[] = [];
+  for (let at = 0; at < rules.length; at = RULE.lastIndex) {
+    RULE.lastIndex = at;
+    const [, isDefault, pattern, replacement = '', letterCase] =
+      RULE.exec(rules) ?? fail(rules.slice(at).trim(), 'Write RULE:pattern/replacement/ with L or U behind it if needed, or DEFAULT.');
+    if (isDefault !== undefined) mappers.push((subject) => subject);
+    else if (pattern !== undefined) mappers.push(rule(pattern, replacement, letterCase));
+  }
+  return (subject) => {
+    for (const mapper of mappers) {
+      const name = mapper(subject);
+      if (name !== undefined) return name || undefined;
+    }
+    return undefined;
+  };
+}
+
+function rule(pattern: string, replacement: string, letterCase: string | undefined): PrincipalMapper {
+  try {
+    const { source, flags } = javaPattern(pattern);
+    const whole = new RegExp(`^(?:${source})$`, flags);
+    // As in Kafka, every match is replaced, so `(.*)` also replaces the empty text at the end.
+    const each = new RegExp(source, `g${flags}`);
+    const template = templateOf(replacement, new RegExp(`${source}|`, flags).exec('') as RegExpExecArray);
+    return (subject) => {
+      if (!whole.test(subject)) return undefined;
+      const name = subject.replace(each, template);
+      return letterCase === 'L' ? name.toLowerCase() : letterCase === 'U' ? name.toUpperCase() : name;
+    };
+  } catch (error) {
+    const reason = messageOf(error).replace(/^Invalid regular expression: .*: /s, '');
+    return fail(`RULE:${pattern}/${replacement}/`, `Correct this: ${reason}.`);
+  }
+}
+
+/** Java's replacement text as JavaScript's. `groups`: any match of the pattern, which tells what groups it has. */
+function templateOf(replacement: string, groups: RegExpExecArray): string {
+  return replacement.replaceAll(/\\(.)|\$\{(\w+)\}|\$(\d*)/gs, (token, plain?: string, name?: string, digits = '') => {
+    if (plain !== undefined) return plain === '$' ? '$$' : plain;
+    if (name !== undefined && name in (groups.groups ?? {})) return `$<${name}>`;
+    if (digits === '' || (groups.length === 1 && digits[0] !== '0')) throw new SyntaxError(`${token} names no group of the pattern`);
+    // The longest number that names a group counts. Kafka keeps one that names none as text.
+    let length = digits.length;
+    while (length > 0 && Number(digits.slice(0, length)) >= groups.length) length--;
+    if (length === 0) return `$$${digits}`;
+    const group = Number(digits.slice(0, length));
+    return `${group === 0 ? '$&' : `$${String(group).padStart(2, '0')}`}${digits.slice(length)}`;
+  });
+}
+
+function fail(rule: string, advice: string): never {
+  throw new FlotillaError('INVALID_CONFIG', `ssl.principal.mapping.rules has ${rule}, which is not valid. ${advice}`);
+}
