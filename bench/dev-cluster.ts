@@ -3,12 +3,23 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import type { DevLogin } from '../src/cli/dev/security.ts';
 import { freePorts } from '../test/processes.ts';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 /** On a machine that does much else. */
 const READY_WITHIN_MS = 120_000;
 const STOP_WITHIN_MS = 20_000;
+
+type Ready = Pick<DevCluster, 'bootstrap' | 'login'>;
+
+/** Undefined: the output has no ready line yet. */
+function readyIn(output: string): Ready | undefined {
+  const [, bootstrap, json] = /^(?:ready (\S+)|(\{.*\}))\n/m.exec(output) ?? [];
+  if (json === undefined) return bootstrap === undefined ? undefined : { bootstrap, login: undefined };
+  const { ready, ca, user, password } = JSON.parse(json) as DevLogin & { ready: string[] };
+  return { bootstrap: ready.join(','), login: { ca, user, password } };
+}
 
 /** A cluster of real processes for measuring: `flotilla dev` in a directory of its own. */
 export class DevCluster implements AsyncDisposable {
@@ -17,9 +28,12 @@ export class DevCluster implements AsyncDisposable {
   readonly brokers: number;
   readonly readyMs: number;
   readonly bootstrap: string;
+  /** Undefined: it was started without `secure`. */
+  readonly login: DevLogin | undefined;
   readonly #child: ChildProcess;
 
-  private constructor(directory: string, port: number, brokers: number, readyMs: number, bootstrap: string, child: ChildProcess) {
+  private constructor(directory: string, port: number, brokers: number, readyMs: number, { bootstrap, login }: Ready, child: ChildProcess) {
+    this.login = login;
     this.directory = directory;
     this.port = port;
     this.brokers = brokers;
@@ -30,7 +44,7 @@ export class DevCluster implements AsyncDisposable {
 
   /** `root`: of another checkout. Default: this one. */
   static async start(
-    options: { brokers?: number; args?: readonly string[]; quiet?: boolean; env?: NodeJS.ProcessEnv; root?: string } = {},
+    options: { brokers?: number; args?: readonly string[]; quiet?: boolean; env?: NodeJS.ProcessEnv; root?: string; secure?: boolean } = {},
   ): Promise<DevCluster> {
     const brokers = options.brokers ?? 3;
     const directory = mkdtempSync(join(tmpdir(), 'flotilla-'));
@@ -47,11 +61,12 @@ export class DevCluster implements AsyncDisposable {
         String(port),
         '--data',
         directory,
+        ...(options.secure ? ['--secure', '--json'] : []),
         ...(options.args ?? []),
       ],
       { stdio: ['pipe', 'pipe', options.quiet ? 'ignore' : 'inherit'], env: { ...process.env, ...options.env } },
     );
-    const bootstrap = await new Promise<string>((resolve, reject) => {
+    const ready = await new Promise<Ready>((resolve, reject) => {
       let text = '';
       const timer = setTimeout(() => {
         child.kill('SIGINT');
@@ -59,14 +74,14 @@ export class DevCluster implements AsyncDisposable {
       }, READY_WITHIN_MS);
       child.stdout.on('data', (chunk: Buffer) => {
         text += chunk.toString();
-        const match = /^ready (\S+)/m.exec(text);
-        if (match?.[1] === undefined) return;
+        const found = readyIn(text);
+        if (found === undefined) return;
         clearTimeout(timer);
-        resolve(match[1]);
+        resolve(found);
       });
       child.on('exit', (code) => reject(new Error(`flotilla dev ended with ${code}: ${text}`)));
     });
-    return new DevCluster(directory, port, brokers, performance.now() - started, bootstrap, child);
+    return new DevCluster(directory, port, brokers, performance.now() - started, ready, child);
   }
 
   pid(broker: number): number {

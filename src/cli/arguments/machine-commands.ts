@@ -10,6 +10,7 @@ export function defineDev(program: Command, choose: Choose): void {
     .option('--brokers <n>', 'how many', value.integer(1, 9), 3)
     .option('--port <port>', 'port of broker 1; the others follow', value.integer(1, 65_500), 7101)
     .option('--data <dir>', 'keep the data here; without it, it is removed at the end')
+    .option('--secure', 'with TLS, logins and ACLs; prints how to log in as the administrator')
     .option('--demo', 'feed a topic with real records and show what happens')
     .option('--set <key=value>', 'a configuration key of all brokers; may be repeated', value.assignment)
     .addHelpText(
@@ -17,6 +18,7 @@ export function defineDev(program: Command, choose: Choose): void {
       examples(
         'flotilla dev                                  # prints "ready 127.0.0.1:7101,…", ends with Ctrl-C',
         'flotilla dev --data ./data                    # comes back with the same data',
+        'flotilla dev --secure --json                  # one line with ready, ca, user and password',
         'flotilla dev --demo                           # 1 2 3 kill -9 a broker or bring it back, q ends with the proof',
         'kill -9 $(cat data/broker-2.pid)              # it stays dead …',
         'echo start 2 > commands                       # … until asked for, where dev runs with < commands (a fifo)',

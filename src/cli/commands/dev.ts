@@ -1,8 +1,11 @@
 /** `flotilla dev`: a cluster of broker processes on this machine. */
+import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { messageOf } from '../../base/errors.ts';
 import { DevCluster, type DevClusterOptions } from '../dev/cluster.ts';
+import type { DevLogin } from '../dev/security.ts';
 import { UsageError } from '../failures.ts';
+import { shellWord } from '../output/shell.ts';
 import type { Session } from '../session.ts';
 
 export interface DevOptions extends DevClusterOptions {
@@ -10,19 +13,33 @@ export interface DevOptions extends DevClusterOptions {
 }
 
 export async function dev(session: Session, options: DevOptions): Promise<void> {
+  if (options.demo === true && options.secure === true) {
+    throw new UsageError('--demo starts an open cluster. For a secure one, run flotilla dev --secure, and flotilla demo beside it.');
+  }
   if (options.demo === true) return (await import('../demo/demo.ts')).demo(session, options);
   await using cluster = await DevCluster.start({
     ...options,
     onEvent: ({ id, what, detail }) => session.note(`broker ${id} ${what}${detail === undefined ? '' : ` (${detail})`}`),
   });
+  const { login } = cluster;
   await (session.json
-    ? session.out.json({ ready: cluster.brokers.map(({ address }) => address), data: cluster.directory })
+    ? session.out.json({ ready: cluster.brokers.map(({ address }) => address), data: cluster.directory, ...login })
     : session.out.line(`ready ${cluster.bootstrap}`));
   const http = `http://${cluster.brokers[0]?.address}`;
-  session.note(`health and metrics: ${http}/readyz ${http}/metrics`);
+  if (login === undefined) session.note(`health and metrics: ${http}/readyz ${http}/metrics`);
+  else if (!session.json) session.note(linesToPaste(cluster, login));
   obey(session, cluster);
   await aborted(session.signal);
   session.note('ending all brokers');
+}
+
+function linesToPaste({ bootstrap, brokers }: DevCluster, { ca, user, password }: DevLogin): string {
+  return `To log in, paste this into another terminal:
+  export FLOTILLA_BOOTSTRAP=${bootstrap} FLOTILLA_CA=${shellWord(ca)}
+  export FLOTILLA_USER=${user} FLOTILLA_PASSWORD=${shellWord(password)}
+  flotilla cluster health
+  curl --cacert "$FLOTILLA_CA" --user "$FLOTILLA_USER:$FLOTILLA_PASSWORD" https://${brokers[0]?.address}/metrics
+Files for the SDK, Kafka's tools and kcat are in ${dirname(ca)}.`;
 }
 
 /** Lines on stdin, from a script: `kill 2`, `stop 2`, `start 2`. A terminal's stdin is left alone, so that `flotilla dev &` runs on. */

@@ -1,6 +1,6 @@
 /** The cluster of `flotilla dev`: its directories, its configuration, its processes. */
 import { randomUUID } from 'node:crypto';
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { DiskLock } from '../../base/environment.ts';
@@ -12,8 +12,11 @@ import { nodeEnvironment } from '../../platform/environment.ts';
 import { formatDirectory, initDirectory } from '../../storage/directory.ts';
 import { refuseKafkaDirectory } from '../../storage/kafka-directory.ts';
 import { Failure } from '../failures.ts';
+import { type Setting, settingLines } from '../security/broker-files.ts';
+import { replaceFiles } from '../security/files.ts';
 import { type BrokerEvent, BrokerProcess } from './broker-process.ts';
 import { checkPorts } from './ports.ts';
+import { type DevLogin, type DevSecurity, prepareSecurity } from './security.ts';
 
 export interface DevClusterOptions {
   readonly brokers: number;
@@ -23,6 +26,8 @@ export interface DevClusterOptions {
   readonly data?: string | undefined;
   /** `key=value`, for all brokers. */
   readonly set?: readonly string[] | undefined;
+  /** With TLS, logins and ACLs. {@link DevCluster.login} gets in. */
+  readonly secure?: boolean | undefined;
   readonly onEvent?: (event: BrokerEvent) => void;
 }
 
@@ -33,11 +38,14 @@ export class DevCluster implements AsyncDisposable {
   readonly brokers: readonly BrokerProcess[];
   /** Where the data is. */
   readonly directory: string;
+  /** Undefined: the cluster is open. */
+  readonly login: DevLogin | undefined;
   readonly #temporary: boolean;
   #ended = false;
 
-  private constructor(brokers: readonly BrokerProcess[], directory: string, temporary: boolean) {
+  private constructor(brokers: readonly BrokerProcess[], directory: string, temporary: boolean, login: DevLogin | undefined) {
     this.brokers = brokers;
+    this.login = login;
     this.directory = directory;
     this.#temporary = temporary;
   }
@@ -49,8 +57,9 @@ export class DevCluster implements AsyncDisposable {
     await checkPorts(ids.map((id) => options.port + id - 1));
     const temporary = options.data === undefined;
     const directory = options.data === undefined ? await mkdtemp(join(tmpdir(), 'flotilla-')) : resolve(options.data);
+    let login: DevLogin | undefined;
     try {
-      await prepare(directory, ids, addresses, options.set ?? []);
+      login = await prepare(directory, ids, addresses, options);
     } catch (error) {
       if (temporary) await rm(directory, { recursive: true, force: true });
       throw error;
@@ -64,7 +73,7 @@ export class DevCluster implements AsyncDisposable {
       };
       return new BrokerProcess(id, addresses[at] as string, files, options.onEvent ?? (() => {}));
     });
-    const cluster = new DevCluster(brokers, directory, temporary);
+    const cluster = new DevCluster(brokers, directory, temporary, login);
     try {
       await Promise.all(brokers.map((broker) => broker.start()));
     } catch (error) {
@@ -99,7 +108,12 @@ export class DevCluster implements AsyncDisposable {
  * Formats new directories as one cluster, so that the first start needs no talk about who is empty, and writes each broker's
  * configuration. Directories that exist keep their cluster.
  */
-async function prepare(directory: string, ids: readonly number[], addresses: readonly string[], set: readonly string[]): Promise<void> {
+async function prepare(
+  directory: string,
+  ids: readonly number[],
+  addresses: readonly string[],
+  { port, set = [], secure }: DevClusterOptions,
+): Promise<DevLogin | undefined> {
   const disk = new NodeDisk();
   await refuseKafkaDirectory(disk, directory);
   await disk.makeDirectory(directory);
@@ -118,7 +132,20 @@ async function prepare(directory: string, ids: readonly number[], addresses: rea
       locks.push(await disk.lock(join(directory, `broker-${id}`)));
     }
     await format(disk, directory, ids);
-    await Promise.all(ids.map((id) => writeFile(configFile(directory, id), configText(directory, id, addresses, set))));
+    const security =
+      secure === true
+        ? await prepareSecurity(
+            directory,
+            ids.map((id) => port + id - 1),
+          )
+        : undefined;
+    const configs = ids.map((id) => ({
+      path: configFile(directory, id),
+      text: configText(directory, id, addresses, set, security),
+      isSecret: security !== undefined,
+    }));
+    await replaceFiles(directory, configs);
+    return security?.login;
   } finally {
     for (const lock of locks) await lock.release();
   }
@@ -144,20 +171,26 @@ function configFile(directory: string, id: number): string {
   return join(directory, `broker-${id}`, 'broker.yaml');
 }
 
-function configText(directory: string, id: number, addresses: readonly string[], set: readonly string[]): string {
-  const settings: [string, string][] = [
+function configText(
+  directory: string,
+  id: number,
+  addresses: readonly string[],
+  set: readonly string[],
+  security: DevSecurity | undefined,
+): string {
+  const settings: Setting[] = [
     ['node.id', String(id)],
     ['process.roles', 'broker,controller'],
-    ['listeners', `PLAINTEXT://${addresses[id - 1]}`],
+    ['listeners', `${security === undefined ? 'PLAINTEXT' : 'SASL_SSL'}://${addresses[id - 1]}`],
     ['controller.quorum.voters', addresses.map((address, at) => `${at + 1}@${address}`).join(',')],
     ['log.dirs', join(directory, `broker-${id}`)],
     ['num.partitions', '3'],
     ['default.replication.factor', String(Math.min(3, addresses.length))],
-    ...set.map((assignment): [string, string] => {
+    ...(security?.settingsOf(id) ?? []),
+    ...set.map((assignment): Setting => {
       const at = assignment.indexOf('=');
       return [assignment.slice(0, at), assignment.slice(at + 1)];
     }),
   ];
-  const lines = [...new Map(settings)].map(([key, value]) => `${key}: ${JSON.stringify(value)}`);
-  return `# Written by \`flotilla dev\` at each start: change it with --set.\n${lines.join('\n')}\n`;
+  return `# Written by \`flotilla dev\` at each start: change it with --set.\n${settingLines(settings)}`;
 }

@@ -1,0 +1,65 @@
+/** What `flotilla dev --secure` adds to its directory: an authority, certificates, and an administrator whose password is kept there. */
+import { join } from 'node:path';
+import { textOf } from '../io.ts';
+import { isComplete, readCluster, withAuthority } from '../security/authority-files.ts';
+import { brokerFolder, keystoreFile, type Setting, securitySettings, truststoreFile } from '../security/broker-files.ts';
+import { CLIENT_FOLDER, clientFiles } from '../security/client-files.ts';
+import { replaceFiles } from '../security/files.ts';
+import { addressOf, type ClusterPlan, newPassword, type PlannedBroker, secureCluster } from '../security/secure-cluster.ts';
+
+/** How clients get into a secure cluster of `flotilla dev`. */
+export interface DevLogin {
+  /** The file of the authority's certificate. `profile.yaml` and the files for other clients lie beside it. */
+  readonly ca: string;
+  /** A super user. */
+  readonly user: string;
+  readonly password: string;
+}
+
+export interface DevSecurity {
+  readonly login: DevLogin;
+  settingsOf(id: number): readonly Setting[];
+}
+
+const ADMIN = 'admin';
+const DAYS = 365;
+const PASSWORD_FILE = 'password';
+
+/** Keeps the authority, the secrets and the password of an earlier start. All else is written anew, since ports change and certificates expire. */
+export async function prepareSecurity(data: string, ports: readonly number[]): Promise<DevSecurity> {
+  const directory = join(data, 'dev-security');
+  const home = join(directory, CLIENT_FOLDER);
+  const brokers = ports.map((port, at): PlannedBroker => ({ id: at + 1, host: '127.0.0.1', port, names: [] }));
+  const plan = planOf(directory, data, brokers);
+  if (!isComplete(directory)) {
+    const password = newPassword();
+    const passwordFile = { path: join(home, PASSWORD_FILE), text: `${password}\n`, isSecret: true };
+    await replaceFiles(directory, withAuthority(await secureCluster(plan, new Map([[ADMIN, password]])), [passwordFile]));
+  }
+  const cluster = { ...(await readCluster(directory)), ...plan };
+  await replaceFiles(directory, [
+    ...(await Promise.all(brokers.map((broker) => keystoreFile(cluster, broker, DAYS)))),
+    ...brokers.map((broker) => truststoreFile(cluster, broker)),
+    ...clientFiles(cluster, { home, passwordFile: PASSWORD_FILE }),
+  ]);
+  const password = (await textOf(process, join(home, PASSWORD_FILE))).replace(/\r?\n$/, '');
+  return {
+    login: { ca: join(home, 'ca.pem'), user: ADMIN, password },
+    settingsOf: (id) => [
+      ...securitySettings(cluster, join(directory, brokerFolder(id))),
+      ['sasl.enabled.mechanisms', 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512'],
+    ],
+  };
+}
+
+function planOf(directory: string, data: string, brokers: readonly PlannedBroker[]): ClusterPlan {
+  return {
+    admin: ADMIN,
+    brokers,
+    voters: brokers.map((broker) => `${broker.id}@${addressOf(broker)}`),
+    names: [],
+    bootstrap: brokers.map(addressOf),
+    brokerDirectory: join(directory, 'broker-{id}'),
+    dataDirectory: join(data, 'broker-{id}'),
+  };
+}

@@ -1,0 +1,85 @@
+/** The folder `client`: how the command line, the SDK, Kafka's clients and curl reach the cluster. None of these files holds a password. */
+import { join } from 'node:path';
+import { shellWord } from '../output/shell.ts';
+import type { PlannedFile } from './files.ts';
+import type { SecureCluster } from './secure-cluster.ts';
+
+export const CLIENT_FOLDER = 'client';
+
+export interface ClientPlace {
+  /** Where the folder will lie. kcat and curl find the authority's certificate by it. */
+  readonly home: string;
+  /** Absolute, or from the folder. Undefined: the password comes from FLOTILLA_PASSWORD. */
+  readonly passwordFile: string | undefined;
+}
+
+export function clientFiles(cluster: SecureCluster, place: ClientPlace): PlannedFile[] {
+  const texts = {
+    'ca.pem': cluster.authority.certificate,
+    'profile.yaml': profile(cluster, place),
+    'example.mjs': sdkExample(cluster),
+    'client.properties': javaProperties(cluster, place),
+    'kcat.conf': kcatConfig(cluster, place),
+    'curl.conf': curlConfig(cluster, place),
+  };
+  return Object.entries(texts).map(([name, text]) => ({ path: join(CLIENT_FOLDER, name), text, isSecret: false }));
+}
+
+const quoted = (text: string) => JSON.stringify(text);
+
+function profile({ bootstrap, admin }: SecureCluster, { home, passwordFile }: ClientPlace): string {
+  return `# flotilla --profile ${shellWord(join(home, 'profile.yaml'))} cluster health
+bootstrap: ${quoted(bootstrap.join(','))}
+ca: ca.pem
+user: ${quoted(admin)}
+${passwordFile === undefined ? '# The password comes from FLOTILLA_PASSWORD, or from passwordFile: FILE.' : `passwordFile: ${quoted(passwordFile)}`}
+`;
+}
+
+function sdkExample({ bootstrap, admin }: SecureCluster): string {
+  return `// Run it with FLOTILLA_PASSWORD set. With the package @flotilla/client, import from that.
+import { readFileSync } from 'node:fs';
+import { connect } from 'flotilla/client';
+
+const client = await connect({
+  bootstrap: '${bootstrap.join(',')}',
+  tls: { ca: readFileSync(new URL('ca.pem', import.meta.url), 'utf8') },
+  sasl: { username: '${admin}', password: process.env.FLOTILLA_PASSWORD },
+});
+console.log(await client.admin.describeCluster());
+await client.close();
+`;
+}
+
+function javaProperties({ bootstrap, admin, authority }: SecureCluster, { home }: ClientPlace): string {
+  return `# For Kafka's Java clients and tools, 3.5 or later, with FLOTILLA_PASSWORD set:
+# kafka-topics.sh --bootstrap-server ${bootstrap[0]} --command-config ${shellWord(join(home, 'client.properties'))} --list
+bootstrap.servers=${bootstrap.join(',')}
+security.protocol=SASL_SSL
+sasl.mechanism=SCRAM-SHA-512
+sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="${admin}" password="\${env:FLOTILLA_PASSWORD}";
+config.providers=env
+config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
+ssl.truststore.type=PEM
+ssl.truststore.certificates=${authority.certificate.trim().split(/\r?\n/).join(' \\\n  ')}
+`;
+}
+
+function kcatConfig({ bootstrap, admin }: SecureCluster, { home }: ClientPlace): string {
+  return `# For kcat and other clients on librdkafka. They read no variables, so add sasl.password:
+# kcat -F <(cat ${shellWord(join(home, 'kcat.conf'))}; echo "sasl.password=$FLOTILLA_PASSWORD") -L
+bootstrap.servers=${bootstrap.join(',')}
+security.protocol=SASL_SSL
+sasl.mechanisms=SCRAM-SHA-512
+sasl.username=${admin}
+ssl.ca.location=${join(home, 'ca.pem')}
+`;
+}
+
+function curlConfig({ bootstrap, admin }: SecureCluster, { home }: ClientPlace): string {
+  return `# curl asks for the password. In a script, add --user "${admin}:$FLOTILLA_PASSWORD".
+# curl --config ${shellWord(join(home, 'curl.conf'))} https://${bootstrap[0]}/metrics
+cacert = ${quoted(join(home, 'ca.pem'))}
+user = ${quoted(admin)}
+`;
+}

@@ -1,0 +1,64 @@
+/** Writes keys and configuration: durably, with the right mode from the first byte on, and never half. */
+import { randomBytes } from 'node:crypto';
+import { mkdir, open, rename, rm, stat } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { NodeDisk } from '../../platform/disk.ts';
+
+export interface PlannedFile {
+  /** Absolute, or from the directory that it is written into. */
+  readonly path: string;
+  readonly text: string;
+  /** Only its owner may read it. */
+  readonly isSecret: boolean;
+}
+
+/** Writes the files in their order. If one fails or exists already (EEXIST), those before it are removed again. */
+export async function createFiles(directory: string, files: readonly PlannedFile[]): Promise<void> {
+  const created: string[] = [];
+  try {
+    for (const file of files) {
+      const path = resolve(directory, file.path);
+      await create(path, file);
+      created.push(path);
+      await syncParent(path);
+    }
+  } catch (error) {
+    for (const path of created.toReversed()) await rm(path, { force: true });
+    throw error;
+  }
+}
+
+/** Writes the files in their order, each by a rename, so that a broker that reads one gets the old or the new. */
+export async function replaceFiles(directory: string, files: readonly PlannedFile[]): Promise<void> {
+  for (const file of files) {
+    const path = resolve(directory, file.path);
+    const temporary = `${path}.${randomBytes(4).toString('hex')}.new`;
+    // Root renews what a broker's own user must still be able to read.
+    const owner = process.getuid?.() === 0 ? await stat(path).catch(() => undefined) : undefined;
+    await create(temporary, file, owner);
+    await rename(temporary, path).catch(async (error: unknown) => {
+      await rm(temporary, { force: true });
+      throw error;
+    });
+    await syncParent(path);
+  }
+}
+
+async function create(path: string, { text, isSecret }: PlannedFile, owner?: { uid: number; gid: number }): Promise<void> {
+  await mkdir(dirname(path), { recursive: true });
+  const handle = await open(path, 'wx', isSecret ? 0o600 : 0o644);
+  try {
+    if (owner !== undefined) await handle.chown(owner.uid, owner.gid);
+    await handle.writeFile(text);
+    await handle.sync();
+  } catch (error) {
+    await rm(path, { force: true });
+    throw error;
+  } finally {
+    await handle.close();
+  }
+}
+
+function syncParent(path: string): Promise<void> {
+  return new NodeDisk().syncDirectory(dirname(path));
+}

@@ -1,0 +1,89 @@
+/** What `flotilla security init` decides for a cluster. All its files are made from this. */
+import { randomBytes } from 'node:crypto';
+import { type CertifiedKey, createAuthority, issueCertificate, validFor } from '../../platform/certificate-authority.ts';
+import { nodeCryptography } from '../../platform/cryptography.ts';
+import { credentialOf, formatCredential, saltPassword, scramMechanisms } from '../../security/credential.ts';
+
+export interface PlannedBroker {
+  readonly id: number;
+  /** A name or an IP address, without brackets. */
+  readonly host: string;
+  readonly port: number;
+  /** What its certificate names besides {@link SecureCluster.names} and its host. */
+  readonly names: readonly string[];
+}
+
+/** What the brokers of a cluster share, and nobody else may know. */
+export interface ClusterSecrets {
+  readonly clusterSecret: string;
+  readonly tokenKey: string;
+  /** The value of `flotilla.initial.users`. */
+  readonly initialUsers: string;
+}
+
+export interface ClusterPlan {
+  readonly admin: string;
+  readonly brokers: readonly PlannedBroker[];
+  /** `id@host:port` of the brokers that form the cluster. */
+  readonly voters: readonly string[];
+  /** What every broker's certificate names. `{id}` stands for the broker's id, here and in the directories. */
+  readonly names: readonly string[];
+  /** `host:port` for clients. */
+  readonly bootstrap: readonly string[];
+  /** Where a broker finds its files, and keeps its data. */
+  readonly brokerDirectory: string;
+  readonly dataDirectory: string;
+  /** Present where the brokers are the pods of the Helm chart. */
+  readonly kubernetes?: { readonly namespace: string; readonly release: string };
+}
+
+export interface SecureCluster extends ClusterPlan, ClusterSecrets {
+  readonly authority: CertifiedKey;
+}
+
+const AUTHORITY_DAYS = 3650;
+/** In every broker's certificate, so that commands on the broker's own machine need no other name. */
+const OWN_MACHINE = ['localhost', '127.0.0.1', '::1'];
+
+/** 128 random bits, in characters that no shell, URL or configuration file treats specially. */
+export function newPassword(): string {
+  return randomBytes(16).toString('hex');
+}
+
+/** Gives a plan its authority and its secrets. `passwords` are those of the first users, by name. */
+export async function secureCluster(plan: ClusterPlan, passwords: ReadonlyMap<string, string>): Promise<SecureCluster> {
+  const users: string[] = [];
+  for (const [name, password] of passwords) {
+    for (const mechanism of scramMechanisms) {
+      const salted = await saltPassword(nodeCryptography, mechanism, password);
+      users.push(`${name}=${formatCredential(credentialOf(nodeCryptography, salted))}`);
+    }
+  }
+  // Clients look an authority up by its name, so those of two clusters must differ.
+  const subject = [['CN', `Flotilla authority ${randomBytes(4).toString('hex')}`]] as const;
+  return {
+    ...plan,
+    authority: await createAuthority({ subject, ...validFor(AUTHORITY_DAYS) }),
+    clusterSecret: randomBytes(32).toString('hex'),
+    tokenKey: randomBytes(32).toString('hex'),
+    initialUsers: users.join(','),
+  };
+}
+
+export function addressOf({ host, port }: Pick<PlannedBroker, 'host' | 'port'>): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+}
+
+export function withId(text: string, id: number): string {
+  return text.replaceAll('{id}', String(id));
+}
+
+/** All that the broker's certificate names. */
+export function namesOf({ names }: Pick<ClusterPlan, 'names'>, broker: PlannedBroker): string[] {
+  return [...new Set([broker.host, ...names, ...broker.names, ...OWN_MACHINE].map((name) => withId(name, broker.id)))];
+}
+
+/** A new key and certificate for the user `name`. Without `hosts`, it is a client's. */
+export function certify({ authority }: SecureCluster, name: string, hosts: readonly string[], days: number): Promise<CertifiedKey> {
+  return issueCertificate(authority, { subject: [['CN', name]], hosts, ...validFor(days) });
+}
