@@ -126,6 +126,14 @@ export interface Logger {
   child(fields: LogFields): Logger;
 }
 
+/** Where the lines of the audit log go. */
+export interface AuditOutput {
+  /** Returns at once. Calls `lost` if the line could not be written. */
+  write(event: string, fields: LogFields, lost: () => void): void;
+  /** Resolves once all lines are written or lost. */
+  close(): Promise<void>;
+}
+
 export const silentLogger: Logger = {
   debug() {},
   info() {},

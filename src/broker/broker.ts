@@ -2,11 +2,13 @@
  * A broker, put together: data directory, cluster, storage, raft host, metadata, controller, partitions, services. Everything impure comes
  * in with {@link BrokerOptions}, so this very broker runs in production and in simulation.
  */
+
 import { FlotillaError, messageOf, once } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
 import type { RegisteredProcess } from '../controller/forming.ts';
 import type { BrokerRegistration, MetadataImage } from '../metadata/image.ts';
 import type { Replica } from '../raft/types.ts';
+import { Audit } from './access/audit.ts';
 import { type Assembly, assemble } from './assembly/assembly.ts';
 import { handOverOptions } from './assembly/membership.ts';
 import type { BrokerOptions, Served } from './assembly/options.ts';
@@ -57,6 +59,8 @@ export async function startBroker(given: BrokerOptions): Promise<Broker> {
   const home = await openHome(options);
   const parts = new Parts(options.environment, options.log);
   parts.add('lock', { stop: () => home.lock.release() });
+  const audit = new Audit(options);
+  parts.add('audit log', audit);
   const switchboard = new Switchboard(options.environment, listenersForBrokers(options.config));
   let broker: RunningBroker | undefined;
   switchboard.addUnary(identifyHandler(home, (asker) => broker?.registered(asker)));
@@ -70,7 +74,7 @@ export async function startBroker(given: BrokerOptions): Promise<Broker> {
         return served.close(leftMs);
       },
     });
-    broker = new RunningBroker({ options, home, switchboard, served, parts, serving: operations.resolve });
+    broker = new RunningBroker({ options, home, switchboard, audit, served, parts, serving: operations.resolve });
     return broker;
   } catch (error) {
     await home.lock.release();
@@ -82,6 +86,7 @@ interface Listening {
   readonly options: BrokerOptions;
   readonly home: Home;
   readonly switchboard: Switchboard;
+  readonly audit: Audit;
   readonly served: Served;
   /** Its directory and its listeners; {@link assemble} adds the others. */
   readonly parts: Parts;
@@ -171,13 +176,14 @@ class RunningBroker implements Broker {
   }
 
   async #assemble(): Promise<Assembly> {
-    const { options, home, switchboard, parts } = this.#listening;
+    const { options, home, switchboard, audit, parts } = this.#listening;
     const cluster = await home.formation.form(this.#stopping.signal);
     const assembly = await assemble({
       options,
       home,
       cluster,
       switchboard,
+      audit,
       parts,
       advertised: this.addresses,
       stopping: () => this.#stopping.signal.aborted,

@@ -1,5 +1,7 @@
 /** The production broker: the real clock, disk, state store and ports behind the broker's interfaces. */
+
 import { hostname } from 'node:os';
+import { intoLog } from '../broker/access/audit.ts';
 import { type Broker, startBroker } from '../broker/broker.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
 import { Probes } from '../http/probes.ts';
@@ -31,9 +33,11 @@ export async function composeBroker(
   probes = new Probes(config.nodeId),
 ): Promise<Broker> {
   const limit = openFileLimit();
+  const { file } = config.security.audit;
   const broker = await startBroker({
     config,
     log,
+    auditOutput: file === undefined ? intoLog(log.unfiltered) : await (await import('../platform/audit-file.ts')).openAuditFile(file, log),
     setLogLevel: (level) => log.setLevel(level),
     fatal,
     environment: nodeEnvironment,

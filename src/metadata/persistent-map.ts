@@ -43,6 +43,13 @@ export class PersistentMap<K extends string, V> implements ReadonlyMap<K, V> {
     return new PersistentMap(remove(this.#root, 0, hash, key) ?? EMPTY, this.size - 1);
   }
 
+  /** The values that only `before` has, and those that only this map has. Parts that the two share cost nothing. */
+  changesSince(before: PersistentMap<K, V>): { readonly removed: readonly V[]; readonly added: readonly V[] } {
+    const onlyIn = (one: PersistentMap<K, V>, other: PersistentMap<K, V>) =>
+      [...unshared(one.#root, other.#root)].filter(({ key, value }) => other.get(key) !== value).map(({ value }) => value);
+    return { removed: onlyIn(before, this), added: onlyIn(this, before) };
+  }
+
   forEach(visit: (value: V, key: K, map: ReadonlyMap<K, V>) => void): void {
     for (const [key, value] of this) visit(value, key, this);
   }
@@ -152,6 +159,19 @@ function remove<K, V>(node: Node<K, V>, depth: number, hash: number, key: K): No
   const only = rest.children[0];
   const lifted = rest.children.length === 1 && only !== undefined && isLeaf(only) ? only : rest;
   return { bitmap: node.bitmap, children: node.children.with(slot, lifted) };
+}
+
+/** The leaves of `node`, but for those in parts that `other` has in the same place. */
+function* unshared<K, V>(node: Node<K, V>, other: Node<K, V>): Generator<Leaf<K, V>, undefined> {
+  let bits = node.bitmap;
+  for (const child of node.children) {
+    const bit = bits & -bits;
+    bits ^= bit;
+    const beside = (other.bitmap & bit) === 0 ? undefined : other.children[slotOf(other.bitmap, bit)];
+    if (child === beside) continue;
+    if (isLeaf(child)) yield child;
+    else yield* unshared(child, beside === undefined || isLeaf(beside) ? EMPTY : beside);
+  }
 }
 
 function* leaves<K, V>(node: Node<K, V>): Generator<Leaf<K, V>, undefined> {

@@ -6,6 +6,8 @@ export type LogFormat = 'json' | 'text';
 export interface ProcessLogger extends Logger {
   /** From now on nothing less important is logged, by its children neither. */
   setLevel(level: LogLevel): void;
+  /** The same log, but it takes every level. */
+  readonly unfiltered: Logger;
 }
 
 /**
@@ -31,7 +33,7 @@ export function openLogger(options: { level?: LogLevel; format?: LogFormat; writ
   const setLevel = (level: LogLevel) => {
     threshold.rank = ranks[level];
   };
-  return { ...adapt(root, threshold), setLevel };
+  return { ...adapt(root, threshold), setLevel, unfiltered: adapt(root, { rank: 0 }) };
 }
 
 const ranks: Readonly<Record<LogLevel, number>> = { debug: 0, info: 1, warn: 2, error: 3 };

@@ -1,6 +1,8 @@
 import { silentLogger } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import type { TopicId } from '../../src/base/ids.ts';
+import { Audit } from '../../src/broker/access/audit.ts';
+import { Rights } from '../../src/broker/access/rights.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
 import type { BrokerContext } from '../../src/broker/operations/context.ts';
 import { FetchLoad } from '../../src/broker/operations/fetch-load.ts';
@@ -37,11 +39,16 @@ export function contextOf(
     if (name !== 'orders') throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no topic ${name}.`);
     return topicId;
   };
+  const config = loadConfig({ set: ['node.id=1', ...set] });
+  const metadata = new MetadataStore();
+  const audit = new Audit({ config, environment, log: silentLogger });
   return {
-    config: loadConfig({ set: ['node.id=1', ...set] }),
+    config,
     partitions: { find, topicIdOf } as unknown as Partitions,
     assignedReplicas: { opening: () => undefined } as unknown as AssignedReplicas,
-    metadata: new MetadataStore(),
+    metadata,
+    rights: new Rights({ security: config.security, metadata, environment, audit }),
+    audit,
     environment,
     produceLoad: new ProduceLoad(),
     fetchLoad: new FetchLoad(),

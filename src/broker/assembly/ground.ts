@@ -1,4 +1,5 @@
 /** What everything else of a broker stands on: its directory's storage, the metadata that it follows, its settings as they are, and Raft. */
+
 import type { StateStore } from '../../base/environment.ts';
 import { type FlotillaError, messageOf } from '../../base/errors.ts';
 import type { BrokerId, GroupKey, ReplicaId } from '../../base/ids.ts';
@@ -9,6 +10,7 @@ import { createRaftHost } from '../../raft/raft-host.ts';
 import type { RaftHostSettings } from '../../raft/settings.ts';
 import type { RaftHost } from '../../raft/types.ts';
 import { type BrokerStorage, openStorage } from '../../storage/storage.ts';
+import type { Audit } from '../access/audit.ts';
 import { DynamicConfig } from '../config/dynamic-config.ts';
 import { raftSettings, walSettings } from '../config/raft-settings.ts';
 import { CLAIM_TIMEOUT_MS, claimBroker } from '../membership/claim.ts';
@@ -26,6 +28,7 @@ export interface AssemblyOptions {
   readonly home: Home;
   readonly cluster: FormedCluster;
   readonly switchboard: Switchboard;
+  readonly audit: Audit;
   /** Those that run already; all others are added. */
   readonly parts: Parts;
   /** What the others are told, by listener name. */

@@ -1,7 +1,7 @@
 /** All that a broker does not make itself: what is impure, or belongs to a transport. */
 import type { Compute } from '../../base/compute.ts';
 import type { Cryptography } from '../../base/cryptography.ts';
-import type { Disk, Environment, Logger, LogLevel, StateStore } from '../../base/environment.ts';
+import type { AuditOutput, Disk, Environment, Logger, LogLevel, StateStore } from '../../base/environment.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { MakeCore, PeerIdentity, PeerTransport } from '../../raft/types.ts';
 import type { CompressionTable } from '../../record/compression.ts';
@@ -45,6 +45,8 @@ export interface BrokerOptions {
   /** For logins. */
   readonly cryptography: Cryptography;
   readonly log: Logger;
+  /** Closed with the broker. Default: `log`. */
+  readonly auditOutput?: AuditOutput | undefined;
   /** What is logged from now on: called at the start, and when flotilla.log.level changes. Default: the log decides. */
   readonly setLogLevel?: ((level: LogLevel) => void) | undefined;
   /** See RaftHostOptions.makeCore. */

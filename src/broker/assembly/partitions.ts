@@ -1,4 +1,5 @@
 /** The partitions that this broker holds, and what the operations on them share. */
+import { Rights } from '../access/rights.ts';
 import { GroupCoordinators } from '../groups/coordinators.ts';
 import { addressOf } from '../membership/controllers.ts';
 import type { BrokerContext } from '../operations/context.ts';
@@ -21,7 +22,7 @@ export interface Held extends ClusterContext {
 }
 
 export function holdPartitions(ground: Ground): Held {
-  const { options, metadata, dynamic, news, here, switchboard, fatal } = ground;
+  const { options, metadata, dynamic, news, here, switchboard, audit, fatal } = ground;
   const { config, environment, connect, compression, crc32, crc32c, log } = options;
   const { nodeId: brokerId } = config;
   const diskRoom = watchDisk(ground);
@@ -45,6 +46,8 @@ export function holdPartitions(ground: Ground): Held {
     partitions,
     assignedReplicas,
     metadata,
+    rights: new Rights({ security: config.security, metadata, environment, audit }),
+    audit,
     environment,
     produceLoad: new ProduceLoad(),
     fetchLoad: new FetchLoad(),
@@ -57,6 +60,7 @@ export function holdPartitions(ground: Ground): Held {
     log,
     fatal,
   };
+  audit.follow(() => dynamic.now);
   news.quarantined = (group, replicaId) => assignedReplicas.quarantined(group, replicaId);
   const others = new BrokerChannels({ brokerId, connect, addressOf: (id) => addressOf(metadata.image, here, id) });
   return { broker, others, clock, coordinators, diskRoom };

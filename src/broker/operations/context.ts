@@ -1,8 +1,11 @@
 /** What the operations of a broker share. */
+
 import type { Environment, Logger } from '../../base/environment.ts';
 import type { MetadataView } from '../../metadata/image.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
+import type { Audit } from '../access/audit.ts';
+import type { Rights } from '../access/rights.ts';
 import type { BrokerConfig } from '../config/config.ts';
 import type { AssignedReplicas } from '../partition/assigned-replicas.ts';
 import type { HotKeys } from '../partition/hot-keys.ts';
@@ -17,6 +20,9 @@ export interface BrokerContext {
   readonly partitions: Partitions;
   readonly assignedReplicas: AssignedReplicas;
   readonly metadata: MetadataView;
+  /** Asked by every operation, before it does or tells anything. */
+  readonly rights: Rights;
+  readonly audit: Audit;
   readonly environment: Environment;
   readonly produceLoad: ProduceLoad;
   readonly fetchLoad: FetchLoad;

@@ -1,0 +1,171 @@
+/** What callers may do on this broker: the table of actions, decided by the ACLs of its metadata. Every operation asks here before it does anything. */
+import type { Scheduler } from '../../base/environment.ts';
+import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
+import type { TopicId } from '../../base/ids.ts';
+import { quoted } from '../../base/shown.ts';
+import type { MetadataView } from '../../metadata/image.ts';
+import { PersistentMap } from '../../metadata/persistent-map.ts';
+import { type AccessDecision, type AccessQuestion, type Acl, CLUSTER_NAME, type ResourceType } from '../../security/acl.ts';
+import { Authorizer } from '../../security/authorizer.ts';
+import { BROKER } from '../../security/principal.ts';
+import type { SecurityConfig } from '../config/security.ts';
+import { type Action, type ActionRow, actions } from './actions.ts';
+import type { Audit } from './audit.ts';
+import type { Caller } from './caller.ts';
+
+export interface RightsOptions {
+  readonly security: Pick<SecurityConfig, 'hasAuthorizer' | 'allowsWithoutAcl' | 'superUsers'>;
+  readonly metadata: MetadataView;
+  readonly environment: Pick<Scheduler, 'soon'>;
+  readonly audit: Pick<Audit, 'access'>;
+}
+
+/** The name of a resource, or the id of a topic. Actions on the cluster need none. */
+export type Target = string | { readonly topicId: TopicId };
+
+const NO_AUTHORIZER: AccessDecision = { allowed: true, reason: 'no-authorizer' };
+
+const codes: Readonly<Record<ResourceType, ErrorCode>> = {
+  topic: 'TOPIC_AUTHORIZATION_FAILED',
+  group: 'GROUP_AUTHORIZATION_FAILED',
+  cluster: 'CLUSTER_AUTHORIZATION_FAILED',
+  'transactional-id': 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
+  'delegation-token': 'DELEGATION_TOKEN_AUTHORIZATION_FAILED',
+  user: 'DELEGATION_TOKEN_AUTHORIZATION_FAILED',
+};
+
+export class Rights {
+  /** False: there is no authorizer, and everybody may do everything. */
+  readonly isEnforced: boolean;
+  /** Refusals since the start. */
+  readonly denials = new Map<Action, number>();
+  readonly #options: RightsOptions;
+  readonly #authorizer: Authorizer;
+  readonly #watchers = new Set<() => void>();
+  /** What {@link #authorizer} holds. */
+  #indexed = PersistentMap.empty<string, Acl>();
+  #willTellWatchers = false;
+
+  constructor(options: RightsOptions) {
+    this.#options = options;
+    this.isEnforced = options.security.hasAuthorizer;
+    this.#authorizer = new Authorizer(options.security);
+    if (this.isEnforced) options.metadata.subscribe(() => this.#current());
+  }
+
+  /** Writes the decision to the audit log. Errors: TOPIC_, GROUP_, CLUSTER_ or DELEGATION_TOKEN_AUTHORIZATION_FAILED; UNKNOWN_TOPIC_ID. */
+  require(caller: Caller, action: Action, target?: Target): void {
+    const refusal = this.#judge(caller, action, target, true);
+    if (refusal !== undefined) throw refusal;
+  }
+
+  /** As {@link require}, but returns the error: for one of many things in a request. */
+  refusal(caller: Caller, action: Action, target?: Target): FlotillaError | undefined {
+    return this.#judge(caller, action, target, true);
+  }
+
+  /** As {@link require}, but audits a refusal only: for a check ahead of the one that counts, or a repeated one. */
+  check(caller: Caller, action: Action, target?: Target): void {
+    const refusal = this.#judge(caller, action, target, false);
+    if (refusal !== undefined) throw refusal;
+  }
+
+  /** For lists, which leave out what the caller may not see. Nothing is audited. */
+  allows(caller: Pick<Caller, 'principal' | 'host'>, action: Action, target?: Target): boolean {
+    if (!this.isEnforced || this.#authorizer.isSuperUser(caller.principal)) return true;
+    const name = this.#nameOf(target);
+    return name !== undefined && this.#decideRow(caller, actions[action], name).allowed;
+  }
+
+  /** What this broker decides now, and why. Nothing is audited. */
+  decide(question: AccessQuestion): AccessDecision {
+    return this.isEnforced ? this.#current().decide(question) : NO_AUTHORIZER;
+  }
+
+  /** Calls `changed` after ACLs have changed, before any more I/O is done. Returns what ends that. */
+  watch(changed: () => void): () => void {
+    this.#watchers.add(changed);
+    return () => this.#watchers.delete(changed);
+  }
+
+  #judge(caller: Caller, action: Action, target: Target | undefined, auditsAllowed: boolean): FlotillaError | undefined {
+    const row = actions[action];
+    // What a broker passes on was judged and audited where the client asked.
+    if ((!this.isEnforced && row.isChange !== true) || caller.principal === BROKER) return undefined;
+    const name = this.#nameOf(target);
+    if (name === undefined) return this.allows(caller, action, target) ? undefined : unknownTopic(target);
+    const decision = this.isEnforced ? this.#decideRow(caller, row, name) : NO_AUTHORIZER;
+    if (auditsAllowed || !decision.allowed) this.#options.audit.access(caller, action, name, decision);
+    if (decision.allowed) return undefined;
+    this.denials.set(action, (this.denials.get(action) ?? 0) + 1);
+    return refused(caller, row, target);
+  }
+
+  #decideRow({ principal, host }: Pick<Caller, 'principal' | 'host'>, row: ActionRow, resourceName: string): AccessDecision {
+    const { operation, resourceType, orOnCluster, orOnAnyTopic } = row;
+    const authorizer = this.#current();
+    const own = authorizer.decide({ principal, host, operation, resourceType, resourceName });
+    if (own.allowed) return own;
+    const other =
+      (orOnCluster &&
+        authorizer.decide({ principal, host, operation: orOnCluster, resourceType: 'cluster', resourceName: CLUSTER_NAME })) ??
+      (orOnAnyTopic && authorizer.decideAny({ principal, host, operation: orOnAnyTopic, resourceType: 'topic' }));
+    return other?.allowed ? other : own;
+  }
+
+  /** Undefined: no topic has the id. */
+  #nameOf(target: Target = CLUSTER_NAME): string | undefined {
+    return typeof target === 'string' ? target : this.#options.metadata.image.topics.get(target.topicId)?.name;
+  }
+
+  /** Only what has changed is indexed anew, so that many single changes in a row stay cheap. */
+  #current(): Authorizer {
+    const { acls } = this.#options.metadata.image.security;
+    if (acls === this.#indexed) return this.#authorizer;
+    const now = PersistentMap.from(acls);
+    const { removed, added } = now.changesSince(this.#indexed);
+    for (const acl of removed) this.#authorizer.remove(acl);
+    for (const acl of added) this.#authorizer.add(acl);
+    this.#indexed = now;
+    if (removed.length + added.length > 0) this.#tellWatchers();
+    return this.#authorizer;
+  }
+
+  #tellWatchers(): void {
+    if (this.#willTellWatchers) return;
+    this.#willTellWatchers = true;
+    this.#options.environment.soon(() => {
+      this.#willTellWatchers = false;
+      for (const changed of this.#watchers) changed();
+    });
+  }
+}
+
+/** A topic as the produce and fetch paths name it. */
+export function topicTarget(topic: TopicId | { readonly name: string }): Target {
+  return typeof topic === 'string' ? { topicId: topic } : topic.name;
+}
+
+/** Names the resource as the caller did: the name of a topic that it asked for by id stays hidden. */
+function refused(
+  { principal }: Caller,
+  { operation, resourceType, orOnCluster, orOnAnyTopic }: ActionRow,
+  target: Target = '',
+): FlotillaError {
+  const named = typeof target === 'string' ? `${resourceType} ${quoted(target)}` : `the topic with id ${target.topicId}`;
+  const rights = [
+    `${operation} on ${resourceType === 'cluster' ? 'the cluster' : named}`,
+    ...(orOnCluster === undefined ? [] : [`${orOnCluster} on the cluster`]),
+    ...(orOnAnyTopic === undefined ? [] : [`${orOnAnyTopic} on any topic`]),
+  ];
+  return new FlotillaError(
+    codes[resourceType],
+    `${principal} needs the right ${rights.join(', or ')}. An administrator grants it with flotilla acl add.`,
+  );
+}
+
+/** Without the topic's name no ACL can be applied. */
+function unknownTopic(target: Target | undefined): FlotillaError {
+  const id = typeof target === 'object' ? target.topicId : target;
+  return new FlotillaError('UNKNOWN_TOPIC_ID', `No topic has the id ${id}. It was deleted, or this broker does not know it yet.`);
+}

@@ -1,0 +1,66 @@
+/** A map from strings that finds all keys with which a text begins: a radix tree (Morrison, 1968). Its size follows the number of keys, not their length. */
+interface Node<V> {
+  /** The characters between its parent and it. */
+  label: string;
+  value: V | undefined;
+  /** By the first character of their labels. */
+  children: Map<number, Node<V>> | undefined;
+}
+
+export class PrefixTree<V> {
+  readonly #root: Node<V> = { label: '', value: undefined, children: undefined };
+
+  get isEmpty(): boolean {
+    return this.#root.value === undefined && this.#root.children === undefined;
+  }
+
+  /** Replaces the key's value with what `change` makes of it. Undefined stands for no value. */
+  update(key: string, change: (value: V | undefined) => V | undefined): void {
+    const path = [this.#root];
+    let node = this.#root;
+    for (let at = 0; at < key.length; at += node.label.length) {
+      node = childTowards(node, key.slice(at));
+      path.push(node);
+    }
+    node.value = change(node.value);
+    for (let parent = path.at(-2); parent !== undefined; parent = path.at(-2)) tidy(parent, path.pop() as Node<V>);
+  }
+
+  /** Adds the values of all keys with which the text begins to `found`, the shortest key first. */
+  collect(text: string, found: V[]): void {
+    let at = 0;
+    let node: Node<V> | undefined = this.#root;
+    while (node !== undefined && (node.label.length < 2 || text.startsWith(node.label, at))) {
+      if (node.value !== undefined) found.push(node.value);
+      at += node.label.length;
+      node = at < text.length ? node.children?.get(text.charCodeAt(at)) : undefined;
+    }
+  }
+}
+
+/** The child with whose label `rest` begins. It is made, or split off, where there is none. */
+function childTowards<V>(node: Node<V>, rest: string): Node<V> {
+  node.children ??= new Map();
+  const present = node.children.get(rest.charCodeAt(0));
+  if (present !== undefined && rest.startsWith(present.label)) return present;
+  const made: Node<V> = { label: rest, value: undefined, children: undefined };
+  node.children.set(rest.charCodeAt(0), made);
+  if (present === undefined) return made;
+  let shared = 1;
+  while (rest[shared] === present.label[shared]) shared++;
+  made.label = rest.slice(0, shared);
+  present.label = present.label.slice(shared);
+  made.children = new Map([[present.label.charCodeAt(0), present]]);
+  return made;
+}
+
+/** A node without a value stays only where the tree forks. */
+function tidy<V>(parent: Node<V>, node: Node<V>): void {
+  if (node.value !== undefined || (node.children?.size ?? 0) > 1) return;
+  const [only] = node.children?.values() ?? [];
+  if (only !== undefined) {
+    only.label = node.label + only.label;
+    parent.children?.set(node.label.charCodeAt(0), only);
+  } else if (parent.children?.size === 1) parent.children = undefined;
+  else parent.children?.delete(node.label.charCodeAt(0));
+}
