@@ -83,6 +83,11 @@ export const fileName = (file: string): string => (file === '-' ? 'standard inpu
 /** The text of a file in whatever encoding it was saved ({@link decodeText}); `-`: of standard input. */
 export async function textOf({ stdin }: Pick<Streams, 'stdin'>, file: string): Promise<string> {
   if (file === '-') return decodeText(Buffer.concat(await stdin.toArray()), fileName(file));
+  return fileText(file);
+}
+
+/** As {@link textOf}, for a file that can't be standard input. */
+export async function fileText(file: string): Promise<string> {
   return decodeText(await readFile(file).catch((error) => explainUnread(file, error)), file);
 }
 

@@ -52,9 +52,9 @@ function onSecondInterrupt(end: () => void): void {
   });
 }
 
-async function connectSdk(bootstrap: string, signal: AbortSignal) {
+async function connectSdk(...to: Parameters<Connect>) {
   const { connectCluster } = await import('./connect.ts');
-  return connectCluster(bootstrap, signal);
+  return connectCluster(...to);
 }
 
 // Node 22 does not tell `main`.

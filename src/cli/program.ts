@@ -1,5 +1,7 @@
 /** The commands, their arguments and options, and their help. */
-import { Command, CommanderError, Option } from 'commander';
+import { Command, CommanderError } from 'commander';
+import type { Flags } from './access/settings.ts';
+import { defineAccessOptions } from './arguments/access-options.ts';
 import { type Choose, examples, type Run } from './arguments/choose.ts';
 import { defineBalance, defineCluster, defineFeature } from './arguments/cluster-commands.ts';
 import { defineController } from './arguments/controller-commands.ts';
@@ -35,8 +37,8 @@ export async function parse(argv: readonly string[], streams: Streams): Promise<
     return error.exitCode === 0 ? Exit.done : Exit.usage;
   }
   if (command === undefined) return Exit.usage;
-  const { bootstrap, json } = program.opts<{ bootstrap: string; json?: boolean }>();
-  return { command, options: { bootstrap, json: json === true } };
+  const { json, ...flags } = program.opts<Flags & { json?: boolean }>();
+  return { command, options: { flags, json: json === true } };
 }
 
 /** The tree of commands. `choose` gets what to run; commander itself runs nothing. */
@@ -52,12 +54,6 @@ export function defineProgram(streams: Pick<Streams, 'stdout' | 'stderr' | 'env'
     })
     .exitOverride()
     .showHelpAfterError('(add --help for what is right, with examples)')
-    .addOption(
-      new Option('--bootstrap <host:port,…>', 'brokers to ask first')
-        .env('FLOTILLA_BOOTSTRAP')
-        .default(value.DEFAULT_BOOTSTRAP)
-        .argParser(value.bootstrap),
-    )
     .option('--json', 'results as JSON, for scripts')
     .addHelpText(
       'after',
@@ -68,6 +64,7 @@ export function defineProgram(streams: Pick<Streams, 'stdout' | 'stderr' | 'env'
         'flotilla consume orders --from beginning --until-end',
       ),
     );
+  defineAccessOptions(program);
   defineDev(program, choose);
   defineStart(program, choose);
   defineCluster(program, choose);

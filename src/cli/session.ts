@@ -1,9 +1,12 @@
 /** What every command gets: where results go, whom to connect to, and when to stop. */
 import type { CallOptions, Client } from '../client/index.ts';
-import { Exit, explain, explainJson, UsageError } from './failures.ts';
+import type { Access } from './access/access.ts';
+import { adviceFor } from './access/advice.ts';
+import type { Flags } from './access/settings.ts';
+import { Exit, explain, explainJson, StoppedAtLine, UsageError } from './failures.ts';
 import { Output, type Streams, wantsColour } from './io.ts';
 
-export type Connect = (bootstrap: string, signal: AbortSignal) => Promise<Client>;
+export type Connect = (bootstrap: string, signal: AbortSignal, access: Access) => Promise<Client>;
 
 /** What each call to a cluster is told. */
 export interface Call extends CallOptions {
@@ -18,14 +21,15 @@ export function callUntil(signal: AbortSignal): Call {
 }
 
 export interface GlobalOptions {
-  readonly bootstrap: string;
+  readonly flags: Flags;
   readonly json: boolean;
 }
 
 export class Session {
   readonly streams: Streams;
   readonly out: Output;
-  readonly bootstrap: string;
+  /** The flags that say how to reach a cluster, as they were typed. */
+  readonly flags: Flags;
   readonly json: boolean;
   readonly colour: boolean;
   readonly #connect: Connect;
@@ -33,10 +37,11 @@ export class Session {
   exitCode: number = Exit.done;
   readonly #stop = new AbortController();
   #interrupted = false;
+  #way: { readonly bootstrap: string; readonly access: Access } | undefined;
 
   constructor(streams: Streams, connect: Connect, options: GlobalOptions) {
     this.streams = streams;
-    this.bootstrap = options.bootstrap;
+    this.flags = options.flags;
     this.json = options.json;
     this.colour = wantsColour(streams.stdout, streams.env);
     this.#connect = connect;
@@ -62,8 +67,18 @@ export class Session {
     this.#stop.abort();
   }
 
-  connect(): Promise<Client> {
-    return this.#connect(this.bootstrap, this.signal);
+  /** Only the first call reads profiles and asks for a password. */
+  async connect(): Promise<Client> {
+    const way = this.#way ?? (await this.#findWay());
+    this.#way = way;
+    return this.#connect(way.bootstrap, this.signal, way.access);
+  }
+
+  async #findWay() {
+    const [{ chooseSettings }, { accessOf }] = await Promise.all([import('./access/sources.ts'), import('./access/access.ts')]);
+    const chosen = await chooseSettings(this.flags, this.streams.env);
+    for (const note of chosen.notes) this.note(this.json ? JSON.stringify({ note }) : `flotilla: ${note}`);
+    return { bootstrap: chosen.bootstrap, access: await accessOf(chosen, this.streams, this.signal) };
   }
 
   /** Tells a person something that is not a result. */
@@ -92,6 +107,7 @@ export class Session {
   }
 
   #explain(error: unknown): void {
-    this.note(this.json ? explainJson(error) : `flotilla: ${explain(error)}`);
+    const advice = this.#way && adviceFor(error instanceof StoppedAtLine ? error.reason : error, this.#way.access);
+    this.note(this.json ? explainJson(error) : `flotilla: ${explain(error)}${advice === undefined ? '' : `\n  ${advice}`}`);
   }
 }

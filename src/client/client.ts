@@ -15,6 +15,7 @@ import type { ConsumerOptions, ConsumerRecordOf, TopicToRead } from './consumer/
 import type { RecordOf, SubscribedTopic } from './group/received.ts';
 import type { SubscribeOptions } from './group/subscribe-options.ts';
 import { Subscription } from './group/subscription.ts';
+import { withIdentity } from './login/identity.ts';
 import type { ProducerOptions } from './producer/options.ts';
 import { DEFAULT_CLOSE_DEADLINE_MS, Producer } from './producer/producer.ts';
 import { type ClientLogger, Observer, type OpenChannel } from './telemetry/observer.ts';
@@ -26,6 +27,8 @@ import { abortable, retryDelayMs, sleep, throwIfAborted } from './wait.ts';
 export interface ClientPlatform {
   readonly environment: Environment;
   readonly connect: Connect;
+  /** Nobody else can read what `connect` carries: it has TLS, or stays in memory. The options `tls` and `sasl` ask for this. Default false. */
+  readonly confidential?: boolean | undefined;
   /** Default: none. */
   readonly compression?: CompressionTable | undefined;
   /** Default: JavaScript. */
@@ -65,14 +68,17 @@ export class Client implements AsyncDisposable {
    * @throws FlotillaError BROKER_NOT_AVAILABLE (no broker answered within connectTimeoutMs), INVALID_REQUEST, UNSUPPORTED_VERSION, ABORTED
    */
   static async open(platform: ClientPlatform, options: ClientOptions): Promise<Client> {
-    const { environment } = platform;
-    const { bootstrap, signal, connectTimeoutMs = DEFAULT_CONNECT_TIMEOUT_MS, logger, openTelemetry, warnings } = checkConnect(options);
+    const { environment, confidential = false } = platform;
+    const settings = checkConnect(options);
+    const { bootstrap, signal, connectTimeoutMs = DEFAULT_CONNECT_TIMEOUT_MS, logger, openTelemetry, warnings } = settings;
+    if (settings.tls !== undefined && !confidential) throw new FlotillaError('INVALID_REQUEST', 'this platform has no TLS: use connect()');
     throwIfAborted(signal);
     const closing = new AbortController();
-    const channels = new Channels(platform.connect);
+    const observer = new Observer(logger ?? platform.logger ?? silentLogger, platform.openChannel);
+    const identity = { ...settings, environment, confidential, log: observer.log, closing: closing.signal };
+    const channels = new Channels(withIdentity(platform.connect, identity));
     const metadata = new MetadataCache(environment, channels, bootstrap, closing.signal);
     const codecs = { compression: platform.compression ?? new CompressionTable(), crc32c: platform.crc32c ?? crc32c };
-    const observer = new Observer(logger ?? platform.logger ?? silentLogger, platform.openChannel);
     for (const warning of warnings) observer.warnOnce(...warning);
     const tracing = openTelemetry && new Tracing(openTelemetry);
     const reach = new Reach({ environment, channels, metadata, log: observer.log, closing: closing.signal });

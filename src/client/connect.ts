@@ -4,7 +4,7 @@ import { nodeEnvironment } from '../platform/environment.ts';
 import { CompressionTable } from '../record/compression.ts';
 import { crc32c } from '../record/crc32c.ts';
 import type { Crc32c } from '../record/types.ts';
-import { grpcConnect } from '../rpc/grpc-channel.ts';
+import { grpcConnectWith } from '../rpc/grpc-channel.ts';
 import { Client } from './client.ts';
 import { type ConnectOptions, checkConnect } from './connect-options.ts';
 
@@ -15,17 +15,15 @@ import { type ConnectOptions, checkConnect } from './connect-options.ts';
  * await using client = await connect({ bootstrap: '127.0.0.1:7101' });
  * const { partition, offset } = await client.producer().send('orders', { key: 'a', value: '1' });
  * ```
- * @throws FlotillaError BROKER_NOT_AVAILABLE (no broker answered within connectTimeoutMs, default 10,000), INVALID_REQUEST (bootstrap),
- *   UNSUPPORTED_VERSION, ABORTED
+ * @throws FlotillaError BROKER_NOT_AVAILABLE (no broker answered within connectTimeoutMs, default 10,000), INVALID_REQUEST (options),
+ *   SSL_HANDSHAKE_FAILED, SASL_AUTHENTICATION_FAILED, UNSUPPORTED_SASL_MECHANISM, UNSUPPORTED_VERSION, ABORTED
  */
 export async function connect(options: ConnectOptions): Promise<Client> {
-  const { codecs = [] } = checkConnect(options);
+  const { codecs = [], tls } = checkConnect(options);
   const compression = new CompressionTable([...nodeCompressions, ...codecs]);
   const crc32c = await fastestCrc32c();
-  return Client.open(
-    { environment: nodeEnvironment, connect: grpcConnect, compression, crc32c, openChannel, logger: processWarnings },
-    options,
-  );
+  const transport = { connect: grpcConnectWith(tls), confidential: tls !== undefined };
+  return Client.open({ environment: nodeEnvironment, ...transport, compression, crc32c, openChannel, logger: processWarnings }, options);
 }
 
 /** The processor's own instruction where the package "@node-rs/crc32" is installed, ten times as fast as JavaScript; the client works without it. */

@@ -56,6 +56,8 @@ export type {
 } from './health/reports.ts';
 export type { BrokerHealth } from './health/view.ts';
 export type { Place, Where } from './options/place.ts';
+export type { PasswordLogin, ProviderLogin, SaslOptions, SecretSource, TokenLogin } from './options/sasl.ts';
+export type { TlsOptions } from './options/tls.ts';
 export { type HandlerContext, RecordFailedError, type RetryOptions, type RunOptions } from './processing/options.ts';
 export type { RecordMetadata } from './producer/batch.ts';
 export type { SendInterceptor } from './producer/interceptors.ts';

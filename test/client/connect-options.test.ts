@@ -21,10 +21,6 @@ describe('is refused:', () => {
     [{ brokers: [bootstrap] }, `bootstrap is ${addresses}, not undefined: 'brokers' is called bootstrap here`],
     [{ 'bootstrap.servers': bootstrap }, `bootstrap is ${addresses}, not undefined: 'bootstrap.servers' is called bootstrap here`],
     [bootstrap, "what connect takes as its options is an object with bootstrap, signal, connectTimeoutMs, …, not 'a:9092' (a string)"],
-    ...['ssl', 'tls', 'sasl', 'security.protocol', 'username'].map((name): [unknown, string] => [
-      { bootstrap, [name]: 'on' },
-      `connect has no option '${name}': brokers have neither TLS nor authentication yet. Leave it out, and keep them on a network that you trust`,
-    ]),
     [{ bootstrap, connectTimeoutMs: '5000' }, "connectTimeoutMs is a number of milliseconds, not '5000' (a string)"],
     [{ bootstrap, connectTimeoutMs: Number.NaN }, 'connectTimeoutMs is a number of milliseconds, not NaN (a number)'],
     [{ bootstrap, signal: new AbortController() }, "signal is an AbortSignal: take the controller's `signal`, not an AbortController"],
@@ -42,9 +38,9 @@ it('a logger hears of options that there are not, also one with no more than `wa
   const warnings: string[] = [];
   const warn = (event: string) => void warnings.push(event);
   for (const logger of [{ ...silence, warn }, { warn } as never]) {
-    const client = await new ScriptedBrokers().client({ logger, clientId: 'x', timeout: 5 } as object);
+    const client = await new ScriptedBrokers().client({ logger, group: 'x', timeout: 5 } as object);
     await client.close();
   }
-  const warning = "connect has no option 'clientId' (subscribe has it), 'timeout': it has no effect";
+  const warning = "connect has no option 'group' (subscribe has it), 'timeout': it has no effect";
   expect(warnings).toEqual([warning, warning]);
 });

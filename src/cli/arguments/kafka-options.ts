@@ -3,6 +3,7 @@
 const instead: Readonly<Record<string, string>> = {
   '--bootstrap-server': '--bootstrap host:port,…',
   '--broker-list': '--bootstrap host:port,…, and --brokers in `flotilla reassign plan`',
+  '--command-config': '--profile FILE, or --ca, --user and --password-file',
   '--topic': 'an argument: flotilla consume orders',
   '--create': 'a command: flotilla topic create orders',
   '--list': 'a command: flotilla topic list, flotilla group list',

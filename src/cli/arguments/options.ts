@@ -31,12 +31,12 @@ export function byteRate(text: string): number {
   return text.trim() === '9223372036854775807' ? Number.POSITIVE_INFINITY : bytes(text);
 }
 
-/** `host:port,…` */
+/** `host:port,…`. `SSL://` and `SASL_SSL://` before an address ask for TLS. */
 export function bootstrap(text: string): string {
   const addresses = listed(unquoted(text));
   if (addresses.length === 0) throw new InvalidArgumentError('Give host:port, or several with commas between.');
   for (const address of addresses) {
-    const port = Number(/^(?:[^\s:;/]+|\[[^\]\s]+\]):(\d{1,5})$/.exec(address)?.[1] ?? 0);
+    const port = Number(/^(?:[^\s:;/]+|\[[^\]\s]+\]):(\d{1,5})$/.exec(address.replace(/^(?:sasl_)?ssl:\/\//i, ''))?.[1] ?? 0);
     if (port < 1 || port > 65535) throw new InvalidArgumentError(`${quoted(address)} is not host:port${addressHint(address)}.`);
   }
   return addresses.join(',');
@@ -45,6 +45,7 @@ export function bootstrap(text: string): string {
 function addressHint(address: string): string {
   if (/^[^\s:;/]+$/.test(address)) return `: give ${address}:7101, or the port that it listens on`;
   const [, scheme, rest = ''] = /^([a-z][\w+.-]*:\/\/)([^/]+)/i.exec(address) ?? [];
+  if (scheme !== undefined && /^(?:https|tls|grpcs):/i.test(scheme)) return `: give ${rest} and --tls`;
   if (scheme !== undefined) return `: leave out ${scheme}, and give ${rest}`;
   return /[;\s]/.test(address) ? ': commas stand between several' : '';
 }

@@ -24,7 +24,7 @@ export function completionScript(shell: Shell, program: Command): string {
 }
 
 function walk(command: Command, path: string, inherited: readonly Option[]): Node[] {
-  const options = [...new Set([...command.options, ...inherited])].map((option) => ({
+  const options = [...new Set([...command.options, ...inherited])].filter(({ hidden }) => !hidden).map((option) => ({
     flag: option.long ?? option.flags,
     about: option.description,
     choices: option.argChoices ?? [],

@@ -9,6 +9,7 @@ import { IDENTITY_FILES } from '../../storage/directory.ts';
 import type { Streams } from '../io.ts';
 import { parseProperties } from './properties.ts';
 import { decodeText } from './text.ts';
+import { parseYaml } from './yaml.ts';
 
 export interface ConfigOptions {
   readonly config?: string;
@@ -40,9 +41,6 @@ function formerDirectory(value = ''): string | undefined {
 
 /** In YAML a colon and a blank stand there. */
 const ASSIGNMENT = /^[ \t\f]*[\w.-]+[ \t\f]*=/m;
-
-/** What is copied from a web page may have hard blanks around its keys, which YAML takes for letters. */
-const HARD_BLANKS = /^[ \u00a0]*[\w.-]+[ \u00a0]*:[ \u00a0]+/gm;
 
 async function readConfigFile(path: string): Promise<unknown> {
   const text = await readText(path);
@@ -78,22 +76,6 @@ function readProperties(path: string, text: string): unknown {
   } catch (error) {
     throw invalid(messageOf(error), error);
   }
-}
-
-/** Its values as they stand there: rack 1.10 is not 1.1. */
-async function parseYaml(text: string): Promise<{ readonly content?: unknown; readonly error?: string }> {
-  const { parseDocument, visit } = await import('yaml');
-  const plain = text.replaceAll(/\r\n?/g, '\n').replaceAll(HARD_BLANKS, (blanks) => blanks.replaceAll('\u00a0', ' '));
-  const document = parseDocument(plain);
-  const [error] = document.errors;
-  // The parser's first line says what and where; the others draw it.
-  if (error !== undefined) return { error: (error.message.split('\n')[0] ?? '').replace(/:$/, '') };
-  visit(document, {
-    Scalar: (_, scalar) => {
-      if (scalar.value !== null && typeof scalar.value !== 'string') scalar.value = scalar.source;
-    },
-  });
-  return { content: document.toJS() };
 }
 
 function unreadable(path: string, error: unknown): string {

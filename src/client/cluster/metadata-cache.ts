@@ -10,6 +10,7 @@ import { Admin, MetadataRequestSchema, type MetadataResponse, type TopicMetadata
 import type { LeaderHint } from '../../gen/flotilla/v1/common_pb.ts';
 import { abortable, Deferred, linkSignals, retryDelayMs, sleep, throwIfAborted } from '../wait.ts';
 import type { Channels } from './channels.ts';
+import { isDenied, isHandshakeFailure } from './refusals.ts';
 
 /** A topic that was just created may not have reached the broker that is asked: an unknown topic is asked for again for this long. */
 export const UNKNOWN_TOPIC_RETRY_MS = 5_000;
@@ -275,7 +276,7 @@ export class MetadataCache {
     const { signal, release } = linkSignals(this.#closing, done.signal);
     const answered = new Deferred<true>();
     answered.promise.catch(() => {});
-    const failures: string[] = [];
+    const failures: { readonly address: string; readonly error: unknown }[] = [];
     const asks: Promise<void>[] = [];
     try {
       for (const address of this.addresses()) {
@@ -284,7 +285,7 @@ export class MetadataCache {
           () => answered.resolve(true),
           (error: unknown) => {
             if (isFatal(error)) answered.reject(error);
-            else failures.push(`${address}: ${messageOf(error)}`);
+            else failures.push({ address, error });
           },
         );
         asks.push(ask);
@@ -300,7 +301,12 @@ export class MetadataCache {
       release();
     }
     throwIfAborted(this.#closing);
-    throw new FlotillaError('BROKER_NOT_AVAILABLE', `no broker answered; check that the cluster runs (${failures.join('; ')})`);
+    // A broker that has answered before and is away now may come back, so one bad certificate is not the last word then.
+    const mayReturn = failures.some(({ address, error }) => !isHandshakeFailure(error) && this.#channels.hasAnswered(address));
+    const handshake = failures.find(({ error }) => isHandshakeFailure(error));
+    if (handshake !== undefined && !mayReturn) throw handshake.error;
+    const reasons = failures.map(({ address, error }) => `${address}: ${messageOf(error)}`);
+    throw new FlotillaError('BROKER_NOT_AVAILABLE', `no broker answered; check that the cluster runs (${reasons.join('; ')})`);
   }
 
   async #askFor(address: string, topics: readonly string[], signal: AbortSignal): Promise<void> {
@@ -419,5 +425,6 @@ function merge(known: TopicState | undefined, answer: TopicMetadata): TopicState
 
 /** Another broker would say the same. */
 function isFatal(error: unknown): boolean {
+  if (isDenied(error)) return true;
   return error instanceof FlotillaError && (error.code === 'UNSUPPORTED_VERSION' || error.code === 'INCONSISTENT_CLUSTER_ID');
 }

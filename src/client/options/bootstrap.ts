@@ -4,13 +4,26 @@ import { quoted, unquoted } from '../../base/shown.ts';
 import { refused } from './values.ts';
 
 const ADDRESSES = 'host:port of one broker or more, with commas between them';
-/** What Kafka's files and gRPC's targets put before a plain address, and means the same without. */
-const PREFIX = /^(?:plaintext:\/\/|dns:\/\/\/)/i;
+/** What Kafka's files and gRPC's targets put before an address. */
+const PLAIN = /^(?:sasl_)?plaintext:\/\//i;
+const TLS = /^(?:sasl_)?ssl:\/\//i;
+const DNS = /^dns:\/\/\//i;
 const HOST = /^(?:[\p{L}\p{N}._-]+|\[[\da-f:.]+(?:%[\w.-]+)?\])$/iu;
 const MAX_PORT = 65_535;
 
 /** @throws FlotillaError INVALID_REQUEST */
 export function bootstrapAddresses(bootstrap: unknown): string[] {
+  return itemsOf(bootstrap).map(addressOf);
+}
+
+/** Whether the addresses ask for TLS, as `SSL://host:port` does. Undefined: they don't say. @throws FlotillaError INVALID_REQUEST */
+export function bootstrapAsksForTls(bootstrap: unknown): boolean | undefined {
+  const [tls, plain] = [TLS, PLAIN].map((scheme) => itemsOf(bootstrap).some((item) => scheme.test(item)));
+  if (tls && plain) throw new FlotillaError('INVALID_REQUEST', 'bootstrap has addresses with TLS and without: give those of one listener');
+  return tls || plain ? tls : undefined;
+}
+
+function itemsOf(bootstrap: unknown): string[] {
   const isList = Array.isArray(bootstrap);
   const addresses = (isList ? bootstrap : [bootstrap]).flatMap((text: unknown, at) => {
     if (typeof text !== 'string') throw refused(isList ? `bootstrap[${at}]` : 'bootstrap', ADDRESSES, text);
@@ -18,14 +31,16 @@ export function bootstrapAddresses(bootstrap: unknown): string[] {
     const items = unquoted(text)
       .split(',')
       .map((item) => unquoted(item).trim());
-    return items.filter((item) => item !== '').map(addressOf);
+    return items.filter((item) => item !== '');
   });
   if (addresses.length === 0) throw refused('bootstrap', ADDRESSES, bootstrap);
   return addresses;
 }
 
 function addressOf(text: string): string {
-  const address = text.replace(PREFIX, '');
+  // The text is not shown, because what stands before an @ is a password.
+  if (text.includes('@')) throw new FlotillaError('INVALID_REQUEST', `bootstrap is ${ADDRESSES}, without an @: a login goes into sasl`);
+  const address = text.replace([PLAIN, TLS].find((scheme) => scheme.test(text)) ?? DNS, '');
   const problem = problemOf(address);
   if (problem === undefined) return address;
   throw new FlotillaError('INVALID_REQUEST', `bootstrap is ${ADDRESSES}, not ${quoted(text)}: ${problem}`);
@@ -33,7 +48,7 @@ function addressOf(text: string): string {
 
 function problemOf(address: string): string | undefined {
   const scheme = /^[a-z][a-z\d+_.-]*:\/\//i.exec(address)?.[0];
-  if (scheme !== undefined && /ssl|tls|sasl|https/i.test(scheme)) return 'brokers have neither TLS nor authentication yet';
+  if (scheme !== undefined && /ssl|tls|sasl|https/i.test(scheme)) return `write SSL:// for '${scheme}'`;
   if (scheme !== undefined) return `leave out '${scheme}'`;
   if (/[\s;|]/.test(address)) return 'put a comma between two addresses';
   const [, host = '', port] = /^(.*?)(?::(\d+))?$/s.exec(address) ?? [];

@@ -46,7 +46,7 @@ const otherNames: ReadonlyMap<string, string> = namesOf({
 
 /** Options that another call has, by what it is called. */
 const otherCalls: ReadonlyMap<string, string> = namesOf({
-  clientid: 'subscribe',
+  clientid: 'connect',
   concurrency: 'run',
   deadletter: 'run',
   group: 'subscribe',

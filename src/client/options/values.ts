@@ -18,6 +18,12 @@ export function refused(name: string, right: string, value: unknown, code: Error
   return new FlotillaError(code, `${name} is ${right}, not ${shown(value)}`);
 }
 
+/** As {@link refused}, for a value that may be a secret: it says only what kind of value came. */
+export function refusedSecret(name: string, right: string, value: unknown): FlotillaError {
+  const isShown = value === '' || !['string', 'number', 'bigint'].includes(typeof value);
+  return new FlotillaError('INVALID_REQUEST', `${name} is ${right}, not ${isShown ? shown(value) : `a ${typeof value}`}`);
+}
+
 /** `within`: what comes before the names in messages, where the options are part of something. */
 interface About<Name> {
   readonly required?: readonly Name[];

@@ -302,7 +302,7 @@ export class SimCluster {
   client(name: string) {
     const environment = new VirtualEnvironment(this.time, this.random.fork());
     environment.name = name;
-    return { environment, connect: this.network.connectFrom(name, environment) };
+    return { environment, connect: this.network.connectFrom(name, environment), confidential: true };
   }
 
   #watched(from: SimMachine, transport: ServedTransport): ServedTransport {

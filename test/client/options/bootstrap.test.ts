@@ -44,7 +44,7 @@ describe('is refused, with what came and why', () => {
     ['${HOST}:9092', "'${HOST}:9092': '${HOST}' is no host"],
     ['kafka://a:9092', "'kafka://a:9092': leave out 'kafka://'"],
     ['http://a:9092', "'http://a:9092': leave out 'http://'"],
-    ['SASL_SSL://a:9092', "'SASL_SSL://a:9092': brokers have neither TLS nor authentication yet"],
+    ['https://a:9092', "'https://a:9092': write SSL:// for 'https://'"],
     ['a:9092 b:9092', "'a:9092 b:9092': put a comma between two addresses"],
     ['a:9092;b:9092', "'a:9092;b:9092': put a comma between two addresses"],
     ['::1:9092', "'::1:9092': put an IPv6 address into brackets, as in [::1]:9092"],

@@ -1,0 +1,72 @@
+/** Turns the chosen settings into the SDK's options: reads the files, and asks for a password that is missing. */
+import { statSync } from 'node:fs';
+import type { Secret } from '../../base/secret.ts';
+import { quoted } from '../../base/shown.ts';
+import type { ClientOptions, SaslOptions, SecretSource, TlsOptions } from '../../client/index.ts';
+import { Failure, UsageError } from '../failures.ts';
+import { fileText, type Streams } from '../io.ts';
+import { askPassword, oddityOf, readPassword, readToken } from './secrets.ts';
+import type { Settings } from './settings.ts';
+import type { Chosen } from './sources.ts';
+
+/** How a command gets into a cluster. */
+export interface Access extends Pick<ClientOptions, 'sasl' | 'clientId'> {
+  readonly tls?: TlsOptions | undefined;
+  /** A sentence to add when the login is refused. */
+  readonly doubt?: string | undefined;
+}
+
+/** @throws Failure for a file that can't be used; UsageError for a missing password */
+export async function accessOf(chosen: Chosen, streams: Streams, signal: AbortSignal): Promise<Access> {
+  const tls = chosen.tls ? await readCertificates(chosen) : undefined;
+  return { tls, clientId: chosen.clientId, ...(await loginOf(chosen, streams, signal)) };
+}
+
+/** @throws Failure */
+export async function readCertificates({ ca, cert, key }: Settings): Promise<TlsOptions> {
+  const authority = ca === undefined ? {} : { ca: await readPem(ca, 'CERTIFICATE', '--ca') };
+  if (cert === undefined) return authority;
+  const pair = { cert: await readPem(cert, 'CERTIFICATE', '--cert'), key: await readPem(key ?? cert, 'PRIVATE KEY', '--key') };
+  if (!pair.key.includes('ENCRYPTED')) return { ...authority, ...pair };
+  throw new Failure(`The key in ${key ?? cert} has a passphrase. Give --key a copy without one: openssl pkey -in FILE -out plain.key`);
+}
+
+async function readPem(file: string, label: string, flag: string): Promise<string> {
+  const text = await fileText(file).catch((error: unknown) => {
+    // Bytes that are no text are DER, PKCS12 or JKS, and the message below says more about those.
+    if (error instanceof Failure && error.message.endsWith('Save the file as UTF-8.')) return '';
+    throw error;
+  });
+  if (new RegExp(`-----BEGIN [A-Z ]*${label}-----`).test(text)) return text;
+  throw new Failure(`${file} has no ${label.toLowerCase()} as PEM. Give ${flag} a file with the line "-----BEGIN ${label}-----".`);
+}
+
+async function loginOf(chosen: Chosen, streams: Streams, signal: AbortSignal): Promise<{ sasl?: SaslOptions; doubt?: string | undefined }> {
+  const { user, passwordFile, token, tokenFile, allowPlaintext } = chosen;
+  if (token !== undefined) return { sasl: { token: token.reveal(), allowPlaintext } };
+  if (tokenFile !== undefined) {
+    const read = () => readToken(streams, tokenFile);
+    return { sasl: { token: rereading(await read(), tokenFile, read), allowPlaintext } };
+  }
+  if (user === undefined) return {};
+  const first = await passwordOf(chosen, streams, signal);
+  const password = passwordFile === undefined ? first.reveal() : rereading(first, passwordFile, () => readPassword(streams, passwordFile));
+  return { sasl: { username: user.replace(/^User:/, ''), password, allowPlaintext }, doubt: oddityOf(first) };
+}
+
+async function passwordOf(
+  { user = '', password, passwordFile, bootstrap }: Chosen,
+  streams: Streams,
+  signal: AbortSignal,
+): Promise<Secret> {
+  if (password !== undefined) return password;
+  if (passwordFile !== undefined) return readPassword(streams, passwordFile);
+  if (streams.stdin.isTTY) return askPassword(streams, `Password of ${quoted(user)} at ${bootstrap}: `, signal);
+  throw new UsageError(`There is no password for ${quoted(user)}. Add --password-file FILE, or set FLOTILLA_PASSWORD.`);
+}
+
+/** A command that runs for long finds a secret that was replaced in its file. A pipe can be read only once. */
+function rereading(first: Secret, file: string, read: () => Promise<Secret>): SecretSource {
+  if (file === '-' || !statSync(file).isFile()) return first.reveal();
+  return async () => (await read()).reveal();
+}

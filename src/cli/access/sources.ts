@@ -1,0 +1,157 @@
+/**
+ * Puts the settings together from flags, the profile that `--profile` names, variables, and the profile that FLOTILLA_PROFILE names, in this order.
+ * A login that is stored for one cluster never goes to another: it is left out, with a note.
+ */
+import { messageOf } from '../../base/errors.ts';
+import { Secret } from '../../base/secret.ts';
+import { quoted, unquoted } from '../../base/shown.ts';
+import * as value from '../arguments/options.ts';
+import { UsageError } from '../failures.ts';
+import type { Streams } from '../io.ts';
+import { loadProfile, pathOf } from './profiles.ts';
+import { type Flags, type Settings, truthOf } from './settings.ts';
+
+interface Source {
+  /** For messages. */
+  readonly name: string;
+  readonly settings: Settings;
+  /** The cluster that its login is for. Undefined: any. */
+  readonly home?: string | undefined;
+}
+
+export interface Chosen extends Settings {
+  readonly bootstrap: string;
+  readonly tls: boolean;
+  /** What a person should know of settings that were left out. */
+  readonly notes: readonly string[];
+}
+
+const secretKeys = ['password', 'passwordFile', 'token', 'tokenFile'] as const;
+
+/** @throws UsageError for settings that contradict each other; Failure for a profile that can't be read */
+export async function chooseSettings(flags: Flags, env: Streams['env']): Promise<Chosen> {
+  const sources = await sourcesOf(flags, env);
+  const all = sources.map(({ settings }) => settings);
+  const first = <Key extends keyof Settings>(key: Key) => all.find((settings) => settings[key] !== undefined)?.[key];
+  const bootstrap = first('bootstrap') ?? value.DEFAULT_BOOTSTRAP;
+  const isForThisCluster = ({ home }: Source) => home === undefined || isSameCluster(home, bootstrap);
+  const own = sources.filter(isForThisCluster);
+  const login = loginOf(own);
+  const leftOut = secretsOf(login).length > 0 ? [] : sources.filter((each) => !own.includes(each) && secretsOf(each.settings).length > 0);
+  return {
+    ...login,
+    bootstrap,
+    ...tlsOf(sources, bootstrap),
+    clientId: first('clientId'),
+    allowPlaintext: own.find(({ settings }) => settings.allowPlaintext !== undefined)?.settings.allowPlaintext,
+    notes: leftOut.map(({ name, home }) => `The login from ${name} is for ${home}, so it is not sent to ${bootstrap}.`),
+  };
+}
+
+async function sourcesOf(flags: Flags, env: Streams['env']): Promise<Source[]> {
+  const variables = variablesOf(env, flags);
+  const usual = unquoted(env['FLOTILLA_PROFILE'] ?? '') || undefined;
+  const profile = async (name: string) => ({ name: `profile ${quoted(name)}`, settings: await loadProfile(name, env) });
+  // Two profiles are two clusters, so with --profile the other one only tells which cluster the variables are for.
+  const needsUsual = flags.profile === undefined || (variables.bootstrap === undefined && secretsOf(variables).length > 0);
+  const below = usual !== undefined && needsUsual ? await profile(usual) : undefined;
+  const ofFlags = { name: 'the flags', settings: flags };
+  const ofVariables = { name: 'the FLOTILLA_ variables', settings: variables, home: variables.bootstrap ?? below?.settings.bootstrap };
+  // Who types --profile together with --bootstrap means that the profile's login goes there.
+  if (flags.profile !== undefined) return [ofFlags, await profile(flags.profile), ofVariables];
+  return below === undefined ? [ofFlags, ofVariables] : [ofFlags, ofVariables, { ...below, home: below.settings.bootstrap }];
+}
+
+/** An empty variable is as good as none. @throws UsageError */
+export function variablesOf(env: Streams['env'], flags: Flags): Settings {
+  const text = (name: string) => unquoted(env[`FLOTILLA_${name}`] ?? '') || undefined;
+  const file = (name: string) => {
+    const path = text(name);
+    if (path?.includes('-----BEGIN')) throw new UsageError(`FLOTILLA_${name} is the path of a file, not what the file holds.`);
+    return path === undefined || path === '-' ? path : pathOf(path, '.', env);
+  };
+  const secret = (given: string | undefined) => (given ? new Secret(given) : undefined);
+  const tls = text('TLS');
+  if (tls !== undefined && truthOf(tls) === undefined) throw new UsageError(`FLOTILLA_TLS is true or false, not ${quoted(tls)}.`);
+  return {
+    bootstrap: bootstrapOf(text('BOOTSTRAP'), flags),
+    tls: tls === undefined ? undefined : truthOf(tls),
+    ca: file('CA'),
+    cert: file('CERT'),
+    key: file('KEY'),
+    user: text('USER'),
+    // Quotes and blanks may be part of a password. The carriage return of a Windows file is not.
+    password: secret(env['FLOTILLA_PASSWORD']?.replace(/[\r\n]+$/, '')),
+    passwordFile: file('PASSWORD_FILE'),
+    token: secret(text('TOKEN')),
+    tokenFile: file('TOKEN_FILE'),
+    clientId: text('CLIENT_ID'),
+  };
+}
+
+function bootstrapOf(text: string | undefined, flags: Flags): string | undefined {
+  try {
+    return text === undefined ? undefined : value.bootstrap(text);
+  } catch (error) {
+    if (flags.bootstrap !== undefined) return text;
+    throw new UsageError(`FLOTILLA_BOOTSTRAP is wrong. ${messageOf(error)}`);
+  }
+}
+
+/** Whether each address to ask is one of those that a login is for. */
+function isSameCluster(home: string, bootstrap: string): boolean {
+  const addressesOf = (list: string) =>
+    list.split(',').map((address) =>
+      address
+        .toLowerCase()
+        .replace(/^\w+:\/\//, '')
+        .replace(/^localhost:/, '127.0.0.1:'),
+    );
+  return addressesOf(bootstrap).every((address) => addressesOf(home).includes(address));
+}
+
+/** The first source that says anything about TLS turns it on or off. A certificate and its key come from one source. */
+function tlsOf(sources: readonly Source[], bootstrap: string): Pick<Chosen, 'tls' | 'ca' | 'cert' | 'key'> {
+  const hasFiles = ({ ca, cert, key }: Settings) => (ca ?? cert ?? key) !== undefined;
+  const deciding = sources.find(({ settings }) => settings.tls !== undefined || hasFiles(settings));
+  const isAskedByAddress = /ssl:\/\//i.test(bootstrap);
+  if (deciding?.settings.tls === false && hasFiles(deciding.settings)) {
+    throw new UsageError(`In ${deciding.name}, TLS is off and a certificate is named. Leave out one of the two.`);
+  }
+  if (!isAskedByAddress && (deciding === undefined || deciding.settings.tls === false)) return { tls: false };
+  const shown = sources.find(({ settings }) => (settings.cert ?? settings.key) !== undefined);
+  if (shown !== undefined && shown.settings.cert === undefined) {
+    throw new UsageError(
+      `In ${shown.name}, there is a private key without a certificate: --key goes with --cert, and is no key of a record.`,
+    );
+  }
+  const ca = sources.find(({ settings }) => settings.ca !== undefined)?.settings.ca;
+  return { tls: true, ca, cert: shown?.settings.cert, key: shown?.settings.key };
+}
+
+function secretsOf(settings: Settings) {
+  return secretKeys.filter((key) => settings[key] !== undefined);
+}
+
+/** The first source that has part of a login decides between a password and a token. A password is never used for another user than its source names. */
+function loginOf(sources: readonly Source[]): Settings {
+  const deciding = sources.find(({ settings }) => settings.user !== undefined || secretsOf(settings).length > 0);
+  if (deciding === undefined) return {};
+  const { token, tokenFile } = checked(deciding);
+  if ((token ?? tokenFile) !== undefined) return { token, tokenFile };
+  const user = sources.find(({ settings }) => settings.user !== undefined)?.settings.user;
+  if (user === undefined)
+    throw new UsageError(`In ${deciding.name}, there is a password without a user. Add --user NAME, or set FLOTILLA_USER.`);
+  const source = sources.find(
+    ({ settings }) => (settings.password ?? settings.passwordFile) !== undefined && (settings.user ?? user) === user,
+  );
+  const { password, passwordFile } = source === undefined ? ({} as Settings) : checked(source);
+  return { user, password, passwordFile };
+}
+
+function checked({ name, settings }: Source): Settings {
+  const [one, another = one?.startsWith('token') && settings.user !== undefined ? 'user' : undefined] = secretsOf(settings);
+  if (another === undefined) return settings;
+  const words = { password: 'password', passwordFile: 'password file', token: 'token', tokenFile: 'token file', user: 'user' };
+  throw new UsageError(`In ${name}, there is both a ${words[one ?? another]} and a ${words[another]}. Leave out one of the two.`);
+}

@@ -1,0 +1,65 @@
+/** Adds to a platform's connections who the client is: its name and its login. A client with neither uses them as they are. */
+import type { Environment } from '../../base/environment.ts';
+import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
+import { CLIENT_ID_HEADER, type Connect, type RpcChannel } from '../../rpc/types.ts';
+import { isLoopback } from '../../security/address.ts';
+import type { ConnectSettings } from '../connect-options.ts';
+import type { ClientLogger } from '../telemetry/observer.ts';
+import { Credentials } from './credentials.ts';
+import { LoginChannel } from './login-channel.ts';
+
+export interface IdentityOptions extends Pick<ConnectSettings, 'bootstrap' | 'sasl' | 'clientId'> {
+  readonly environment: Environment;
+  /** Nobody else can read what the connections carry. */
+  readonly confidential: boolean;
+  readonly log: ClientLogger;
+  /** Fires when the client closes. */
+  readonly closing: AbortSignal;
+}
+
+/** The client did not send its password or token, because the way to a broker has no TLS. */
+export class PlaintextLoginError extends FlotillaError {
+  readonly address: string;
+
+  constructor(code: ErrorCode, address: string) {
+    const advice = 'add tls: true, or sasl.allowPlaintext: true on a network that you trust';
+    super(code, `the password or token is not sent to ${address} without TLS: ${advice}`);
+    this.address = address;
+  }
+}
+
+/** @throws FlotillaError INVALID_REQUEST when the login would go to a bootstrap address in the clear */
+export function withIdentity(connect: Connect, options: IdentityOptions): Connect {
+  const { environment, bootstrap, sasl, clientId, confidential, log, closing } = options;
+  const named: Connect = clientId ? (address) => withClientId(connect(address), clientId) : connect;
+  if (sasl === undefined) return named;
+  const isExposed = (address: string) => !confidential && !sasl.allowPlaintext && !isLoopback(address.replace(/:\d+$/, ''));
+  const exposed = bootstrap.find(isExposed);
+  if (exposed !== undefined) throw new PlaintextLoginError('INVALID_REQUEST', exposed);
+  const credentials = new Credentials(environment, sasl, log, closing);
+  return (address) => (isExposed(address) ? refusing(environment, address) : new LoginChannel(environment, named(address), credentials));
+}
+
+function withClientId(channel: RpcChannel, clientId: string): RpcChannel {
+  const header = { [CLIENT_ID_HEADER]: encodeURIComponent(clientId) };
+  return {
+    address: channel.address,
+    unary: (method, request, options) => channel.unary(method, request, { ...options, headers: { ...options.headers, ...header } }),
+    stream: (method, receiver, options) => channel.stream(method, receiver, { ...options, headers: { ...options.headers, ...header } }),
+    close: () => channel.close(),
+  };
+}
+
+/** A channel that makes no connection, for an address that the brokers told. */
+function refusing(environment: Environment, address: string): RpcChannel {
+  const error = () => new PlaintextLoginError('SASL_AUTHENTICATION_FAILED', address);
+  return {
+    address,
+    unary: () => Promise.reject(error()),
+    stream: (_method, receiver) => {
+      environment.soon(() => receiver.closed(error()));
+      return { send: () => true, end() {}, cancel() {} };
+    },
+    close() {},
+  };
+}

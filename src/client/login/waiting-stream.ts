@@ -1,0 +1,54 @@
+import { FlotillaError } from '../../base/errors.ts';
+import type { RpcStream, StreamReceiver } from '../../rpc/types.ts';
+
+/** A stream that can be opened only when a password or token has come. Until then it keeps what is sent, and asks its sender to wait. */
+export class WaitingStream<Message> implements RpcStream<Message> {
+  readonly #receiver: Omit<StreamReceiver<never>, 'message'>;
+  readonly #waiting: [message: Message, sent: (() => void) | undefined][] = [];
+  #stream: RpcStream<Message> | undefined;
+  #isEnded = false;
+  #isClosed = false;
+
+  /** `opener` resolves with the function that opens the real stream. */
+  constructor(opener: Promise<() => RpcStream<Message>>, receiver: Omit<StreamReceiver<never>, 'message'>) {
+    this.#receiver = receiver;
+    opener.then(
+      (open) => this.#open(open),
+      (error: Error) => this.#close(error),
+    );
+  }
+
+  send(message: Message, sent?: () => void): boolean {
+    if (this.#stream !== undefined) return this.#stream.send(message, sent);
+    if (this.#isClosed || this.#isEnded) return true;
+    this.#waiting.push([message, sent]);
+    return false;
+  }
+
+  end(): void {
+    this.#isEnded = true;
+    this.#stream?.end();
+  }
+
+  cancel(): void {
+    if (this.#stream !== undefined) this.#stream.cancel();
+    else this.#close(new FlotillaError('NETWORK_EXCEPTION', 'the stream was cancelled before it had a password or token'));
+  }
+
+  #open(open: () => RpcStream<Message>): void {
+    if (this.#isClosed) return;
+    const stream = open();
+    this.#stream = stream;
+    const takesMore = this.#waiting.splice(0).map(([message, sent]) => stream.send(message, sent));
+    if (this.#isEnded) stream.end();
+    else if (takesMore.at(-1) === true) this.#receiver.drained();
+  }
+
+  #close(error: Error): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#waiting.length = 0;
+    // As with every transport, `closed` does not come from within `cancel`.
+    void Promise.resolve().then(() => this.#receiver.closed(error));
+  }
+}

@@ -1,0 +1,107 @@
+/** The option `sasl` of `connect`. Messages never show a password or a token. */
+import { FlotillaError } from '../../base/errors.ts';
+import { Secret } from '../../base/secret.ts';
+import { saslMechanisms } from '../../security/credential.ts';
+import type { Observer } from '../telemetry/observer.ts';
+import { callback, flag, type Read, type Reads, readOptions, refused, refusedSecret } from './values.ts';
+
+/** A secret, or a function that fetches it. The function has 10 seconds. The client calls it again once after a broker has refused its result. */
+export type SecretSource = string | (() => string | Promise<string>);
+
+interface AnyLogin {
+  /** Accepted as kafkajs has it: `plain`, `scram-sha-256`, `scram-sha-512` or `oauthbearer`. The SDK logs in the same way with the first three. */
+  readonly mechanism?: string | undefined;
+  /** Sends the password or token without TLS to other machines too. Default false. */
+  readonly allowPlaintext?: boolean | undefined;
+}
+
+export interface PasswordLogin extends AnyLogin {
+  /** A user, or the id of a delegation token. */
+  readonly username: string;
+  /** The user's password, or the HMAC of the delegation token in base64. */
+  readonly password: SecretSource;
+}
+
+export interface TokenLogin extends AnyLogin {
+  /** A JSON Web Token. A function is called again when three quarters of the time until the token's `exp` have passed. */
+  readonly token: SecretSource;
+}
+
+/** kafkajs' spelling of {@link TokenLogin}. */
+export interface ProviderLogin extends AnyLogin {
+  readonly oauthBearerProvider: () => Promise<{ readonly value: string }>;
+}
+
+export type SaslOptions = PasswordLogin | TokenLogin | ProviderLogin;
+
+export interface SaslSettings {
+  /** Undefined: the secret is a token. */
+  readonly username: string | undefined;
+  readonly secret: Secret | (() => Promise<Secret>);
+  readonly allowPlaintext: boolean;
+}
+
+interface Given extends AnyLogin {
+  readonly username?: string;
+  readonly password?: SaslSettings['secret'];
+  readonly token?: SaslSettings['secret'];
+  readonly oauthBearerProvider?: SaslSettings['secret'];
+}
+
+const SHAPES = '{ username, password } or { token }';
+
+/** Undefined: no login. @throws FlotillaError INVALID_REQUEST, UNSUPPORTED_SASL_MECHANISM */
+export function readSasl(observer: Pick<Observer, 'warnOnce'>, value: unknown, name: string): SaslSettings | undefined {
+  if (value === false) return undefined;
+  if (typeof value !== 'object' || Array.isArray(value) || value instanceof Promise) throw refusedSecret(name, SHAPES, value);
+  const given = readOptions<Given>(observer, name, value, reads, { within: `${name}.` });
+  const { username, password, token, oauthBearerProvider, mechanism, allowPlaintext = false } = given;
+  const [secret, ...others] = [password, token, oauthBearerProvider].filter((each) => each !== undefined);
+  if (secret === undefined || others.length > 0 || (username === undefined) !== (password === undefined)) {
+    const names = Object.entries(Object(value)).map(([field, each]) => (each == null ? `${field}: ${each}` : field));
+    throw new FlotillaError('INVALID_REQUEST', `${name} is ${SHAPES}, not { ${names.join(', ')} }`);
+  }
+  if (mechanism !== undefined && (mechanism === 'OAUTHBEARER') !== (username === undefined)) {
+    const needs = username === undefined ? 'username and password' : 'token';
+    throw new FlotillaError('INVALID_REQUEST', `${name}.mechanism ${mechanism} needs ${needs}`);
+  }
+  return { username, secret, allowPlaintext };
+}
+
+export const passwordText: Read<Secret> = (value, name) => {
+  if (typeof value === 'string' && value !== '') return new Secret(value);
+  throw refusedSecret(name, 'a password as text', value);
+};
+
+const tokenText: Read<Secret> = (value, name) => {
+  if (typeof value !== 'string' || value.trim() === '') throw refusedSecret(name, 'a token as text', value);
+  const token = value.trim().replace(/^bearer +/i, '');
+  // RFC 6750. gRPC would refuse other characters with a message that shows the token.
+  if (/^[\w.~+/-]+=*$/.test(token)) return new Secret(token);
+  throw new FlotillaError('INVALID_REQUEST', `${name} has characters that no token has, such as quotes, blanks or line ends inside it`);
+};
+
+function source(read: Read<Secret>): Read<SaslSettings['secret']> {
+  return (value, name) => (typeof value === 'function' ? async () => read(await value(), `the result of ${name}`) : read(value, name));
+}
+
+const reads: Reads<Given> = {
+  mechanism: (value, name) => {
+    const known = saslMechanisms.find((each) => typeof value === 'string' && each === value.trim().toUpperCase());
+    if (known !== undefined) return known;
+    throw refused(name, `one of ${saslMechanisms.join(', ')}`, value, 'UNSUPPORTED_SASL_MECHANISM');
+  },
+  username: (value, name) => {
+    if (typeof value !== 'string' || value === '') throw refused(name, "a user's name", value);
+    if (!value.includes(':')) return value;
+    const advice = value.startsWith('User:') ? "leave out 'User:'" : 'a login over gRPC ends the name at the first one';
+    throw new FlotillaError('INVALID_REQUEST', `${name} can't have a colon: ${advice}`);
+  },
+  password: source(passwordText),
+  token: source(tokenText),
+  oauthBearerProvider: (value, name) => {
+    const provider = callback<() => unknown>(value, name);
+    return async () => tokenText(Object(await provider()).value, `the value that ${name} gives`);
+  },
+  allowPlaintext: flag,
+};
