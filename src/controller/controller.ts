@@ -299,7 +299,8 @@ export class QuorumController implements Controller {
       const records = operationRecords(image, operation, { seed, atMs, maxFeatureLevel, configuration, ...validate });
       return { records: validateOnly ? [] : records, response: records.length };
     }, signal);
-    if (!validateOnly && response > 0) logger.info('operation decided', { ...operation, index });
+    const told = operation.type === 'changeSecurity' ? { type: operation.type, records: response } : operation;
+    if (!validateOnly && response > 0) logger.info('operation decided', { ...told, index });
     this.#repairDue = true;
     return { index };
   }

@@ -7,7 +7,7 @@ import { unreachable } from '../base/assert.ts';
 import { FlotillaError } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
 import type { MetadataImage } from '../metadata/image.ts';
-import { FEATURE_LEVEL, type MetadataRecord, OPERATIONS_LEVEL } from '../metadata/records.ts';
+import { FEATURE_LEVEL, type MetadataRecord, OPERATIONS_LEVEL, SECURITY_LEVEL } from '../metadata/records.ts';
 import type { Configuration } from '../raft/core/types.ts';
 import { brokerConfigRecords, type ValidateBrokerConfigs } from './broker-configs.ts';
 import { brokerStateRecords } from './broker-state.ts';
@@ -15,6 +15,7 @@ import { placePartitionsRecords, placeTopicRecords } from './manual-placement.ts
 import { recoverPartitionRecords } from './partition-recovery.ts';
 import { controllersRecords } from './quorum-members.ts';
 import { replicationFactorRecords } from './replication-factor.ts';
+import { securityRecords } from './security.ts';
 import { growTopicRecords } from './topics.ts';
 import type { Operation } from './types.ts';
 
@@ -36,11 +37,12 @@ export interface OperationInput {
 /**
  * Throws UNSUPPORTED_VERSION below the feature level that brings the operation, and what each states: UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID,
  * INVALID_PARTITIONS, INVALID_REPLICATION_FACTOR, REASSIGNMENT_IN_PROGRESS, FEATURE_UPDATE_FAILED, BROKER_ID_NOT_REGISTERED, INELIGIBLE_REPLICA,
- * INVALID_REQUEST, INVALID_CONFIG, INVALID_UPDATE_VERSION, INVALID_TOPIC_EXCEPTION, TOPIC_ALREADY_EXISTS, INVALID_REPLICA_ASSIGNMENT.
+ * INVALID_REQUEST, INVALID_CONFIG, INVALID_UPDATE_VERSION, INVALID_TOPIC_EXCEPTION, TOPIC_ALREADY_EXISTS, INVALID_REPLICA_ASSIGNMENT,
+ * and those of security.ts.
  */
 export function operationRecords(image: MetadataImage, operation: Operation, input: OperationInput): MetadataRecord[] {
   if (operation.type === 'raiseFeatureLevel') return raiseFeatureLevel(image, operation.level, input);
-  checkLevel(image);
+  checkLevel(image, operation.type === 'changeSecurity' ? SECURITY_LEVEL : OPERATIONS_LEVEL);
   switch (operation.type) {
     case 'growTopic':
       return growTopicRecords(image, operation, input.seed);
@@ -58,18 +60,18 @@ export function operationRecords(image: MetadataImage, operation: Operation, inp
       return placeTopicRecords(image, operation, input.validateTopicConfig);
     case 'placePartitions':
       return placePartitionsRecords(image, operation);
+    case 'changeSecurity':
+      return securityRecords(image.security, operation);
     default:
       return unreachable(operation);
   }
 }
 
-function checkLevel({ featureLevel }: MetadataImage): void {
-  if (featureLevel >= OPERATIONS_LEVEL) return;
+/** Errors: UNSUPPORTED_VERSION. */
+export function checkLevel({ featureLevel }: MetadataImage, needed: number): void {
+  if (featureLevel >= needed) return;
   const advice = 'when all brokers are upgraded, raise it with flotilla feature upgrade';
-  throw new FlotillaError(
-    'UNSUPPORTED_VERSION',
-    `this needs feature level ${OPERATIONS_LEVEL}, the cluster is at ${featureLevel}: ${advice}`,
-  );
+  throw new FlotillaError('UNSUPPORTED_VERSION', `this needs feature level ${needed}, the cluster is at ${featureLevel}: ${advice}`);
 }
 
 /** KIP-584's finalized features, as one number. Only upwards, and only when every broker that is registered is live and reads it. */

@@ -1,6 +1,7 @@
 /** What the metadata quorum does for others. Every broker has one: local when it leads group 0, else a stub that asks the leader. */
 import type { BrokerId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import type { BrokerState, ProcessRoles, ReplicaAssignment } from '../metadata/image.ts';
+import type { SecurityRecord } from '../metadata/security-records.ts';
 import type { QuorumStatus } from './quorum-status.ts';
 
 export interface Controller {
@@ -54,7 +55,19 @@ export type Operation =
   | RecoverPartition
   | AlterBrokerConfigs
   | PlaceTopic
-  | PlacePartitions;
+  | PlacePartitions
+  | ChangeSecurity;
+
+/** Users, ACLs, quotas and delegation tokens. It holds the keys of credentials: never log it. */
+export interface ChangeSecurity {
+  readonly type: 'changeSecurity';
+  /** In their order. With none, the answer only tells how far the metadata log is. */
+  readonly changes: readonly SecurityRecord[];
+  /** Changes nothing if the cluster has ever had a user. */
+  readonly onlyAsFirstUsers?: boolean;
+  /** Refused if one of these users does not exist, so that nobody gets a token while being removed. */
+  readonly requiredUsers?: readonly string[];
+}
 
 /** A topic whose replicas stand where a person says. */
 export interface PlaceTopic {

@@ -12,6 +12,8 @@ import {
   ReplicaIdentitySchema,
 } from '../gen/flotilla/v1/controller_pb.ts';
 import { type BrokerState, brokerStates, type ReplicaAssignment } from '../metadata/image.ts';
+import { type SecurityRecord, securityCodec } from '../metadata/security-records.ts';
+import { decodeRecords, encodeRecords } from '../rsm/codec.ts';
 import type { QuorumMember, QuorumStatus } from './quorum-status.ts';
 import type { ControllerHint, Operation, PlaceTopic } from './types.ts';
 
@@ -114,6 +116,11 @@ export function operationToWire(operation: Operation): NonNullable<MessageInitSh
       const { present, partitions } = operation;
       return { case: 'placePartitions', value: { ...named(operation), present, partitions: placesToWire(partitions) } };
     }
+    case 'changeSecurity': {
+      const { changes, onlyAsFirstUsers = false, requiredUsers = [] } = operation;
+      const value = { changes: encodeRecords(securityCodec, changes), onlyAsFirstUsers, requiredUsers: [...requiredUsers] };
+      return { case: 'changeSecurity', value };
+    }
     default:
       return unreachable(operation);
   }
@@ -139,7 +146,7 @@ function placesFromWire(partitions: readonly PlacedPartition[]): PlaceTopic['par
   return partitions.map(({ brokers }) => brokers as BrokerId[]);
 }
 
-/** Errors: UNSUPPORTED_VERSION for an operation of a newer release. */
+/** Errors: UNSUPPORTED_VERSION for an operation of a newer release, INVALID_REQUEST. */
 export function operationFromWire({ operation }: OperateRequest): Operation {
   switch (operation.case) {
     case 'growTopic': {
@@ -193,10 +200,22 @@ export function operationFromWire({ operation }: OperateRequest): Operation {
         partitions: placesFromWire(partitions),
       };
     }
+    case 'changeSecurity': {
+      const { changes, onlyAsFirstUsers, requiredUsers } = operation.value;
+      return { type: 'changeSecurity', changes: securityChangesOf(changes), onlyAsFirstUsers, requiredUsers };
+    }
     case undefined:
       throw new FlotillaError('UNSUPPORTED_VERSION', 'this broker does not know that operation: ask a newer one, or upgrade it');
     default:
       return unreachable(operation);
+  }
+}
+
+function securityChangesOf(bytes: Uint8Array): SecurityRecord[] {
+  try {
+    return decodeRecords(securityCodec, bytes);
+  } catch (error) {
+    throw new FlotillaError('INVALID_REQUEST', `the changes are no records of users, ACLs, quotas or tokens: ${messageOf(error)}`);
   }
 }
 

@@ -26,6 +26,8 @@ import type {
   SetTargetsRecord,
 } from './records.ts';
 import { emptySecurity } from './security.ts';
+import { applySecurityRecord } from './security-apply.ts';
+import { isSecurityRecord, type SecurityRecord } from './security-records.ts';
 
 export const emptyImage: MetadataImage = {
   index: 0,
@@ -67,6 +69,7 @@ class Draft {
   #nextProducerId: number;
   #controllers: MetadataImage['controllers'];
   #recovery: MetadataImage['recovery'];
+  #security: MetadataImage['security'];
   /** Copies of partitions that this entry changes. */
   readonly #partitions = new Map<TopicId, PartitionImage[]>();
   readonly #created = new Set<TopicId>();
@@ -90,14 +93,16 @@ class Draft {
     this.#nextProducerId = image.nextProducerId;
     this.#controllers = image.controllers;
     this.#recovery = image.recovery;
+    this.#security = image.security;
   }
 
   apply(record: MetadataRecord): void {
     if ('topicId' in record) this.#applyToTopic(record);
+    else if (isSecurityRecord(record)) this.#security = applySecurityRecord(this.#security, record);
     else this.#applyToCluster(record);
   }
 
-  #applyToCluster(record: Exclude<MetadataRecord, TopicRecord>): void {
+  #applyToCluster(record: Exclude<MetadataRecord, TopicRecord | SecurityRecord>): void {
     switch (record.type) {
       case 'featureLevel':
         assert(record.level >= this.#featureLevel, 'the feature level never falls', record);
@@ -220,7 +225,7 @@ class Draft {
       nextProducerId: this.#nextProducerId,
       controllers: this.#controllers,
       recovery: this.#recovery,
-      security: emptySecurity,
+      security: this.#security,
     };
     return {
       image,
@@ -239,6 +244,7 @@ class Draft {
       removedBrokers: [...this.#before.brokers.keys()].filter((brokerId) => !this.#brokers.has(brokerId)),
       changedBrokerConfigs: this.#brokerConfigs !== this.#before.brokerConfigs,
       changedControllers: this.#controllers !== this.#before.controllers,
+      changedSecurity: this.#security !== this.#before.security,
     };
   }
 

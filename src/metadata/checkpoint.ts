@@ -1,7 +1,7 @@
 /**
  * A whole image in bytes: for the StateStore, and for brokers that follow from further back than the log reaches.
  *
- *   u8 format (3; 2 below feature level 3, 1 below level 2), varint index, u8 formed, [uuid clusterId], varint featureLevel, varint nextReplicaId, varint nextProducerId,
+ *   u8 format (4; 3 below feature level 5, 2 below level 3, 1 below level 2), varint index, u8 formed, [uuid clusterId], varint featureLevel, varint nextReplicaId, varint nextProducerId,
  *   varint brokers, for each by id: a registerBroker record's body, u8 fenced, and from format 3 on: u8 state, u8 roles
  *   from format 3 on: varint brokers that are configured, for each by id: varint brokerId (0: the cluster), strings configs,
  *     varint removed directories, for each: uuid directoryId
@@ -13,6 +13,7 @@
  *       varint lastTerm, varint leaderEpoch, varint atMs
  *   from format 3 on: u8 1 with the controllers [replicas wanted, voters, others] or 0, u8 1 with the quorum's last recovery or 0: as in the records
  *     setControllers, controllerMembers and quorumRecovered (without nextProducerId)
+ *   from format 4 on: users, ACLs, quotas and delegation tokens, as in security-checkpoint.ts
  *   `replicas` of a partition: varint how many, for each: varint replicaId, varint index into the d disks
  *
  * Sorted throughout, so that equal images are equal bytes: replicas compare their states by it.
@@ -41,22 +42,26 @@ import {
   readRecovery,
   readReplicas as readReplicasWithDisks,
   readRoles,
+  SECURITY_LEVEL,
   writeIntroduction,
   writeRecovery,
   writeReplicas as writeReplicasWithDisks,
   writeRoles,
 } from './records.ts';
 import { emptySecurity } from './security.ts';
+import { readSecurity, writeSecurity } from './security-checkpoint.ts';
 
 /** Replicas do not move yet. */
 const FIRST_FORMAT = 1;
 const MOVES_FORMAT = 2;
-const FORMAT = 3;
+const OPERATIONS_FORMAT = 3;
+const FORMAT = 4;
 
 function formatOf(featureLevel: number): number {
   // Brokers of the release before read no later format, and there may be some until the feature level is raised.
   if (featureLevel < MOVING_REPLICAS_LEVEL) return FIRST_FORMAT;
-  return featureLevel < OPERATIONS_LEVEL ? MOVES_FORMAT : FORMAT;
+  if (featureLevel < OPERATIONS_LEVEL) return MOVES_FORMAT;
+  return featureLevel < SECURITY_LEVEL ? OPERATIONS_FORMAT : FORMAT;
 }
 
 export function encodeImage(image: MetadataImage): Uint8Array {
@@ -67,14 +72,15 @@ export function encodeImage(image: MetadataImage): Uint8Array {
   w.varint(image.featureLevel).varint(image.nextReplicaId).varint(image.nextProducerId);
   w.varint(image.brokers.size);
   for (const broker of [...image.brokers.values()].sort((a, b) => a.brokerId - b.brokerId)) writeBroker(w, broker, format);
-  if (format === FORMAT) {
+  if (format >= OPERATIONS_FORMAT) {
     writeBrokerConfigs(w, image.brokerConfigs);
     w.varint(image.removedDirectories.size);
     for (const directoryId of [...image.removedDirectories].sort()) w.uuid(directoryId);
   }
   w.varint(image.topics.size);
   for (const topicId of [...image.topics.keys()].sort()) writeTopic(w, must(image.topics.get(topicId), 'topic', topicId), format);
-  if (format === FORMAT) writeQuorum(w, image);
+  if (format >= OPERATIONS_FORMAT) writeQuorum(w, image);
+  if (format === FORMAT) writeSecurity(w, image.security);
   return w.finish();
 }
 
@@ -93,9 +99,9 @@ export function decodeImage(bytes: Uint8Array): MetadataImage {
     const broker = readBroker(r, format);
     brokers.set(broker.brokerId, broker);
   }
-  const brokerConfigs = format === FORMAT ? readBrokerConfigs(r) : new Map();
+  const brokerConfigs = format >= OPERATIONS_FORMAT ? readBrokerConfigs(r) : new Map();
   const removedDirectories = new Set<DirectoryId>();
-  if (format === FORMAT) for (let left = r.count(16); left > 0; left--) removedDirectories.add(r.uuid() as DirectoryId);
+  if (format >= OPERATIONS_FORMAT) for (let left = r.count(16); left > 0; left--) removedDirectories.add(r.uuid() as DirectoryId);
   let topics = PersistentMap.empty<TopicId, TopicImage>();
   let topicIds = PersistentMap.empty<string, TopicId>();
   for (let left = r.count(20); left > 0; left--) {
@@ -103,10 +109,11 @@ export function decodeImage(bytes: Uint8Array): MetadataImage {
     topics = topics.with(topic.topicId, topic);
     topicIds = topicIds.with(topic.name, topic.topicId);
   }
-  const quorum = format === FORMAT ? readQuorum(r) : { controllers: undefined, recovery: undefined };
+  const quorum = format >= OPERATIONS_FORMAT ? readQuorum(r) : { controllers: undefined, recovery: undefined };
+  const security = format === FORMAT ? readSecurity(r) : emptySecurity;
   r.end();
   const numbers = { index, featureLevel, nextReplicaId, nextProducerId };
-  return { ...numbers, clusterId, brokers, brokerConfigs, removedDirectories, topics, topicIds, ...quorum, security: emptySecurity };
+  return { ...numbers, clusterId, brokers, brokerConfigs, removedDirectories, topics, topicIds, ...quorum, security };
 }
 
 function writeQuorum(w: ByteWriter, { controllers, recovery }: MetadataImage): void {
@@ -127,7 +134,7 @@ function readQuorum(r: ByteReader): Pick<MetadataImage, 'controllers' | 'recover
 function writeBroker(w: ByteWriter, broker: BrokerRegistration, format: number): void {
   writeIntroduction(w, broker);
   w.u8(broker.fenced ? 1 : 0);
-  if (format === FORMAT) writeRoles(w.u8(brokerStates.indexOf(broker.state)), broker.roles);
+  if (format >= OPERATIONS_FORMAT) writeRoles(w.u8(brokerStates.indexOf(broker.state)), broker.roles);
 }
 
 function writeBrokerConfigs(w: ByteWriter, brokerConfigs: MetadataImage['brokerConfigs']): void {
@@ -148,8 +155,8 @@ function readBroker(r: ByteReader, format: number): BrokerRegistration {
   return {
     ...readIntroduction(r),
     fenced: r.u8() === 1,
-    state: format === FORMAT ? readBrokerState(r) : 'active',
-    roles: format === FORMAT ? readRoles(r) : ALL_ROLES,
+    state: format >= OPERATIONS_FORMAT ? readBrokerState(r) : 'active',
+    roles: format >= OPERATIONS_FORMAT ? readRoles(r) : ALL_ROLES,
   };
 }
 
@@ -167,7 +174,7 @@ function writeTopic(w: ByteWriter, topic: TopicImage, format: number): void {
       .varint(leaderEpoch);
     writeReplicas(w, replicas, disks);
     if (format !== FIRST_FORMAT) writeMoves(w, partition, disks);
-    if (format === FORMAT) writeRecoveries(w, partition);
+    if (format >= OPERATIONS_FORMAT) writeRecoveries(w, partition);
   }
 }
 
@@ -247,7 +254,7 @@ function readPartition(r: ByteReader, partition: number, disks: readonly Disk[],
   const image = { ...asCreated(partition, readReplicas(r, disks)), groupGeneration, leader, leaderEpoch };
   if (format === FIRST_FORMAT) return image;
   const moved = { ...image, ...readMoves(r, disks) };
-  return format === FORMAT ? { ...moved, ...readRecoveries(r) } : moved;
+  return format >= OPERATIONS_FORMAT ? { ...moved, ...readRecoveries(r) } : moved;
 }
 
 function readMoves(r: ByteReader, disks: readonly Disk[]): Pick<PartitionImage, 'configuration' | 'targetEpoch' | 'target' | 'failed'> {

@@ -1,5 +1,6 @@
 import type { BrokerRegistration, MetadataDelta, MetadataImage, PartitionImage, TopicImage } from './image.ts';
 import { sameReplicas } from './partition-replicas.ts';
+import { sameSecurity } from './security-checkpoint.ts';
 
 /** What lies between two images, the second one newer: for a checkpoint that replaces an image, and for a subscriber's first call. */
 export function difference(before: MetadataImage, after: MetadataImage): MetadataDelta {
@@ -32,6 +33,7 @@ export function difference(before: MetadataImage, after: MetadataImage): Metadat
     removedBrokers: [...before.brokers.keys()].filter((brokerId) => !after.brokers.has(brokerId)),
     changedBrokerConfigs: !sameBrokerConfigs(before.brokerConfigs, after.brokerConfigs),
     changedControllers: before.controllers !== after.controllers,
+    changedSecurity: !sameSecurity(before.security, after.security),
   };
 }
 

@@ -174,6 +174,8 @@ export interface MetadataDelta {
   /** Settings of brokers, or of the cluster, changed. */
   readonly changedBrokerConfigs: boolean;
   readonly changedControllers: boolean;
+  /** Users, ACLs, quotas or delegation tokens changed. */
+  readonly changedSecurity: boolean;
 }
 
 /**

@@ -39,6 +39,7 @@
  *   25    recoverPartition       uuid topicId, varint partition, varint replicaId (the survivor's), varint leaderEpoch, varint endOffset, varint lastTerm, varint atMs.
  *                                The partition's group is another from here on: its generation is one more, and the survivor is its only replica.
  *   26    clusterSeparated       uuid clusterId. This log was copied, and the copy is a cluster of its own from here on.
+ *   27 to 34                     users, ACLs, quotas and delegation tokens: security-records.ts
  *
  * `replicas`: varint how many, for each varint replicaId, varint brokerId, uuid directoryId. Types 12 to 15 are written from feature level 2 on, 16 to 25
  * from 3 on. Type 26 is written at any level: only into a copy, on whose directories no release starts that does not read it.
@@ -64,6 +65,7 @@ import {
   type QuorumRecovery,
   type ReplicaAssignment,
 } from './image.ts';
+import { type SecurityRecord, securityBodies } from './security-records.ts';
 
 export type MetadataRecord =
   | { readonly type: 'featureLevel'; readonly level: number }
@@ -91,7 +93,8 @@ export type MetadataRecord =
   | ControllerMembersRecord
   | { readonly type: 'processRoles'; readonly brokerId: BrokerId; readonly roles: ProcessRoles }
   | QuorumRecoveredRecord
-  | RecoverPartitionRecord;
+  | RecoverPartitionRecord
+  | SecurityRecord;
 
 export interface RegisterBrokerRecord extends BrokerIntroduction {
   readonly type: 'registerBroker';
@@ -192,8 +195,10 @@ export const MOVING_REPLICAS_LEVEL = 2;
 export const OPERATIONS_LEVEL = 3;
 /** From this level on clients of Kafka's protocol leave records in the coordinators' logs that earlier releases do not know: of a group's, 9 to 11. */
 export const KAFKA_CLIENTS_LEVEL = 4;
+/** From this level on the metadata hold users, ACLs, quotas and delegation tokens: records 27 to 34, and format 4 of the image. */
+export const SECURITY_LEVEL = 5;
 /** The feature level that a new cluster starts at, and the highest that this build reads. */
-export const FEATURE_LEVEL = KAFKA_CLIENTS_LEVEL;
+export const FEATURE_LEVEL = SECURITY_LEVEL;
 /** The lowest that this build runs at. */
 export const LEAST_FEATURE_LEVEL = 1;
 
@@ -370,6 +375,7 @@ const bodies: BodyCodecs<MetadataRecord> = {
     write: (w, r) => w.uuid(r.clusterId),
     read: (r) => ({ type: 'clusterSeparated', clusterId: r.uuid() as ClusterId }),
   },
+  ...securityBodies,
 };
 
 const VERSION = 0;

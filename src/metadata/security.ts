@@ -1,4 +1,4 @@
-/** The part of the metadata that says who may do what. Each map is the same object for as long as its content is. */
+/** The part of the metadata that says who may do what. An entry that does not change a map leaves it the same object; a checkpoint makes new ones. */
 import type { Acl } from '../security/acl.ts';
 import type { ScramCredential } from '../security/credential.ts';
 import type { DelegationToken } from '../security/delegation-token.ts';

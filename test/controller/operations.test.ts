@@ -92,8 +92,8 @@ describe('the feature level', () => {
     });
     const refused = (level: number, input: OperationInput) => refusalOf(() => operationRecords(before, raise(level), input));
     expect(refused(1, allRead(3))).toBe("FEATURE_UPDATE_FAILED: the cluster is at feature level 2 and can't go back to 1");
-    expect(refused(5, allRead(9))).toBe(
-      'FEATURE_UPDATE_FAILED: level 5 is not known to this controller, which reads up to 4: upgrade all brokers first',
+    expect(refused(6, allRead(9))).toBe(
+      'FEATURE_UPDATE_FAILED: level 6 is not known to this controller, which reads up to 5: upgrade all brokers first',
     );
     expect(refused(3, one(2))).toBe('FEATURE_UPDATE_FAILED: broker 4 reads up to level 2: upgrade it first');
     expect(refused(3, one(undefined))).toBe(

@@ -5,6 +5,7 @@ import { ProducerState } from '../../src/broker/partition/producer-state.ts';
 import { decodeGroups, encodeGroups } from '../../src/coordinator/group/checkpoint.ts';
 import type { GroupsImage } from '../../src/coordinator/group/image.ts';
 import { groupCodec } from '../../src/coordinator/group/records.ts';
+import { applyRecords } from '../../src/metadata/apply.ts';
 import { decodeImage, encodeImage } from '../../src/metadata/checkpoint.ts';
 import type { MetadataImage } from '../../src/metadata/image.ts';
 import { metadataCodec } from '../../src/metadata/records.ts';
@@ -26,6 +27,7 @@ import { decodeSnapshot, encodeSnapshot } from '../../src/storage/segment-snapsh
 import { decodeTombstoneFloor, encodeTombstoneFloor } from '../../src/storage/tombstone-floor.ts';
 import { FrameBuffer, frameIntact, readHeader, readRows } from '../../src/storage/wal-frame.ts';
 import { SimDisk } from '../../src/testing/world/disk.ts';
+import { securityRecords, securityText } from '../metadata/security-examples.ts';
 import { compression, text } from '../record/fixtures.ts';
 import { batchPayload, checksums, seeded, TestEnvironment } from '../storage/fixture.ts';
 import {
@@ -118,6 +120,9 @@ const plain = (all: readonly GroupMessage[]) =>
 const imageText = ({ index, clusterId, featureLevel, brokers, topics, nextReplicaId, nextProducerId }: MetadataImage) => {
   return { index, clusterId, featureLevel, brokers: [...brokers.values()], topics: [...topics.values()], nextReplicaId, nextProducerId };
 };
+
+const securedImage = applyRecords(movedImage, movedImage.index + 1, [{ type: 'featureLevel', level: 5 }, ...securityRecords]).image;
+const securedText = (secured: MetadataImage) => ({ ...imageText(secured), security: securityText(secured.security) });
 
 const groupsText = (image: GroupsImage) =>
   [...image.groups.values()].map(({ members, classic, offsets, ...group }) => {
@@ -416,6 +421,27 @@ export const formats: readonly Format[] = [
     write: () => encodeRecords(metadataCodec, moves),
     read: (bytes) => decodeRecords(metadataCodec, bytes),
     says: moves,
+    uncovered: 'all',
+  },
+  {
+    name: 'metadata-security-v0',
+    write: () => encodeRecords(metadataCodec, securityRecords),
+    read: (bytes) => decodeRecords(metadataCodec, bytes),
+    says: securityRecords,
+    uncovered: 'all',
+  },
+  {
+    name: 'metadata-image-v4',
+    write: () => encodeImage(securedImage),
+    read: (bytes) => securedText(decodeImage(bytes)),
+    says: securedText(securedImage),
+    uncovered: 'all',
+  },
+  {
+    name: 'metadata-image-v3',
+    write: () => encodeImage({ ...movedImage, featureLevel: 4 }),
+    read: (bytes) => imageText(decodeImage(bytes)),
+    says: imageText({ ...movedImage, featureLevel: 4 }),
     uncovered: 'all',
   },
   {

@@ -4,6 +4,8 @@ import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../..
 import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
 import { type BrokerState, brokerStates, type MetadataImage, namedReplicas, type PartitionImage } from '../../src/metadata/image.ts';
 import type { CreateTopicRecord, MetadataRecord } from '../../src/metadata/records.ts';
+import { isSecurityRecord } from '../../src/metadata/security-records.ts';
+import { securityRecordFor } from './security-examples.ts';
 
 export function uuid<T extends string>(number: number): T {
   return number.toString(16).padStart(32, '0') as T;
@@ -35,7 +37,7 @@ export function topicRecord(image: MetadataImage, number: number, partitions: re
 }
 
 export const formed: readonly MetadataRecord[] = [
-  { type: 'featureLevel', level: 4 },
+  { type: 'featureLevel', level: 5 },
   { type: 'clusterFormed', clusterId: uuid<ClusterId>(0xc1), nextReplicaId: 4 },
   brokerRecord(1),
   brokerRecord(2, 1, 'rack-b'),
@@ -82,6 +84,7 @@ const FOURTH = 4 as BrokerId;
 /** The next record for a random choice, one that fits the image. */
 function recordFor(image: MetadataImage, choice: Choice): MetadataRecord {
   const { kind, a, b, c } = choice;
+  if (kind > 20) return securityRecordFor(a, b, c);
   const topics = [...image.topics.keys()].sort();
   const topicId = topics[a % Math.max(1, topics.length)];
   const broker = ((b % 3) + 1) as BrokerId;
@@ -125,7 +128,7 @@ function recordFor(image: MetadataImage, choice: Choice): MetadataRecord {
   return { type: 'partitionLeader', topicId, partition, leader: broker, leaderEpoch: c % 20 };
 }
 
-const choice = fc.record({ kind: fc.nat(20), a: fc.nat(1000), b: fc.nat(1000), c: fc.nat(1000) });
+const choice = fc.record({ kind: fc.nat(24), a: fc.nat(1000), b: fc.nat(1000), c: fc.nat(1000) });
 const choices = (entries: number) => fc.array(fc.array(choice, { maxLength: 6 }), { maxLength: entries });
 
 /** Entries of a metadata log, each with its records. */
@@ -160,7 +163,7 @@ const LEVELS: Partial<Record<MetadataRecord['type'], number>> = {
 };
 
 /** `branch`: no two logs give the same id to a topic. */
-function continued(before: MetadataRecord[][], entries: readonly Choice[][], { branch = 0, level = 4 } = {}): MetadataRecord[][] {
+function continued(before: MetadataRecord[][], entries: readonly Choice[][], { branch = 0, level = 5 } = {}): MetadataRecord[][] {
   const log = [...before];
   let image = imagesOf(log).at(-1) ?? emptyImage;
   for (const choices of entries) {
@@ -168,7 +171,7 @@ function continued(before: MetadataRecord[][], entries: readonly Choice[][], { b
     let draft = image;
     for (const one of choices) {
       let record = recordFor(draft, one);
-      if ((LEVELS[record.type] ?? 1) > level) continue;
+      if ((isSecurityRecord(record) ? 5 : (LEVELS[record.type] ?? 1)) > level) continue;
       if (record.type === 'createTopic') record = { ...record, topicId: uuid<TopicId>(parseInt(record.topicId, 16) + branch * 1_000_000) };
       if (record.type === 'createTopic' && (draft.topicIds.has(record.name) || draft.topics.has(record.topicId))) continue;
       records.push(record);

@@ -44,9 +44,10 @@ describe('the difference between two images', () => {
           image: _image,
           changedControllers: _may,
           changedBrokerConfigs,
+          changedSecurity,
           ...changes
         } = difference(image, decodeImage(encodeImage(image)));
-        expect([changedBrokerConfigs, ...Object.values(changes).flat()]).toEqual([false]);
+        expect([changedBrokerConfigs, changedSecurity, ...Object.values(changes).flat()]).toEqual([false, false]);
       }),
       { numRuns: 100 },
     );

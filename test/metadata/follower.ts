@@ -1,5 +1,7 @@
 import { expect } from 'vitest';
 import type { MetadataDelta, MetadataImage, PartitionImage, TopicImage } from '../../src/metadata/image.ts';
+import { emptySecurity } from '../../src/metadata/security.ts';
+import { securityText } from './security-examples.ts';
 
 /** A broker that knows only deltas. */
 export class Follower {
@@ -9,6 +11,7 @@ export class Follower {
   readonly #replicas = new Map<string, string>();
   #configs: MetadataImage['brokerConfigs'] = new Map();
   #controllers: MetadataImage['controllers'];
+  #security = emptySecurity;
 
   take(delta: MetadataDelta): void {
     for (const { topicId } of delta.deletedTopics) {
@@ -40,6 +43,7 @@ export class Follower {
     for (const { listeners, ...rest } of delta.changedBrokers) this.#brokers.set(rest.brokerId, JSON.stringify([...listeners, rest]));
     if (delta.changedBrokerConfigs) this.#configs = delta.image.brokerConfigs;
     if (delta.changedControllers) this.#controllers = delta.image.controllers;
+    if (delta.changedSecurity) this.#security = delta.image.security;
   }
 
   /** Of partitions that `image` has: no delta takes away a single one. */
@@ -53,6 +57,7 @@ export class Follower {
       replicas: sorted(this.#replicas),
       configs: [...this.#configs].map(([brokerId, configs]) => [brokerId ?? 0, [...configs].sort()]).sort(),
       controllers: this.#controllers,
+      security: securityText(this.#security),
     };
   }
 

@@ -4,6 +4,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import { decodeGroupKey, formatGroupKey, METADATA_GROUP } from '../../base/ids.ts';
 import type { Where } from '../../client/index.ts';
 import { type MetadataRecord, readMetadataEntry } from '../../metadata/records.ts';
+import { isSecurityRecord, withoutSecrets } from '../../metadata/security-records.ts';
 import { MetadataStore } from '../../metadata/view.ts';
 import { nodeCompressions } from '../../platform/compression.ts';
 import { crc32 } from '../../platform/crc32.ts';
@@ -305,7 +306,8 @@ function entryLine(entry: StoredEntry | WalEntry): string {
 }
 
 function metadataLine(index: number, record: MetadataRecord): string {
-  return JSON.stringify({ index, ...record }, (_key, value: unknown) => (value instanceof Map ? Object.fromEntries(value) : value));
+  const shown = isSecurityRecord(record) ? withoutSecrets(record) : record;
+  return JSON.stringify({ index, ...shown }, (_key, value: unknown) => (value instanceof Map ? Object.fromEntries(value) : value));
 }
 
 function recordsOf(payload: Uint8Array) {

@@ -1,0 +1,131 @@
+/** What a user, an ACL, a quota and a delegation token may be. The broker that is asked checks each item, and the controller checks again. */
+import { unreachable } from '../base/assert.ts';
+import { type ErrorCode, FlotillaError } from '../base/errors.ts';
+import { quoted } from '../base/shown.ts';
+import type { SecurityRecord, SetQuotaRecord } from '../metadata/security-records.ts';
+import { type Acl, CLUSTER_NAME } from '../security/acl.ts';
+import { addressBytes, plainAddress } from '../security/address.ts';
+import { MAX_ITERATIONS, MIN_ITERATIONS, type ScramCredential, scramHashes } from '../security/credential.ts';
+import type { DelegationToken } from '../security/delegation-token.ts';
+import { isPrincipal, principalName } from '../security/principal.ts';
+import type { QuotaEntity, QuotaKey } from '../security/quota.ts';
+
+/** Of a user's name, a resource's name, a client id, and the name in a principal. In bytes of UTF-8. */
+export const MAX_NAME_BYTES = 512;
+const MAX_SALT_BYTES = 256;
+/** Of a token's owner, requester and renewers together. Every user may make tokens, so each must stay small. */
+const MAX_TOKEN_PRINCIPAL_BYTES = 2_048;
+/** Of an address, a range, and the type in a principal. */
+const MAX_WORD_CHARS = 64;
+
+/** The quotas that are whole numbers, each with the limit of its type in Kafka. */
+const wholeQuotas: Partial<Record<QuotaKey, number>> = {
+  producer_byte_rate: 2 ** 63,
+  consumer_byte_rate: 2 ** 63,
+  connection_creation_rate: 2 ** 31 - 1,
+};
+
+const textEncoder = new TextEncoder();
+
+/** Errors: UNACCEPTABLE_CREDENTIAL for users, INVALID_PRINCIPAL_TYPE for the principals of a token, else INVALID_REQUEST. */
+export function checkSecurityRecord(record: SecurityRecord): void {
+  switch (record.type) {
+    case 'setCredential':
+      checkName("A user's name", record.user, 'UNACCEPTABLE_CREDENTIAL');
+      checkCredential(record.credential);
+      return;
+    case 'removeCredential':
+      checkName("A user's name", record.user, 'UNACCEPTABLE_CREDENTIAL');
+      return;
+    case 'addAcl':
+      checkAcl(record.acl);
+      return;
+    case 'setQuota':
+      checkQuotaEntity(record.entity);
+      checkQuota(record);
+      return;
+    case 'addToken':
+      checkToken(record.token);
+      return;
+    case 'removeAcl':
+    case 'setTokenExpiry':
+    case 'removeToken':
+      return;
+    default:
+      unreachable(record);
+  }
+}
+
+/** Errors: INVALID_REQUEST. */
+export function checkQuotaEntity({ user, clientId, ip }: QuotaEntity): void {
+  const isOfClients = user !== undefined || clientId !== undefined;
+  if (isOfClients === (ip !== undefined)) fail('A quota is for a user, a client id, both of them, or an address alone.');
+  if (typeof user === 'string') checkName("A user's name", user);
+  if (typeof clientId === 'string') checkName('A client id', clientId);
+  if (typeof ip === 'string' && (addressBytes(ip) === undefined || plainAddress(ip) !== ip))
+    fail(`${quoted(ip)} is no IP address. A quota takes one address, such as 10.0.0.7: no host name and no range.`);
+}
+
+/** Errors: INVALID_REQUEST. */
+export function checkPrincipal(principal: string): void {
+  const type = principal.slice(0, principal.indexOf(':'));
+  // Kafka takes `user:alice`, and the rule then applies to nobody.
+  const isMistyped = type !== 'User' && /^\W*user\W*$/i.test(type);
+  if (!isPrincipal(principal) || isMistyped || type.length > MAX_WORD_CHARS)
+    fail(`${quoted(principal)} is no principal. Write User:NAME, with a capital U.`);
+  checkName("A principal's name", principalName(principal));
+}
+
+function checkCredential({ mechanism, iterations, salt, storedKey, serverKey }: ScramCredential): void {
+  const refuse = (message: string) => fail(message, 'UNACCEPTABLE_CREDENTIAL');
+  if (iterations < MIN_ITERATIONS || iterations > MAX_ITERATIONS)
+    refuse(`A password takes ${MIN_ITERATIONS} to ${MAX_ITERATIONS} iterations, not ${iterations}.`);
+  if (salt.length === 0 || salt.length > MAX_SALT_BYTES) refuse(`A salt has 1 to ${MAX_SALT_BYTES} bytes, not ${salt.length}.`);
+  const { bytes } = scramHashes[mechanism];
+  if (storedKey.length !== bytes || serverKey.length !== bytes) refuse(`The keys of ${mechanism} have ${bytes} bytes.`);
+}
+
+function checkAcl({ resourceType, resourceName, principal, host }: Acl): void {
+  checkName("A resource's name", resourceName);
+  if (resourceType === 'cluster' && resourceName !== CLUSTER_NAME) fail(`The only valid name for the cluster resource is ${CLUSTER_NAME}.`);
+  checkPrincipal(principal);
+  if (host !== '*' && !isAddressOrRange(host))
+    fail(`The host ${quoted(host)} is not valid. Write an IP address, a range such as 10.0.0.0/8, or *. Brokers look up no host names.`);
+}
+
+function isAddressOrRange(host: string): boolean {
+  const [, address = '', bits] = /^([^/]+)(?:\/(0|[1-9]\d*))?$/.exec(host) ?? [];
+  const bytes = host.length > MAX_WORD_CHARS ? undefined : addressBytes(address);
+  if (bytes === undefined || bits === undefined) return bytes !== undefined;
+  // Nobody could tell whether the bits of ::ffff:10.0.0.0/24 count from the start of the IPv4 or the IPv6 address.
+  return Number(bits) <= bytes.length * 8 && address.includes(':') === (bytes.length === 16);
+}
+
+function checkQuota({ entity, key, value }: SetQuotaRecord): void {
+  if (value === undefined) return;
+  if ((key === 'connection_creation_rate') !== (entity.ip !== undefined))
+    fail(`${key} is no quota of this entity. An address has connection_creation_rate alone; users and client ids have the others.`);
+  if (!Number.isFinite(value) || value <= 0) fail(`Quota ${key} must be a number greater than 0, not ${value}.`);
+  const most = wholeQuotas[key];
+  if (most !== undefined && (!Number.isInteger(value) || value > most))
+    fail(`Quota ${key} must be a whole number up to ${most}, not ${value}.`);
+}
+
+function checkToken({ tokenId, owner, requester, renewers }: DelegationToken): void {
+  checkName("A token's id", tokenId);
+  const principals = [owner, requester, ...renewers];
+  if (textEncoder.encode(principals.join('')).length > MAX_TOKEN_PRINCIPAL_BYTES)
+    fail(`The owner, requester and renewers of a token take more than ${MAX_TOKEN_PRINCIPAL_BYTES} bytes. Name fewer renewers.`);
+  // A token logs in as its owner, so one of another type could pass for a broker.
+  const wrong = principals.find((principal) => !/^User:./s.test(principal));
+  if (wrong !== undefined) fail(`${quoted(wrong)} can't own or renew a token. Write User:NAME.`, 'INVALID_PRINCIPAL_TYPE');
+}
+
+function checkName(what: string, name: string, code?: ErrorCode): void {
+  const { length } = textEncoder.encode(name);
+  if (length === 0 || length > MAX_NAME_BYTES) fail(`${what} has 1 to ${MAX_NAME_BYTES} bytes, not ${length}.`, code);
+}
+
+function fail(message: string, code: ErrorCode = 'INVALID_REQUEST'): never {
+  throw new FlotillaError(code, message);
+}

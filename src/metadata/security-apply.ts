@@ -1,0 +1,67 @@
+/** A security record, applied to the image. Pure. A record costs what it changes, whatever the number of users, ACLs, quotas and tokens. */
+import { unreachable } from '../base/assert.ts';
+import { aclKey } from '../security/acl.ts';
+import { formatCredential, type ScramCredential, type ScramMechanism, scramMechanisms } from '../security/credential.ts';
+import { entityKey } from '../security/quota.ts';
+import { PersistentMap } from './persistent-map.ts';
+import type { SecurityImage } from './security.ts';
+import type { SecurityRecord, SetQuotaRecord } from './security-records.ts';
+
+/** Returns `security` itself if the record changes nothing. */
+export function applySecurityRecord(security: SecurityImage, record: SecurityRecord): SecurityImage {
+  const { acls, tokens } = security;
+  switch (record.type) {
+    case 'setCredential':
+      return withCredential(security, record.user, record.credential.mechanism, record.credential);
+    case 'removeCredential':
+      return withCredential(security, record.user, record.mechanism, undefined);
+    case 'addAcl':
+    case 'removeAcl': {
+      const key = aclKey(record.acl);
+      const isWanted = record.type === 'addAcl';
+      return acls.has(key) === isWanted ? security : { ...security, acls: put(acls, key, isWanted ? record.acl : undefined) };
+    }
+    case 'setQuota':
+      return withQuota(security, record);
+    case 'addToken': {
+      const { token } = record;
+      return tokens.has(token.tokenId) ? security : { ...security, tokens: put(tokens, token.tokenId, token) };
+    }
+    case 'setTokenExpiry': {
+      const { tokenId, expiresMs } = record;
+      const token = tokens.get(tokenId);
+      if (token === undefined || token.expiresMs === expiresMs) return security;
+      return { ...security, tokens: put(tokens, tokenId, { ...token, expiresMs }) };
+    }
+    case 'removeToken':
+      return tokens.has(record.tokenId) ? { ...security, tokens: put(tokens, record.tokenId, undefined) } : security;
+    default:
+      return unreachable(record);
+  }
+}
+
+function withCredential(
+  security: SecurityImage,
+  user: string,
+  mechanism: ScramMechanism,
+  wanted: ScramCredential | undefined,
+): SecurityImage {
+  const credentialOf = (of: ScramMechanism) => security.users.get(user)?.find((credential) => credential.mechanism === of);
+  const before = credentialOf(mechanism);
+  if ((before && formatCredential(before)) === (wanted && formatCredential(wanted))) return security;
+  const credentials = scramMechanisms.flatMap((each) => (each === mechanism ? wanted : credentialOf(each)) ?? []);
+  return { ...security, hadUsers: true, users: put(security.users, user, credentials.length > 0 ? credentials : undefined) };
+}
+
+function withQuota(security: SecurityImage, { entity, key, value }: SetQuotaRecord): SecurityImage {
+  const name = entityKey(entity);
+  const { [key]: before, ...others } = security.quotas.get(name)?.values ?? {};
+  if (before === value) return security;
+  const values = value === undefined ? others : { ...others, [key]: value };
+  return { ...security, quotas: put(security.quotas, name, Object.keys(values).length > 0 ? { entity, values } : undefined) };
+}
+
+/** `undefined` removes the key. */
+function put<V>(map: ReadonlyMap<string, V>, key: string, value: V | undefined): ReadonlyMap<string, V> {
+  return value === undefined ? PersistentMap.from(map).without(key) : PersistentMap.from(map).with(key, value);
+}

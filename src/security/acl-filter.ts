@@ -1,0 +1,22 @@
+/** Which ACLs a filter selects, by the rules of Kafka's AclBindingFilter. */
+import type { Acl, AclFilter } from './acl.ts';
+import { plainAddress } from './address.ts';
+
+/** A `*` in a filter is no wildcard: it selects the ACLs that have a `*` there. An address selects all its spellings. */
+export function selectsAcl(filter: AclFilter, acl: Acl): boolean {
+  return (
+    (filter.resourceType ?? acl.resourceType) === acl.resourceType &&
+    (filter.principal ?? acl.principal) === acl.principal &&
+    (filter.operation ?? acl.operation) === acl.operation &&
+    (filter.permission ?? acl.permission) === acl.permission &&
+    selectsPattern(filter, acl) &&
+    (filter.host === undefined || plainAddress(filter.host) === plainAddress(acl.host))
+  );
+}
+
+function selectsPattern({ resourceName: name, patternType }: AclFilter, acl: Acl): boolean {
+  if (patternType !== 'match')
+    return (patternType ?? acl.patternType) === acl.patternType && (name ?? acl.resourceName) === acl.resourceName;
+  if (name === undefined) return true;
+  return acl.patternType === 'prefixed' ? name.startsWith(acl.resourceName) : acl.resourceName === name || acl.resourceName === '*';
+}

@@ -1,0 +1,24 @@
+/** Kafka's numbers for the parts of ACLs and credentials. Its protocol and the metadata log both use them, so they never change. */
+import { aclOperations, patternTypes, permissions, resourceTypes } from './acl.ts';
+import { scramMechanisms } from './credential.ts';
+
+export interface Numbering<Name> {
+  /** For messages: `resource type`. */
+  readonly what: string;
+  readonly names: readonly Name[];
+  numberOf(name: Name): number;
+  /** Undefined: no name has this number. */
+  nameOf(number: number): Name | undefined;
+}
+
+function numbering<Name>(what: string, names: readonly Name[], first: number): Numbering<Name> {
+  return { what, names, numberOf: (name) => first + names.indexOf(name), nameOf: (number) => names[number - first] };
+}
+
+export const kafkaNumbers = {
+  mechanism: numbering('SCRAM mechanism', scramMechanisms, 1),
+  resourceType: numbering('resource type', resourceTypes, 2),
+  patternType: numbering('pattern type', patternTypes, 3),
+  operation: numbering('operation', aclOperations, 2),
+  permission: numbering('permission', permissions, 2),
+} as const;
