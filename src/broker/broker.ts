@@ -193,6 +193,7 @@ class RunningBroker implements Broker {
     // Only then: a broker that has yet to catch up would tell clients that their topics don't exist.
     const joining = new AbortController();
     this.#joined(assembly, this.#stopping.signal)
+      .then(() => assembly.security.initialUsers.settle(this.#stopping.signal))
       .then(
         () => {
           this.#listening.serving(assembly.serveClients());

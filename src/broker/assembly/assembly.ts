@@ -6,6 +6,7 @@ import { type AssemblyOptions, openGround } from './ground.ts';
 import { takePart } from './membership.ts';
 import { holdPartitions } from './partitions.ts';
 import { joinQuorum } from './quorum.ts';
+import { keepSecurity } from './security.ts';
 import { observeRooms, type Rooms, readinessOfRooms, serveClients, serveHealth } from './services.ts';
 import { keepUp } from './upkeep.ts';
 
@@ -29,7 +30,7 @@ export async function assemble(options: AssemblyOptions): Promise<Assembly> {
 
   const membership = takePart(ground, held, quorum);
   const upkeep = keepUp(ground, held);
-  const rooms = { ground, held, quorum, membership, upkeep };
+  const rooms = { ground, held, quorum, membership, upkeep, security: keepSecurity(ground, held, quorum) };
   const readiness = readinessOfRooms(rooms);
   serveHealth(rooms, readiness);
   followSettings(rooms);
@@ -39,7 +40,7 @@ export async function assemble(options: AssemblyOptions): Promise<Assembly> {
 }
 
 /** The order in which they start. They stop the other way round. */
-function addParts({ ground, held, membership, upkeep }: Rooms): void {
+function addParts({ ground, held, membership, upkeep, security }: Rooms): void {
   const { parts, options } = ground;
   parts.add('partitions', held.broker.assignedReplicas);
   parts.add('disk room', held.diskRoom);
@@ -50,6 +51,8 @@ function addParts({ ground, held, membership, upkeep }: Rooms): void {
   parts.add('groups', held.coordinators);
   parts.add("the groups' topic", membership.offsetsTopic);
   parts.add('retention', upkeep.retention);
+  parts.add('initial users', security.initialUsers);
+  parts.add('expired tokens', security.tokenSweeper);
   parts.add('reassignments', membership.reassignments);
   parts.add('registration', membership.registration);
   parts.add('leaderships', membership.leaderships);

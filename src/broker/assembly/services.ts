@@ -7,6 +7,8 @@ import { ClassicGroupOperations } from '../operations/classic-groups.ts';
 import { GroupOperations } from '../operations/groups.ts';
 import { HeartbeatMembers } from '../operations/heartbeat-members.ts';
 import { ProducerIds } from '../operations/producer-ids.ts';
+import { DelegationTokens } from '../operations/security/delegation-tokens.ts';
+import { awaitsInitialUsers } from '../operations/security/initial-users.ts';
 import type { ServedOperations } from '../operations/served.ts';
 import { adminHandlers } from '../rpc/admin.ts';
 import { describeConfigsHandler } from '../rpc/describe-configs.ts';
@@ -16,10 +18,12 @@ import { healthHandler } from '../rpc/health.ts';
 import { listOffsetsHandler } from '../rpc/list-offsets.ts';
 import { produceHandler } from '../rpc/produce-stream.ts';
 import { scrubHandler } from '../rpc/scrub.ts';
+import { securityHandlers } from '../rpc/security.ts';
 import type { Ground } from './ground.ts';
 import type { Membership } from './membership.ts';
 import type { Held } from './partitions.ts';
 import type { Quorum } from './quorum.ts';
+import type { SecurityRoom } from './security.ts';
 import type { Upkeep } from './upkeep.ts';
 
 export interface Rooms {
@@ -28,6 +32,7 @@ export interface Rooms {
   readonly quorum: Quorum;
   readonly membership: Membership;
   readonly upkeep: Upkeep;
+  readonly security: SecurityRoom;
 }
 
 /** From the beginning: of a broker that does not come up, it is asked why. */
@@ -41,7 +46,7 @@ export function serveHealth({ ground, held, quorum, upkeep }: Rooms, readiness: 
 }
 
 /** From when the broker is a member of its cluster: one that has yet to catch up would tell clients that their topics don't exist. */
-export function serveClients({ ground, held, quorum, membership, upkeep }: Rooms): ServedOperations {
+export function serveClients({ ground, held, quorum, membership, upkeep, security }: Rooms): ServedOperations {
   const { switchboard, host, dynamic } = ground;
   const { broker: context, coordinators } = held;
   const rooms = { context, coordinators, topic: membership.offsetsTopic };
@@ -53,6 +58,7 @@ export function serveClients({ ground, held, quorum, membership, upkeep }: Rooms
     scrubHandler(context, upkeep.scrubber, host),
     describeConfigsHandler(held, dynamic),
     ...adminHandlers({ ...held, ...quorum, host }),
+    ...securityHandlers(security.context),
     ...ofGroups.unary,
   );
   const { controller, local, hint } = quorum;
@@ -67,6 +73,8 @@ export function serveClients({ ground, held, quorum, membership, upkeep }: Rooms
     classicGroups: new ClassicGroupOperations(rooms),
     heartbeatMembers: new HeartbeatMembers(rooms),
     disk: held.diskRoom,
+    cryptography: ground.options.cryptography,
+    delegationTokens: new DelegationTokens(security.context, held.clock),
     producerIds: new ProducerIds({ broker: context, controller, local, hint }),
   };
 }
@@ -87,6 +95,7 @@ export function readinessOfRooms({ ground, held }: Rooms): () => Readiness {
       opening: assignedReplicas.unopened,
       leaderless: isStarting ? replicationOf(assignedReplicas, host).leaderless : 0,
       stopping: stopping(),
+      awaitsUsers: awaitsInitialUsers(config.security, metadata.image),
     });
     wasReady ||= now.ready;
     return now;

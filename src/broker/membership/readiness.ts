@@ -18,6 +18,8 @@ export interface ReadinessInput {
   /** Voters here that know no leader of their partition; of a broker that just started. */
   readonly leaderless: number;
   readonly stopping: boolean;
+  /** It has initial users, and the cluster has yet to take them: nobody could log in. */
+  readonly awaitsUsers?: boolean;
 }
 
 /**
@@ -27,11 +29,12 @@ export interface ReadinessInput {
 export const LEADERS_WITHIN_MS = 60_000;
 
 /** Ready: registered and heard, every own replica open, with a leader, or known to be broken, and not on its way out. */
-export function readinessOf({ image, brokerId, incarnation, opening, leaderless, stopping }: ReadinessInput): Readiness {
+export function readinessOf({ image, brokerId, incarnation, opening, leaderless, stopping, awaitsUsers }: ReadinessInput): Readiness {
   const reasons: string[] = [];
   if (stopping) reasons.push('it is stopping');
   if (image === undefined) reasons.push('it has not joined its cluster: a new cluster forms when all its controllers answer');
   else reasons.push(...standing(image.brokers.get(brokerId), incarnation));
+  if (awaitsUsers === true) reasons.push('the cluster has not taken its flotilla.initial.users yet');
   if (opening > 0) reasons.push(`${opening} of its replicas ${opening === 1 ? 'is' : 'are'} being opened`);
   if (leaderless > 0) reasons.push(`${leaderless} of its partitions ${leaderless === 1 ? 'has' : 'have'} no leader yet`);
   return { ready: reasons.length === 0, reasons };

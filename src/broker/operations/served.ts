@@ -1,19 +1,21 @@
 /** All that a broker does for clients, for every protocol that they speak. */
 import type { DynamicConfig } from '../config/dynamic-config.ts';
 import type { ClassicGroupOperations } from './classic-groups.ts';
-import type { ControllerContext } from './decisions.ts';
 import type { GroupOperations } from './groups.ts';
 import type { HeartbeatMembers } from './heartbeat-members.ts';
 import type { LogDirsContext } from './log-dirs.ts';
 import type { ClusterContext } from './other-brokers.ts';
 import type { ProducerIds } from './producer-ids.ts';
+import type { SecurityContext } from './security/change.ts';
+import type { DelegationTokens } from './security/delegation-tokens.ts';
 
 /** What the operations in this folder take: `createTopic(served, call, …)`, `served.groups.findCoordinator(…)`. */
-export interface ServedOperations extends ClusterContext, ControllerContext {
+export interface ServedOperations extends ClusterContext, SecurityContext {
   readonly dynamic: DynamicConfig;
   readonly groups: GroupOperations;
   readonly producerIds: ProducerIds;
   readonly classicGroups: ClassicGroupOperations;
   readonly heartbeatMembers: HeartbeatMembers;
+  readonly delegationTokens: DelegationTokens;
   readonly disk: LogDirsContext['disk'];
 }

@@ -12,11 +12,12 @@ import { Controller } from '../../gen/flotilla/v1/controller_pb.ts';
 import { Data } from '../../gen/flotilla/v1/data_pb.ts';
 import { Groups } from '../../gen/flotilla/v1/group_pb.ts';
 import { Raft } from '../../gen/flotilla/v1/raft_pb.ts';
+import { Security } from '../../gen/flotilla/v1/security_pb.ts';
 import { type CallContext, methodKey, type RpcService, type StreamHandler, type UnaryHandler } from '../../rpc/types.ts';
 import { toFlotillaError } from '../operations/failures.ts';
 import { RequestCounts } from '../operations/request-counts.ts';
 
-const services: readonly DescService[] = [Data, Groups, Admin, Controller, Raft];
+const services: readonly DescService[] = [Data, Groups, Admin, Security, Controller, Raft];
 
 /** Brokers ask who somebody is wherever a configuration sends them, before they know which listener is for them. */
 const isOfBrokers = (method: DescMethod) => (method.parent === Raft || method.parent === Controller) && method !== Raft.method.identify;

@@ -1,0 +1,82 @@
+/** Lists, creates and deletes ACLs, and says what they decide. It all works without an authorizer too, so that people can prepare them. */
+import { FlotillaError } from '../../../base/errors.ts';
+import { quoted } from '../../../base/shown.ts';
+import { checkChangeCount } from '../../../controller/security.ts';
+import { checkPrincipal } from '../../../controller/security-policy.ts';
+import type { SecurityImage } from '../../../metadata/security.ts';
+import { type AccessDecision, type AccessQuestion, type Acl, type AclFilter, CLUSTER_NAME } from '../../../security/acl.ts';
+import { selectsAcl } from '../../../security/acl-filter.ts';
+import { addressBytes, plainAddress } from '../../../security/address.ts';
+import type { Caller } from '../../access/caller.ts';
+import type { Call } from '../call.ts';
+import type { BrokerContext } from '../context.ts';
+import type { ControllerContext } from '../decisions.ts';
+import { type Batch, type Changed, changeEach, type Outcomes } from './change.ts';
+
+/** Of filters with ACLs, in one request: it keeps the broker's thread for well under a second. */
+const MAX_COMPARISONS = 5_000_000;
+
+/** Sorted by resource. Errors: CLUSTER_AUTHORIZATION_FAILED; the filter, if it is one. */
+export function listAcls(broker: BrokerContext, caller: Caller, filter: AclFilter | FlotillaError): Acl[] {
+  broker.rights.require(caller, 'describe-acls');
+  if (filter instanceof FlotillaError) throw filter;
+  const selected = [...broker.metadata.image.security.acls].filter(([, acl]) => selectsAcl(filter, acl));
+  return selected.sort(([a], [b]) => (a < b ? -1 : 1)).map(([, acl]) => acl);
+}
+
+/** One that is there already is no error. Errors: CLUSTER_AUTHORIZATION_FAILED, those of changeSecurity. Of an item: INVALID_REQUEST. */
+export async function createAcls(context: ControllerContext, call: Call, batch: Batch<Acl>): Promise<Changed<Outcomes>> {
+  context.broker.rights.require(call.caller, 'alter-acls');
+  return changeEach(context, call, 'creating ACLs', batch, (acl) => [{ type: 'addAcl', acl }]);
+}
+
+/** Resolves with what each filter selected. Errors: CLUSTER_AUTHORIZATION_FAILED, those of changeSecurity. Of an item: INVALID_REQUEST. */
+export async function deleteAcls(
+  context: ControllerContext,
+  call: Call,
+  batch: Batch<AclFilter>,
+): Promise<Changed<readonly (readonly Acl[] | FlotillaError)[]>> {
+  context.broker.rights.require(call.caller, 'alter-acls');
+  let select: ((filter: AclFilter) => Acl[]) | undefined;
+  const { index, result } = await changeEach(context, call, 'deleting ACLs', batch, (filter, security) => {
+    select ??= selectorOf(security);
+    return select(filter).map((acl) => ({ type: 'removeAcl', acl }));
+  });
+  const aclsOf = (outcome: Outcomes[number]) =>
+    outcome instanceof FlotillaError ? outcome : outcome.flatMap((record) => (record.type === 'removeAcl' ? [record.acl] : []));
+  return { index, result: result.map(aclsOf) };
+}
+
+/** Selects for the filters of one request, within its bounds. */
+function selectorOf({ acls }: SecurityImage): (filter: AclFilter) => Acl[] {
+  const all = [...acls.values()];
+  const byName = Map.groupBy(all, ({ resourceName }) => resourceName);
+  let comparisons = 0;
+  let count = 0;
+  return (filter) => {
+    const { resourceName, patternType } = filter;
+    const candidates = resourceName === undefined || patternType === 'match' ? all : (byName.get(resourceName) ?? []);
+    comparisons += candidates.length;
+    if (comparisons > MAX_COMPARISONS) throw new FlotillaError('INVALID_REQUEST', 'The request has too many broad filters. Split it.');
+    const selected = candidates.filter((acl) => selectsAcl(filter, acl));
+    checkChangeCount(count + selected.length);
+    count += selected.length;
+    return selected;
+  };
+}
+
+/** Anybody may ask about their own access from their own address. Errors: CLUSTER_AUTHORIZATION_FAILED, INVALID_REQUEST. */
+export function checkAccess(broker: BrokerContext, caller: Caller, asked: AccessQuestion | FlotillaError): AccessDecision {
+  const isOwn = !(asked instanceof FlotillaError) && asked.principal === caller.principal && plainAddress(asked.host) === caller.host;
+  if (!isOwn) broker.rights.require(caller, 'describe-acls');
+  if (asked instanceof FlotillaError) throw asked;
+  const { principal, host, resourceType, resourceName } = asked;
+  checkPrincipal(principal);
+  if (host !== caller.host && addressBytes(host) === undefined)
+    throw new FlotillaError('INVALID_REQUEST', `The host ${quoted(host)} is no IP address. Write one such as 10.0.0.7.`);
+  return broker.rights.decide({
+    ...asked,
+    host: plainAddress(host),
+    resourceName: resourceType === 'cluster' ? CLUSTER_NAME : resourceName,
+  });
+}

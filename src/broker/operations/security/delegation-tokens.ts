@@ -1,0 +1,149 @@
+/** Creates, renews, expires and describes delegation tokens (KIP-48, KIP-373). Times are by the clock of the broker that is asked. */
+import { toBase64 } from '../../../base/base64.ts';
+import { FlotillaError } from '../../../base/errors.ts';
+import type { SecurityImage } from '../../../metadata/security.ts';
+import { type DelegationToken, tokenHmac } from '../../../security/delegation-token.ts';
+import { ANONYMOUS, principalName } from '../../../security/principal.ts';
+import type { Caller } from '../../access/caller.ts';
+import type { SecurityConfig } from '../../config/security.ts';
+import type { TrustedClock } from '../../time/trusted-clock.ts';
+import type { Call } from '../call.ts';
+import { changeSecurity, type SecurityContext } from './change.ts';
+
+export interface TokenRequest {
+  /** A principal. Another than the caller needs the right to create tokens for it. */
+  readonly owner: string;
+  readonly renewers: readonly string[];
+  /** 0 or less: delegation.token.max.lifetime.ms, which is also the most. */
+  readonly maxLifetimeMs: number;
+}
+
+/** A token with its password. */
+export interface IssuedToken extends DelegationToken {
+  readonly hmac: Uint8Array;
+}
+
+type Settings = NonNullable<SecurityConfig['tokens']>;
+
+/** Every method may fail with DELEGATION_TOKEN_REQUEST_NOT_ALLOWED and DELEGATION_TOKEN_AUTH_DISABLED, and a change as changeSecurity does. */
+export class DelegationTokens {
+  readonly #context: SecurityContext;
+  readonly #clock: Pick<TrustedClock, 'stampMs'>;
+  /** Clients name a token by its password, and making the passwords of all tokens for each request would take too long. */
+  readonly #hmacs = new WeakMap<DelegationToken, Uint8Array>();
+
+  constructor(context: SecurityContext, clock: Pick<TrustedClock, 'stampMs'>) {
+    this.#context = context;
+    this.#clock = clock;
+  }
+
+  /** Errors: DELEGATION_TOKEN_AUTHORIZATION_FAILED, INVALID_PRINCIPAL_TYPE. */
+  async create(call: Call, { owner, renewers, maxLifetimeMs }: TokenRequest): Promise<IssuedToken> {
+    const { broker } = this.#context;
+    const { principal: requester } = call.caller;
+    const settings = this.#settingsFor(call.caller);
+    if (owner !== requester) broker.rights.require(call.caller, 'create-token-for', owner);
+    // Taken before any wait: the removal of a user may be among what this broker learns next.
+    const requiredUsers = [owner, requester].map(principalName).filter((user) => broker.metadata.image.security.users.has(user));
+    const issuedMs = this.#nowMs();
+    const maxExpiresMs = Math.min(issuedMs + atMost(maxLifetimeMs, settings.maxLifetimeMs), Number.MAX_SAFE_INTEGER);
+    const times = { issuedMs, expiresMs: Math.min(maxExpiresMs, issuedMs + settings.expiryMs), maxExpiresMs };
+    const token = { tokenId: this.#newId(), owner, requester, renewers, ...times };
+    const changes = [{ type: 'addToken', token }] as const;
+    await changeSecurity(this.#context, call, { what: 'creating a delegation token' }, () => ({
+      changes,
+      requiredUsers,
+      result: undefined,
+    }));
+    return { ...token, hmac: this.#hmacOf(token, settings) };
+  }
+
+  /**
+   * Resolves with the new expiry. `periodMs` of 0 or less: delegation.token.expiry.time.ms, which is also the most.
+   * Errors: DELEGATION_TOKEN_NOT_FOUND, DELEGATION_TOKEN_OWNER_MISMATCH, DELEGATION_TOKEN_EXPIRED.
+   */
+  async renew(call: Call, hmac: Uint8Array, periodMs: number): Promise<number> {
+    const settings = this.#settingsFor(call.caller);
+    return this.#setExpiry(call, settings, hmac, atMost(periodMs, settings.expiryMs));
+  }
+
+  /** Lets the token expire in `periodMs`, and resolves with that time. Below 0 it is removed at once. Errors: as of {@link renew}. */
+  async expire(call: Call, hmac: Uint8Array, periodMs: number): Promise<number> {
+    return this.#setExpiry(call, this.#settingsFor(call.caller), hmac, periodMs);
+  }
+
+  /** The tokens that the caller may see, oldest first. `owners`: only those that one of these principals owns, made or may renew. */
+  describe(caller: Caller, owners: readonly string[] | undefined): IssuedToken[] {
+    const settings = this.#settingsFor(caller);
+    const { rights, metadata } = this.#context.broker;
+    const asked = owners && new Set(owners);
+    const isVisible = (token: DelegationToken) =>
+      holdersOf(token).includes(caller.principal) ||
+      rights.allows(caller, 'describe-token', token.tokenId) ||
+      rights.allows(caller, 'describe-tokens-of', token.owner);
+    return [...metadata.image.security.tokens.values()]
+      .filter((token) => (asked === undefined || holdersOf(token).some((holder) => asked.has(holder))) && isVisible(token))
+      .sort((a, b) => a.issuedMs - b.issuedMs)
+      .map((token) => ({ ...token, hmac: this.#hmacOf(token, settings) }));
+  }
+
+  async #setExpiry(call: Call, settings: Settings, hmac: Uint8Array, periodMs: number): Promise<number> {
+    const { result } = await changeSecurity(this.#context, call, { what: 'changing a delegation token' }, (security) => {
+      const token = this.#find(security, settings, hmac);
+      const { tokenId } = token;
+      const nowMs = this.#nowMs();
+      if (!holdersOf(token).includes(call.caller.principal))
+        throw new FlotillaError('DELEGATION_TOKEN_OWNER_MISMATCH', 'Only its owner, requester and renewers may change a delegation token.');
+      if (periodMs < 0) return { changes: [{ type: 'removeToken', tokenId }], result: nowMs };
+      if (token.expiresMs <= nowMs)
+        throw new FlotillaError('DELEGATION_TOKEN_EXPIRED', 'The delegation token has expired. Make a new one.');
+      const expiresMs = Math.min(token.maxExpiresMs, nowMs + periodMs);
+      return { changes: [{ type: 'setTokenExpiry', tokenId, expiresMs }], result: expiresMs };
+    });
+    return result;
+  }
+
+  #find({ tokens }: SecurityImage, settings: Settings, hmac: Uint8Array): DelegationToken {
+    for (const token of tokens.values()) if (this.#context.cryptography.equal(this.#hmacOf(token, settings), hmac)) return token;
+    throw new FlotillaError('DELEGATION_TOKEN_NOT_FOUND', 'No delegation token has this HMAC. It may have expired.');
+  }
+
+  #hmacOf(token: DelegationToken, { key }: Settings): Uint8Array {
+    const hmac = this.#hmacs.get(token) ?? tokenHmac(this.#context.cryptography, key, token.tokenId);
+    this.#hmacs.set(token, hmac);
+    return hmac;
+  }
+
+  #settingsFor({ principal, byDelegationToken }: Caller): Settings {
+    if (principal === ANONYMOUS || byDelegationToken === true)
+      throw new FlotillaError(
+        'DELEGATION_TOKEN_REQUEST_NOT_ALLOWED',
+        'Log in with a password, a certificate or OAuth to manage delegation tokens.',
+      );
+    const { tokens } = this.#context.broker.config.security;
+    if (tokens === undefined)
+      throw new FlotillaError(
+        'DELEGATION_TOKEN_AUTH_DISABLED',
+        'Delegation tokens are off. Set delegation.token.secret.key on all brokers.',
+      );
+    return tokens;
+  }
+
+  /** 22 letters and digits, as long as Kafka's. None begins with a dash, which a command line would take for an option. */
+  #newId(): string {
+    return toBase64(this.#context.cryptography.randomBytes(18)).slice(0, 22).replaceAll('+', 'p').replaceAll('/', 's');
+  }
+
+  #nowMs(): number {
+    return Math.floor(this.#clock.stampMs());
+  }
+}
+
+/** Those who may see, renew and expire it without any right. */
+function holdersOf({ owner, requester, renewers }: DelegationToken): readonly string[] {
+  return [owner, requester, ...renewers];
+}
+
+function atMost(askedMs: number, mostMs: number): number {
+  return askedMs > 0 ? Math.min(askedMs, mostMs) : mostMs;
+}

@@ -1,0 +1,84 @@
+/** `flotilla.initial.users`: the first users of a cluster. They are added once, so a restart never brings back a user or a password. */
+import { FlotillaError, messageOf } from '../../../base/errors.ts';
+import { checkSecurityRecord } from '../../../controller/security-policy.ts';
+import type { MetadataImage } from '../../../metadata/image.ts';
+import { SECURITY_LEVEL } from '../../../metadata/records.ts';
+import type { SecurityRecord } from '../../../metadata/security-records.ts';
+import type { SecurityConfig } from '../../config/security.ts';
+import { until } from '../../time/image-wait.ts';
+import { Rounds } from '../../time/rounds.ts';
+import { inTime } from '../call.ts';
+import type { ControllerContext } from '../decisions.ts';
+
+const RETRY_MS = 1_000;
+
+/** Whether the broker has initial users that the cluster can take and has not taken yet. */
+export function awaitsInitialUsers({ initialUsers }: SecurityConfig, { featureLevel, security }: MetadataImage): boolean {
+  return initialUsers.size > 0 && featureLevel >= SECURITY_LEVEL && !security.hadUsers;
+}
+
+export class InitialUsers {
+  readonly #context: ControllerContext;
+  readonly #changes: readonly SecurityRecord[];
+  readonly #rounds: Rounds;
+  #unsubscribe: (() => void) | undefined;
+
+  /** Errors: INVALID_CONFIG for a user that the controller would refuse. */
+  constructor(context: ControllerContext) {
+    const { config, environment } = context.broker;
+    this.#context = context;
+    this.#changes = [...config.security.initialUsers].flatMap(([user, credentials]) =>
+      credentials.map((credential) => ({ type: 'setCredential', user, credential }) as const),
+    );
+    try {
+      for (const change of this.#changes) checkSecurityRecord(change);
+    } catch (error) {
+      throw new FlotillaError('INVALID_CONFIG', `flotilla.initial.users is not valid. ${messageOf(error)}`);
+    }
+    this.#rounds = new Rounds(
+      environment,
+      () => (this.#areDue() ? RETRY_MS : 0),
+      () => this.#add(),
+    );
+  }
+
+  /**
+   * Call it once the broker has joined, when its metadata are current. Resolves when clients can log in, or at once below feature level 5:
+   * the users are then added after the upgrade. Errors: ABORTED.
+   */
+  async settle(signal: AbortSignal): Promise<void> {
+    const { metadata, log } = this.#context.broker;
+    const { featureLevel, security } = metadata.image;
+    if (this.#changes.length === 0 || security.hadUsers || signal.aborted) return;
+    if (featureLevel < SECURITY_LEVEL) {
+      const advice = 'they are added when you run flotilla feature upgrade, on a listener that needs no password';
+      log.warn('initial-users.waiting', { featureLevel, needed: SECURITY_LEVEL, advice });
+    }
+    this.#rounds.begin();
+    this.#unsubscribe = metadata.subscribe(() => this.#rounds.retime());
+    await until(metadata, () => !this.#areDue(), signal);
+  }
+
+  stop(): Promise<void> {
+    this.#unsubscribe?.();
+    return this.#rounds.stop();
+  }
+
+  #areDue(): boolean {
+    const { config, metadata } = this.#context.broker;
+    return awaitsInitialUsers(config.security, metadata.image);
+  }
+
+  async #add(): Promise<void> {
+    if (!this.#areDue()) return;
+    const { broker, controller } = this.#context;
+    const operation = { type: 'changeSecurity', changes: this.#changes, onlyAsFirstUsers: true } as const;
+    try {
+      await inTime(broker, { signal: this.#rounds.signal, timeoutMs: 0 }, 'adding the initial users', ({ signal }) =>
+        controller.operate(operation, { validateOnly: false }, signal),
+      );
+    } catch (error) {
+      if (!this.#rounds.signal.aborted) broker.log.warn('initial-users.failed', { error: messageOf(error) });
+    }
+  }
+}

@@ -1,0 +1,45 @@
+/** Lists and changes quotas. */
+import { FlotillaError } from '../../../base/errors.ts';
+import { quoted } from '../../../base/shown.ts';
+import { checkQuotaEntity } from '../../../controller/security-policy.ts';
+import { plainAddress } from '../../../security/address.ts';
+import { entityKey, type Quota, type QuotaEntity, quotaKeys } from '../../../security/quota.ts';
+import type { Caller } from '../../access/caller.ts';
+import type { Call } from '../call.ts';
+import type { BrokerContext } from '../context.ts';
+import type { ControllerContext } from '../decisions.ts';
+import { type Batch, type Changed, changeEach, doubledKeys, type Outcomes } from './change.ts';
+
+export interface QuotaChange {
+  readonly entity: QuotaEntity;
+  /** An undefined value removes the quota; one that is not set is no error. */
+  readonly values: readonly { readonly key: string; readonly value: number | undefined }[];
+}
+
+/** Sorted by entity. Errors: CLUSTER_AUTHORIZATION_FAILED. */
+export function listQuotas(broker: BrokerContext, caller: Caller): Quota[] {
+  broker.rights.require(caller, 'describe-quotas');
+  return [...broker.metadata.image.security.quotas].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, quota]) => quota);
+}
+
+/** Errors: CLUSTER_AUTHORIZATION_FAILED, those of changeSecurity. Of an item: INVALID_REQUEST. */
+export async function alterQuotas(context: ControllerContext, call: Call, batch: Batch<QuotaChange>): Promise<Changed<Outcomes>> {
+  context.broker.rights.require(call.caller, 'alter-quotas');
+  const doubled = doubledKeys(batch.items, ({ entity }) => entityKey(stored(entity)));
+  return changeEach(context, call, 'changing quotas', batch, (change) => {
+    const entity = stored(change.entity);
+    checkQuotaEntity(entity);
+    if (doubled.has(entityKey(entity)) || new Set(change.values.map(({ key }) => key)).size < change.values.length)
+      throw new FlotillaError('INVALID_REQUEST', `The request names ${entityKey(entity)}, or one of its quotas, twice. Name it once.`);
+    return change.values.map(({ key: text, value }) => {
+      const key = quotaKeys.find((known) => known === text);
+      if (key === undefined)
+        throw new FlotillaError('INVALID_REQUEST', `${quoted(text)} is no quota. Write one of ${quotaKeys.join(', ')}.`);
+      return { type: 'setQuota', entity, key, value };
+    });
+  });
+}
+
+function stored(entity: QuotaEntity): QuotaEntity {
+  return typeof entity.ip === 'string' ? { ...entity, ip: plainAddress(entity.ip) } : entity;
+}

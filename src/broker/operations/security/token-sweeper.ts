@@ -1,0 +1,53 @@
+/** Removes expired delegation tokens from the metadata. Logins refuse them before that, so this only frees their room. */
+import { messageOf } from '../../../base/errors.ts';
+import { Rounds } from '../../time/rounds.ts';
+import type { TrustedClock } from '../../time/trusted-clock.ts';
+import { inTime } from '../call.ts';
+import type { ControllerContext } from '../decisions.ts';
+
+export const SWEEP_INTERVAL_MS = 60_000;
+
+export class TokenSweeper {
+  readonly #context: ControllerContext;
+  readonly #clock: Pick<TrustedClock, 'nowMs'>;
+  readonly #rounds: Rounds;
+  #unsubscribe: (() => void) | undefined;
+
+  constructor(context: ControllerContext, clock: Pick<TrustedClock, 'nowMs'>) {
+    const { environment, metadata } = context.broker;
+    this.#context = context;
+    this.#clock = clock;
+    const intervalMs = () => (metadata.image.security.tokens.size > 0 ? SWEEP_INTERVAL_MS : 0);
+    this.#rounds = new Rounds(environment, intervalMs, () => this.#sweep());
+  }
+
+  start(): void {
+    this.#rounds.start();
+    this.#unsubscribe = this.#context.broker.metadata.subscribe(({ changedSecurity }) => {
+      if (changedSecurity) this.#rounds.retime();
+    });
+  }
+
+  stop(): Promise<void> {
+    this.#unsubscribe?.();
+    return this.#rounds.stop();
+  }
+
+  /** Only on the controller, and never passed on: a broker that lags would remove a token that was renewed. */
+  async #sweep(): Promise<void> {
+    const { broker, hint, local } = this.#context;
+    const nowMs = this.#clock.nowMs();
+    if (nowMs === undefined || hint()?.brokerId !== broker.config.nodeId) return;
+    const expired = [...broker.metadata.image.security.tokens.values()].filter(({ expiresMs }) => expiresMs <= nowMs);
+    if (expired.length === 0) return;
+    const changes = expired.map(({ tokenId }) => ({ type: 'removeToken', tokenId }) as const);
+    try {
+      await inTime(broker, { signal: this.#rounds.signal, timeoutMs: 0 }, 'removing expired delegation tokens', ({ signal }) =>
+        local().operate({ type: 'changeSecurity', changes }, { validateOnly: false }, signal),
+      );
+      broker.log.info('tokens.expired', { tokens: expired.length });
+    } catch (error) {
+      broker.log.info('tokens.sweep-failed', { error: messageOf(error) });
+    }
+  }
+}

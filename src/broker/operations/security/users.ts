@@ -1,0 +1,78 @@
+/** Lists and changes the users whose passwords the cluster keeps. */
+import { FlotillaError } from '../../../base/errors.ts';
+import { quoted } from '../../../base/shown.ts';
+import type { SecurityImage } from '../../../metadata/security.ts';
+import type { SecurityRecord } from '../../../metadata/security-records.ts';
+import { credentialOf, type SaltedPassword, type ScramMechanism, scramHashes, scramMechanisms } from '../../../security/credential.ts';
+import type { Caller } from '../../access/caller.ts';
+import type { Call } from '../call.ts';
+import type { BrokerContext } from '../context.ts';
+import { type Batch, type Changed, changeEach, doubledKeys, type Outcomes, type SecurityContext } from './change.ts';
+
+/** All that is told of a user: never a salt or a key. */
+export interface DescribedUser {
+  readonly name: string;
+  readonly mechanisms: readonly { readonly mechanism: ScramMechanism; readonly iterations: number }[];
+}
+
+export interface UserChange {
+  readonly name: string;
+  readonly set: readonly SaltedPassword[];
+  /** `others`: all that `set` does not name. A user without a password is removed, with the delegation tokens that it owns. */
+  readonly remove: readonly ScramMechanism[] | 'others';
+}
+
+/** Sorted by name. Errors: CLUSTER_AUTHORIZATION_FAILED. */
+export function listUsers(broker: BrokerContext, caller: Caller): DescribedUser[] {
+  broker.rights.require(caller, 'describe-users');
+  const users = [...broker.metadata.image.security.users].sort(([a], [b]) => (a < b ? -1 : 1));
+  return users.map(([name, credentials]) => ({
+    name,
+    mechanisms: credentials.map(({ mechanism, iterations }) => ({ mechanism, iterations })),
+  }));
+}
+
+/** Errors: CLUSTER_AUTHORIZATION_FAILED, those of changeSecurity. Of an item: UNACCEPTABLE_CREDENTIAL, DUPLICATE_RESOURCE, RESOURCE_NOT_FOUND. */
+export async function alterUsers(context: SecurityContext, call: Call, batch: Batch<UserChange>): Promise<Changed<Outcomes>> {
+  context.broker.rights.require(call.caller, 'alter-users');
+  const doubled = doubledKeys(batch.items, ({ name }) => name);
+  return changeEach(context, call, 'changing users', batch, (change, security) => {
+    const { name, set, remove } = change;
+    const named = [...set.map(({ mechanism }) => mechanism), ...(remove === 'others' ? [] : remove)];
+    if (doubled.has(name) || new Set(named).size < named.length)
+      throw new FlotillaError('DUPLICATE_RESOURCE', `The request changes a password of user ${quoted(name)} twice. Name it once.`);
+    checkPresent(change, security);
+    const removed = remove === 'others' ? scramMechanisms.filter((mechanism) => !named.includes(mechanism)) : remove;
+    return [
+      ...set.map((password) => credentialRecord(context, name, password)),
+      ...removed.map((mechanism) => ({ type: 'removeCredential', user: name, mechanism }) as const),
+    ];
+  });
+}
+
+/** Only the keys that are made here leave this broker: whoever has the salted password can log in. */
+function credentialRecord({ cryptography }: SecurityContext, user: string, password: SaltedPassword): SecurityRecord {
+  const { mechanism, saltedPassword } = password;
+  const { bytes } = scramHashes[mechanism];
+  if (saltedPassword.length !== bytes)
+    throw new FlotillaError(
+      'UNACCEPTABLE_CREDENTIAL',
+      `A salted password of ${mechanism} has ${bytes} bytes, not ${saltedPassword.length}.`,
+    );
+  return { type: 'setCredential', user, credential: credentialOf(cryptography, password) };
+}
+
+function checkPresent({ name, set, remove }: UserChange, { users }: SecurityImage): void {
+  // An empty name is refused as such, later.
+  if (name === '') return;
+  if (remove === 'others') {
+    if (set.length === 0 && !users.has(name)) throw noSuchUser(name);
+    return;
+  }
+  const missing = remove.find((mechanism) => !users.get(name)?.some((credential) => credential.mechanism === mechanism));
+  if (missing !== undefined) throw new FlotillaError('RESOURCE_NOT_FOUND', `User ${quoted(name)} has no password for ${missing}.`);
+}
+
+export function noSuchUser(name: string): FlotillaError {
+  return new FlotillaError('RESOURCE_NOT_FOUND', `There is no user ${quoted(name)}. flotilla user list shows all users.`);
+}

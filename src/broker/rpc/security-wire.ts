@@ -1,0 +1,83 @@
+/** Users, ACLs and quotas, between the Security service's messages and the operations. What reads a message throws INVALID_REQUEST. */
+import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
+import { quoted } from '../../base/shown.ts';
+import type * as wire from '../../gen/flotilla/v1/security_pb.ts';
+import { type AccessQuestion, type Acl, type AclFilter, patternTypes } from '../../security/acl.ts';
+import { kafkaNumbers, type Numbering } from '../../security/kafka-numbers.ts';
+import type { Quota } from '../../security/quota.ts';
+import type { Caller } from '../access/caller.ts';
+import type { QuotaChange } from '../operations/security/quotas.ts';
+import type { UserChange } from '../operations/security/users.ts';
+
+type Names<Name> = Pick<Numbering<Name>, 'what' | 'names'>;
+
+const filterPatterns = { what: 'pattern type', names: [...patternTypes, 'match'] } as const;
+
+export function aclFromWire(acl: wire.Acl): Acl {
+  return {
+    resourceType: oneOf(kafkaNumbers.resourceType, acl.resourceType),
+    resourceName: acl.resourceName,
+    patternType: oneOf(kafkaNumbers.patternType, acl.patternType),
+    principal: acl.principal,
+    host: acl.host,
+    operation: oneOf(kafkaNumbers.operation, acl.operation),
+    permission: oneOf(kafkaNumbers.permission, acl.permission),
+  };
+}
+
+export function filterFromWire(filter: wire.Acl): AclFilter {
+  const anyOr = <Name extends string>(names: Names<Name>, text: string) => (text === '' ? undefined : oneOf(names, text));
+  return {
+    resourceType: anyOr(kafkaNumbers.resourceType, filter.resourceType),
+    resourceName: filter.resourceName || undefined,
+    patternType: anyOr(filterPatterns, filter.patternType),
+    principal: filter.principal || undefined,
+    host: filter.host || undefined,
+    operation: anyOr(kafkaNumbers.operation, filter.operation),
+    permission: anyOr(kafkaNumbers.permission, filter.permission),
+  };
+}
+
+export function questionFromWire(request: wire.CheckAccessRequest, caller: Caller): AccessQuestion {
+  return {
+    principal: request.principal || caller.principal,
+    host: request.host || caller.host,
+    operation: oneOf(kafkaNumbers.operation, request.operation),
+    resourceType: oneOf(kafkaNumbers.resourceType, request.resourceType),
+    resourceName: request.resourceName,
+  };
+}
+
+/** Errors: UNSUPPORTED_SASL_MECHANISM. */
+export function userChangeFromWire({ name, passwords }: wire.UserChange): UserChange {
+  const set = passwords.map(({ mechanism, iterations, salt, saltedPassword }) => ({
+    mechanism: oneOf(kafkaNumbers.mechanism, mechanism, 'UNSUPPORTED_SASL_MECHANISM'),
+    iterations,
+    salt,
+    saltedPassword,
+  }));
+  return { name, set, remove: 'others' };
+}
+
+export function quotaChangeFromWire({ entity, set, remove }: wire.QuotaChange): QuotaChange {
+  const nameOf = (part: wire.QuotaName | undefined) => part && (part.name ?? null);
+  return {
+    entity: { user: nameOf(entity?.user), clientId: nameOf(entity?.clientId), ip: nameOf(entity?.ip) },
+    values: [...Object.entries(set).map(([key, value]) => ({ key, value })), ...remove.map((key) => ({ key, value: undefined }))],
+  };
+}
+
+export function quotaToWire({ entity, values }: Quota) {
+  const parts = Object.entries(entity).flatMap(([part, name]) =>
+    name === undefined ? [] : [[part, name === null ? {} : { name }] as const],
+  );
+  return { entity: Object.fromEntries(parts), values };
+}
+
+/** Takes Kafka's spelling too: `DESCRIBE_CONFIGS` for `describe-configs`. */
+function oneOf<Name extends string>({ what, names }: Names<Name>, text: string, code: ErrorCode = 'INVALID_REQUEST'): Name {
+  const plain = text.toLowerCase().replaceAll('_', '-');
+  const name = names.find((known) => known.toLowerCase() === plain);
+  if (name === undefined) throw new FlotillaError(code, `${quoted(text)} is no ${what}. Write one of ${names.join(', ')}.`);
+  return name;
+}

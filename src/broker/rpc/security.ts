@@ -1,0 +1,74 @@
+/** The Security service: users, ACLs and quotas. */
+import { create, type DescMessage, type DescMethodUnary, type MessageInitShape, type MessageShape } from '@bufbuild/protobuf';
+import { FlotillaError } from '../../base/errors.ts';
+import { Security } from '../../gen/flotilla/v1/security_pb.ts';
+import { METADATA_INDEX_HEADER, type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
+import { aclKey } from '../../security/acl.ts';
+import type { Call } from '../operations/call.ts';
+import type { BrokerContext } from '../operations/context.ts';
+import { awaitMetadata } from '../operations/decisions.ts';
+import { checkAccess, createAcls, deleteAcls, listAcls } from '../operations/security/acls.ts';
+import { type Batch, orRefusal, type SecurityContext } from '../operations/security/change.ts';
+import { alterQuotas, listQuotas } from '../operations/security/quotas.ts';
+import { alterUsers, listUsers } from '../operations/security/users.ts';
+import { callOf } from './call.ts';
+import { aclFromWire, filterFromWire, questionFromWire, quotaChangeFromWire, quotaToWire, userChangeFromWire } from './security-wire.ts';
+import { answerError } from './wire.ts';
+
+export function securityHandlers(context: SecurityContext): [string, UnaryHandler][] {
+  const { broker } = context;
+  const { method } = Security;
+  return [
+    handler(broker, method.listUsers, (_request, { caller }) => ({
+      users: listUsers(broker, caller).map(({ name, mechanisms }) => ({ name, mechanisms: [...mechanisms] })),
+    })),
+    handler(broker, method.alterUsers, async ({ changes }, call) =>
+      decidedAt(await alterUsers(context, call, batchOf(changes, userChangeFromWire))),
+    ),
+    handler(broker, method.listAcls, ({ filter }, { caller }) => {
+      const selecting = filter === undefined ? {} : orRefusal(() => filterFromWire(filter));
+      return { acls: listAcls(broker, caller, selecting) };
+    }),
+    handler(broker, method.createAcls, async ({ acls }, call) => decidedAt(await createAcls(context, call, batchOf(acls, aclFromWire)))),
+    handler(broker, method.deleteAcls, async ({ filters }, call) => {
+      const changed = await deleteAcls(context, call, batchOf(filters, filterFromWire));
+      const deleted = changed.result.flatMap((acls) => (acls instanceof FlotillaError ? [] : acls));
+      return { deleted: [...new Map(deleted.map((acl) => [aclKey(acl), acl])).values()], ...decidedAt(changed) };
+    }),
+    handler(broker, method.checkAccess, (request, { caller }) => {
+      const question = orRefusal(() => questionFromWire(request, caller));
+      const { allowed, reason, acl } = checkAccess(broker, caller, question);
+      return { allowed, reason, ...(acl && { acl }) };
+    }),
+    handler(broker, method.listQuotas, (_request, { caller }) => ({ quotas: listQuotas(broker, caller).map(quotaToWire) })),
+    handler(broker, method.alterQuotas, async ({ changes }, call) =>
+      decidedAt(await alterQuotas(context, call, batchOf(changes, quotaChangeFromWire))),
+    ),
+  ];
+}
+
+/** Answers once this broker knows what the caller did through another. An error goes into the response. */
+function handler<I extends DescMessage, O extends DescMessage>(
+  broker: BrokerContext,
+  method: DescMethodUnary<I, O>,
+  answer: (request: MessageShape<I>, call: Call) => Promise<MessageInitShape<O>> | MessageInitShape<O>,
+): [string, UnaryHandler] {
+  return unaryHandler(method, async (request, context) => {
+    await awaitMetadata(broker, Number(context.headers[METADATA_INDEX_HEADER] ?? 0), context.signal);
+    const timeoutMs = 'timeoutMs' in request ? Number(request.timeoutMs) : 0;
+    try {
+      // Brokers pass changes on through Admin.Operate, so no call of this service is a forwarded one.
+      return create(method.output, await answer(request, callOf(context, { timeoutMs }, false)));
+    } catch (error) {
+      return Object.assign(create(method.output), { error: answerError(broker, context.listener, error) });
+    }
+  });
+}
+
+function batchOf<Wire, Item>(items: readonly Wire[], read: (item: Wire) => Item): Batch<Item> {
+  return { items: items.map((item) => orRefusal(() => read(item))), allOrNothing: true };
+}
+
+function decidedAt({ index }: { readonly index: number }): { metadataIndex: bigint } {
+  return { metadataIndex: BigInt(index) };
+}
