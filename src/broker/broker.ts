@@ -9,6 +9,7 @@ import type { RegisteredProcess } from '../controller/forming.ts';
 import type { BrokerRegistration, MetadataImage } from '../metadata/image.ts';
 import type { Replica } from '../raft/types.ts';
 import { Audit } from './access/audit.ts';
+import { Logins } from './access/logins.ts';
 import { type Assembly, assemble } from './assembly/assembly.ts';
 import { handOverOptions } from './assembly/membership.ts';
 import type { BrokerOptions, Served } from './assembly/options.ts';
@@ -56,25 +57,28 @@ export interface Broker {
 export async function startBroker(given: BrokerOptions): Promise<Broker> {
   const options = { ...given, fatal: once(given.fatal) };
   options.setLogLevel?.(options.config.logLevel);
+  const audit = new Audit(options);
+  const logins = new Logins({ ...options, security: options.config.security, audit });
   const home = await openHome(options);
   const parts = new Parts(options.environment, options.log);
   parts.add('lock', { stop: () => home.lock.release() });
-  const audit = new Audit(options);
   parts.add('audit log', audit);
+  parts.add('passwords', { stop: () => options.cryptography.close?.() });
+  parts.add('logins', logins);
   const switchboard = new Switchboard(options.environment, listenersForBrokers(options.config));
   let broker: RunningBroker | undefined;
   switchboard.addUnary(identifyHandler(home, (asker) => broker?.registered(asker)));
   try {
     const operations = Promise.withResolvers<ServedOperations>();
     const { listeners } = options.config;
-    const served = await options.serve({ listeners, service: switchboard, operations: operations.promise, log: options.log });
+    const served = await options.serve({ listeners, service: switchboard, logins, operations: operations.promise, log: options.log });
     parts.add('listeners', {
       stop: (leftMs) => {
         switchboard.clear();
         return served.close(leftMs);
       },
     });
-    broker = new RunningBroker({ options, home, switchboard, audit, served, parts, serving: operations.resolve });
+    broker = new RunningBroker({ options, home, switchboard, audit, logins, served, parts, serving: operations.resolve });
     return broker;
   } catch (error) {
     await home.lock.release();
@@ -87,6 +91,7 @@ interface Listening {
   readonly home: Home;
   readonly switchboard: Switchboard;
   readonly audit: Audit;
+  readonly logins: Logins;
   readonly served: Served;
   /** Its directory and its listeners; {@link assemble} adds the others. */
   readonly parts: Parts;
@@ -128,9 +133,9 @@ class RunningBroker implements Broker {
   }
 
   async observe(): Promise<Observation> {
-    const { served, switchboard } = this.#listening;
+    const { served, switchboard, logins } = this.#listening;
     const rooms = await this.#assembly?.observe();
-    return { ready: this.readiness.ready, connections: served.connections, requests: switchboard.requests, rooms };
+    return { ready: this.readiness.ready, connections: served.connections, requests: switchboard.requests, logins: logins.counts, rooms };
   }
 
   get removed(): Promise<void> {
@@ -196,7 +201,7 @@ class RunningBroker implements Broker {
       .then(() => assembly.security.initialUsers.settle(this.#stopping.signal))
       .then(
         () => {
-          this.#listening.serving(assembly.serveClients());
+          this.#listening.serving(assembly.serveClients(this.#listening.logins));
           this.#awaitRemoval(assembly);
           void assembly.ground.outdated?.settle(() => allInOrder(assembly), this.#stopping.signal);
         },

@@ -12,11 +12,11 @@ import { nativeCompressions } from '../platform/compression-native.ts';
 import { WorkerCompute } from '../platform/compute.ts';
 import { crc32 } from '../platform/crc32.ts';
 import { nativeCrc32c } from '../platform/crc32c.ts';
-import { nodeCryptography } from '../platform/cryptography.ts';
 import { NodeDisk } from '../platform/disk.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 import { openFileLimit } from '../platform/limits.ts';
 import type { ProcessLogger } from '../platform/logger.ts';
+import { threadedCryptography } from '../platform/password-thread.ts';
 import { openPorts } from '../port/port.ts';
 import { CompressionTable } from '../record/compression.ts';
 import { grpcConnect } from '../rpc/grpc-channel.ts';
@@ -63,7 +63,8 @@ export async function composeBroker(
     crc32c: nativeCrc32c,
     compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]),
     compute: new WorkerCompute(),
-    cryptography: nodeCryptography,
+    cryptography: threadedCryptography(),
+    openTokenVerifier: async (rules) => new (await import('../platform/token-verifier.ts')).JwtVerifier(rules, log),
   });
   probes.watch(broker);
   return broker;

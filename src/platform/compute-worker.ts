@@ -1,5 +1,4 @@
 /** The worker thread of compute.ts. */
-import { constants, setPriority } from 'node:os';
 import { parentPort } from 'node:worker_threads';
 import { must } from '../base/assert.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
@@ -9,6 +8,7 @@ import { nodeCompressions } from './compression.ts';
 import { nativeCompressions } from './compression-native.ts';
 import { type ComputeAnswer, type ComputeRequest, transferable } from './compute-messages.ts';
 import { nativeCrc32c } from './crc32c.ts';
+import { yieldToOthers } from './thread-priority.ts';
 
 const codecs = { compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]), crc32c: nativeCrc32c };
 const port = must(parentPort ?? undefined, 'this module runs in a worker thread');
@@ -44,14 +44,4 @@ port.on('message', (request: ComputeRequest) => {
 /** At once: a collector that sees little of its heap change lets tens of MB of buffers wait for it. Nothing to do where they went back. */
 function free({ buffer }: Uint8Array): void {
   if (buffer instanceof ArrayBuffer && !buffer.detached) buffer.transfer(0);
-}
-
-/** What waits for this thread is background work. Only Linux has priorities of threads: elsewhere it would be the whole process's. */
-function yieldToOthers(): void {
-  if (process.platform !== 'linux') return;
-  try {
-    setPriority(constants.priority.PRIORITY_LOW);
-  } catch {
-    // A sandbox refuses it: the work is done all the same.
-  }
 }

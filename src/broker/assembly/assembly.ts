@@ -1,4 +1,5 @@
 /** Puts the rooms of a broker together once its cluster is known, each on those before it. */
+import type { Logins } from '../access/logins.ts';
 import type { Readiness } from '../membership/readiness.ts';
 import type { ObservedRooms } from '../metrics/observation.ts';
 import type { ServedOperations } from '../operations/served.ts';
@@ -15,7 +16,7 @@ export interface Assembly extends Rooms {
   readonly readiness: () => Readiness;
   readonly observe: () => Promise<ObservedRooms>;
   /** From now on clients are answered over gRPC; other protocols take what this gives. */
-  serveClients(): ServedOperations;
+  serveClients(logins: Logins): ServedOperations;
 }
 
 export async function assemble(options: AssemblyOptions): Promise<Assembly> {
@@ -36,7 +37,7 @@ export async function assemble(options: AssemblyOptions): Promise<Assembly> {
   followSettings(rooms);
   addParts(rooms);
   await parts.start();
-  return { ...rooms, readiness, observe: () => observeRooms(rooms), serveClients: () => serveClients(rooms) };
+  return { ...rooms, readiness, observe: () => observeRooms(rooms), serveClients: (logins) => serveClients(rooms, logins) };
 }
 
 /** The order in which they start. They stop the other way round. */

@@ -3,10 +3,12 @@ import type { Compute } from '../../base/compute.ts';
 import type { Cryptography } from '../../base/cryptography.ts';
 import type { AuditOutput, Disk, Environment, Logger, LogLevel, StateStore } from '../../base/environment.ts';
 import type { BrokerId } from '../../base/ids.ts';
+import type { TokenRules, TokenVerifier } from '../../base/token-verifier.ts';
 import type { MakeCore, PeerIdentity, PeerTransport } from '../../raft/types.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
 import type { Connect, Dial, StreamHandler } from '../../rpc/types.ts';
+import type { Logins } from '../access/logins.ts';
 import type { BrokerConfig } from '../config/config.ts';
 import type { ServedOperations } from '../operations/served.ts';
 import type { Switchboard } from '../rpc/switchboard.ts';
@@ -42,8 +44,10 @@ export interface BrokerOptions {
   readonly compression: CompressionTable;
   /** For compaction. Closed with the broker. */
   readonly compute: Compute;
-  /** For logins. */
-  readonly cryptography: Cryptography;
+  /** For logins. Closed with the broker. */
+  readonly cryptography: Cryptography & { close?(): Promise<void> };
+  /** Needed where a listener takes OAUTHBEARER. Called at the first token. */
+  readonly openTokenVerifier?: ((rules: TokenRules) => Promise<TokenVerifier>) | undefined;
   readonly log: Logger;
   /** Closed with the broker. Default: `log`. */
   readonly auditOutput?: AuditOutput | undefined;
@@ -58,6 +62,7 @@ export interface BrokerOptions {
 export type Serve = (options: {
   readonly listeners: BrokerConfig['listeners'];
   readonly service: Switchboard;
+  readonly logins: Logins;
   /** For protocols that are not gRPC. Resolves once this broker serves clients. */
   readonly operations: Promise<ServedOperations>;
   readonly log: Logger;

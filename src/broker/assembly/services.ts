@@ -1,4 +1,5 @@
 /** What a broker answers, over each protocol that it speaks. */
+import type { Logins } from '../access/logins.ts';
 import { controllerIds } from '../membership/controllers.ts';
 import { LEADERS_WITHIN_MS, type Readiness, readinessOf } from '../membership/readiness.ts';
 import { type ObservedRooms, observe } from '../metrics/observation.ts';
@@ -46,8 +47,9 @@ export function serveHealth({ ground, held, quorum, upkeep }: Rooms, readiness: 
 }
 
 /** From when the broker is a member of its cluster: one that has yet to catch up would tell clients that their topics don't exist. */
-export function serveClients({ ground, held, quorum, membership, upkeep, security }: Rooms): ServedOperations {
+export function serveClients({ ground, held, quorum, membership, upkeep, security }: Rooms, logins: Logins): ServedOperations {
   const { switchboard, host, dynamic } = ground;
+  logins.follow(ground.metadata);
   const { broker: context, coordinators } = held;
   const rooms = { context, coordinators, topic: membership.offsetsTopic };
   const groups = new GroupOperations(rooms);
@@ -69,6 +71,7 @@ export function serveClients({ ground, held, quorum, membership, upkeep, securit
     local,
     hint,
     dynamic,
+    logins,
     groups,
     classicGroups: new ClassicGroupOperations(rooms),
     heartbeatMembers: new HeartbeatMembers(rooms),

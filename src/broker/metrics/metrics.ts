@@ -66,6 +66,13 @@ export const metrics: readonly Metric[] = [
     labels: [],
     read: ({ connections }) => one(connections),
   },
+  {
+    name: 'flotilla_logins_total',
+    type: 'counter',
+    help: 'Logins by outcome: `ok`, `failed`, `unavailable` (not checked, and the client tries again), `remembered` (a gRPC or HTTP call whose password or token was good before).',
+    labels: ['outcome'],
+    read: ({ logins }) => Object.entries(logins).map(([outcome, value]) => ({ labels: { outcome }, value })),
+  },
 
   {
     name: 'flotilla_requests_total',

@@ -1,4 +1,5 @@
 /** All that a broker does for clients, for every protocol that they speak. */
+import type { Logins } from '../access/logins.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
 import type { ClassicGroupOperations } from './classic-groups.ts';
 import type { GroupOperations } from './groups.ts';
@@ -12,6 +13,7 @@ import type { DelegationTokens } from './security/delegation-tokens.ts';
 /** What the operations in this folder take: `createTopic(served, call, …)`, `served.groups.findCoordinator(…)`. */
 export interface ServedOperations extends ClusterContext, SecurityContext {
   readonly dynamic: DynamicConfig;
+  readonly logins: Logins;
   readonly groups: GroupOperations;
   readonly producerIds: ProducerIds;
   readonly classicGroups: ClassicGroupOperations;

@@ -1,0 +1,242 @@
+/** The way of every password and token: the memory of good ones, the wait of an address that fails, the check, the audit log, the delay of a failure. */
+import { must } from '../../base/assert.ts';
+import { toBase64 } from '../../base/base64.ts';
+import type { Cryptography } from '../../base/cryptography.ts';
+import type { Environment, Timer } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { TokenRules, TokenVerifier } from '../../base/token-verifier.ts';
+import type { MetadataImage } from '../../metadata/image.ts';
+import { ANONYMOUS, userPrincipal } from '../../security/principal.ts';
+import type { OAuthSettings, SaslSettings, SecurityConfig } from '../config/security.ts';
+import type { Audit } from './audit.ts';
+import { FailedLogins } from './failed-logins.ts';
+import { type Attempt, type Login, loginFailed, openRefusal, type Proof, type Refusal, type Verdict, wrongPassword } from './login.ts';
+import { Memory } from './login-memory.ts';
+import { Passwords } from './passwords.ts';
+
+export interface LoginChecksOptions {
+  readonly security: SecurityConfig;
+  readonly environment: Environment;
+  readonly cryptography: Cryptography;
+  readonly audit: Pick<Audit, 'login'>;
+  /** Needed where a listener takes OAUTHBEARER. */
+  readonly openTokenVerifier?: ((rules: TokenRules) => Promise<TokenVerifier>) | undefined;
+  /** Errors: BROKER_NOT_AVAILABLE. */
+  readonly image: () => MetadataImage;
+  /** Milliseconds since the epoch. */
+  readonly nowMs: () => number;
+}
+
+/** An attempt on a listener that has these settings. */
+export interface SaslAttempt extends Attempt {
+  readonly sasl: SaslSettings;
+}
+
+/** `remembered`: a call with a password or token that was good before. `unavailable`: it could not be checked, and the client tries again. */
+export type LoginOutcome = 'ok' | 'remembered' | 'failed' | 'unavailable';
+
+const MAX_REMEMBERED = 10_000;
+/** A good bearer token is checked again after this time, since the issuer may have withdrawn its key. */
+const BEARER_MEMORY_MS = 60_000;
+/** A bearer token with less life left gets the clock skew on top: its client would have no time to renew. */
+const SHORTEST_LIFE_MS = 1_000;
+/** Some 24 days: a timer of the broker or of a client fires at once if it is set for longer. */
+const MAX_LIFE_MS = 2 ** 31 - 1;
+/** A name from a stranger is cut to this for the tables of {@link FailedLogins}. */
+const MAX_NAME_CHARS = 256;
+
+export class LoginChecks {
+  readonly counts: Record<LoginOutcome, number> = { ok: 0, remembered: 0, failed: 0, unavailable: 0 };
+  readonly passwords: Passwords;
+  readonly #options: LoginChecksOptions;
+  readonly #failed: FailedLogins;
+  /** Both by fingerprint. */
+  readonly #good = new Memory<Proof>(MAX_REMEMBERED);
+  readonly #running = new Map<string, Promise<Login>>();
+  readonly #verifiers = new Map<OAuthSettings, Promise<TokenVerifier>>();
+  readonly #pauses = new Map<Timer, () => void>();
+  #fingerprintKey: Uint8Array | undefined;
+  #isClosed = false;
+
+  constructor(options: LoginChecksOptions) {
+    this.#options = options;
+    this.passwords = new Passwords(options);
+    this.#failed = new FailedLogins(options.environment, (ms) => this.#pause(ms));
+  }
+
+  /** Synchronous if the password is remembered. */
+  password(attempt: SaslAttempt, name: string, password: string): Login | Promise<Login> {
+    const { origin, sasl } = attempt;
+    const fingerprint = this.#fingerprint(attempt, [name, password]);
+    const check = () => this.check({ ...attempt, name }, () => this.passwords.check(origin.host, sasl, name, password));
+    return this.#remembered(attempt, fingerprint) ?? this.#shared(fingerprint, check);
+  }
+
+  /** Synchronous if the token is remembered. `actsAs`: the name that the client expects. */
+  bearer(attempt: SaslAttempt, oauth: OAuthSettings, token: string, actsAs?: string): Login | Promise<Login> {
+    const fingerprint = this.#fingerprint(attempt, [token, actsAs]);
+    const check = () => this.check(attempt, () => this.#verify(oauth, token, actsAs), fingerprint);
+    return this.#remembered(attempt, fingerprint) ?? this.#shared(fingerprint, check);
+  }
+
+  /** `who`: what tells this caller from others at its address. Errors: SASL_AUTHENTICATION_FAILED, BROKER_NOT_AVAILABLE. */
+  async check(attempt: SaslAttempt, judge: () => Promise<Verdict>, who = attempt.name?.slice(0, MAX_NAME_CHARS) ?? ''): Promise<Login> {
+    const { host } = attempt.origin;
+    let sparedMs: number;
+    let result: Login | Refusal;
+    try {
+      sparedMs = await this.#failed.turn(host, who);
+      this.#options.image();
+      const verdict = await judge();
+      result = 'reason' in verdict ? verdict : this.#loginOf(attempt, verdict);
+    } catch (error) {
+      this.counts.unavailable++;
+      throw error;
+    }
+    if ('reason' in result) {
+      this.#failed.failed(host, who);
+      return this.refuse(attempt, result, sparedMs);
+    }
+    this.#failed.succeeded(host, who);
+    return this.admit(attempt, result);
+  }
+
+  admit({ origin, mechanism }: Attempt, login: Login): Login {
+    this.counts.ok++;
+    this.#options.audit.login({ principal: login.principal, host: origin.host, listener: origin.listener, mechanism, allowed: true });
+    return login;
+  }
+
+  /** Rejects with SASL_AUTHENTICATION_FAILED after `connection.failed.authentication.delay.ms` and `moreMs`. */
+  async refuse(attempt: Attempt, refusal: Refusal, moreMs = 0): Promise<never> {
+    const { origin, mechanism, name } = attempt;
+    this.counts.failed++;
+    const principal = name === undefined ? undefined : userPrincipal(name);
+    this.#options.audit.login({
+      principal,
+      host: origin.host,
+      listener: origin.listener,
+      mechanism,
+      allowed: false,
+      reason: refusal.reason,
+    });
+    await this.#pause(this.#options.security.failedLoginDelayMs + moreMs);
+    throw loginFailed(refusal);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const end of this.#pauses.values()) end();
+    for (const verifier of this.#verifiers.values()) (await verifier.catch(() => undefined))?.close();
+  }
+
+  /**
+   * Keyed, so that the memory holds nothing to guess passwords with. It includes the address: a remembered password is accepted
+   * without a wait, so a guess that is not accepted at once is known to be wrong.
+   */
+  #fingerprint({ origin, mechanism }: Attempt, secret: readonly (string | undefined)[]): string {
+    const { cryptography } = this.#options;
+    this.#fingerprintKey ??= cryptography.randomBytes(32);
+    return toBase64(cryptography.hmac('sha256', this.#fingerprintKey, JSON.stringify([origin.listener, origin.host, mechanism, secret])));
+  }
+
+  #remembered(attempt: SaslAttempt, fingerprint: string): Login | undefined {
+    const proof = this.#good.get(fingerprint);
+    if (proof === undefined) return undefined;
+    const isOld = proof.kind === 'bearer token' && this.#options.environment.monotonicMs() - proof.checkedMs > BEARER_MEMORY_MS;
+    const login = this.#loginOf(attempt, proof);
+    if (isOld || 'reason' in login) {
+      this.#good.delete(fingerprint);
+      return undefined;
+    }
+    this.#good.set(fingerprint, proof);
+    return login;
+  }
+
+  #shared(fingerprint: string, check: () => Promise<Login>): Promise<Login> {
+    const running =
+      this.#running.get(fingerprint) ??
+      check()
+        .then((login) => {
+          if (login.proof !== undefined) this.#good.set(fingerprint, login.proof);
+          return login;
+        })
+        .finally(() => this.#running.delete(fingerprint));
+    this.#running.set(fingerprint, running);
+    return running;
+  }
+
+  async #verify(oauth: OAuthSettings, token: string, actsAs: string | undefined): Promise<Verdict> {
+    const { environment, nowMs } = this.#options;
+    const verdict = await (await this.#verifierOf(oauth)).verify(token, nowMs());
+    if ('refused' in verdict) return openRefusal(`the token is refused, because ${verdict.refused}`);
+    if (actsAs !== undefined && actsAs !== verdict.subject) return openRefusal("the authorization id is not the token's subject");
+    return { kind: 'bearer token', name: verdict.subject, expiresMs: verdict.expiresMs, checkedMs: environment.monotonicMs() };
+  }
+
+  #verifierOf(oauth: OAuthSettings): Promise<TokenVerifier> {
+    const open = must(this.#options.openTokenVerifier, 'a broker that takes OAUTHBEARER can verify tokens');
+    const verifier =
+      this.#verifiers.get(oauth) ??
+      open(oauth).catch((cause: unknown) => {
+        // The program's files may have been replaced while it runs.
+        this.#verifiers.delete(oauth);
+        throw new FlotillaError('BROKER_NOT_AVAILABLE', "The broker can't load its code for tokens. Ask another broker.", { cause });
+      });
+    this.#verifiers.set(oauth, verifier);
+    return verifier;
+  }
+
+  /** What the proof is worth now: the metadata may have changed since it was checked. */
+  #loginOf({ mechanism, sasl }: SaslAttempt, proof: Proof): Login | Refusal {
+    const holder = this.#holderOf(proof, sasl);
+    if ('reason' in holder) return holder;
+    const { principal, lifeMs } = holder;
+    if (principal === ANONYMOUS || !/^User:./s.test(principal)) return wrongPassword(`nobody can log in as ${principal}`);
+    const lifetimeMs = Math.min(Math.ceil(lifeMs), sasl.maxReauthMs || Number.POSITIVE_INFINITY);
+    const byDelegationToken = proof.kind === 'delegation token';
+    return {
+      principal,
+      mechanism,
+      byDelegationToken,
+      lifetimeMs: Number.isFinite(lifetimeMs) ? Math.min(lifetimeMs, MAX_LIFE_MS) : undefined,
+      proof,
+    };
+  }
+
+  #holderOf(proof: Proof, { oauth }: SaslSettings): { readonly principal: string; readonly lifeMs: number } | Refusal {
+    const { image, nowMs, cryptography } = this.#options;
+    const { users, tokens } = image().security;
+    if (proof.kind === 'delegation token') {
+      const token = tokens.get(proof.tokenId);
+      if (token === undefined) return wrongPassword('unknown delegation token');
+      const lifeMs = token.expiresMs - nowMs();
+      return lifeMs > 0 ? { principal: token.owner, lifeMs } : openRefusal('the delegation token has expired');
+    }
+    const principal = userPrincipal(proof.name);
+    if (proof.kind === 'bearer token') {
+      const leftMs = proof.expiresMs - nowMs();
+      const lifeMs = leftMs >= SHORTEST_LIFE_MS ? leftMs : leftMs + (oauth?.clockSkewMs ?? 0);
+      return lifeMs > 0 ? { principal, lifeMs } : openRefusal('the token is refused, because it has expired; get a new one');
+    }
+    const isCurrent =
+      proof.kind !== 'user' || users.get(proof.name)?.some(({ storedKey }) => cryptography.equal(storedKey, proof.credential.storedKey));
+    return isCurrent
+      ? { principal, lifeMs: Number.POSITIVE_INFINITY }
+      : wrongPassword('the password was changed or removed during the login');
+  }
+
+  /** Ends early when the broker stops. */
+  #pause(ms: number): Promise<void> {
+    if (ms === 0 || this.#isClosed) return Promise.resolve();
+    return new Promise((resolve) => {
+      const end = () => {
+        timer.cancel();
+        this.#pauses.delete(timer);
+        resolve();
+      };
+      const timer = this.#options.environment.after(ms, end);
+      this.#pauses.set(timer, end);
+    });
+  }
+}

@@ -1,0 +1,60 @@
+/** Credentials for names that have none. They make an unknown user look like a wrong password: the same messages and the same work. */
+import type { Cryptography } from '../../base/cryptography.ts';
+import type { SecurityImage } from '../../metadata/security.ts';
+import { MIN_ITERATIONS, SALT_BYTES, type ScramCredential, type ScramMechanism, scramHashes } from '../../security/credential.ts';
+
+/** What an outsider sees of a credential, apart from the random bytes. */
+interface Shape {
+  readonly iterations: number;
+  readonly saltBytes: number;
+  /** Kafka's Java client makes salts of {@link SALT_DIGITS}. */
+  readonly isText: boolean;
+}
+
+const SALT_DIGITS = '0123456789abcdefghijklmnopqrstuvwxyz';
+const OWN_SHAPE: Shape = { iterations: MIN_ITERATIONS, saltBytes: SALT_BYTES, isText: false };
+
+type Users = SecurityImage['users'];
+
+export class Decoys {
+  readonly #cryptography: Cryptography;
+  #users: Users | undefined;
+  #shapes: ReadonlyMap<ScramMechanism, Shape> = new Map();
+
+  constructor(cryptography: Cryptography) {
+    this.#cryptography = cryptography;
+  }
+
+  /** Whether any user has a credential of the mechanism. */
+  isInUse(users: Users, mechanism: ScramMechanism): boolean {
+    return this.#shapesOf(users).has(mechanism);
+  }
+
+  /** No password fits it. It looks like most credentials of `users`, and one `key` always gives one name the same salt. */
+  of(users: Users, key: Uint8Array | string, mechanism: ScramMechanism, name: string): ScramCredential {
+    const { iterations, saltBytes, isText } = this.#shapesOf(users).get(mechanism) ?? OWN_SHAPE;
+    const random: number[] = [];
+    while (random.length < saltBytes) random.push(...this.#cryptography.hmac('sha512', key, `salt ${random.length} ${mechanism} ${name}`));
+    const salt = Uint8Array.from(random.slice(0, saltBytes), (byte) => (isText ? SALT_DIGITS.charCodeAt(byte % SALT_DIGITS.length) : byte));
+    const noKey = new Uint8Array(scramHashes[mechanism].bytes);
+    return { mechanism, iterations, salt, storedKey: noKey, serverKey: noKey };
+  }
+
+  #shapesOf(users: Users): ReadonlyMap<ScramMechanism, Shape> {
+    if (users !== this.#users) this.#shapes = usualShapes(users);
+    this.#users = users;
+    return this.#shapes;
+  }
+}
+
+/** Every broker finds the same ones: a tie is decided by the shapes, not by the order of the users. */
+function usualShapes(users: Users): ReadonlyMap<ScramMechanism, Shape> {
+  const seen = new Map<string, { mechanism: ScramMechanism; shape: Shape; count: number }>();
+  for (const { mechanism, iterations, salt } of [...users.values()].flat()) {
+    const isText = salt.every((byte) => SALT_DIGITS.includes(String.fromCharCode(byte)));
+    const key = [mechanism, iterations, salt.length, isText].join();
+    seen.set(key, { mechanism, shape: { iterations, saltBytes: salt.length, isText }, count: (seen.get(key)?.count ?? 0) + 1 });
+  }
+  const rarestFirst = [...seen].sort(([aKey, a], [bKey, b]) => a.count - b.count || (aKey < bKey ? -1 : 1));
+  return new Map(rarestFirst.map(([, { mechanism, shape }]) => [mechanism, shape]));
+}

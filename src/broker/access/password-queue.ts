@@ -1,0 +1,52 @@
+/** Passwords are salted one at a time. Addresses take turns, so a flood from one delays another by one check for each of its own. */
+import { networkOf } from './failed-logins.ts';
+import { tooManyLogins } from './login.ts';
+
+/** Some seconds of work. */
+export const MAX_QUEUED = 512;
+
+export class PasswordQueue {
+  /** By network, in the order of their turns. No list is empty. */
+  readonly #waiting = new Map<string, PromiseWithResolvers<void>[]>();
+  #count = 0;
+  #isBusy = false;
+
+  /** Errors: BROKER_NOT_AVAILABLE, and those of `work`. */
+  async run<T>(host: string, work: () => Promise<T>): Promise<T> {
+    if (this.#isBusy) await this.#enqueue(networkOf(host));
+    this.#isBusy = true;
+    try {
+      return await work();
+    } finally {
+      this.#next();
+    }
+  }
+
+  #enqueue(network: string): Promise<void> {
+    const turn = Promise.withResolvers<void>();
+    const own = this.#waiting.get(network) ?? [];
+    own.push(turn);
+    this.#waiting.set(network, own);
+    if (++this.#count > MAX_QUEUED) this.#dropOne(network, own);
+    return turn.promise;
+  }
+
+  /** The address with the longest line loses its last place. */
+  #dropOne(network: string, own: PromiseWithResolvers<void>[]): void {
+    const [longest, line] = [...this.#waiting].reduce((most, each) => (each[1].length > most[1].length ? each : most), [network, own]);
+    this.#count--;
+    line.pop()?.reject(tooManyLogins());
+    if (line.length === 0) this.#waiting.delete(longest);
+  }
+
+  #next(): void {
+    const [first] = this.#waiting;
+    this.#isBusy = first !== undefined;
+    if (first === undefined) return;
+    const [network, line] = first;
+    this.#count--;
+    line.shift()?.resolve();
+    this.#waiting.delete(network);
+    if (line.length > 0) this.#waiting.set(network, line);
+  }
+}

@@ -1,0 +1,106 @@
+/** Checks passwords against the users in the metadata, those of `sasl.jaas.config`, and delegation tokens. */
+import { toBase64 } from '../../base/base64.ts';
+import type { Cryptography } from '../../base/cryptography.ts';
+import type { MetadataImage } from '../../metadata/image.ts';
+import { credentialOf, type ScramCredential, type ScramMechanism, scramHashes, scramMechanisms } from '../../security/credential.ts';
+import { tokenHmac } from '../../security/delegation-token.ts';
+import type { SaslSettings, SecurityConfig } from '../config/security.ts';
+import { type Verdict, wrongPassword } from './login.ts';
+import { Decoys } from './password-decoys.ts';
+import { PasswordQueue } from './password-queue.ts';
+
+export interface PasswordsOptions {
+  readonly security: SecurityConfig;
+  readonly cryptography: Cryptography;
+  readonly image: () => MetadataImage;
+}
+
+/** What a SCRAM client is asked to prove. */
+export interface Challenge extends Pick<ScramCredential, 'salt' | 'iterations'> {
+  /** The credential to check the client's proof with, and the verdict if that fits or does not. */
+  open(): Promise<{ readonly credential: ScramCredential; verdict(fits: boolean): Verdict }>;
+}
+
+export class Passwords {
+  readonly #options: PasswordsOptions;
+  readonly #decoys: Decoys;
+  readonly #queue = new PasswordQueue();
+
+  constructor(options: PasswordsOptions) {
+    this.#options = options;
+    this.#decoys = new Decoys(options.cryptography);
+  }
+
+  /** A failure takes the same work for every name. Errors: BROKER_NOT_AVAILABLE. */
+  async check(host: string, { plainUsers, mechanisms }: SaslSettings, name: string, password: string): Promise<Verdict> {
+    if (this.#isSame(password, plainUsers.get(name)?.reveal())) return { kind: 'configured user', name };
+    if (this.#isSame(password, this.#tokenPassword(name))) return { kind: 'delegation token', tokenId: name };
+    const { cryptography, image } = this.#options;
+    for (const mechanism of scramMechanisms) {
+      const isAccepted = mechanisms.includes('PLAIN') || mechanisms.includes(mechanism);
+      if (!isAccepted || !this.#decoys.isInUse(image().security.users, mechanism)) continue;
+      const credential = this.#credentialOrDecoy(mechanism, name);
+      const given = await this.#salted(host, credential, password);
+      if (cryptography.equal(given.storedKey, credential.storedKey)) return { kind: 'user', name, credential };
+    }
+    const { users, tokens } = image().security;
+    return wrongPassword(users.has(name) || plainUsers.has(name) || tokens.has(name) ? 'wrong password' : 'unknown user');
+  }
+
+  challengeOfUser(mechanism: ScramMechanism, name: string): Challenge {
+    const credential = this.#credentialOrDecoy(mechanism, name);
+    const verdict = (fits: boolean): Verdict => {
+      if (fits) return { kind: 'user', name, credential };
+      const known = this.#options.image().security.users.get(name);
+      if (known === undefined) return wrongPassword('unknown user');
+      return wrongPassword(known.some((each) => each.mechanism === mechanism) ? 'wrong password' : `the user has no ${mechanism} password`);
+    };
+    return { salt: credential.salt, iterations: credential.iterations, open: async () => ({ credential, verdict }) };
+  }
+
+  /** The metadata keep no credential of a token, so it is made from the token's password, whether or not there is such a token. */
+  challengeOfToken(host: string, mechanism: ScramMechanism, tokenId: string): Challenge {
+    const decoy = this.#decoy(mechanism, `token ${tokenId}`);
+    const open: Challenge['open'] = async () => {
+      const password = this.#tokenPassword(tokenId);
+      if (password === undefined) return { credential: decoy, verdict: () => wrongPassword('delegation tokens are off') };
+      return {
+        credential: await this.#salted(host, decoy, password),
+        verdict: (fits) => (fits ? { kind: 'delegation token', tokenId } : wrongPassword('wrong password of a delegation token')),
+      };
+    };
+    return { salt: decoy.salt, iterations: decoy.iterations, open };
+  }
+
+  #credentialOrDecoy(mechanism: ScramMechanism, name: string): ScramCredential {
+    // Made for known users too, so that they take as long.
+    const decoy = this.#decoy(mechanism, `user ${name}`);
+    const credentials = this.#options.image().security.users.get(name);
+    return credentials?.find((credential) => credential.mechanism === mechanism) ?? decoy;
+  }
+
+  #decoy(mechanism: ScramMechanism, name: string): ScramCredential {
+    const { security, clusterId = '' } = this.#options.image();
+    return this.#decoys.of(security.users, `${clusterId} ${this.#options.security.clusterSecret?.reveal()}`, mechanism, name);
+  }
+
+  /** The credential that the password gives with the salt of `like`. */
+  async #salted(host: string, { mechanism, salt, iterations }: ScramCredential, password: string): Promise<ScramCredential> {
+    const { cryptography } = this.#options;
+    const saltedPassword = await this.#queue.run(host, () =>
+      cryptography.saltPassword(scramHashes[mechanism].name, password, salt, iterations),
+    );
+    return credentialOf(cryptography, { mechanism, salt, iterations, saltedPassword });
+  }
+
+  #tokenPassword(tokenId: string): string | undefined {
+    const { security, cryptography } = this.#options;
+    return security.tokens && toBase64(tokenHmac(cryptography, security.tokens.key, tokenId));
+  }
+
+  /** Hashes are compared, so that the time does not tell the right password's length. */
+  #isSame(given: string, right: string | undefined): boolean {
+    const { cryptography } = this.#options;
+    return cryptography.equal(cryptography.hash('sha256', given), cryptography.hash('sha256', right ?? '')) && right !== undefined;
+  }
+}

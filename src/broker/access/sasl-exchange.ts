@@ -1,0 +1,86 @@
+/** One SASL login, message by message. */
+import { must } from '../../base/assert.ts';
+import { toBase64 } from '../../base/base64.ts';
+import type { Cryptography } from '../../base/cryptography.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { SaslMechanism, ScramMechanism } from '../../security/credential.ts';
+import { INVALID_TOKEN, readBearer, readPlain } from '../../security/sasl.ts';
+import { provesPassword, readClientFinal, readClientFirst, serverFinal, serverFirst } from '../../security/scram.ts';
+import { type Login, openRefusal } from './login.ts';
+import type { LoginChecks, SaslAttempt } from './login-checks.ts';
+
+/** Takes the client's next message. Errors: SASL_AUTHENTICATION_FAILED, which is final, and BROKER_NOT_AVAILABLE. */
+export type SaslStep = (message: Uint8Array) => Promise<SaslReply>;
+
+export type SaslReply = { readonly reply: Uint8Array } & ({ readonly login: Login } | { readonly next: SaslStep });
+
+export interface Exchange {
+  readonly checks: LoginChecks;
+  readonly cryptography: Cryptography;
+  readonly attempt: SaslAttempt & { readonly mechanism: SaslMechanism };
+}
+
+const NONCE_BYTES = 24;
+const NOTHING = new Uint8Array();
+const encoder = new TextEncoder();
+const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
+/** Bytes that are not UTF-8 give the empty text, which no mechanism accepts. */
+export function textOf(bytes: Uint8Array): string {
+  try {
+    return decoder.decode(bytes);
+  } catch {
+    return '';
+  }
+}
+
+export function firstStep(exchange: Exchange): SaslStep {
+  const { mechanism } = exchange.attempt;
+  return (message) => {
+    if (mechanism === 'PLAIN') return plain(exchange, textOf(message));
+    return mechanism === 'OAUTHBEARER' ? bearer(exchange, textOf(message)) : scram(exchange, mechanism, textOf(message));
+  };
+}
+
+async function plain({ checks, attempt }: Exchange, message: string): Promise<SaslReply> {
+  const given = readPlain(message);
+  if (given === undefined)
+    return checks.refuse(attempt, openRefusal('PLAIN needs a user name and a password in UTF-8, and no other authorization id'));
+  const login = checks.password(attempt, given.name, given.password);
+  return { reply: NOTHING, login: login instanceof Promise ? await login : checks.admit(attempt, login) };
+}
+
+async function bearer({ checks, attempt }: Exchange, message: string): Promise<SaslReply> {
+  const given = readBearer(message);
+  if (given === undefined) return checks.refuse(attempt, openRefusal('the OAUTHBEARER message is malformed or has no token'));
+  try {
+    const login = checks.bearer(attempt, must(attempt.sasl.oauth, 'OAUTHBEARER has its settings'), given.token, given.actsAs);
+    return { reply: NOTHING, login: login instanceof Promise ? await login : checks.admit(attempt, login) };
+  } catch (error) {
+    if (!(error instanceof FlotillaError) || error.retriable) throw error;
+    return { reply: encoder.encode(INVALID_TOKEN), next: () => Promise.reject(error) };
+  }
+}
+
+async function scram({ checks, cryptography, attempt: unnamed }: Exchange, mechanism: ScramMechanism, message: string): Promise<SaslReply> {
+  const first = readClientFirst(message);
+  if (first === undefined) return checks.refuse(unnamed, openRefusal('the first SCRAM message is malformed or demands channel binding'));
+  const { name, header, isToken } = first;
+  const attempt = { ...unnamed, name };
+  if ((header.actsAs ?? name) !== name) return checks.refuse(attempt, openRefusal('the authorization id is not the user name'));
+  const { passwords } = checks;
+  const challenge = isToken ? passwords.challengeOfToken(attempt.origin.host, mechanism, name) : passwords.challengeOfUser(mechanism, name);
+  const server = serverFirst(first, toBase64(cryptography.randomBytes(NONCE_BYTES)), challenge);
+  const next: SaslStep = async (second) => {
+    const final = readClientFinal(textOf(second), first, server, toBase64(encoder.encode(header.text)));
+    if (final === undefined) return checks.refuse(attempt, openRefusal('the last SCRAM message is malformed or belongs to another login'));
+    let signature = '';
+    const login = await checks.check(attempt, async () => {
+      const { credential, verdict } = await challenge.open();
+      signature = serverFinal(cryptography, credential, final);
+      return verdict(provesPassword(cryptography, credential, final));
+    });
+    return { reply: encoder.encode(signature), login };
+  };
+  return { reply: encoder.encode(server.text), next };
+}

@@ -1,0 +1,15 @@
+/** The worker thread of password-thread.ts. */
+import { parentPort } from 'node:worker_threads';
+import { must } from '../base/assert.ts';
+import type { Cryptography } from '../base/cryptography.ts';
+import { nodeCryptography } from './cryptography.ts';
+import { yieldToOthers } from './thread-priority.ts';
+
+const port = must(parentPort ?? undefined, 'this module runs in a worker thread');
+
+yieldToOthers();
+
+// The copy leaves out the pool of Node's that the result may lie in.
+port.on('message', async (request: Parameters<Cryptography['saltPassword']>) => {
+  port.postMessage(Uint8Array.from(await nodeCryptography.saltPassword(...request)));
+});

@@ -1,0 +1,49 @@
+/** What a client sends for PLAIN (RFC 4616) and OAUTHBEARER (RFC 7628), and the header that OAUTHBEARER shares with SCRAM (RFC 5801). */
+
+export interface Gs2Header {
+  /** As it was sent. */
+  readonly text: string;
+  /** Whom the client wants to act as. Undefined: itself. */
+  readonly actsAs: string | undefined;
+}
+
+/** The answer to a token that is refused (RFC 7628, section 3.2.2). The client acknowledges it, and then the exchange fails. */
+export const INVALID_TOKEN = '{"status":"invalid_token"}';
+
+const SEPARATOR = '\x01';
+
+/** Undefined: the header is malformed, or demands channel binding. `y` says that the client could bind, which is no demand. */
+export function readGs2Header(message: string): Gs2Header | undefined {
+  const [text, escaped] = /^[ny],(?:a=([^,]+))?,/.exec(message) ?? [];
+  const actsAs = escaped === undefined ? undefined : readSaslName(escaped);
+  return text === undefined || (escaped !== undefined && actsAs === undefined) ? undefined : { text, actsAs };
+}
+
+/** A name has `=2C` for a comma and `=3D` for an equals sign. Undefined: it is empty or malformed. */
+export function readSaslName(escaped: string): string | undefined {
+  if (escaped === '' || /\0|=(?!2C|3D)/.test(escaped)) return undefined;
+  return escaped.replaceAll(/=2C|=3D/g, (code) => (code === '=2C' ? ',' : '='));
+}
+
+/** Undefined: the message is malformed, lacks the name or the password, or asks to act as somebody else. */
+export function readPlain(message: string): { readonly name: string; readonly password: string } | undefined {
+  const [actsAs, name, password, more] = message.split('\0', 4);
+  return name && password && more === undefined && (actsAs === '' || actsAs === name) ? { name, password } : undefined;
+}
+
+/** Undefined: the message is malformed. Extensions (KIP-342) are ignored. */
+export function readBearer(message: string): { readonly token: string; readonly actsAs: string | undefined } | undefined {
+  const header = readGs2Header(message);
+  if (header === undefined) return undefined;
+  const [before, ...pairs] = message.slice(header.text.length).split(SEPARATOR);
+  const end = pairs.splice(-2);
+  if (before !== '' || end.join('') !== '' || !pairs.every((pair) => /^[A-Za-z]+=[\t\r\n -~]*$/.test(pair))) return undefined;
+  const [auth, another] = pairs.filter((pair) => pair.startsWith('auth='));
+  const token = auth === undefined || another !== undefined ? undefined : bearerToken(auth.slice('auth='.length));
+  return token === undefined ? undefined : { token, actsAs: header.actsAs };
+}
+
+/** The token in `Bearer TOKEN` (RFC 6750). A token that was read from a file often ends with a line break. Undefined: there is none. */
+export function bearerToken(authorization: string): string | undefined {
+  return /^Bearer +([\w.~+/-]+=*)\s*$/i.exec(authorization)?.[1];
+}

@@ -1,0 +1,81 @@
+/** The server's side of SCRAM (RFC 5802, RFC 7677), without channel binding. As in Kafka, names and passwords are UTF-8 without SASLprep. */
+import { fromBase64, toBase64 } from '../base/base64.ts';
+import type { Cryptography } from '../base/cryptography.ts';
+import { type ScramCredential, scramHashes } from './credential.ts';
+import { type Gs2Header, readGs2Header, readSaslName } from './sasl.ts';
+
+export interface ClientFirst {
+  readonly header: Gs2Header;
+  /** The message without its header. Both sides sign it. */
+  readonly bare: string;
+  readonly name: string;
+  readonly nonce: string;
+  /** Kafka's extension `tokenauth=true`: the name is the id of a delegation token. */
+  readonly isToken: boolean;
+}
+
+export interface ServerFirst {
+  readonly text: string;
+  /** The client's nonce, followed by the server's. */
+  readonly nonce: string;
+}
+
+export interface ClientFinal {
+  readonly proof: Uint8Array;
+  /** `AuthMessage` of the RFC: what both sides sign. */
+  readonly signed: string;
+}
+
+/** The RFC has one letter for a key, and Kafka has words. `m` marks an extension that the server must know, and none is known. */
+const EXTENSION = /^(?!m=)[A-Za-z]+=[^\0]+$/;
+const NONCE = /^r=[\x21-\x7e]+$/;
+
+/** Undefined: the message is malformed. */
+export function readClientFirst(message: string): ClientFirst | undefined {
+  const header = readGs2Header(message);
+  if (header === undefined) return undefined;
+  const bare = message.slice(header.text.length);
+  const [user = '', nonce = '', ...extensions] = bare.split(',');
+  const name = user.startsWith('n=') ? readSaslName(user.slice(2)) : undefined;
+  if (name === undefined || !NONCE.test(nonce) || !extensions.every((extension) => EXTENSION.test(extension))) return undefined;
+  return { header, bare, name, nonce: nonce.slice(2), isToken: extensions.some((extension) => /^tokenauth=true$/i.test(extension)) };
+}
+
+/** `ownNonce`: printable ASCII without commas that nobody can guess. */
+export function serverFirst(
+  first: ClientFirst,
+  ownNonce: string,
+  { salt, iterations }: Pick<ScramCredential, 'salt' | 'iterations'>,
+): ServerFirst {
+  const nonce = first.nonce + ownNonce;
+  return { nonce, text: `r=${nonce},s=${toBase64(salt)},i=${iterations}` };
+}
+
+/** Undefined: the message is malformed, or does not repeat the header and the nonce of this exchange. `header`: the first message's, in base64. */
+export function readClientFinal(message: string, first: ClientFirst, server: ServerFirst, header: string): ClientFinal | undefined {
+  const [binding, nonce, ...extensions] = message.split(',');
+  const last = extensions.pop() ?? '';
+  const proof = last.startsWith('p=') ? fromBase64(last.slice(2)) : undefined;
+  // librdkafka before 2.6.1 puts its own nonce in front once more. Kafka takes anything in front; this takes only that.
+  const isOurs = nonce === `r=${server.nonce}` || nonce === `r=${first.nonce}${server.nonce}`;
+  if (proof === undefined || !isOurs || binding !== `c=${header}` || !extensions.every((extension) => EXTENSION.test(extension)))
+    return undefined;
+  return { proof, signed: `${first.bare},${server.text},${message.slice(0, -last.length - 1)}` };
+}
+
+/** Whether the client knows the password of the credential. */
+export function provesPassword(
+  cryptography: Cryptography,
+  { mechanism, storedKey }: ScramCredential,
+  { proof, signed }: ClientFinal,
+): boolean {
+  const { name, bytes } = scramHashes[mechanism];
+  const signature = cryptography.hmac(name, storedKey, signed);
+  const clientKey = Uint8Array.from(signature, (byte, at) => byte ^ (proof[at] ?? 0));
+  return cryptography.equal(cryptography.hash(name, clientKey), storedKey) && proof.length === bytes;
+}
+
+/** Proves to the client that the server has its credential. */
+export function serverFinal(cryptography: Cryptography, { mechanism, serverKey }: ScramCredential, { signed }: ClientFinal): string {
+  return `v=${toBase64(cryptography.hmac(scramHashes[mechanism].name, serverKey, signed))}`;
+}
