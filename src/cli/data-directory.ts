@@ -4,6 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 import { FlotillaError } from '../base/errors.ts';
 import { spaceOf } from '../platform/disk.ts';
 import { byteSize } from './output/format.ts';
+import { shellWord } from './output/shell.ts';
 
 /** SQLite keeps the lock of a directory, and LevelDB the state in it: they have codes of their own. */
 const REFUSALS = /^(?:EACCES|EPERM|EROFS|ENOSPC|EDQUOT|ENOTDIR|EEXIST|EISDIR|ERR_SQLITE_ERROR|LEVEL_.*)$/;
@@ -74,7 +75,7 @@ function full(path: string): string {
   const reserve = join(path, 'reserve');
   const start = `The file system of ${path} is full (${byteSize(freeBytes(path))} free).`;
   if (!existsSync(reserve)) return `${start} Make room there, or set log.dirs to a directory that has some.`;
-  return `${start} Make room there. What the broker keeps back for that is enough for a start: rm ${quotedPath(reserve)}`;
+  return `${start} Make room there. What the broker keeps back for that is enough for a start: rm ${shellWord(reserve)}`;
 }
 
 function forbidden(path: string, uid: number): string | undefined {
@@ -90,7 +91,7 @@ function forbidden(path: string, uid: number): string | undefined {
     ? `its mode is ${(owner.mode & 0o777).toString(8)}`
     : `it belongs to ${owner.uid === 0 ? 'root' : `user ${owner.uid}`}`;
   const what = `${place} is not writable for user ${uid} (${whose})`;
-  const directory = quotedPath(path);
+  const directory = shellWord(path);
   if (existing !== path) return `${path} can't be made: ${what}. As root: mkdir -p ${directory} && chown ${uid} ${directory}`;
   return `${what}: ${isOwn ? `chmod -R u+rwX ${directory}` : `chown -R ${uid} ${directory}`}`;
 }
@@ -116,9 +117,4 @@ function firstForbidden(place: string, isWithin: boolean): Forbidden | undefined
     if (found !== undefined) return found;
   }
   return undefined;
-}
-
-/** For a shell. */
-function quotedPath(path: string): string {
-  return /^[\w./@%+=:,-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`;
 }

@@ -10,6 +10,7 @@ import { defineGroup } from './arguments/group-commands.ts';
 import { kafkaHint } from './arguments/kafka-options.ts';
 import { defineDev, defineStart } from './arguments/machine-commands.ts';
 import * as value from './arguments/options.ts';
+import { defineSecuritySetup } from './arguments/setup-commands.ts';
 import { defineTopic } from './arguments/topic-commands.ts';
 import { Exit } from './failures.ts';
 import type { Streams } from './io.ts';
@@ -67,6 +68,7 @@ export function defineProgram(streams: Pick<Streams, 'stdout' | 'stderr' | 'env'
   defineAccessOptions(program);
   defineDev(program, choose);
   defineStart(program, choose);
+  defineSecuritySetup(program, choose);
   defineCluster(program, choose);
   defineFeature(program, choose);
   defineBroker(program, choose);

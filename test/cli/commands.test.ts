@@ -97,6 +97,8 @@ describe('exit codes', () => {
     'config set',
     'config unset',
     'format',
+    'security init',
+    'security issue',
     'produce',
     'consume',
     'topic create',

@@ -1,6 +1,6 @@
 /** What `flotilla dev --secure` adds to its directory: an authority, certificates, and an administrator whose password is kept there. */
 import { join } from 'node:path';
-import { textOf } from '../io.ts';
+import { readPassword } from '../access/secrets.ts';
 import { isComplete, readCluster, withAuthority } from '../security/authority-files.ts';
 import { brokerFolder, keystoreFile, type Setting, securitySettings, truststoreFile } from '../security/broker-files.ts';
 import { CLIENT_FOLDER, clientFiles } from '../security/client-files.ts';
@@ -42,7 +42,7 @@ export async function prepareSecurity(data: string, ports: readonly number[]): P
     ...brokers.map((broker) => truststoreFile(cluster, broker)),
     ...clientFiles(cluster, { home, passwordFile: PASSWORD_FILE }),
   ]);
-  const password = (await textOf(process, join(home, PASSWORD_FILE))).replace(/\r?\n$/, '');
+  const password = (await readPassword(process, join(home, PASSWORD_FILE))).reveal();
   return {
     login: { ca: join(home, 'ca.pem'), user: ADMIN, password },
     settingsOf: (id) => [

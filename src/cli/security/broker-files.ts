@@ -43,7 +43,7 @@ export async function brokerFiles(cluster: SecureCluster, broker: PlannedBroker,
   return [await keystoreFile(cluster, broker, days), truststoreFile(cluster, broker), configFile(cluster, broker)];
 }
 
-function configFile(cluster: SecureCluster, broker: PlannedBroker): PlannedFile {
+export function configFile(cluster: SecureCluster, broker: PlannedBroker): PlannedFile {
   const { id, host, port } = broker;
   const home = withId(cluster.brokerDirectory, id);
   const everyAddress = host.includes(':') ? '::' : '0.0.0.0';

@@ -32,7 +32,7 @@ function profile({ bootstrap, admin }: SecureCluster, { home, passwordFile }: Cl
 bootstrap: ${quoted(bootstrap.join(','))}
 ca: ca.pem
 user: ${quoted(admin)}
-${passwordFile === undefined ? '# The password comes from FLOTILLA_PASSWORD, or from passwordFile: FILE.' : `passwordFile: ${quoted(passwordFile)}`}
+${passwordFile === undefined ? '# Commands ask for the password, unless FLOTILLA_PASSWORD or a line passwordFile: FILE gives it.' : `passwordFile: ${quoted(passwordFile)}`}
 `;
 }
 

@@ -43,7 +43,7 @@ export interface SecureCluster extends ClusterPlan, ClusterSecrets {
 
 const AUTHORITY_DAYS = 3650;
 /** In every broker's certificate, so that commands on the broker's own machine need no other name. */
-const OWN_MACHINE = ['localhost', '127.0.0.1', '::1'];
+export const OWN_MACHINE = ['localhost', '127.0.0.1', '::1'];
 
 /** 128 random bits, in characters that no shell, URL or configuration file treats specially. */
 export function newPassword(): string {

@@ -1,0 +1,114 @@
+/** `flotilla security init`: everything that a new secure cluster and its clients need, in one directory. */
+import { existsSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+import { Failure, UsageError } from '../failures.ts';
+import { shellWord } from '../output/shell.ts';
+import type { Session } from '../session.ts';
+import { isComplete, readCluster, refuseHalfMade, withAuthority } from './authority-files.ts';
+import { brokerFiles, brokerFolder } from './broker-files.ts';
+import { CLIENT_FOLDER, clientFiles } from './client-files.ts';
+import { createFiles, type PlannedFile } from './files.ts';
+import { POD_USER, SECRET_FOLDER, secretFiles } from './kubernetes-files.ts';
+import { stepsAfterInit } from './next-steps.ts';
+import { type PlanOptions, planCluster } from './plan.ts';
+import { type ClusterPlan, newPassword, secureCluster } from './secure-cluster.ts';
+
+export interface InitOptions extends PlanOptions {
+  readonly days: number;
+  readonly passwordFile?: string | undefined;
+  readonly clientDir?: string;
+  readonly ifMissing?: boolean;
+}
+
+export async function init(session: Session, given: string, options: InitOptions): Promise<void> {
+  const directory = resolve(given);
+  if (options.passwordFile === '-') throw new UsageError('Leave out --password-file to get the password on standard output.');
+  const plan = planCluster(directory, options);
+  refuseHalfMade(directory);
+  if (isComplete(directory)) return keep(session, directory, plan, options);
+  const password = newPassword();
+  const passwordFile = options.passwordFile === undefined ? undefined : resolve(options.passwordFile);
+  const home = options.clientDir ?? join(directory, CLIENT_FOLDER);
+  await createFiles(directory, await filesOf(directory, plan, { password, passwordFile, home, days: options.days })).catch(
+    explainUnwritten,
+  );
+  if (session.json)
+    return session.out.json({
+      ...summary(directory, plan),
+      created: true,
+      ...(passwordFile === undefined ? { password } : { passwordFile }),
+    });
+  const lines = [
+    `Made ${directory}.`,
+    '',
+    `user:     ${plan.admin}`,
+    ...(passwordFile === undefined
+      ? [`password: ${password}`, 'Save the password now. It is stored nowhere.']
+      : [`password: in ${passwordFile}`]),
+    '',
+    ...stepsAfterInit(directory, plan, join(home, 'profile.yaml')),
+  ];
+  await session.out.line(lines.join('\n'));
+}
+
+interface Choices {
+  readonly password: string;
+  readonly passwordFile: string | undefined;
+  readonly home: string;
+  readonly days: number;
+}
+
+async function filesOf(directory: string, plan: ClusterPlan, { password, passwordFile, home, days }: Choices): Promise<PlannedFile[]> {
+  const passwords = new Map([[plan.admin, password]]);
+  const podPassword = plan.kubernetes && newPassword();
+  if (podPassword !== undefined) passwords.set(POD_USER, podPassword);
+  const cluster = await secureCluster(plan, passwords);
+  // A password file in the clients' folder moves with that folder.
+  const fromFolder = passwordFile && relative(join(directory, CLIENT_FOLDER), passwordFile);
+  return withAuthority(cluster, [
+    ...(passwordFile === undefined ? [] : [{ path: passwordFile, text: `${password}\n`, isSecret: true }]),
+    ...clientFiles(cluster, { home, passwordFile: fromFolder?.startsWith('..') ? passwordFile : fromFolder }),
+    ...(podPassword === undefined ? [] : await secretFiles(cluster, podPassword, days)),
+    ...(await Promise.all(plan.brokers.map((broker) => brokerFiles(cluster, broker, days)))).flat(),
+  ]);
+}
+
+function explainUnwritten(error: NodeJS.ErrnoException): never {
+  if (error.code === 'EEXIST') throw new Failure(`${error.path} exists, and security init overwrites nothing. Name another place.`);
+  if (error.syscall === undefined) throw error;
+  throw new Failure(`Nothing was made: ${error.message}. Name a directory that this user may write to.`);
+}
+
+/** The directory is there already. */
+async function keep(session: Session, directory: string, wanted: ClusterPlan, { ifMissing }: InitOptions): Promise<void> {
+  const issue = `flotilla security issue ${shellWord(directory)} --broker`;
+  if (ifMissing !== true)
+    throw new Failure(
+      `${directory} holds a cluster's keys, and security init overwrites nothing. Name another directory, or renew certificates: ${issue} all`,
+    );
+  const cluster = await readCluster(directory);
+  for (const { id } of cluster.brokers) {
+    const missing = ['broker.yaml', 'keystore.pem', 'ca.pem'].find((name) => !existsSync(join(directory, brokerFolder(id), name)));
+    if (missing !== undefined) throw new Failure(`${join(directory, brokerFolder(id), missing)} is missing. Make it again: ${issue} ${id}`);
+  }
+  const unnamed = wanted.names.filter((name) => !cluster.names.includes(name));
+  if (unnamed.length > 0)
+    session.note(
+      `The certificates were made without ${unnamed.join(', ')}. Add that: ${issue} all --names ${shellWord(unnamed.join(','))}`,
+    );
+  await (session.json
+    ? session.out.json({ ...summary(directory, cluster), created: false })
+    : session.out.line(`${directory} is complete. Nothing was changed.`));
+}
+
+function summary(directory: string, { admin, bootstrap, brokers, kubernetes }: ClusterPlan) {
+  return {
+    directory,
+    bootstrap,
+    ca: join(directory, CLIENT_FOLDER, 'ca.pem'),
+    profile: join(directory, CLIENT_FOLDER, 'profile.yaml'),
+    brokers: brokers.map(({ id }) => ({ id, config: join(directory, brokerFolder(id), 'broker.yaml') })),
+    ...(kubernetes !== undefined && { secret: join(directory, SECRET_FOLDER) }),
+    user: admin,
+  };
+}

@@ -1,0 +1,132 @@
+/** `flotilla security issue`: more certificates from the authority that `security init` made. */
+import { X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type { GivenHost } from '../arguments/host-options.ts';
+import { Failure, UsageError } from '../failures.ts';
+import type { Session } from '../session.ts';
+import { readCluster, recordFile } from './authority-files.ts';
+import { configFile, keystoreFile, truststoreFile } from './broker-files.ts';
+import { type PlannedFile, replaceFiles } from './files.ts';
+import { podCertificateFiles, refuseIds } from './kubernetes-files.ts';
+import { copyLine, createSecretCommand, startLines } from './next-steps.ts';
+import { withBroker } from './plan.ts';
+import { addressOf, certify, type SecureCluster } from './secure-cluster.ts';
+
+export interface IssueOptions {
+  readonly broker?: 'all' | readonly number[];
+  readonly host?: readonly GivenHost[];
+  readonly names?: readonly string[];
+  readonly client?: string;
+  readonly days: number;
+}
+
+interface Issued {
+  readonly files: readonly PlannedFile[];
+  /** Present where the cluster has a new broker or new names. */
+  readonly changed?: SecureCluster;
+  readonly steps: readonly string[];
+}
+
+const DAY_MS = 86_400_000;
+
+export async function issue(session: Session, given: string, options: IssueOptions): Promise<void> {
+  const { broker, client } = options;
+  if (broker === undefined && client === undefined)
+    throw new UsageError('Say who gets a certificate: --broker ID, --broker all or --client NAME.');
+  const directory = resolve(given);
+  const cluster = await readCluster(directory);
+  const days = Math.min(options.days, daysLeft(directory, cluster));
+  if (days < options.days) session.note(`The authority expires in ${days} days, and no certificate lasts longer.`);
+  const forServers = cluster.kubernetes === undefined ? forBrokers : forPods;
+  const { files, changed, steps } = await (client === undefined
+    ? forServers(directory, cluster, { ...options, days })
+    : forClient(cluster, client, days));
+  // The record comes first: after a crash, the same command then finishes the work.
+  await replaceFiles(directory, [...(changed === undefined ? [] : [recordFile(changed)]), ...files]);
+  const paths = files.map(({ path }) => join(directory, path));
+  const expires = new Date(Date.now() + days * DAY_MS).toISOString().slice(0, 10);
+  if (session.json) return session.out.json({ files: paths, expires });
+  await session.out.line([...paths.map((path) => `Wrote ${path}`), `Valid until ${expires}.`, ...steps].join('\n'));
+}
+
+function daysLeft(directory: string, { authority }: SecureCluster): number {
+  const { validTo } = new X509Certificate(authority.certificate);
+  const days = Math.floor((Date.parse(validTo) - Date.now()) / DAY_MS);
+  if (days < 1)
+    throw new Failure(`The authority in ${directory} is valid only until ${validTo}. Make a new one: docs/security/setup.md says how.`);
+  return days;
+}
+
+async function forClient(cluster: SecureCluster, name: string, days: number): Promise<Issued> {
+  const { key, certificate } = await certify(cluster, name, [], days);
+  return {
+    files: [{ path: join('users', `${name}.pem`), text: key + certificate, isSecret: true }],
+    steps: [
+      `The file holds the key and the certificate. It logs in as User:CN=${name} on a listener with the protocol SSL and ssl.client.auth.`,
+    ],
+  };
+}
+
+async function forPods(directory: string, cluster: SecureCluster, { broker, host, names = [], days }: IssueOptions): Promise<Issued> {
+  if (broker !== 'all' || host !== undefined)
+    throw new UsageError('All pods share one certificate, which fits new pods too. Renew it with --broker all.');
+  refuseIds(names);
+  const changed = { ...cluster, names: union(cluster.names, names) };
+  const update =
+    cluster.kubernetes &&
+    `${createSecretCommand(directory, cluster.kubernetes)} --dry-run=client --output yaml | kubectl replace --filename -`;
+  return {
+    files: await podCertificateFiles(changed, days),
+    changed,
+    steps: ['Update the Secret. The brokers take it up without a restart:', `  ${update}`],
+  };
+}
+
+async function forBrokers(directory: string, before: SecureCluster, options: IssueOptions): Promise<Issued> {
+  const cluster = withNames(withChosen(before, options), options);
+  const files: PlannedFile[] = [];
+  const steps: string[] = [];
+  for (const broker of cluster.brokers.filter(({ id }) => options.broker === 'all' || options.broker?.includes(id))) {
+    // Somebody may have edited the others.
+    const missing = [truststoreFile(cluster, broker), configFile(cluster, broker)].filter(({ path }) => !existsSync(join(directory, path)));
+    files.push(await keystoreFile(cluster, broker, options.days), ...missing);
+    const isNew = !before.brokers.some(({ id }) => id === broker.id);
+    steps.push(...(isNew ? startLines(directory, cluster, broker) : [copyLine(directory, cluster, broker, 'keystore.pem') ?? []].flat()));
+  }
+  const isGrown = cluster.brokers.length > before.brokers.length;
+  const heading = isGrown ? 'Start the new broker:' : 'A running broker takes its new keystore.pem up within seconds.';
+  return { files, changed: cluster, steps: [heading, ...steps] };
+}
+
+/** The cluster with every broker that the options name. Errors: {@link UsageError}. */
+function withChosen(cluster: SecureCluster, { broker = 'all', host: hosts }: IssueOptions): SecureCluster {
+  const ids = broker === 'all' ? [] : broker;
+  const find = (id: number) => cluster.brokers.find((known) => known.id === id);
+  if (hosts === undefined) {
+    const unknown = ids.find((id) => find(id) === undefined);
+    if (unknown !== undefined) throw new UsageError(`There is no broker ${unknown} yet. Say where it is reached: --host HOST[:PORT].`);
+    return cluster;
+  }
+  const [id] = ids;
+  const [given] = hosts;
+  if (id === undefined || given === undefined || ids.length > 1 || hosts.length > 1)
+    throw new UsageError('--host adds one broker. Give one host, and its id as --broker.');
+  const known = find(id);
+  if (known === undefined) return withBroker(cluster, id, given);
+  if (known.host === given.host && known.port === (given.port ?? known.port)) return cluster;
+  throw new UsageError(`Broker ${id} is at ${addressOf(known)}. Give a new broker another id, or add a name to this one with --names.`);
+}
+
+/** Names for all brokers also go to those that join later. */
+function withNames(cluster: SecureCluster, { broker: ids = 'all', names = [] }: IssueOptions): SecureCluster {
+  if (ids === 'all') return { ...cluster, names: union(cluster.names, names) };
+  return {
+    ...cluster,
+    brokers: cluster.brokers.map((broker) => (ids.includes(broker.id) ? { ...broker, names: union(broker.names, names) } : broker)),
+  };
+}
+
+function union(a: readonly string[], b: readonly string[]): string[] {
+  return [...new Set([...a, ...b])];
+}

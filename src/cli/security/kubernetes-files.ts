@@ -1,0 +1,68 @@
+/** The folder `secret`: the keys of the Secret that the Helm chart reads. All pods share one certificate, so that more of them need no new one. */
+import { join } from 'node:path';
+import type { GivenHost } from '../arguments/host-options.ts';
+import { UsageError } from '../failures.ts';
+import type { PlannedFile } from './files.ts';
+import { addressOf, type ClusterPlan, certify, OWN_MACHINE, type SecureCluster } from './secure-cluster.ts';
+
+export const SECRET_FOLDER = 'secret';
+/** The command line in a pod logs in as this user, whom the chart makes a super user. A pod has the cluster's secret anyway. */
+export const POD_USER = 'flotilla-pod';
+/** The chart's ports. */
+const PORT = 9101;
+const EXTERNAL_PORT = 9102;
+
+/** Errors: {@link UsageError}. */
+export function kubernetesPlan(
+  kubernetes: NonNullable<ClusterPlan['kubernetes']>,
+  options: { readonly admin: string; readonly names?: readonly string[]; readonly connect?: readonly GivenHost[] },
+): ClusterPlan {
+  const { namespace, release } = kubernetes;
+  const { admin, names = [], connect } = options;
+  if (admin === POD_USER) throw new UsageError(`The pods log in as ${POD_USER}. Give --admin another name.`);
+  refuseIds(names);
+  const service = `${release}.${namespace}.svc`;
+  const pods = `*.${release}-headless.${namespace}.svc`;
+  const inside = [pods, `${pods}.cluster.local`, release, `${release}.${namespace}`, service, `${service}.cluster.local`];
+  return {
+    admin,
+    brokers: [],
+    voters: [],
+    names: [...new Set([...inside, ...names, ...(connect ?? []).map(({ host }) => host)])],
+    bootstrap: connect?.map(({ host, port = EXTERNAL_PORT }) => addressOf({ host, port })) ?? [`${service}:${PORT}`],
+    brokerDirectory: '',
+    dataDirectory: '',
+    kubernetes,
+  };
+}
+
+/** Errors: {@link UsageError} for a name with `{id}`. */
+export function refuseIds(names: readonly string[]): void {
+  const name = names.find((each) => each.includes('{id}'));
+  if (name !== undefined)
+    throw new UsageError(`All pods share one certificate, so ${name} stands for no name. List them, or give a wildcard: *.example.com.`);
+}
+
+/** A new key and certificate, named as cert-manager names its own. */
+export async function podCertificateFiles(cluster: SecureCluster, days: number): Promise<PlannedFile[]> {
+  const { key, certificate } = await certify(cluster, 'broker', [...new Set([...cluster.names, ...OWN_MACHINE])], days);
+  return inFolder({ 'tls.key': key, 'tls.crt': certificate });
+}
+
+export async function secretFiles(cluster: SecureCluster, podPassword: string, days: number): Promise<PlannedFile[]> {
+  return [
+    ...(await podCertificateFiles(cluster, days)),
+    // No line ends: these become variables.
+    ...inFolder({
+      'ca.crt': cluster.authority.certificate,
+      'cluster-secret': cluster.clusterSecret,
+      'token-key': cluster.tokenKey,
+      'initial-users': cluster.initialUsers,
+      'pod-password': podPassword,
+    }),
+  ];
+}
+
+function inFolder(texts: Readonly<Record<string, string>>): PlannedFile[] {
+  return Object.entries(texts).map(([name, text]) => ({ path: join(SECRET_FOLDER, name), text, isSecret: !name.endsWith('.crt') }));
+}

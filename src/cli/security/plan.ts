@@ -1,0 +1,88 @@
+/** From the options of `flotilla security` to the brokers of a cluster: their addresses, their names and their directories. */
+import { join, posix, resolve } from 'node:path';
+import { isLoopback } from '../../security/address.ts';
+import type { GivenHost } from '../arguments/host-options.ts';
+import { UsageError } from '../failures.ts';
+import { kubernetesPlan } from './kubernetes-files.ts';
+import { addressOf, type ClusterPlan, type PlannedBroker, withId } from './secure-cluster.ts';
+
+export interface PlanOptions {
+  readonly hosts?: readonly GivenHost[];
+  readonly port: number;
+  readonly connect?: readonly GivenHost[];
+  readonly names?: readonly string[];
+  readonly admin: string;
+  readonly brokerDir?: string;
+  readonly dataDir?: string;
+  readonly kubernetes?: string;
+  readonly release?: string;
+}
+
+const THIS_MACHINE: readonly GivenHost[] = Array.from({ length: 3 }, () => ({ host: '127.0.0.1', port: undefined }));
+/** So many brokers keep the metadata when the cluster forms. */
+const VOTERS = 3;
+
+/** Errors: {@link UsageError} for options that make no cluster. */
+export function planCluster(directory: string, options: PlanOptions): ClusterPlan {
+  if (options.kubernetes !== undefined)
+    return kubernetesPlan({ namespace: options.kubernetes, release: options.release ?? 'flotilla' }, options);
+  if (options.release !== undefined) throw new UsageError('--release needs --kubernetes NAMESPACE.');
+  const { hosts = THIS_MACHINE, connect, names = [], admin } = options;
+  const brokers = withPorts(hosts, options.port).map((address, at) => ({ id: at + 1, ...address, names: [] }));
+  const isHere = hosts.every(({ host }) => isLoopback(host));
+  const own = new Set(hosts.map(({ host }) => host)).size < hosts.length ? '/broker-{id}' : '';
+  // A path of another machine stays as it is, also where this one is Windows.
+  const absolute = (path: string | undefined) => (path === undefined || posix.isAbsolute(path) ? path : resolve(path));
+  return checked({
+    admin,
+    brokers,
+    voters: brokers.slice(0, VOTERS).map((broker) => `${broker.id}@${addressOf(broker)}`),
+    names: [...new Set([...names, ...(connect ?? []).map(({ host }) => host)])],
+    bootstrap: (connect === undefined ? brokers : withPorts(connect, options.port)).map(addressOf),
+    brokerDirectory: absolute(options.brokerDir) ?? (isHere ? join(directory, 'broker-{id}') : `/etc/flotilla${own}`),
+    dataDirectory: absolute(options.dataDir) ?? (isHere ? join(directory, 'data-{id}') : `/var/lib/flotilla${own}`),
+  });
+}
+
+/** The plan with one more broker. Without a port, it gets the first broker's, or the next free one on its host. Errors: {@link UsageError}. */
+export function withBroker<Plan extends ClusterPlan>(plan: Plan, id: number, given: GivenHost): Plan {
+  const address = withPort(given, plan.brokers, plan.brokers[0]?.port ?? 0);
+  return checked({ ...plan, brokers: [...plan.brokers, { id, ...address, names: [] }] });
+}
+
+type Address = Pick<PlannedBroker, 'host' | 'port'>;
+
+function withPorts(hosts: readonly GivenHost[], firstPort: number): Address[] {
+  const addresses: Address[] = [];
+  for (const given of hosts) addresses.push(withPort(given, addresses, firstPort));
+  return addresses;
+}
+
+function withPort({ host, port }: GivenHost, taken: readonly Address[], firstPort: number): Address {
+  const onMachine = taken.filter((other) => isSameMachine(other.host, host));
+  return { host, port: port ?? Math.max(firstPort, ...onMachine.map((other) => other.port + 1)) };
+}
+
+function isSameMachine(a: string, b: string): boolean {
+  return a === b || (isLoopback(a) && isLoopback(b));
+}
+
+function checked<Plan extends ClusterPlan>(plan: Plan): Plan {
+  for (const [at, broker] of plan.brokers.entries()) {
+    if (broker.port > 65_535) throw new UsageError(`No port is left for broker ${broker.id}. Give it one, as host:port.`);
+    for (const other of plan.brokers.slice(0, at)) {
+      const problem = clash(plan, other, broker);
+      if (problem !== undefined) throw new UsageError(`Brokers ${other.id} and ${broker.id} ${problem}.`);
+    }
+  }
+  return plan;
+}
+
+function clash({ brokerDirectory, dataDirectory }: ClusterPlan, a: PlannedBroker, b: PlannedBroker): string | undefined {
+  if (addressOf(a) === addressOf(b)) return `would both be at ${addressOf(a)}. Give each its own host or port`;
+  if (isLoopback(a.host) !== isLoopback(b.host))
+    return `could not reach each other, since no other machine reaches ${isLoopback(a.host) ? a.host : b.host}. Give all brokers addresses on the network, or all on the loopback`;
+  const shared = [brokerDirectory, dataDirectory].find((path) => withId(path, a.id) === withId(path, b.id));
+  if (shared === undefined || !isSameMachine(a.host, b.host)) return undefined;
+  return `would share ${shared} on ${b.host}. Give them different hosts, or put {id} into --broker-dir and --data-dir of security init`;
+}
