@@ -1,12 +1,15 @@
 /** All APIs that are served. Clients are told of them, with their versions, by ApiVersions. */
 
+import { alterClientQuotas } from './api/alter-client-quotas.ts';
 import { alterConfigs } from './api/alter-configs.ts';
 import { alterPartitionReassignments } from './api/alter-partition-reassignments.ts';
 import { alterReplicaLogDirs } from './api/alter-replica-log-dirs.ts';
+import { alterUserScramCredentials } from './api/alter-user-scram-credentials.ts';
 import { apiVersions } from './api/api-versions.ts';
 import { consumerGroupDescribe } from './api/consumer-group-describe.ts';
 import { consumerGroupHeartbeat } from './api/consumer-group-heartbeat.ts';
 import { createAcls } from './api/create-acls.ts';
+import { createDelegationToken } from './api/create-delegation-token.ts';
 import { createPartitions } from './api/create-partitions.ts';
 import { createTopics } from './api/create-topics.ts';
 import { deleteAcls } from './api/delete-acls.ts';
@@ -14,14 +17,18 @@ import { deleteGroups } from './api/delete-groups.ts';
 import { deleteRecords } from './api/delete-records.ts';
 import { deleteTopics } from './api/delete-topics.ts';
 import { describeAcls } from './api/describe-acls.ts';
+import { describeClientQuotas } from './api/describe-client-quotas.ts';
 import { describeCluster } from './api/describe-cluster.ts';
 import { describeConfigs } from './api/describe-configs.ts';
+import { describeDelegationToken } from './api/describe-delegation-token.ts';
 import { describeGroups } from './api/describe-groups.ts';
 import { describeLogDirs } from './api/describe-log-dirs.ts';
 import { describeProducers } from './api/describe-producers.ts';
 import { describeQuorum } from './api/describe-quorum.ts';
 import { describeTopicPartitions } from './api/describe-topic-partitions.ts';
+import { describeUserScramCredentials } from './api/describe-user-scram-credentials.ts';
 import { electLeaders } from './api/elect-leaders.ts';
+import { expireDelegationToken } from './api/expire-delegation-token.ts';
 import { fetch } from './api/fetch.ts';
 import { findCoordinator } from './api/find-coordinator.ts';
 import { heartbeat } from './api/heartbeat.ts';
@@ -39,19 +46,23 @@ import { offsetDelete } from './api/offset-delete.ts';
 import { offsetFetch } from './api/offset-fetch.ts';
 import { offsetForLeaderEpoch } from './api/offset-for-leader-epoch.ts';
 import { produce } from './api/produce.ts';
+import { renewDelegationToken } from './api/renew-delegation-token.ts';
 import { syncGroup } from './api/sync-group.ts';
 import { unregisterBroker } from './api/unregister-broker.ts';
 import { updateFeatures } from './api/update-features.ts';
 import type { Api } from './api.ts';
 
 const served: readonly Api[] = [
+  alterClientQuotas,
   alterConfigs,
   alterPartitionReassignments,
   alterReplicaLogDirs,
+  alterUserScramCredentials,
   apiVersions,
   consumerGroupDescribe,
   consumerGroupHeartbeat,
   createAcls,
+  createDelegationToken,
   createPartitions,
   createTopics,
   deleteAcls,
@@ -59,14 +70,18 @@ const served: readonly Api[] = [
   deleteRecords,
   deleteTopics,
   describeAcls,
+  describeClientQuotas,
   describeCluster,
   describeConfigs,
+  describeDelegationToken,
   describeGroups,
   describeLogDirs,
   describeProducers,
   describeQuorum,
   describeTopicPartitions,
+  describeUserScramCredentials,
   electLeaders,
+  expireDelegationToken,
   fetch,
   findCoordinator,
   heartbeat,
@@ -84,6 +99,7 @@ const served: readonly Api[] = [
   offsetFetch,
   offsetForLeaderEpoch,
   produce,
+  renewDelegationToken,
   syncGroup,
   unregisterBroker,
   updateFeatures,

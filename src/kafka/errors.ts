@@ -12,9 +12,6 @@ export interface KafkaError {
   readonly cause: FlotillaError;
 }
 
-/** What whoever asks about rights is told, as by a Kafka without an authorizer. */
-export const securityDisabled = { errorCode: 54, errorMessage: 'Nobody logs in here, so nobody has rights of his own.' } as const;
-
 /** Our own codes begin here. Kafka's clients don't know them. */
 const OWN_CODES = 1_000;
 

@@ -1,7 +1,10 @@
-/** CreateAcls: refused until brokers know who asks. */
+/** CreateAcls: each ACL has a result of its own. */
+import { createAcls as create } from '../../broker/operations/security/acls.ts';
+import { orRefusal, refusalOf } from '../../broker/operations/security/change.ts';
 import { defineApi } from '../api.ts';
-import { securityDisabled } from '../errors.ts';
-import { int8, int16, int32, string } from '../wire/primitives.ts';
+import { outcomeOf } from '../errors.ts';
+import { aclCreation, aclOf, checkAuthorizer } from '../security/acls.ts';
+import { int16, int32, string } from '../wire/primitives.ts';
 import { array, from, nullable, struct } from '../wire/schema.ts';
 
 export const createAcls = defineApi({
@@ -9,20 +12,13 @@ export const createAcls = defineApi({
   name: 'CreateAcls',
   versions: [1, 3],
   flexibleSince: 2,
-  request: struct({
-    creations: array(
-      struct({
-        resourceType: int8,
-        resourceName: string,
-        resourcePatternType: int8,
-        principal: string,
-        host: string,
-        operation: int8,
-        permissionType: int8,
-      }),
-    ),
-  }),
+  request: struct({ creations: array(aclCreation) }),
   response: struct({ throttleTimeMs: from(0, int32), results: array(struct({ errorCode: int16, errorMessage: nullable(string) })) }),
-  answer: ({ creations }) => ({ results: creations.map(() => securityDisabled) }),
+  answer: async ({ creations }, call) => {
+    checkAuthorizer(call);
+    const items = creations.map((creation) => orRefusal(() => aclOf(creation)));
+    const { result } = await create(call.operations, call, { items, allOrNothing: false });
+    return { results: result.map((outcome) => outcomeOf(refusalOf(outcome))) };
+  },
   refuse: ({ errorCode, errorMessage }, { creations }) => ({ results: creations.map(() => ({ errorCode, errorMessage })) }),
 });

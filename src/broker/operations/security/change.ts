@@ -100,6 +100,11 @@ export function orRefusal<T>(work: () => T): T | FlotillaError {
   }
 }
 
+/** Undefined: the item was carried out. */
+export function refusalOf(outcome: Outcomes[number] | undefined): FlotillaError | undefined {
+  return outcome instanceof FlotillaError ? outcome : undefined;
+}
+
 /** The keys that more than one item of a batch has. */
 export function doubledKeys<Item>(items: Batch<Item>['items'], keyOf: (item: Item) => string): ReadonlySet<string> {
   const seen = new Set<string>();

@@ -1,4 +1,5 @@
 /** Lists and changes the users whose passwords the cluster keeps. */
+import { copyOf } from '../../../base/bytes.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { quoted } from '../../../base/shown.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
@@ -59,7 +60,8 @@ function credentialRecord({ cryptography }: SecurityContext, user: string, passw
       'UNACCEPTABLE_CREDENTIAL',
       `A salted password of ${mechanism} has ${bytes} bytes, not ${saltedPassword.length}.`,
     );
-  return { type: 'setCredential', user, credential: credentialOf(cryptography, password) };
+  // The salt is a view of the request, which holds the salted password too.
+  return { type: 'setCredential', user, credential: credentialOf(cryptography, { ...password, salt: copyOf(password.salt) }) };
 }
 
 function checkPresent({ name, set, remove }: UserChange, { users }: SecurityImage): void {

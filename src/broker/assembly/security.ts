@@ -1,0 +1,18 @@
+/** What keeps the cluster's users, ACLs, quotas and delegation tokens. */
+import type { SecurityContext } from '../operations/security/change.ts';
+import { InitialUsers } from '../operations/security/initial-users.ts';
+import { TokenSweeper } from '../operations/security/token-sweeper.ts';
+import type { Ground } from './ground.ts';
+import type { Held } from './partitions.ts';
+import type { Quorum } from './quorum.ts';
+
+export interface SecurityRoom {
+  readonly context: SecurityContext;
+  readonly initialUsers: InitialUsers;
+  readonly tokenSweeper: TokenSweeper;
+}
+
+export function keepSecurity({ options }: Ground, { broker, clock }: Held, { controller, local, hint }: Quorum): SecurityRoom {
+  const context = { broker, controller, local, hint, cryptography: options.cryptography };
+  return { context, initialUsers: new InitialUsers(context), tokenSweeper: new TokenSweeper(context, clock) };
+}

@@ -1,0 +1,61 @@
+/** DescribeClientQuotas: the quotas of the entities that a filter selects (KIP-546). */
+import { FlotillaError } from '../../base/errors.ts';
+import { listQuotas } from '../../broker/operations/security/quotas.ts';
+import { plainAddress } from '../../security/address.ts';
+import type { QuotaEntity } from '../../security/quota.ts';
+import { defineApi } from '../api.ts';
+import { outcomeOf } from '../errors.ts';
+import { entityFields, partOf, quotaEntity } from '../security/quotas.ts';
+import type { Read } from '../wire/codec.ts';
+import { boolean, float64, int8, int16, int32, string } from '../wire/primitives.ts';
+import { array, from, nullable, struct } from '../wire/schema.ts';
+
+/** A component selects one name, the default, or every entity that has its type. */
+const [EXACT, DEFAULT, SPECIFIED] = [0, 1, 2];
+
+const request = struct({ components: array(struct({ entityType: string, matchType: int8, match: nullable(string) })), strict: boolean });
+
+export const describeClientQuotas = defineApi({
+  key: 48,
+  name: 'DescribeClientQuotas',
+  versions: [0, 1],
+  flexibleSince: 1,
+  request,
+  response: struct({
+    throttleTimeMs: from(0, int32),
+    errorCode: int16,
+    errorMessage: nullable(string),
+    entries: nullable(array(struct({ entity: quotaEntity, values: array(struct({ key: string, value: float64 })) }))),
+  }),
+  answer: (filter, { operations, caller }) => {
+    const quotas = listQuotas(operations.broker, caller);
+    const selects = selectorOf(filter);
+    const entries = quotas
+      .filter(({ entity }) => selects(entity))
+      .map(({ entity, values }) => ({
+        entity: entityFields(entity),
+        values: Object.entries(values).map(([key, value]) => ({ key, value })),
+      }));
+    return { ...outcomeOf(undefined), entries };
+  },
+  refuse: ({ errorCode, errorMessage }) => ({ errorCode, errorMessage, entries: null }),
+});
+
+/** Errors: INVALID_REQUEST; UNSUPPORTED_VERSION for a type of entity that there is not, as in Kafka. */
+function selectorOf({ components, strict }: Read<typeof request>): (entity: QuotaEntity) => boolean {
+  const refuse = (why: string) => new FlotillaError('INVALID_REQUEST', `The filter is not valid: ${why}.`);
+  /** Undefined: any name, or the default. */
+  const wanted = new Map<keyof QuotaEntity, string | null | undefined>();
+  for (const { entityType, matchType, match } of components) {
+    const part = partOf(entityType, entityType === '' ? 'INVALID_REQUEST' : 'UNSUPPORTED_VERSION');
+    if (wanted.has(part)) throw refuse(`it has ${entityType} twice`);
+    if (![EXACT, DEFAULT, SPECIFIED].includes(matchType)) throw refuse(`${matchType} is no match type`);
+    if ((matchType === EXACT) !== (match !== null)) throw refuse('an exact match needs a name, and the others take none');
+    const name = part === 'ip' && match !== null ? plainAddress(match) : match;
+    wanted.set(part, matchType === SPECIFIED ? undefined : name);
+  }
+  if (wanted.has('ip') && wanted.size > 1) throw refuse('an address does not go with a user or a client id');
+  return (entity) =>
+    [...wanted].every(([part, name]) => (name === undefined ? entity[part] !== undefined : entity[part] === name)) &&
+    (!strict || entityFields(entity).length === wanted.size);
+}

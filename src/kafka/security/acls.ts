@@ -1,0 +1,95 @@
+/** ACLs and their filters, as Kafka's messages have them. */
+import { FlotillaError } from '../../base/errors.ts';
+import type { Acl, AclFilter } from '../../security/acl.ts';
+import { kafkaNumbers, type Numbering } from '../../security/kafka-numbers.ts';
+import type { KafkaCall } from '../api.ts';
+import type { Read } from '../wire/codec.ts';
+import { int8, string } from '../wire/primitives.ts';
+import { nullable, struct } from '../wire/schema.ts';
+
+/** In a filter, for any of its numbers. */
+const ANY = 1;
+/** In a filter, for the pattern type. */
+const MATCH = 2;
+
+export const aclFilter = struct({
+  resourceTypeFilter: int8,
+  resourceNameFilter: nullable(string),
+  patternTypeFilter: int8,
+  principalFilter: nullable(string),
+  hostFilter: nullable(string),
+  operation: int8,
+  permissionType: int8,
+});
+
+export const aclCreation = struct({
+  resourceType: int8,
+  resourceName: string,
+  resourcePatternType: int8,
+  principal: string,
+  host: string,
+  operation: int8,
+  permissionType: int8,
+});
+
+/** Errors: SECURITY_DISABLED, as from a Kafka without an authorizer. Tools take that answer to mean that no ACL protects anything. */
+export function checkAuthorizer({ operations }: KafkaCall): void {
+  if (operations.broker.rights.isEnforced) return;
+  const advice = 'Set authorizer.class.name=StandardAuthorizer; flotilla acl prepares ACLs before that.';
+  throw new FlotillaError('SECURITY_DISABLED', `No authorizer is configured on this broker. ${advice}`);
+}
+
+/** Errors: INVALID_REQUEST. */
+export function aclOf(creation: Read<typeof aclCreation>): Acl {
+  return {
+    resourceType: nameOf(kafkaNumbers.resourceType, creation.resourceType),
+    resourceName: creation.resourceName,
+    patternType: nameOf(kafkaNumbers.patternType, creation.resourcePatternType),
+    principal: creation.principal,
+    host: creation.host,
+    operation: nameOf(kafkaNumbers.operation, creation.operation),
+    permission: nameOf(kafkaNumbers.permission, creation.permissionType),
+  };
+}
+
+/** Errors: INVALID_REQUEST. */
+export function filterOf(filter: Read<typeof aclFilter>): AclFilter {
+  const anyOr = <Name>(numbering: Numbering<Name>, number: number) => (number === ANY ? undefined : nameOf(numbering, number));
+  return {
+    resourceType: anyOr(kafkaNumbers.resourceType, filter.resourceTypeFilter),
+    resourceName: filter.resourceNameFilter ?? undefined,
+    patternType: filter.patternTypeFilter === MATCH ? 'match' : anyOr(kafkaNumbers.patternType, filter.patternTypeFilter),
+    principal: filter.principalFilter ?? undefined,
+    host: filter.hostFilter ?? undefined,
+    operation: anyOr(kafkaNumbers.operation, filter.operation),
+    permission: anyOr(kafkaNumbers.permission, filter.permissionType),
+  };
+}
+
+/** The fields that say which resources an ACL is for. */
+export function patternFields({ resourceType, resourceName, patternType }: Acl) {
+  return {
+    resourceType: kafkaNumbers.resourceType.numberOf(resourceType),
+    resourceName,
+    patternType: kafkaNumbers.patternType.numberOf(patternType),
+  };
+}
+
+/** The fields that say who may do what. */
+export function entryFields({ principal, host, operation, permission }: Acl) {
+  return {
+    principal,
+    host,
+    operation: kafkaNumbers.operation.numberOf(operation),
+    permissionType: kafkaNumbers.permission.numberOf(permission),
+  };
+}
+
+function nameOf<Name>(numbering: Numbering<Name>, number: number): Name {
+  const name = numbering.nameOf(number);
+  if (name !== undefined) return name;
+  throw new FlotillaError(
+    'INVALID_REQUEST',
+    `Number ${number} is no ${numbering.what} of an ACL. Name one of ${numbering.names.join(', ')}.`,
+  );
+}

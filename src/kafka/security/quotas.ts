@@ -1,0 +1,33 @@
+/** Whom a quota is for, as Kafka's messages have it. */
+import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
+import { quoted } from '../../base/shown.ts';
+import type { QuotaEntity } from '../../security/quota.ts';
+import type { Read } from '../wire/codec.ts';
+import { string } from '../wire/primitives.ts';
+import { array, nullable, struct } from '../wire/schema.ts';
+
+export const quotaEntity = array(struct({ entityType: string, entityName: nullable(string) }));
+
+const parts: ReadonlyMap<string, keyof QuotaEntity> = new Map([
+  ['user', 'user'],
+  ['client-id', 'clientId'],
+  ['ip', 'ip'],
+]);
+
+/** `code`: of the error for a type that there is not. */
+export function partOf(entityType: string, code: ErrorCode): keyof QuotaEntity {
+  const part = parts.get(entityType);
+  if (part === undefined) throw new FlotillaError(code, `${quoted(entityType)} is no entity type. Write user, client-id or ip.`);
+  return part;
+}
+
+/** Errors: INVALID_REQUEST. */
+export function entityOf(fields: Read<typeof quotaEntity>): QuotaEntity {
+  const named = new Map(fields.map(({ entityType, entityName }) => [partOf(entityType, 'INVALID_REQUEST'), entityName]));
+  if (named.size < fields.length) throw new FlotillaError('INVALID_REQUEST', 'An entity has a type twice. Name each type once.');
+  return Object.fromEntries(named);
+}
+
+export function entityFields(entity: QuotaEntity): Read<typeof quotaEntity> {
+  return [...parts].flatMap(([entityType, part]) => (entity[part] === undefined ? [] : [{ entityType, entityName: entity[part] }]));
+}
