@@ -19,10 +19,9 @@ import type { ProcessLogger } from '../platform/logger.ts';
 import { threadedCryptography } from '../platform/password-thread.ts';
 import { openPorts } from '../port/port.ts';
 import { CompressionTable } from '../record/compression.ts';
-import { grpcConnect } from '../rpc/grpc-channel.ts';
+import { brokerDials } from '../rpc/broker-dials.ts';
 import { GrpcProtocol } from '../rpc/grpc-server.ts';
 import { RpcPeerTransport } from '../rpc/peer-transport.ts';
-import { singleStreamConnect } from '../rpc/single-stream/channel.ts';
 import { SingleStreamProtocol } from '../rpc/single-stream/protocol.ts';
 
 /** `probes`: what the broker's listeners answer over HTTP. Default: its own. */
@@ -34,6 +33,8 @@ export async function composeBroker(
 ): Promise<Broker> {
   const limit = openFileLimit();
   const { file } = config.security.audit;
+  const hasTls = [...config.security.listeners.values()].some((listener) => listener.tls !== undefined);
+  const tls = hasTls ? await (await import('./broker-tls.ts')).BrokerTls.open(config.security, log) : undefined;
   const broker = await startBroker({
     config,
     log,
@@ -43,22 +44,22 @@ export async function composeBroker(
     environment: nodeEnvironment,
     disk: new NodeDisk(limit),
     openStateStore: async (path) => (await import('../platform/state-store.ts')).openLevelStore(path),
-    connect: grpcConnect,
-    // Each lane has a connection of its own, so that heartbeats don't wait behind appends.
-    connectLane: singleStreamConnect,
+    ...brokerDials((listener) => tls?.calling(listener), log),
     createTransport: (options) => new RpcPeerTransport(options),
     serve: ({ listeners, service, operations }) =>
       openPorts({
         listeners,
         log,
         openFileLimit: limit,
+        tls: ({ name }) => tls?.serving(name),
         protocols: ({ name }) => [
           new SingleStreamProtocol({ listener: name, service, log }),
           new GrpcProtocol({ listener: name, service, log }),
           new KafkaProtocol({ listener: name, operations, log }),
           new HttpProtocol({ routes: probes.routes, names: namesOf(config), log }),
         ],
-      }),
+      }).then((ports) => tls?.watchedWhileOpen(ports) ?? ports),
+    certificates: tls && (() => tls.certificates()),
     crc32,
     crc32c: nativeCrc32c,
     compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]),

@@ -1,8 +1,9 @@
 /** HTTP/1.1 as one of the protocols of a port. */
 import type { Socket } from 'node:net';
 import type { Logger } from '../base/environment.ts';
-import { messageOf } from '../base/errors.ts';
+import { type FlotillaError, messageOf } from '../base/errors.ts';
 import { beginsWith, type Protocol } from '../port/protocol.ts';
+import { refuseInHttp } from '../port/refusal.ts';
 import type { HttpConnections } from './connections.ts';
 import type { HttpRoutes } from './routes.ts';
 
@@ -44,6 +45,10 @@ export class HttpProtocol implements Protocol {
         socket.destroy();
       },
     );
+  }
+
+  refuse(socket: Socket, error: FlotillaError): void {
+    refuseInHttp(socket, error.message);
   }
 
   async close(): Promise<void> {

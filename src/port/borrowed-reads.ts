@@ -6,6 +6,7 @@
  * does it differently, ordinary `data` events take its place.
  */
 import type { Socket } from 'node:net';
+import { isEncrypted } from './tls.ts';
 
 const SHARED_BYTES = 1 << 20;
 let shared: Buffer | undefined;
@@ -15,12 +16,24 @@ interface Internals {
   [field: symbol]: unknown;
 }
 
-/** Passes all bytes of a connected socket to `read`, starting with those that were put back. `read` must copy what it keeps. */
+/** Passes all bytes of a connected socket to `read`, starting with those that were put back. `read` must copy what it keeps. It gets nothing while the socket is paused. */
 export function borrowReads(socket: Socket, read: (bytes: Buffer) => void): void {
   const first: Buffer | null = socket.read();
-  if (!useSharedBuffer(socket, read)) socket.on('data', read);
+  if (!useSharedBuffer(socket, isEncrypted(socket) ? heldWhilePaused(socket, read) : read)) socket.on('data', read);
   socket.resume();
   if (first !== null) read(first);
+}
+
+/** A paused TLS socket reads no more from the network, but still hands over the records that it has read already. */
+function heldWhilePaused(socket: Socket, read: (bytes: Buffer) => void): (bytes: Buffer) => void {
+  const held: Buffer[] = [];
+  socket.on('resume', () => {
+    while (held.length > 0 && !socket.isPaused()) read(held.shift() as Buffer);
+  });
+  return (bytes) => {
+    if (held.length > 0 || socket.isPaused()) held.push(Buffer.from(bytes));
+    else read(bytes);
+  };
 }
 
 function useSharedBuffer(socket: Socket, read: (bytes: Buffer) => void): boolean {

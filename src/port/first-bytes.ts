@@ -5,9 +5,9 @@ import type { Protocol } from './protocol.ts';
 /** What a connection has to say what it speaks. */
 const FIRST_WORD_MS = 4_000;
 
-export interface Greeted {
+export interface Greeted<P> {
   /** It speaks this. */
-  readonly spoken: (protocol: Protocol) => void;
+  readonly spoken: (protocol: P) => void;
   /** It speaks none of the protocols. */
   readonly foreign: (first: Buffer) => void;
   /** Its time is over. */
@@ -15,7 +15,11 @@ export interface Greeted {
 }
 
 /** Calls one of `greeted` once, or nothing where the connection ends before. */
-export function readFirstBytes(socket: Socket, protocols: readonly Protocol[], { spoken, foreign, silent }: Greeted): void {
+export function readFirstBytes<P extends Pick<Protocol, 'recognizes'>>(
+  socket: Socket,
+  protocols: readonly P[],
+  { spoken, foreign, silent }: Greeted<P>,
+): void {
   let first: Buffer = Buffer.alloc(0);
   const giveUp = (): void => {
     done();
@@ -48,4 +52,5 @@ export function readFirstBytes(socket: Socket, protocols: readonly Protocol[], {
   };
   socket.on('data', read);
   socket.once('close', done);
+  socket.resume();
 }

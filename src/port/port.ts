@@ -2,9 +2,10 @@
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import type { Logger } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
-import { readFirstBytes } from './first-bytes.ts';
+import { plainAddress } from '../security/address.ts';
+import type { ServerTls } from './handshake.ts';
 import type { Protocol } from './protocol.ts';
-import { Strangers } from './strangers.ts';
+import { Reception } from './reception.ts';
 
 export interface Listener {
   readonly name: string;
@@ -17,6 +18,13 @@ export interface PortsOptions {
   readonly listeners: readonly Listener[];
   /** What a listener speaks: who recognizes a connection first takes it. */
   readonly protocols: (listener: Listener) => readonly Protocol[];
+  /** The TLS of a listener. Undefined: it has none. */
+  readonly tls?: ((listener: Listener) => ServerTls | undefined) | undefined;
+  /**
+   * Asked once for each new connection, with its IP address: for how many milliseconds (30 s at most) nothing is read from it. A connection
+   * that would have to wait is closed at once if a tenth of the listener's connections wait already.
+   */
+  readonly admit?: ((host: string) => number) | undefined;
   readonly log: Logger;
   /** How many files and sockets the process may have open: a quarter is for connections. Default: no limit but 10,000 connections a listener. */
   readonly openFileLimit?: number | undefined;
@@ -36,15 +44,19 @@ const MAX_CONNECTIONS = 10_000;
 const LINGER_MS = 250;
 /** Of what the process may have open. The rest is for segments, the write-ahead log and the state: a broker that can't open those must end. */
 const CONNECTIONS_SHARE = 0.25;
+/** Of a listener's connections, so that those that are held back leave room for the others. */
+const HELD_SHARE = 0.1;
+const MAX_HOLD_MS = 30_000;
 
 /** @throws FlotillaError LISTENER when a port can't be had; nothing listens then. */
-export async function openPorts({ listeners, protocols, log, openFileLimit = Number.POSITIVE_INFINITY }: PortsOptions): Promise<Ports> {
+export async function openPorts(options: PortsOptions): Promise<Ports> {
+  const { listeners, openFileLimit = Number.POSITIVE_INFINITY } = options;
   const maxConnections = Math.min(MAX_CONNECTIONS, Math.floor((openFileLimit * CONNECTIONS_SHARE) / listeners.length));
   const open: Port[] = [];
   const addresses = new Map<string, string>();
   try {
     for (const listener of listeners) {
-      const port = new Port(listener, protocols(listener), log, maxConnections);
+      const port = new Port(listener, options, maxConnections);
       open.push(port);
       addresses.set(listener.name, await port.listen());
     }
@@ -69,17 +81,20 @@ class Port {
   readonly #protocols: readonly Protocol[];
   readonly #log: Logger;
   readonly #server: Server;
-  readonly #strangers: Strangers;
+  readonly #reception: Reception;
+  readonly #admit: PortsOptions['admit'];
   readonly #sockets = new Set<Socket>();
-  /** Those that have not said yet what they speak. */
+  /** Those that no protocol has taken. */
   readonly #new = new Set<Socket>();
+  readonly #held = new Set<Socket>();
 
-  constructor(listener: Listener, protocols: readonly Protocol[], log: Logger, maxConnections: number) {
+  constructor(listener: Listener, { protocols, tls, admit, log }: PortsOptions, maxConnections: number) {
     this.#listener = listener;
-    this.#protocols = protocols;
+    this.#protocols = protocols(listener);
     this.#log = log;
-    this.#strangers = new Strangers(log, listener.name);
-    this.#server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
+    this.#admit = admit;
+    this.#reception = new Reception({ listener: listener.name, protocols: this.#protocols, tls: tls?.(listener), log });
+    this.#server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) => this.#accept(socket));
     this.#server.maxConnections = maxConnections;
   }
 
@@ -123,29 +138,36 @@ class Port {
   }
 
   #accept(socket: Socket): void {
-    const listener = this.#listener.name;
-    const { remoteAddress, remotePort } = socket;
-    const from = `${remoteAddress}:${remotePort}`;
     this.#sockets.add(socket);
     this.#new.add(socket);
     socket.on('close', () => {
       this.#sockets.delete(socket);
       this.#new.delete(socket);
     });
-    socket.on('error', (error) => this.#log.debug('connection-error', { listener, error: error.message }));
-    readFirstBytes(socket, this.#protocols, {
-      spoken: (protocol) => {
-        this.#new.delete(socket);
-        protocol.take(socket);
+    socket.on('error', (error) => this.#log.debug('connection-error', { listener: this.#listener.name, error: error.message }));
+    const receive = (): void => this.#reception.receive(socket, () => this.#new.delete(socket));
+    const holdMs = this.#admit?.(plainAddress(socket.remoteAddress ?? '')) ?? 0;
+    if (holdMs > 0) this.#hold(socket, holdMs, receive);
+    else receive();
+  }
+
+  #hold(socket: Socket, holdMs: number, then: () => void): void {
+    if (this.#held.size >= Math.ceil(this.#server.maxConnections * HELD_SHARE)) {
+      this.#log.debug('connection-dropped', { listener: this.#listener.name, from: `${socket.remoteAddress}:${socket.remotePort}` });
+      socket.destroy();
+      return;
+    }
+    const timer = setTimeout(
+      () => {
+        this.#held.delete(socket);
+        then();
       },
-      foreign: (first) => {
-        this.#strangers.turnedAway(first, from);
-        socket.destroy();
-      },
-      silent: () => {
-        this.#log.debug('connection-silent', { listener, from });
-        socket.destroy();
-      },
+      Math.min(holdMs, MAX_HOLD_MS),
+    );
+    this.#held.add(socket);
+    socket.once('close', () => {
+      clearTimeout(timer);
+      this.#held.delete(socket);
     });
   }
 }

@@ -27,9 +27,9 @@ export class Strangers {
   }
 
   /** `from`: where it came from, as host:port. */
-  turnedAway(first: Buffer, from: string): void {
+  turnedAway(first: Buffer, from: string, why?: string): void {
     const seems = kindOf(first);
     const begins = quoted(first.toString('latin1', 0, SHOWN_BYTES));
-    this.#log.warn('connection-refused', seems, { listener: this.#listener, from, seems, begins });
+    this.#log.warn('connection-refused', seems, { listener: this.#listener, from, seems, begins, ...(why !== undefined && { why }) });
   }
 }

@@ -48,23 +48,23 @@ export function startTls(socket: Socket, address: string, { servername, ...optio
 
 const UNTRUSTED = /^(?:UNABLE_TO_(?:GET_ISSUER|VERIFY_LEAF)|(?:DEPTH_ZERO_)?SELF_SIGNED|CERT_(?:UNTRUSTED|SIGNATURE_FAILURE))/;
 const CAUSES: readonly (readonly [code: RegExp, cause: string])[] = [
-  [UNTRUSTED, 'its certificate is signed by an unknown authority. Trust that authority: set ca, or ssl.truststore.location on a broker.'],
-  [/^CERT_HAS_EXPIRED/, "its certificate has expired. Renew it, or correct this machine's clock."],
-  [/^CERT_NOT_YET_VALID/, "its certificate is not valid yet. Correct this machine's clock, or wait."],
-  [/^INVALID_PURPOSE/, 'its certificate is not meant for servers. Issue one with the extended key usage serverAuth.'],
-  [/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/, 'it does not speak TLS on this port. Turn TLS off, or use the port of a TLS listener.'],
-  [/ALERT_CERTIFICATE_REQUIRED/, 'it requires a client certificate. Set cert and key.'],
+  [UNTRUSTED, 'Its certificate is signed by an unknown authority. Trust that authority: set ca, or ssl.truststore.location on a broker.'],
+  [/^CERT_HAS_EXPIRED/, "Its certificate has expired. Renew it, or correct this machine's clock."],
+  [/^CERT_NOT_YET_VALID/, "Its certificate is not valid yet. Correct this machine's clock, or wait."],
+  [/^INVALID_PURPOSE/, 'Its certificate is not meant for servers. Issue one with the extended key usage serverAuth.'],
+  [/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/, 'It does not speak TLS on this port. Turn TLS off, or use the port of a TLS listener.'],
+  [/ALERT_CERTIFICATE_REQUIRED/, 'It requires a client certificate. Set cert and key.'],
   [
     /ALERT_(?:BAD_CERTIFICATE|UNKNOWN_CA|CERTIFICATE_|UNSUPPORTED_CERTIFICATE|ACCESS_DENIED)/,
-    'it refuses the client certificate. Use a valid one from an authority that it trusts.',
+    'It refuses the client certificate. Use a valid one from an authority that it trusts.',
   ],
   [
     /ALERT_PROTOCOL_VERSION|UNSUPPORTED_PROTOCOL/,
-    'the two sides have no version of TLS in common. Check ssl.enabled.protocols on the broker.',
+    'The two sides have no version of TLS in common. Check ssl.enabled.protocols on the broker.',
   ],
   [
     /ALERT_HANDSHAKE_FAILURE/,
-    'it requires a client certificate, or the two sides have no cipher suite in common. Set cert and key, or check ssl.cipher.suites.',
+    'It requires a client certificate, or the two sides have no cipher suite in common. Set cert and key, or check ssl.cipher.suites.',
   ],
 ];
 
@@ -72,14 +72,18 @@ const CAUSES: readonly (readonly [code: RegExp, cause: string])[] = [
 export function handshakeFailure(socket: TLSSocket, error: NodeJS.ErrnoException, address: string): FlotillaError | undefined {
   // An alert that arrives during a write has the code EPROTO, and its name only in the message.
   const code = error.code === 'EPROTO' ? error.message.toUpperCase().replaceAll(' ', '_') : String(error.code);
-  const failure = (cause: string) => new FlotillaError('SSL_HANDSHAKE_FAILED', `TLS with ${address} failed: ${cause}`, { cause: error });
+  const failure = (cause: string) => handshakeError(address, cause, { cause: error });
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     const names = (error as { cert?: { subjectaltname?: string } }).cert?.subjectaltname ?? 'no alternative names';
-    return failure(`its certificate is for another host (it has ${names}). Connect by one of its names, or add this host to it.`);
+    return failure(`Its certificate is for another host (it has ${names}). Connect by one of its names, or add this host to it.`);
   }
   const cause = CAUSES.find(([pattern]) => pattern.test(code))?.[1];
   if (cause !== undefined) return failure(cause);
   // With `rejectUnauthorized: false` a socket keeps its `authorizationError`, and may break later for any other reason.
   const isRefusal = String(socket.authorizationError) === (error.code ?? error.message);
-  return isRefusal ? failure(`its certificate is refused: ${error.message}`) : undefined;
+  return isRefusal ? failure(`Its certificate is refused: ${error.message}`) : undefined;
+}
+
+export function handshakeError(address: string, why: string, options?: ErrorOptions): FlotillaError {
+  return new FlotillaError('SSL_HANDSHAKE_FAILED', `TLS with ${address} failed. ${why}`, options);
 }

@@ -3,7 +3,7 @@ import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import type { DescMethod, Message, MessageShape } from '@bufbuild/protobuf';
 import { Client, type ClientDuplexStream, connectivityState, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { FlotillaError } from '../base/errors.ts';
-import { type Dialing, dialingWith, handshakeFailure, startTls } from './client-tls.ts';
+import { type Dialing, dialingWith, handshakeError, handshakeFailure, startTls } from './client-tls.ts';
 import { codecFor, FLOW_CONTROL_WINDOW_BYTES, MAX_MESSAGE_BYTES } from './grpc-codec.ts';
 import { crashOnInvariant, fromServiceError } from './grpc-errors.ts';
 import { FirstWord } from './grpc-first-word.ts';
@@ -93,8 +93,9 @@ export class GrpcChannel implements RpcChannel {
     const told = fromServiceError(ended, this.address);
     const failed = this.failedHandshake;
     const isExplained = failed !== undefined && told.code === 'NETWORK_EXCEPTION' && performance.now() - failed.atMs < HANDSHAKE_FAILURE_MS;
-    const error = isExplained ? failed.error : told;
-    return error.code === 'SSL_HANDSHAKE_FAILED' ? (this.dialing.handshakeFailed?.(error) ?? error) : error;
+    const refusal = told.code === 'SSL_HANDSHAKE_FAILED' ? handshakeError(this.address, told.message) : undefined;
+    const error = isExplained ? failed.error : refusal;
+    return error === undefined ? told : (this.dialing.handshakeFailed?.(error) ?? error);
   }
 
   /**

@@ -3,11 +3,12 @@ import type { Socket } from 'node:net';
 import type { Message } from '@bufbuild/protobuf';
 import { type handleBidiStreamingCall, type handleUnaryCall, Server, ServerCredentials } from '@grpc/grpc-js';
 import type { Logger } from '../base/environment.ts';
-import { messageOf } from '../base/errors.ts';
+import { type FlotillaError, messageOf } from '../base/errors.ts';
 import { beginsWith, type Protocol } from '../port/protocol.ts';
 import { CallCertificates } from './grpc-certificates.ts';
 import { codecFor, FLOW_CONTROL_WINDOW_BYTES, MAX_MESSAGE_BYTES } from './grpc-codec.ts';
 import { crashOnInvariant, logFailedCall, toServiceError } from './grpc-errors.ts';
+import { refuseCalls } from './grpc-refusal.ts';
 import { ServerStream } from './grpc-server-stream.ts';
 import type { CallContext, RpcService, StreamHandler, UnaryHandler } from './types.ts';
 
@@ -59,6 +60,10 @@ export class GrpcProtocol implements Protocol {
   take(socket: Socket): void {
     this.certificates.add(socket);
     this.connections.injectConnection(socket);
+  }
+
+  refuse(socket: Socket, error: FlotillaError): void {
+    refuseCalls(socket, error);
   }
 
   /** Ends all streams, and lets calls finish. */

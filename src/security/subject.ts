@@ -1,11 +1,5 @@
 /** The subject of a certificate as Java's `X500Principal.getName()` writes it (RFC 2253), so that Kafka's ACLs and mapping rules fit. */
-
-interface Element {
-  readonly tag: number;
-  readonly content: Uint8Array;
-  /** With its tag and length. */
-  readonly whole: Uint8Array;
-}
+import { childAt, childrenOf, type DerElement, oidOf, readDer } from '../base/der.ts';
 
 const KEYWORDS: Readonly<Record<string, string>> = {
   '2.5.4.3': 'CN',
@@ -25,10 +19,9 @@ const SUBJECT_AT = 4;
 /** `der`: a whole certificate. Undefined: the bytes are not DER, or the subject is empty. */
 export function subjectOf(der: Uint8Array): string | undefined {
   try {
-    const fields = elementsOf(first(first(der).content).content);
-    const name = fields[SUBJECT_AT + (fields[0]?.tag === Tag.version ? 1 : 0)];
-    const parts = name === undefined ? [] : elementsOf(name.content);
-    const written = parts.map(({ content }) => elementsOf(content).map(attribute).join('+'));
+    const fields = childAt(readDer(der), 0);
+    const name = childAt(fields, SUBJECT_AT + (childAt(fields, 0).tag === Tag.version ? 1 : 0));
+    const written = childrenOf(name).map((part) => childrenOf(part).map(attribute).join('+'));
     return written.reverse().join(',') || undefined;
   } catch (error) {
     if (error instanceof RangeError) return undefined;
@@ -36,10 +29,9 @@ export function subjectOf(der: Uint8Array): string | undefined {
   }
 }
 
-function attribute({ content }: Element): string {
-  const type = first(content);
-  const value = first(content.subarray(type.whole.length));
-  const oid = oidOf(type.content);
+function attribute(pair: DerElement): string {
+  const oid = oidOf(childAt(pair, 0));
+  const value = childAt(pair, 1);
   const keyword = KEYWORDS[oid];
   const text = keyword === undefined ? undefined : textOf(value);
   if (text !== undefined) return `${keyword}=${escaped(text)}`;
@@ -47,7 +39,7 @@ function attribute({ content }: Element): string {
 }
 
 /** Java 17 reads all of these as UTF-8, which gives different subjects the same name. Here each type is read in its own encoding. */
-function textOf({ tag, content }: Element): string | undefined {
+function textOf({ tag, content }: DerElement): string | undefined {
   if (tag === Tag.bmp) return decoded(content, 'utf-16be');
   if (tag === Tag.teletex) return decoded(content, 'utf-8') ?? Array.from(content, (byte) => String.fromCharCode(byte)).join('');
   return tag === Tag.utf8 || tag === Tag.printable || tag === Tag.ia5 || tag === Tag.general ? decoded(content, 'utf-8') : undefined;
@@ -66,37 +58,4 @@ function escaped(text: string): string {
     .replaceAll(/[,=+<>#;"\\]/g, '\\$&')
     .replaceAll('\0', '\\00')
     .replaceAll(/^[ \r]+|[ \r]+$/g, (blanks) => blanks.replaceAll(/[ \r]/g, '\\$&'));
-}
-
-function oidOf(bytes: Uint8Array): string {
-  const arcs: bigint[] = [];
-  let arc = 0n;
-  for (const byte of bytes) {
-    arc = (arc << 7n) | BigInt(byte & 0x7f);
-    if (byte >= 0x80) continue;
-    arcs.push(arc);
-    arc = 0n;
-  }
-  const [joined = 0n, ...rest] = arcs;
-  const top = joined < 80n ? joined / 40n : 2n;
-  return [top, joined - top * 40n, ...rest].join('.');
-}
-
-function elementsOf(bytes: Uint8Array): Element[] {
-  const elements: Element[] = [];
-  for (let at = 0; at < bytes.length; ) {
-    const element = first(bytes.subarray(at));
-    elements.push(element);
-    at += element.whole.length;
-  }
-  return elements;
-}
-
-function first(bytes: Uint8Array): Element {
-  const [tag = 0, short = 0] = bytes;
-  const start = short < 0x80 ? 2 : 2 + short - 0x80;
-  const end = start + (short < 0x80 ? short : bytes.subarray(2, start).reduce((length, byte) => length * 256 + byte, 0));
-  // 0x80 is BER's "length unknown".
-  if (short === 0x80 || end > bytes.length) throw new RangeError('not DER');
-  return { tag, content: bytes.subarray(start, end), whole: bytes.subarray(0, end) };
 }

@@ -46,10 +46,11 @@ describe('the first bytes of a connection', () => {
   ])('that nobody knows end it, with a line in the log: %j', async (said, seems, begins) => {
     const caller = new Caller(port, said);
     const { localPort } = await new Promise<Socket>((resolve) => caller.socket.once('connect', () => resolve(caller.socket)));
-    expect(await caller.closed).toBe('');
+    const why = seems === 'TLS' ? { why: expect.stringContaining('This port has no TLS') } : {};
+    expect(await caller.closed).toMatch(seems === 'TLS' ? /^HTTP\/1.1 400 .*has no TLS/s : /^$/);
     const told = log.lines.filter(([event]) => event === 'connection-refused');
     expect(told).toEqual([
-      ['connection-refused', { listener: 'MIXED', from: `127.0.0.1:${localPort}`, seems, begins: expect.stringContaining(begins) }],
+      ['connection-refused', { listener: 'MIXED', from: `127.0.0.1:${localPort}`, seems, begins: expect.stringContaining(begins), ...why }],
     ]);
   });
 });

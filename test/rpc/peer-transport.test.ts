@@ -6,7 +6,7 @@ import type { Ports } from '../../src/port/port.ts';
 import type { Lane, Peer, PeerIdentity, PeerReceiver } from '../../src/raft/types.ts';
 import { MAX_BUFFERED_BYTES } from '../../src/rpc/peer-lane.ts';
 import { RpcPeerTransport } from '../../src/rpc/peer-transport.ts';
-import { singleStreamConnect } from '../../src/rpc/single-stream/channel.ts';
+import { singleStreamChannel } from '../../src/rpc/single-stream/channel.ts';
 import { serveGrpc, serviceOf } from './loopback.ts';
 
 /** Those that wait. */
@@ -76,7 +76,7 @@ class Broker {
   constructor(brokerId: BrokerId, identity: Partial<PeerIdentity> = {}) {
     this.identity = { clusterId: CLUSTER, brokerId, directoryId: directoryOf(brokerId), incarnation: 2 ** 40 + brokerId, ...identity };
     const log: Logger = { ...silentLogger, warn: (event, fields) => this.host.say(`${event} ${String(fields?.['code'] ?? '')}`.trim()) };
-    this.transport = new RpcPeerTransport({ identity: this.identity, connect: singleStreamConnect, environment, log });
+    this.transport = new RpcPeerTransport({ identity: this.identity, connect: singleStreamChannel, environment, log });
     this.transport.start(this.host);
     brokers.push(this);
   }

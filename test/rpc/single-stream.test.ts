@@ -11,7 +11,7 @@ import type { Protocol } from '../../src/port/protocol.ts';
 import { grpcConnect } from '../../src/rpc/grpc-channel.ts';
 import { codecFor } from '../../src/rpc/grpc-codec.ts';
 import { type GrpcOptions, GrpcProtocol } from '../../src/rpc/grpc-server.ts';
-import { singleStreamConnect } from '../../src/rpc/single-stream/channel.ts';
+import { singleStreamChannel } from '../../src/rpc/single-stream/channel.ts';
 import { MAX_SILENT_PINGS, PING_MS, PREFACE, SETTINGS } from '../../src/rpc/single-stream/connection.ts';
 import { encodeFrame, encodeMessage, Flag, FrameDecoder, FrameType } from '../../src/rpc/single-stream/frames.ts';
 import { encodeHeaders } from '../../src/rpc/single-stream/headers.ts';
@@ -29,7 +29,7 @@ const frameOf = (size: number): PeerFrame => create(PeerFrameSchema, { payload: 
 const isClosed = ({ closes }: Collector<PeerFrame>) => closes.length > 0;
 
 /** A server whose Exchange echoes, whose Heartbeats refuses a stream, and whose Bulk refuses a message. */
-async function serve(protocols: Protocols, dial: Connect = singleStreamConnect) {
+async function serve(protocols: Protocols, dial: Connect = singleStreamChannel) {
   const served = new Collector<PeerFrame>();
   const contexts: CallContext[] = [];
   const refuse = (): never => {
@@ -73,8 +73,8 @@ async function serve(protocols: Protocols, dial: Connect = singleStreamConnect) 
 }
 
 describe.each([
-  ['between two brokers of this release', lean, singleStreamConnect],
-  ['to an ordinary gRPC server', older, singleStreamConnect],
+  ['between two brokers of this release', lean, singleStreamChannel],
+  ['to an ordinary gRPC server', older, singleStreamChannel],
   ['from an ordinary gRPC client', both, grpcConnect],
 ])('a stream %s', (_, protocols, dial) => {
   test('carries messages of all sizes in order, and ends cleanly on both sides', async () => {

@@ -22,6 +22,19 @@ export interface ServedTransport extends PeerTransport {
   readonly pendingBytes: number;
 }
 
+/** A certificate of a listener's keystore or truststore. */
+export interface CertificateInUse {
+  readonly listener: string;
+  /** In RFC 2253. */
+  readonly subject: string;
+  /** When it expires, in milliseconds since 1970. */
+  readonly notAfterMs: number;
+  /** False only for the broker's own. True for the rest of its chain, and for the truststore. */
+  readonly isAuthority: boolean;
+  /** Only of the broker's own: why the listener's changed files could not be loaded. */
+  readonly problem: string | undefined;
+}
+
 export interface BrokerOptions {
   readonly config: BrokerConfig;
   readonly environment: Environment;
@@ -48,6 +61,8 @@ export interface BrokerOptions {
   readonly cryptography: Cryptography & { close?(): Promise<void> };
   /** Needed where a listener takes OAUTHBEARER. Called at the first token. */
   readonly openTokenVerifier?: ((rules: TokenRules) => Promise<TokenVerifier>) | undefined;
+  /** The certificates that are in use now. Absent: there is no TLS. */
+  readonly certificates?: (() => readonly CertificateInUse[]) | undefined;
   readonly log: Logger;
   /** Closed with the broker. Default: `log`. */
   readonly auditOutput?: AuditOutput | undefined;

@@ -11,7 +11,7 @@ const ofListener = { dynamic: false, ofListener: true } as const;
 const storeType = { ...ofListener, type: 'enum', default: undefined, values: ['PEM', 'PKCS12', 'JKS'] } as const;
 
 const tlsKeys = [
-  { key: 'ssl.keystore.type', ...storeType, doc: 'The format of the keystore. Absent: told from its content. JKS is refused.' },
+  { key: 'ssl.keystore.type', ...storeType, doc: 'Accepted for Kafka files. The content tells the format: PEM or PKCS12.' },
   {
     key: 'ssl.keystore.location',
     ...text,
@@ -72,7 +72,7 @@ const tlsKeys = [
     ...ofListener,
     type: 'list',
     default: undefined,
-    doc: "The cipher suites that are accepted, by their IANA names. Absent: Node's defaults.",
+    doc: 'The cipher suites that are accepted, by their IANA names. Absent: AES-GCM and ChaCha20 with forward secrecy.',
   },
 ] as const satisfies readonly ConfigKey[];
 

@@ -32,7 +32,7 @@ export interface TlsSettings {
   /** This broker checks that the certificate of one that it calls names the host. */
   readonly checksHostname: boolean;
   readonly protocols: readonly ('TLSv1.2' | 'TLSv1.3')[];
-  /** IANA names. Empty: Node's defaults. */
+  /** IANA names. Empty: the defaults. */
   readonly cipherSuites: readonly string[];
 }
 

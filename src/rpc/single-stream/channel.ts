@@ -2,19 +2,20 @@
 import type { Socket } from 'node:net';
 import type { DescMethod, Message } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
-import { grpcConnect } from '../grpc-channel.ts';
+import type { Dialing } from '../client-tls.ts';
+import { GrpcChannel } from '../grpc-channel.ts';
 import { codecFor, type MessageCodec } from '../grpc-codec.ts';
 import { fromTrailers } from '../grpc-errors.ts';
-import { type Connect, methodKey, type RpcChannel, type RpcStream, type StreamOptions, type StreamReceiver } from '../types.ts';
+import { methodKey, type RpcChannel, type RpcStream, type StreamOptions, type StreamReceiver } from '../types.ts';
 import { Connection } from './connection.ts';
 import { Dialer } from './dialer.ts';
 import { malformed } from './frames.ts';
 
-/** Opens channels for Raft's streams, which open one at a time. Addresses are `host:port`. */
-export const singleStreamConnect: Connect = (address) => {
-  const grpc = grpcConnect(address);
+/** A channel for Raft's streams, which open one at a time. `address`: `host:port`. */
+export function singleStreamChannel(address: string, dialing: Dialing = {}): RpcChannel {
+  const grpc = new GrpcChannel(address, dialing);
   const streams = new Set<CallerStream>();
-  let dialer = Dialer.to(address);
+  let dialer = Dialer.to(address, dialing);
   return {
     address,
     unary: (method, request, options) => grpc.unary(method, request, options),
@@ -33,7 +34,7 @@ export const singleStreamConnect: Connect = (address) => {
       grpc.close();
     },
   };
-};
+}
 
 interface Call {
   readonly dialer: Dialer;

@@ -3,6 +3,8 @@
  * peer would otherwise greet only callers that have just given up.
  */
 import { connect, type Socket } from 'node:net';
+import type { FlotillaError } from '../../base/errors.ts';
+import { type Dialing, handshakeFailure, startTls } from '../client-tls.ts';
 import { CONNECT_TIMEOUT_MS } from '../grpc-channel.ts';
 import { FirstWord } from '../grpc-first-word.ts';
 import { CALLER_GREETING, outOfReach } from './connection.ts';
@@ -16,18 +18,20 @@ export interface Dialed {
 export class Dialer {
   readonly #address: string;
   readonly #target: { readonly host: string; readonly port: number };
+  readonly #dialing: Dialing;
   readonly #firstWord = new FirstWord();
   #pending: { readonly socket: Socket; waiter: Dialed } | undefined;
 
-  private constructor(address: string, host: string, port: number) {
+  private constructor(address: string, host: string, port: number, dialing: Dialing) {
+    this.#dialing = dialing;
     this.#address = address;
     this.#target = { host, port };
   }
 
   /** Undefined: the address is not `host:port`. */
-  static to(address: string): Dialer | undefined {
+  static to(address: string, dialing: Dialing): Dialer | undefined {
     const [, host, port] = /^\[?([\w.:%-]+?)\]?:(\d+)$/.exec(address) ?? [];
-    return host !== undefined && Number(port) < 2 ** 16 ? new Dialer(address, host, Number(port)) : undefined;
+    return host !== undefined && Number(port) < 2 ** 16 ? new Dialer(address, host, Number(port), dialing) : undefined;
   }
 
   /** Calls one method of `waiter`, once. An earlier one that still waits fails. */
@@ -41,22 +45,43 @@ export class Dialer {
   }
 
   #connect(): Socket {
-    const socket = connect({ ...this.#target, noDelay: true, timeout: CONNECT_TIMEOUT_MS }, () => {
-      socket.setTimeout(0);
-      socket.write(CALLER_GREETING);
-      this.#firstWord.await(socket);
-    });
+    const plain = connect({ ...this.#target, noDelay: true, timeout: CONNECT_TIMEOUT_MS });
     let why = 'it does not answer';
-    socket.on('error', (error: NodeJS.ErrnoException) => {
+    let refusal: FlotillaError | undefined;
+    const broke = (error: NodeJS.ErrnoException): void => {
       why = error.message || String(error.code);
+    };
+    const closed = (): void => {
+      const error = refusal && (this.#dialing.handshakeFailed?.(refusal) ?? refusal);
+      this.#take(plain)?.failed(error ?? outOfReach(this.#address, why));
+    };
+    plain.on('error', broke).once('close', closed);
+    plain.once('timeout', () => plain.destroy());
+    plain.once('connect', () => {
+      plain.setTimeout(0);
+      const options = this.#dialing.tls?.();
+      if (options === undefined) return this.#greet(plain, plain);
+      const socket = startTls(plain, this.#address, options);
+      // The TLS socket reports its error first, and closes last.
+      plain.off('close', closed);
+      socket.once('close', closed).on('error', (error) => {
+        broke(error);
+        refusal ??= handshakeFailure(socket, error, this.#address);
+        socket.destroy();
+      });
+      this.#greet(plain, socket);
     });
-    socket.once('timeout', () => socket.destroy());
-    socket.once('close', () => this.#take(socket)?.failed(outOfReach(this.#address, why)));
+    return plain;
+  }
+
+  /** `socket` is `plain`, or the TLS on it, which sends the greeting after its handshake. */
+  #greet(plain: Socket, socket: Socket): void {
+    socket.write(CALLER_GREETING);
+    this.#firstWord.await(socket);
     socket.once('data', (first: Buffer) => {
       socket.pause().unshift(first);
-      this.#take(socket)?.answered(socket);
+      this.#take(plain)?.answered(socket);
     });
-    return socket;
   }
 
   #take(socket: Socket): Dialed | undefined {

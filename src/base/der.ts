@@ -1,0 +1,56 @@
+/** Reads DER, the encoding of certificates and keystores. Bytes that are not DER throw a RangeError. */
+
+export interface DerElement {
+  readonly tag: number;
+  readonly content: Uint8Array;
+  /** With its tag and length. */
+  readonly whole: Uint8Array;
+}
+
+/** The element that `bytes` begin with. */
+export function readDer(bytes: Uint8Array): DerElement {
+  const [tag = 0, short = 0] = bytes;
+  const start = short < 0x80 ? 2 : 2 + short - 0x80;
+  const end = start + (short < 0x80 ? short : unsignedOf(bytes.subarray(2, start)));
+  // 0x80 is BER's "length unknown".
+  if (short === 0x80 || end > bytes.length) throw new RangeError('not DER');
+  return { tag, content: bytes.subarray(start, end), whole: bytes.subarray(0, end) };
+}
+
+export function childrenOf({ content }: DerElement): DerElement[] {
+  const children: DerElement[] = [];
+  for (let at = 0; at < content.length; ) {
+    const child = readDer(content.subarray(at));
+    children.push(child);
+    at += child.whole.length;
+  }
+  return children;
+}
+
+/** Goes down from `element`, to the child with each index of `path` in turn. */
+export function childAt(element: DerElement, ...path: readonly number[]): DerElement {
+  return path.reduce((parent, index) => {
+    const child = childrenOf(parent)[index];
+    if (child === undefined) throw new RangeError('an element is missing');
+    return child;
+  }, element);
+}
+
+/** An object identifier with dots: `2.5.4.3`. */
+export function oidOf({ content }: DerElement): string {
+  const arcs: bigint[] = [];
+  let arc = 0n;
+  for (const byte of content) {
+    arc = (arc << 7n) | BigInt(byte & 0x7f);
+    if (byte >= 0x80) continue;
+    arcs.push(arc);
+    arc = 0n;
+  }
+  const [joined = 0n, ...rest] = arcs;
+  const top = joined < 80n ? joined / 40n : 2n;
+  return [top, joined - top * 40n, ...rest].join('.');
+}
+
+export function unsignedOf(bytes: Uint8Array): number {
+  return bytes.reduce((number, byte) => number * 256 + byte, 0);
+}

@@ -1,0 +1,28 @@
+/** PEM text as people save it: with other text around it, any line ends or none, and a byte order mark. */
+
+export interface PemBlock {
+  /** What stands behind BEGIN: `CERTIFICATE`, `EC PRIVATE KEY`. */
+  readonly label: string;
+  /** The block as OpenSSL reads it. */
+  readonly pem: string;
+}
+
+const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----((?:(?!-----).)*)-----END \1-----/gs;
+/** The headers of an encrypted key in OpenSSL's traditional format. An IV has 16 hex digits for DES and 32 for the others. */
+const HEADERS = /^\s*Proc-Type:\s*4,ENCRYPTED\s*DEK-Info:\s*(DES[\w-]*,[\dA-F]{16}|[\w-]+,[\dA-F]{32})/i;
+
+/** Undefined: a block begins and does not end, as in a file that is half written. */
+export function pemBlocks(bytes: Buffer): PemBlock[] | undefined {
+  // PowerShell's `>` writes UTF-16. A variable of the environment may have `\n` as two characters.
+  const text = bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'latin1').replaceAll(/\\[rn]/g, '\n');
+  const blocks = Array.from(text.matchAll(BLOCK), ([, label = '', body = '']) => {
+    const [headers = '', cipher] = HEADERS.exec(body) ?? [];
+    const base64 = body.slice(headers.length).replaceAll(/[\s\\]/g, '');
+    const head = cipher === undefined ? [] : ['Proc-Type: 4,ENCRYPTED', `DEK-Info: ${cipher}`, ''];
+    return {
+      label,
+      pem: [`-----BEGIN ${label}-----`, ...head, ...(base64.match(/.{1,64}/g) ?? []), `-----END ${label}-----\n`].join('\n'),
+    };
+  });
+  return blocks.length === text.split('-----BEGIN').length - 1 ? blocks : undefined;
+}

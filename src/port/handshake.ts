@@ -1,0 +1,77 @@
+/** The server's side of the TLS handshake. */
+import type { Socket } from 'node:net';
+import { type SecureContext, TLSSocket } from 'node:tls';
+
+export interface ServerTls {
+  /** Asked for each connection, so that new certificates count. */
+  readonly context: () => SecureContext;
+  readonly clientAuth: 'none' | 'requested' | 'required';
+}
+
+export interface HandshakeEvents {
+  /** `refusal`: why the client's certificate is not accepted. Such a client may be told so, and must not be served. */
+  done(socket: TLSSocket, refusal: string | undefined): void;
+  /** The connection is closed. It may also come after `done`. */
+  failed(error: NodeJS.ErrnoException): void;
+}
+
+/**
+ * What `tls.Server` uses of a socket. That class is no use here: it hides which connection a socket belongs to, and cuts a client with a bad
+ * certificate without a word.
+ */
+interface Internals {
+  readonly ssl: { verifyError(): NodeJS.ErrnoException | null };
+  secureConnecting: boolean;
+  _releaseControl(): void;
+}
+
+const HANDSHAKE_MS = 10_000;
+/** The first that the client offers too is chosen. Browsers and curl offer both, and HTTP/2 is only for gRPC here. */
+const ALPN = ['http/1.1', 'h2', 'http/1.0'];
+
+const UNKNOWN_AUTHORITY = 'is signed by an authority that the broker does not trust. Use another, or add it to ssl.truststore.location.';
+const REFUSALS: Readonly<Record<string, string>> = {
+  CERT_HAS_EXPIRED: 'has expired. Renew it.',
+  CERT_NOT_YET_VALID: "is not valid yet. Wait, or correct the broker's clock.",
+  INVALID_PURPOSE: 'is not meant for clients. Issue one with the extended key usage clientAuth.',
+  CERT_SIGNATURE_FAILURE: UNKNOWN_AUTHORITY,
+  DEPTH_ZERO_SELF_SIGNED_CERT: UNKNOWN_AUTHORITY,
+  SELF_SIGNED_CERT_IN_CHAIN: UNKNOWN_AUTHORITY,
+  UNABLE_TO_GET_ISSUER_CERT: UNKNOWN_AUTHORITY,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNKNOWN_AUTHORITY,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNKNOWN_AUTHORITY,
+};
+
+/** `plain` holds the client's first bytes. Closing it closes the TLS socket too, and the other way round. */
+export function shakeHands(plain: Socket, { context, clientAuth }: ServerTls, events: HandshakeEvents): void {
+  const socket = new TLSSocket(plain, {
+    isServer: true,
+    secureContext: context(),
+    ALPNProtocols: ALPN,
+    requestCert: clientAuth !== 'none',
+    // This only makes OpenSSL send its alert to a client that shows no certificate. `refusalOf` judges one that is shown.
+    rejectUnauthorized: clientAuth === 'required',
+  }) as TLSSocket & Internals;
+  // Until then Node keeps errors to itself, and leaves a broken connection open.
+  socket._releaseControl();
+  const deadline = setTimeout(() => socket.destroy(new Error('The TLS handshake took too long.')), HANDSHAKE_MS);
+  socket.once('close', () => clearTimeout(deadline));
+  socket.on('error', (error) => {
+    socket.destroy();
+    events.failed(error);
+  });
+  socket.once('secure', () => {
+    clearTimeout(deadline);
+    if (socket.destroyed) return;
+    socket.secureConnecting = false;
+    const isShown = clientAuth !== 'none' && socket.getPeerCertificate().raw !== undefined;
+    const refusal = isShown ? refusalOf(socket) : clientAuth === 'required' ? 'The client showed no certificate.' : undefined;
+    socket.authorized = isShown && refusal === undefined;
+    events.done(socket, refusal);
+  });
+}
+
+function refusalOf({ ssl }: Internals): string | undefined {
+  const error = ssl.verifyError();
+  return error ? `The client's certificate ${REFUSALS[error.code ?? ''] ?? `is refused: ${error.message}.`}` : undefined;
+}

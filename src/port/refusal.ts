@@ -1,0 +1,10 @@
+/** Tells a connection in HTTP/1.1 why it is not served. A TLS client that reads this reports that the other side speaks no TLS. */
+import type { Socket } from 'node:net';
+
+export function refuseInHttp(socket: Socket, why: string): void {
+  const body = `${why}\n`;
+  const headers = ['Content-Type: text/plain; charset=utf-8', `Content-Length: ${Buffer.byteLength(body)}`, 'Connection: close'];
+  socket.end(['HTTP/1.1 400 Bad Request', ...headers, '', body].join('\r\n'));
+  // Closing with unread bytes would reset the connection, and the answer could be lost.
+  socket.resume();
+}

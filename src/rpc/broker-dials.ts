@@ -1,0 +1,28 @@
+/** How a broker calls other brokers. */
+import type { Logger } from '../base/environment.ts';
+import { FlotillaError } from '../base/errors.ts';
+import { QuietLog } from '../port/quiet-log.ts';
+import type { Dialing } from './client-tls.ts';
+import { GrpcChannel } from './grpc-channel.ts';
+import { singleStreamChannel } from './single-stream/channel.ts';
+import type { Dial } from './types.ts';
+
+/**
+ * `tlsOf`: the TLS of a listener, if it has any. A failed handshake is logged once a minute for each address, and callers see
+ * NETWORK_EXCEPTION: they try again, so a repaired certificate heals the cluster without a restart.
+ */
+export function brokerDials(tlsOf: (listener: string) => Dialing['tls'], log: Logger): { connect: Dial; connectLane: Dial } {
+  const quiet = new QuietLog(log);
+  const dialing = (address: string, listener: string | undefined): Dialing => ({
+    tls: listener === undefined ? undefined : tlsOf(listener),
+    handshakeFailed: (error) => {
+      quiet.warn('broker-tls-failed', address, { address, listener, error: error.message });
+      return new FlotillaError('NETWORK_EXCEPTION', error.message, { cause: error });
+    },
+  });
+  return {
+    connect: (address, listener) => new GrpcChannel(address, dialing(address, listener)),
+    // Each lane has a connection of its own, so that heartbeats don't wait behind appends.
+    connectLane: (address, listener) => singleStreamChannel(address, dialing(address, listener)),
+  };
+}

@@ -1,0 +1,20 @@
+/** Answers every call on a connection with one error, which is the only way to tell any gRPC client why it is not served. */
+import { createServer } from 'node:http2';
+import type { Socket } from 'node:net';
+import type { FlotillaError } from '../base/errors.ts';
+import { toTrailers } from './grpc-errors.ts';
+
+const MAX_CALLS = 100;
+
+/** The caller closes the socket. */
+export function refuseCalls(socket: Socket, error: FlotillaError): void {
+  const server = createServer({ settings: { maxConcurrentStreams: MAX_CALLS }, maxSessionMemory: 1 });
+  server.on('stream', (stream, headers) => {
+    // A client that leaves in the middle of its refusal is no news.
+    stream.on('error', () => {});
+    if (stream.destroyed || stream.closed) return;
+    const status = headers['content-type']?.startsWith('application/grpc') ? 200 : 400;
+    stream.respond({ ':status': status, 'content-type': 'application/grpc', ...toTrailers(error) }, { endStream: true });
+  });
+  server.emit('connection', socket);
+}

@@ -1,0 +1,173 @@
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import type { Socket } from 'node:net';
+import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import type { TlsSettings } from '../../src/broker/config/security.ts';
+import { Probes } from '../../src/http/probes.ts';
+import { HttpProtocol } from '../../src/http/protocol.ts';
+import { borrowReads } from '../../src/port/borrowed-reads.ts';
+import type { PortsOptions } from '../../src/port/port.ts';
+import type { Protocol } from '../../src/port/protocol.ts';
+import { certificateSubjectOf } from '../../src/port/tls.ts';
+import { testCertificates } from '../security/certificates.ts';
+import { brokerTls, settingsOf } from './secured.ts';
+import { Caller, Echo, Heard, portWith } from './speaking.ts';
+
+const { ca, broker, client, foreign } = await testCertificates();
+const HELLO = '\x16\x03\x01\x02\x00\x01';
+const GET = 'GET /healthz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n';
+
+async function serve(settings: Partial<TlsSettings> = {}, more: Partial<PortsOptions> = {}) {
+  const log = new Heard();
+  const tls = await brokerTls(settingsOf(broker, ca, settings));
+  const taken: Socket[] = [];
+  const who: Protocol = {
+    name: 'who',
+    recognizes: (first) => first[0] === '?'.charCodeAt(0),
+    take(socket) {
+      taken.push(socket);
+      socket.write(String(certificateSubjectOf(socket)));
+    },
+    close: async () => {},
+  };
+  const protocols = () => [who, new HttpProtocol({ routes: new Probes(1).routes, names: [], log })];
+  const { ports, port } = await portWith({ log, protocols, tls: () => tls.serving('SSL'), ...more });
+  onTestFinished(() => ports.close(0));
+  const call = (said: string, options: ConnectionOptions = {}): TLSSocket => {
+    const socket = connect({ host: '127.0.0.1', port, ca, ...options }).on('error', () => {});
+    socket.write(said);
+    onTestFinished(() => void socket.destroy());
+    return socket;
+  };
+  return {
+    ports,
+    port,
+    log,
+    taken,
+    call,
+    refusals: () => log.lines.filter(([event]) => event === 'tls-refused').map(([, fields]) => fields),
+  };
+}
+
+const answerOf = async (socket: Socket): Promise<string> => String((await once(socket, 'data'))[0]);
+
+describe('a listener with TLS', () => {
+  test.each([
+    [['h2', 'http/1.1'], 'http/1.1'],
+    [['grpc-exp', 'h2'], 'h2'],
+    [[], false],
+  ])('answers ALPN %j with %s, and serves what comes inside', async (offered, chosen) => {
+    const socket = (await serve()).call(GET, { ALPNProtocols: offered });
+    expect(await answerOf(socket)).toMatch(/^HTTP\/1.1 200/);
+    expect(socket.alpnProtocol).toBe(chosen);
+  });
+
+  test.each<[Partial<TlsSettings>, string, string]>([
+    [{}, 'TLSv1.3', 'TLS_AES_128_GCM_SHA256'],
+    [{ protocols: ['TLSv1.2'] }, 'TLSv1.2', 'TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256'],
+    [{ cipherSuites: ['tls_chacha20_poly1305_sha256', 'TLS_AES_128_GCM_SHA256'] }, 'TLSv1.3', 'TLS_CHACHA20_POLY1305_SHA256'],
+    [{ cipherSuites: ['TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256'] }, 'TLSv1.2', 'TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256'],
+  ])('with %j speaks %s and %s, on the native handle', async (settings, version, suite) => {
+    const { call, taken } = await serve(settings);
+    const socket = call('?');
+    await answerOf(socket);
+    expect([socket.getProtocol(), socket.getCipher().standardName]).toEqual([version, suite]);
+    expect((taken[0] as unknown as { _handle: { _parent: object } })._handle._parent.constructor.name).toBe('TCP');
+  });
+
+  test('refuses other versions and suites, and says so in the log', async () => {
+    const { call, refusals } = await serve({ cipherSuites: ['TLS_AES_256_GCM_SHA384'] });
+    await expect(answerOf(call('?', { maxVersion: 'TLSv1.2' }))).rejects.toThrow('protocol version');
+    await expect(answerOf(call('?', { ciphers: 'TLS_AES_128_GCM_SHA256' }))).rejects.toThrow('handshake failure');
+    expect(refusals()).toMatchObject([{ why: 'unsupported protocol' }, { why: 'no shared cipher' }]);
+  });
+
+  test('asks for no certificate under `none`, and so knows none', async () => {
+    expect(await answerOf((await serve()).call('?', client))).toBe('undefined');
+  });
+
+  test.each(['TLSv1.2', 'TLSv1.3'] as const)('resumes no session in %s, so none stands in for a certificate', async (maxVersion) => {
+    const { call } = await serve({ clientAuth: 'requested' });
+    const first = call('?', { ...client, maxVersion });
+    expect(await answerOf(first)).toBe('CN=alice');
+    const second = call('?', { maxVersion, session: first.getSession() });
+    expect(await answerOf(second)).toBe('undefined');
+    expect(second.isSessionReused()).toBe(false);
+  });
+
+  test('does not renegotiate', async () => {
+    const socket = (await serve()).call('?', { maxVersion: 'TLSv1.2' });
+    await answerOf(socket);
+    socket.renegotiate({}, () => {});
+    await expect(answerOf(socket)).rejects.toThrow('no renegotiation');
+  });
+
+  test('hands a client with a bad certificate to no protocol, and tells HTTP why', async () => {
+    const { call, taken, refusals } = await serve({ clientAuth: 'requested' });
+    await once(call('?', foreign).resume(), 'close');
+    expect(await answerOf(call(GET, foreign))).toMatch(/^HTTP\/1.1 400 .*does not trust/s);
+    expect(taken).toEqual([]);
+    expect(refusals()).toMatchObject([{ why: expect.stringContaining('does not trust') }]);
+  });
+
+  test('serves no plain text: HTTP is told to use https, and the log gets one line', async () => {
+    const { port, taken, refusals } = await serve();
+    expect(await new Caller(port, GET).closed).toMatch(/^HTTP\/1.1 400 .*Use https:/s);
+    expect(await new Caller(port, '?').closed).toBe('');
+    expect(taken).toEqual([]);
+    expect(refusals()).toMatchObject([{ why: expect.stringContaining('requires TLS') }]);
+  });
+
+  test.each(['its deadline', 'the stop'])('counts a handshake that hangs as a connection, and cuts it at %s', async (end) => {
+    const { ports, port, call } = await serve();
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const hanging = new Caller(port, HELLO);
+    await answerOf(call('?'));
+    expect(ports.connections).toBe(2);
+    if (end === 'the stop') void ports.close(60_000);
+    else vi.advanceTimersByTime(10_000);
+    await hanging.closed;
+  });
+
+  test('gives borrowed reads in order, and none while the socket is paused', async () => {
+    const { call, taken } = await serve();
+    const caller = call('?');
+    await answerOf(caller);
+    const socket = taken[0] as Socket;
+    const sent = randomBytes(500_000);
+    const all = Promise.withResolvers<void>();
+    const got: Buffer[] = [];
+    let whilePaused = 0;
+    borrowReads(socket, (bytes) => {
+      if (socket.isPaused()) whilePaused++;
+      got.push(Buffer.from(bytes));
+      socket.pause();
+      setImmediate(() => socket.resume());
+      if (got.reduce((sum, { length }) => sum + length, 0) > sent.length) all.resolve();
+    });
+    for (let at = 0; at < sent.length; at += 5000) caller.write(sent.subarray(at, at + 5000));
+    await all.promise;
+    expect([whilePaused, Buffer.concat(got).subarray(1).equals(sent)]).toEqual([0, true]);
+  });
+});
+
+test('connections that `admit` holds back are served later, are bounded, and are cut at the stop', async () => {
+  const echo = new Echo('echo', 'hi');
+  const holds = [5000, 20_000, 5000, 0];
+  const admit = vi.fn((_host: string) => holds.shift() as number);
+  // Room for 20 connections, of which 2 may wait.
+  const { ports, port } = await serve({}, { tls: undefined, protocols: () => [echo], admit, openFileLimit: 80 });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const [short, long, dropped, free] = holds.map(() => new Caller(port, 'hi')) as [Caller, Caller, Caller, Caller];
+  await free.hears('echo:hi');
+  expect([await dropped.closed, short.text, long.text]).toEqual(['', '', '']);
+  vi.advanceTimersByTime(5000);
+  await short.hears('echo:hi');
+  void ports.close(60_000);
+  expect(await long.closed).toBe('');
+  expect(admit.mock.calls).toEqual(Array(4).fill(['127.0.0.1']));
+  vi.useRealTimers();
+});
