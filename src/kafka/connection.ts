@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import type { ServedOperations } from '../broker/operations/served.ts';
 import { borrowReads } from '../port/borrowed-reads.ts';
-import { checkServed } from './frame.ts';
+import { certificateSubjectOf } from '../port/tls.ts';
 import { Frames } from './frames.ts';
 import { KafkaSession } from './session.ts';
 import { MalformedMessageError } from './wire/reader.ts';
@@ -44,11 +44,12 @@ export class KafkaConnection {
     const { config } = operations.broker;
     this.#maxBytes = config.queuedMaxRequestBytes;
     this.#maxIdleMs = config.connections.maxIdleMs;
-    this.#frames = new Frames(config.connections.maxRequestBytes, checkServed);
+    this.#frames = new Frames(config.connections.maxRequestBytes, (head, bytes) => this.#session.checkHead(head, bytes));
     this.#session = new KafkaSession({
       operations,
       listener,
       host: socket.remoteAddress ?? '',
+      certificate: certificateSubjectOf(socket),
       answer: (parts, sent) => this.#send(parts, sent),
       isBackedUp: () => socket.writableNeedDrain,
       unanswered: () => this.#settleSoon(),
@@ -115,8 +116,9 @@ export class KafkaConnection {
   }
 
   get #isFull(): boolean {
-    const { pending, pendingBytes } = this.#session;
-    return pending >= MAX_PENDING || pendingBytes > this.#maxBytes || this.#socket.writableNeedDrain;
+    const { pending, pendingBytes, login } = this.#session;
+    // Before the login, what a frame may be depends on the answer to the one before it.
+    return pending >= (login.current === undefined ? 1 : MAX_PENDING) || pendingBytes > this.#maxBytes || this.#socket.writableNeedDrain;
   }
 
   #send(parts: readonly Uint8Array[], sent: () => void): void {

@@ -6,8 +6,11 @@
  */
 
 import { apiVersions } from './api/api-versions.ts';
+import { saslAuthenticate } from './api/sasl-authenticate.ts';
 import type { Api, ApiCodecs } from './api.ts';
 import { apis } from './apis.ts';
+import { NO_ERROR } from './errors.ts';
+import type { Read } from './wire/codec.ts';
 import { int16, int32, string } from './wire/primitives.ts';
 import { WireReader } from './wire/reader.ts';
 import { nullable, struct } from './wire/schema.ts';
@@ -17,7 +20,8 @@ export interface Request {
   readonly api: Api;
   readonly version: number;
   readonly codecs: ApiCodecs;
-  readonly correlationId: number;
+  /** Undefined: a bare SASL token, which has no header. */
+  readonly correlationId: number | undefined;
   /** Empty: it does not say. */
   readonly clientId: string;
   readonly message: unknown;
@@ -51,6 +55,12 @@ export function readRequest(frame: Buffer): Request {
   return { api, version, codecs, correlationId, clientId: clientId ?? '', message: codecs.request.read(reader), bytes: frame.length };
 }
 
+/** What follows SaslHandshake v0, as the request that later versions send for it. */
+export function readBareToken(frame: Buffer): Request {
+  const [api, message] = [saslAuthenticate, { authBytes: frame }];
+  return { api, version: 0, codecs: api.codecs(0), correlationId: undefined, clientId: '', message, bytes: frame.length };
+}
+
 function served(apiKey: number, version: number): Pick<Request, 'api' | 'codecs'> {
   const api = apis.get(apiKey);
   const codecs = codecsFor(api, version);
@@ -67,6 +77,7 @@ function codecsFor(api: Api | undefined, version: number): ApiCodecs | undefined
 
 /** With the length before it. */
 export function encodeResponse({ api, codecs, correlationId }: Request, message: unknown): readonly Uint8Array[] {
+  if (correlationId === undefined) return bareToken(message as Read<typeof saslAuthenticate.response>);
   const writer = new WireWriter();
   writer.int32(correlationId);
   // Clients read the header before they know which versions are served.
@@ -75,9 +86,18 @@ export function encodeResponse({ api, codecs, correlationId }: Request, message:
   return framed(writer);
 }
 
+/** A bare token has no room for an error: the end of the connection tells it. */
+function bareToken({ errorCode, authBytes }: Read<typeof saslAuthenticate.response>): readonly Uint8Array[] {
+  return errorCode === NO_ERROR ? [Buffer.concat([lengthOf(authBytes), authBytes])] : [];
+}
+
 /** What was written, with its length before it. */
 export function framed(writer: WireWriter): readonly Uint8Array[] {
-  const length = Buffer.allocUnsafe(4);
-  length.writeInt32BE(writer.length);
-  return [length, ...writer.finish()];
+  return [lengthOf(writer), ...writer.finish()];
+}
+
+function lengthOf({ length }: { readonly length: number }): Buffer {
+  const bytes = Buffer.allocUnsafe(4);
+  bytes.writeInt32BE(length);
+  return bytes;
 }

@@ -10,13 +10,13 @@ const NOTHING = Buffer.alloc(0);
 
 export class Frames {
   readonly #maxBytes: number;
-  readonly #check: (head: Buffer) => void;
+  readonly #check: (head: Buffer, bytes: number) => void;
   /** The next frame with its length, of which `#held` bytes have come. */
   #frame: Buffer = NOTHING;
   #held = 0;
 
-  /** `check` throws where a frame that begins so is not worth waiting for. */
-  constructor(maxBytes: number, check: (head: Buffer) => void) {
+  /** `check` throws where a frame that begins so, and has so many bytes, is not worth waiting for. */
+  constructor(maxBytes: number, check: (head: Buffer, bytes: number) => void) {
     this.#maxBytes = maxBytes;
     this.#check = check;
   }
@@ -39,7 +39,7 @@ export class Frames {
         this.#frame = NOTHING;
         this.#held = 0;
         if (!receive(frame.subarray(LENGTH_BYTES))) return at;
-      } else if (this.#held >= HEAD_BYTES) this.#check(frame.subarray(LENGTH_BYTES, HEAD_BYTES));
+      } else if (this.#held >= HEAD_BYTES) this.#check(frame.subarray(LENGTH_BYTES, HEAD_BYTES), this.#size() - LENGTH_BYTES);
     }
     return chunk.length;
   }

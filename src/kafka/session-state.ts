@@ -1,7 +1,9 @@
 /** What a connection keeps between its requests. */
 import type { Appends } from '../broker/operations/append.ts';
+import type { SessionLogin } from './session-login.ts';
 
 export interface SessionState {
+  readonly login: SessionLogin;
   /** What it produces. */
   readonly appends: Appends;
   /** Aborts when the connection is gone. */

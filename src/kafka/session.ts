@@ -6,12 +6,15 @@ import { messageOf } from '../base/errors.ts';
 import type { Caller } from '../broker/access/caller.ts';
 import { Appends } from '../broker/operations/append.ts';
 import type { ServedOperations } from '../broker/operations/served.ts';
+import { plainAddress } from '../security/address.ts';
 import { ANONYMOUS } from '../security/principal.ts';
+import { apiVersions } from './api/api-versions.ts';
 import { produce } from './api/produce.ts';
 import { type KafkaCall, UnansweredRequestError } from './api.ts';
 import { apis } from './apis.ts';
 import { kafkaError } from './errors.ts';
-import { encodeResponse, type Request, readRequest } from './frame.ts';
+import { checkServed, encodeResponse, type Request, readBareToken, readRequest } from './frame.ts';
+import { NoLoginError, SessionLogin } from './session-login.ts';
 import type { SessionState } from './session-state.ts';
 
 export interface SessionOptions {
@@ -19,13 +22,15 @@ export interface SessionOptions {
   /** The listener that it came in on, and the address that it came from. */
   readonly listener: string;
   readonly host: string;
+  /** The subject of the client's verified certificate. */
+  readonly certificate?: string | undefined;
   /** Takes one answer, with the length before it. `sent` is to be called when nobody looks at its bytes any more. */
   readonly answer: (parts: readonly Uint8Array[], sent: () => void) => void;
   /** True while the client is behind with taking answers. {@link KafkaSession.resume} follows. */
   readonly isBackedUp?: () => boolean;
   /** A request is done that gets no answer (acks=0). */
   readonly unanswered?: () => void;
-  /** The connection is to end after the answers that were given: a request is refused that nobody waits for, or we can't answer, which is a defect. */
+  /** The connection is to end after the answers that were given: it has no login, a request is refused that nobody waits for, or we can't answer, which is a defect. */
   readonly failed: (error: unknown) => void;
 }
 
@@ -39,13 +44,18 @@ interface Begun {
 }
 
 export class KafkaSession implements SessionState {
+  readonly login: SessionLogin;
   readonly #options: SessionOptions;
+  readonly #host: string;
+  /** Frames that came before the login was done. Each is read once those before it are answered. */
+  readonly #early: Buffer[] = [];
   readonly #waiting: Request[] = [];
   /** Those that are being carried out, in their order. */
   readonly #begun: Begun[] = [];
   readonly #kept = new Map<unknown, object>();
   #abort: AbortController | undefined;
   #appends: Appends | undefined;
+  /** Of the request that began last. */
   #caller: Caller | undefined;
   #bytes = 0;
   /** Of those that are being carried out. */
@@ -53,7 +63,17 @@ export class KafkaSession implements SessionState {
   #isClosed = false;
 
   constructor(options: SessionOptions) {
+    const { operations, listener, certificate } = options;
+    const { environment, config } = operations.broker;
     this.#options = options;
+    this.#host = plainAddress(options.host);
+    this.login = new SessionLogin({
+      logins: operations.logins,
+      environment,
+      origin: { listener, host: this.#host, certificate },
+      maxBytes: config.security.maxSaslBytes,
+      ended: (error) => this.#fail(error),
+    });
   }
 
   /** Of requests without an answer. */
@@ -62,7 +82,7 @@ export class KafkaSession implements SessionState {
   }
 
   get pending(): number {
-    return this.#waiting.length + this.#begun.length;
+    return this.#early.length + this.#waiting.length + this.#begun.length;
   }
 
   get signal(): AbortSignal {
@@ -71,7 +91,9 @@ export class KafkaSession implements SessionState {
   }
 
   get appends(): Appends {
-    this.#appends ??= new Appends(this.#options.operations.broker, this.#callerOf(''), () => 0);
+    const caller = this.#caller ?? this.#callerOf('');
+    this.#appends ??= new Appends(this.#options.operations.broker, caller, () => 0);
+    this.#appends.caller = caller;
     return this.#appends;
   }
 
@@ -83,11 +105,18 @@ export class KafkaSession implements SessionState {
     return made;
   }
 
+  /** Of a frame that has begun to come, and will have `bytes`. @throws NoLoginError, UnservedRequestError: the connection is to end. */
+  checkHead(head: Buffer, bytes: number): void {
+    if (this.login.current === undefined) this.login.checkEarly(head, bytes);
+    if (!this.login.awaitsBareToken) checkServed(head);
+  }
+
   /** A request without the length before it. @throws MalformedMessageError, UnservedRequestError: the connection is to end. */
   receive(frame: Buffer): void {
-    const request = readRequest(frame);
-    this.#waiting.push(request);
-    this.#bytes += request.bytes;
+    if (this.#isClosed) return;
+    if (this.login.current === undefined || this.#early.length > 0) this.#early.push(frame);
+    else this.#waiting.push(readRequest(frame));
+    this.#bytes += frame.length;
     this.#begin();
   }
 
@@ -100,13 +129,16 @@ export class KafkaSession implements SessionState {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#early.length = 0;
     this.#waiting.length = 0;
+    this.login.close();
     this.#appends?.close();
     this.#abort?.abort();
     for (const { patience } of this.#begun) patience?.abort();
   }
 
   #begin(): void {
+    if (this.#early.length > 0 && this.#waiting.length + this.#begun.length === 0) this.#readEarly();
     for (let next = this.#waiting[0]; next !== undefined && this.#mayBegin(next); next = this.#waiting[0]) {
       this.#waiting.shift();
       const begun: Begun = { request: next, response: undefined, afterwards: [], patience: undefined };
@@ -115,6 +147,20 @@ export class KafkaSession implements SessionState {
       void this.#carryOut(begun);
     }
     this.#hurry();
+  }
+
+  #readEarly(): void {
+    const { login } = this;
+    const frame = this.#early.shift() as Buffer;
+    try {
+      if (login.current === undefined) login.checkEarly(frame, frame.length);
+      const request = login.awaitsBareToken ? readBareToken(frame) : readRequest(frame);
+      // A client that began with a version that nobody knows here asks again.
+      if (request.api.key === apiVersions.key && request.version <= apiVersions.versions[1]) login.toldVersions();
+      this.#waiting.push(request);
+    } catch (error) {
+      this.#fail(error instanceof Error ? error : new Error(messageOf(error)));
+    }
   }
 
   /** Requests of the same kind may wait as long as it does: a client that sends one after the other would get empty answers without end. */
@@ -154,6 +200,7 @@ export class KafkaSession implements SessionState {
   async #answer(begun: Begun): Promise<{ readonly body: unknown; readonly error?: { readonly code: number } }> {
     const { api, message } = begun.request;
     const call = this.#callOf(begun);
+    if (this.login.isExpiredFor(api.key)) throw new NoLoginError(`the login of ${call.caller.principal} has expired, and was not renewed`);
     try {
       return { body: await api.answer(message, call) };
     } catch (thrown) {
@@ -197,6 +244,7 @@ export class KafkaSession implements SessionState {
       if (this.#isClosed || response instanceof Error || response.length === 0) sent();
       else this.#options.answer(response, sent);
     }
+    if (this.login.failure !== undefined) this.#fail(this.login.failure);
     if (!this.#isClosed) this.#begin();
   }
 
@@ -207,10 +255,11 @@ export class KafkaSession implements SessionState {
   }
 
   #callerOf(clientId: string): Caller {
-    if (this.#caller?.clientId !== clientId) {
-      const { host, listener } = this.#options;
-      this.#caller = { principal: ANONYMOUS, host, clientId, listener };
-    }
+    // Only ApiVersions and SASL's requests come before the login.
+    const { principal = ANONYMOUS, byDelegationToken = false } = this.login.current ?? {};
+    const known = this.#caller;
+    if (known?.clientId === clientId && known.principal === principal && known.byDelegationToken === byDelegationToken) return known;
+    this.#caller = { principal, byDelegationToken, host: this.#host, clientId, listener: this.#options.listener };
     return this.#caller;
   }
 }

@@ -2,6 +2,7 @@ import { silentLogger } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import type { TopicId } from '../../src/base/ids.ts';
 import { Audit } from '../../src/broker/access/audit.ts';
+import { Logins } from '../../src/broker/access/logins.ts';
 import { Rights } from '../../src/broker/access/rights.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
 import type { BrokerContext } from '../../src/broker/operations/context.ts';
@@ -13,6 +14,7 @@ import { HotKeys } from '../../src/broker/partition/hot-keys.ts';
 import type { Partition } from '../../src/broker/partition/partition.ts';
 import type { Partitions } from '../../src/broker/partition/partitions.ts';
 import { MetadataStore } from '../../src/metadata/view.ts';
+import { nodeCryptography } from '../../src/platform/cryptography.ts';
 import { crc32 } from '../../src/raft/core/crc32.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
 import { crc32c } from '../../src/record/crc32c.ts';
@@ -62,6 +64,13 @@ export function contextOf(
     fatal: (error) => fatals.push(error),
     fatals,
   };
+}
+
+/** The logins of a broker with this context, which serves clients. */
+export function loginsOf({ config, environment, audit, metadata }: BrokerContext): Logins {
+  const logins = new Logins({ security: config.security, environment, audit, cryptography: nodeCryptography });
+  logins.follow(metadata);
+  return logins;
 }
 
 /** One stream to a handler, and what it answered. */

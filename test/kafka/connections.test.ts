@@ -10,7 +10,7 @@ import { KafkaSession } from '../../src/kafka/session.ts';
 import type { Ports } from '../../src/port/port.ts';
 import { batch, openPartition } from '../broker/batches.ts';
 import { FakeReplica } from '../broker/fake-replica.ts';
-import { contextOf } from '../broker/handlers.ts';
+import { contextOf, loginsOf } from '../broker/handlers.ts';
 import { ManualEnvironment } from '../broker/manual-environment.ts';
 import { Caller, Heard, portWith } from '../port/speaking.ts';
 import { frameOf } from './caller.ts';
@@ -29,10 +29,14 @@ let counted: (api: string) => number | undefined;
 async function open(...settings: string[]): Promise<void> {
   log = new Heard();
   partitions = [];
-  const broker = contextOf(partitions, new ManualEnvironment(), [`socket.request.max.bytes=${MAX_REQUEST_BYTES}`, ...settings]);
+  const broker = contextOf(partitions, new ManualEnvironment(), [
+    'listeners=MIXED://127.0.0.1:0',
+    `socket.request.max.bytes=${MAX_REQUEST_BYTES}`,
+    ...settings,
+  ]);
   fetches = broker.fetchLoad.streams;
   counted = (api) => broker.requests.methods.get(`Kafka/${api}`)?.succeeded;
-  const operations = Promise.resolve({ broker } as unknown as ServedOperations);
+  const operations = Promise.resolve({ broker, logins: loginsOf(broker) } as unknown as ServedOperations);
   ({ ports, port } = await portWith({ log, protocols: ({ name }) => [new KafkaProtocol({ listener: name, operations, log })] }));
 }
 

@@ -12,7 +12,7 @@ import { WireReader } from '../../src/kafka/wire/reader.ts';
 import { readBatchHeader } from '../../src/record/batch.ts';
 import { batch, openPartition } from '../broker/batches.ts';
 import { FakeReplica, topicId } from '../broker/fake-replica.ts';
-import { contextOf } from '../broker/handlers.ts';
+import { contextOf, loginsOf } from '../broker/handlers.ts';
 import { ManualEnvironment, settled } from '../broker/manual-environment.ts';
 import { frameOf } from './caller.ts';
 
@@ -37,7 +37,7 @@ function open(context: BrokerContext): void {
   answers = [];
   sent = 0;
   session = new KafkaSession({
-    ...{ operations: { broker: context } as ServedOperations, listener: 'external', host: 'test' },
+    ...{ operations: { broker: context, logins: loginsOf(broker) } as ServedOperations, listener: 'PLAINTEXT', host: 'test' },
     answer: (parts, left) => {
       answers.push(Buffer.concat(parts));
       left();

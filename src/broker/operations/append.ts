@@ -31,7 +31,8 @@ export interface AppendRequest {
 
 /** What one connection appends. */
 export class Appends {
-  readonly caller: Caller;
+  /** A Kafka connection names its client in each request, and may renew its login. */
+  caller: Caller;
   readonly #context: BrokerContext;
   readonly #unread: () => number;
   readonly #plain: PlainBatches;

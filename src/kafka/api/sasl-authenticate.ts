@@ -1,0 +1,26 @@
+/** SaslAuthenticate: one message of a login. The last answer says how long the login lasts. */
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { defineApi, UnansweredRequestError } from '../api.ts';
+import { NO_ERROR } from '../errors.ts';
+import { SASL_AUTHENTICATE } from '../session-login.ts';
+import { bytes, int16, int64, string } from '../wire/primitives.ts';
+import { from, nullable, struct } from '../wire/schema.ts';
+
+export const saslAuthenticate = defineApi({
+  key: SASL_AUTHENTICATE,
+  name: 'SaslAuthenticate',
+  versions: [0, 2],
+  flexibleSince: 2,
+  request: struct({ authBytes: bytes }),
+  response: struct({ errorCode: int16, errorMessage: nullable(string), authBytes: bytes, sessionLifetimeMs: from(1, int64) }),
+  answer: async ({ authBytes }, { session }) => {
+    try {
+      const { reply, lifetimeMs } = await session.login.authenticate(authBytes);
+      return { errorCode: NO_ERROR, errorMessage: null, authBytes: reply, sessionLifetimeMs: lifetimeMs };
+    } catch (error) {
+      // Clients take any error in this answer for final, but connect again after a connection that just ends.
+      throw error instanceof FlotillaError && !error.retriable ? error : new UnansweredRequestError(messageOf(error));
+    }
+  },
+  refuse: ({ errorCode, errorMessage }) => ({ errorCode, errorMessage, authBytes: new Uint8Array(), sessionLifetimeMs: 0 }),
+});

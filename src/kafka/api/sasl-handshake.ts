@@ -1,0 +1,20 @@
+/** SaslHandshake: a client chooses the mechanism of its login. After version 0 it sends bare tokens, and after version 1 SaslAuthenticate. */
+import { defineApi } from '../api.ts';
+import { NO_ERROR } from '../errors.ts';
+import { SASL_HANDSHAKE } from '../session-login.ts';
+import { int16, string } from '../wire/primitives.ts';
+import { array, struct } from '../wire/schema.ts';
+
+export const saslHandshake = defineApi({
+  key: SASL_HANDSHAKE,
+  name: 'SaslHandshake',
+  versions: [0, 1],
+  flexibleSince: undefined,
+  request: struct({ mechanism: string }),
+  response: struct({ errorCode: int16, mechanisms: array(string) }),
+  answer: async ({ mechanism }, { session: { login }, version }) => {
+    await login.handshake(mechanism, version === 0);
+    return { errorCode: NO_ERROR, mechanisms: login.mechanisms };
+  },
+  refuse: ({ errorCode }, _request, { session }) => ({ errorCode, mechanisms: session.login.mechanisms }),
+});

@@ -1,0 +1,152 @@
+/** Who is at the other end of a connection: its SASL login (KIP-43, KIP-152), and the renewals of that (KIP-368). */
+import type { Environment, Timer } from '../base/environment.ts';
+import { FlotillaError } from '../base/errors.ts';
+import { LOGIN_TIMEOUT_MS, type Login, type Logins, type Origin } from '../broker/access/logins.ts';
+import type { SaslStep } from '../broker/access/sasl-exchange.ts';
+import type { SaslMechanism } from '../security/credential.ts';
+
+export const SASL_HANDSHAKE = 17;
+export const SASL_AUTHENTICATE = 36;
+const API_VERSIONS = 18;
+
+export interface SessionLoginOptions {
+  readonly logins: Logins;
+  readonly environment: Environment;
+  readonly origin: Origin;
+  /** `sasl.server.max.receive.size`. */
+  readonly maxBytes: number;
+  /** The connection is to end now. Never called before the constructor returns. */
+  readonly ended: (error: Error) => void;
+}
+
+/** The connection ends, because it has no login or has lost it. */
+export class NoLoginError extends Error {
+  override readonly name = 'NoLoginError';
+}
+
+export class SessionLogin {
+  /** Undefined: the first login is not done yet. */
+  current: Login | undefined;
+  /** Set: the connection ends once the request that failed is answered. */
+  failure: FlotillaError | undefined;
+  readonly #options: SessionLoginOptions;
+  /** The exchange that a handshake began. */
+  #step: SaslStep | undefined;
+  #hasBareTokens = false;
+  #knowsVersions = false;
+  /** Monotonic. */
+  #expiresMs: number | undefined;
+  #deadline: Timer | undefined;
+  #unwatch: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(options: SessionLoginOptions) {
+    const { logins, environment, origin, ended } = options;
+    this.#options = options;
+    this.current = logins.ofConnection(origin);
+    if (this.current !== undefined) return;
+    if (this.mechanisms.length === 0) logins.refuseCertificate(origin).catch(ended);
+    else this.#deadline = environment.after(LOGIN_TIMEOUT_MS, () => ended(new NoLoginError(`no login within ${LOGIN_TIMEOUT_MS} ms`)));
+  }
+
+  /** Those of its listener. */
+  get mechanisms(): readonly SaslMechanism[] {
+    return this.#options.logins.mechanismsOf(this.#options.origin.listener);
+  }
+
+  /** After SaslHandshake v0 the next frame is a SASL message without a request header. */
+  get awaitsBareToken(): boolean {
+    return this.#hasBareTokens && this.#step !== undefined;
+  }
+
+  /** Of a frame before the first login, which begins with `head` and has `bytes`. Nothing else of it is read before. @throws NoLoginError */
+  checkEarly(head: Buffer, bytes: number): void {
+    const { maxBytes } = this.#options;
+    if (bytes > maxBytes)
+      throw new NoLoginError(`a request of ${bytes} bytes before the login, and sasl.server.max.receive.size=${maxBytes}`);
+    if (this.awaitsBareToken) return;
+    const key = head.length < 2 ? undefined : head.readInt16BE(0);
+    const isAllowed = this.#step === undefined ? key === API_VERSIONS && !this.#knowsVersions : key === SASL_AUTHENTICATE;
+    if (!isAllowed && key !== SASL_HANDSHAKE)
+      throw new NoLoginError(`a request of API ${key} before the login; check the client's security.protocol and sasl.mechanism`);
+  }
+
+  /** The client was told the versions. Before the login it may ask only once. */
+  toldVersions(): void {
+    this.#knowsVersions = true;
+  }
+
+  /** Whether a request of the API must end the connection. Until the old login expires, other requests may come in the middle of a renewal. */
+  isExpiredFor(key: number): boolean {
+    if (this.#expiresMs === undefined || key === SASL_HANDSHAKE || (key === SASL_AUTHENTICATE && this.#step !== undefined)) return false;
+    return this.#options.environment.monotonicMs() >= this.#expiresMs;
+  }
+
+  /** Errors: ILLEGAL_SASL_STATE, UNSUPPORTED_SASL_MECHANISM. */
+  async handshake(name: string, hasBareTokens: boolean): Promise<void> {
+    const { logins, origin } = this.#options;
+    const { current, mechanisms } = this;
+    if (mechanisms.length === 0) throw illegalState('This listener has no SASL.');
+    if (this.#step !== undefined) throw this.#fail(illegalState('A login is under way already.'));
+    if (current !== undefined && hasBareTokens) throw illegalState('A login is renewed with version 1 of SaslHandshake.');
+    const mechanism = mechanisms.find((each) => each === name);
+    if (mechanism === undefined) {
+      const reason = `the client asks for another SASL mechanism than ${mechanisms.join(', ')}`;
+      const { message } = await logins.refuse({ origin, mechanism: 'none' }, reason).catch((error: Error) => error);
+      throw this.#fail(new FlotillaError('UNSUPPORTED_SASL_MECHANISM', message));
+    }
+    this.#hasBareTokens = hasBareTokens;
+    // The answer to a handshake has no room for a reason, so the next answer gives it.
+    const isOther = current !== undefined && current.mechanism !== mechanism;
+    this.#step = isOther ? () => this.#refuse(`a renewal must use ${current.mechanism} again`) : logins.bySasl(origin, mechanism);
+  }
+
+  /** `lifetimeMs` 0: for ever, or the login is not done yet. Errors: ILLEGAL_SASL_STATE, SASL_AUTHENTICATION_FAILED, BROKER_NOT_AVAILABLE. */
+  async authenticate(message: Uint8Array): Promise<{ readonly reply: Uint8Array; readonly lifetimeMs: number }> {
+    const step = this.#step;
+    if (step === undefined) throw illegalState(this.mechanisms.length === 0 ? 'This listener has no SASL.' : 'Send SaslHandshake first.');
+    try {
+      if (message.length > this.#options.maxBytes) await this.#refuse('the message is larger than sasl.server.max.receive.size');
+      const answer = await step(message);
+      this.#step = 'next' in answer ? answer.next : undefined;
+      if ('next' in answer) return { reply: answer.reply, lifetimeMs: 0 };
+      const { principal } = this.current ?? answer.login;
+      if (principal !== answer.login.principal) await this.#refuse(`a renewal must log in as ${principal} again`);
+      this.#take(answer.login);
+      return { reply: answer.reply, lifetimeMs: answer.login.lifetimeMs ?? 0 };
+    } catch (error) {
+      throw error instanceof FlotillaError ? this.#fail(error) : error;
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#deadline?.cancel();
+    this.#unwatch?.();
+  }
+
+  #take(login: Login): void {
+    if (this.#isClosed) return;
+    const { logins, environment, ended } = this.#options;
+    this.#deadline?.cancel();
+    this.#unwatch?.();
+    this.current = login;
+    this.#expiresMs = login.lifetimeMs === undefined ? undefined : environment.monotonicMs() + login.lifetimeMs;
+    const why = login.byDelegationToken ? `the delegation token of ${login.principal} has ended` : `${login.principal} was removed`;
+    this.#unwatch = logins.watch(login, () => ended(new NoLoginError(why)));
+  }
+
+  #refuse(reason: string): Promise<never> {
+    const { logins, origin } = this.#options;
+    return logins.refuse({ origin, mechanism: this.current?.mechanism ?? 'none' }, reason);
+  }
+
+  #fail(error: FlotillaError): FlotillaError {
+    this.failure = error;
+    return error;
+  }
+}
+
+function illegalState(message: string): FlotillaError {
+  return new FlotillaError('ILLEGAL_SASL_STATE', message);
+}

@@ -1,0 +1,133 @@
+/** Logins with a clock that the test moves, metadata that it writes, and an audit log that it reads. */
+import { toBase64 } from '../../../src/base/base64.ts';
+import type { Cryptography } from '../../../src/base/cryptography.ts';
+import type { ClusterId } from '../../../src/base/ids.ts';
+import type { TokenVerdict } from '../../../src/base/token-verifier.ts';
+import type { AuditedLogin } from '../../../src/broker/access/audit.ts';
+import { Logins, type Origin } from '../../../src/broker/access/logins.ts';
+import { type BrokerConfig, loadConfig } from '../../../src/broker/config/config.ts';
+import { applySecurityRecord } from '../../../src/metadata/security-apply.ts';
+import type { SecurityRecord } from '../../../src/metadata/security-records.ts';
+import { MetadataStore } from '../../../src/metadata/view.ts';
+import { nodeCryptography } from '../../../src/platform/cryptography.ts';
+import { credentialOf, type ScramMechanism, scramHashes, scramMechanisms } from '../../../src/security/credential.ts';
+import { tokenHmac } from '../../../src/security/delegation-token.ts';
+import { ManualEnvironment, settled } from '../manual-environment.ts';
+
+export const ORIGIN: Origin = { listener: 'SASL_PLAINTEXT', host: '10.0.0.1' };
+
+export const SASL_SETTINGS = [
+  'listeners=SASL_PLAINTEXT://127.0.0.1:0',
+  'flotilla.cluster.secret=0123456789abcdef',
+  'delegation.token.secret.key=for the tokens',
+  'sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER',
+  'sasl.jaas.config=PlainLoginModule required user_carol="from the file" user_ANONYMOUS="anybody";',
+  'sasl.oauthbearer.jwks.endpoint.url=file:///keys.json',
+  'sasl.oauthbearer.expected.issuer=issuer',
+  'sasl.oauthbearer.expected.audience=flotilla',
+];
+
+/** One round in place of thousands, so that tests can flood. */
+const quickly: Cryptography['saltPassword'] = (name, password, salt) => nodeCryptography.saltPassword(name, password, salt, 1);
+
+export function basic(name: string, password: string): string {
+  return `Basic ${Buffer.from(`${name}:${password}`).toString('base64')}`;
+}
+
+export class LoginRig {
+  readonly environment = new ManualEnvironment();
+  readonly metadata = new MetadataStore();
+  readonly config: BrokerConfig;
+  readonly logins: Logins;
+  readonly audited: AuditedLogin[] = [];
+  /** The hash and the iterations of each password that the broker has salted. */
+  readonly salted: string[] = [];
+  /** What the issuer says of bearer tokens. An error is thrown. */
+  readonly bearers = new Map<string, TokenVerdict | Error>();
+
+  /** `settings` replace those of {@link SASL_SETTINGS} with the same key. */
+  constructor(settings: readonly string[] = [], { isServing = true, base = SASL_SETTINGS } = {}) {
+    const kept = base.filter((setting) => !settings.some((other) => other.split('=')[0] === setting.split('=')[0]));
+    this.config = loadConfig({ set: ['node.id=1', ...kept, ...settings] });
+    const saltPassword: Cryptography['saltPassword'] = (name, password, salt, iterations) => {
+      this.salted.push(`${name} ${iterations}`);
+      return quickly(name, password, salt, iterations);
+    };
+    const verify = async (token: string) => {
+      const verdict = this.bearers.get(token) ?? { refused: 'it is forged' };
+      if (verdict instanceof Error) throw verdict;
+      return verdict;
+    };
+    this.logins = new Logins({
+      security: this.config.security,
+      environment: this.environment,
+      cryptography: { ...nodeCryptography, saltPassword },
+      audit: { login: (login) => void this.audited.push(login) },
+      openTokenVerifier: async () => ({ verify, close() {} }),
+    });
+    if (isServing) this.logins.follow(this.metadata);
+  }
+
+  apply(record: SecurityRecord): void {
+    const { image } = this.metadata;
+    this.metadata.correct({ ...image, clusterId: 'c'.repeat(32) as ClusterId, security: applySecurityRecord(image.security, record) });
+  }
+
+  async setUser(
+    user: string,
+    password: string,
+    { mechanisms = scramMechanisms as readonly ScramMechanism[], iterations = 4096, salt = nodeCryptography.randomBytes(24) } = {},
+  ): Promise<void> {
+    for (const mechanism of mechanisms) {
+      const saltedPassword = await quickly(scramHashes[mechanism].name, password, salt, iterations);
+      this.apply({
+        type: 'setCredential',
+        user,
+        credential: credentialOf(nodeCryptography, { mechanism, iterations, salt, saltedPassword }),
+      });
+    }
+  }
+
+  removeUser(user: string): void {
+    for (const mechanism of scramMechanisms) this.apply({ type: 'removeCredential', user, mechanism });
+  }
+
+  /** Returns its password. */
+  addToken(tokenId: string, owner: string, lifeMs: number): string {
+    const issuedMs = this.environment.wallMs();
+    const expiresMs = issuedMs + lifeMs;
+    this.apply({
+      type: 'addToken',
+      token: { tokenId, owner, requester: owner, renewers: [], issuedMs, expiresMs, maxExpiresMs: expiresMs },
+    });
+    return toBase64(tokenHmac(nodeCryptography, this.config.security.tokens!.key, tokenId));
+  }
+
+  /** Moves the clock until the promise has settled, in steps of 25 ms. Returns its value or its error. */
+  async settle<T>(promise: T | Promise<T>): Promise<T | Error> {
+    let outcome: { value: T | Error } | undefined;
+    const keep = (value: T | Error) => {
+      outcome = { value };
+    };
+    Promise.resolve(promise).then(keep, keep);
+    for (await settled(); outcome === undefined; await settled()) this.environment.advance(25);
+    return outcome.value;
+  }
+}
+
+/** A SCRAM client, written from RFC 5802, section 3. It salts as quickly as the rig. */
+export function scramClient(mechanism: ScramMechanism, name: string, password: string, extension = '') {
+  const { hash, hmac } = nodeCryptography;
+  const { name: algorithm } = scramHashes[mechanism];
+  const bare = `n=${name.replaceAll('=', '=3D').replaceAll(',', '=2C')},r=client${extension}`;
+  return {
+    first: Buffer.from(`n,,${bare}`),
+    async final(challenge: Uint8Array): Promise<Buffer> {
+      const server = Buffer.from(challenge).toString();
+      const [nonce, salt = ''] = server.split(',');
+      const clientKey = hmac(algorithm, await quickly(algorithm, password, Buffer.from(salt.slice(2), 'base64'), 1), 'Client Key');
+      const signature = hmac(algorithm, hash(algorithm, clientKey), `${bare},${server},c=biws,${nonce}`);
+      return Buffer.from(`c=biws,${nonce},p=${toBase64(clientKey.map((byte, at) => byte ^ (signature[at] ?? 0)))}`);
+    },
+  };
+}
