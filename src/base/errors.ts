@@ -103,6 +103,8 @@ export const ErrorCodes = {
   SSL_HANDSHAKE_FAILED: { code: 1005, retriable: false },
   /** The login of a gRPC stream ran out. A new stream logs in again. */
   LOGIN_EXPIRED: { code: 1006, retriable: true },
+  /** The method is for brokers, and the caller has not proved that it is one. A broker that gets this keeps trying. */
+  NOT_A_BROKER: { code: 1007, retriable: true },
 } as const satisfies Record<string, { code: number; retriable: boolean }>;
 
 export type ErrorCode = keyof typeof ErrorCodes;

@@ -7,9 +7,11 @@ import { FlotillaError, messageOf, once } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
 import type { RegisteredProcess } from '../controller/forming.ts';
 import type { BrokerRegistration, MetadataImage } from '../metadata/image.ts';
+import { MetadataStore } from '../metadata/view.ts';
 import type { Replica } from '../raft/types.ts';
 import { Audit } from './access/audit.ts';
 import { Logins } from './access/logins.ts';
+import { openAccess } from './assembly/access.ts';
 import { type Assembly, assemble } from './assembly/assembly.ts';
 import { handOverOptions } from './assembly/membership.ts';
 import type { BrokerOptions, Served } from './assembly/options.ts';
@@ -55,7 +57,9 @@ export interface Broker {
  * its voters listen: see {@link Broker.ready}. Errors: DATA_DIRECTORY, LISTENER.
  */
 export async function startBroker(given: BrokerOptions): Promise<Broker> {
-  const options = { ...given, fatal: once(given.fatal) };
+  const metadata = new MetadataStore();
+  const { gate, ...dials } = openAccess(given, metadata);
+  const options = { ...given, ...dials, fatal: once(given.fatal) };
   options.setLogLevel?.(options.config.logLevel);
   const audit = new Audit(options);
   const logins = new Logins({ ...options, security: options.config.security, audit });
@@ -71,14 +75,15 @@ export async function startBroker(given: BrokerOptions): Promise<Broker> {
   try {
     const operations = Promise.withResolvers<ServedOperations>();
     const { listeners } = options.config;
-    const served = await options.serve({ listeners, service: switchboard, logins, operations: operations.promise, log: options.log });
+    const service = gate(switchboard, logins, () => [...(broker?.addresses.values() ?? [])]);
+    const served = await options.serve({ listeners, service, logins, operations: operations.promise, log: options.log });
     parts.add('listeners', {
       stop: (leftMs) => {
         switchboard.clear();
         return served.close(leftMs);
       },
     });
-    broker = new RunningBroker({ options, home, switchboard, audit, logins, served, parts, serving: operations.resolve });
+    broker = new RunningBroker({ options, home, switchboard, metadata, audit, logins, served, parts, serving: operations.resolve });
     return broker;
   } catch (error) {
     await home.lock.release();
@@ -90,6 +95,7 @@ interface Listening {
   readonly options: BrokerOptions;
   readonly home: Home;
   readonly switchboard: Switchboard;
+  readonly metadata: MetadataStore;
   readonly audit: Audit;
   readonly logins: Logins;
   readonly served: Served;
@@ -181,13 +187,14 @@ class RunningBroker implements Broker {
   }
 
   async #assemble(): Promise<Assembly> {
-    const { options, home, switchboard, audit, parts } = this.#listening;
+    const { options, home, switchboard, metadata, audit, parts } = this.#listening;
     const cluster = await home.formation.form(this.#stopping.signal);
     const assembly = await assemble({
       options,
       home,
       cluster,
       switchboard,
+      metadata,
       audit,
       parts,
       advertised: this.addresses,

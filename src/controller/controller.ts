@@ -22,7 +22,7 @@ import { checkPartitions, checkTopicName, collidingTopic } from './policy.ts';
 import { lostControllerRecords, type MetadataReplica, QuorumMembers } from './quorum-members.ts';
 import { type DescribesLog, type QuorumStatus, quorumStatus } from './quorum-status.ts';
 import { reassignRecords, reportRecords } from './reassignment.ts';
-import { checkRegistered, forgottenAddresses, type Identify, registrationRecords } from './registrations.ts';
+import { checkRegistered, forgottenAddresses, type Identify, type Place, registrationRecords } from './registrations.ts';
 import { replaceLost } from './repair.ts';
 import { BrokerSessions } from './sessions.ts';
 import { alterConfigs, createTopicRecord, findTopic, leaderRecords } from './topics.ts';
@@ -75,7 +75,7 @@ export interface QuorumControllerOptions {
   /** See QuorumMembersOptions. */
   readonly isAlive: (brokerId: BrokerId) => boolean;
   /** This broker, and where others reach it. */
-  readonly here: { readonly brokerId: BrokerId; readonly peerAddress: string };
+  readonly here: Place & { readonly brokerId: BrokerId };
   readonly identify: Identify;
   /** Who leads the quorum, or whether this controller is active, changed. */
   readonly leaderChanged?: () => void;

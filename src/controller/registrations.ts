@@ -73,16 +73,28 @@ function registered(process: RegisterBroker, featureLevel: number): MetadataReco
   return [record, { type: 'processRoles', brokerId, roles }];
 }
 
+/** Where a broker is now. */
+export interface Place {
+  readonly peerAddress: string;
+  /** Those of all its listeners. */
+  readonly addresses?: readonly string[];
+}
+
+/** Whether a broker is where it registered. One that only tells its peers another of its listeners has not moved. */
+export function isStillAt({ peerAddress }: BrokerRegistration, here: Place): boolean {
+  return peerAddress === here.peerAddress || here.addresses?.includes(peerAddress) === true;
+}
+
 /**
  * A controller that is not where the metadata have it forgets where all brokers are. It may run on a copy, whose original still answers at
  * those addresses, or all brokers may have moved. Each of them registers again, and is known from then on.
  */
 export function forgottenAddresses(
   { brokers, featureLevel }: MetadataImage,
-  here: { readonly brokerId: BrokerId; readonly peerAddress: string },
+  here: Place & { readonly brokerId: BrokerId },
 ): MetadataRecord[] {
   const own = brokers.get(here.brokerId);
-  if (own === undefined || own.peerAddress === here.peerAddress) return [];
+  if (own === undefined || isStillAt(own, here)) return [];
   const known = [...brokers.values()].filter(({ peerAddress }) => peerAddress !== '');
   return known.flatMap((broker): MetadataRecord[] => [
     ...registered({ ...broker, incarnation: 0, listeners: new Map(), peerAddress: '' }, featureLevel),

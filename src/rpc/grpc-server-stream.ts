@@ -70,8 +70,8 @@ export class ServerStream implements RpcStream<Message> {
     this.duplex.end();
   }
 
-  cancel(): void {
-    this.fail(new FlotillaError('ABORTED', 'The broker cancelled the stream.'));
+  cancel(reason: Error = new FlotillaError('ABORTED', 'The broker cancelled the stream.')): void {
+    this.fail(reason);
   }
 
   pause(): void {

@@ -54,8 +54,8 @@ export interface RpcStream<I> {
   send(message: I, sent?: () => void): boolean;
   /** No more messages from this side. */
   end(): void;
-  /** Tears the stream down; `closed` follows. */
-  cancel(): void;
+  /** Tears the stream down; `closed` follows. Of a server's stream: the caller gets `reason` as the stream's error. */
+  cancel(reason?: Error): void;
   /** Of a server's stream: holds the caller's messages back in the transport until `resume`. A few that were read already may still come. */
   pause?(): void;
   resume?(): void;

@@ -5,7 +5,7 @@ import { type FlotillaError, messageOf } from '../../base/errors.ts';
 import type { BrokerId, GroupKey, ReplicaId } from '../../base/ids.ts';
 import type { FormedCluster } from '../../controller/forming.ts';
 import type { Identify } from '../../controller/registrations.ts';
-import { MetadataStore } from '../../metadata/view.ts';
+import type { MetadataStore } from '../../metadata/view.ts';
 import { createRaftHost } from '../../raft/raft-host.ts';
 import type { RaftHostSettings } from '../../raft/settings.ts';
 import type { RaftHost } from '../../raft/types.ts';
@@ -29,6 +29,8 @@ export interface AssemblyOptions {
   readonly cluster: FormedCluster;
   readonly switchboard: Switchboard;
   readonly audit: Audit;
+  /** Still empty. */
+  readonly metadata: MetadataStore;
   /** Those that run already; all others are added. */
   readonly parts: Parts;
   /** What the others are told, by listener name. */
@@ -50,7 +52,6 @@ export interface Ground extends AssemblyOptions {
   readonly news: News;
   readonly here: Here;
   readonly identifyAt: Identify;
-  readonly metadata: MetadataStore;
   readonly dynamic: DynamicConfig;
   readonly raft: RaftHostSettings;
   readonly storage: BrokerStorage;
@@ -63,16 +64,16 @@ export interface Ground extends AssemblyOptions {
 }
 
 export async function openGround(assembly: AssemblyOptions): Promise<Ground> {
-  const { options, home, cluster, switchboard, advertised, parts } = assembly;
+  const { options, home, cluster, switchboard, metadata, advertised, parts } = assembly;
   const { config, environment, log, connect } = options;
   const { directoryId } = home;
   const fatal = (error: unknown) => options.fatal(error instanceof Error ? error : new Error(messageOf(error)));
   const news: News = { reserveReleased: () => {}, quarantined: () => {}, leadershipChanged: () => {}, failedChanged: () => {} };
   const peerAddress = advertised.get(config.interBrokerListener) ?? '';
-  const here = { ...config, peerAddress, callerAddress: (broker: BrokerId) => transport.callerAddress(broker) };
+  const addresses = [...advertised.values()];
+  const here = { ...config, peerAddress, addresses, callerAddress: (broker: BrokerId) => transport.callerAddress(broker) };
   const asker = { brokerId: config.nodeId, directoryId };
   const identifyAt = (address: string) => identify(connect, address, asker, CLAIM_TIMEOUT_MS).catch(() => undefined);
-  const metadata = new MetadataStore();
   const dynamic = new DynamicConfig(config, metadata, log);
   const { storage, outdated } = await openDirectory({ ...assembly, news, here, identifyAt, dynamic, fatal });
   parts.add('storage', { stop: () => storage.close() });
@@ -100,7 +101,7 @@ export async function openGround(assembly: AssemblyOptions): Promise<Ground> {
   });
   parts.add('raft', host);
   followPeers(host, metadata, here, cluster);
-  return { ...assembly, news, here, identifyAt, metadata, dynamic, raft, storage, outdated, store, transport, host, fatal };
+  return { ...assembly, news, here, identifyAt, dynamic, raft, storage, outdated, store, transport, host, fatal };
 }
 
 /** The data directory's storage, once this process may speak for its broker. */

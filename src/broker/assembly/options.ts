@@ -7,11 +7,10 @@ import type { TokenRules, TokenVerifier } from '../../base/token-verifier.ts';
 import type { MakeCore, PeerIdentity, PeerTransport } from '../../raft/types.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
-import type { Connect, Dial, StreamHandler } from '../../rpc/types.ts';
+import type { Connect, Dial, RpcService, StreamHandler } from '../../rpc/types.ts';
 import type { Logins } from '../access/logins.ts';
 import type { BrokerConfig } from '../config/config.ts';
 import type { ServedOperations } from '../operations/served.ts';
-import type { Switchboard } from '../rpc/switchboard.ts';
 
 /** A transport between brokers, and what this broker serves for it. */
 export interface ServedTransport extends PeerTransport {
@@ -76,7 +75,7 @@ export interface BrokerOptions {
 
 export type Serve = (options: {
   readonly listeners: BrokerConfig['listeners'];
-  readonly service: Switchboard;
+  readonly service: RpcService;
   readonly logins: Logins;
   /** For protocols that are not gRPC. Resolves once this broker serves clients. */
   readonly operations: Promise<ServedOperations>;

@@ -63,7 +63,7 @@ export function joinQuorum(ground: Ground, cluster: ClusterContext): Quorum {
 
 /**
  * A broker may have been told the address for clients. It is answered as by a broker without a part in the quorum: with who leads that, and where, and
- * once with the metadata. So anybody can read them there, and they must have no secrets while that is so.
+ * once with the metadata. The gate lets nobody get this far once the broker is secured or the metadata have secrets (rpc/login-gate.ts).
  */
 function onListenerForClients(): never {
   throw new FlotillaError('NOT_CONTROLLER', 'This listener is for clients: brokers are served on the one of inter.broker.listener.name.');
@@ -89,7 +89,7 @@ function openController(ground: Ground, cluster: ClusterContext, leaderChanged: 
     transfer: (topicId: TopicId, partition: number, to: BrokerId, timeoutMs: number) =>
       transferLeadershipOf(cluster, topicId, { timeoutMs, forwarded: false, signal: undefined }, { partition, to }),
     isAlive: (id) => host.isAlive(id),
-    here: { brokerId: config.nodeId, peerAddress: here.peerAddress },
+    here: { brokerId: config.nodeId, peerAddress: here.peerAddress, addresses: [...ground.advertised.values()] },
     identify: identifyAt,
     leaderChanged,
     failed: broker.fatal,

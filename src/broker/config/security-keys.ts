@@ -195,6 +195,11 @@ export const securityKeys = [
     ...secret,
     doc: 'What brokers prove to each other on listeners that are not PLAINTEXT: 16 characters or more, the same on all. Absent: their certificates.',
   },
+  {
+    key: 'flotilla.cluster.previous.secret',
+    ...secret,
+    doc: 'The former flotilla.cluster.secret, while brokers restart one by one with a new one. Remove it afterwards.',
+  },
   ...tlsKeys,
   ...loginKeys,
   {

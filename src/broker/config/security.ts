@@ -72,6 +72,8 @@ export interface SecurityConfig {
   readonly allowsWithoutAcl: boolean;
   readonly superUsers: ReadonlySet<string>;
   readonly clusterSecret: Secret | undefined;
+  /** Also counts while the secret is being changed. Present only with `clusterSecret`. */
+  readonly previousClusterSecret: Secret | undefined;
   /** Credentials by user name. */
   readonly initialUsers: ReadonlyMap<string, readonly ScramCredential[]>;
   /** Undefined: there are no delegation tokens. */
@@ -93,6 +95,9 @@ export function securityConfig(values: SecurityValues, listeners: readonly Endpo
   const clusterSecret = secretOf(values('flotilla.cluster.secret'));
   if (clusterSecret !== undefined && clusterSecret.reveal().length < MIN_SECRET_CHARS)
     fail(`flotilla.cluster.secret is too short. Give it ${MIN_SECRET_CHARS} random characters or more: openssl rand -hex 32.`);
+  const previousClusterSecret = secretOf(values('flotilla.cluster.previous.secret'));
+  if (previousClusterSecret !== undefined && (clusterSecret === undefined || previousClusterSecret.reveal().length < MIN_SECRET_CHARS))
+    fail('flotilla.cluster.previous.secret is not valid. Set it to the former flotilla.cluster.secret, and that key to the new one.');
   const key = secretOf(values('delegation.token.secret.key'));
   const expiryMs = values('delegation.token.expiry.time.ms') as number;
   return {
@@ -101,6 +106,7 @@ export function securityConfig(values: SecurityValues, listeners: readonly Endpo
     allowsWithoutAcl: values('allow.everyone.if.no.acl.found') === 'true',
     superUsers: superUsersOf(values('super.users') as string | undefined),
     clusterSecret,
+    previousClusterSecret,
     initialUsers: initialUsersOf(values('flotilla.initial.users') as string | undefined),
     tokens: key && { key, expiryMs, maxLifetimeMs: values('delegation.token.max.lifetime.ms') as number },
     maxSaslBytes: values('sasl.server.max.receive.size') as number,

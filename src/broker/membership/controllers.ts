@@ -5,23 +5,25 @@
  */
 import type { BrokerId } from '../../base/ids.ts';
 import type { FormedCluster } from '../../controller/forming.ts';
+import { isStillAt, type Place } from '../../controller/registrations.ts';
 import type { ControllerHint } from '../../controller/types.ts';
 import { type BrokerRegistration, type MetadataImage, type MetadataView, namedControllers } from '../../metadata/image.ts';
 import type { Peer, RaftHost, Replica } from '../../raft/types.ts';
 import type { BrokerConfig } from '../config/config.ts';
 
 /** What this broker was configured with, and where others reach it. */
-export type Here = Pick<BrokerConfig, 'nodeId' | 'voters' | 'bootstrapServers'> & {
-  readonly peerAddress: string;
-  /** Where a broker that has an open stream to this one says that it is. */
-  readonly callerAddress?: (brokerId: BrokerId) => string | undefined;
-};
+export type Here = Pick<BrokerConfig, 'nodeId' | 'voters' | 'bootstrapServers'> &
+  Place & {
+    /** Where a broker that has an open stream to this one says that it is. */
+    readonly callerAddress?: (brokerId: BrokerId) => string | undefined;
+  };
 
 const NOBODY: ReadonlyMap<BrokerId, BrokerRegistration> = new Map();
 
 /** The registrations whose addresses this broker believes. A copy that reads the metadata log from its beginning comes by others before itself. */
-function believed({ brokers }: MetadataImage, { nodeId, peerAddress }: Here): ReadonlyMap<BrokerId, BrokerRegistration> {
-  return brokers.get(nodeId)?.peerAddress === peerAddress ? brokers : NOBODY;
+function believed({ brokers }: MetadataImage, here: Here): ReadonlyMap<BrokerId, BrokerRegistration> {
+  const own = brokers.get(here.nodeId);
+  return own !== undefined && isStillAt(own, here) ? brokers : NOBODY;
 }
 
 /** Where peers reach a broker; undefined: that is not known here. */

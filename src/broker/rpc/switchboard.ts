@@ -14,6 +14,7 @@ import { Groups } from '../../gen/flotilla/v1/group_pb.ts';
 import { Raft } from '../../gen/flotilla/v1/raft_pb.ts';
 import { Security } from '../../gen/flotilla/v1/security_pb.ts';
 import { type CallContext, methodKey, type RpcService, type StreamHandler, type UnaryHandler } from '../../rpc/types.ts';
+import { BROKER } from '../../security/principal.ts';
 import { toFlotillaError } from '../operations/failures.ts';
 import { RequestCounts } from '../operations/request-counts.ts';
 
@@ -68,9 +69,11 @@ export class Switchboard implements RpcService {
   }
 
   /** Errors: UNSUPPORTED_VERSION for Raft's streams on a listener for clients. */
-  #answersFor(method: DescMethod, { listener }: CallContext): RpcService {
+  #answersFor(method: DescMethod, { listener, login }: CallContext): RpcService {
     const names = this.#forBrokers;
     if (names === undefined || names.has(listener) || !isOfBrokers(method)) return this.#answers;
+    // While a cluster moves to another listener, brokers differ in which one is theirs.
+    if (login?.principal === BROKER) return this.#answers;
     if (method.parent === Controller) return this.#elsewhere;
     throw new FlotillaError(
       'UNSUPPORTED_VERSION',

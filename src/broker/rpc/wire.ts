@@ -32,9 +32,13 @@ export function answerError(context: BrokerContext, listener: string, error: unk
   return toWireError(failureOf(context, error), context.metadata.image, listener);
 }
 
-export function callerOf({ listener, peer, headers, login }: CallContext): Caller {
-  const host = plainAddress(peer.replace(/:\d+$/, ''));
-  return { principal: ANONYMOUS, ...login, host, clientId: clientIdOf(headers[CLIENT_ID_HEADER] ?? ''), listener };
+export function callerOf(context: CallContext): Caller {
+  const { listener, headers, login } = context;
+  return { principal: ANONYMOUS, ...login, host: hostOf(context), clientId: clientIdOf(headers[CLIENT_ID_HEADER] ?? ''), listener };
+}
+
+export function hostOf({ peer }: CallContext): string {
+  return plainAddress(peer.replace(/:\d+$/, ''));
 }
 
 function clientIdOf(header: string): string {

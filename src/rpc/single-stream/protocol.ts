@@ -80,8 +80,8 @@ class ServedStream implements RpcStream<Message> {
     this.#finish(undefined);
   }
 
-  cancel(): void {
-    this.#finish(new FlotillaError('ABORTED', 'The broker cancelled the stream.'));
+  cancel(reason: Error = new FlotillaError('ABORTED', 'The broker cancelled the stream.')): void {
+    this.#finish(reason);
   }
 
   #open(headers: Headers): void {

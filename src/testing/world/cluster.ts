@@ -38,6 +38,8 @@ export interface SimClusterOptions {
   readonly controllers?: number;
   /** Broker settings by Kafka's keys, on top of what the simulation needs. */
   readonly settings?: Readonly<Record<string, string | number>>;
+  /** Of one broker, on top of all others. Read at each start. */
+  readonly settingsOf?: (broker: number) => Readonly<Record<string, string | number>>;
   /** Of the brokers, from the first on. Default: each has one of its own, see {@link rackOf}. */
   readonly racks?: readonly string[];
   /** Addresses, besides those of the beginning, that brokers may move to: clients know all of them. */
@@ -99,6 +101,11 @@ export class SimCluster {
 
   machine(id: number): SimMachine {
     return must(this.machines[id - 1], 'no such machine', id);
+  }
+
+  /** Those that all brokers were given. */
+  get settings(): Readonly<Record<string, string | number>> {
+    return this.#options.settings ?? {};
   }
 
   get bootstrap(): string {
@@ -179,6 +186,7 @@ export class SimCluster {
         'flotilla.disk.reserve.bytes': '64KiB',
         ...this.#options.settings,
         'broker.rack': this.#options.racks?.[id - 1] ?? rackOf(id),
+        ...this.#options.settingsOf?.(id),
         ...settings(),
       },
       environment: {},

@@ -24,6 +24,8 @@ export interface CallNetwork {
   /** A connection for one call; undefined: nobody listens there. */
   open(clientHost: string, clientEnvironment: VirtualEnvironment, address: string, method: string): Pipe | undefined;
   delayMs(from: string, to: string): number;
+  /** `address:port`, as a server sees a caller from that host. */
+  peerOf(host: string): string;
   /** A server has yet to notice that a connection broke. @returns what tells it, once. */
   untold(server: VirtualEnvironment, broken: () => void): () => void;
 }
@@ -125,7 +127,7 @@ export class SimChannel implements RpcChannel {
       return { send: () => false, end: () => {}, cancel: () => closeClient(new FlotillaError('ABORTED', 'cancelled')) };
     }
     this.#pipes.add(handle);
-    const server = new ServerSide(this.#network, pipe, method, headers, this.#host, {
+    const server = new ServerSide(this.#network, pipe, method, headers, this.#network.peerOf(this.#host), {
       message: (bytes) => {
         if (ended) return;
         const message = codecFor(method.output).deserialize(bytes);
@@ -214,7 +216,9 @@ class ServerSide {
         return pipe.push('down', bytes.length, () => this.#client.message(bytes));
       },
       end: () => this.#finish(undefined),
-      cancel: () => this.#finish(new FlotillaError('NETWORK_EXCEPTION', 'the server cancelled the stream')),
+      cancel: (reason) => this.#finish(reason ?? new FlotillaError('NETWORK_EXCEPTION', 'the server cancelled the stream')),
+      pause: () => pipe.hold(true),
+      resume: () => pipe.hold(false),
     };
     try {
       this.#receiver = open(responder, this.#context);

@@ -38,6 +38,8 @@ class Lane {
   readonly receiver: VirtualEnvironment;
   queue: Parcel[] = [];
   moving = false;
+  /** The receiver does not read. */
+  held = false;
   buffered = 0;
   onDrain: () => void = () => {};
 
@@ -136,8 +138,14 @@ export class Pipe {
     this.#move(this.lanes.down);
   }
 
+  /** The server stops reading, or reads again. */
+  hold(held: boolean): void {
+    this.lanes.up.held = held;
+    this.#move(this.lanes.up);
+  }
+
   #move(lane: Lane): void {
-    if (lane.moving || !this.#open || lane.queue.length === 0 || this.#silenced) return;
+    if (lane.moving || lane.held || !this.#open || lane.queue.length === 0 || this.#silenced) return;
     if (lane.link.isBlocked) {
       lane.link.swallowed();
       this.stalled = true;
@@ -157,8 +165,13 @@ export class Pipe {
         lane.moving = false;
         // What was under way when the connection fell silent is lost with it.
         if (this.#silenced) return;
-        for (const parcel of parcels) {
+        for (let at = 0; at < parcels.length; at++) {
           if (!this.#open || lane.receiver.killed) return;
+          if (lane.held) {
+            lane.queue = parcels.slice(at).concat(lane.queue);
+            return;
+          }
+          const parcel = parcels[at] as Parcel;
           const full = lane.buffered >= STREAM_BUFFER_BYTES;
           lane.buffered -= parcel.bytes;
           parcel.deliver();

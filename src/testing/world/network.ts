@@ -6,6 +6,8 @@ import { Pipe, type PipeNetwork, type Served } from './network-pipe.ts';
 import type { SeededRandom } from './random.ts';
 import type { VirtualEnvironment, VirtualTime } from './virtual-environment.ts';
 
+const CALLER_PORT = 49_152;
+
 /**
  * A network in memory with TCP's manners: what one connection carries arrives in order, or the connection breaks. A blocked
  * direction swallows silently (a half-open connection): what was sent waits, and arrives when the direction is opened again, unless the
@@ -26,6 +28,7 @@ export class SimNetwork implements LinkNetwork, PipeNetwork, CallNetwork {
   onMessage: ((from: string, to: string, method: string, message: object) => void) | undefined;
   #served = new Map<string, Served>();
   readonly #links = new Map<string, Map<string, Link>>();
+  readonly #numbers = new Map<string, number>();
   #pipes = new Set<Pipe>();
   /** By what tells it: servers that have yet to notice the end of a connection. */
   readonly #untold = new Map<() => void, VirtualEnvironment>();
@@ -154,6 +157,17 @@ export class SimNetwork implements LinkNetwork, PipeNetwork, CallNetwork {
 
   delayMs(from: string, to: string): number {
     return this.link(from, to).delayMs(this.time.nowMs, 0);
+  }
+
+  /** The IP address of a host. Hosts are numbered in the order in which this is first asked. */
+  ipOf(host: string): string {
+    const number = this.#numbers.get(host) ?? this.#numbers.size + 1;
+    this.#numbers.set(host, number);
+    return `10.${number >> 16}.${(number >> 8) & 0xff}.${number & 0xff}`;
+  }
+
+  peerOf(host: string): string {
+    return `${this.ipOf(host)}:${CALLER_PORT}`;
   }
 
   /** The RPC client of a process. */

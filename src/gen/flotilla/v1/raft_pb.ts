@@ -10,7 +10,44 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/raft.proto.
  */
 export const file_flotilla_v1_raft: GenFile = /*@__PURE__*/
-  fileDesc("ChZmbG90aWxsYS92MS9yYWZ0LnByb3RvEgtmbG90aWxsYS52MSIcCglQZWVyRnJhbWUSDwoHcGF5bG9hZBgBIAEoDCI6Cg9JZGVudGlmeVJlcXVlc3QSEQoJYnJva2VyX2lkGAEgASgNEhQKDGRpcmVjdG9yeV9pZBgCIAEoCSLfAQoQSWRlbnRpZnlSZXNwb25zZRIRCglicm9rZXJfaWQYASABKA0SFAoMZGlyZWN0b3J5X2lkGAIgASgJEhIKCmNsdXN0ZXJfaWQYAyABKAkSKgoGdm90ZXJzGAQgAygLMhouZmxvdGlsbGEudjEuVm90ZXJJZGVudGl0eRIZChFxdW9ydW1fZ2VuZXJhdGlvbhgFIAEoDRITCgtpbmNhcm5hdGlvbhgGIAEoAxIyCgpyZWdpc3RlcmVkGAcgASgLMh4uZmxvdGlsbGEudjEuUmVnaXN0ZXJlZFByb2Nlc3MiPgoRUmVnaXN0ZXJlZFByb2Nlc3MSEwoLaW5jYXJuYXRpb24YASABKAMSFAoMcGVlcl9hZGRyZXNzGAIgASgJIkwKDVZvdGVySWRlbnRpdHkSEgoKcmVwbGljYV9pZBgBIAEoAxIRCglicm9rZXJfaWQYAiABKA0SFAoMZGlyZWN0b3J5X2lkGAMgASgJMo0CCgRSYWZ0Ej4KCEV4Y2hhbmdlEhYuZmxvdGlsbGEudjEuUGVlckZyYW1lGhYuZmxvdGlsbGEudjEuUGVlckZyYW1lKAEwARJACgpIZWFydGJlYXRzEhYuZmxvdGlsbGEudjEuUGVlckZyYW1lGhYuZmxvdGlsbGEudjEuUGVlckZyYW1lKAEwARI6CgRCdWxrEhYuZmxvdGlsbGEudjEuUGVlckZyYW1lGhYuZmxvdGlsbGEudjEuUGVlckZyYW1lKAEwARJHCghJZGVudGlmeRIcLmZsb3RpbGxhLnYxLklkZW50aWZ5UmVxdWVzdBodLmZsb3RpbGxhLnYxLklkZW50aWZ5UmVzcG9uc2ViBnByb3RvMw");
+  fileDesc("ChZmbG90aWxsYS92MS9yYWZ0LnByb3RvEgtmbG90aWxsYS52MSIOCgxQcm92ZVJlcXVlc3QiMQoNUHJvdmVSZXNwb25zZRIRCgljaGFsbGVuZ2UYASABKAkSDQoFcHJvb2YYAiABKAkiHAoJUGVlckZyYW1lEg8KB3BheWxvYWQYASABKAwiOgoPSWRlbnRpZnlSZXF1ZXN0EhEKCWJyb2tlcl9pZBgBIAEoDRIUCgxkaXJlY3RvcnlfaWQYAiABKAki3wEKEElkZW50aWZ5UmVzcG9uc2USEQoJYnJva2VyX2lkGAEgASgNEhQKDGRpcmVjdG9yeV9pZBgCIAEoCRISCgpjbHVzdGVyX2lkGAMgASgJEioKBnZvdGVycxgEIAMoCzIaLmZsb3RpbGxhLnYxLlZvdGVySWRlbnRpdHkSGQoRcXVvcnVtX2dlbmVyYXRpb24YBSABKA0SEwoLaW5jYXJuYXRpb24YBiABKAMSMgoKcmVnaXN0ZXJlZBgHIAEoCzIeLmZsb3RpbGxhLnYxLlJlZ2lzdGVyZWRQcm9jZXNzIj4KEVJlZ2lzdGVyZWRQcm9jZXNzEhMKC2luY2FybmF0aW9uGAEgASgDEhQKDHBlZXJfYWRkcmVzcxgCIAEoCSJMCg1Wb3RlcklkZW50aXR5EhIKCnJlcGxpY2FfaWQYASABKAMSEQoJYnJva2VyX2lkGAIgASgNEhQKDGRpcmVjdG9yeV9pZBgDIAEoCTLRAgoEUmFmdBI+CghFeGNoYW5nZRIWLmZsb3RpbGxhLnYxLlBlZXJGcmFtZRoWLmZsb3RpbGxhLnYxLlBlZXJGcmFtZSgBMAESQAoKSGVhcnRiZWF0cxIWLmZsb3RpbGxhLnYxLlBlZXJGcmFtZRoWLmZsb3RpbGxhLnYxLlBlZXJGcmFtZSgBMAESOgoEQnVsaxIWLmZsb3RpbGxhLnYxLlBlZXJGcmFtZRoWLmZsb3RpbGxhLnYxLlBlZXJGcmFtZSgBMAESRwoISWRlbnRpZnkSHC5mbG90aWxsYS52MS5JZGVudGlmeVJlcXVlc3QaHS5mbG90aWxsYS52MS5JZGVudGlmeVJlc3BvbnNlEkIKBVByb3ZlEhkuZmxvdGlsbGEudjEuUHJvdmVSZXF1ZXN0GhouZmxvdGlsbGEudjEuUHJvdmVSZXNwb25zZSgBMAFiBnByb3RvMw");
+
+/**
+ * @generated from message flotilla.v1.ProveRequest
+ */
+export type ProveRequest = Message<"flotilla.v1.ProveRequest"> & {
+};
+
+/**
+ * Describes the message flotilla.v1.ProveRequest.
+ * Use `create(ProveRequestSchema)` to create a new message.
+ */
+export const ProveRequestSchema: GenMessage<ProveRequest> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_raft, 0);
+
+/**
+ * @generated from message flotilla.v1.ProveResponse
+ */
+export type ProveResponse = Message<"flotilla.v1.ProveResponse"> & {
+  /**
+   * Random, and the same for as long as the callee's process runs. The caller's own proof is made from it.
+   *
+   * @generated from field: string challenge = 1;
+   */
+  challenge: string;
+
+  /**
+   * @generated from field: string proof = 2;
+   */
+  proof: string;
+};
+
+/**
+ * Describes the message flotilla.v1.ProveResponse.
+ * Use `create(ProveResponseSchema)` to create a new message.
+ */
+export const ProveResponseSchema: GenMessage<ProveResponse> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_raft, 1);
 
 /**
  * @generated from message flotilla.v1.PeerFrame
@@ -29,7 +66,7 @@ export type PeerFrame = Message<"flotilla.v1.PeerFrame"> & {
  * Use `create(PeerFrameSchema)` to create a new message.
  */
 export const PeerFrameSchema: GenMessage<PeerFrame> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_raft, 0);
+  messageDesc(file_flotilla_v1_raft, 2);
 
 /**
  * @generated from message flotilla.v1.IdentifyRequest
@@ -51,7 +88,7 @@ export type IdentifyRequest = Message<"flotilla.v1.IdentifyRequest"> & {
  * Use `create(IdentifyRequestSchema)` to create a new message.
  */
 export const IdentifyRequestSchema: GenMessage<IdentifyRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_raft, 1);
+  messageDesc(file_flotilla_v1_raft, 3);
 
 /**
  * @generated from message flotilla.v1.IdentifyResponse
@@ -106,7 +143,7 @@ export type IdentifyResponse = Message<"flotilla.v1.IdentifyResponse"> & {
  * Use `create(IdentifyResponseSchema)` to create a new message.
  */
 export const IdentifyResponseSchema: GenMessage<IdentifyResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_raft, 2);
+  messageDesc(file_flotilla_v1_raft, 4);
 
 /**
  * @generated from message flotilla.v1.RegisteredProcess
@@ -130,7 +167,7 @@ export type RegisteredProcess = Message<"flotilla.v1.RegisteredProcess"> & {
  * Use `create(RegisteredProcessSchema)` to create a new message.
  */
 export const RegisteredProcessSchema: GenMessage<RegisteredProcess> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_raft, 3);
+  messageDesc(file_flotilla_v1_raft, 5);
 
 /**
  * @generated from message flotilla.v1.VoterIdentity
@@ -157,7 +194,7 @@ export type VoterIdentity = Message<"flotilla.v1.VoterIdentity"> & {
  * Use `create(VoterIdentitySchema)` to create a new message.
  */
 export const VoterIdentitySchema: GenMessage<VoterIdentity> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_raft, 4);
+  messageDesc(file_flotilla_v1_raft, 6);
 
 /**
  * Broker to broker. Each stream's call metadata names the caller: cluster id, broker id, directory id, incarnation, and whom it means to reach.
@@ -204,6 +241,17 @@ export const Raft: GenService<{
     methodKind: "unary";
     input: typeof IdentifyRequestSchema;
     output: typeof IdentifyResponseSchema;
+  },
+  /**
+   * The callee proves that it has the cluster's secret, and ends the stream. The request is in the metadata (src/broker/access/broker-proof.ts), so a
+   * stranger is refused before any message is read. It is a stream, so that it can take the same kind of connection as the three above.
+   *
+   * @generated from rpc flotilla.v1.Raft.Prove
+   */
+  prove: {
+    methodKind: "bidi_streaming";
+    input: typeof ProveRequestSchema;
+    output: typeof ProveResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_flotilla_v1_raft, 0);

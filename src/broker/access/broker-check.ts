@@ -1,0 +1,99 @@
+/** The callee's side: whether a caller is a broker of this cluster, and where nobody has to prove it. */
+import { FlotillaError } from '../../base/errors.ts';
+import type { MetadataView } from '../../metadata/image.ts';
+import { AUTHORIZATION_HEADER, type CallContext } from '../../rpc/types.ts';
+import { userPrincipal } from '../../security/principal.ts';
+import { principalMapper } from '../../security/principal-mapping.ts';
+import { listenersForBrokers } from '../config/broker-listeners.ts';
+import type { BrokerConfig } from '../config/config.ts';
+import { isSecured } from '../config/security.ts';
+import { type BrokerProof, CLUSTER_SCHEME, type ProofAnswer, SAME_SECRET } from './broker-proof.ts';
+
+export interface BrokerCheckOptions {
+  readonly config: BrokerConfig;
+  readonly metadata: Pick<MetadataView, 'image'>;
+  /** Undefined: this broker has no secret. */
+  readonly proof: BrokerProof | undefined;
+  /** Where others are told that this broker is. */
+  readonly addresses: () => readonly string[];
+  /** The subject of this broker's own certificate on a listener. */
+  readonly ownSubject: (listener: string) => string | undefined;
+}
+
+const NO_SECRET = `The broker that was called has no secret. ${SAME_SECRET}`;
+
+export class BrokerCheck {
+  readonly #options: BrokerCheckOptions;
+  readonly #forBrokers: ReadonlySet<string>;
+
+  constructor(options: BrokerCheckOptions) {
+    this.#options = options;
+    this.#forBrokers = listenersForBrokers(options.config);
+  }
+
+  /** False: the caller does not say that it is a broker. Errors: NOT_A_BROKER if it says so and does not prove it. */
+  isBroker(context: CallContext): boolean {
+    const authorization = context.headers[AUTHORIZATION_HEADER];
+    if (authorization?.startsWith(CLUSTER_SCHEME) !== true) return false;
+    const { proof } = this.#options;
+    if (proof !== undefined) {
+      if (proof.accepts(authorization)) return true;
+      throw notABroker(`The caller has no valid proof of the cluster's secret. ${SAME_SECRET}`);
+    }
+    if (authorization !== CLUSTER_SCHEME) throw notABroker(NO_SECRET);
+    if (this.#hasBrokerCertificate(context)) return true;
+    const { listener, certificate } = context;
+    const wrong =
+      certificate === undefined ? `The caller shows no certificate on ${listener}` : `The certificate ${certificate} is not a broker's`;
+    throw notABroker(`${wrong}. Set ssl.client.auth and name the brokers' certificates in super.users, or set flotilla.cluster.secret.`);
+  }
+
+  /** Whether the caller shows a proof of the secret, valid or not. */
+  showsProof({ headers }: CallContext): boolean {
+    return headers[AUTHORIZATION_HEADER]?.startsWith(`${CLUSTER_SCHEME} `) === true;
+  }
+
+  /** Serves Raft.Prove. Errors: NOT_A_BROKER. */
+  prove({ headers }: CallContext): ProofAnswer {
+    const { proof, config, addresses } = this.#options;
+    if (proof === undefined) throw notABroker(NO_SECRET);
+    return proof.answer(headers, { brokerId: config.nodeId, addresses: addresses() });
+  }
+
+  /** Whether whoever reaches the listener may act as a broker. */
+  trustsNetwork(listener: string): boolean {
+    return this.#isPlain(listener) && this.#forBrokers.has(listener);
+  }
+
+  /** Why a caller without a proof gets nothing of Raft and Controller on the listener. Undefined: it is served. */
+  refusalOn(listener: string): FlotillaError | undefined {
+    if (this.trustsNetwork(listener)) return undefined;
+    if (!this.#isPlain(listener)) {
+      const advice = 'Give a broker the same listener.security.protocol.map and flotilla.cluster.secret as the others.';
+      return notABroker(`On listener ${listener} this method is only for callers that prove to be brokers. ${advice}`);
+    }
+    const { config, metadata } = this.#options;
+    const { users, acls, tokens } = metadata.image.security;
+    if (!isSecured(config.security) && users.size + acls.size + tokens.size === 0) return undefined;
+    const advice = `Give a broker the addresses of listener ${config.interBrokerListener} in controller.quorum.voters or controller.quorum.bootstrap.servers.`;
+    return notABroker(`Listener ${listener} is for clients. ${advice}`);
+  }
+
+  #isPlain(listener: string): boolean {
+    return this.#options.config.security.listeners.get(listener)?.protocol === 'PLAINTEXT';
+  }
+
+  #hasBrokerCertificate({ listener, certificate }: CallContext): boolean {
+    const { listeners, superUsers } = this.#options.config.security;
+    const tls = listeners.get(listener)?.tls;
+    // Certificates that have only alternative names all share the empty subject.
+    if (tls === undefined || certificate === undefined || certificate === '') return false;
+    if (certificate === this.#options.ownSubject(listener)) return true;
+    const name = principalMapper(tls.principalMappingRules)(certificate);
+    return name !== undefined && superUsers.has(userPrincipal(name));
+  }
+}
+
+function notABroker(message: string): FlotillaError {
+  return new FlotillaError('NOT_A_BROKER', message);
+}

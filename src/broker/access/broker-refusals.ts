@@ -1,0 +1,30 @@
+/** Warnings about brokers that don't accept each other. A refused broker keeps trying, so each warning comes once a minute. */
+import type { Clock, LogFields, Logger } from '../../base/environment.ts';
+
+const QUIET_MS = 60_000;
+/** Strangers can cause these warnings from any number of addresses. */
+const MAX_WARNINGS = 16;
+
+export class RefusalLog {
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #log: Logger;
+  readonly #told = new Set<string>();
+  #untilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>, log: Logger) {
+    this.#clock = clock;
+    this.#log = log;
+  }
+
+  warn(event: string, fields: LogFields): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs >= this.#untilMs) {
+      this.#told.clear();
+      this.#untilMs = nowMs + QUIET_MS;
+    }
+    const line = JSON.stringify([event, fields]);
+    if (this.#told.has(line) || this.#told.size >= MAX_WARNINGS) return;
+    this.#told.add(line);
+    this.#log.warn(event, fields);
+  }
+}

@@ -1,0 +1,187 @@
+/**
+ * The caller's side: a channel to another broker, with the TLS and the proof that the listener there requires. A refusal is logged, and
+ * becomes BROKER_NOT_AVAILABLE, so that the rest of the broker keeps trying as if the other one were down.
+ */
+import type { DescMethod, MessageShape } from '@bufbuild/protobuf';
+import type { Environment } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { Raft } from '../../gen/flotilla/v1/raft_pb.ts';
+import type { MetadataView } from '../../metadata/image.ts';
+import {
+  AUTHORIZATION_HEADER,
+  type CallOptions,
+  type Dial,
+  type RpcChannel,
+  type RpcStream,
+  type StreamOptions,
+  type StreamReceiver,
+} from '../../rpc/types.ts';
+import type { BrokerConfig } from '../config/config.ts';
+import { brokersAt, listenerAt } from './broker-addresses.ts';
+import { type BrokerProof, CLUSTER_SCHEME, type ProofAnswer, SAME_SECRET } from './broker-proof.ts';
+import type { RefusalLog } from './broker-refusals.ts';
+import { ProvingStream, type WhenProved } from './peer-stream.ts';
+
+export interface PeerChannelOptions {
+  readonly config: BrokerConfig;
+  readonly metadata: Pick<MetadataView, 'image'>;
+  /** Undefined: this broker has no secret. */
+  readonly proof: BrokerProof | undefined;
+  readonly refusals: RefusalLog;
+  readonly environment: Environment;
+}
+
+/** A connection with the settings of one listener. */
+interface Route {
+  readonly listener: string;
+  readonly channel: RpcChannel;
+  /** Present where the two brokers have to prove the secret. */
+  readonly proof: BrokerProof | undefined;
+  /** What unary calls carry. With `proof` it comes from the last Raft.Prove. */
+  authorization: string | undefined;
+}
+
+export class PeerChannel implements RpcChannel {
+  readonly address: string;
+  readonly #dial: Dial;
+  readonly #options: PeerChannelOptions;
+  #route: Route;
+  /** The registrations by which the route was chosen. */
+  #chosenBy: unknown;
+  #isClosed = false;
+
+  constructor(address: string, dial: Dial, options: PeerChannelOptions) {
+    this.address = address;
+    this.#dial = dial;
+    this.#options = options;
+    this.#route = this.#open(this.#chooseListener());
+  }
+
+  async unary<M extends DescMethod>(
+    method: M,
+    request: MessageShape<M['input']>,
+    options: CallOptions,
+  ): Promise<MessageShape<M['output']>> {
+    const route = this.#currentRoute();
+    const { channel, proof, authorization } = route;
+    const { environment } = this.#options;
+    const endMs = environment.monotonicMs() + options.timeoutMs;
+    try {
+      if (proof === undefined) return await channel.unary(method, request, authorized(options, authorization));
+      if (authorization !== undefined) {
+        try {
+          return await channel.unary(method, request, authorized(options, authorization));
+        } catch (error) {
+          // The other broker was restarted. It did not carry the call out.
+          if (!(error instanceof FlotillaError && error.code === 'NOT_A_BROKER')) throw error;
+          route.authorization = undefined;
+        }
+      }
+      const remaining = () => ({ ...options, timeoutMs: Math.max(1, endMs - environment.monotonicMs()) });
+      const renewed = await this.#proveWithin(channel, proof, remaining());
+      route.authorization = renewed;
+      return await channel.unary(method, request, authorized(remaining(), renewed));
+    } catch (error) {
+      throw error instanceof Error ? this.#reported(error) : error;
+    }
+  }
+
+  /** Each stream asks for a new proof: its messages would reach a restarted broker before that broker could refuse them. */
+  stream<M extends DescMethod>(
+    method: M,
+    receiver: StreamReceiver<MessageShape<M['output']>>,
+    options: StreamOptions,
+  ): RpcStream<MessageShape<M['input']>> {
+    const { channel, proof, authorization } = this.#currentRoute();
+    const reporting: typeof receiver = {
+      message: (message) => receiver.message(message),
+      drained: () => receiver.drained(),
+      closed: (error) => receiver.closed(error && this.#reported(error)),
+    };
+    const open = (shown: string | undefined) => channel.stream(method, reporting, authorized(options, shown));
+    if (proof === undefined) return open(authorization);
+    return new ProvingStream((done) => this.#prove(channel, proof, done), open, reporting);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#route.channel.close();
+  }
+
+  /** A channel may be older than what the metadata say about its address. */
+  #currentRoute(): Route {
+    if (this.#isClosed || this.#chosenBy === this.#options.metadata.image.brokers) return this.#route;
+    const listener = this.#chooseListener();
+    const former = this.#route;
+    if (listener === former.listener || (this.#isPlain(listener) && this.#isPlain(former.listener))) return former;
+    this.#route = this.#open(listener);
+    former.channel.close();
+    return this.#route;
+  }
+
+  #chooseListener(): string {
+    const { config, metadata } = this.#options;
+    this.#chosenBy = metadata.image.brokers;
+    return listenerAt(this.address, config, metadata.image.brokers);
+  }
+
+  #open(listener: string): Route {
+    const channel = this.#dial(this.address, listener);
+    if (this.#isPlain(listener)) return { listener, channel, proof: undefined, authorization: undefined };
+    const { proof } = this.#options;
+    return { listener, channel, proof, authorization: proof === undefined ? CLUSTER_SCHEME : undefined };
+  }
+
+  #isPlain(listener: string): boolean {
+    return this.#options.config.security.listeners.get(listener)?.protocol === 'PLAINTEXT';
+  }
+
+  #prove(channel: RpcChannel, proof: BrokerProof, done: WhenProved): Pick<RpcStream<never>, 'cancel'> {
+    const { config, metadata } = this.#options;
+    const request = proof.request({ address: this.address, brokers: brokersAt(this.address, config, metadata.image.brokers) });
+    let answer: ProofAnswer | undefined;
+    const receiver: StreamReceiver<ProofAnswer> = {
+      message: (message) => {
+        answer = message;
+      },
+      drained: () => {},
+      closed: (error) => {
+        if (error !== undefined && !(error instanceof FlotillaError && error.code === 'UNSUPPORTED_VERSION')) return done(error);
+        const authorization = answer && request.authorization(answer);
+        done(
+          authorization ?? new FlotillaError('NOT_A_BROKER', `What answers there does not prove that it has the secret. ${SAME_SECRET}`),
+        );
+      },
+    };
+    return channel.stream(Raft.method.prove, receiver, { headers: request.headers });
+  }
+
+  /** Errors: those of a unary call. */
+  async #proveWithin(channel: RpcChannel, proof: BrokerProof, { timeoutMs, signal }: CallOptions): Promise<string> {
+    const { promise, resolve, reject } = Promise.withResolvers<string>();
+    const abort = () => reject(new FlotillaError('ABORTED', `The call to ${this.address} was aborted by its caller's signal.`));
+    const expire = () => reject(new FlotillaError('REQUEST_TIMED_OUT', `${this.address} did not answer in time.`));
+    const timer = this.#options.environment.after(timeoutMs, expire);
+    if (signal?.aborted) abort();
+    signal?.addEventListener('abort', abort, { once: true });
+    const proving = this.#prove(channel, proof, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome)));
+    try {
+      return await promise;
+    } finally {
+      timer.cancel();
+      signal?.removeEventListener('abort', abort);
+      proving.cancel();
+    }
+  }
+
+  #reported(error: Error): Error {
+    if (!(error instanceof FlotillaError) || (error.code !== 'NOT_A_BROKER' && error.code !== 'SSL_HANDSHAKE_FAILED')) return error;
+    this.#options.refusals.warn('broker.refused', { address: this.address, listener: this.#route.listener, reason: error.message });
+    const message = `This broker and the one at ${this.address} do not accept each other. ${error.message}`;
+    return new FlotillaError('BROKER_NOT_AVAILABLE', message, { cause: error });
+  }
+}
+
+function authorized<O extends StreamOptions>(options: O, authorization: string | undefined): O {
+  return authorization === undefined ? options : { ...options, headers: { ...options.headers, [AUTHORIZATION_HEADER]: authorization } };
+}

@@ -1,0 +1,52 @@
+/** A stream to another broker that opens only after that broker has proved itself. Its owner gives it up if that takes too long. */
+
+import { FlotillaError } from '../../base/errors.ts';
+import type { RpcStream, StreamReceiver } from '../../rpc/types.ts';
+
+/** Called once: with this broker's `authorization`, or with the reason why there is none. */
+export type WhenProved = (outcome: string | Error) => void;
+
+export class ProvingStream<I> implements RpcStream<I> {
+  readonly #proving: Pick<RpcStream<never>, 'cancel'>;
+  #stream: RpcStream<I> | undefined;
+  /** What the owner asked for during the proof. It was told to wait after the first message. */
+  #early: ((stream: RpcStream<I>) => void)[] = [];
+  #isOver = false;
+
+  constructor(
+    prove: (done: WhenProved) => Pick<RpcStream<never>, 'cancel'>,
+    open: (authorization: string) => RpcStream<I>,
+    receiver: Pick<StreamReceiver<never>, 'closed' | 'drained'>,
+  ) {
+    this.#proving = prove((outcome) => {
+      const early = this.#early;
+      this.#early = [];
+      if (outcome instanceof Error || this.#isOver) {
+        this.#isOver = true;
+        receiver.closed(outcome instanceof Error ? outcome : new FlotillaError('ABORTED', 'The stream was cancelled.'));
+        return;
+      }
+      this.#stream = open(outcome);
+      for (const task of early) task(this.#stream);
+      if (early.length > 0) receiver.drained();
+    });
+  }
+
+  send(message: I, sent?: () => void): boolean {
+    if (this.#stream !== undefined) return this.#stream.send(message, sent);
+    if (!this.#isOver) this.#early.push((stream) => stream.send(message, sent));
+    return false;
+  }
+
+  end(): void {
+    if (this.#stream !== undefined) this.#stream.end();
+    // A lane that was given up must not open after the one that replaces it.
+    else if (this.#early.length === 0) this.cancel();
+    else this.#early.push((stream) => stream.end());
+  }
+
+  cancel(): void {
+    this.#isOver = true;
+    (this.#stream ?? this.#proving).cancel();
+  }
+}

@@ -1,0 +1,37 @@
+/** What stands between a broker and the network: the gate for those who call it, and the proofs for those whom it calls. */
+import type { MetadataView } from '../../metadata/image.ts';
+import type { Connect, Dial, RpcService } from '../../rpc/types.ts';
+import { BrokerCheck } from '../access/broker-check.ts';
+import { BrokerProof } from '../access/broker-proof.ts';
+import { RefusalLog } from '../access/broker-refusals.ts';
+import type { Logins } from '../access/logins.ts';
+import { PeerChannel } from '../access/peer-channel.ts';
+import { LoginGate } from '../rpc/login-gate.ts';
+import type { BrokerOptions } from './options.ts';
+
+export interface Access {
+  readonly connect: Connect;
+  readonly connectLane: Connect;
+  /** `addresses`: where others are told that this broker is. */
+  gate(service: RpcService, logins: Logins, addresses: () => readonly string[]): RpcService;
+}
+
+export function openAccess(options: BrokerOptions, metadata: MetadataView): Access {
+  const { config, environment, cryptography, log } = options;
+  const { security } = config;
+  const secrets = [security.clusterSecret, security.previousClusterSecret].flatMap((secret) => secret ?? []);
+  const proof = secrets.length === 0 ? undefined : new BrokerProof(cryptography, secrets);
+  // Each side has its own log, so that strangers who call can't hide this broker's own troubles.
+  const calling = { config, metadata, proof, environment, refusals: new RefusalLog(environment, log) };
+  const through = (dial: Dial) => (address: string) => new PeerChannel(address, dial, calling);
+  const ownSubject = (listener: string) =>
+    options.certificates?.().find((certificate) => certificate.listener === listener && !certificate.isAuthority)?.subject;
+  return {
+    connect: through(options.connect),
+    connectLane: through(options.connectLane ?? options.connect),
+    gate(service, logins, addresses) {
+      const brokers = new BrokerCheck({ config, metadata, proof, addresses, ownSubject });
+      return new LoginGate({ service, security, logins, brokers, environment, refusals: new RefusalLog(environment, log) });
+    },
+  };
+}

@@ -1,0 +1,145 @@
+/**
+ * Every gRPC call and stream passes here before its handler. The gate finds out who calls, and puts that into `CallContext.login`.
+ * Only brokers get through to Raft and Controller.
+ */
+import { create, type DescMethod } from '@bufbuild/protobuf';
+import type { Environment } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { Controller } from '../../gen/flotilla/v1/controller_pb.ts';
+import { Logins as LoginService, RenewResponseSchema } from '../../gen/flotilla/v1/login_pb.ts';
+import { ProveResponseSchema, Raft } from '../../gen/flotilla/v1/raft_pb.ts';
+import {
+  AUTHORIZATION_HEADER,
+  type CallContext,
+  type RpcService,
+  type RpcStream,
+  type StreamHandler,
+  type StreamReceiver,
+  streamHandler,
+  type UnaryHandler,
+  unaryHandler,
+} from '../../rpc/types.ts';
+import { ANONYMOUS, BROKER } from '../../security/principal.ts';
+import type { BrokerCheck } from '../access/broker-check.ts';
+import type { RefusalLog } from '../access/broker-refusals.ts';
+import type { Login, Logins } from '../access/logins.ts';
+import type { SecurityConfig } from '../config/security.ts';
+import { LoginStreams, withLogin } from './login-streams.ts';
+import { hostOf } from './wire.ts';
+
+export interface LoginGateOptions {
+  /** What callers reach once they are let in. */
+  readonly service: RpcService;
+  readonly security: SecurityConfig;
+  readonly logins: Pick<Logins, 'byHeader' | 'watch'>;
+  readonly brokers: BrokerCheck;
+  readonly refusals: RefusalLog;
+  readonly environment: Environment;
+}
+
+/** It never expires and is never revoked. */
+const AS_BROKER = { principal: BROKER, byDelegationToken: false };
+
+const ignored: StreamReceiver<unknown> = { message() {}, closed() {}, drained() {} };
+
+const isOfBrokers = ({ parent }: DescMethod) => parent === Raft || parent === Controller;
+
+export class LoginGate implements RpcService {
+  readonly unary = new Map<string, UnaryHandler>();
+  readonly streams = new Map<string, StreamHandler>();
+  readonly #options: LoginGateOptions;
+  readonly #loggedIn: LoginStreams;
+
+  constructor(options: LoginGateOptions) {
+    this.#options = options;
+    this.#loggedIn = new LoginStreams(options.logins, options.environment);
+    for (const [key, handler] of options.service.unary)
+      this.unary.set(key, { method: handler.method, handle: (request, context) => this.#call(handler, request, context) });
+    for (const [key, handler] of options.service.streams)
+      this.streams.set(key, { method: handler.method, open: (responder, context) => this.#open(handler, responder, context) });
+    this.unary.set(...unaryHandler(LoginService.method.renew, (_request, context) => this.#renew(context)));
+    this.streams.set(...this.#proveHandler());
+  }
+
+  #call({ method, handle }: UnaryHandler, request: never, context: CallContext): Promise<unknown> {
+    try {
+      const admitted = this.#withoutUser(method, context);
+      if (admitted !== undefined) return handle(request, admitted);
+      const login = this.#logIn(context);
+      if (login instanceof Promise) return login.then((checked) => handle(request, withLogin(context, checked)));
+      return handle(request, withLogin(context, login));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  #open(handler: StreamHandler, responder: RpcStream<never>, context: CallContext): StreamReceiver<never> {
+    const admitted = this.#withoutUser(handler.method, context);
+    if (admitted === undefined) return this.#loggedIn.open(handler, responder, context, this.#logIn(context));
+    const isStranger =
+      isOfBrokers(handler.method) && admitted.login === undefined && !this.#options.brokers.trustsNetwork(context.listener);
+    return handler.open(isStranger ? this.#whileNothingIsSecret(responder, context) : responder, admitted);
+  }
+
+  /** The context of a broker, or of a caller on a PLAINTEXT listener. Undefined: a user has to log in. Errors: NOT_A_BROKER. */
+  #withoutUser(method: DescMethod, context: CallContext): CallContext | undefined {
+    const { brokers, security } = this.#options;
+    try {
+      if (brokers.isBroker(context)) return withLogin(context, AS_BROKER);
+      const refusal = isOfBrokers(method) ? brokers.refusalOn(context.listener) : undefined;
+      if (refusal !== undefined) throw refusal;
+    } catch (error) {
+      // A proof that was made for this broker's former process is routine, and its caller asks for a new one.
+      if (!brokers.showsProof(context)) this.#logRefusal(context, error);
+      throw error;
+    }
+    return security.listeners.get(context.listener)?.protocol === 'PLAINTEXT' ? context : undefined;
+  }
+
+  #logIn(context: CallContext): Login | Promise<Login> {
+    const { listener, certificate, headers, signal } = context;
+    return this.#options.logins.byHeader({ listener, host: hostOf(context), certificate }, headers[AUTHORIZATION_HEADER], signal);
+  }
+
+  /** A stranger could open FollowMetadata while the cluster has no users, and ask for the metadata later. */
+  #whileNothingIsSecret(responder: RpcStream<never>, { listener }: CallContext): RpcStream<never> {
+    return {
+      send: (message, sent) => {
+        const refusal = this.#options.brokers.refusalOn(listener);
+        if (refusal === undefined) return responder.send(message, sent);
+        responder.cancel(refusal);
+        return false;
+      },
+      end: () => responder.end(),
+      cancel: (reason) => responder.cancel(reason),
+    };
+  }
+
+  async #renew(context: CallContext) {
+    const admitted = this.#withoutUser(LoginService.method.renew, context);
+    if (admitted !== undefined) return create(RenewResponseSchema, { principal: admitted.login?.principal ?? ANONYMOUS });
+    const login = await this.#logIn(context);
+    this.#loggedIn.renew(context, login);
+    // 0 would mean for ever.
+    const lifetimeMs = login.lifetimeMs === undefined ? 0 : Math.max(1, Math.floor(login.lifetimeMs));
+    return create(RenewResponseSchema, { principal: login.principal, lifetimeMs: BigInt(lifetimeMs) });
+  }
+
+  #proveHandler(): [string, StreamHandler] {
+    return streamHandler(Raft.method.prove, (responder, context) => {
+      try {
+        responder.send(create(ProveResponseSchema, this.#options.brokers.prove(context)));
+      } catch (error) {
+        this.#logRefusal(context, error);
+        throw error;
+      }
+      responder.end();
+      return ignored;
+    });
+  }
+
+  #logRefusal(context: CallContext, error: unknown): void {
+    if (!(error instanceof FlotillaError)) return;
+    this.#options.refusals.warn('broker.not-accepted', { host: hostOf(context), listener: context.listener, reason: error.message });
+  }
+}

@@ -1,0 +1,149 @@
+/** The gRPC streams of users. Each waits for its login, and ends when that login expires or is revoked. */
+
+import { InvariantError } from '../../base/assert.ts';
+import type { Scheduler, Timer } from '../../base/environment.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { type CallContext, LOGIN_ID_HEADER, type RpcStream, type StreamHandler, type StreamReceiver } from '../../rpc/types.ts';
+import type { Login, Logins } from '../access/logins.ts';
+
+/** A paused transport still delivers the few messages that it had read. */
+const MAX_HELD_MESSAGES = 16;
+
+export function withLogin(context: CallContext, { principal, byDelegationToken }: NonNullable<CallContext['login']>): CallContext {
+  return { ...context, login: { principal, byDelegationToken } };
+}
+
+interface Surroundings {
+  readonly logins: Pick<Logins, 'watch'>;
+  readonly scheduler: Scheduler;
+  /** Streams by {@link renewalKey}. */
+  readonly renewable: Map<string, Set<LoginStream>>;
+}
+
+export class LoginStreams {
+  readonly #surroundings: Surroundings;
+
+  constructor(logins: Pick<Logins, 'watch'>, scheduler: Scheduler) {
+    this.#surroundings = { logins, scheduler, renewable: new Map() };
+  }
+
+  /** Opens the handler's stream once `login` is there. */
+  open(handler: StreamHandler, responder: RpcStream<never>, context: CallContext, login: Login | Promise<Login>): StreamReceiver<never> {
+    const stream = new LoginStream(this.#surroundings, responder, context);
+    if (login instanceof Promise) stream.beginAfter(handler, login);
+    else stream.begin(handler, login);
+    return stream;
+  }
+
+  /** The caller's streams last as long as `login` from now on. */
+  renew(context: CallContext, login: Login): void {
+    const key = renewalKey(context, login);
+    if (key !== undefined) for (const stream of this.#surroundings.renewable.get(key) ?? []) stream.follow(login);
+  }
+}
+
+/** The listener is part of it, since another one may give longer logins. Undefined: the caller has no login id. */
+function renewalKey({ listener, headers }: CallContext, { principal }: Login): string | undefined {
+  const id = headers[LOGIN_ID_HEADER];
+  return id === undefined ? undefined : JSON.stringify([listener, principal, id]);
+}
+
+class LoginStream implements StreamReceiver<never> {
+  readonly #surroundings: Surroundings;
+  readonly #responder: RpcStream<never>;
+  readonly #context: CallContext;
+  /** Undefined before the login, and after the handler was told of the end. */
+  #receiver: StreamReceiver<never> | undefined;
+  /** What arrived during the login. Undefined: the stream does not wait. */
+  #held: (() => void)[] | undefined;
+  #key: string | undefined;
+  #expiry: Timer | undefined;
+  #unwatch: (() => void) | undefined;
+
+  constructor(surroundings: Surroundings, responder: RpcStream<never>, context: CallContext) {
+    this.#surroundings = surroundings;
+    this.#responder = responder;
+    this.#context = context;
+  }
+
+  beginAfter(handler: StreamHandler, login: Promise<Login>): void {
+    this.#held = [];
+    this.#responder.pause?.();
+    login
+      .then((checked) => {
+        const held = this.#held;
+        if (held === undefined || this.#context.signal.aborted) return;
+        this.#held = undefined;
+        // Before the handler opens, which may pause the stream itself.
+        this.#responder.resume?.();
+        this.begin(handler, checked);
+        for (const deliver of held) deliver();
+      })
+      .catch((error: unknown) => {
+        if (error instanceof InvariantError) throw error;
+        this.#end(error instanceof Error ? error : new Error(messageOf(error)));
+      });
+  }
+
+  begin(handler: StreamHandler, login: Login): void {
+    const { signal } = this.#context;
+    this.#receiver = handler.open(this.#responder, withLogin(this.#context, login));
+    if (signal.aborted) return;
+    // `closed` can't tell: it also comes when the caller only stops sending.
+    signal.addEventListener('abort', () => this.#release(), { once: true });
+    const { renewable } = this.#surroundings;
+    this.#key = renewalKey(this.#context, login);
+    if (this.#key !== undefined) renewable.set(this.#key, (renewable.get(this.#key) ?? new Set()).add(this));
+    this.follow(login);
+  }
+
+  /** The stream lasts as long as this login. */
+  follow(login: Login): void {
+    const { logins, scheduler } = this.#surroundings;
+    this.#expiry?.cancel();
+    this.#unwatch?.();
+    const expire = () => this.#end(new FlotillaError('LOGIN_EXPIRED', 'The login of this stream has expired. Open a new stream.'));
+    const revoke = () => this.#end(new FlotillaError('SASL_AUTHENTICATION_FAILED', 'The login of this stream is no longer valid.'));
+    this.#expiry = login.lifetimeMs === undefined ? undefined : scheduler.after(login.lifetimeMs, expire);
+    this.#unwatch = logins.watch(login, revoke);
+  }
+
+  message(message: never): void {
+    if (this.#held === undefined) this.#receiver?.message(message);
+    else if (this.#held.length < MAX_HELD_MESSAGES) this.#held.push(() => this.message(message));
+    else this.#end(new FlotillaError('BROKER_NOT_AVAILABLE', 'Too many messages came before the login was checked. Try again.'));
+  }
+
+  drained(): void {
+    this.#receiver?.drained();
+  }
+
+  closed(error: Error | undefined): void {
+    if (this.#held !== undefined && error === undefined) this.#held.push(() => this.closed(undefined));
+    else this.#tellClosed(error);
+  }
+
+  #end(error: Error): void {
+    this.#release();
+    // First, or a handler that hears of the end would close the stream without the error.
+    this.#responder.cancel(error);
+    this.#tellClosed(error);
+  }
+
+  #tellClosed(error: Error | undefined): void {
+    const receiver = this.#receiver;
+    this.#receiver = undefined;
+    this.#held = undefined;
+    receiver?.closed(error);
+  }
+
+  #release(): void {
+    const { renewable } = this.#surroundings;
+    this.#expiry?.cancel();
+    this.#unwatch?.();
+    this.#unwatch = undefined;
+    if (this.#key === undefined) return;
+    const streams = renewable.get(this.#key);
+    if (streams?.delete(this) && streams.size === 0) renewable.delete(this.#key);
+  }
+}

@@ -1,0 +1,157 @@
+/** Logins on gRPC, as a client of its own making meets them. */
+import { readdirSync } from 'node:fs';
+import { create, type DescService } from '@bufbuild/protobuf';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { FlotillaError } from '../../../src/base/errors.ts';
+import type { Login } from '../../../src/broker/access/logins.ts';
+import { LoginStreams } from '../../../src/broker/rpc/login-streams.ts';
+import { Controller } from '../../../src/gen/flotilla/v1/controller_pb.ts';
+import { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';
+import { Logins, RenewRequestSchema } from '../../../src/gen/flotilla/v1/login_pb.ts';
+import { Raft } from '../../../src/gen/flotilla/v1/raft_pb.ts';
+import { LOGIN_ID_HEADER, type RpcStream, type StreamHandler } from '../../../src/rpc/types.ts';
+import { ALICE, basic, CLOSED, ClosedCluster } from '../access/closed-cluster.ts';
+import { call } from '../handlers.ts';
+import { ManualEnvironment, settled } from '../manual-environment.ts';
+
+const LIFETIME_MS = 5_000;
+const alice = basic(ALICE.username, ALICE.password);
+
+async function allServices(): Promise<DescService[]> {
+  const folder = new URL('../../../src/gen/flotilla/v1/', import.meta.url);
+  const files = await Promise.all(readdirSync(folder).map((name) => import(new URL(name, folder).pathname)));
+  return files.flatMap((file) => Object.values<DescService>(file)).filter(({ kind }) => kind === 'service');
+}
+
+describe('on a SASL listener', () => {
+  let world: ClosedCluster;
+
+  beforeAll(async () => {
+    const settings = { ...CLOSED, 'connections.max.reauth.ms': LIFETIME_MS, 'super.users': 'User:alice' };
+    world = await new ClosedCluster(1, () => settings, true).start();
+  });
+  afterAll(() => world[Symbol.asyncDispose]());
+
+  const renew = (headers: Record<string, string>, port?: number) =>
+    world.settle(world.channel(1, port).unary(Logins.method.renew, create(RenewRequestSchema), { timeoutMs: 5_000, headers }));
+
+  function fetchStream(headers: Record<string, string>) {
+    const state = { ended: 'open' };
+    const closed = (error: Error | undefined) => {
+      state.ended = (error as FlotillaError).code;
+    };
+    world.channel(1).stream(Data.method.fetch, { message() {}, drained() {}, closed }, { headers });
+    return state;
+  }
+
+  it("answers no method without a login, and none of the brokers' to a super user", async () => {
+    const methods = (await allServices()).flatMap((service) => service.methods);
+    expect(methods.length).toBeGreaterThan(40);
+    for (const method of methods) {
+      const isOfBrokers = method.parent === Raft || method.parent === Controller;
+      const outcomes = [];
+      for (const headers of [{}, { authorization: 'Cluster' }, { authorization: 'Cluster AAAA' }, ...(isOfBrokers ? [alice] : [])])
+        outcomes.push(await world.ask(world.channel(1), method, create(method.input), headers));
+      const [first, last] = isOfBrokers ? ['NOT_A_BROKER', ['NOT_A_BROKER']] : ['SASL_AUTHENTICATION_FAILED', []];
+      expect([method.name, ...outcomes]).toEqual([method.name, first, 'NOT_A_BROKER', 'NOT_A_BROKER', ...last]);
+    }
+  });
+
+  it('says who the caller is, on an open listener too', async () => {
+    expect(await renew(alice)).toMatchObject({ principal: 'User:alice', lifetimeMs: BigInt(LIFETIME_MS) });
+    expect(await renew({}, 9001)).toMatchObject({ principal: 'User:ANONYMOUS', lifetimeMs: 0n });
+  });
+
+  it('ends a stream when its login expires, unless the same user renews it by the same id', async () => {
+    const streams = ['renewed', 'forgotten', 'renewed by bob'].map((id) => fetchStream({ ...alice, [LOGIN_ID_HEADER]: id }));
+    await world.cluster.time.run(LIFETIME_MS - 1_000);
+    await renew({ ...alice, [LOGIN_ID_HEADER]: 'renewed' });
+    await renew({ ...basic('bob', 'builder'), [LOGIN_ID_HEADER]: 'renewed by bob' });
+    await world.cluster.time.run(2_000);
+    expect(streams.map(({ ended }) => ended)).toEqual(['open', 'LOGIN_EXPIRED', 'LOGIN_EXPIRED']);
+    await world.cluster.time.run(LIFETIME_MS);
+    expect(streams[0]?.ended).toBe('LOGIN_EXPIRED');
+  });
+});
+
+describe('a stream whose login is being checked', () => {
+  const login: Login = { principal: 'User:alice', mechanism: 'PLAIN', byDelegationToken: false, lifetimeMs: LIFETIME_MS };
+
+  function open(onMessage = (_: string) => {}) {
+    const events: string[] = [];
+    const note = (event: string) => () => void events.push(event);
+    const over = new AbortController();
+    const cancel = (reason?: Error) => void events.push(`cancel ${(reason as FlotillaError).code ?? reason?.name}`);
+    const responder: RpcStream<never> = { send: () => true, end: note('end'), cancel, pause: note('pause'), resume: note('resume') };
+    const handler: StreamHandler = {
+      method: Data.method.produce,
+      open(_, context) {
+        events.push(`open ${context.login?.principal}`);
+        const message = (text: string) => {
+          onMessage(text);
+          events.push(text);
+        };
+        return { message, closed: (error) => events.push(error === undefined ? 'half-closed' : 'closed'), drained() {} };
+      },
+    };
+    const watches = new Set<() => void>();
+    const watch = (_: Login, ended: () => void) => {
+      watches.add(ended);
+      return () => void watches.delete(ended);
+    };
+    const environment = new ManualEnvironment();
+    const checked = Promise.withResolvers<Login>();
+    const stream = new LoginStreams({ watch }, environment).open(handler, responder, { ...call, signal: over.signal }, checked.promise);
+    const send = (...texts: string[]) => {
+      for (const text of texts) stream.message(text as never);
+    };
+    const pass = () => {
+      checked.resolve(login);
+      return settled();
+    };
+    return { events, stream, send, pass, checked, over, watches, environment };
+  }
+
+  it('is paused, and then gets what came meanwhile, in order', async () => {
+    const { events, stream, send, pass, over, watches, environment } = open();
+    send('a', 'b');
+    stream.closed(undefined);
+    await pass();
+    expect(events).toEqual(['pause', 'resume', 'open User:alice', 'a', 'b', 'half-closed']);
+    // It still sends, so its login still counts.
+    expect([watches.size, environment.timers]).toEqual([1, 1]);
+    over.abort();
+    expect([watches.size, environment.timers]).toEqual([0, 0]);
+  });
+
+  it('never reaches its handler if the login fails, the caller leaves, or too much comes', async () => {
+    const [refused, gone, flooded] = [open(), open(), open()];
+    refused.checked.reject(new FlotillaError('SASL_AUTHENTICATION_FAILED', 'no'));
+    gone.stream.closed(new Error('gone'));
+    flooded.send(...'x'.repeat(100));
+    await Promise.all([gone.pass(), flooded.pass()]);
+    expect([refused, gone, flooded].map(({ events }) => events.slice(1))).toEqual([
+      ['cancel SASL_AUTHENTICATION_FAILED'],
+      [],
+      ['cancel BROKER_NOT_AVAILABLE'],
+    ]);
+  });
+
+  it('ends with what its handler throws', async () => {
+    const { events, send, pass } = open(() => {
+      throw new TypeError('a defect');
+    });
+    send('a');
+    await pass();
+    expect(events.slice(-2)).toEqual(['cancel TypeError', 'closed']);
+  });
+
+  it('ends when its user is removed, and delivers nothing more', async () => {
+    const { events, send, pass, watches, environment } = open();
+    await pass();
+    for (const ended of watches) ended();
+    send('too late');
+    expect(events.slice(-2)).toEqual(['cancel SASL_AUTHENTICATION_FAILED', 'closed']);
+    expect([watches.size, environment.timers]).toEqual([0, 0]);
+  });
+});
