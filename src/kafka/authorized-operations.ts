@@ -1,24 +1,38 @@
-/** What a client may do with a resource, as a set of bits. Until there are rights, that is all that Kafka knows for it (AclOperation, AclEntry.supportedOperations). */
-const Operation = {
-  read: 3,
-  write: 4,
-  create: 5,
-  delete: 6,
-  alter: 7,
-  describe: 8,
-  clusterAction: 9,
-  describeConfigs: 10,
-  alterConfigs: 11,
-  idempotentWrite: 12,
-} as const;
+/** What a client may do with a resource, as a set of bits: consoles grey out their buttons by it. */
+import { type AclOperation, aclOperations, CLUSTER_NAME } from '../security/acl.ts';
+import type { KafkaCall } from './api.ts';
 
 /** In answers to clients that did not ask. */
 export const NOT_ASKED = -2_147_483_648;
 
-function bits(...operations: readonly (keyof typeof Operation)[]): number {
-  return operations.reduce((set, operation) => set | (1 << Operation[operation]), 0);
+/** Kafka's number of the first of `aclOperations`. */
+const FIRST_OPERATION = 2;
+
+/** Kafka's AclEntry.supportedOperations. */
+const supported = {
+  topic: ['read', 'write', 'create', 'describe', 'delete', 'alter', 'describe-configs', 'alter-configs'],
+  group: ['read', 'describe', 'delete', 'describe-configs', 'alter-configs'],
+  cluster: ['create', 'cluster-action', 'describe-configs', 'alter-configs', 'idempotent-write', 'alter', 'describe'],
+} as const satisfies Record<string, readonly AclOperation[]>;
+
+export function authorizedOperations(
+  { operations, caller }: KafkaCall,
+  resourceType: keyof typeof supported,
+  resourceName: string,
+): number {
+  const { principal, host } = caller;
+  const all: readonly AclOperation[] = supported[resourceType];
+  return all
+    .filter((operation) => operations.broker.rights.decide({ principal, host, operation, resourceType, resourceName }).allowed)
+    .reduce((bits, operation) => bits | bitOf(operation), 0);
 }
 
-export const topicOperations = bits('read', 'write', 'create', 'describe', 'delete', 'alter', 'describeConfigs', 'alterConfigs');
-export const groupOperations = bits('read', 'describe', 'delete', 'describeConfigs', 'alterConfigs');
-export const clusterOperations = bits('create', 'clusterAction', 'describeConfigs', 'alterConfigs', 'idempotentWrite', 'alter', 'describe');
+/** As in Kafka, a client that may not describe the cluster is told of no right on it. */
+export function clusterOperations(call: KafkaCall): number {
+  const bits = authorizedOperations(call, 'cluster', CLUSTER_NAME);
+  return (bits & bitOf('describe')) === 0 ? 0 : bits;
+}
+
+function bitOf(operation: AclOperation): number {
+  return 1 << (FIRST_OPERATION + aclOperations.indexOf(operation));
+}

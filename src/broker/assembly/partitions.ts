@@ -36,7 +36,10 @@ export function holdPartitions(ground: Ground): Held {
   const clock = new TrustedClock(environment, log);
   const checksum = (payload: Uint8Array) => crc32(payload);
   const groupConfig = () => dynamic.now.groups;
-  const coordinators = new GroupCoordinators({ metadata, environment, log, clock, checksum, config: groupConfig, failed: fatal });
+  const coordinators = new GroupCoordinators({
+    ...{ metadata, environment, log, clock, checksum, config: groupConfig, failed: fatal },
+    hidesTopics: config.security.hasAuthorizer,
+  });
   const partitions = new Partitions(brokerId, metadata);
   const assignedReplicas = assignReplicas(ground, { partitions, hotKeys, coordinators, diskRoom });
   const broker: BrokerContext = {

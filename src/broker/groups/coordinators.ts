@@ -18,6 +18,8 @@ export interface GroupCoordinatorsOptions {
   readonly checksum: (payload: Uint8Array) => number;
   /** Read at use. */
   readonly config: () => GroupConfig;
+  /** See GroupCoordinatorOptions. */
+  readonly hidesTopics?: boolean;
   readonly failed: (error: Error) => void;
 }
 
@@ -26,8 +28,8 @@ export class GroupCoordinators extends CoordinatorHost<GroupCoordinator> {
   readonly #expiry: Rounds;
 
   constructor(options: GroupCoordinatorsOptions) {
-    const { metadata, environment, log, checksum, clock, config, failed } = options;
-    const shared = { metadata, environment, log, checksum, failed, patterns: new PatternMatches() };
+    const { metadata, environment, log, checksum, clock, config, failed, hidesTopics = false } = options;
+    const shared = { metadata, environment, log, checksum, failed, hidesTopics, patterns: new PatternMatches() };
     super({
       topic: OFFSETS_TOPIC,
       coordinated: 'group',

@@ -1,4 +1,5 @@
 /** The idempotent producers that a partition remembers. Kafka: DescribeProducers (KIP-664). */
+import type { Caller } from '../access/caller.ts';
 import type { BrokerContext } from './context.ts';
 import { each, type Outcome, type PartitionName, partitionName } from './outcomes.ts';
 
@@ -12,12 +13,14 @@ export interface ActiveProducer {
   readonly currentTransactionStartOffset: number;
 }
 
-/** Each partition for itself, as the replica here knows it. Errors of a partition: UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER (it is not here). */
+/** Each partition for itself, as the replica here knows it. Errors of a partition: TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER (it is not here). */
 export function activeProducers(
   broker: BrokerContext,
+  caller: Caller,
   partitions: readonly PartitionName[],
 ): Promise<readonly Outcome<PartitionName, { readonly producers: readonly ActiveProducer[] }>[]> {
   return each(broker, partitions, partitionName, ({ topic, partition }) => {
+    broker.rights.require(caller, 'describe-producers', topic);
     const { state } = broker.partitions.find(broker.partitions.topicIdOf(topic), partition);
     const last = state.producers?.lastBatches() ?? [];
     return {

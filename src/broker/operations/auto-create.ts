@@ -1,9 +1,11 @@
 /** Topics that are made because somebody uses them first: auto.create.topics.enable. */
+
 import { FlotillaError } from '../../base/errors.ts';
 import { isReserved } from '../../base/internal-topics.ts';
 import { type Call, inTime, timeoutOf } from './call.ts';
 import type { ControllerContext } from './decisions.ts';
 import { failureOf } from './failures.ts';
+import { visibleTopic } from './topic-names.ts';
 import { createTopic, type NamedTopic, topicNamed } from './topics.ts';
 
 /** How long a client waits for its topic. Then it asks again by itself, as all of Kafka's do. */
@@ -14,7 +16,7 @@ const PATIENCE_MS = 1_000;
  * name is none of the system's own. However many ask for a name at the same time, this broker has it made once, and goes on when they have left.
  *
  * Resolves within about a second. Errors of a topic: LEADER_NOT_AVAILABLE (it is being made: ask again), UNKNOWN_TOPIC_OR_PARTITION (it is not to be made),
- * INVALID_TOPIC_EXCEPTION, and INVALID_REPLICATION_FACTOR where fewer brokers are live than default.replication.factor.
+ * TOPIC_AUTHORIZATION_FAILED (the caller may not describe it, or not create it), INVALID_TOPIC_EXCEPTION, and INVALID_REPLICATION_FACTOR where fewer brokers are live than default.replication.factor.
  */
 export function autoCreateTopics(context: ControllerContext, call: Call, names: readonly string[]): Promise<readonly NamedTopic[]> {
   return Promise.all(names.map((name) => knownOrMade(context, call, name)));
@@ -22,9 +24,10 @@ export function autoCreateTopics(context: ControllerContext, call: Call, names: 
 
 async function knownOrMade(context: ControllerContext, call: Call, name: string): Promise<NamedTopic> {
   const { broker } = context;
-  const known = topicNamed(broker, name);
-  if (known.topic !== undefined || !broker.config.autoCreateTopics || isReserved(name)) return known;
+  const known = visibleTopic(broker, call.caller, name);
+  if (known.error?.code !== 'UNKNOWN_TOPIC_OR_PARTITION' || !broker.config.autoCreateTopics || isReserved(name)) return known;
   try {
+    broker.rights.check(call.caller, 'create-topic', name);
     const timeoutMs = Math.min(PATIENCE_MS, timeoutOf(broker, call));
     await inTime(broker, { signal: call.signal, timeoutMs }, `making topic ${name}`, () => making(context, call, name));
   } catch (thrown) {

@@ -36,7 +36,7 @@ export interface GivenClassicCommit extends ClassicHeartbeat {
   readonly offsets: Iterable<GivenOffset>;
 }
 
-/** Of each: INVALID_GROUP_ID, NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE, ABORTED, and unless it says otherwise COORDINATOR_LOAD_IN_PROGRESS. */
+/** Of each: GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID, NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE, ABORTED, and unless it says otherwise COORDINATOR_LOAD_IN_PROGRESS. */
 export class ClassicGroupOperations {
   readonly #options: GroupOperationsOptions;
   readonly #groups: GroupOperations;
@@ -54,7 +54,7 @@ export class ClassicGroupOperations {
    * GROUP_MAX_SIZE_REACHED, REBALANCE_IN_PROGRESS, MESSAGE_TOO_LARGE.
    */
   async joinGroup({ groupId, ...given }: GivenClassicJoin, call: Call): Promise<ClassicJoined> {
-    checkGroupId(groupId);
+    this.#admit(groupId, call);
     this.#checkLevel();
     const { clientId, host } = call.caller;
     const join = checkedJoin({ ...given, clientId, host }, this.#options.context.config.groups.classic);
@@ -67,7 +67,7 @@ export class ClassicGroupOperations {
    * MESSAGE_TOO_LARGE.
    */
   async syncGroup({ groupId, ...given }: ClassicSync & { readonly groupId: string }, call: Call): Promise<ClassicSynced> {
-    checkGroupId(groupId);
+    this.#admit(groupId, call);
     const sync = { ...given, assignments: checkedAssignments(given.assignments) };
     try {
       return await this.#asked(groupId, (groups) => groups.sync(groupId, sync, signalOf(call)));
@@ -79,7 +79,7 @@ export class ClassicGroupOperations {
 
   /** Errors: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS; never COORDINATOR_LOAD_IN_PROGRESS, since a coordinator that begins waits for all anew. */
   async heartbeat({ groupId, ...heartbeat }: ClassicHeartbeat & { readonly groupId: string }, call: Call): Promise<void> {
-    checkGroupId(groupId);
+    this.#admit(groupId, call);
     try {
       await this.#inTime(groupId, call, 'a heartbeat', (groups) => groups.heartbeat(groupId, heartbeat));
     } catch (error) {
@@ -92,7 +92,7 @@ export class ClassicGroupOperations {
     { groupId, members }: { readonly groupId: string; readonly members: readonly ClassicIdentity[] },
     call: Call,
   ): Promise<readonly ClassicDeparture[]> {
-    checkGroupId(groupId);
+    this.#admit(groupId, call);
     return this.#inTime(groupId, call, 'leaving', (groups) => groups.leave(groupId, members));
   }
 
@@ -107,6 +107,11 @@ export class ClassicGroupOperations {
   ): Promise<readonly CommitOutcome[]> {
     const commit = { groupId, memberId, memberEpoch: generation, kafkaInstanceId: instanceId, offsets };
     return this.#groups.commitOffsets(commit, call).catch(expected);
+  }
+
+  #admit(groupId: string, { caller }: Call): void {
+    this.#options.context.rights.require(caller, 'be-member', groupId);
+    checkGroupId(groupId);
   }
 
   #inTime<T>(groupId: string, call: Call, what: string, ask: (groups: ClassicGroups) => Promise<T>): Promise<T> {

@@ -1,13 +1,16 @@
-/** The cluster: who is in it, and what people have it do. */
+/** The cluster: who is in it, and what people have it do. All but {@link describeCluster} may fail for want of a right. */
+
 import type { BrokerId, ClusterId, TopicId } from '../../base/ids.ts';
 import type { ControllerHint, Operation, Reassignment } from '../../controller/types.ts';
 import type { BrokerRegistration, MetadataImage, QuorumRecovery } from '../../metadata/image.ts';
+import type { Action } from '../access/actions.ts';
 import type { Caller } from '../access/caller.ts';
+import type { Target } from '../access/rights.ts';
 import { controllerIds } from '../membership/controllers.ts';
 import { type Call, inTime } from './call.ts';
 import type { BrokerContext } from './context.ts';
 import { type ControllerContext, controllerFor, decide } from './decisions.ts';
-import { checkNotOffsets, hasLeaders, nameOf } from './topics.ts';
+import { checkNotOffsets, hasLeaders, nameOf, refuseHiddenCollision, targetOf } from './topics.ts';
 
 export interface ClusterDescription {
   /** Undefined: this broker has not learnt it yet. */
@@ -66,6 +69,7 @@ export async function reassignPartitions(
   changes: readonly Reassignment[],
   options: { readonly validateOnly: boolean },
 ): Promise<{ readonly index: number }> {
+  context.broker.rights.require(call.caller, 'move-replicas');
   return decide(context, call, {
     what: 'reassigning partitions',
     ask: (controller, signal) => controller.reassign(changes, options, signal),
@@ -82,11 +86,17 @@ export interface OngoingReassignment {
   readonly target: readonly BrokerId[];
 }
 
-/** `topics`: by name; undefined: all. Errors: UNKNOWN_TOPIC_OR_PARTITION. */
-export function listReassignments({ metadata, partitions }: BrokerContext, topics?: readonly string[]): readonly OngoingReassignment[] {
+/** `topics`: by name; undefined: all. Those that the caller may not describe are left out. Errors: UNKNOWN_TOPIC_OR_PARTITION. */
+export function listReassignments(
+  { metadata, partitions, rights }: BrokerContext,
+  caller: Caller,
+  topics?: readonly string[],
+): readonly OngoingReassignment[] {
+  rights.require(caller, 'list-reassignments');
   const { image } = metadata;
-  const asked = topics === undefined ? [...image.topics.keys()] : topics.map((name) => partitions.topicIdOf(name));
-  return asked.flatMap((topicId) => ongoing(image, topicId));
+  const isVisible = (name: string) => rights.allows(caller, 'describe-topic', name);
+  const asked = topics?.filter(isVisible).map((name) => partitions.topicIdOf(name)) ?? [...image.topics.keys()];
+  return asked.flatMap((topicId) => ongoing(image, topicId)).filter(({ topic }) => isVisible(topic));
 }
 
 function ongoing(image: MetadataImage, topicId: TopicId): readonly OngoingReassignment[] {
@@ -108,6 +118,8 @@ export async function operate(
   operation: Operation,
   options: { readonly validateOnly: boolean },
 ): Promise<{ readonly index: number }> {
+  context.broker.rights.require(call.caller, actionOf[operation.type], resourceOf(operation));
+  if (operation.type === 'placeTopic') refuseHiddenCollision(context.broker, call.caller, operation.name);
   if ((operation.type === 'growTopic' || operation.type === 'placePartitions') && !call.forwarded)
     checkNotOffsets(nameOf(context.broker, { name: operation.topic, topicId: operation.topicId }));
   return decide(context, call, {
@@ -123,6 +135,26 @@ export async function operate(
   });
 }
 
+const actionOf: Readonly<Record<Operation['type'], Action>> = {
+  placeTopic: 'create-topic',
+  growTopic: 'add-partitions',
+  placePartitions: 'add-partitions',
+  setReplicationFactor: 'move-replicas',
+  recoverPartition: 'recover-partition',
+  raiseFeatureLevel: 'raise-feature-level',
+  changeBrokerState: 'change-broker-state',
+  changeControllers: 'change-controllers',
+  alterBrokerConfigs: 'alter-broker-configs',
+  changeSecurity: 'act-as-broker',
+};
+
+/** Undefined: the cluster. */
+function resourceOf(operation: Operation): Target | undefined {
+  if (operation.type === 'placeTopic') return operation.name;
+  if (operation.type !== 'growTopic' && operation.type !== 'placePartitions') return undefined;
+  return targetOf({ name: operation.topic, topicId: operation.topicId });
+}
+
 /** Producer ids in one call. */
 export const MAX_PRODUCER_IDS = 1000;
 
@@ -132,6 +164,7 @@ export async function allocateProducerIds(
   call: Call,
   wanted: number,
 ): Promise<{ readonly first: number; readonly count: number }> {
+  context.broker.rights.require(call.caller, 'get-producer-id');
   const count = Math.min(Math.max(wanted, 1), MAX_PRODUCER_IDS);
   return inTime(context.broker, call, 'allocating producer ids', ({ signal }) =>
     controllerFor(context, call).allocateProducerIds(count, signal),

@@ -34,6 +34,7 @@ export function describeResources(
 ): Promise<readonly Outcome<ConfigResource, { readonly configs: readonly DescribedSetting[] }>[]> {
   return each(context.broker, resources, identityOf, async (resource) => {
     const { keys } = resource;
+    checkRight(context, call, 'describe', resource);
     const owner = ownerOf(resource);
     const all = await describeConfigs(context, context.dynamic, call, owner);
     const shown = owner.type === 'cluster' ? all.filter(({ source }) => source === 'cluster') : all;
@@ -110,6 +111,7 @@ function alterEach<R extends ConfigResource>(
   return each(context.broker, resources, identityOf, async (resource) => {
     const title = titleOf(resource);
     checkOnce(title);
+    checkRight(context, call, 'alter', resource);
     const owner = ownerOf(resource);
     const plan = planOf(resource);
     await inTime(context.broker, call, `changing settings of ${title}`, ({ signal }) =>
@@ -117,6 +119,11 @@ function alterEach<R extends ConfigResource>(
     );
     return {};
   });
+}
+
+/** Errors: TOPIC_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED. */
+function checkRight({ broker }: SettingsContext, { caller }: Call, verb: 'describe' | 'alter', { type, name }: ConfigResource): void {
+  broker.rights.check(caller, `${verb}-${type}-configs`, type === 'topic' ? name : undefined);
 }
 
 interface Alteration {

@@ -36,14 +36,14 @@ export interface TopicCreated {
   readonly topicId: TopicId;
   readonly partitions: number;
   readonly replicas: number;
-  /** All settings of the topic, those by default too. */
-  readonly configs: readonly DescribedSetting[];
+  /** All settings of the topic, those by default too. Undefined: the caller may not see them. */
+  readonly configs: readonly DescribedSetting[] | undefined;
 }
 
 /**
  * Each topic for itself: one that is refused is in nobody's way. Resolves once those that are made have leaders that this broker knows, or with REQUEST_TIMED_OUT
  * for those that have none in time, though they are made.
- * Errors of a topic: TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION (the name, also where it differs from another's only by '.' for '_'), INVALID_PARTITIONS,
+ * Errors of a topic: TOPIC_AUTHORIZATION_FAILED, TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION (the name, also where it differs from another's only by '.' for '_'), INVALID_PARTITIONS,
  * INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT, INVALID_CONFIG, INVALID_REQUEST (named twice; assignments beside numbers), NOT_CONTROLLER,
  * REQUEST_TIMED_OUT.
  */
@@ -62,6 +62,7 @@ export function createTopics(
 
 async function createOne(context: SettingsContext, call: Call, topic: TopicToCreate, validateOnly: boolean): Promise<TopicCreated> {
   const { broker, dynamic } = context;
+  broker.rights.check(call.caller, 'create-topic', topic.name);
   if (isReserved(topic.name)) {
     throw new FlotillaError('INVALID_TOPIC_EXCEPTION', `${topic.name} is a name that the system keeps for its own topics. Choose another.`);
   }
@@ -71,11 +72,12 @@ async function createOne(context: SettingsContext, call: Call, topic: TopicToCre
     : placedByCluster(context, call, topic, configs, validateOnly));
   const { numPartitions, defaultReplicationFactor } = broker.config;
   const [first] = topic.assignments;
+  const seesConfigs = broker.rights.allows(call.caller, 'describe-topic-configs', topic.name);
   return {
     topicId,
     partitions: image?.partitions.length ?? (topic.assignments.length || orDefault(topic.partitions, numPartitions)),
     replicas: image?.partitions[0]?.replicas.length ?? first?.brokers.length ?? orDefault(topic.replicas, defaultReplicationFactor),
-    configs: topicConfigs(image?.configs ?? configs, dynamic, broker.metadata.image.brokerConfigs),
+    configs: seesConfigs ? topicConfigs(image?.configs ?? configs, dynamic, broker.metadata.image.brokerConfigs) : undefined,
   };
 }
 
@@ -189,7 +191,7 @@ export interface PartitionsToCreate {
 
 /**
  * Each topic for itself. Resolves once all partitions have leaders that this broker knows.
- * Errors of a topic: UNKNOWN_TOPIC_OR_PARTITION, INVALID_PARTITIONS (it has as many already, or more), INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR,
+ * Errors of a topic: TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, INVALID_PARTITIONS (it has as many already, or more), INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR,
  * INVALID_TOPIC_EXCEPTION (the system's own), INVALID_REQUEST (named twice), NOT_CONTROLLER, REQUEST_TIMED_OUT.
  */
 export function createPartitions(
@@ -212,7 +214,8 @@ async function growOne(
   { name, count, assignments }: PartitionsToCreate,
   options: { readonly validateOnly: boolean },
 ): Promise<void> {
-  const { partitions, metadata } = context.broker;
+  const { partitions, metadata, rights } = context.broker;
+  rights.check(call.caller, 'add-partitions', name);
   const topicId = partitions.topicIdOf(name);
   const present = must(metadata.image.topics.get(topicId), 'a topic that has an id').partitions.length;
   if (count <= present) {

@@ -10,9 +10,10 @@ export interface RecordsToDelete {
   readonly beforeOffset: number;
 }
 
-/** Resolves with where the log starts then. Errors: UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, REQUEST_TIMED_OUT, those of Partition.startAt and of OtherBrokers. */
+/** Resolves with where the log starts then. Errors: TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, REQUEST_TIMED_OUT, those of Partition.startAt and of OtherBrokers. */
 export async function deleteRecords({ broker, others }: ClusterContext, call: Call, records: RecordsToDelete): Promise<number> {
-  const { environment, partitions } = broker;
+  const { environment, partitions, rights } = broker;
+  rights.require(call.caller, 'delete-records', records.topic);
   const { partition, beforeOffset } = records;
   const { topic, here, there } = findLeader(broker, { topicId: partitions.topicIdOf(records.topic), partition }, call);
   if (here !== undefined) return here.startAt(beforeOffset, environment.monotonicMs() + timeoutOf(broker, call));

@@ -25,14 +25,16 @@ export interface SettingsContext extends ControllerContext {
   readonly dynamic: DynamicConfig;
 }
 
-/** Errors: UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST (no such broker, or it is down), those of OtherBrokers. */
+/** Errors: TOPIC_ or CLUSTER_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST (no such broker, or it is down), those of OtherBrokers. */
 export async function describeConfigs(
   cluster: ClusterContext,
   dynamic: DynamicConfig,
   call: Call,
   of: ConfigOwner,
 ): Promise<readonly DescribedSetting[]> {
-  const { config, metadata, partitions } = cluster.broker;
+  const { config, metadata, partitions, rights } = cluster.broker;
+  if (of.type === 'topic') rights.require(call.caller, 'describe-topic-configs', of.topic);
+  else rights.require(call.caller, 'describe-broker-configs');
   const { topics, brokerConfigs: set } = metadata.image;
   switch (of.type) {
     case 'topic':

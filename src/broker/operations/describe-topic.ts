@@ -1,13 +1,15 @@
 /** A topic's partitions, as their leaders say. */
+
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { PartitionImage, TopicImage } from '../../metadata/image.ts';
 import { measuredSegments, type SegmentSize } from '../upkeep/topic-retention.ts';
-import { type Allowance, inTime, type Terms } from './call.ts';
+import { type Allowance, type Call, inTime, type Terms } from './call.ts';
 import { loadOf } from './carried-load.ts';
 import type { BrokerContext } from './context.ts';
 import { failureOf } from './failures.ts';
 import type { ClusterContext, LedLog, PartitionDescription } from './other-brokers.ts';
+import { withVisibleSettings } from './topic-names.ts';
 
 export interface TopicDescription {
   readonly topic: TopicImage;
@@ -21,8 +23,21 @@ interface Wanted {
   readonly includeSegments: boolean;
 }
 
-/** What all its leaders say of a topic, as far as they answer. Errors: UNKNOWN_TOPIC_OR_PARTITION. */
-export async function describeTopic(cluster: ClusterContext, terms: Terms, wanted: Wanted): Promise<TopicDescription> {
+/** What all its leaders say of a topic, as far as they answer and the caller may see it. Errors: TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION. */
+export async function describeTopic(cluster: ClusterContext, call: Call, wanted: Wanted): Promise<TopicDescription> {
+  const { broker } = cluster;
+  broker.rights.require(call.caller, 'describe-topic', wanted.name);
+  const { topic, partitions } = await askLeaders(cluster, call, wanted);
+  const seesKeys = broker.rights.allows(call.caller, 'see-hot-keys', topic.name);
+  return { topic: withVisibleSettings(broker, call.caller, topic), partitions: seesKeys ? partitions : partitions.map(withoutKeys) };
+}
+
+function withoutKeys(partition: PartitionDescription): PartitionDescription {
+  const { log } = partition;
+  return log?.load === undefined ? partition : { ...partition, log: { ...log, load: { ...log.load, hotKeys: [] } } };
+}
+
+async function askLeaders(cluster: ClusterContext, terms: Terms, wanted: Wanted): Promise<TopicDescription> {
   const { broker } = cluster;
   const { nodeId } = broker.config;
   const topic = broker.metadata.image.topics.get(broker.partitions.topicIdOf(wanted.name));
@@ -87,7 +102,7 @@ async function describeThere(
 
 /** The high watermarks of a topic, by partition, of the leaders that can be asked. Errors: UNKNOWN_TOPIC_OR_PARTITION. */
 export async function highWatermarks(cluster: ClusterContext, name: string, allowance: Allowance): Promise<ReadonlyMap<number, number>> {
-  const { partitions } = await describeTopic(cluster, { ...allowance, forwarded: false }, { name, includeSegments: false });
+  const { partitions } = await askLeaders(cluster, { ...allowance, forwarded: false }, { name, includeSegments: false });
   return new Map(partitions.flatMap(({ partition, log }) => (log === undefined ? [] : [[partition, log.highWatermark]])));
 }
 
@@ -98,6 +113,6 @@ export async function segmentsOfTopic(
   signal: AbortSignal,
 ): Promise<ReadonlyMap<number, readonly SegmentSize[]>> {
   const terms = { signal, timeoutMs: 0, forwarded: false };
-  const { partitions } = await describeTopic(cluster, terms, { name, includeSegments: true });
+  const { partitions } = await askLeaders(cluster, terms, { name, includeSegments: true });
   return new Map(partitions.map(({ partition, log }) => [partition, log?.segments ?? []]));
 }

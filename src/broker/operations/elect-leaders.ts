@@ -13,7 +13,7 @@ export type Election = 'preferred' | 'unclean';
 
 /**
  * Each partition for itself; undefined: all, without those that need nothing. Resolves once this broker knows the new leaders.
- * Errors of a partition: UNKNOWN_TOPIC_OR_PARTITION, ELECTION_NOT_NEEDED (it is led as asked), PREFERRED_LEADER_NOT_AVAILABLE (that broker is down, drains, or lags
+ * Errors: CLUSTER_AUTHORIZATION_FAILED. Errors of a partition: UNKNOWN_TOPIC_OR_PARTITION, ELECTION_NOT_NEEDED (it is led as asked), PREFERRED_LEADER_NOT_AVAILABLE (that broker is down, drains, or lags
  * behind), ELIGIBLE_LEADERS_NOT_AVAILABLE (no unclean election), NOT_LEADER_OR_FOLLOWER (nobody leads it just now), REQUEST_TIMED_OUT.
  */
 export async function electLeaders(
@@ -23,6 +23,7 @@ export async function electLeaders(
   partitions?: readonly PartitionName[],
 ): Promise<readonly Outcome<PartitionName>[]> {
   const { broker } = cluster;
+  broker.rights.require(call.caller, 'move-leaders');
   const asked =
     partitions ?? allTopics(broker).flatMap(({ name: topic, partitions: all }) => all.map(({ partition }) => ({ topic, partition })));
   const outcomes = await each(broker, asked, partitionName, async (name) => {

@@ -2,9 +2,12 @@
  * Reading partitions for a caller that asks each time, and waits so long for so many bytes: Kafka's way. What is read is as in a {@link ReadSession}, which goes on by
  * itself. Commits wake those that wait; until then nothing runs.
  */
+
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId, TopicId } from '../../base/ids.ts';
 import type { BatchRun } from '../../storage/types.ts';
+import type { Caller } from '../access/caller.ts';
+import { topicTarget } from '../access/rights.ts';
 import type { Isolation, Partition } from '../partition/partition.ts';
 import type { BrokerContext } from './context.ts';
 import type { FetchesInHand } from './fetch-load.ts';
@@ -30,6 +33,7 @@ export interface FetchPosition {
 }
 
 export interface FetchTerms {
+  readonly caller: Caller;
   readonly maxWaitMs: number;
   /** What the caller waits for. */
   readonly minBytes: number;
@@ -37,8 +41,6 @@ export interface FetchTerms {
   readonly isolation: Isolation;
   /** Where the caller is: it is sent to a replica there. Empty: it does not say. */
   readonly rack: string;
-  /** That the caller came in on. */
-  readonly listener: string;
   /** The caller reads from leaders alone. */
   readonly leaderOnly: boolean;
   /** Aborts when the caller waits no longer: it gets what there is. */
@@ -135,6 +137,7 @@ class Pull<P extends FetchPosition> implements FetchesInHand {
   readonly #terms: FetchTerms;
   readonly #maxBytes: number;
   readonly #releases: (() => void)[] = [];
+  readonly #unwatch: (() => void) | undefined;
   #wake: () => void = () => {};
   /** What would be read next is old, and has to wait for producers. */
   #isHeldBack = false;
@@ -148,6 +151,7 @@ class Pull<P extends FetchPosition> implements FetchesInHand {
     this.#maxBytes = Math.max(1, Math.min(terms.maxBytes, MAX_FETCH_BYTES));
     this.partitions = positions.map((position) => this.#open(position));
     context.fetchLoad.streams.add(this);
+    this.#unwatch = context.rights.isEnforced ? context.rights.watch(() => this.#checkRights()) : undefined;
   }
 
   /** There is nothing to wait for. */
@@ -218,6 +222,7 @@ class Pull<P extends FetchPosition> implements FetchesInHand {
 
   release(): void {
     this.#context.fetchLoad.streams.delete(this);
+    this.#unwatch?.();
     for (const release of this.#releases.splice(0)) release();
   }
 
@@ -228,17 +233,32 @@ class Pull<P extends FetchPosition> implements FetchesInHand {
 
   #open(position: P): Fetching<P> {
     const one = new Fetching(position);
-    const { partitions, metadata } = this.#context;
+    const { partitions, metadata, rights } = this.#context;
+    const { caller, rack } = this.#terms;
     try {
+      if (rights.isEnforced) rights.require(caller, 'fetch', topicTarget(position.topic));
       const topicId = typeof position.topic === 'string' ? position.topic : partitions.topicIdOf(position.topic.name);
       one.partition = partitions.find(topicId, position.partition);
       checkLosses(metadata.image, { ...position, topicId });
       this.#check(one);
-      if (this.#terms.rack !== '' && one.error === undefined) one.readElsewhere = replicaNear(one.partition, this.#terms, this.#context);
+      if (rack !== '' && one.error === undefined)
+        one.readElsewhere = replicaNear(one.partition, { rack, listener: caller.listener }, this.#context);
     } catch (error) {
       one.error = error;
     }
     return one;
+  }
+
+  /** A partition with an error gives no records, also none that were read before. */
+  #checkRights(): void {
+    for (const one of this.partitions) {
+      try {
+        if (one.error === undefined) this.#context.rights.check(this.#terms.caller, 'fetch', topicTarget(one.position.topic));
+      } catch (error) {
+        one.error = error;
+        this.#wake();
+      }
+    }
   }
 
   /** Whether the caller may read here, which changes with the partition's leader and its start. What was read before is whole. */

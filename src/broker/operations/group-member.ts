@@ -3,13 +3,16 @@
  * confirmed that this broker still coordinates: so the next coordinator begins to wait for the member no earlier than the member sent what was answered, and the member knows
  * how long its partitions are its own.
  */
+
 import { FlotillaError } from '../../base/errors.ts';
+import type { TopicId } from '../../base/ids.ts';
 import type { AssignmentTask } from '../../coordinator/group/client-assignment.ts';
 import type { GroupCoordinator } from '../../coordinator/group/coordinator.ts';
 import type { Subscription } from '../../coordinator/group/image.ts';
-import type { PartitionKey } from '../../coordinator/group/partition-key.ts';
+import { type PartitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
 import type { MemberConnection } from '../../coordinator/group/session.ts';
 import type { Caller } from '../access/caller.ts';
+import type { Rights } from '../access/rights.ts';
 import type { GroupConfig } from '../config/groups.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
 import { checkedMember, checkedSubscription, checkGroupId, type GivenMember } from './group-input.ts';
@@ -18,6 +21,7 @@ export interface GroupMemberOptions {
   readonly coordinators: Pick<GroupCoordinators, 'of' | 'redirected'>;
   /** Read at use. */
   readonly config: () => GroupConfig;
+  readonly rights: Rights;
   readonly caller: Caller;
   /** Where it connects from, for people. */
   readonly host: string;
@@ -85,6 +89,9 @@ export class GroupMember implements MemberConnection {
   #early: MemberMessage | undefined;
   #epoch = 0;
   #isOver = false;
+  /** Those that it subscribes to by name. */
+  #topics: readonly string[] = [];
+  #unwatch: (() => void) | undefined;
 
   constructor(options: GroupMemberOptions, protocol: MemberProtocol) {
     this.caller = options.caller;
@@ -128,34 +135,68 @@ export class GroupMember implements MemberConnection {
 
   /** Its connection is gone: its session timeout runs. */
   disconnected(): void {
-    this.#isOver = true;
+    this.#finish();
     this.#joined?.coordinator.disconnected(this.#joined.groupId, this.#joined.memberId, this);
+  }
+
+  maySee(topicId: TopicId): boolean {
+    return this.#options.rights.allows(this.caller, 'subscribe', { topicId });
   }
 
   tell({ epoch, revision, assigned }: Parameters<MemberConnection['tell']>[0]): void {
     if (this.#isOver) return;
     this.#epoch = epoch;
     this.#answered = Math.max(this.#answered, this.#joinedWith);
-    this.#protocol.assigned(assigned && { revision, partitions: assigned });
+    // It may have taken the place of a member with other rights.
+    const partitions =
+      assigned && this.#options.rights.isEnforced ? new Set([...assigned].filter((key) => this.maySee(topicOf(key)))) : assigned;
+    this.#protocol.assigned(partitions && { revision, partitions });
   }
 
+  /** A member that may not see all of the group's topics is not asked: its empty answer has the coordinator assign. */
   ask(task: AssignmentTask): void {
-    if (!this.#isOver) this.#protocol.asked(task);
+    if (this.#isOver) return;
+    if ([...task.topics.partitions.keys()].every((topicId) => this.maySee(topicId))) this.#protocol.asked(task);
+    else this.#joined?.coordinator.computed(this.#groupId, this.#joined.memberId, task.groupEpoch, new Map());
   }
 
   end(reason: unknown): void {
     if (this.#isOver) return;
-    this.#isOver = true;
+    this.#finish();
     this.#protocol.failed(this.#options.coordinators.redirected(this.#groupId, reason));
+  }
+
+  #finish(): void {
+    this.#isOver = true;
+    this.#unwatch?.();
+  }
+
+  /** Errors: TOPIC_AUTHORIZATION_FAILED. */
+  #requireTopics(topics: readonly string[]): void {
+    for (const topic of topics) this.#options.rights.require(this.caller, 'subscribe', topic);
+    this.#topics = topics;
+  }
+
+  #checkRights(): void {
+    const { rights } = this.#options;
+    try {
+      rights.check(this.caller, 'be-member', this.#groupId);
+      for (const topic of this.#topics) rights.check(this.caller, 'subscribe', topic);
+    } catch (error) {
+      this.end(error);
+    }
   }
 
   async #join({ groupId, member: given, epoch, held }: GivenJoin, sequence: number): Promise<void> {
     if (this.#groupId !== '') throw new FlotillaError('INVALID_REQUEST', 'A stream is of one member, which joins once.');
+    const { coordinators, config, rights, host } = this.#options;
+    rights.require(this.caller, 'be-member', groupId);
     checkGroupId(groupId);
     this.#groupId = groupId;
     this.#joinedWith = sequence;
-    const { coordinators, config, host } = this.#options;
     const member = checkedMember({ ...given, host }, config());
+    this.#requireTopics(member.subscription.topics);
+    this.#unwatch = rights.watch(() => this.#checkRights());
     const coordinator = coordinators.of(groupId);
     this.#sessionTimeoutMs = member.sessionTimeoutMs;
     await coordinator.join({ groupId, member, epoch, held: new Set(held) }, this);
@@ -192,7 +233,9 @@ export class GroupMember implements MemberConnection {
   }
 
   async #subscribe({ coordinator, groupId, memberId }: Joined, subscription: Subscription): Promise<void> {
-    await coordinator.subscribe(groupId, memberId, checkedSubscription(subscription));
+    const checked = checkedSubscription(subscription);
+    this.#requireTopics(checked.topics);
+    await coordinator.subscribe(groupId, memberId, checked);
   }
 
   /** One that returns is only disconnected: its session timeout runs. */
@@ -200,7 +243,7 @@ export class GroupMember implements MemberConnection {
     coordinator.disconnected(groupId, memberId, this);
     if (!returning) await coordinator.leave(groupId, memberId);
     if (this.#isOver) return;
-    this.#isOver = true;
+    this.#finish();
     this.#protocol.left();
   }
 

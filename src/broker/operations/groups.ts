@@ -1,4 +1,5 @@
 /** Consumer groups for clients and people. What only a group's coordinator knows or decides, it alone answers; every other broker says who that is. */
+
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
@@ -23,8 +24,9 @@ import {
   type OffsetReader,
   resetOffsets,
 } from '../../coordinator/group/offsets.ts';
-import type { PartitionKey } from '../../coordinator/group/partition-key.ts';
+import { type PartitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
 import type { GroupRecord } from '../../coordinator/group/records.ts';
+import type { Action } from '../access/actions.ts';
 import type { Caller } from '../access/caller.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
 import type { OffsetsTopic } from '../groups/offsets-topic.ts';
@@ -35,6 +37,7 @@ import type { BrokerContext } from './context.ts';
 import type { DescribedMember } from './described-member.ts';
 import { checkedOffsets, checkGroupId, type GivenOffset } from './group-input.ts';
 import { GroupMember, type MemberProtocol } from './group-member.ts';
+import { visibleGroup } from './visible-group.ts';
 
 export interface GroupOperationsOptions {
   readonly context: BrokerContext;
@@ -61,9 +64,11 @@ export interface ListedGroup {
 
 export interface DescribedGroup extends ListedGroup {
   readonly members: readonly DescribedMember[];
+  /** Members have partitions of topics that the caller may not describe. They are left out. */
+  readonly hidesAssignments?: boolean;
 }
 
-/** Of each: REQUEST_TIMED_OUT, ABORTED; and of those for one group INVALID_GROUP_ID, NOT_COORDINATOR (a {@link NotLeaderError}), COORDINATOR_LOAD_IN_PROGRESS. */
+/** Of each: REQUEST_TIMED_OUT, ABORTED; and of those for one group GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID, NOT_COORDINATOR (a {@link NotLeaderError}), COORDINATOR_LOAD_IN_PROGRESS. */
 export class GroupOperations {
   readonly #context: BrokerContext;
   readonly #coordinators: GroupCoordinators;
@@ -77,6 +82,7 @@ export class GroupOperations {
 
   /** Any broker answers; the first one makes the groups' topic. Errors: INVALID_GROUP_ID, COORDINATOR_NOT_AVAILABLE, UNSUPPORTED_VERSION. */
   async findCoordinator(groupId: string, { caller }: Call): Promise<FoundCoordinator> {
+    this.#context.rights.require(caller, 'find-coordinator', groupId);
     checkGroupId(groupId);
     await this.#topic.ready();
     const coordinator = this.#coordinators.whoCoordinates(groupId);
@@ -89,11 +95,11 @@ export class GroupOperations {
   /** A member that is about to join. `host`: where it connects from, for people. */
   member(caller: Caller, host: string, protocol: MemberProtocol): GroupMember {
     const config = () => this.#context.config.groups;
-    return new GroupMember({ coordinators: this.#coordinators, config, caller, host }, protocol);
+    return new GroupMember({ coordinators: this.#coordinators, config, rights: this.#context.rights, caller, host }, protocol);
   }
 
   /**
-   * What became of each offset, in their order. Without a member id: of a consumer without membership.
+   * What became of each offset, in their order. Without a member id: of a consumer without membership. Errors of one: TOPIC_AUTHORIZATION_FAILED, and the coordinator's.
    * Errors, of all of them: INVALID_REQUEST, OFFSET_METADATA_TOO_LARGE, UNKNOWN_MEMBER_ID, THROTTLING_QUOTA_EXCEEDED.
    */
   async commitOffsets(
@@ -101,16 +107,27 @@ export class GroupOperations {
     call: Call,
   ): Promise<readonly CommitOutcome[]> {
     const { groupId } = commit;
+    const { rights, config } = this.#context;
+    rights.require(call.caller, 'commit-offsets', groupId);
     checkGroupId(groupId);
-    const offsets = checkedOffsets(commit.offsets, this.#context.config.groups);
-    const outcomes = await this.#atCoordinator(groupId, call, `committing offsets of group ${groupId}`, (coordinator) =>
-      coordinator.commit({ ...commit, offsets: new Map(offsets) }),
-    );
-    return offsets.map(([key]) => must(outcomes.get(key), 'a commit has an outcome for each partition', { groupId, key }));
+    const offsets = checkedOffsets(commit.offsets, config.groups);
+    const refusals = offsets.map(([key]) => rights.refusal(call.caller, 'change-topic-offsets', { topicId: topicOf(key) }));
+    const allowed = new Map(offsets.filter((_, at) => refusals[at] === undefined));
+    const outcomes =
+      allowed.size === 0 && offsets.length > 0
+        ? undefined
+        : await this.#atCoordinator(groupId, call, `committing offsets of group ${groupId}`, (coordinator) =>
+            coordinator.commit({ ...commit, offsets: allowed }),
+          );
+    return offsets.map(([key], at) => {
+      const error = refusals[at];
+      return error === undefined ? must(outcomes?.get(key), 'a commit has an outcome for each partition', { groupId, key }) : { error };
+    });
   }
 
   /**
-   * Linearizable. Partitions without a committed offset are left out; none given: all that the group has. `reader`: the member that asks. It is refused, with UNKNOWN_MEMBER_ID or
+   * Linearizable. Partitions without a committed offset are left out; none given: all that the caller may see (TOPIC_AUTHORIZATION_FAILED for a given one).
+   * `reader`: the member that asks. It is refused, with UNKNOWN_MEMBER_ID or
    * STALE_MEMBER_EPOCH, when the group has members and it is none.
    */
   async fetchOffsets(
@@ -119,29 +136,35 @@ export class GroupOperations {
     call: Call,
     reader?: OffsetReader,
   ): Promise<readonly (readonly [PartitionKey, CommittedOffset])[]> {
+    const { rights } = this.#context;
+    rights.require(call.caller, 'fetch-offsets', groupId);
     checkGroupId(groupId);
     const wanted = new Set(partitions);
+    this.#requireOfKnownTopics(call, 'see-topic-offsets', wanted);
+    const isWanted = (key: PartitionKey) =>
+      wanted.size === 0 ? rights.allows(call.caller, 'see-topic-offsets', { topicId: topicOf(key) }) : wanted.has(key);
     const committed = await this.#atCoordinator(groupId, call, `fetching offsets of group ${groupId}`, (coordinator) =>
       coordinator.read((image) => {
         if (reader !== undefined) checkReader(image, groupId, reader);
         return image.groups.get(groupId)?.offsets;
       }),
     );
-    return [...(committed ?? [])].filter(([key]) => wanted.size === 0 || wanted.has(key));
+    return [...(committed ?? [])].filter(([key]) => isWanted(key));
   }
 
-  /** Those that this broker coordinates: for all of them, ask every broker. Errors: COORDINATOR_LOAD_IN_PROGRESS (some would be missing). */
+  /** Those that this broker coordinates and the caller may describe: for all of them, ask every broker. Errors: COORDINATOR_LOAD_IN_PROGRESS (some would be missing). */
   async listGroups(call: Call): Promise<readonly ListedGroup[]> {
     const read = (coordinator: GroupCoordinator) =>
       coordinator.read(({ groups }) => [...groups.values()].map((group) => listed(group, coordinator))).catch(deposed);
     const all = await inTime(this.#context, call, 'listing groups', async () => Promise.all(this.#coordinators.led().map(read)));
-    return all.flat();
+    return all.flat().filter(({ group }) => this.#context.rights.allows(call.caller, 'list-groups', group.groupId));
   }
 
   /** Errors: GROUP_ID_NOT_FOUND. */
   async describeGroup(groupId: string, call: Call): Promise<DescribedGroup> {
+    this.#context.rights.require(call.caller, 'describe-group', groupId);
     checkGroupId(groupId);
-    return this.#atCoordinator(groupId, call, `describing group ${groupId}`, async (coordinator) => {
+    const whole = await this.#atCoordinator(groupId, call, `describing group ${groupId}`, async (coordinator) => {
       const described = await coordinator.read((image) => listed(findGroup(image, groupId), coordinator));
       if (described.classic !== undefined)
         return { ...described, members: describedClassicMembers(described.classic, this.#context.metadata.image) };
@@ -154,27 +177,42 @@ export class GroupOperations {
       }));
       return { ...described, members };
     });
+    return visibleGroup(this.#context, call.caller, whole);
   }
 
-  /** Whatever was committed; `evict`: also while there are members, which begin anew from there. Errors: INVALID_REQUEST, OFFSET_METADATA_TOO_LARGE, NON_EMPTY_GROUP. */
+  /** Whatever was committed; `evict`: also while there are members, which begin anew from there. Errors: TOPIC_AUTHORIZATION_FAILED, INVALID_REQUEST, OFFSET_METADATA_TOO_LARGE, NON_EMPTY_GROUP. */
   async resetOffsets(
     { groupId, offsets, evict }: { readonly groupId: string; readonly offsets: Iterable<GivenOffset>; readonly evict: boolean },
     call: Call,
   ): Promise<void> {
+    const { rights } = this.#context;
+    rights.require(call.caller, 'reset-offsets', groupId);
     const nowMs = this.#coordinators.stampMs();
     const reset = { groupId, offsets: new Map(checkedOffsets(offsets, this.#context.config.groups)), evict };
+    for (const key of reset.offsets.keys()) rights.require(call.caller, 'change-topic-offsets', { topicId: topicOf(key) });
     await this.#change(groupId, call, (image, { classic }) => resetOffsets(image, reset, nowMs, classic), evict);
   }
 
-  /** Errors: GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC. */
+  /** Errors: TOPIC_AUTHORIZATION_FAILED, GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC. */
   async deleteOffsets(groupId: string, partitions: Iterable<PartitionKey>, call: Call): Promise<void> {
+    this.#context.rights.require(call.caller, 'delete-offsets', groupId);
+    const keys = new Set(partitions);
+    this.#requireOfKnownTopics(call, 'change-topic-offsets', keys);
     const topicName = (topicId: TopicId) => this.#context.metadata.image.topics.get(topicId)?.name;
-    await this.#change(groupId, call, (image) => deleteOffsets(image, groupId, new Set(partitions), topicName));
+    await this.#change(groupId, call, (image) => deleteOffsets(image, groupId, keys, topicName));
   }
 
   /** With all its offsets. Errors: GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP. */
   async deleteGroup(groupId: string, call: Call): Promise<void> {
+    this.#context.rights.require(call.caller, 'delete-group', groupId);
     await this.#change(groupId, call, (image, { classic }) => deleteGroup(image, groupId, classic));
+  }
+
+  /** A deleted topic has no name that an ACL could apply to, and must not fail the call for the others. */
+  #requireOfKnownTopics({ caller }: Call, action: Action, partitions: ReadonlySet<PartitionKey>): void {
+    const { rights, metadata } = this.#context;
+    for (const topicId of new Set(Array.from(partitions, topicOf)))
+      if (metadata.image.topics.has(topicId)) rights.require(caller, action, { topicId });
   }
 
   async #change(

@@ -57,12 +57,14 @@ export class HeartbeatMembers {
 
   /**
    * Resolves with what there is to say to the member; it has left: undefined.
-   * Errors: INVALID_GROUP_ID, INVALID_REQUEST, UNSUPPORTED_ASSIGNOR, INVALID_REGULAR_EXPRESSION, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, FENCED_INSTANCE_ID, UNRELEASED_INSTANCE_ID,
+   * Errors: GROUP_ or TOPIC_AUTHORIZATION_FAILED, INVALID_GROUP_ID, INVALID_REQUEST, UNSUPPORTED_ASSIGNOR, INVALID_REGULAR_EXPRESSION, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, FENCED_INSTANCE_ID, UNRELEASED_INSTANCE_ID,
    * GROUP_MAX_SIZE_REACHED, GROUP_ID_NOT_FOUND, NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, REQUEST_TIMED_OUT, ABORTED.
    */
   async heartbeat(given: GivenHeartbeat, call: Call): Promise<HeartbeatNews | undefined> {
     const { groupId, memberId, epoch } = given;
     const { context, coordinators } = this.#options;
+    context.rights.require(call.caller, 'be-member', groupId);
+    for (const topic of given.topics ?? []) context.rights.check(call.caller, 'subscribe', topic);
     checkGroupId(groupId);
     checkHeartbeat(given);
     try {

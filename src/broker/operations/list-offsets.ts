@@ -1,7 +1,7 @@
 /** The first offset of a partition, its last, or the one for a time, asked of the leader. */
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
-import { inTime, type Terms } from './call.ts';
+import { type Call, inTime } from './call.ts';
 import type { BrokerContext } from './context.ts';
 
 /** Partitions that one call may ask for. */
@@ -28,14 +28,15 @@ export function checkOffsetQueries(partitions: number): void {
   throw new FlotillaError('INVALID_REQUEST', `A call asks for at most ${MAX_LIST_OFFSETS_PARTITIONS} partitions. Make several.`);
 }
 
-/** Within `timeoutMs` (0: request.timeout.ms). Errors: those of Partition.listOffsets, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID. */
+/** Within `timeoutMs` (0: request.timeout.ms). Errors: TOPIC_AUTHORIZATION_FAILED, those of Partition.listOffsets, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID. */
 export async function listOffset(
   broker: BrokerContext,
   { topicId, partition: number, timestamp }: OffsetQuery,
-  terms: Pick<Terms, 'signal' | 'timeoutMs'>,
+  call: Pick<Call, 'caller' | 'signal' | 'timeoutMs'>,
 ): Promise<ListedOffset> {
+  broker.rights.require(call.caller, 'list-offsets', { topicId });
   const partition = broker.partitions.find(topicId, number);
-  return inTime(broker, terms, `the offsets of ${partition.topic}-${partition.partition}`, ({ signal, timeoutMs }) =>
+  return inTime(broker, call, `the offsets of ${partition.topic}-${partition.partition}`, ({ signal, timeoutMs }) =>
     partition.listOffsets(timestamp, broker.environment.monotonicMs() + timeoutMs, signal),
   );
 }

@@ -1,10 +1,12 @@
 /** What this broker's own Raft replicas know of their groups, page by page. Who asks puts the brokers' views side by side. */
+
 import { FlotillaError } from '../../base/errors.ts';
 import { compareGroupNames, type GroupName, METADATA_NAME, parseGroupName } from '../../base/group-name.ts';
 import { encodeGroupKey, METADATA_GROUP, METADATA_TOPIC_ID, type ReplicaId, type TopicId } from '../../base/ids.ts';
 import type { PartitionImage, TopicImage } from '../../metadata/image.ts';
 import type { RaftHost, ReplicaDescription } from '../../raft/types.ts';
 import { type LogEnd, UnprovenLogError } from '../../raft/unproven-log.ts';
+import type { Caller } from '../access/caller.ts';
 import type { BrokerContext } from './context.ts';
 
 /** Replicas in one answer: some milliseconds of the event loop. */
@@ -70,11 +72,16 @@ export class OwnReplicas {
     this.#host = host;
   }
 
-  /** Errors: INVALID_REQUEST (a malformed name), UNKNOWN_TOPIC_OR_PARTITION. */
-  page({ group, topic, after, limit }: ReplicasWanted): ReplicaPage {
+  /** Topics that the caller may not describe are left out. Errors: CLUSTER_ or TOPIC_AUTHORIZATION_FAILED, INVALID_REQUEST (a malformed name), UNKNOWN_TOPIC_OR_PARTITION. */
+  page(caller: Caller, { group, topic, after, limit }: ReplicasWanted): ReplicaPage {
+    const { rights } = this.#broker;
+    rights.require(caller, 'describe-health');
+    const named = group === '' ? topic : parseGroupName(group).topic;
+    if (named) rights.require(caller, 'describe-topic', named);
     const most = limit === 0 ? MAX_REPLICAS_PER_PAGE : Math.min(limit, MAX_REPLICAS_PER_PAGE);
     const replicas: OwnReplica[] = [];
-    const found = group === '' ? this.#after(topic, after === '' ? undefined : parseGroupName(after)) : this.#named(parseGroupName(group));
+    const found =
+      group === '' ? this.#after(caller, topic, after === '' ? undefined : parseGroupName(after)) : this.#named(parseGroupName(group));
     for (const replica of found) {
       if (replicas.length === most) return { replicas, more: true };
       replicas.push(replica);
@@ -96,11 +103,12 @@ export class OwnReplicas {
     yield* this.#replicaOf(topic, partition);
   }
 
-  *#after(only: string, after: GroupName | undefined): Generator<OwnReplica> {
+  *#after(caller: Caller, only: string, after: GroupName | undefined): Generator<OwnReplica> {
     const isDue = (name: GroupName) => after === undefined || compareGroupNames(name, after) > 0;
     if (only === '' && isDue(METADATA_NAME)) yield* this.#metadataReplica();
     for (const name of only === '' ? this.#topicNames() : [only]) {
       if (after?.topic !== undefined && name < after.topic) continue;
+      if (!this.#broker.rights.allows(caller, 'describe-topic', name)) continue;
       const topic = this.#topic(name);
       for (const partition of topic.partitions) {
         if (isDue({ topic: name, partition: partition.partition })) yield* this.#replicaOf(topic, partition);

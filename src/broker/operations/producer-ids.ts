@@ -1,4 +1,5 @@
 /** Producer ids that this broker has in hand: the controller gives them in blocks, so that a producer mostly starts without it. */
+import { BROKER } from '../../security/principal.ts';
 import type { Call } from './call.ts';
 import { allocateProducerIds } from './cluster.ts';
 import type { ControllerContext } from './decisions.ts';
@@ -18,6 +19,7 @@ export class ProducerIds {
 
   /** Another one each time, over all brokers. Errors: those of allocateProducerIds. */
   async next(call: Call): Promise<number> {
+    this.#context.broker.rights.require(call.caller, 'get-producer-id');
     while (this.#next === this.#end) {
       // Those that wait fail with the call that asks, and their clients try again.
       this.#allocating ??= this.#allocate(call);
@@ -26,7 +28,9 @@ export class ProducerIds {
     return this.#next++;
   }
 
-  async #allocate(call: Call): Promise<void> {
+  /** The block is this broker's own, whoever needs its first id. */
+  async #allocate({ caller, signal, timeoutMs, forwarded }: Call): Promise<void> {
+    const call = { caller: { ...caller, principal: BROKER }, signal, timeoutMs, forwarded };
     try {
       const { first, count } = await allocateProducerIds(this.#context, call, BLOCK);
       this.#next = first;

@@ -48,6 +48,7 @@ export class ReadSession implements FetchesInHand {
   /** Readers with something to tell: round robin. A set, so that one that is removed leaves at once. */
   readonly #queue = new Set<Reader>();
   readonly #oldReads: OldReads<Reader>;
+  readonly #unwatch: () => void;
   /** Of a caller that says where it is. */
   #nearest: NearestReplicas<Reader> | undefined;
   #credit = 0;
@@ -68,6 +69,7 @@ export class ReadSession implements FetchesInHand {
       this.resume();
     });
     context.fetchLoad.streams.add(this);
+    this.#unwatch = context.rights.watch(() => this.#checkRights());
   }
 
   get reads(): number {
@@ -149,6 +151,7 @@ export class ReadSession implements FetchesInHand {
     this.#queue.clear();
     this.#oldReads.close();
     this.#nearest?.close();
+    this.#unwatch();
     this.#context.fetchLoad.streams.delete(this);
   }
 
@@ -182,7 +185,18 @@ export class ReadSession implements FetchesInHand {
     this.#receiver.readElsewhere(reader, to);
   }
 
+  #checkRights(): void {
+    for (const reader of this.#readers.values()) {
+      try {
+        this.#context.rights.check(this.caller, 'fetch', reader.position);
+      } catch (error) {
+        this.fail(reader, error);
+      }
+    }
+  }
+
   #open(position: ReadPosition): Reader {
+    this.#context.rights.require(this.caller, 'fetch', position);
     if (this.#readers.size >= MAX_READ_PARTITIONS) {
       throw new FlotillaError('INVALID_REQUEST', `A stream reads at most ${MAX_READ_PARTITIONS} partitions. Open another one.`);
     }

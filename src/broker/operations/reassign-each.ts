@@ -12,7 +12,7 @@ export interface PartitionToReassign extends PartitionName {
 }
 
 /**
- * Errors of a partition: those of reassignPartitions, INVALID_REPLICATION_FACTOR (`keepReplicationFactor`: each partition is to have as many replicas as before).
+ * Errors: CLUSTER_AUTHORIZATION_FAILED. Errors of a partition: those of reassignPartitions, INVALID_REPLICATION_FACTOR (`keepReplicationFactor`: each partition is to have as many replicas as before).
  */
 export async function reassignEach(
   context: ControllerContext,
@@ -20,6 +20,7 @@ export async function reassignEach(
   partitions: readonly PartitionToReassign[],
   { keepReplicationFactor }: { readonly keepReplicationFactor: boolean },
 ): Promise<readonly Outcome<PartitionName>[]> {
+  context.broker.rights.check(call.caller, 'move-replicas');
   const reassign = async (some: readonly PartitionToReassign[]) => {
     if (keepReplicationFactor) for (const one of some) checkReplicationFactor(context, one);
     const changes = some.map(({ brokers, ...rest }) => ({ ...rest, brokers: brokers as readonly BrokerId[] | undefined }));

@@ -1,13 +1,25 @@
-/** Topics that are asked for by names which may be none. */
+/** Topics as a caller may see them. One that it may not describe is refused by name whether or not it exists, and left out of lists. */
 import { FlotillaError } from '../../base/errors.ts';
 import { checkTopicName } from '../../controller/policy.ts';
+import type { TopicImage } from '../../metadata/image.ts';
+import type { Caller } from '../access/caller.ts';
 import type { BrokerContext } from './context.ts';
-import { type NamedTopic, topicNamed } from './topics.ts';
+import { allTopics, type NamedTopic, topicNamed } from './topics.ts';
 
-/** The error of one that there is not: INVALID_TOPIC_EXCEPTION where no topic can have the name, so that nobody asks again, else UNKNOWN_TOPIC_OR_PARTITION. */
-export function topicAsked(broker: BrokerContext, name: string): NamedTopic {
-  const known = topicNamed(broker, name);
-  if (known.topic !== undefined) return known;
+export function visibleTopics(broker: BrokerContext, caller: Caller): readonly TopicImage[] {
+  return allTopics(broker).filter(({ name }) => broker.rights.allows(caller, 'describe-topic', name));
+}
+
+/** Errors of the topic: TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION. */
+export function visibleTopic(broker: BrokerContext, caller: Caller, name: string): NamedTopic {
+  const error = broker.rights.refusal(caller, 'describe-topic', name);
+  return error === undefined ? topicNamed(broker, name) : { name, topic: undefined, error };
+}
+
+/** As {@link visibleTopic}, but INVALID_TOPIC_EXCEPTION where no topic can have the name, so that nobody asks again. */
+export function topicAsked(broker: BrokerContext, caller: Caller, name: string): NamedTopic {
+  const known = visibleTopic(broker, caller, name);
+  if (known.error?.code !== 'UNKNOWN_TOPIC_OR_PARTITION') return known;
   try {
     checkTopicName(name);
     return known;
@@ -15,4 +27,9 @@ export function topicAsked(broker: BrokerContext, name: string): NamedTopic {
     if (error instanceof FlotillaError) return { name, topic: undefined, error };
     throw error;
   }
+}
+
+/** The topic without its settings, unless the caller may see those too. */
+export function withVisibleSettings({ rights }: BrokerContext, caller: Caller, topic: TopicImage): TopicImage {
+  return rights.allows(caller, 'describe-topic-configs', topic.name) ? topic : { ...topic, configs: new Map() };
 }

@@ -1,9 +1,13 @@
-/** Topics: made, deleted, changed, and as this broker knows them. */
+/** Topics: made, deleted, changed, and as this broker knows them. Each change may fail with TOPIC_AUTHORIZATION_FAILED. */
+
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
+import { collidingTopic } from '../../controller/policy.ts';
 import type { AlterTopicConfigs, CreateTopic } from '../../controller/types.ts';
 import type { MetadataImage, TopicImage } from '../../metadata/image.ts';
+import type { Caller } from '../access/caller.ts';
+import type { Target } from '../access/rights.ts';
 import { validateTopicConfig } from '../config/config.ts';
 import type { Call } from './call.ts';
 import type { BrokerContext } from './context.ts';
@@ -20,6 +24,8 @@ export interface CreatedTopic {
 /** Resolves once every partition has a leader that this broker knows of. Errors: INVALID_TOPIC_EXCEPTION, INVALID_CONFIG, those of Controller.createTopic, UnseenDecisionError. */
 export async function createTopic(context: ControllerContext, call: Call, topic: CreateTopic): Promise<CreatedTopic> {
   const { name, configs, validateOnly } = topic;
+  context.broker.rights.require(call.caller, 'create-topic', name);
+  if (topic.refuseColliding) refuseHiddenCollision(context.broker, call.caller, name);
   if (!call.forwarded) checkNotOffsets(name);
   validateTopicConfig(configs, context.broker.config.topicDefaults);
   const created = await decide(context, call, {
@@ -37,9 +43,10 @@ export async function deleteTopic(
   call: Call,
   topic: { readonly name: string; readonly topicId: TopicId | undefined },
 ): Promise<{ readonly topicId: TopicId; readonly index: number }> {
+  context.broker.rights.require(call.caller, 'delete-topic', targetOf(topic));
   if (!call.forwarded) checkNotOffsets(nameOf(context.broker, topic));
   return decide(context, call, {
-    what: `deleting topic ${topic.name}`,
+    what: `deleting topic ${nameOf(context.broker, topic)}`,
     ask: (controller, signal) => controller.deleteTopic(topic, signal),
   });
 }
@@ -50,10 +57,25 @@ export async function alterTopicConfigs(
   call: Call,
   change: AlterTopicConfigs,
 ): Promise<{ readonly configs: ReadonlyMap<string, string>; readonly index: number }> {
-  return decide(context, call, {
+  const { rights } = context.broker;
+  rights.require(call.caller, 'alter-topic-configs', change.name);
+  const changed = await decide(context, call, {
     what: `changing topic ${change.name}`,
     ask: (controller, signal) => controller.alterTopicConfigs(change, signal),
   });
+  return rights.allows(call.caller, 'describe-topic-configs', change.name) ? changed : { ...changed, configs: new Map() };
+}
+
+/** What rights are asked of. The controller refuses a name and an id that are not of the same topic, so the name is enough. */
+export function targetOf({ name, topicId }: { readonly name: string; readonly topicId?: TopicId | undefined }): Target {
+  return name === '' && topicId !== undefined ? { topicId } : name;
+}
+
+/** The controller's refusal would name the other topic. Errors: INVALID_TOPIC_EXCEPTION. */
+export function refuseHiddenCollision({ rights, metadata }: BrokerContext, caller: Caller, name: string): void {
+  const other = rights.isEnforced ? collidingTopic(metadata.image, name) : undefined;
+  if (other === undefined || rights.allows(caller, 'describe-topic', other)) return;
+  throw new FlotillaError('INVALID_TOPIC_EXCEPTION', `The name ${name} can't be used. Choose one that differs in more than '.' and '_'.`);
 }
 
 /** Its name, also of one that is asked for by its id alone. */
@@ -96,6 +118,7 @@ export function topicNamed({ metadata, partitions }: BrokerContext, name: string
   return { name, topic, error: new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no topic ${name}. Create it first.`) };
 }
 
+/** Whoever asks: `topic-names.ts` has what a caller may see. */
 export function allTopics({ metadata, partitions }: BrokerContext): readonly TopicImage[] {
   return Array.from(metadata.image.topics.values(), (topic) => withNewerLeaders(topic, partitions));
 }

@@ -12,16 +12,17 @@ export interface Transfer {
   readonly to: BrokerId;
 }
 
-/** Errors: UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST, NOT_LEADER_OR_FOLLOWER, REQUEST_TIMED_OUT, those of OtherBrokers. */
+/** Errors: CLUSTER_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST, NOT_LEADER_OR_FOLLOWER, REQUEST_TIMED_OUT, those of OtherBrokers. */
 export async function transferLeadership(
   cluster: ClusterContext,
   call: Call,
   transfer: Transfer & { readonly topic: string },
 ): Promise<void> {
+  cluster.broker.rights.require(call.caller, 'move-leaders');
   return transferLeadershipOf(cluster, cluster.broker.partitions.topicIdOf(transfer.topic), call, transfer);
 }
 
-/** The same of the topic with this id, not of another that has its name by now. */
+/** The same of the topic with this id, not of another that has its name by now. It asks for no right: the controller uses it too. */
 export async function transferLeadershipOf(cluster: ClusterContext, topicId: TopicId, terms: Terms, transfer: Transfer): Promise<void> {
   const { broker, others } = cluster;
   const { partition, to } = transfer;

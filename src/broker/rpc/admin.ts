@@ -1,7 +1,9 @@
 /** The Admin service: what clients and people ask of the cluster. */
+
 import { create } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
 import { type BrokerId, topicIdToBytes } from '../../base/ids.ts';
+import { NO_TOPIC } from '../../base/internal-topics.ts';
 import { configsFromWire, operationFromWire, optionalTopicIdFromBytes } from '../../controller/wire.ts';
 import {
   Admin,
@@ -30,12 +32,14 @@ import {
 import { LeaderHintSchema, type Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import type { QuorumRecovery } from '../../metadata/image.ts';
 import { type CallContext, METADATA_INDEX_HEADER, type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
+import type { Caller } from '../access/caller.ts';
 import { allocateProducerIds, describeCluster, listReassignments, operate, reassignPartitions } from '../operations/cluster.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { awaitMetadata, type ControllerContext, UnseenDecisionError } from '../operations/decisions.ts';
 import type { ClusterContext } from '../operations/other-brokers.ts';
 import type { ReplicaSource } from '../operations/own-replicas.ts';
-import { allTopics, alterTopicConfigs, createTopic, deleteTopic, type NamedTopic, topicNamed } from '../operations/topics.ts';
+import { visibleTopic, visibleTopics, withVisibleSettings } from '../operations/topic-names.ts';
+import { alterTopicConfigs, createTopic, deleteTopic, type NamedTopic, topicNamed } from '../operations/topics.ts';
 import { callOf } from './call.ts';
 import { deleteRecordsHandler } from './delete-records.ts';
 import { describeTopicHandler } from './describe-topic.ts';
@@ -91,13 +95,16 @@ class AdminService {
 
   metadata({ topics }: MetadataRequest, call: CallContext) {
     const { broker } = this.#context;
-    const { clusterId = '', controller, brokers, index } = describeCluster(this.#context, callerOf(call));
+    const caller = callerOf(call);
+    const { clusterId = '', controller, brokers, index } = describeCluster(this.#context, caller);
+    // Asking for the brokers alone is no attempt to see a topic, and must not count as a denial.
+    const isNone = (name: string) => name === NO_TOPIC && !broker.metadata.image.topicIds.has(name);
+    const named = (name: string) => (isNone(name) ? topicNamed(broker, name) : visibleTopic(broker, caller, name));
     const controllerId = controller?.brokerId ?? 0;
     return create(MetadataResponseSchema, {
       clusterId,
       brokers: brokers.map((each) => brokerToWire(each, controllerId)),
-      topics:
-        topics.length === 0 ? allTopics(broker).map(topicToWire) : topics.map((name) => this.#topicToWire(topicNamed(broker, name), call)),
+      topics: topics.length === 0 ? this.#allTopics(caller) : topics.map((name) => this.#topicToWire(named(name), caller)),
       controllerId,
       apiVersion: API_VERSION,
       metadataIndex: BigInt(index),
@@ -113,7 +120,7 @@ class AdminService {
       controllerId,
       controllerEpoch: BigInt(controller?.leaderEpoch ?? 0),
       brokers: brokers.map((each) => brokerToWire(each, controllerId)),
-      topics: allTopics(this.#context.broker).map(topicToWire),
+      topics: this.#allTopics(callerOf(call)),
       voters: [...voters],
       wantedControllers: [...wantedControllers],
       ...(recovery !== undefined && { quorumRecovery: recoveryToWire(recovery) }),
@@ -128,7 +135,9 @@ class AdminService {
       work: () => createTopic(this.#context, callOf(call, request, forwarded), topic),
       done: ({ topicId, index, known }) => {
         response.topic =
-          known === undefined ? create(TopicMetadataSchema, { name, topicId: topicIdToBytes(topicId) }) : this.#topicToWire(known, call);
+          known === undefined
+            ? create(TopicMetadataSchema, { name, topicId: topicIdToBytes(topicId) })
+            : this.#topicToWire(known, callerOf(call));
         response.metadataIndex = BigInt(index);
       },
     });
@@ -204,7 +213,7 @@ class AdminService {
   listReassignments({ topics }: ListReassignmentsRequest, call: CallContext) {
     const { broker } = this.#context;
     try {
-      const ongoing = listReassignments(broker, topics.length === 0 ? undefined : topics);
+      const ongoing = listReassignments(broker, callerOf(call), topics.length === 0 ? undefined : topics);
       const partitions = ongoing.map(({ topicId, replicas, target, ...partition }) =>
         create(OngoingReassignmentSchema, {
           ...partition,
@@ -219,9 +228,15 @@ class AdminService {
     }
   }
 
-  #topicToWire({ name, topic, error }: NamedTopic, { listener }: CallContext): TopicMetadata {
-    if (topic !== undefined) return topicToWire(topic);
-    return create(TopicMetadataSchema, { name, error: toWireError(error, this.#context.broker.metadata.image, listener) });
+  #allTopics(caller: Caller): TopicMetadata[] {
+    const { broker } = this.#context;
+    return visibleTopics(broker, caller).map((topic) => topicToWire(withVisibleSettings(broker, caller, topic)));
+  }
+
+  #topicToWire({ name, topic, error }: NamedTopic, caller: Caller): TopicMetadata {
+    const { broker } = this.#context;
+    if (topic !== undefined) return topicToWire(withVisibleSettings(broker, caller, topic));
+    return create(TopicMetadataSchema, { name, error: toWireError(error, broker.metadata.image, caller.listener) });
   }
 
   /** `done` puts what came of it into the response, also where this broker did not see a decision carried out and the response says so. */

@@ -1,7 +1,8 @@
 /** Health of the Admin service: what this broker knows of itself, its disk and its replicas. Who asks puts the brokers' answers side by side. */
+
 import { create } from '@bufbuild/protobuf';
 import { formatGroupName, METADATA_NAME } from '../../base/group-name.ts';
-import { METADATA_TOPIC_ID, topicIdToBytes } from '../../base/ids.ts';
+import { METADATA_TOPIC_ID, type TopicId, topicIdToBytes } from '../../base/ids.ts';
 import { RELEASE } from '../../base/release.ts';
 import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
 import {
@@ -21,16 +22,18 @@ import type { MetadataImage } from '../../metadata/image.ts';
 import { FEATURE_LEVEL, LEAST_FEATURE_LEVEL } from '../../metadata/records.ts';
 import type { RaftHost, Room } from '../../raft/types.ts';
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
+import type { Caller } from '../access/caller.ts';
 import { controllerIds } from '../membership/controllers.ts';
 import type { Readiness } from '../membership/readiness.ts';
 import { loadedTopics } from '../operations/carried-load.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { type ReplicaHealth, recoveredAlone, replicaHealth, type TroubleKind } from '../operations/replica-health.ts';
+import type { HotKeys } from '../partition/hot-keys.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 import type { DiskRoom } from '../upkeep/disk-room.ts';
 import type { Scrubber } from '../upkeep/scrubber.ts';
 import { topicLoadToWire } from './load.ts';
-import { answerError } from './wire.ts';
+import { answerError, callerOf } from './wire.ts';
 
 /** Replicas in trouble that are named; the rest are counted. */
 export const MAX_TROUBLES = 1_000;
@@ -51,8 +54,10 @@ export function healthHandler(options: HealthOptions): [string, UnaryHandler] {
   const { context } = options;
   return unaryHandler(Admin.method.health, async ({ includeReplicas }, call) => {
     try {
+      const caller = callerOf(call);
+      context.rights.require(caller, 'describe-health');
       const answer = ownHealth(options);
-      if (includeReplicas) addReplicas(answer, options);
+      if (includeReplicas) addReplicas(answer, caller, options);
       return answer;
     } catch (error) {
       return create(HealthResponseSchema, { error: answerError(context, call.listener, error) });
@@ -105,10 +110,17 @@ const troubleKinds: Readonly<Record<TroubleKind, ReplicaTroubleKind>> = {
   damaged: ReplicaTroubleKind.DAMAGED,
 };
 
-function addReplicas(answer: HealthResponse, { context, host }: HealthOptions): void {
-  answer.loads = loadedTopics(context.partitions.all(), context.hotKeys).map(topicLoadToWire);
+/** Of the metadata log, and of the topics that the caller may describe. */
+function addReplicas(answer: HealthResponse, caller: Caller, { context, host }: HealthOptions): void {
+  const { partitions, rights } = context;
+  const isVisible = (of: { readonly topicId: TopicId }) => of.topicId === METADATA_TOPIC_ID || rights.allows(caller, 'describe-topic', of);
+  const hotKeys: Pick<HotKeys, 'of'> = {
+    of: (topicId, partition) => (rights.allows(caller, 'see-hot-keys', { topicId }) ? context.hotKeys.of(topicId, partition) : []),
+  };
+  answer.loads = loadedTopics([...partitions.all()].filter(isVisible), hotKeys).map(topicLoadToWire);
   const topics = new Map<string, TopicReplicas>();
   for (const replica of replicaHealth(context, host)) {
+    if (!isVisible(replica)) continue;
     const { topicId, partition, trouble, standing } = replica;
     if (trouble !== undefined && ++answer.troubleCount <= MAX_TROUBLES) {
       const { kind, detail } = trouble;

@@ -1,4 +1,5 @@
 /** Data.ListOffsets. */
+
 import { create } from '@bufbuild/protobuf';
 import { topicIdFromBytes } from '../../base/ids.ts';
 import {
@@ -11,8 +12,10 @@ import {
   ListOffsetsResultSchema,
 } from '../../gen/flotilla/v1/data_pb.ts';
 import { type CallContext, type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
+import type { Call } from '../operations/call.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { checkOffsetQueries, listOffset } from '../operations/list-offsets.ts';
+import { callOf } from './call.ts';
 import { answerError } from './wire.ts';
 
 export function listOffsetsHandler(context: BrokerContext): [string, UnaryHandler] {
@@ -21,25 +24,24 @@ export function listOffsetsHandler(context: BrokerContext): [string, UnaryHandle
 
 async function listOffsets(context: BrokerContext, request: ListOffsetsRequest, call: CallContext): Promise<ListOffsetsResponse> {
   checkOffsetQueries(request.partitions.length);
-  const { timeoutMs } = request;
-  const results = await Promise.all(request.partitions.map((partition) => listOne(context, partition, timeoutMs, call)));
+  const asked = callOf(call, request);
+  const results = await Promise.all(request.partitions.map((partition) => listOne(context, partition, asked)));
   return create(ListOffsetsResponseSchema, { results });
 }
 
 async function listOne(
   context: BrokerContext,
   { topicId, partition, timestamp }: ListOffsetsPartition,
-  timeoutMs: number,
-  { listener, signal }: CallContext,
+  call: Call,
 ): Promise<ListOffsetsResult> {
   const result = create(ListOffsetsResultSchema, { topicId, partition, offset: -1n });
   try {
     const query = { topicId: topicIdFromBytes(topicId), partition, timestamp: Number(timestamp) };
-    const { offset, leaderEpoch } = await listOffset(context, query, { timeoutMs, signal });
+    const { offset, leaderEpoch } = await listOffset(context, query, call);
     result.offset = BigInt(offset ?? -1);
     result.leaderEpoch = leaderEpoch;
   } catch (error) {
-    result.error = answerError(context, listener, error);
+    result.error = answerError(context, call.caller.listener, error);
   }
   return result;
 }

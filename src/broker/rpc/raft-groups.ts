@@ -21,13 +21,13 @@ import type { FollowerDescription, Membership, ReplicaDescription } from '../../
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { type MissingReplica, type OwnReplica, OwnReplicas, type ReplicaSource } from '../operations/own-replicas.ts';
-import { answerError } from './wire.ts';
+import { answerError, callerOf } from './wire.ts';
 
 export function describeReplicasHandler(broker: BrokerContext, host: ReplicaSource): [string, UnaryHandler] {
   const own = new OwnReplicas(broker, host);
   return unaryHandler(Admin.method.describeReplicas, async (request, call) => {
     try {
-      const { replicas, more } = own.page(request);
+      const { replicas, more } = own.page(callerOf(call), request);
       const pendingDiskBytes = BigInt(host.pendingDiskBytes);
       return create(DescribeReplicasResponseSchema, { pendingDiskBytes, replicas: replicas.map(replicaToWire), more });
     } catch (error) {

@@ -8,11 +8,15 @@ import type { RaftHost } from '../../raft/types.ts';
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import type { Scrubber } from '../upkeep/scrubber.ts';
-import { answerError } from './wire.ts';
+import { answerError, callerOf } from './wire.ts';
 
 export function scrubHandler(context: BrokerContext, scrubber: Scrubber, host: Pick<RaftHost, 'repairs'>): [string, UnaryHandler] {
   return unaryHandler(Admin.method.scrub, async ({ now }, call) => {
     try {
+      const caller = callerOf(call);
+      context.rights.require(caller, now ? 'start-scrub' : 'describe-health');
+      const isVisible = (group: GroupKey) =>
+        group === METADATA_GROUP || context.rights.allows(caller, 'describe-topic', decodeGroupKey(group));
       if (now) scrubber.scrubNow();
       const { pass, running, segments, segmentsDone, bytesDone, findings } = scrubber.status;
       const { found, repaired } = host.repairs;
@@ -22,9 +26,11 @@ export function scrubHandler(context: BrokerContext, scrubber: Scrubber, host: P
         segments,
         segmentsDone,
         bytesDone: BigInt(bytesDone),
-        findings: findings.map(({ group, position, ...finding }) =>
-          create(ScrubFindingSchema, { ...finding, group: nameOf(context, group), position: BigInt(position) }),
-        ),
+        findings: findings
+          .filter(({ group }) => isVisible(group))
+          .map(({ group, position, ...finding }) =>
+            create(ScrubFindingSchema, { ...finding, group: nameOf(context, group), position: BigInt(position) }),
+          ),
         entriesDamaged: BigInt(found),
         entriesRepaired: BigInt(repaired),
       });

@@ -2,10 +2,12 @@
  * What the client knows of the cluster: brokers, topics and leaders. One refresh is in flight at a time; an answer never takes a
  * partition back to an older leader epoch; hints in errors apply at once, without a refresh.
  */
+
 import { create } from '@bufbuild/protobuf';
 import { hex } from '../../base/bytes.ts';
 import type { Environment } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { NO_TOPIC } from '../../base/internal-topics.ts';
 import { Admin, MetadataRequestSchema, type MetadataResponse, type TopicMetadata } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { LeaderHint } from '../../gen/flotilla/v1/common_pb.ts';
 import { abortable, Deferred, linkSignals, retryDelayMs, sleep, throwIfAborted } from '../wait.ts';
@@ -408,8 +410,7 @@ export function noSuchPartition({ name, partitions }: TopicState, partition: num
   return new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `topic '${name}' has partitions 0 to ${partitions.length - 1}, not ${partition}`);
 }
 
-/** A legal name that no topic should have: asks for the brokers alone. */
-export const NO_TOPIC = '__none';
+export { NO_TOPIC };
 
 /** The newer of both, partition by partition: a broker that lags behind must not send the client back to a deposed leader, nor take partitions away. */
 function merge(known: TopicState | undefined, answer: TopicMetadata): TopicState {

@@ -2,6 +2,7 @@
  * The coordinator of the groups of one partition of __consumer_offsets: the leader of that partition. All that it decides is a record of the partition's log; who is
  * connected and when a member was last heard is soft state, begun anew by each leader, so a member loses nothing when the coordinator moves.
  */
+
 import { must } from '../../base/assert.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
@@ -25,6 +26,7 @@ import { groupsMachine } from './machine.ts';
 import { type Join, releaseRecords, removeRecords, subscribeRecords } from './membership.ts';
 import { type Commit, type Committing, expireOffsets, forgetTopics } from './offsets.ts';
 import type { PartitionKey } from './partition-key.ts';
+import { PatternSight } from './pattern-sight.ts';
 import { reconcileTogether } from './reconciliation.ts';
 import type { GroupRecord } from './records.ts';
 import { type MemberConnection, MemberSession } from './session.ts';
@@ -37,6 +39,8 @@ export interface GroupCoordinatorOptions {
   readonly log: Logger;
   readonly metadata: MetadataView;
   readonly patterns: PatternMatches;
+  /** Rights are enforced: a pattern matches only the topics that its member may see. Default: false. */
+  readonly hidesTopics?: boolean;
   readonly checksum: (payload: Uint8Array) => number;
   /** The wall clock, for what people read and what expires. */
   readonly wallClockMs: () => number;
@@ -61,6 +65,9 @@ export class GroupCoordinator {
   readonly #joining = new Map<string, MemberConnection>();
   readonly #commits: CommitQueue;
   readonly #clientAssignments: ClientAssignments;
+  readonly #sight: PatternSight | undefined;
+  /** As they were when groups were last looked at for them. */
+  #acls: unknown;
   #loaded: StateMachineRuntime<GroupsImage, GroupRecord, GroupsDelta> | undefined;
   /** Groups in which something changed since they were last looked at. */
   readonly #due = new Set<string>();
@@ -107,6 +114,13 @@ export class GroupCoordinator {
       write: (records) => this.#write(records),
       confirmed: () => this.confirmed(),
     });
+    const sight = new PatternSight({
+      sessionOf: (groupId, memberId) => this.#sessionOf(groupId, memberId),
+      connectionOf: (groupId, memberId) =>
+        this.#joining.get(sessionKey(groupId, memberId)) ?? this.#sessionOf(groupId, memberId)?.connection,
+      rights: () => options.metadata.image.security.acls,
+    });
+    this.#sight = options.hidesTopics ? sight : undefined;
     this.#commits = new CommitQueue({ run: (operation) => this.run(operation), nowMs: options.wallClockMs, classic: this.classic });
     this.#clientAssignments = new ClientAssignments({
       scheduler: environment,
@@ -240,8 +254,10 @@ export class GroupCoordinator {
     if (expired(this.#runtime.state).length > 0) await this.run((image) => ({ records: expired(image), response: undefined }));
   }
 
-  /** Topics or partitions came or went. */
-  follow({ createdTopics, deletedTopics, addedPartitions }: MetadataDelta): void {
+  /** Topics or partitions came or went, or rights did. */
+  follow({ image: { security }, createdTopics, deletedTopics, addedPartitions }: MetadataDelta): void {
+    if (this.active && this.#sight !== undefined && security.acls !== this.#acls) this.#reconcileAll();
+    this.#acls = security.acls;
     if (!this.active || createdTopics.length + deletedTopics.length + addedPartitions.length === 0) return;
     this.#reconcileAll();
     const gone = new Set(deletedTopics.map(({ topicId }) => topicId));
@@ -338,7 +354,7 @@ export class GroupCoordinator {
       try {
         const looked = await this.run((image) => {
           const groups = groupIds.map((groupId) => image.groups.get(groupId));
-          return reconcileTogether(groups, { patterns, assign, metadata: metadata.image }, MAX_OPERATION_BYTES);
+          return reconcileTogether(groups, { patterns, sight: this.#sight, assign, metadata: metadata.image }, MAX_OPERATION_BYTES);
         });
         for (const groupId of groupIds.slice(looked)) this.#due.add(groupId);
       } catch (error) {

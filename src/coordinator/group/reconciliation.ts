@@ -2,6 +2,7 @@
  * Brings a group nearer to where it is to be: level-triggered, from the image alone, after whatever changed. New targets where what is to be assigned has changed, and to each
  * member what of its target nobody else holds. So a partition goes on only once its holder let it go or is gone, and nobody else waits for that (KIP-848).
  */
+
 import type { TopicId } from '../../base/ids.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { encodeRecords } from '../../rsm/codec.ts';
@@ -9,12 +10,15 @@ import type { AssignableMember, AssignableTopics, Assignment } from './assignmen
 import { type Group, isEvicted, type Member } from './image.ts';
 import { groupRecord } from './membership.ts';
 import { numberOf, type PartitionKey, topicOf } from './partition-key.ts';
+import type { PatternSight } from './pattern-sight.ts';
 import { type GroupRecord, groupCodec } from './records.ts';
 import type { PatternMatches } from './topic-pattern.ts';
 
 export interface ReconciliationInput {
   readonly metadata: MetadataImage;
   readonly patterns: PatternMatches;
+  /** Undefined: every member may see every topic. */
+  readonly sight?: PatternSight | undefined;
   /** Undefined: it is being computed elsewhere, and this is called again when it is there. */
   readonly assign: (group: Group, members: readonly AssignableMember[], topics: AssignableTopics) => Assigned | undefined;
 }
@@ -85,7 +89,8 @@ function retarget(group: Group, input: ReconciliationInput): Retargeted {
   const unchanged = { records: [], now: group, targets: undefined };
   if (metadata.index < group.metadataIndex) return unchanged;
   const { members, topics } = assignable(group, input);
-  const isCovered = covers(group, topics);
+  const hasGained = input.sight?.takeGain(group.groupId) === true;
+  const isCovered = !hasGained && covers(members, topics);
   if (isCovered && group.assignmentEpoch === group.epoch) return unchanged;
   // Topics and partitions came or went: nobody raised the epoch for them yet.
   const epoch = isCovered || group.assignmentEpoch < group.epoch ? group.epoch : group.epoch + 1;
@@ -101,25 +106,27 @@ function retarget(group: Group, input: ReconciliationInput): Retargeted {
   return { records, now, targets: assignment };
 }
 
-/** The targets are all there is to assign, and nothing else. */
-function covers(group: Group, { partitions }: AssignableTopics): boolean {
+/** The targets are all there is to assign, and no member has a topic that is not for it. */
+function covers(members: readonly AssignableMember[], { partitions }: AssignableTopics): boolean {
   let wanted = 0;
   for (const count of partitions.values()) wanted += count;
   let targeted = 0;
-  for (const { target } of group.members.values()) {
+  for (const { target, topics } of members) {
     targeted += target.size;
-    for (const key of target) if (!partitions.has(topicOf(key))) return false;
+    for (const key of target) if (!topics.has(topicOf(key))) return false;
   }
   return targeted === wanted;
 }
 
 export function assignable(
   group: Group,
-  { metadata, patterns }: Pick<ReconciliationInput, 'metadata' | 'patterns'>,
+  { metadata, patterns, sight }: Pick<ReconciliationInput, 'metadata' | 'patterns' | 'sight'>,
 ): { readonly members: readonly AssignableMember[]; readonly topics: AssignableTopics } {
   const partitions = new Map<TopicId, number>();
-  const members = [...group.members.values()].map(({ memberId, instanceId, rack, target, subscription }): AssignableMember => {
-    const topics = new Set(subscription.pattern === '' ? [] : patterns.topics(subscription.pattern, metadata));
+  const members = [...group.members.values()].map((member): AssignableMember => {
+    const { memberId, instanceId, rack, target, subscription } = member;
+    const matched = subscription.pattern === '' ? undefined : patterns.topics(subscription.pattern, metadata);
+    const topics = new Set(matched && (sight?.visible(group.groupId, member, matched) ?? matched));
     for (const name of subscription.topics) {
       const topicId = metadata.topicIds.get(name);
       if (topicId !== undefined) topics.add(topicId);

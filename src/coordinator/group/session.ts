@@ -4,8 +4,10 @@
  * A member that is silent for its session timeout is given up; a stream that breaks is not silence yet. One that does not let go of what it is to is sent away, and holds
  * what it has until it says otherwise, or is silent: it may not have heard.
  */
+
 import type { Clock, Scheduler, Timer } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import type { TopicId } from '../../base/ids.ts';
 import type { AssignmentTask } from './client-assignment.ts';
 import { assignedOf, isEvicted, type Member, revokedOf } from './image.ts';
 import type { PartitionKey } from './partition-key.ts';
@@ -14,6 +16,8 @@ const RETRY_MS = 1_000;
 
 /** The member's end of it: a stream. */
 export interface MemberConnection {
+  /** Whether its pattern may match the topic. Absent: its protocol has no patterns. */
+  maySee?(topicId: TopicId): boolean;
   /** `assigned`: all that it may hold; undefined: as before. */
   tell(news: { readonly epoch: number; readonly revision: number; readonly assigned: ReadonlySet<PartitionKey> | undefined }): void;
   /** Asked to assign the group's partitions. */

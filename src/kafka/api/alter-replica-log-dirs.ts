@@ -1,5 +1,4 @@
 /** AlterReplicaLogDirs: moves replicas between the directories of a broker. Here it has one, where everything is already. */
-import { describeLogDir } from '../../broker/operations/log-dirs.ts';
 import { defineApi } from '../api.ts';
 import { NO_ERROR } from '../errors.ts';
 import { int16, int32, string } from '../wire/primitives.ts';
@@ -18,8 +17,10 @@ export const alterReplicaLogDirs = defineApi({
     throttleTimeMs: from(0, int32),
     results: array(struct({ topicName: string, partitions: array(struct({ partitionIndex: int32, errorCode: int16 })) })),
   }),
-  answer: ({ dirs }, { operations }) => {
-    const { path: here, replicas } = describeLogDir(operations, null);
+  answer: ({ dirs }, { operations: { broker }, caller }) => {
+    broker.rights.require(caller, 'move-replicas');
+    const here = broker.config.dataDirectory;
+    const replicas = [...broker.partitions.all()];
     const isHere = (topic: string, partition: number) => replicas.some((each) => each.topic === topic && each.partition === partition);
     const errorOf = (path: string, topic: string, partition: number) => {
       if (path !== here) return LOG_DIR_NOT_FOUND;

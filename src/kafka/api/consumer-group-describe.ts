@@ -3,7 +3,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { DescribedGroup } from '../../broker/operations/groups.ts';
 import { byNamedTopic } from '../../broker/operations/named-partitions.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
-import { groupOperations, NOT_ASKED } from '../authorized-operations.ts';
+import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
 import { groupError, ofGroup } from '../groups/errors.ts';
 import type { PartitionKey } from '../groups/partitions.ts';
 import { hostOf, stateOf, typeOf } from '../groups/views.ts';
@@ -52,8 +52,7 @@ export const consumerGroupDescribe = defineApi({
   request: struct({ groupIds: array(string), includeAuthorizedOperations: boolean }),
   response: struct({ throttleTimeMs: from(0, int32), groups: array(group) }),
   answer: async ({ groupIds, includeAuthorizedOperations }, call) => {
-    const authorizedOperations = includeAuthorizedOperations ? groupOperations : NOT_ASKED;
-    return { groups: await Promise.all(groupIds.map((groupId) => describedGroup(groupId, authorizedOperations, call))) };
+    return { groups: await Promise.all(groupIds.map((groupId) => describedGroup(groupId, includeAuthorizedOperations, call))) };
   },
   refuse: (error, { groupIds }) => {
     const { errorCode, errorMessage } = ofGroup(error);
@@ -61,14 +60,20 @@ export const consumerGroupDescribe = defineApi({
   },
 });
 
-async function describedGroup(groupId: string, authorizedOperations: number, call: KafkaCall): Promise<Written<typeof group>> {
+async function describedGroup(groupId: string, includesOperations: boolean, call: KafkaCall): Promise<Written<typeof group>> {
   const { broker, groups } = call.operations;
   try {
     const described = await groups.describeGroup(groupId, call);
     if (typeOf(described) !== 'consumer') throw new FlotillaError('GROUP_ID_NOT_FOUND', `Group ${groupId} is not a consumer group.`);
+    if (described.hidesAssignments)
+      throw new FlotillaError(
+        'TOPIC_AUTHORIZATION_FAILED',
+        `Group ${groupId} consumes topics that ${call.caller.principal} may not describe.`,
+      );
     const { epoch, assignmentEpoch, assignor } = described.group;
     return {
-      ...{ errorCode: 0, errorMessage: null, groupId, groupState: stateOf(described), authorizedOperations },
+      ...{ errorCode: 0, errorMessage: null, groupId, groupState: stateOf(described) },
+      authorizedOperations: includesOperations ? authorizedOperations(call, 'group', groupId) : NOT_ASKED,
       ...{
         groupEpoch: epoch,
         assignmentEpoch,

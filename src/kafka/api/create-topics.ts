@@ -1,4 +1,5 @@
 /** CreateTopics: each topic of a request is made, or refused, for itself. */
+import { ErrorCodes } from '../../base/errors.ts';
 import { createTopics as create } from '../../broker/operations/create-topics.ts';
 import { defineApi } from '../api.ts';
 import { outcomeOf } from '../errors.ts';
@@ -47,8 +48,10 @@ export const createTopics = defineApi({
     const byName = new Map(made.map((outcome) => [outcome.name, outcome]));
     return {
       topics: Array.from(byName.values(), ({ name, error, topicId, partitions, replicas, configs }) => ({
-        ...{ name, ...outcomeOf(error), topicId, numPartitions: partitions, replicationFactor: replicas },
-        configs: configs?.map(toldOf),
+        ...{ name, ...outcomeOf(error), topicId },
+        ...(error === undefined && configs === undefined
+          ? { topicConfigErrorCode: ErrorCodes.TOPIC_AUTHORIZATION_FAILED.code }
+          : { numPartitions: partitions, replicationFactor: replicas, configs: configs?.map(toldOf) }),
       })),
     };
   },

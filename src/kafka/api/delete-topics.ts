@@ -62,7 +62,7 @@ async function deleted(topic: Asked, terms: Call, { operations }: KafkaCall): Pr
   const asked = topic.topicId === NO_UUID ? undefined : (topic.topicId as TopicId);
   const name = topic.name ?? (asked && broker.metadata.image.topics.get(asked)?.name) ?? null;
   try {
-    const { topicId } = await deleteTopic(operations, terms, { name: name ?? '', topicId: asked });
+    const { topicId } = await deleteTopic(operations, terms, { name: topic.name ?? '', topicId: asked });
     return { name, topicId, errorCode: NO_ERROR, errorMessage: null };
   } catch (error) {
     const { errorCode, errorMessage } = kafkaError(broker, error);

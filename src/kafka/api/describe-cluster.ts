@@ -42,7 +42,7 @@ export const describeCluster = defineApi({
       clusterId: call.operations.broker.metadata.image.clusterId ?? '',
       controllerId: controllerNode(call),
       brokers: knownBrokers(call, includeFencedBrokers),
-      clusterAuthorizedOperations: includeClusterAuthorizedOperations ? clusterOperations : NOT_ASKED,
+      clusterAuthorizedOperations: includeClusterAuthorizedOperations ? clusterOperations(call) : NOT_ASKED,
     };
   },
   refuse: ({ errorCode, errorMessage }) => ({ errorCode, errorMessage, clusterId: '', brokers: [] }),

@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { DescribedGroup } from '../../broker/operations/groups.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
-import { groupOperations, NOT_ASKED } from '../authorized-operations.ts';
+import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
 import { groupError, ofGroup } from '../groups/errors.ts';
 import { hostOf, protocolTypeOf, stateOf, typeOf } from '../groups/views.ts';
 import type { Written } from '../wire/codec.ts';
@@ -45,7 +45,11 @@ export const describeGroups = defineApi({
   answer: async ({ groups, includeAuthorizedOperations }, call) => {
     const described = await Promise.all(groups.map((groupId) => describedGroup(groupId, call)));
     if (!includeAuthorizedOperations) return { groups: described };
-    return { groups: described.map((each) => (each.errorCode === 0 ? { ...each, authorizedOperations: groupOperations } : each)) };
+    return {
+      groups: described.map((each) =>
+        each.errorCode === 0 ? { ...each, authorizedOperations: authorizedOperations(call, 'group', each.groupId) } : each,
+      ),
+    };
   },
   refuse: (error, { groups }) => {
     const { errorCode, errorMessage } = ofGroup(error);

@@ -31,11 +31,11 @@ export const describeProducers = defineApi({
   flexibleSince: 0,
   request: struct({ topics: array(struct({ name: string, partitionIndexes: array(int32) })) }),
   response: struct({ throttleTimeMs: from(0, int32), topics: array(struct({ name: string, partitions: array(partition) })) }),
-  answer: async ({ topics }, { operations }) => ({
+  answer: async ({ topics }, { operations, caller }) => ({
     topics: await Promise.all(
       topics.map(async ({ name, partitionIndexes }) => {
         const asked = partitionIndexes.map((number) => ({ topic: name, partition: number }));
-        const outcomes = await activeProducers(operations.broker, asked);
+        const outcomes = await activeProducers(operations.broker, caller, asked);
         const partitions = outcomes.map(({ partition: partitionIndex, error, producers = [] }) => ({
           ...{ partitionIndex, ...outcomeOf(error) },
           activeProducers: producers.map(({ producerId, epoch, lastSequence, lastTimestampMs, currentTransactionStartOffset }) => ({

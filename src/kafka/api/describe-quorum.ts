@@ -46,6 +46,7 @@ export const describeQuorum = defineApi({
   request: struct({ topics: array(struct({ topicName: string, partitions: array(struct({ partitionIndex: int32 })) })) }),
   response,
   answer: async ({ topics }, call) => {
+    call.operations.broker.rights.check(call.caller, 'describe-quorum');
     const [asked] = topics;
     const isKnown =
       topics.length === 1 && asked?.topicName === METADATA_LOG && asked.partitions.every(({ partitionIndex }) => partitionIndex === 0);

@@ -1,10 +1,9 @@
 /** DescribeTopicPartitions: topics with their partitions, so many in an answer, and where the next one goes on. */
 import { FlotillaError } from '../../base/errors.ts';
 import { isReserved } from '../../base/internal-topics.ts';
-import { topicAsked } from '../../broker/operations/topic-names.ts';
-import { allTopics } from '../../broker/operations/topics.ts';
+import { topicAsked, visibleTopics } from '../../broker/operations/topic-names.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
-import { NOT_ASKED, topicOperations } from '../authorized-operations.ts';
+import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
 import { outcomeOf } from '../errors.ts';
 import { partitionView } from '../partition-view.ts';
 import type { Read, Written } from '../wire/codec.ts';
@@ -58,8 +57,10 @@ export const describeTopicPartitions = defineApi({
     for (const named of namedTopics(asked, call)) {
       const { name, topic: known, error } = named;
       if (left === 0) return { topics, nextCursor: { topicName: name, partitionIndex: 0 } };
+      const topicAuthorizedOperations =
+        error?.code === 'TOPIC_AUTHORIZATION_FAILED' ? NOT_ASKED : authorizedOperations(call, 'topic', name);
       if (known === undefined) {
-        topics.push({ name, errorCode: outcomeOf(error).errorCode, partitions: [], topicAuthorizedOperations: topicOperations });
+        topics.push({ name, errorCode: outcomeOf(error).errorCode, partitions: [], topicAuthorizedOperations });
         continue;
       }
       const start = name === first?.topicName ? first.partitionIndex : 0;
@@ -67,7 +68,7 @@ export const describeTopicPartitions = defineApi({
       topics.push({
         ...{ errorCode: 0, name, topicId: known.topicId, isInternal: isReserved(name) },
         partitions: shown.map((each) => ({ errorCode: 0, ...partitionView(each, call), eligibleLeaderReplicas: [], lastKnownElr: [] })),
-        topicAuthorizedOperations: topicOperations,
+        topicAuthorizedOperations,
       });
       left -= shown.length;
       if (start + shown.length < known.partitions.length)
@@ -79,16 +80,16 @@ export const describeTopicPartitions = defineApi({
 });
 
 /** In the order of their names, from the cursor on. No topics stand for all. Errors: INVALID_REQUEST. */
-function namedTopics({ topics, cursor: first }: Read<typeof request>, { operations: { broker } }: KafkaCall) {
+function namedTopics({ topics, cursor: first }: Read<typeof request>, { operations: { broker }, caller }: KafkaCall) {
   const asked = topics.length > 0 ? new Set(topics.map(({ name }) => name)) : undefined;
   if (first !== null && asked?.has(first.topicName) === false) {
     throw new FlotillaError('INVALID_REQUEST', `The cursor stands at ${first.topicName}, which is none of the topics asked for.`);
   }
   if (first !== null && first.partitionIndex < 0)
     throw new FlotillaError('INVALID_REQUEST', `The cursor stands at partition ${first.partitionIndex}, which is less than 0.`);
-  const names = asked ?? allTopics(broker).map(({ name }) => name);
+  const names = asked ?? visibleTopics(broker, caller).map(({ name }) => name);
   return [...names]
     .filter((name) => first === null || name >= first.topicName)
     .sort()
-    .map((name) => topicAsked(broker, name));
+    .map((name) => topicAsked(broker, caller, name));
 }

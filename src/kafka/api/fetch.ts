@@ -30,6 +30,7 @@ const fetchErrors: ReadonlySet<ErrorCode> = new Set([
   'UNKNOWN_LEADER_EPOCH',
   'OFFSET_NOT_AVAILABLE',
   'UNKNOWN_TOPIC_ID',
+  'TOPIC_AUTHORIZATION_FAILED',
 ]);
 
 const partitionRequest = struct({
@@ -99,7 +100,7 @@ export const fetch = defineApi({
       ...asked,
       isolation: asked.isolationLevel === READ_COMMITTED ? 'read_committed' : 'read_uncommitted',
       rack: asked.rackId,
-      listener: call.caller.listener,
+      caller: call.caller,
       leaderOnly: version < FOLLOWERS_SINCE,
       signal: patience(),
     });

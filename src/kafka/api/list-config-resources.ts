@@ -1,6 +1,6 @@
 /** ListConfigResources: what has settings. Up to version 0 it told subscriptions to metrics of clients alone, and here are none. */
 import { FlotillaError } from '../../base/errors.ts';
-import { allTopics } from '../../broker/operations/topics.ts';
+import { visibleTopics } from '../../broker/operations/topic-names.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { liveBrokers } from '../brokers.ts';
 import { ResourceType } from '../settings.ts';
@@ -21,6 +21,7 @@ export const listConfigResources = defineApi({
     configResources: array(struct({ resourceName: string, resourceType: from(1, int8, ResourceType.clientMetrics) })),
   }),
   answer: ({ resourceTypes }, call) => {
+    call.operations.broker.rights.require(call.caller, 'describe-broker-configs');
     const asked = call.version === 0 ? [ResourceType.clientMetrics] : resourceTypes.length === 0 ? kinds : resourceTypes;
     const unknown = asked.find((type) => !kinds.includes(type));
     if (unknown !== undefined) throw new FlotillaError('UNSUPPORTED_VERSION', `Nothing of type ${unknown} has settings.`);
@@ -33,6 +34,6 @@ export const listConfigResources = defineApi({
 });
 
 function namesOf(resourceType: number, call: KafkaCall): readonly string[] {
-  if (resourceType === ResourceType.topic) return allTopics(call.operations.broker).map(({ name }) => name);
+  if (resourceType === ResourceType.topic) return visibleTopics(call.operations.broker, call.caller).map(({ name }) => name);
   return resourceType === ResourceType.broker ? liveBrokers(call).map(({ nodeId }) => String(nodeId)) : [];
 }

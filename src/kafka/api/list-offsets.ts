@@ -60,15 +60,16 @@ async function listed(
   topic: string,
   { partitionIndex, timestamp, currentLeaderEpoch }: Read<typeof partitionRequest>,
   timeoutMs: number,
-  { operations: { broker }, signal, version }: KafkaCall,
+  { operations: { broker }, caller, signal, version }: KafkaCall,
 ): Promise<Written<typeof partitionResponse>> {
   try {
+    broker.rights.check(caller, 'list-offsets', topic);
     const topicId = broker.partitions.topicIdOf(topic);
     broker.partitions.find(topicId, partitionIndex).checkReader(currentLeaderEpoch, false);
     // There is no other storage than the brokers' own: nothing is in it, and nothing waits for it.
     if (ofTieredStorage.has(timestamp)) return failed(partitionIndex, NO_ERROR);
     const query = { topicId, partition: partitionIndex, timestamp: timestamp === EARLIEST_LOCAL ? EARLIEST_TIMESTAMP : timestamp };
-    const terms = { timeoutMs: Math.max(0, timeoutMs), signal: signal as AbortSignal };
+    const terms = { caller, timeoutMs: Math.max(0, timeoutMs), signal: signal as AbortSignal };
     const { offset = -1, timestamp: found = -1, leaderEpoch } = await listOffset(broker, query, terms);
     return { partitionIndex, errorCode: NO_ERROR, timestamp: found, offset, leaderEpoch: offset === -1 ? -1 : leaderEpoch };
   } catch (error) {

@@ -27,9 +27,9 @@ export const listPartitionReassignments = defineApi({
     errorMessage: nullable(string),
     topics: array(struct({ name: string, partitions: array(partition) })),
   }),
-  answer: ({ topics }, { operations }) => {
+  answer: ({ topics }, { operations, caller }) => {
     const asked = topics && new Map(topics.map(({ name, partitionIndexes }) => [name, partitionIndexes]));
-    const ongoing = listReassignments(operations.broker).filter(
+    const ongoing = listReassignments(operations.broker, caller).filter(
       (each) => asked === null || asked.get(each.topic)?.includes(each.partition) === true,
     );
     const byTopic = Map.groupBy(ongoing, ({ topic }) => topic);

@@ -3,11 +3,11 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { isReserved } from '../../base/internal-topics.ts';
 import { autoCreateTopics } from '../../broker/operations/auto-create.ts';
-import { topicAsked } from '../../broker/operations/topic-names.ts';
-import { allTopics, type NamedTopic, topicNamed } from '../../broker/operations/topics.ts';
+import { topicAsked, visibleTopics } from '../../broker/operations/topic-names.ts';
+import { type NamedTopic, topicNamed } from '../../broker/operations/topics.ts';
 import type { PartitionImage, TopicImage } from '../../metadata/image.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
-import { clusterOperations, NOT_ASKED, topicOperations } from '../authorized-operations.ts';
+import { authorizedOperations, clusterOperations, NOT_ASKED } from '../authorized-operations.ts';
 import { controllerNode, liveBrokers, registeredNode } from '../brokers.ts';
 import { NO_ERROR, outcomeOf } from '../errors.ts';
 import { partitionView } from '../partition-view.ts';
@@ -65,7 +65,7 @@ export const metadata = defineApi({
     brokers: liveBrokers(call),
     clusterId: call.operations.broker.metadata.image.clusterId ?? null,
     controllerId: controllerNode(call),
-    clusterAuthorizedOperations: asked.includeClusterAuthorizedOperations ? clusterOperations : NOT_ASKED,
+    clusterAuthorizedOperations: asked.includeClusterAuthorizedOperations ? clusterOperations(call) : NOT_ASKED,
   }),
   refuse: ({ errorCode }, { topics }) => ({
     errorCode,
@@ -84,14 +84,14 @@ async function topicsOf(
 ): Promise<readonly TopicView[]> {
   const { broker } = call.operations;
   const view = (image: TopicImage) => topicView(image, call, includeTopicAuthorizedOperations);
-  if (topics === null || (call.version === 0 && topics.length === 0)) return allTopics(broker).map(view);
+  if (topics === null || (call.version === 0 && topics.length === 0)) return visibleTopics(broker, call.caller).map(view);
   if (call.version < 12 && topics.some(({ name, topicId }) => name === null || topicId !== NO_UUID))
     throw new FlotillaError('INVALID_REQUEST', 'Topics are asked for by their ids from version 12 on, before it by name.');
   const names = [...new Set(topics.flatMap(({ name }) => name ?? []))];
   const ids = new Set(topics.flatMap(({ name, topicId }) => (name === null ? [topicId] : [])));
   const named = allowAutoTopicCreation
     ? await autoCreateTopics(call.operations, call, names)
-    : names.map((name) => topicAsked(broker, name));
+    : names.map((name) => topicAsked(broker, call.caller, name));
   return [...named.map((each) => namedView(each, view)), ...Array.from(ids, (topicId) => topicById(topicId, call, view))];
 }
 
@@ -99,7 +99,9 @@ function namedView({ name, topic: image, error }: NamedTopic, view: (image: Topi
   return image === undefined ? { name, errorCode: outcomeOf(error).errorCode, isInternal: isReserved(name), partitions: [] } : view(image);
 }
 
-function topicById(topicId: string, { operations: { broker } }: KafkaCall, view: (image: TopicImage) => TopicView): TopicView {
+function topicById(topicId: string, { operations: { broker }, caller }: KafkaCall, view: (image: TopicImage) => TopicView): TopicView {
+  const refusal = broker.rights.refusal(caller, 'describe-topic', { topicId: topicId as TopicId });
+  if (refusal !== undefined) return { name: null, topicId, errorCode: refusal.number, partitions: [] };
   const known = broker.metadata.image.topics.get(topicId as TopicId);
   const named = known && topicNamed(broker, known.name);
   if (named?.topic !== undefined) return view(named.topic);
@@ -113,7 +115,7 @@ function topicView({ name, topicId, partitions }: TopicImage, call: KafkaCall, i
       const shown = partitionView(image, call);
       return { errorCode: shown.leaderId === -1 ? leaderError(image, call) : NO_ERROR, ...shown };
     }),
-    topicAuthorizedOperations: includesOperations ? topicOperations : NOT_ASKED,
+    topicAuthorizedOperations: includesOperations ? authorizedOperations(call, 'topic', name) : NOT_ASKED,
   };
 }
 

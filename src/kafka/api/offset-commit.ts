@@ -2,7 +2,7 @@
 import type { GroupOperations } from '../../broker/operations/groups.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { groupError, ofGroup } from '../groups/errors.ts';
-import { askedPartition, type PartitionKey, unknownPartition } from '../groups/partitions.ts';
+import { askedPartition, type PartitionKey, refusedTopics, unknownPartition } from '../groups/partitions.ts';
 import type { Read } from '../wire/codec.ts';
 import { int16, int32, int64, string, uuid } from '../wire/primitives.ts';
 import { array, from, nullable, struct, until } from '../wire/schema.ts';
@@ -42,7 +42,10 @@ export const offsetCommit = defineApi({
     ),
   }),
   answer: async (asked, call) => {
-    const offsets = asked.topics.flatMap((topic) =>
+    call.operations.broker.rights.check(call.caller, 'commit-offsets', asked.groupId);
+    const refused = refusedTopics(call, 'change-topic-offsets', asked.topics);
+    const allowed = asked.topics.filter((topic) => !refused.has(topic));
+    const offsets = allowed.flatMap((topic) =>
       topic.partitions.flatMap((given) => {
         const key = askedPartition(call, topic, given.partitionIndex);
         return key === undefined ? [] : [[given, key] as const];
@@ -51,11 +54,11 @@ export const offsetCommit = defineApi({
     const outcomes = offsets.length === 0 ? [] : await committed(asked, offsets, call);
     const codes = new Map(offsets.map(([given], at) => [given, codeOf(outcomes[at], call)]));
     return {
-      topics: asked.topics.map(({ name, topicId, partitions }) => ({
-        ...{ name, topicId },
-        partitions: partitions.map((given) => ({
+      topics: asked.topics.map((topic) => ({
+        ...{ name: topic.name, topicId: topic.topicId },
+        partitions: topic.partitions.map((given) => ({
           partitionIndex: given.partitionIndex,
-          errorCode: codes.get(given) ?? unknownPartition(call, { name, topicId }),
+          errorCode: refused.get(topic) ?? codes.get(given) ?? unknownPartition(call, topic),
         })),
       })),
     };

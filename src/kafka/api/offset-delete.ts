@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { groupError, ofGroup } from '../groups/errors.ts';
-import { askedPartition, unknownPartition } from '../groups/partitions.ts';
+import { askedPartition, refusedTopics, unknownPartition } from '../groups/partitions.ts';
 import type { Read } from '../wire/codec.ts';
 import { int16, int32, NO_UUID, string } from '../wire/primitives.ts';
 import { array, from, struct } from '../wire/schema.ts';
@@ -20,16 +20,18 @@ export const offsetDelete = defineApi({
     throttleTimeMs: from(0, int32),
     topics: array(struct({ name: string, partitions: array(struct({ partitionIndex: int32, errorCode: int16 })) })),
   }),
-  answer: async ({ groupId, topics }, call) => ({
-    errorCode: 0,
-    topics: await Promise.all(topics.map((each) => forgotten(groupId, each, call))),
-  }),
+  answer: async ({ groupId, topics }, call) => {
+    call.operations.broker.rights.check(call.caller, 'delete-offsets', groupId);
+    return { errorCode: 0, topics: await Promise.all(topics.map((each) => forgotten(groupId, each, call))) };
+  },
   refuse: (error) => ({ errorCode: ofGroup(error).errorCode, topics: [] }),
 });
 
 /** One topic at a time: that another one is consumed is no matter for it. */
 async function forgotten(groupId: string, { name, partitions }: Read<typeof topic>, call: KafkaCall) {
   const asked = { name, topicId: NO_UUID };
+  const refusal = refusedTopics(call, 'change-topic-offsets', [asked]).get(asked);
+  if (refusal !== undefined) return { name, partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: refusal })) };
   const keys = partitions.map(({ partitionIndex }) => askedPartition(call, asked, partitionIndex));
   const errorCode = await codeOf(
     call,

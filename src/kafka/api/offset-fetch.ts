@@ -3,7 +3,7 @@ import type { GroupOperations } from '../../broker/operations/groups.ts';
 import { byNamedTopic } from '../../broker/operations/named-partitions.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { groupError, ofGroup } from '../groups/errors.ts';
-import { askedPartition, UNKNOWN_TOPIC_ID, unknownPartition } from '../groups/partitions.ts';
+import { askedPartition, refusedTopics, UNKNOWN_TOPIC_ID, unknownPartition } from '../groups/partitions.ts';
 import type { Read, Written } from '../wire/codec.ts';
 import { boolean, int16, int32, int64, NO_UUID, string, uuid } from '../wire/primitives.ts';
 import { array, between, from, nullable, struct, until } from '../wire/schema.ts';
@@ -85,7 +85,10 @@ async function topicsOf(
   call: KafkaCall,
 ): Promise<Written<typeof group>['topics']> {
   const { groups, broker } = call.operations;
-  const keys = topics?.flatMap((topic) => topic.partitionIndexes.flatMap((index) => askedPartition(call, topic, index) ?? [])) ?? [];
+  broker.rights.check(call.caller, 'fetch-offsets', groupId);
+  const refused = refusedTopics(call, 'see-topic-offsets', topics ?? []);
+  const allowed = (topics ?? []).filter((topic) => !refused.has(topic));
+  const keys = allowed.flatMap((topic) => topic.partitionIndexes.flatMap((index) => askedPartition(call, topic, index) ?? []));
   const committed = await groups.fetchOffsets(groupId, keys, call, memberId === null ? undefined : { memberId, epoch: memberEpoch });
   const view = (index: number, offset: Committed) => viewOf(index, offset, requireStable);
   if (topics === null)
@@ -97,6 +100,8 @@ async function topicsOf(
   return topics.map((topic) => ({
     ...{ name: topic.name, topicId: topic.topicId },
     partitions: topic.partitionIndexes.map((index) => {
+      const refusal = refused.get(topic);
+      if (refusal !== undefined) return none(index, refusal);
       const key = askedPartition(call, topic, index);
       const offset = key && offsets.get(key);
       if (offset !== undefined) return view(index, offset);

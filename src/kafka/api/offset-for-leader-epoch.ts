@@ -37,9 +37,10 @@ export const offsetForLeaderEpoch = defineApi({
 async function endOf(
   topic: string,
   { partition, currentLeaderEpoch, leaderEpoch }: Read<typeof partitionRequest>,
-  { operations: { broker } }: KafkaCall,
+  { operations: { broker }, caller }: KafkaCall,
 ): Promise<Written<typeof partitionResponse>> {
   try {
+    broker.rights.require(caller, 'list-offsets', topic);
     const found = broker.partitions.find(broker.partitions.topicIdOf(topic), partition);
     const end = await endOfEpoch(found, leaderEpoch, currentLeaderEpoch);
     return { ...failed(partition, NO_ERROR), ...end };

@@ -1,6 +1,8 @@
 /** Produce: record batches, appended as they are. */
+
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
+import { topicTarget } from '../../broker/access/rights.ts';
 import type { AppendRequest } from '../../broker/operations/append.ts';
 import type { BrokerContext } from '../../broker/operations/context.ts';
 import type { Acks } from '../../broker/partition/partition.ts';
@@ -82,14 +84,17 @@ async function appended(
   { index, records: chunks }: Read<typeof partitionData>,
   terms: Terms,
   leaders: NamedLeaders,
-  { session, operations, version }: KafkaCall,
+  { session, operations, version, caller }: KafkaCall,
 ): Promise<Written<typeof partitionResponse>> {
   try {
     const { topic, timeoutMs } = terms;
+    const { rights } = operations.broker;
     const acks = acksOf(terms);
+    // Records of an old format are unpacked before they are appended.
+    if (rights.isEnforced) rights.check(caller, 'produce', topicTarget(topic));
     const batch = batchOf(chunks, version, operations.broker);
     const request = { topic, partition: index, records: batch, acks, leaderEpoch: 0, timeoutMs, transactionalId: '' };
-    const { baseOffset, logAppendTimeMs, logStartOffset } = await session.appends.append(request);
+    const { baseOffset, logAppendTimeMs, logStartOffset } = await session.appends.append(request, caller);
     return { index, errorCode: NO_ERROR, baseOffset, logAppendTimeMs, logStartOffset };
   } catch (error) {
     const known = kafkaError(operations.broker, error);

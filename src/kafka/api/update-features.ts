@@ -30,6 +30,7 @@ export const updateFeatures = defineApi({
     results: until(1, array(struct({ feature: string, errorCode: int16, errorMessage: nullable(string) }))),
   }),
   answer: async ({ timeoutMs, featureUpdates, validateOnly }, call) => {
+    call.operations.broker.rights.check(call.caller, 'raise-feature-level');
     for (const each of featureUpdates) check(each, call);
     const raised = featureUpdates.find(({ feature }) => feature === CLUSTER_FEATURE);
     if (raised !== undefined) {

@@ -1,4 +1,6 @@
 /** Topics in requests for groups: older versions name them, newer ones have their ids. */
+import type { TopicId } from '../../base/ids.ts';
+import type { Action } from '../../broker/access/actions.ts';
 import { keyOf } from '../../broker/operations/named-partitions.ts';
 import type { KafkaCall } from '../api.ts';
 import { NO_UUID } from '../wire/primitives.ts';
@@ -17,6 +19,25 @@ export const UNKNOWN_TOPIC_ID = 100;
 /** Undefined: there is no such topic, or no such partition of it. */
 export function askedPartition({ operations }: KafkaCall, { name, topicId }: AskedTopic, partition: number): PartitionKey | undefined {
   return keyOf(operations.broker.metadata.image, topicId === NO_UUID ? { name } : { topicId }, partition);
+}
+
+/**
+ * The error codes of the topics with which the caller may not do this. Operations know topics by their ids alone, and a name must be refused also where no topic
+ * has it.
+ */
+export function refusedTopics<T extends AskedTopic>(
+  { operations, caller }: KafkaCall,
+  action: Action,
+  topics: readonly T[],
+): ReadonlyMap<T, number> {
+  const { rights } = operations.broker;
+  const refused = new Map<T, number>();
+  for (const topic of topics) {
+    const target = topic.topicId === NO_UUID ? topic.name : { topicId: topic.topicId as TopicId };
+    const refusal = rights.allows(caller, action, target) ? undefined : rights.refusal(caller, action, target);
+    if (refusal !== undefined) refused.set(topic, refusal.number);
+  }
+  return refused;
 }
 
 /** What a client is told that asked for a partition which there is not. */

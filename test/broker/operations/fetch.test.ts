@@ -52,7 +52,7 @@ async function ask(positions: readonly FetchPosition[], terms: Partial<FetchTerm
     maxBytes: 1 << 20,
     isolation: 'read_uncommitted',
     rack: '',
-    listener: 'external',
+    caller: { principal: 'User:ANONYMOUS', host: '10.0.0.1', clientId: '', listener: 'external' },
     leaderOnly: false,
     signal,
   } as const;

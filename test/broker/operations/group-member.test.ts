@@ -27,7 +27,7 @@ function connect(): GroupMember {
   const { coordinators, context } = here;
   said = 0;
   const connected: GroupMember = new GroupMember(
-    { coordinators, config: () => context.config.groups, caller, host: '10.0.0.1:4242' },
+    { coordinators, config: () => context.config.groups, rights: context.rights, caller, host: '10.0.0.1:4242' },
     {
       answered: () => told.push(`answered ${connected.answered}`),
       assigned: (assignment) => told.push(`assigned ${assignment?.partitions.size} at ${connected.answered}`),

@@ -92,11 +92,11 @@ it('a broker tells what its replicas take of the disk', async () => {
   const sized = await createTopic('sized', [2], [1]);
   await produce('sized', 2);
   const served = await world.served(2);
-  const { path, totalBytes = 0, usableBytes = 0, replicas } = describeLogDir(served, null);
+  const { path, totalBytes = 0, usableBytes = 0, replicas } = describeLogDir(served, call.caller, null);
   expect([path, totalBytes >= usableBytes, usableBytes > 0]).toEqual([served.broker.config.dataDirectory, true, true]);
   expect(replicas.find(({ topic }) => topic === 'sized')).toEqual({ ...sized, sizeBytes: expect.any(Number) });
   const asked = [sized, { ...sized, partition: 1 }, { topic: 'nowhere', partition: 0 }];
-  const own = describeLogDir(served, asked).replicas;
+  const own = describeLogDir(served, call.caller, asked).replicas;
   expect(own.map(({ topic, partition }) => `${topic}-${partition}`)).toEqual(['sized-0']);
   expect(own[0]?.sizeBytes).toBeGreaterThan(100);
 });
@@ -105,7 +105,7 @@ it('a partition tells its producers, with their last sequence and time', async (
   const written = await createTopic('written', [1, 2, 3]);
   await produce('written', 3);
   const { broker } = await world.served(1);
-  const outcomes = await activeProducers(broker, [written, { ...written, partition: 4 }]);
+  const outcomes = await activeProducers(broker, call.caller, [written, { ...written, partition: 4 }]);
   expect(outcomes.map(codeOf)).toEqual([undefined, 'UNKNOWN_TOPIC_OR_PARTITION']);
   expect(outcomes[0]?.producers).toEqual([
     { producerId: expect.any(Number), epoch: 0, lastSequence: 2, lastTimestampMs: expect.any(Number), currentTransactionStartOffset: -1 },

@@ -9,8 +9,8 @@ import type { GroupCoordinator } from '../../../src/coordinator/group/coordinato
 import { MemberRequestSchema, type MemberResponse } from '../../../src/gen/flotilla/v1/group_pb.ts';
 import { MetadataStore } from '../../../src/metadata/view.ts';
 import type { RpcStream } from '../../../src/rpc/types.ts';
-import { call } from '../handlers.ts';
-import { settled } from '../manual-environment.ts';
+import { call, contextOf } from '../handlers.ts';
+import { ManualEnvironment, settled } from '../manual-environment.ts';
 
 /** What a member asked of its coordinator, in order; each kind of call ends when its promise does. */
 let asked: string[];
@@ -58,6 +58,7 @@ beforeEach(() => {
   const member = {
     coordinators: { of: () => coordinator, redirected: (_groupId: string, error: unknown) => error },
     config: () => config as GroupConfig,
+    rights: contextOf([], new ManualEnvironment()).rights,
     caller: callerOf(call),
     host: 'here',
   };

@@ -1,0 +1,30 @@
+/** A described group without the topics that the caller may not describe. */
+
+import { type PartitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
+import { PersistentMap } from '../../metadata/persistent-map.ts';
+import type { Caller } from '../access/caller.ts';
+import type { BrokerContext } from './context.ts';
+import type { DescribedMember } from './described-member.ts';
+import type { DescribedGroup } from './groups.ts';
+
+export function visibleGroup({ rights, metadata }: BrokerContext, caller: Caller, described: DescribedGroup): DescribedGroup {
+  if (!rights.isEnforced) return described;
+  const maySee = (name: string | undefined) => name === undefined || rights.allows(caller, 'describe-topic', name);
+  const isVisible = (key: PartitionKey) => maySee(metadata.image.topics.get(topicOf(key))?.name);
+  const visibleMember = ({ member, assigned, revoked, ...rest }: DescribedMember): DescribedMember => ({
+    ...{ ...rest, assigned: assigned.filter(isVisible), revoked: revoked.filter(isVisible) },
+    member: {
+      ...member,
+      subscription: { ...member.subscription, topics: member.subscription.topics.filter(maySee) },
+      target: new Set([...member.target].filter(isVisible)),
+      held: new Map([...member.held].filter(([key]) => isVisible(key))),
+    },
+  });
+  const { group, members } = described;
+  return {
+    ...described,
+    group: { ...group, offsets: PersistentMap.from([...group.offsets].filter(([key]) => isVisible(key))) },
+    members: members.map(visibleMember),
+    hidesAssignments: members.some(({ member, assigned }) => ![...member.target, ...assigned].every(isVisible)),
+  };
+}

@@ -1,0 +1,53 @@
+/**
+ * Narrows the topics that a member's pattern matches to those that it may see. Who a member is, its connection knows and the group's log does not: so a member
+ * that is away keeps the topics that it has, and gets no others until it returns.
+ */
+import type { TopicId } from '../../base/ids.ts';
+import type { Member } from './image.ts';
+import { topicOf } from './partition-key.ts';
+import type { MemberConnection } from './session.ts';
+
+export interface PatternSightOptions {
+  /** The same object for as long as the member is in the group. Undefined: its join has not committed yet. */
+  readonly sessionOf: (groupId: string, memberId: string) => object | undefined;
+  readonly connectionOf: (groupId: string, memberId: string) => MemberConnection | undefined;
+  /** The same object for as long as no right changes. */
+  readonly rights: () => unknown;
+}
+
+interface Seen {
+  /** What {@link visible} was made from. */
+  readonly from: readonly unknown[];
+  readonly visible: readonly TopicId[];
+  readonly hidden: readonly TopicId[];
+}
+
+export class PatternSight {
+  readonly #options: PatternSightOptions;
+  readonly #seen = new WeakMap<object, Seen>();
+  readonly #changed = new Set<string>();
+
+  constructor(options: PatternSightOptions) {
+    this.#options = options;
+  }
+
+  visible(groupId: string, { memberId, target }: Member, matched: readonly TopicId[]): readonly TopicId[] {
+    const session = this.#options.sessionOf(groupId, memberId);
+    const connection = this.#options.connectionOf(groupId, memberId);
+    const before = session && this.#seen.get(session);
+    const from = [matched, connection ?? target, this.#options.rights()];
+    if (before?.from.every((part, at) => part === from[at])) return before.visible;
+    const has = new Set(Array.from(target, topicOf));
+    const maySee = (topicId: TopicId) => connection?.maySee?.(topicId) ?? has.has(topicId);
+    const { visible = [], hidden = [] } = Object.groupBy(matched, (topicId) => (maySee(topicId) ? 'visible' : 'hidden'));
+    if (session !== undefined) this.#seen.set(session, { from, visible, hidden });
+    const wasHidden = new Set(before?.hidden);
+    if (visible.some((topicId) => wasHidden.has(topicId))) this.#changed.add(groupId);
+    return visible;
+  }
+
+  /** Whether a member has come to see a topic since this was last asked. It is to get its share, though others have all partitions. */
+  takeGain(groupId: string): boolean {
+    return this.#changed.delete(groupId);
+  }
+}
