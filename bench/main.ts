@@ -13,6 +13,7 @@
  *   --only restart,recovery  how long a broker takes to come back: with --partitions N (1,000), and with --wal GiB of write-ahead log (default 1)
  *                            and --segments GiB of closed segments (default 2)
  *   --only checker           how fast test/jepsen-lite judges a history of --records N (10,000,000), and the memory for it
+ *   --only acls              a decision among 10,000 ACLs, spread in four ways, and adding them one by one
  *   --only groups            a consumer group of 100 members on 300 partitions: one joins, leaves, is killed; the broker that coordinates it is
  *   --only sdk               records that the SDK sends and receives a CPU second; an awaited send beside a bare call; handlers in order for each key
  *   --only testing,package   a cluster inside a test, to its first record; the size of the client's package
@@ -23,12 +24,14 @@
  *
  * Times depend on the machine and its hour: `npm run bench:peers` measures others in turn with it.
  */
+
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Client, connect } from '../src/client/index.ts';
+import { noteAcls } from './acls.ts';
 import { measureBarePipeline } from './bare-pipeline.ts';
 import { noteChecker } from './checker.ts';
 import { noteCompaction } from './compaction.ts';
@@ -99,6 +102,7 @@ const apart = [
   'throttle',
   'replace',
   'checker',
+  'acls',
   ...ofSdk,
 ] as const;
 const parts = chosen(values.only, ['latency', 'produce', 'consume', 'bare', 'catch-up', 'old-read', 'gaps', ...apart]);
@@ -122,6 +126,7 @@ if (values.only !== undefined && [...apart].some((part) => parts.has(part))) {
   if (parts.has('throttle')) await noteThrottledMove(figures, values.smoke ? SMALL_MOVE : MOVE);
   if (parts.has('replace')) await noteReplacement(figures, values.smoke ? SMALL_REPLACEMENT : REPLACEMENT);
   if (parts.has('checker')) await noteChecker(figures, Number(values.records ?? (values.smoke ? 100_000 : 10_000_000)));
+  if (parts.has('acls')) noteAcls(figures, values.smoke ? 500 : 10_000);
   if (parts.has('testing')) await noteTesting(figures, values.smoke ? 1 : 5);
   if (parts.has('sdk')) await noteSdk(figures, values.smoke ? SMALL_SDK : SDK);
   if (parts.has('groups')) await noteMembers(figures, values.smoke ? SMALL_GROUP : GROUP);

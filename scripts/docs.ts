@@ -1,6 +1,8 @@
 /** `node scripts/docs.ts`: writes the generated parts of the documentation, and the dashboard. Tests fail when one of them is stale. */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { actions } from '../src/broker/access/actions.ts';
 import { idleTopicKeys } from '../src/broker/config/idle-topic-keys.ts';
 import { inKafka, kafkaSettings } from '../src/broker/config/kafka.ts';
 import { brokerKeys, topicKeys } from '../src/broker/config/keys.ts';
@@ -31,6 +33,7 @@ export function parts(): readonly Part[] {
     { page: 'docs/kafka-compatibility.md', name: 'differences in answers', text: differenceTable() },
     { page: 'docs/operations.md', name: "Kafka's other settings", text: kafkaTable() },
     { page: 'docs/metrics.md', name: 'metrics', text: metricsTable() },
+    { page: 'docs/security/rights.md', name: 'actions', text: actionTable() },
     { page: 'docs/testing.md', name: 'mutants', text: mutantTable() },
     { page: 'docs/testing-your-code.md', name: 'loyalty.ts', text: source('examples/testing/loyalty.ts') },
     { page: 'docs/testing-your-code.md', name: 'loyalty.test.ts', text: source('examples/testing/loyalty.test.ts') },
@@ -94,6 +97,18 @@ function apiTable(): string {
   return table(
     ['API', 'key', 'versions'],
     inOrder.map(({ name, key, versions: [first, last] }) => [name, String(key), first === last ? String(first) : `${first} to ${last}`]),
+  );
+}
+
+function actionTable(): string {
+  return table(
+    ['action', 'right', "Kafka's APIs", 'gRPC and HTTP', 'note'],
+    Object.entries(actions).map(([action, row]) => {
+      const { operation, resourceType, orOnCluster, orOnAnyTopic, kafka = [], grpc = [], http = [], note = '' } = row;
+      const other = orOnCluster === undefined ? orOnAnyTopic && `\`${orOnAnyTopic}\` any topic` : `\`${orOnCluster}\` cluster`;
+      const right = `\`${operation}\` ${resourceType}${other === undefined ? '' : `, or ${other}`}`;
+      return [`\`${action}\`${row.isChange ? ' †' : ''}`, right, kafka.join(', '), [...grpc, ...http].join(', '), note];
+    }),
   );
 }
 

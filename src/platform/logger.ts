@@ -56,7 +56,9 @@ function adapt(logger: PinoLogger, threshold: { readonly rank: number }): Logger
 function textLine(line: string): string {
   const { time, level, event, error, ...fields } = JSON.parse(line) as LogFields;
   let text = `${String(time).slice(11, 23)} ${String(level).padEnd(5)} ${String(event)}`;
-  for (const [name, value] of Object.entries(fields)) text += `  ${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`;
+  // Callers choose texts of the audit log, which must not pass for another field or line.
+  const isPlain = (value: unknown) => typeof value === 'string' && !('audit' in fields && /[\s\p{Cc}]/u.test(value));
+  for (const [name, value] of Object.entries(fields)) text += `  ${name}=${isPlain(value) ? value : JSON.stringify(value)}`;
   if (typeof error === 'object' && error !== null) text += `\n  ${'stack' in error ? String(error.stack) : JSON.stringify(error)}`;
   else if (error !== undefined) text += `  error=${String(error)}`;
   return `${text}\n`;

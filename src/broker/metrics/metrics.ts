@@ -73,6 +73,20 @@ export const metrics: readonly Metric[] = [
     labels: ['outcome'],
     read: ({ logins }) => Object.entries(logins).map(([outcome, value]) => ({ labels: { outcome }, value })),
   },
+  {
+    name: 'flotilla_access_denied_total',
+    type: 'counter',
+    help: 'Refusals for want of a right, by the action of docs/security/rights.md. What a list leaves out does not count.',
+    labels: ['action'],
+    read: ({ rooms }) => Array.from(rooms?.context.rights.denials ?? [], ([action, value]) => ({ labels: { action }, value })),
+  },
+  {
+    name: 'flotilla_audit_left_out_total',
+    type: 'counter',
+    help: 'Events that the audit log has no line for: too many came, or its file could not be written.',
+    labels: [],
+    read: room(({ context }) => context.audit.leftOut),
+  },
 
   {
     name: 'flotilla_requests_total',

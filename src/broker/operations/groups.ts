@@ -34,10 +34,9 @@ import type { KnownLeader } from '../partition/not-leader.ts';
 import { type Call, inTime } from './call.ts';
 import { describedClassicMembers } from './classic-members.ts';
 import type { BrokerContext } from './context.ts';
-import type { DescribedMember } from './described-member.ts';
 import { checkedOffsets, checkGroupId, type GivenOffset } from './group-input.ts';
 import { GroupMember, type MemberProtocol } from './group-member.ts';
-import { visibleGroup } from './visible-group.ts';
+import { type VisibleGroup, visibleGroup } from './visible-group.ts';
 
 export interface GroupOperationsOptions {
   readonly context: BrokerContext;
@@ -62,11 +61,7 @@ export interface ListedGroup {
   readonly classic: ClassicDescription | undefined;
 }
 
-export interface DescribedGroup extends ListedGroup {
-  readonly members: readonly DescribedMember[];
-  /** Members have partitions of topics that the caller may not describe. They are left out. */
-  readonly hidesAssignments?: boolean;
-}
+export interface DescribedGroup extends ListedGroup, VisibleGroup {}
 
 /** Of each: REQUEST_TIMED_OUT, ABORTED; and of those for one group GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID, NOT_COORDINATOR (a {@link NotLeaderError}), COORDINATOR_LOAD_IN_PROGRESS. */
 export class GroupOperations {
@@ -177,7 +172,7 @@ export class GroupOperations {
       }));
       return { ...described, members };
     });
-    return visibleGroup(this.#context, call.caller, whole);
+    return { ...whole, ...visibleGroup(this.#context, call.caller, whole) };
   }
 
   /** Whatever was committed; `evict`: also while there are members, which begin anew from there. Errors: TOPIC_AUTHORIZATION_FAILED, INVALID_REQUEST, OFFSET_METADATA_TOO_LARGE, NON_EMPTY_GROUP. */

@@ -1,14 +1,21 @@
 /** A described group without the topics that the caller may not describe. */
 
+import type { Group } from '../../coordinator/group/image.ts';
 import { type PartitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
 import { PersistentMap } from '../../metadata/persistent-map.ts';
 import type { Caller } from '../access/caller.ts';
 import type { BrokerContext } from './context.ts';
 import type { DescribedMember } from './described-member.ts';
-import type { DescribedGroup } from './groups.ts';
 
-export function visibleGroup({ rights, metadata }: BrokerContext, caller: Caller, described: DescribedGroup): DescribedGroup {
-  if (!rights.isEnforced) return described;
+export interface VisibleGroup {
+  readonly group: Group;
+  readonly members: readonly DescribedMember[];
+  /** Members have partitions of topics that the caller may not describe. They are left out. */
+  readonly hidesAssignments?: boolean;
+}
+
+export function visibleGroup({ rights, metadata }: BrokerContext, caller: Caller, { group, members }: VisibleGroup): VisibleGroup {
+  if (!rights.isEnforced) return { group, members };
   const maySee = (name: string | undefined) => name === undefined || rights.allows(caller, 'describe-topic', name);
   const isVisible = (key: PartitionKey) => maySee(metadata.image.topics.get(topicOf(key))?.name);
   const visibleMember = ({ member, assigned, revoked, ...rest }: DescribedMember): DescribedMember => ({
@@ -20,9 +27,7 @@ export function visibleGroup({ rights, metadata }: BrokerContext, caller: Caller
       held: new Map([...member.held].filter(([key]) => isVisible(key))),
     },
   });
-  const { group, members } = described;
   return {
-    ...described,
     group: { ...group, offsets: PersistentMap.from([...group.offsets].filter(([key]) => isVisible(key))) },
     members: members.map(visibleMember),
     hidesAssignments: members.some(({ member, assigned }) => ![...member.target, ...assigned].every(isVisible)),
