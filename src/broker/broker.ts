@@ -174,6 +174,7 @@ class RunningBroker implements Broker {
   async ready(signal: AbortSignal): Promise<void> {
     const assembly = await abortable(this.#assembled, signal);
     await this.#joined(assembly, signal);
+    await assembly.security.initialUsers.present(signal);
   }
 
   stop(deadlineMs: number): Promise<void> {

@@ -1,5 +1,6 @@
 /** Kafka's APIs for ACLs, users, quotas and delegation tokens, asked by callers who have logged in. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { type LogFields, type Logger, silentLogger } from '../../src/base/environment.ts';
 import type { Caller } from '../../src/broker/access/caller.ts';
 import { SWEEP_INTERVAL_MS } from '../../src/broker/operations/security/token-sweeper.ts';
 import { alterClientQuotas } from '../../src/kafka/api/alter-client-quotas.ts';
@@ -23,6 +24,12 @@ import { SimWorld } from '../broker/sim-world.ts';
 type AnyType = Type<unknown, never>;
 
 const [EXPIRY_MS, LIFETIME_MS] = [3_600_000, 7_200_000];
+const audited: LogFields[] = [];
+const log: Logger = {
+  ...silentLogger,
+  info: (event, fields = {}) => void (event === 'audit.change' && audited.push(fields)),
+  child: () => log,
+};
 let world: SimWorld;
 /** A broker that is not the controller. */
 let brokerId: number;
@@ -35,7 +42,7 @@ beforeAll(async () => {
     'delegation.token.expiry.time.ms': EXPIRY_MS,
     'delegation.token.max.lifetime.ms': LIFETIME_MS,
   };
-  world = await SimWorld.start({ brokers: 2, settings });
+  world = await SimWorld.start({ brokers: 2, settings, log });
   brokerId = (await world.settle(world.client.admin.describeCluster())).controllerId === 1 ? 2 : 1;
 });
 afterAll(() => world[Symbol.asyncDispose]());
@@ -240,9 +247,18 @@ describe('delegation tokens', () => {
   test('that have expired are not renewed, and are removed', async () => {
     const { hmac } = await bob(createDelegationToken, { ...own, maxLifetimeMs: 2_000 });
     const kept = await bob(createDelegationToken, own);
-    await world.cluster.time.advance(2_000);
+    await world.cluster.time.run(2_000);
     expect((await bob(renewDelegationToken, { hmac, renewPeriodMs: -1 })).errorCode).toBe(66);
-    await world.cluster.time.advance(SWEEP_INTERVAL_MS);
+    await world.cluster.time.run(SWEEP_INTERVAL_MS);
     expect(await seenBy(admin)).toEqual([kept.tokenId]);
   });
+});
+
+test('the audit log tells each change once, with who made it, and without a secret', () => {
+  const ofUsers = audited.filter(({ change }) => String(change).startsWith('password'));
+  expect(ofUsers.map(({ principal, change }) => `${principal} ${change}`)).toEqual(
+    ['set', 'set', 'removed', 'removed'].map((what) => `User:admin password-${what}`),
+  );
+  expect(audited.filter(({ change }) => change === 'quota-changed')).toHaveLength(4);
+  expect(JSON.stringify(audited)).not.toMatch(/salt|storedKey|serverKey|hmac/i);
 });

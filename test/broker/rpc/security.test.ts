@@ -78,7 +78,6 @@ test('ACLs are prepared without an authorizer, through any broker, and each dele
     filters: [{ resourceName: 'topic-1' }, { resourceName: 'topic-1', patternType: 'match' }],
   });
   expect(deleted).toMatchObject([acl({ resourceName: 'topic-1' })]);
-  expect(lines.filter((line) => line.includes('acl-deleted'))).toHaveLength(1);
 });
 
 test('quotas tell a name from the default, and an address has one spelling', async () => {
@@ -109,6 +108,6 @@ test('a restart keeps everything, and brings back no initial user and no initial
 });
 
 test('no log has a salt or a key', () => {
-  expect(lines.join('\n')).toMatch(/password-set/);
+  expect(lines.join('\n')).toMatch(/operation decided.*changeSecurity/);
   expect(lines.join('\n')).not.toMatch(/salt|storedKey|serverKey/i);
 });

@@ -56,7 +56,12 @@ export class InitialUsers {
     }
     this.#rounds.begin();
     this.#unsubscribe = metadata.subscribe(() => this.#rounds.retime());
-    await until(metadata, () => !this.#areDue(), signal);
+    await this.present(signal);
+  }
+
+  /** Resolves when there are no users that the cluster could take now. Errors: ABORTED. */
+  present(signal: AbortSignal): Promise<void> {
+    return until(this.#context.broker.metadata, () => !this.#areDue(), signal);
   }
 
   stop(): Promise<void> {
