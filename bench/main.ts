@@ -17,6 +17,7 @@
  *   --only groups            a consumer group of 100 members on 300 partitions: one joins, leaves, is killed; the broker that coordinates it is
  *   --only sdk               records that the SDK sends and receives a CPU second; an awaited send beside a bare call; handlers in order for each key
  *   --only testing,package   a cluster inside a test, to its first record; the size of the client's package
+ *   --only tls               produce with TLS to clients and between brokers, as a share of plain: three rounds of --seconds (20) each
  *   --seconds N              of produce (default 60); it goes on until the write-ahead log was written over three times
  *   --smoke                  all parts in a few seconds: that it runs, not what it says
  *   --json                   one object at the end
@@ -57,6 +58,7 @@ import { plot } from './plot.ts';
 import { measureSwallowedGap } from './proxied.ts';
 import { noteRecovery, noteRestart } from './restart.ts';
 import { noteSdk, SDK, SMALL_SDK } from './sdk.ts';
+import { noteTls } from './security.ts';
 import { measureStalledDisk } from './stalled-disk.ts';
 import { notePackage, noteTesting } from './testing.ts';
 import { noteTimeline } from './timeline.ts';
@@ -103,6 +105,7 @@ const apart = [
   'replace',
   'checker',
   'acls',
+  'tls',
   ...ofSdk,
 ] as const;
 const parts = chosen(values.only, ['latency', 'produce', 'consume', 'bare', 'catch-up', 'old-read', 'gaps', ...apart]);
@@ -127,6 +130,7 @@ if (values.only !== undefined && [...apart].some((part) => parts.has(part))) {
   if (parts.has('replace')) await noteReplacement(figures, values.smoke ? SMALL_REPLACEMENT : REPLACEMENT);
   if (parts.has('checker')) await noteChecker(figures, Number(values.records ?? (values.smoke ? 100_000 : 10_000_000)));
   if (parts.has('acls')) noteAcls(figures, values.smoke ? 500 : 10_000);
+  if (parts.has('tls')) await noteTls(figures, values.smoke ? 1 : 3, Number(values.seconds ?? (values.smoke ? 1 : 20)));
   if (parts.has('testing')) await noteTesting(figures, values.smoke ? 1 : 5);
   if (parts.has('sdk')) await noteSdk(figures, values.smoke ? SMALL_SDK : SDK);
   if (parts.has('groups')) await noteMembers(figures, values.smoke ? SMALL_GROUP : GROUP);
