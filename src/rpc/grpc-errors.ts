@@ -82,8 +82,8 @@ export function fromServiceError(error: Partial<ServiceError> & Error, address: 
 export function toTrailers(error: Error | undefined): Record<string, string> {
   if (error === undefined) return { 'grpc-status': String(status.OK) };
   const { code, details, metadata } = toServiceError(error);
-  // The message may be cut inside a character, which encodeURIComponent refuses and UTF-8 replaces.
-  return { 'grpc-status': String(code), 'grpc-message': encodeURIComponent(Buffer.from(details).toString()), ...metadata.getMap() };
+  // The message may be cut inside a character, which encodeURI refuses and UTF-8 replaces. grpc-js would not decode all that encodeURIComponent escapes.
+  return { 'grpc-status': String(code), 'grpc-message': encodeURI(Buffer.from(details).toString()), ...metadata.getMap() };
 }
 
 /** The reverse of {@link toTrailers}. */

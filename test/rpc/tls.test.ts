@@ -86,7 +86,7 @@ describe('a client with TLS', () => {
     ['a foreign client that need not show one', requested, { ca, ...foreign }, 'an authority that the broker does not trust'],
     ['an expired client', required, { ca, ...expired }, "client's certificate has expired"],
     ['a port without TLS', undefined, { ca }, 'does not speak TLS'],
-    ['plain text to a port with TLS', required, undefined, 'requires TLS'],
+    ['plain text to a port with TLS', required, undefined, 'requires TLS, and the client sent plain text. Use https://'],
   ])('is told the cause, for good: %s', async (_, settings, tls, cause) => {
     const { address, contexts } = await serve(settings);
     const channel = closing(grpcConnectWith(tls)(address));

@@ -43,6 +43,7 @@ describe('a configuration that protects less than it seems to is refused', () =>
     [{ ...sasl, 'flotilla.cluster.secret': 'fifteen-letters' }, /too short/],
     [{ ...tls, 'ssl.client.auth': 'required', 'ssl.truststore.location': '' }, /Set ssl\.truststore\.location/],
     [{ ...tls, 'ssl.endpoint.identification.algorithm': 'none' }, /Set it to https/],
+    [{ ...tls, 'ssl.principal.mapping.rules': 'RULE:CN=(.*)/$1' }, /ssl\.principal\.mapping\.rules has RULE/],
     [{ ...sasl, 'sasl.enabled.mechanisms': 'GSSAPI' }, /list of PLAIN, SCRAM-SHA-256/],
     [{ ...oauth, 'sasl.oauthbearer.expected.issuer': '' }, /Set sasl\.oauthbearer\.expected\.issuer\.$/],
     [{ ...oauth, 'sasl.oauthbearer.expected.audience': '' }, /Set sasl\.oauthbearer\.expected\.audience\.$/],
