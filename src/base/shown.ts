@@ -31,7 +31,12 @@ function objectShown(value: object): string {
 export function quoted(text: string): string {
   const cut = text.length > LONGEST ? `${text.slice(0, LONGEST)}…` : text;
   // A byte order mark or a carriage return is often the very reason why something was refused.
-  return `'${cut.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\u00a0]/gu, visible)}'`;
+  return `'${printable(cut)}'`;
+}
+
+/** The whole text with what can't be seen written out, so that a terminal takes none of it for a command. */
+export function printable(text: string): string {
+  return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\u00a0]/gu, visible);
 }
 
 /** Without the blanks and the one pair of quotes that docker's --env-file, a .env with Windows' line ends or another shell leave in a value. */

@@ -50,6 +50,7 @@ const nextSteps: Partial<Record<ErrorCode, string>> = {
   NOT_CONTROLLER: '`flotilla cluster describe` shows who leads the metadata quorum; then try again.',
   OFFSET_OUT_OF_RANGE:
     '`flotilla topic describe NAME` shows the offsets there are; --from beginning always works. A time has an @ before it.',
+  RESOURCE_NOT_FOUND: '`flotilla user list` shows the users.',
   MESSAGE_TOO_LARGE: 'Raise message.max.bytes on the brokers, or send smaller records.',
 };
 

@@ -10,6 +10,7 @@ import { defineGroup } from './arguments/group-commands.ts';
 import { kafkaHint } from './arguments/kafka-options.ts';
 import { defineDev, defineStart } from './arguments/machine-commands.ts';
 import * as value from './arguments/options.ts';
+import { defineAcl, defineProfile, defineQuota, defineUser } from './arguments/security-commands.ts';
 import { defineSecuritySetup } from './arguments/setup-commands.ts';
 import { defineTopic } from './arguments/topic-commands.ts';
 import { Exit } from './failures.ts';
@@ -78,6 +79,10 @@ export function defineProgram(streams: Pick<Streams, 'stdout' | 'stderr' | 'env'
   defineBalance(program, choose);
   defineReassign(program, choose);
   defineGroup(program, choose);
+  defineUser(program, choose);
+  defineAcl(program, choose);
+  defineQuota(program, choose);
+  defineProfile(program, choose);
   defineLeader(program, choose);
   definePartition(program, choose);
   defineRaft(program, choose);

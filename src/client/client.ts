@@ -1,3 +1,4 @@
+import type { Cryptography } from '../base/cryptography.ts';
 import { type Environment, silentLogger } from '../base/environment.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { CompressionTable } from '../record/compression.ts';
@@ -33,6 +34,8 @@ export interface ClientPlatform {
   readonly compression?: CompressionTable | undefined;
   /** Default: JavaScript. */
   readonly crc32c?: Crc32c | undefined;
+  /** Salts passwords for `admin.users.set`. Default: none, and that call is refused. */
+  readonly cryptography?: Cryptography | undefined;
   /** Where warnings go that the application gives no logger for. Default: nowhere. */
   readonly logger?: ClientLogger | undefined;
   /** Where {@link ClientEvents} go. Default: nowhere. */
@@ -68,7 +71,7 @@ export class Client implements AsyncDisposable {
    * @throws FlotillaError BROKER_NOT_AVAILABLE (no broker answered within connectTimeoutMs), INVALID_REQUEST, UNSUPPORTED_VERSION, ABORTED
    */
   static async open(platform: ClientPlatform, options: ClientOptions): Promise<Client> {
-    const { environment, confidential = false } = platform;
+    const { environment, confidential = false, cryptography } = platform;
     const settings = checkConnect(options);
     const { bootstrap, signal, connectTimeoutMs = DEFAULT_CONNECT_TIMEOUT_MS, logger, openTelemetry, warnings } = settings;
     if (settings.tls !== undefined && !confidential) throw new FlotillaError('INVALID_REQUEST', 'this platform has no TLS: use connect()');
@@ -82,7 +85,8 @@ export class Client implements AsyncDisposable {
     for (const warning of warnings) observer.warnOnce(...warning);
     const tracing = openTelemetry && new Tracing(openTelemetry);
     const reach = new Reach({ environment, channels, metadata, log: observer.log, closing: closing.signal });
-    const client = new Client({ environment, channels, metadata, reach, codecs, observer, tracing, closing: closing.signal }, closing);
+    const shared = { environment, channels, metadata, reach, codecs, observer, tracing, cryptography };
+    const client = new Client({ ...shared, clientId: settings.clientId, closing: closing.signal }, closing);
     const late = environment.after(connectTimeoutMs, () =>
       closing.abort(new FlotillaError('REQUEST_TIMED_OUT', 'connectTimeoutMs is over')),
     );

@@ -1,4 +1,5 @@
 import { nodeCompressions } from '../platform/compression.ts';
+import { nodeCryptography as cryptography } from '../platform/cryptography.ts';
 import { openChannel, processWarnings } from '../platform/diagnostics.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 import { CompressionTable } from '../record/compression.ts';
@@ -23,7 +24,10 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   const compression = new CompressionTable([...nodeCompressions, ...codecs]);
   const crc32c = await fastestCrc32c();
   const transport = { connect: grpcConnectWith(tls), confidential: tls !== undefined };
-  return Client.open({ environment: nodeEnvironment, ...transport, compression, crc32c, openChannel, logger: processWarnings }, options);
+  return Client.open(
+    { environment: nodeEnvironment, ...transport, compression, crc32c, cryptography, openChannel, logger: processWarnings },
+    options,
+  );
 }
 
 /** The processor's own instruction where the package "@node-rs/crc32" is installed, ten times as fast as JavaScript; the client works without it. */

@@ -2,6 +2,11 @@
 export type { LogFields } from '../base/environment.ts';
 export { type ErrorCode, FlotillaError } from '../base/errors.ts';
 export type { BatchHeader, Compression, CompressionName, Record, RecordHeader } from '../record/types.ts';
+export type { AccessDecision, Acl, AclFilter, AclOperation, PatternType, Permission, ResourceType } from '../security/acl.ts';
+export type { ScramMechanism } from '../security/credential.ts';
+export type { Quota, QuotaEntity, QuotaKey } from '../security/quota.ts';
+export type { AccessCheck, AclSpec } from './admin/acl-input.ts';
+export type { AclAdmin } from './admin/acls.ts';
 export type { Admin } from './admin/admin.ts';
 export type { BrokerInfo, BrokerStateName, ClusterDescription, ClusterInfo, QuorumRecovery } from './admin/cluster-info.ts';
 export type {
@@ -24,9 +29,11 @@ export type {
 } from './admin/groups.ts';
 export type { OperateOptions, OperateTopicOptions } from './admin/operations.ts';
 export type { PartitionRecovery, RecoveryCandidate, RecoveryPlan } from './admin/partition-recovery.ts';
+export type { QuotaAdmin, QuotaChange } from './admin/quotas.ts';
 export type { OngoingReassignment, PartitionReassignment } from './admin/reassignments.ts';
 export type { BrokerScrub, ScrubFinding } from './admin/scrub.ts';
 export type { PartitionInfo, TopicDescription, TopicInfo, TopicPartitionInfo } from './admin/topic-info.ts';
+export type { SetUserOptions, UserAdmin, UserInfo } from './admin/users.ts';
 export { Client, type ClientPlatform } from './client.ts';
 export type { CallOptions } from './cluster/calls.ts';
 export { connect } from './connect.ts';

@@ -323,7 +323,7 @@ export class FakeCluster {
     return { name, topicId: this.#idOf(name), partitions, configs };
   }
 
-  #admin(): Pick<Admin, Exclude<keyof Admin, 'groups' | 'metadata'>> {
+  #admin(): Pick<Admin, Exclude<keyof Admin, 'groups' | 'metadata' | 'users' | 'acls' | 'quotas' | 'whoAmI'>> {
     return {
       createTopic: async (request) => {
         if (this.topics.has(request.name)) throw new FlotillaError('TOPIC_ALREADY_EXISTS', `Topic '${request.name}' exists already.`);

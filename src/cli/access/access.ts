@@ -1,11 +1,10 @@
 /** Turns the chosen settings into the SDK's options: reads the files, and asks for a password that is missing. */
-import { statSync } from 'node:fs';
 import type { Secret } from '../../base/secret.ts';
 import { quoted } from '../../base/shown.ts';
 import type { ClientOptions, SaslOptions, SecretSource, TlsOptions } from '../../client/index.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { fileText, type Streams } from '../io.ts';
-import { askPassword, oddityOf, readPassword, readToken } from './secrets.ts';
+import { askPassword, isLasting, oddityOf, readPassword, readToken } from './secrets.ts';
 import type { Settings } from './settings.ts';
 import type { Chosen } from './sources.ts';
 
@@ -65,8 +64,7 @@ async function passwordOf(
   throw new UsageError(`There is no password for ${quoted(user)}. Add --password-file FILE, or set FLOTILLA_PASSWORD.`);
 }
 
-/** A command that runs for long finds a secret that was replaced in its file. A pipe can be read only once. */
+/** A command that runs for long finds a secret that was replaced in its file. */
 function rereading(first: Secret, file: string, read: () => Promise<Secret>): SecretSource {
-  if (file === '-' || !statSync(file).isFile()) return first.reveal();
-  return async () => (await read()).reveal();
+  return isLasting(file) ? async () => (await read()).reveal() : first.reveal();
 }

@@ -31,7 +31,7 @@ function homeOf(env: Env): string {
 }
 
 /** `--profile` takes a name or the path of a file. */
-export function isProfilePath(text: string): boolean {
+function isProfilePath(text: string): boolean {
   return /[/\\]|\.ya?ml$/i.test(text);
 }
 
@@ -56,7 +56,7 @@ export async function loadProfile(name: string, env: Env): Promise<Profile> {
   return read();
 }
 
-export async function readProfileFile(path: string, env: Env): Promise<Profile> {
+async function readProfileFile(path: string, env: Env): Promise<Profile> {
   const file = pathOf(path, '.', env);
   const fields = await fieldsOf(file);
   const values = Object.values(fields);

@@ -1,8 +1,9 @@
 /** Passwords and tokens from files and from the terminal. No message shows them. */
+import { statSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { Secret } from '../../base/secret.ts';
-import { unquoted } from '../../base/shown.ts';
+import { quoted, unquoted } from '../../base/shown.ts';
 import { Failure } from '../failures.ts';
 import { fileName, type Streams, textOf } from '../io.ts';
 
@@ -37,6 +38,19 @@ export async function askPassword({ stdin, stderr }: Streams, prompt: string, si
   stderr.write('\n');
   if (line === '') throw new Failure('No password was typed.');
   return new Secret(line);
+}
+
+/** From standard input. On a terminal it is asked for twice, because nobody sees a slip. @throws Failure */
+export async function readNewPassword(streams: Streams, user: string, signal: AbortSignal): Promise<Secret> {
+  if (!streams.stdin.isTTY) return readPassword(streams, '-');
+  const password = await askPassword(streams, `Password for ${quoted(user)}: `, signal);
+  if (password.reveal() === (await askPassword(streams, 'Once more: ', signal)).reveal()) return password;
+  throw new Failure('The two passwords differ.');
+}
+
+/** Whether the file can be read again. Standard input and pipes can't. */
+export function isLasting(file: string | undefined): file is string {
+  return file !== undefined && !/^(?:-$|\/dev\/(?:stdin|fd\/))/.test(file) && statSync(file).isFile();
 }
 
 /** What in a password that was refused may have come from the way it was saved. */

@@ -63,7 +63,7 @@ async function sourcesOf(flags: Flags, env: Streams['env']): Promise<Source[]> {
 }
 
 /** An empty variable is as good as none. @throws UsageError */
-export function variablesOf(env: Streams['env'], flags: Flags): Settings {
+function variablesOf(env: Streams['env'], flags: Flags): Settings {
   const text = (name: string) => unquoted(env[`FLOTILLA_${name}`] ?? '') || undefined;
   const file = (name: string) => {
     const path = text(name);

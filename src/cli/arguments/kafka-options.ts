@@ -31,6 +31,14 @@ const instead: Readonly<Record<string, string>> = {
   '--shift-by': '--shift',
   '--from-file': '--file',
   '--execute': 'what happens without --dry-run',
+  // Rights and quotas.
+  '--allow-principal': 'an argument: flotilla acl add alice read topic:orders',
+  '--deny-principal': 'an argument: flotilla acl add alice read topic:orders --deny',
+  '--principal': 'an argument, or --for-user in `flotilla acl list`',
+  '--operation': 'an argument: flotilla acl add alice read,write topic:orders',
+  '--allow-host': '--host',
+  '--resource-pattern-type': "a * at the end of the name: topic:'orders-*'",
+  '--entity-type': '--for-user, --for-client or --ip in `flotilla quota`',
   // Moving replicas.
   '--generate': 'a command: flotilla reassign plan --topics orders --brokers 1,2,3',
   '--reassignment-json-file': 'an argument: flotilla reassign apply plan.json',

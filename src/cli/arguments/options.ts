@@ -17,6 +17,12 @@ export function integer(min: number, max: number): (text: string) => number {
   };
 }
 
+/** An unset shell variable gives an empty argument, which must not mean "no login" or "no TLS". */
+export function filled(text: string): string {
+  if (text.trim() === '') throw new InvalidArgumentError('It is empty.');
+  return text;
+}
+
 const sizes = { '': 1, k: 1e3, m: 1e6, g: 1e9, ki: 2 ** 10, mi: 2 ** 20, gi: 2 ** 30 } as const;
 
 /** Bytes: `512`, `64k`, `1Mi`, `2GiB`. */

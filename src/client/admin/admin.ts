@@ -11,6 +11,7 @@ import {
   type TopicMetadata,
   TransferLeaderRequestSchema,
 } from '../../gen/flotilla/v1/admin_pb.ts';
+import { Logins, RenewRequestSchema } from '../../gen/flotilla/v1/login_pb.ts';
 import { type CallOptions, callAny, callReads } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { askMetadata } from '../cluster/each-broker.ts';
@@ -23,6 +24,7 @@ import type { Place } from '../options/place.ts';
 import { flag, partitionNumber, type Reads, brokerId as readBrokerId, text, topicName, whole } from '../options/values.ts';
 import { describeRaftGroup, listRaftGroups, type RaftGroupFilter } from '../raft/groups.ts';
 import type { RaftGroupDescription } from '../raft/wire.ts';
+import { AclAdmin } from './acls.ts';
 import { Changes } from './changes.ts';
 import {
   type BrokerStateName,
@@ -66,6 +68,7 @@ import {
 } from './input.ts';
 import { idToWire, type OperateOptions, type OperateTopicOptions, operate } from './operations.ts';
 import { planRecoveries, planRecovery, type RecoveryPlan, recoveryToWire } from './partition-recovery.ts';
+import { QuotaAdmin } from './quotas.ts';
 import {
   cancelReassignments,
   listReassignments,
@@ -75,14 +78,22 @@ import {
 } from './reassignments.ts';
 import { type BrokerScrub, scrub } from './scrub.ts';
 import { configsOf, idOf, type TopicDescription, type TopicInfo, topicDescription, topicInfo } from './topic-info.ts';
+import { UserAdmin } from './users.ts';
 
 /**
  * What operates a cluster. Any broker answers. Each call takes `signal` and `timeoutMs` (default 30,000), tries again while an error is
- * retriable, and throws a FlotillaError: its own codes below, and REQUEST_TIMED_OUT, ABORTED, CLOSED. Changes of one thing are made in the order of their calls.
+ * retriable, and throws a FlotillaError: its own codes below, and REQUEST_TIMED_OUT, ABORTED, CLOSED, and those of TLS, logins and missing rights.
+ * Changes of one thing are made in the order of their calls.
  */
 export class Admin {
   /** Consumer groups. */
   readonly groups: GroupAdmin;
+  /** Users with passwords. */
+  readonly users: UserAdmin;
+  /** Who may do what. */
+  readonly acls: AclAdmin;
+  /** Limits for users, client ids and addresses. */
+  readonly quotas: QuotaAdmin;
   readonly #cluster: Cluster;
   readonly #changes: Changes;
 
@@ -91,6 +102,17 @@ export class Admin {
     this.#cluster = cluster;
     this.#changes = new Changes(cluster);
     this.groups = new GroupAdmin(cluster);
+    this.users = new UserAdmin(cluster);
+    this.acls = new AclAdmin(cluster);
+    this.quotas = new QuotaAdmin(cluster);
+  }
+
+  /** Who the brokers take this client for, such as `User:alice`, or `User:ANONYMOUS` without a login. It needs no right. */
+  async whoAmI(options?: CallOptions): Promise<{ readonly principal: string }> {
+    const request = () => create(RenewRequestSchema);
+    const call = this.#read('whoAmI', options, callReads);
+    const { principal } = await callAny(this.#cluster, Logins.method.renew, request, () => undefined, call);
+    return { principal };
   }
 
   /**

@@ -22,6 +22,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { askMetadata, PAGE_TIMEOUT_MS } from '../cluster/each-broker.ts';
 import { NO_TOPIC } from '../cluster/metadata-cache.ts';
 import { UnreachableBrokerError } from '../cluster/reach.ts';
+import { isRefusal } from '../cluster/refusals.ts';
 import { findOffsets } from '../consumer/offsets.ts';
 import { Coordinator } from '../group/coordinator.ts';
 import { readGroup } from '../group/subscribe-options.ts';
@@ -130,6 +131,7 @@ export class GroupAdmin {
       return answer.groups;
     } catch (error) {
       throwIfAborted(signal);
+      if (isRefusal(error)) throw error;
       if (!(error instanceof FlotillaError) || error instanceof UnreachableBrokerError) throw error;
       throw new FlotillaError('BROKER_NOT_AVAILABLE', `Broker ${brokerId} does not say which groups it coordinates: ${error.message}`, {
         cause: error,

@@ -48,6 +48,21 @@ export function readCall<Options extends object, Required extends keyof Options 
   return readOptions(observer, call, options, reads, about);
 }
 
+/** An object whose unknown fields are refused: a rule without a misspelt field would mean something else. */
+export function readStrictly<Fields extends object, Required extends keyof Fields & string = never>(
+  name: string,
+  value: unknown,
+  reads: Reads<Fields>,
+  required: readonly Required[] = [],
+): Partial<Fields> & Pick<Fields, Required> {
+  const known = Object.keys(reads);
+  const given = value === undefined ? {} : objectLike(value, name, `{ ${known.slice(0, 3).join(', ')} }`);
+  const unknown = Object.keys(given).find((field) => !known.includes(field));
+  if (unknown !== undefined)
+    throw new FlotillaError('INVALID_REQUEST', `${name} has no field ${quoted(unknown)}: it has ${known.join(', ')}`);
+  return readOptions<Fields, Required>({ warnOnce() {} }, name, given, reads, { required, within: `${name}.` });
+}
+
 /** A list of objects that have all `required` fields. They may have others: many come out of another call. */
 export function readEach<Fields extends object, Required extends keyof Fields & string>(
   call: string,

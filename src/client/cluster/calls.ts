@@ -8,6 +8,7 @@ import { abortSignal, duration, type Reads } from '../options/values.ts';
 import { linkSignals, retryDelayMs, sleep, throwIfAborted } from '../wait.ts';
 import type { Cluster } from './cluster.ts';
 import { neverConnected } from './connection-failure.ts';
+import { type FailedCall, isHandshakeFailure, throwIfUntrusted } from './refusals.ts';
 
 export interface CallOptions {
   /** Aborts the call with ABORTED. What the cluster already began goes on. */
@@ -72,6 +73,7 @@ export async function withRetries<T>(
   let failure: unknown;
   try {
     for (let round = 1; ; round++) {
+      const failures: FailedCall[] = [];
       for (const address of metadata.addressesForCalls()) {
         throwIfAborted(signal);
         const left = deadline - environment.monotonicMs();
@@ -82,11 +84,14 @@ export async function withRetries<T>(
           return answer;
         } catch (error) {
           throwIfAborted(signal);
+          failures.push({ address, error });
+          if (isHandshakeFailure(error)) continue;
           if (!(error instanceof FlotillaError && error.retriable)) throw error;
           failure = error;
           mayBeDone ||= isInDoubt(error);
         }
       }
+      throwIfUntrusted(failures, cluster.channels);
       if (environment.monotonicMs() >= deadline) {
         const last = failure === undefined ? '' : `; the last error: ${messageOf(failure)}`;
         throw new FlotillaError('REQUEST_TIMED_OUT', `no broker answered ${inTime(options)}${last}`, { cause: failure });

@@ -1,3 +1,4 @@
+import type { Cryptography } from '../../base/cryptography.ts';
 import type { Environment } from '../../base/environment.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
@@ -17,6 +18,8 @@ export interface Cluster {
   readonly observer: Observer;
   /** Undefined: the application traces nothing. */
   readonly tracing: Tracing | undefined;
+  readonly clientId?: string | undefined;
+  readonly cryptography?: Cryptography | undefined;
   /** Fires when the client closes. */
   readonly closing: AbortSignal;
 }

@@ -16,6 +16,7 @@ export function isAnswer(error: unknown): boolean {
 /** There was no connection, so nothing was sent. False: something may have been sent. */
 export function neverConnected(error: Error | undefined): boolean {
   if (error === undefined) return false;
+  if (error instanceof FlotillaError && error.code === 'SSL_HANDSHAKE_FAILED') return true;
   // An error that a broker sent has no cause, and may tell of a connection of its own.
   return error.cause === undefined ? / refused the connection$/.test(error.message) : NO_CONNECTION.test(error.message);
 }

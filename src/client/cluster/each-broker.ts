@@ -8,6 +8,7 @@ import { linkSignals, throwIfAborted } from '../wait.ts';
 import { type CallOptions, callAny, fromWire } from './calls.ts';
 import type { Cluster } from './cluster.ts';
 import { NO_TOPIC } from './metadata-cache.ts';
+import { isDenied } from './refusals.ts';
 
 /** A broker's time for an answer, or a page of it; one that the controller takes for dead may still answer, and has less. */
 export const PAGE_TIMEOUT_MS = 5_000;
@@ -42,7 +43,7 @@ export async function whileWanted<T>(
   }
 }
 
-/** What `ask` gets from the broker, or why it gets nothing. Throws for a signal that fired. */
+/** What `ask` gets from the broker, or why it gets nothing. Throws for a signal that fired, and when this client is denied. */
 export async function askBroker<T>(
   cluster: Cluster,
   broker: BrokerNode,
@@ -55,6 +56,7 @@ export async function askBroker<T>(
     return await ask(cluster.channels.get(address), { timeoutMs: alive ? PAGE_TIMEOUT_MS : DEAD_PAGE_TIMEOUT_MS, signal });
   } catch (error) {
     throwIfAborted(signal);
+    if (isDenied(error)) throw error;
     if (!(error instanceof FlotillaError)) throw error;
     return cluster.reach.explain(broker, error, signal);
   }

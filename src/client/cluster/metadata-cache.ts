@@ -12,7 +12,7 @@ import { Admin, MetadataRequestSchema, type MetadataResponse, type TopicMetadata
 import type { LeaderHint } from '../../gen/flotilla/v1/common_pb.ts';
 import { abortable, Deferred, linkSignals, retryDelayMs, sleep, throwIfAborted } from '../wait.ts';
 import type { Channels } from './channels.ts';
-import { isDenied, isHandshakeFailure } from './refusals.ts';
+import { type FailedCall, isDenied, throwIfUntrusted } from './refusals.ts';
 
 /** A topic that was just created may not have reached the broker that is asked: an unknown topic is asked for again for this long. */
 export const UNKNOWN_TOPIC_RETRY_MS = 5_000;
@@ -28,7 +28,7 @@ export const PARTITIONS_PER_INTERVAL = 2_000;
 export const MAX_AGE_MS = 10_000;
 /** Ids of topics that were deleted and created again, remembered. */
 const MAX_RETIRED = 1_000;
-/** Names of topics that are gone, whose ids are remembered. */
+/** Names of topics that are gone, whose ids are remembered; and of those that are denied. */
 const MAX_GONE = 1_000;
 /** Topics of which it is remembered where their partitions start; those that were not asked for the longest are forgotten. */
 export const MAX_STARTS = 1_000;
@@ -72,6 +72,8 @@ export class MetadataCache {
   readonly #gone = new Map<string, string>();
   /** Ids whose names have others by now: a broker that lags behind must not bring them back. The oldest go first. */
   readonly #retired = new Set<string>();
+  /** Topics that this client may not see, by the last answer about each. The oldest go first. */
+  readonly #denied = new Map<string, FlotillaError>();
   readonly #closing: AbortSignal;
   #clusterId: string | undefined;
   /** Of the newest change that this client made: its position in the metadata log, and when it was answered. */
@@ -134,7 +136,7 @@ export class MetadataCache {
     return start;
   }
 
-  /** The topic, from the cache or the cluster. Throws UNKNOWN_TOPIC_OR_PARTITION after {@link UNKNOWN_TOPIC_RETRY_MS}. */
+  /** The topic, from the cache or the cluster. Throws UNKNOWN_TOPIC_OR_PARTITION after {@link UNKNOWN_TOPIC_RETRY_MS}, and TOPIC_AUTHORIZATION_FAILED at once. */
   async topic(name: string, signal?: AbortSignal): Promise<TopicState> {
     const cached = this.#topics.get(name);
     if (cached) return cached;
@@ -145,6 +147,8 @@ export class MetadataCache {
       await abortable(this.refresh(), signal);
       const topic = this.#topics.get(name);
       if (topic) return topic;
+      const denial = this.#denied.get(name);
+      if (denial !== undefined) throw denial;
       if (this.#environment.monotonicMs() >= deadline) {
         this.#wanted.delete(name);
         throw new FlotillaError(
@@ -278,7 +282,7 @@ export class MetadataCache {
     const { signal, release } = linkSignals(this.#closing, done.signal);
     const answered = new Deferred<true>();
     answered.promise.catch(() => {});
-    const failures: { readonly address: string; readonly error: unknown }[] = [];
+    const failures: FailedCall[] = [];
     const asks: Promise<void>[] = [];
     try {
       for (const address of this.addresses()) {
@@ -303,10 +307,7 @@ export class MetadataCache {
       release();
     }
     throwIfAborted(this.#closing);
-    // A broker that has answered before and is away now may come back, so one bad certificate is not the last word then.
-    const mayReturn = failures.some(({ address, error }) => !isHandshakeFailure(error) && this.#channels.hasAnswered(address));
-    const handshake = failures.find(({ error }) => isHandshakeFailure(error));
-    if (handshake !== undefined && !mayReturn) throw handshake.error;
+    throwIfUntrusted(failures, this.#channels);
     const reasons = failures.map(({ address, error }) => `${address}: ${messageOf(error)}`);
     throw new FlotillaError('BROKER_NOT_AVAILABLE', `no broker answered; check that the cluster runs (${reasons.join('; ')})`);
   }
@@ -320,7 +321,7 @@ export class MetadataCache {
       this.#silent.delete(address);
       this.#answered ??= address;
     } catch (error) {
-      if (!signal.aborted) this.#markSilent(address);
+      if (!signal.aborted && !isDenied(error)) this.#markSilent(address);
       throw error;
     }
   }
@@ -370,6 +371,7 @@ export class MetadataCache {
     }
     const answered = new Set<string>();
     for (const topic of response.topics) {
+      this.#noteDenial(topic);
       if (topic.error || topic.partitions.length === 0) continue;
       const id = hex(topic.topicId);
       if (this.#retired.has(id)) continue;
@@ -380,6 +382,13 @@ export class MetadataCache {
     for (const name of topics) if (!answered.has(name)) this.#remove(name);
     this.#channels.retain(new Set([...this.#brokers.values(), ...this.#bootstrap]));
     for (const listener of this.#listeners) listener();
+  }
+
+  #noteDenial({ name, error }: TopicMetadata): void {
+    const failure = error && FlotillaError.fromNumber(error.code, error.message);
+    this.#denied.delete(name);
+    if (isDenied(failure)) this.#denied.set(name, failure);
+    forgetOldest(this.#denied, MAX_GONE);
   }
 
   #identify(name: string, id: string): void {

@@ -24,7 +24,7 @@ export interface FetchStreamOwner {
   received(partition: FetchedPartition, result: FetchResult, stream: FetchStream): void;
   /** The partition's leader, on this stream, names the broker to read it at. */
   guided(partition: FetchedPartition, brokerId: number, stream: FetchStream): void;
-  streamBroke(stream: FetchStream, partitions: readonly FetchedPartition[]): void;
+  streamBroke(stream: FetchStream, partitions: readonly FetchedPartition[], error?: Error): void;
 }
 
 /**
@@ -60,7 +60,7 @@ export class FetchStream implements PartitionStream {
       Data.method.fetch,
       {
         message: ({ results }) => this.#receive(results),
-        closed: () => this.#break(),
+        closed: (error) => this.#break(error),
         // Requests are small and bounded by what the consumer does; they queue.
         drained: () => {},
       },
@@ -160,11 +160,11 @@ export class FetchStream implements PartitionStream {
     }
   }
 
-  #break(): void {
+  #break(error?: Error): void {
     if (this.#closed) return;
     this.#closed = true;
     const partitions = [...this.#partitions.values()];
     this.#partitions.clear();
-    this.#owner.streamBroke(this, partitions);
+    this.#owner.streamBroke(this, partitions, error);
   }
 }

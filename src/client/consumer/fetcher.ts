@@ -4,6 +4,7 @@ import type { FetchResult } from '../../gen/flotilla/v1/data_pb.ts';
 import { fromWire, isRetriable } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { noSuchPartition } from '../cluster/metadata-cache.ts';
+import { isDenied, isHandshakeFailure } from '../cluster/refusals.ts';
 import type { Where } from '../options/place.ts';
 import { LongWaits } from '../telemetry/long-waits.ts';
 import { Deferred, retryDelayMs } from '../wait.ts';
@@ -98,6 +99,8 @@ export class Fetcher implements FetchStreamOwner {
   readonly #streams = new Map<string, FetchStream>();
   /** When replicas that leaders had named failed, by their brokers' addresses. */
   readonly #spurned = new Map<string, number>();
+  /** The addresses where TLS has failed since a partition was last read. */
+  readonly #untrusted = new WeakMap<FetchedPartition, Set<string>>();
   readonly #waits: LongWaits<FetchedPartition>;
   readonly #closing = new AbortController();
   readonly #closeOwner: () => Promise<void>;
@@ -276,7 +279,10 @@ export class Fetcher implements FetchStreamOwner {
       }
       return;
     }
-    if (partition.attempt > 0) this.#waits.over(partition);
+    if (partition.attempt > 0) {
+      this.#waits.over(partition);
+      this.#untrusted.delete(partition);
+    }
     partition.attempt = 0;
     partition.highWatermark = Math.max(partition.highWatermark ?? 0, Number(result.highWatermark));
     partition.aborted.add(result.aborted);
@@ -302,14 +308,26 @@ export class Fetcher implements FetchStreamOwner {
     this.#readAt(partition, near ?? leader);
   }
 
-  streamBroke(stream: FetchStream, partitions: readonly FetchedPartition[]): void {
+  streamBroke(stream: FetchStream, partitions: readonly FetchedPartition[], error?: Error): void {
     if (this.#streams.get(stream.address) === stream) this.#streams.delete(stream.address);
     for (const partition of partitions) {
       if (partition.stream !== stream && partition.guide !== stream) continue;
       this.#abandon(partition, stream);
-      this.#failed(partition, new FlotillaError('NETWORK_EXCEPTION', `the stream to ${stream.address} broke`));
+      if (isDenied(error) || (isHandshakeFailure(error) && this.#wasLastReplica(partition, stream.address))) {
+        this.fail(error);
+        continue;
+      }
+      const broke = isHandshakeFailure(error) ? error : new FlotillaError('NETWORK_EXCEPTION', `the stream to ${stream.address} broke`);
+      this.#failed(partition, broke);
       this.#retryLater(partition);
     }
+  }
+
+  /** Notes that TLS failed at this address. True: it has failed at every replica of the partition. */
+  #wasLastReplica(partition: FetchedPartition, address: string): boolean {
+    const untrusted = (this.#untrusted.get(partition) ?? new Set<string>()).add(address);
+    this.#untrusted.set(partition, untrusted);
+    return this.#cluster.metadata.replicas(partition.topic, partition.partition).every((replica) => untrusted.has(replica));
   }
 
   #failed(partition: FetchedPartition, error: unknown): void {
@@ -485,8 +503,9 @@ export class Fetcher implements FetchStreamOwner {
     try {
       await this.#cluster.metadata.ask(address, [], this.#closing.signal);
       return true;
-    } catch {
-      return false;
+    } catch (error) {
+      // A changed password is an answer too: an open stream stays until its login ends.
+      return isDenied(error);
     }
   }
 }

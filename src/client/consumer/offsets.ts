@@ -5,6 +5,7 @@ import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, fromWire, inTime, isRetriabl
 import type { Cluster } from '../cluster/cluster.ts';
 import { noSuchPartition } from '../cluster/metadata-cache.ts';
 import type { UnreachableBrokerError } from '../cluster/reach.ts';
+import { isFinalRefusal, isHandshakeFailure } from '../cluster/refusals.ts';
 import type { Where } from '../options/place.ts';
 import { linkSignals, retryDelayMs, sleep, throwIfAborted } from '../wait.ts';
 
@@ -53,8 +54,8 @@ export async function listOffsets(
       open = open.filter((index) => offsets[index] === undefined);
       if (open.length === 0) return offsets;
       throwIfAborted(signal);
-      const wrong = wrongAddress();
-      if (wrong !== undefined) throw wrong;
+      const final = wrongAddress() ?? failures.find((failure) => isFinalRefusal(failure, attempt));
+      if (final !== undefined) throw final;
       const left = deadline - environment.monotonicMs();
       if (left <= 0)
         throw new FlotillaError('REQUEST_TIMED_OUT', `no leader answered an offset query ${inTime(options)}: ${messageOf(failures[0])}`);
@@ -176,6 +177,7 @@ async function ask(
     });
     ({ results } = await channels.get(address).unary(Data.method.listOffsets, request, { timeoutMs: LIST_OFFSETS_TIMEOUT_MS, signal }));
   } catch (error) {
+    if (isHandshakeFailure(error)) return error;
     if (error instanceof FlotillaError && !error.retriable) throw error;
     return error;
   }

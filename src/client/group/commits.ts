@@ -1,8 +1,10 @@
 import { create } from '@bufbuild/protobuf';
 import type { Timer } from '../../base/environment.ts';
+import type { FlotillaError } from '../../base/errors.ts';
 import { CommitOffsetsRequestSchema, type CommitResult, CommittedOffsetSchema, Groups } from '../../gen/flotilla/v1/group_pb.ts';
-import type { CallOptions } from '../cluster/calls.ts';
+import { type CallOptions, fromWire } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import { isDenied } from '../cluster/refusals.ts';
 import type { Acknowledgements } from './acknowledgements.ts';
 import type { AssignedPartition } from './assigned-partition.ts';
 import type { Coordinator } from './coordinator.ts';
@@ -15,6 +17,7 @@ export class Commits {
   readonly #membership: Pick<Membership, 'memberId' | 'epoch'>;
   readonly #ownership: { readonly partitions: Iterable<AssignedPartition> };
   readonly #intervalMs: number;
+  readonly #denied: (error: FlotillaError) => void;
   #timer: Timer | undefined;
   #underWay: Promise<void> | undefined;
   #closed = false;
@@ -25,12 +28,14 @@ export class Commits {
     membership: Pick<Membership, 'memberId' | 'epoch'>,
     ownership: { readonly partitions: Iterable<AssignedPartition> },
     intervalMs: number,
+    denied: (error: FlotillaError) => void,
   ) {
     this.#cluster = cluster;
     this.#coordinator = coordinator;
     this.#membership = membership;
     this.#ownership = ownership;
     this.#intervalMs = intervalMs;
+    this.#denied = denied;
     this.#tick();
   }
 
@@ -51,8 +56,12 @@ export class Commits {
 
   #tick(): void {
     this.#timer = this.#cluster.environment.after(this.#intervalMs, async () => {
-      // What can't be committed now is in the next one as well.
-      await this.commit({ timeoutMs: Math.max(this.#intervalMs, 5_000) }).catch(() => {});
+      try {
+        await this.commit({ timeoutMs: Math.max(this.#intervalMs, 5_000) });
+      } catch (error) {
+        // What can't be committed now is in the next one as well, unless that would be denied too.
+        if (isDenied(error)) return this.#denied(error);
+      }
       if (!this.#closed) this.#tick();
     });
   }
@@ -86,6 +95,8 @@ export class Commits {
     try {
       const { results } = await this.#coordinator.call(Groups.method.commitOffsets, request, ({ error }) => error, options);
       for (const [index, { partition, acknowledgements }] of told.entries()) this.#committed(partition, acknowledgements, results[index]);
+      const denial = results.map(({ error }) => error && fromWire(error)).find(isDenied);
+      if (denial !== undefined) throw denial;
       publish();
     } catch (error) {
       publish(error as Error);

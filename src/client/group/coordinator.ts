@@ -4,6 +4,7 @@ import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import { FindCoordinatorRequestSchema, Groups } from '../../gen/flotilla/v1/group_pb.ts';
 import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, fromWire, inTime, isInDoubt, isRetriable } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import { type FailedCall, isFinalRefusal, isHandshakeFailure, throwIfUntrusted } from '../cluster/refusals.ts';
 import { linkSignals, retryDelayMs, sleep, throwIfAborted } from '../wait.ts';
 
 /** One broker's time to answer, so that one that hangs leaves time for the others. */
@@ -30,23 +31,28 @@ export class Coordinator {
     if (this.#address !== undefined) return this.#address;
     const { metadata, channels } = this.#cluster;
     const request = create(FindCoordinatorRequestSchema, { groupId: this.group });
-    let failure: unknown;
+    const failures: FailedCall[] = [];
     for (const address of metadata.addresses()) {
       throwIfAborted(signal);
       try {
         const call = { timeoutMs: ATTEMPT_TIMEOUT_MS, signal };
         const { coordinator, error } = await channels.get(address).unary(Groups.method.findCoordinator, request, call);
         if (error) throw fromWire(error);
-        if (coordinator === undefined) continue;
+        if (coordinator === undefined) throw this.#unknown();
         this.#address = coordinator.address;
         return coordinator.address;
       } catch (error) {
         throwIfAborted(signal);
-        if (!(error instanceof FlotillaError && error.retriable)) throw error;
-        failure = error;
+        if (!mayPass(error)) throw error;
+        failures.push({ address, error });
       }
     }
-    throw failure ?? new FlotillaError('COORDINATOR_NOT_AVAILABLE', `nobody says who coordinates the group '${this.group}'`);
+    throwIfUntrusted(failures, channels);
+    throw failures.findLast(({ error }) => !isHandshakeFailure(error))?.error ?? this.#unknown();
+  }
+
+  #unknown(): FlotillaError {
+    return new FlotillaError('COORDINATOR_NOT_AVAILABLE', `nobody says who coordinates the group '${this.group}'`);
   }
 
   /** A call to the coordinator, for an answer that holds its error; tried again while that is retriable and time is left. `mayBeDone`: one before it may have been carried out. */
@@ -75,9 +81,10 @@ export class Coordinator {
           if (failure.code !== 'COORDINATOR_LOAD_IN_PROGRESS') this.moved(error);
         } catch (error) {
           throwIfAborted(signal);
-          if (!(error instanceof FlotillaError && error.retriable)) throw error;
+          if (!mayPass(error)) throw error;
           failure = error;
           this.moved(undefined);
+          if (isFinalRefusal(error, round)) throw error;
         }
         mayBeDone ||= isInDoubt(failure);
         const wait = retryDelayMs(round, environment);
@@ -91,4 +98,9 @@ export class Coordinator {
       release();
     }
   }
+}
+
+/** Another try, or another broker, may succeed. */
+function mayPass(error: unknown): error is FlotillaError {
+  return (error instanceof FlotillaError && error.retriable) || isHandshakeFailure(error);
 }

@@ -15,6 +15,7 @@ import {
 import type { RpcStream } from '../../rpc/types.ts';
 import { fromWire, isRetriable } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import { isFinalRefusal } from '../cluster/refusals.ts';
 import { LongWaits } from '../telemetry/long-waits.ts';
 import { Deferred, retryDelayMs, sleep, withDeadline } from '../wait.ts';
 import { type Assignor, compute } from './assignor.ts';
@@ -160,9 +161,9 @@ export class Membership {
         message: (message) => {
           if (stream !== undefined && this.#stream === stream) this.#receive(message);
         },
-        closed: () => {
+        closed: (error) => {
           ended = true;
-          if (stream !== undefined && this.#stream === stream) this.#broke();
+          if (stream !== undefined && this.#stream === stream) this.#broke(error);
         },
         // Messages are small and few; they queue.
         drained: () => {},
@@ -190,9 +191,13 @@ export class Membership {
     this.#send({ join });
   }
 
-  #broke(): void {
+  #broke(error?: Error): void {
     this.#stream = undefined;
     this.#left.resolve();
+    if (isFinalRefusal(error, this.#attempt)) {
+      this.#fail(error);
+      return;
+    }
     this.#waits.failed(this.#coordinator.group, new FlotillaError('NETWORK_EXCEPTION', 'the stream to its coordinator broke'));
     this.#coordinator.moved(undefined);
     void this.#connect();

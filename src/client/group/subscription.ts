@@ -96,7 +96,8 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
       hold: (revision, partitions) => this.#membership.hold(revision, partitions),
     });
     this.#deliveries = new Deliveries(cluster.environment, this.#fetcher, () => this.#ownership.partitions);
-    const { group, member } = settings;
+    const { group } = settings;
+    const member = { ...settings.member, clientId: settings.member.clientId || (cluster.clientId ?? '') };
     const isIdle = () => this.#membership.epoch > 0 && this.partitions.length === 0;
     this.#idleMember = new IdleMember(cluster, { group, ...member, isIdle, closing: this.#fetcher.closing });
     this.#membership = new Membership(cluster, coordinator, member, {
@@ -108,7 +109,9 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
       removed: () => this.#ownership.removed(),
       failed: (error) => this.#fetcher.fail(error),
     });
-    this.#commits = new Commits(cluster, coordinator, this.#membership, this.#ownership, settings.commitIntervalMs);
+    this.#commits = new Commits(cluster, coordinator, this.#membership, this.#ownership, settings.commitIntervalMs, (error) =>
+      this.#fetcher.fail(error),
+    );
     this.#release = signal ? onAbort(signal, () => this.#fetcher.fail(abortError(signal))) : () => {};
     if (signal?.aborted) this.#fetcher.fail(abortError(signal));
     else {

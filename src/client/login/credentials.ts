@@ -7,8 +7,8 @@ import type { SaslSettings } from '../options/sasl.ts';
 import type { ClientLogger } from '../telemetry/observer.ts';
 import { abortable, withDeadline } from '../wait.ts';
 
-/** The time that the application's function has. */
-export const PROVIDER_TIMEOUT_MS = 10_000;
+/** The time that the application's function has. It is less than `connect` waits, so that its error names the cause. */
+export const PROVIDER_TIMEOUT_MS = 8_000;
 /** The least time between two calls of the function, unless a broker refuses a result that nobody refused before. */
 const PROVIDER_PAUSE_MS = 1_000;
 /** Less than the share after which streams are renewed, so that a renewal finds a new token. */
@@ -37,6 +37,7 @@ export class Credentials {
   readonly #closing: AbortSignal;
   #held: Credential | undefined;
   #fetching: Promise<Credential> | undefined;
+  #failure: { readonly error: FlotillaError; readonly untilMs: number } | undefined;
 
   constructor(environment: Environment, sasl: SaslSettings, log: ClientLogger, closing: AbortSignal) {
     this.#environment = environment;
@@ -82,6 +83,7 @@ export class Credentials {
   }
 
   #fetch(provider: () => Promise<Secret>): Promise<Credential> {
+    if (this.#failure !== undefined && this.#environment.monotonicMs() < this.#failure.untilMs) return Promise.reject(this.#failure.error);
     this.#fetching ??= this.#ask(provider).finally(() => {
       this.#fetching = undefined;
     });
@@ -99,11 +101,9 @@ export class Credentials {
       // The error is not passed on as the cause: those of HTTP clients hold the request, with its secrets.
       const message = `the function that gives the ${this.#sasl.username === undefined ? 'token' : 'password'} failed: ${messageOf(error)}`;
       const nowMs = this.#environment.monotonicMs();
-      if (this.#held !== undefined && nowMs < this.#held.endsAtMs) {
-        this.#held.refreshAtMs = nowMs + PROVIDER_PAUSE_MS;
-        this.#log.warn(message);
-      }
-      throw new FlotillaError('SASL_AUTHENTICATION_FAILED', message);
+      if (this.#held !== undefined && nowMs < this.#held.endsAtMs) this.#log.warn(message);
+      this.#failure = { error: new FlotillaError('SASL_AUTHENTICATION_FAILED', message), untilMs: nowMs + PROVIDER_PAUSE_MS };
+      throw this.#failure.error;
     }
   }
 

@@ -12,7 +12,7 @@ import {
   type StreamOptions,
   type StreamReceiver,
 } from '../../rpc/types.ts';
-import { abortable } from '../wait.ts';
+import { abortable, withDeadline } from '../wait.ts';
 import type { Credential, Credentials } from './credentials.ts';
 import { Renewal } from './renewal.ts';
 import { WaitingStream } from './waiting-stream.ts';
@@ -24,6 +24,7 @@ const RENEW_TIMEOUT_MS = 5_000;
 
 export class LoginChannel implements RpcChannel {
   readonly address: string;
+  readonly #environment: Environment;
   readonly #channel: RpcChannel;
   readonly #credentials: Credentials;
   readonly #renewal: Renewal;
@@ -32,6 +33,7 @@ export class LoginChannel implements RpcChannel {
 
   constructor(environment: Environment, channel: RpcChannel, credentials: Credentials) {
     this.address = channel.address;
+    this.#environment = environment;
     this.#channel = channel;
     this.#credentials = credentials;
     this.#loginId = { [LOGIN_ID_HEADER]: Array.from({ length: 4 }, () => environment.uint32().toString(16).padStart(8, '0')).join('') };
@@ -44,7 +46,7 @@ export class LoginChannel implements RpcChannel {
   unary<M extends DescMethod>(method: M, request: Input<M>, options: CallOptions): Promise<Output<M>> {
     const credential = this.#credentials.current();
     if (!(credential instanceof Promise)) return this.#call(credential, method, request, options);
-    return abortable(credential, options.signal).then((fetched) => this.#call(fetched, method, request, options));
+    return this.#inTime(credential, options).then((fetched) => this.#call(fetched, method, request, options));
   }
 
   stream<M extends DescMethod>(method: M, receiver: StreamReceiver<Output<M>>, options: StreamOptions): RpcStream<Input<M>> {
@@ -59,6 +61,11 @@ export class LoginChannel implements RpcChannel {
     this.#channel.close();
   }
 
+  #inTime<T>(credential: Promise<T>, { timeoutMs, signal }: CallOptions): Promise<T> {
+    const late = () => new FlotillaError('REQUEST_TIMED_OUT', 'the function that gives the password or token has no result yet');
+    return withDeadline(this.#environment, timeoutMs, abortable(credential, signal), late);
+  }
+
   async #call<M extends DescMethod>(first: Credential, method: M, request: Input<M>, options: CallOptions): Promise<Output<M>> {
     for (let credential = first; ; ) {
       try {
@@ -66,7 +73,7 @@ export class LoginChannel implements RpcChannel {
         credential.verdict = 'accepted';
         return answer;
       } catch (error) {
-        const next = isLoginRefused(error) ? await abortable(this.#credentials.replace(credential), options.signal) : undefined;
+        const next = isLoginRefused(error) ? await this.#inTime(this.#credentials.replace(credential), options) : undefined;
         if (next === undefined || credential !== first) throw error;
         credential = next;
       }

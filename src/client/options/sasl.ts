@@ -5,7 +5,7 @@ import { saslMechanisms } from '../../security/credential.ts';
 import type { Observer } from '../telemetry/observer.ts';
 import { callback, flag, type Read, type Reads, readOptions, refused, refusedSecret } from './values.ts';
 
-/** A secret, or a function that fetches it. The function has 10 seconds. The client calls it again once after a broker has refused its result. */
+/** A secret, or a function that fetches it. The function has 8 seconds. The client calls it again once after a broker has refused its result. */
 export type SecretSource = string | (() => string | Promise<string>);
 
 interface AnyLogin {
@@ -68,6 +68,13 @@ export function readSasl(observer: Pick<Observer, 'warnOnce'>, value: unknown, n
   return { username, secret, allowPlaintext };
 }
 
+export const userName: Read<string> = (value, name) => {
+  if (typeof value !== 'string' || value === '') throw refused(name, "a user's name", value);
+  if (!value.includes(':')) return value;
+  const advice = value.startsWith('User:') ? "leave out 'User:'" : 'a login over gRPC ends the name at the first one';
+  throw new FlotillaError('INVALID_REQUEST', `${name} can't have a colon: ${advice}`);
+};
+
 export const passwordText: Read<Secret> = (value, name) => {
   if (typeof value === 'string' && value !== '') return new Secret(value);
   throw refusedSecret(name, 'a password as text', value);
@@ -91,12 +98,7 @@ const reads: Reads<Given> = {
     if (known !== undefined) return known;
     throw refused(name, `one of ${saslMechanisms.join(', ')}`, value, 'UNSUPPORTED_SASL_MECHANISM');
   },
-  username: (value, name) => {
-    if (typeof value !== 'string' || value === '') throw refused(name, "a user's name", value);
-    if (!value.includes(':')) return value;
-    const advice = value.startsWith('User:') ? "leave out 'User:'" : 'a login over gRPC ends the name at the first one';
-    throw new FlotillaError('INVALID_REQUEST', `${name} can't have a colon: ${advice}`);
-  },
+  username: userName,
   password: source(passwordText),
   token: source(tokenText),
   oauthBearerProvider: (value, name) => {

@@ -77,6 +77,11 @@ export const text: Read<string> = (value, name) => {
   throw refused(name, 'text', value);
 };
 
+export const filledText: Read<string> = (value, name) => {
+  if (typeof value === 'string' && value !== '') return value;
+  throw refused(name, 'text that is not empty', value);
+};
+
 export const A_TOPIC = "a topic's name (letters, digits, '.', '_' and '-')";
 
 /** Of any topic: whether there could be one of this name, others say. */
@@ -114,6 +119,21 @@ export function oneOf<const Word extends string>(...words: readonly Word[]): Rea
     const found = typeof value === 'string' ? words.find((word) => word === value.trim().toLowerCase()) : undefined;
     if (found !== undefined) return found;
     throw refused(name, words.map((word) => `'${word}'`).join(' or '), value);
+  };
+}
+
+/** The word that the text spells in any case, with `-`, `_`, `.` or nothing between its parts: `DESCRIBE_CONFIGS` is `describe-configs`. */
+export function wordSpelled<const Word extends string>(words: readonly Word[], text: string): Word | undefined {
+  const plain = (each: string) => each.toLowerCase().replace(/[\s._-]/g, '');
+  return words.find((word) => plain(word) === plain(text));
+}
+
+/** One of these words, by {@link wordSpelled}. */
+export function spelledAnyhow<const Word extends string>(words: readonly Word[]): Read<Word> {
+  return (value, name) => {
+    const found = typeof value === 'string' ? wordSpelled(words, value) : undefined;
+    if (found !== undefined) return found;
+    throw refused(name, `one of ${words.join(', ')}`, value);
   };
 }
 

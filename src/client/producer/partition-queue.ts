@@ -17,6 +17,7 @@ import { fromWire, isRetriable } from '../cluster/calls.ts';
 import { failureOf, neverConnected } from '../cluster/connection-failure.ts';
 import { type MetadataCache, noSuchPartition, type TopicState } from '../cluster/metadata-cache.ts';
 import { type Reach, UnreachableBrokerError } from '../cluster/reach.ts';
+import { isDenied, isFinalRefusal, isRefusal } from '../cluster/refusals.ts';
 import { retryDelayMs } from '../wait.ts';
 import { halves, ProducerBatch, type Waiting } from './batch.ts';
 import type { ProduceStream, StreamedQueue } from './produce-stream.ts';
@@ -196,14 +197,15 @@ export class PartitionQueue implements StreamedQueue {
       this.#rewinding = true;
       if (error.leader && this.#owner.metadata.applyHint(this.topic, this.partition, error.leader)) this.#rewindAtOnce = true;
     } else if (failure?.code === 'MESSAGE_TOO_LARGE' && batch.count > 1 && !batch.settled) this.#split(batch);
-    else if (failure) this.#giveUp(batch, failure);
+    else if (failure) this.#giveUp(batch, isDenied(failure) ? withDoubt(batch, failure) : failure);
     this.#afterAnswer();
   }
 
   streamBroke(stream: ProduceStream, error: Error | undefined): void {
     if (this.#stream !== stream) return;
     this.#stream = undefined;
-    const unsent = neverConnected(error);
+    // A stream that never worked was refused when it was opened.
+    const unsent = neverConnected(error) || (isDenied(error) && !this.#worked);
     const why = unsent ? `${stream.address} can't be reached (${failureOf(error).reason})` : error?.message;
     for (const batch of this.#batches) {
       if (!batch.inFlight) continue;
@@ -213,6 +215,10 @@ export class PartitionQueue implements StreamedQueue {
     }
     this.#inFlight = 0;
     this.#attempt = Math.max(1, this.#attempt);
+    if (isFinalRefusal(error, this.#attempt)) {
+      this.#refuse(error);
+      return;
+    }
     this.#rewinding = this.#batches.length > 0 || this.#open !== undefined;
     this.#afterAnswer();
   }
@@ -357,6 +363,16 @@ export class PartitionQueue implements StreamedQueue {
     this.#settle(batch, error);
   }
 
+  /** This client is not let in. Everything fails, and nothing is tried until the next record comes, which begins with a new route. */
+  #refuse(error: FlotillaError): void {
+    this.#stream?.detach(this);
+    this.#stream = undefined;
+    this.#rewinding = false;
+    for (const batch of this.#batches.filter(({ settled }) => settled)) this.#giveUp(batch, error);
+    // Room that a failed batch frees may let waiting records in, and those start their own try.
+    for (const batch of this.unsettled()) this.#giveUp(batch, withDoubt(batch, error));
+  }
+
   /** The broker refused the batch for its sequence. */
   #sequenceBroke(batch: ProducerBatch, error: FlotillaError): void {
     this.#rewinding = true;
@@ -411,9 +427,11 @@ export class PartitionQueue implements StreamedQueue {
         this.#nextSequence = 0;
         this.#wake();
       },
-      () => {
+      (error: unknown) => {
         this.#allocating = false;
-        if (!this.#closed) this.#retryLater();
+        if (this.#closed) return;
+        if (isRefusal(error)) this.#refuse(error);
+        else this.#retryLater();
       },
     );
   }
@@ -520,10 +538,19 @@ export class PartitionQueue implements StreamedQueue {
 
   #routeFailed(error: unknown): void {
     if (this.#closed) return;
+    if (isRefusal(error) && this.#inFlight === 0) {
+      this.#refuse(error);
+      return;
+    }
     if (error instanceof FlotillaError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION') {
       for (const batch of this.unsettled()) this.#giveUp(batch, error);
     }
     this.#attempt++;
     this.#retryLater();
   }
+}
+
+function withDoubt({ maybeAppended }: ProducerBatch, error: FlotillaError): FlotillaError {
+  if (!maybeAppended) return error;
+  return new FlotillaError(error.code, `${error.message.replace(/\.$/, '')}; the record may have been appended before`, { cause: error });
 }

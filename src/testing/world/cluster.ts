@@ -310,7 +310,8 @@ export class SimCluster {
   client(name: string) {
     const environment = new VirtualEnvironment(this.time, this.random.fork());
     environment.name = name;
-    return { environment, connect: this.network.connectFrom(name, environment), confidential: true };
+    const connect = this.network.connectFrom(name, environment);
+    return { environment, connect, confidential: true, cryptography: seededCryptography(environment) };
   }
 
   #watched(from: SimMachine, transport: ServedTransport): ServedTransport {

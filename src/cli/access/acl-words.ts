@@ -1,0 +1,90 @@
+/** ACLs as the command line writes them: `alice read,write topic:orders`. */
+import { printable, quoted, unquoted } from '../../base/shown.ts';
+import { principalOf } from '../../client/admin/acl-input.ts';
+import { wordSpelled } from '../../client/options/values.ts';
+import { type Acl, type AclOperation, aclOperations, CLUSTER_NAME, type ResourceType, resourceTypes } from '../../security/acl.ts';
+import { UsageError } from '../failures.ts';
+
+export type Resource = Pick<Acl, 'resourceType' | 'resourceName' | 'patternType'>;
+
+export interface AclWords {
+  readonly user: string;
+  readonly operations: string;
+  readonly resources: readonly string[];
+  readonly deny?: boolean;
+  readonly host?: string;
+}
+
+type ByType = Partial<Record<ResourceType, readonly AclOperation[]>>;
+
+/** As `--producer` and `--consumer` of kafka-acls. */
+const shorthands: Readonly<Record<'producer' | 'consumer', ByType>> = {
+  producer: { topic: ['write', 'describe', 'create'], 'transactional-id': ['write', 'describe'], cluster: ['idempotent-write'] },
+  consumer: { topic: ['read', 'describe'], group: ['read'] },
+};
+
+/** The operations that a broker ever asks about, besides `all`. */
+const meaningful: Required<ByType> = {
+  topic: ['read', 'write', 'create', 'delete', 'alter', 'describe', 'describe-configs', 'alter-configs'],
+  group: ['read', 'delete', 'describe', 'describe-configs', 'alter-configs'],
+  cluster: ['create', 'delete', 'alter', 'describe', 'cluster-action', 'describe-configs', 'alter-configs', 'idempotent-write'],
+  'transactional-id': ['write', 'describe'],
+  'delegation-token': ['describe'],
+  user: ['create-tokens', 'describe-tokens'],
+};
+
+/** One ACL for each operation on each resource. @throws UsageError */
+export function aclsOf({ user, operations, resources, deny, host = '*' }: AclWords): Acl[] {
+  const who = { principal: principalOf(user), permission: deny ? 'deny' : 'allow' } as const;
+  const acls = resources.map(resourceOf).flatMap((resource) => {
+    const all = operations.split(',').flatMap((word) => {
+      const shorthand = wordSpelled(['producer', 'consumer'], word);
+      return shorthand === undefined ? operationOf(word) : (shorthands[shorthand][resource.resourceType] ?? []);
+    });
+    if (all.length === 0) throw new UsageError(`A ${operations} needs no right on ${resourceText(resource)}. Leave it out.`);
+    return all.map((operation) => ({ ...who, operation, ...resource, host }));
+  });
+  return [...new Map(acls.map((acl) => [JSON.stringify(acl), acl])).values()];
+}
+
+/** A rule that no request ever meets protects and allows nothing. @throws UsageError */
+export function assertMeaningful({ operation, resourceType }: Pick<Acl, 'operation' | 'resourceType'>): void {
+  if (operation === 'all' || meaningful[resourceType].includes(operation)) return;
+  throw new UsageError(`A ${resourceType} has no operation ${operation}. It has ${meaningful[resourceType].join(', ')} and all.`);
+}
+
+/** @throws UsageError */
+export function operationOf(word: string): AclOperation {
+  const operation = wordSpelled(aclOperations, word);
+  if (operation !== undefined) return operation;
+  throw new UsageError(`${quoted(word)} is no operation. The order is USER OPERATION RESOURCE; there are ${aclOperations.join(', ')}.`);
+}
+
+/** @throws UsageError */
+export function resourceOf(text: string): Resource {
+  // Windows' cmd leaves single quotes in an argument.
+  const [, type = '', written = ''] = /^([^:/]*)[:/]?(.*)$/s.exec(unquoted(text)) ?? [];
+  const resourceType = wordSpelled(resourceTypes, type);
+  const name = unquoted(written) || (resourceType === 'cluster' ? CLUSTER_NAME : '');
+  if (resourceType === undefined || name === '') {
+    throw new UsageError(`${quoted(text)} is no resource. Give topic:NAME, topic:'PREFIX*', group:NAME or cluster.`);
+  }
+  if (name.slice(0, -1).includes('*')) throw new UsageError(`${quoted(text)} has a * that is not at its end. ACLs know only prefixes.`);
+  if (resourceType === 'topic' && name.includes(','))
+    throw new UsageError(`${quoted(text)} names several topics. Write topic: before each.`);
+  const isPrefix = name !== '*' && name.endsWith('*');
+  const plain = isPrefix ? name.slice(0, -1) : name;
+  const resourceName = resourceType === 'user' && plain !== '*' ? principalOf(plain) : plain;
+  return { resourceType, resourceName, patternType: isPrefix ? 'prefixed' : 'literal' };
+}
+
+export function resourceText({ resourceType, resourceName, patternType }: Resource): string {
+  if (resourceType === 'cluster' && resourceName === CLUSTER_NAME && patternType === 'literal') return 'cluster';
+  return `${resourceType}:${printable(resourceName)}${patternType === 'prefixed' ? '*' : ''}`;
+}
+
+/** `allow User:alice read topic:orders`, and the host where it is not all. */
+export function aclText(acl: Acl): string {
+  const from = acl.host === '*' ? '' : ` from ${printable(acl.host)}`;
+  return `${acl.permission} ${printable(acl.principal)} ${acl.operation} ${resourceText(acl)}${from}`;
+}

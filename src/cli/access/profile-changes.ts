@@ -1,0 +1,56 @@
+/** Writes the file of profiles, and the files that hold their secrets. The rest of the file keeps its comments. */
+import { existsSync } from 'node:fs';
+import { mkdir, realpath, rename, rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { Document } from 'yaml';
+import type { Secret } from '../../base/secret.ts';
+import { yamlDocument } from '../files/yaml.ts';
+import { fileText, type Streams } from '../io.ts';
+import { profilesFile } from './profiles.ts';
+import type { Profile } from './settings.ts';
+
+type Env = Streams['env'];
+const kinds = ['password', 'token'] as const;
+
+/** Letters that are safe in the name of a file, and that `--profile` does not take for a path. */
+export function isProfileName(name: string): boolean {
+  return /^[\p{L}\p{N}][\p{L}\p{N}_.-]{0,63}$/u.test(name) && !/\.ya?ml$/i.test(name) && name !== 'bootstrap';
+}
+
+function secretFile(name: string, kind: (typeof kinds)[number], env: Env): string {
+  return join(dirname(profilesFile(env)), 'secrets', `${name}.${kind}`);
+}
+
+/** Returns the path of the file. */
+export async function keepSecret(name: string, kind: (typeof kinds)[number], secret: Secret, env: Env): Promise<string> {
+  const file = secretFile(name, kind, env);
+  await replaceFile(file, `${secret.reveal()}\n`);
+  return file;
+}
+
+/** Sets a profile, or removes it. A secret that was kept for it goes once no profile names its file. */
+export async function writeProfile(name: string, profile: Profile | undefined, env: Env): Promise<void> {
+  const file = profilesFile(env);
+  const isThere = existsSync(file);
+  const document: Document = await yamlDocument(isThere ? await fileText(file) : '');
+  if (profile === undefined) document.delete(name);
+  else document.set(name, document.createNode(profile));
+  // An emptied map is written as {}, and would put all later profiles on one line.
+  if (document.contents !== null) Object.assign(document.contents, { flow: false });
+  const text = document.toString({ lineWidth: 0 });
+  await replaceFile(isThere ? await realpath(file) : file, text);
+  if (!isProfileName(name)) return;
+  for (const kind of kinds) if (!text.includes(`${name}.${kind}`)) await rm(secretFile(name, kind, env), { force: true });
+}
+
+/** Nobody ever sees half of the file, or can read it but its owner. */
+async function replaceFile(file: string, text: string): Promise<void> {
+  await mkdir(dirname(file), { recursive: true, mode: 0o700 });
+  const draft = `${file}.${process.pid}.new`;
+  try {
+    await writeFile(draft, text, { mode: 0o600, flag: 'wx', flush: true });
+    await rename(draft, file);
+  } finally {
+    await rm(draft, { force: true });
+  }
+}

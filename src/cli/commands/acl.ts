@@ -1,0 +1,92 @@
+/** `flotilla acl` */
+import { printable } from '../../base/shown.ts';
+import { principalOf } from '../../client/admin/acl-input.ts';
+import type { AccessDecision, Acl, AclFilter, Admin } from '../../client/index.ts';
+import { ANONYMOUS } from '../../security/principal.ts';
+import { type AclWords, aclsOf, aclText, assertMeaningful, operationOf, resourceOf, resourceText } from '../access/acl-words.ts';
+import { Exit, Failure, UsageError } from '../failures.ts';
+import { count } from '../output/format.ts';
+import { table } from '../output/table.ts';
+import type { Session } from '../session.ts';
+
+const NO_AUTHORIZER = 'The brokers have no authorizer (authorizer.class.name), so everybody may do everything';
+
+export async function listAcls(session: Session, resource: string | undefined, { forUser }: { readonly forUser?: string }): Promise<void> {
+  const filter = resource === undefined ? {} : filterOf(resource);
+  const principals = forUser === undefined ? undefined : [principalOf(forUser), principalOf('*')];
+  await using client = await session.connect();
+  const acls = (await client.admin.acls.list(filter, session.call)).filter(({ principal }) => principals?.includes(principal) ?? true);
+  if (session.json) return void (await session.out.json(acls));
+  if (acls.length > 0) await session.out.line(aclTable(session, acls));
+  else session.note(resource === undefined && forUser === undefined ? 'There are no ACLs.' : 'There are no such ACLs.');
+  await noteIfUnused(session, client.admin);
+}
+
+/** `topic:*` lists the rules of all topics, a prefix the rules with that prefix, and a name every rule that applies to it. */
+function filterOf(text: string): AclFilter {
+  const resource = resourceOf(text);
+  if (resource.resourceName === '*') return { resourceType: resource.resourceType };
+  return resource.patternType === 'prefixed' ? resource : { ...resource, patternType: 'match' };
+}
+
+export async function addAcls(session: Session, words: AclWords): Promise<void> {
+  const acls = aclsOf(words);
+  for (const acl of acls) assertMeaningful(acl);
+  await using client = await session.connect();
+  await client.admin.acls.create(acls, session.call);
+  if (session.json) return void (await session.out.json({ added: acls }));
+  await session.out.line(`Added ${count(acls.length, 'rule')}:\n${aclTable(session, acls)}`);
+  if (/consumer/i.test(words.operations) && !words.deny && !acls.some(({ resourceType }) => resourceType === 'group')) {
+    session.note('A consumer in a group also needs that group: add group:NAME.');
+  }
+  await noteIfUnused(session, client.admin);
+}
+
+export async function removeAcls(session: Session, words: AclWords): Promise<void> {
+  const acls = aclsOf(words);
+  await using client = await session.connect();
+  const removed = await client.admin.acls.delete(acls, session.call);
+  if (removed.length === 0) {
+    throw new Failure('There is no such rule. The operation, --deny and --host must be as `flotilla acl list` shows them.');
+  }
+  if (session.json) return void (await session.out.json({ removed }));
+  await session.out.line(`Removed ${count(removed.length, 'rule')}:\n${aclTable(session, removed)}`);
+  if (removed.length < acls.length) session.note(`Not there: ${count(acls.length - removed.length, 'rule')}.`);
+}
+
+export interface Question {
+  readonly user: string;
+  readonly operation: string;
+  readonly resource: string;
+  readonly host?: string;
+}
+
+export async function checkAccess(session: Session, question: Question): Promise<void> {
+  const operation = operationOf(question.operation);
+  const { patternType, ...resource } = resourceOf(question.resource);
+  if (patternType === 'prefixed') throw new UsageError('A check is about one resource. Give its whole name, without a *.');
+  assertMeaningful({ operation, ...resource });
+  await using client = await session.connect();
+  const decision = await client.admin.acls.check({ principal: question.user, operation, ...resource, host: question.host }, session.call);
+  if (!decision.allowed) session.exitCode = Exit.failed;
+  await (session.json ? session.out.json(decision) : session.out.line(`${decision.allowed ? 'yes' : 'no'}: ${reasonOf(decision)}`));
+}
+
+function reasonOf({ reason, acl }: AccessDecision): string {
+  if (acl !== undefined) return `the rule "${aclText(acl)}" decides`;
+  if (reason === 'no-authorizer') return NO_AUTHORIZER.replace('The', 'the');
+  if (reason === 'super-user') return 'the user is in super.users';
+  return reason === 'no-acl' ? 'the resource has no rule, and allow.everyone.if.no.acl.found is on' : 'no rule allows it';
+}
+
+function aclTable({ colour }: Session, acls: readonly Acl[]): string {
+  const rows = acls.map((acl) => [printable(acl.principal), acl.permission, acl.operation, resourceText(acl), printable(acl.host)]);
+  return table(['USER', 'PERMISSION', 'OPERATION', 'RESOURCE', 'HOST'], rows, colour);
+}
+
+/** The command has done its work by now, so a failure of this question is none of its own. */
+async function noteIfUnused(session: Session, admin: Admin): Promise<void> {
+  const question = { principal: ANONYMOUS, operation: 'describe', resourceType: 'cluster' } as const;
+  const decision = await admin.acls.check(question, session.call).catch(() => undefined);
+  if (decision?.reason === 'no-authorizer') session.note(`${NO_AUTHORIZER}. The rules count once they have one.`);
+}

@@ -1,0 +1,63 @@
+/** `flotilla user` */
+import { randomBytes } from 'node:crypto';
+import { Secret } from '../../base/secret.ts';
+import { printable, quoted } from '../../base/shown.ts';
+import { readNewPassword, readPassword } from '../access/secrets.ts';
+import { Failure, UsageError } from '../failures.ts';
+import { table } from '../output/table.ts';
+import type { Session } from '../session.ts';
+
+const RANDOM_PASSWORD_BYTES = 18;
+
+export async function listUsers(session: Session): Promise<void> {
+  await using client = await session.connect();
+  const users = await client.admin.users.list(session.call);
+  if (session.json) return void (await session.out.json(users));
+  if (users.length === 0) return session.note('There are no users. `flotilla user add NAME` adds one.');
+  const rows = users.map(({ name, mechanisms }) => [printable(name), mechanisms.map(({ mechanism }) => mechanism).join(', ')]);
+  await session.out.line(table(['USER', 'MECHANISMS'], rows, session.colour));
+}
+
+export interface AddUserOptions {
+  readonly passwordStdin?: boolean;
+  readonly newPasswordFile?: string;
+  readonly replace?: boolean;
+}
+
+export async function addUser(session: Session, user: string, { passwordStdin, newPasswordFile, replace }: AddUserOptions): Promise<void> {
+  if (passwordStdin && newPasswordFile !== undefined) throw new UsageError('Give --password-stdin or --new-password-file, not both.');
+  const name = nameOf(user);
+  await using client = await session.connect();
+  const replaced = (await client.admin.users.list(session.call)).some((each) => each.name === name);
+  if (replaced && !replace) throw new Failure(`The user ${quoted(name)} exists. Add --replace to give it a new password.`);
+  let given = newPasswordFile === undefined ? undefined : await readPassword(session.streams, newPasswordFile);
+  if (passwordStdin) given = await readNewPassword(session.streams, name, session.signal);
+  // Hex digits need no quotes in a shell, a URL or a JAAS line.
+  const password = given ?? new Secret(randomBytes(RANDOM_PASSWORD_BYTES).toString('hex'));
+  await client.admin.users.set(name, password.reveal(), session.call);
+  if (session.json) return void (await session.out.json({ name, replaced, ...(given === undefined && { password: password.reveal() }) }));
+  const done = replaced ? `Replaced the password of ${printable(name)}.` : `Added the user ${printable(name)}.`;
+  if (given !== undefined) return void (await session.out.line(done));
+  // Only the password goes to stdout, so that `> FILE` makes a password file.
+  session.note(`${done} The password is shown only this once:`);
+  await session.out.line(password.reveal());
+}
+
+export async function removeUser(session: Session, user: string): Promise<void> {
+  const name = nameOf(user);
+  await using client = await session.connect();
+  await client.admin.users.remove(name, session.call);
+  await (session.json
+    ? session.out.json({ removed: name })
+    : session.out.line(`Removed the user ${printable(name)}. Its ACLs and quotas stay.`));
+}
+
+export async function whoAmI(session: Session): Promise<void> {
+  await using client = await session.connect();
+  const me = await client.admin.whoAmI(session.call);
+  await (session.json ? session.out.json(me) : session.out.line(printable(me.principal)));
+}
+
+function nameOf(user: string): string {
+  return user.replace(/^user:/i, '');
+}

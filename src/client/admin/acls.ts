@@ -1,0 +1,100 @@
+import { create, type MessageInitShape } from '@bufbuild/protobuf';
+import {
+  type AclSchema,
+  CheckAccessRequestSchema,
+  CreateAclsRequestSchema,
+  DeleteAclsRequestSchema,
+  ListAclsRequestSchema,
+  Security,
+  type Acl as WireAcl,
+} from '../../gen/flotilla/v1/security_pb.ts';
+import type { AccessDecision, Acl, AclFilter } from '../../security/acl.ts';
+import { type CallOptions, callAny, callReads } from '../cluster/calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { listOf, type Read } from '../options/values.ts';
+import { type AccessCheck, type AclSpec, readAcl, readCheck, readDeletion, readFilter } from './acl-input.ts';
+import { Changes } from './changes.ts';
+import { readCall } from './input.ts';
+import { changeEverywhere } from './security-changes.ts';
+
+/**
+ * Access control lists, as Kafka has them. Kafka's spellings, such as `DESCRIBE_CONFIGS`, are accepted at run time, and a field that is not known is
+ * refused. Each call takes `signal` and `timeoutMs`, and throws CLUSTER_AUTHORIZATION_FAILED without the right.
+ */
+export class AclAdmin {
+  readonly #cluster: Cluster;
+  readonly #changes: Changes;
+
+  /** @internal use `client.admin.acls` */
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+    this.#changes = new Changes(cluster);
+  }
+
+  /** The ACLs that the filter selects. Default: all. */
+  async list(filter?: AclFilter, options?: CallOptions): Promise<Acl[]> {
+    const request = create(ListAclsRequestSchema, { filter: filterToWire(readFilter(filter, 'filter')) });
+    const call = this.#read('acls.list', options);
+    const { acls } = await callAny(this.#cluster, Security.method.listAcls, () => request, errorOf, call);
+    return acls.map(aclOf);
+  }
+
+  /**
+   * Adds ACLs, all or none. One that is there already is no error.
+   *
+   * ```ts
+   * await admin.acls.create({ principal: 'alice', operation: 'write', resourceType: 'topic', resourceName: 'orders' });
+   * ```
+   * @throws INVALID_REQUEST
+   */
+  async create(specs: AclSpec | readonly AclSpec[], options?: CallOptions): Promise<void> {
+    const acls = oneOrMore(readAcl, specs, 'acl');
+    const call = this.#read('acls.create', options);
+    if (acls.length === 0) return;
+    const request = (timeoutMs: number) => create(CreateAclsRequestSchema, { acls, timeoutMs });
+    await this.#changes.make('ACLs', call, (left) => changeEverywhere(this.#cluster, Security.method.createAcls, request, errorOf, left));
+  }
+
+  /**
+   * Deletes the ACLs that any of the filters selects, and resolves with them. If an answer was lost and the call was made again, the list lacks what
+   * the first try deleted. @throws INVALID_REQUEST for an empty filter, or a field without a value
+   */
+  async delete(selected: AclFilter | readonly AclFilter[], options?: CallOptions): Promise<Acl[]> {
+    const filters = oneOrMore(readDeletion, selected, 'filter').map(filterToWire);
+    const call = this.#read('acls.delete', options);
+    if (filters.length === 0) return [];
+    const request = (timeoutMs: number) => create(DeleteAclsRequestSchema, { filters, timeoutMs });
+    const change = (left: CallOptions | undefined) => changeEverywhere(this.#cluster, Security.method.deleteAcls, request, errorOf, left);
+    return (await this.#changes.make('ACLs', call, change)).deleted.map(aclOf);
+  }
+
+  /** What a broker would decide, and why. */
+  async check(question: AccessCheck, options?: CallOptions): Promise<AccessDecision> {
+    const { host = '', resourceName = '', ...asked } = readCheck(question, 'question');
+    const request = create(CheckAccessRequestSchema, { ...asked, host, resourceName });
+    const call = this.#read('acls.check', options);
+    const { allowed, reason, acl } = await callAny(this.#cluster, Security.method.checkAccess, () => request, errorOf, call);
+    return { allowed, reason: reason as AccessDecision['reason'], ...(acl && { acl: aclOf(acl) }) };
+  }
+
+  #read(call: string, options: unknown): CallOptions {
+    return readCall(this.#cluster.observer, call, options, callReads);
+  }
+}
+
+function errorOf<Answer extends { readonly error?: unknown }>({ error }: Answer): Answer['error'] {
+  return error;
+}
+
+function oneOrMore<T>(read: Read<T>, given: unknown, name: string): T[] {
+  return Array.isArray(given) ? [...listOf(read, `${name}s`)(given, `${name}s`)] : [read(given, name)];
+}
+
+/** Reading has left out the fields without a value. */
+function filterToWire(filter: AclFilter): MessageInitShape<typeof AclSchema> {
+  return filter as Partial<Acl>;
+}
+
+function aclOf({ principal, permission, operation, resourceType, resourceName, patternType, host }: WireAcl): Acl {
+  return { principal, permission, operation, resourceType, resourceName, patternType, host } as Acl;
+}

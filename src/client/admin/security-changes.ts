@@ -1,0 +1,31 @@
+/** Changes of users, ACLs and quotas. */
+import { create, type DescMethod, type MessageShape } from '@bufbuild/protobuf';
+import { Admin, MetadataRequestSchema } from '../../gen/flotilla/v1/admin_pb.ts';
+import { METADATA_INDEX_HEADER } from '../../rpc/types.ts';
+import { type CallOptions, callAny, clock } from '../cluster/calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { NO_TOPIC } from '../cluster/metadata-cache.ts';
+
+/** A broker that takes longer is down or cut off, and must not hold the change up. */
+const SPREAD_MS = 1_000;
+
+/**
+ * As {@link callAny}, and then waits until every broker that answers knows of the change. A login, or a stream, can't ask a broker to catch up
+ * first, and a refusal by one that lags behind would be final.
+ */
+export async function changeEverywhere<M extends DescMethod>(
+  cluster: Cluster,
+  method: M,
+  request: Parameters<typeof callAny<M>>[2],
+  errorOf: Parameters<typeof callAny<M>>[3],
+  options: CallOptions | undefined,
+): Promise<MessageShape<M['output']>> {
+  const { channels, metadata } = cluster;
+  const left = clock(cluster, options);
+  const answer = await callAny(cluster, method, request, errorOf, options);
+  const { signal, timeoutMs = SPREAD_MS } = left();
+  const call = { signal, timeoutMs: Math.min(timeoutMs, SPREAD_MS), headers: { [METADATA_INDEX_HEADER]: String(metadata.changedAt) } };
+  const question = create(MetadataRequestSchema, { topics: [NO_TOPIC] });
+  await Promise.allSettled(metadata.addresses().map(async (address) => channels.get(address).unary(Admin.method.metadata, question, call)));
+  return answer;
+}
