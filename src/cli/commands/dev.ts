@@ -1,10 +1,11 @@
 /** `flotilla dev`: a cluster of broker processes on this machine. */
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { messageOf } from '../../base/errors.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { DevCluster, type DevClusterOptions } from '../dev/cluster.ts';
-import type { DevLogin } from '../dev/security.ts';
+import { type DevLogin, PASSWORD_FILE } from '../dev/security.ts';
 import { UsageError } from '../failures.ts';
+import { fileText } from '../io.ts';
 import { shellWord } from '../output/shell.ts';
 import type { Session } from '../session.ts';
 
@@ -29,6 +30,7 @@ export async function dev(session: Session, options: DevOptions): Promise<void> 
   if (login === undefined) session.note(`health and metrics: ${http}/readyz ${http}/metrics`);
   else if (!session.json) session.note(linesToPaste(cluster, login));
   obey(session, cluster);
+  if (login !== undefined && options.data !== undefined) await checkKeptLogin(session, cluster.bootstrap, login);
   await aborted(session.signal);
   session.note('ending all brokers');
 }
@@ -40,6 +42,22 @@ function linesToPaste({ bootstrap, brokers }: DevCluster, { ca, user, password }
   flotilla cluster health
   curl --cacert "$FLOTILLA_CA" --user "$FLOTILLA_USER:$FLOTILLA_PASSWORD" https://${brokers[0]?.address}/metrics
 Files for the SDK, Kafka's tools and kcat are in ${dirname(ca)}.`;
+}
+
+/** A kept directory may have another password than the one that was printed. */
+async function checkKeptLogin(session: Session, bootstrap: string, { ca, user, password }: DevLogin): Promise<void> {
+  const { connectCluster } = await import('../connect.ts');
+  try {
+    const client = await connectCluster(bootstrap, session.signal, { tls: { ca: await fileText(ca) }, sasl: { username: user, password } });
+    await client.close();
+  } catch (error) {
+    // Anything else comes from --set, from a broker that was killed, or from Ctrl-C.
+    if (!(error instanceof FlotillaError) || error.code !== 'SASL_AUTHENTICATION_FAILED') return;
+    const file = shellWord(join(dirname(ca), PASSWORD_FILE));
+    session.note(
+      `This password does not log in: it was changed, or the cluster had users before. Write the right one into ${file}, or start without --secure and run: flotilla user add ${user} --replace --new-password-file ${file}`,
+    );
+  }
 }
 
 /** Lines on stdin, from a script: `kill 2`, `stop 2`, `start 2`. A terminal's stdin is left alone, so that `flotilla dev &` runs on. */

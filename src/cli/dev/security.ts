@@ -23,7 +23,8 @@ export interface DevSecurity {
 
 const ADMIN = 'admin';
 const DAYS = 365;
-const PASSWORD_FILE = 'password';
+/** Beside the authority's certificate. */
+export const PASSWORD_FILE = 'password';
 
 /** Keeps the authority, the secrets and the password of an earlier start. All else is written anew, since ports change and certificates expire. */
 export async function prepareSecurity(data: string, ports: readonly number[]): Promise<DevSecurity> {
