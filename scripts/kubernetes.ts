@@ -25,6 +25,7 @@ export interface Rendition {
 export const renditions: readonly Rendition[] = [
   { file: 'deploy/kubernetes/flotilla.yaml' },
   { file: 'test/kubernetes/everything.yaml', values: 'test/kubernetes/everything.values.yaml' },
+  { file: 'test/kubernetes/secure.yaml', values: 'test/kubernetes/secure.values.yaml' },
 ];
 
 /** The first line of a rendition: it changes with every file that goes into it. */

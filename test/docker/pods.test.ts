@@ -1,14 +1,12 @@
-/** The pods of deploy/kubernetes as containers: the image with what the manifest allows them, and the names that Kubernetes would give. */
+/** The pods of the Helm chart as containers: the image with what the manifest allows them, and the names that Kubernetes would give. */
 import { execFile } from 'node:child_process';
+import { chmodSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { environmentOf, manifestsIn, ofKind } from '../kubernetes/cluster.ts';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { environmentOf, manifestsIn, ofKind, secretOf } from '../kubernetes/cluster.ts';
+import { run, TemporaryDirectory } from '../processes.ts';
 import { IMAGE } from './images.ts';
 
-const [set] = ofKind(manifestsIn('deploy/kubernetes/flotilla.yaml'), 'StatefulSet');
-if (set === undefined) throw new Error('no StatefulSet');
-const pods = set;
-const [container] = pods.spec.template.spec.containers;
 const NETWORK = `flotilla-test-pods-${process.pid}`;
 const IDS = [1, 2, 3];
 const nameOf = (id: number | string) => `${NETWORK}-${id}`;
@@ -17,38 +15,62 @@ async function docker(...args: string[]): Promise<string> {
   return (await promisify(execFile)('docker', args)).stdout.trim();
 }
 
-async function startPod(id: number): Promise<void> {
-  const environment = Object.entries(environmentOf(pods, id, 'a')).flatMap(([name, value]) => ['--env', `${name}=${value}`]);
-  const host = ['--network', NETWORK, '--network-alias', `${pods.metadata.name}-${id}.${pods.spec.serviceName}.events.svc`];
-  const allowed = ['--user', '1000:1000', '--read-only', '--cap-drop', 'ALL', '--security-opt', 'no-new-privileges'];
-  const volume = ['--volume', `${nameOf(id)}:${container.volumeMounts[0]?.mountPath}`];
-  await docker('run', '--detach', '--name', nameOf(id), ...host, ...allowed, ...volume, ...environment, IMAGE, ...container.args);
-}
-
 const flotilla = (id: number, ...args: string[]) => docker('exec', nameOf(id), 'flotilla', ...args);
 const healthy = (id: number) => flotilla(id, 'cluster', 'health', '--wait', '--timeout', '120');
 const addressOf = (id: number) => docker('inspect', '--format', '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}', nameOf(id));
 
-beforeAll(async () => {
-  await docker('network', 'create', NETWORK);
-  for (const id of IDS) await startPod(id);
-});
+describe.each(['deploy/kubernetes/flotilla.yaml', 'test/kubernetes/secure.yaml'])('%s', (file) => {
+  const [set] = ofKind(manifestsIn(file), 'StatefulSet');
+  if (set === undefined) throw new Error('no StatefulSet');
+  const [container] = set.spec.template.spec.containers;
+  const directory = new TemporaryDirectory();
+  const secretFolder = directory.join('secret');
 
-afterAll(async () => {
-  await docker('rm', '--force', ...[...IDS, 'other'].map(nameOf));
-  await docker('volume', 'rm', '--force', ...IDS.map(nameOf));
-  await docker('network', 'rm', NETWORK);
-});
+  const startPod = async (id: number) => {
+    const variables = Object.entries(environmentOf(set, id, 'a', secretOf(secretFolder)));
+    const environment = variables.flatMap(([name, value]) => ['--env', `${name}=${value}`]);
+    const host = ['--network', NETWORK, '--network-alias', `${set.metadata.name}-${id}.${set.spec.serviceName}.events.svc`];
+    const allowed = ['--user', '1000:1000', '--read-only', '--cap-drop', 'ALL', '--security-opt', 'no-new-privileges'];
+    const volumes = container.volumeMounts.flatMap(({ name, mountPath }) => [
+      '--volume',
+      name === 'data' ? `${nameOf(id)}:${mountPath}` : `${secretFolder}:${mountPath}:ro`,
+    ]);
+    await docker('run', '--detach', '--name', nameOf(id), ...host, ...allowed, ...volumes, ...environment, IMAGE, ...container.args);
+  };
 
-test('they form a cluster by their names, and one that comes back at another address is found', async () => {
-  expect(await healthy(1)).toContain('3 brokers');
-  await flotilla(1, 'topic', 'create', 'orders', '--partitions', '6');
-  const before = await addressOf(2);
-  await docker('stop', '--time', '30', nameOf(2));
-  await docker('rm', nameOf(2));
-  // Somebody else has the address now.
-  await docker('run', '--detach', '--name', nameOf('other'), '--network', NETWORK, '--entrypoint', 'sleep', IMAGE, '600');
-  await startPod(2);
-  expect(await addressOf(2)).not.toBe(before);
-  expect(await healthy(1)).toContain('3 brokers');
+  beforeAll(async () => {
+    expect((await run(['security', 'init', directory.path, '--kubernetes', 'events', '--names', '*.example.com'])).code).toBe(0);
+    // Kubernetes lets the pod's group read it.
+    chmodSync(directory.join('secret', 'tls.key'), 0o644);
+    await docker('network', 'create', NETWORK);
+    for (const id of IDS) await startPod(id);
+  });
+
+  afterAll(async () => {
+    await docker('rm', '--force', '--volumes', ...[...IDS, 'other'].map(nameOf));
+    await docker('volume', 'rm', '--force', ...IDS.map(nameOf));
+    await docker('network', 'rm', NETWORK);
+    directory[Symbol.dispose]();
+  });
+
+  test('they form a cluster by their names, and one that comes back at another address is found', async () => {
+    expect(await healthy(1)).toContain('3 brokers');
+    await flotilla(1, 'topic', 'create', 'orders', '--partitions', '6');
+    const before = await addressOf(2);
+    await docker('exec', nameOf(2), ...container.lifecycle.preStop.exec.command);
+    await docker('stop', '--time', '30', nameOf(2));
+    await docker('rm', nameOf(2));
+    // Somebody else has the address now.
+    await docker('run', '--detach', '--name', nameOf('other'), '--network', NETWORK, '--entrypoint', 'sleep', IMAGE, '600');
+    await startPod(2);
+    expect(await addressOf(2)).not.toBe(before);
+    expect(await healthy(1)).toContain('3 brokers');
+  });
+
+  test('the probes need no login', async () => {
+    const ask = 'fetch(process.argv[1]).then(({ status }) => console.log(status))';
+    for (const { httpGet } of [container.readinessProbe, container.livenessProbe]) {
+      expect(await docker('exec', nameOf(1), 'node', '--eval', ask, `http://${await addressOf(3)}:7180${httpGet.path}`)).toBe('200');
+    }
+  });
 });

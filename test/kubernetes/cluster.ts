@@ -1,5 +1,5 @@
 /** Manifests as Kubernetes would take them, as far as their own checks need it. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { root } from '../../scripts/steps.ts';
@@ -12,10 +12,15 @@ interface Metadata {
   readonly annotations?: Labels;
 }
 
+interface SecretKey {
+  readonly name: string;
+  readonly key: string;
+}
+
 export interface Variable {
   readonly name: string;
   readonly value?: string;
-  readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
+  readonly valueFrom?: { readonly fieldRef?: { readonly fieldPath: string }; readonly secretKeyRef?: SecretKey };
 }
 
 interface Probe {
@@ -51,6 +56,10 @@ export interface StatefulSet {
           readonly nodeTaintsPolicy?: string;
         }[];
         readonly containers: readonly [Container];
+        readonly volumes?: readonly {
+          readonly name: string;
+          readonly secret: { readonly secretName: string; readonly items: readonly { readonly key: string; readonly path: string }[] };
+        }[];
       };
     };
     readonly volumeClaimTemplates: readonly { readonly metadata: { readonly name: string } }[];
@@ -82,7 +91,11 @@ export interface ServiceMonitor {
   readonly spec: {
     readonly jobLabel: string;
     readonly selector: { readonly matchLabels: Labels };
-    readonly endpoints: readonly { readonly port: string }[];
+    readonly endpoints: readonly {
+      readonly port: string;
+      readonly scheme?: string;
+      readonly tlsConfig?: { readonly serverName: string; readonly ca: { readonly secret: SecretKey } };
+    }[];
   };
 }
 
@@ -110,8 +123,13 @@ export function selects(selector: Labels, labels: Labels): boolean {
   return Object.entries(selector).every(([name, value]) => labels[name] === value);
 }
 
-/** The environment of the pod with that number: fields of its own, and `$(NAME)` of variables before it. */
-export function environmentOf(set: StatefulSet, ordinal: number, zone: string): Record<string, string> {
+/** The Secret that `kubectl create secret generic --from-file` makes of a folder. */
+export function secretOf(folder: string): Labels {
+  return Object.fromEntries(readdirSync(folder).map((name) => [name, readFileSync(join(folder, name), 'utf8')]));
+}
+
+/** The environment of the pod with that number: fields of its own, keys of the Secret, and `$(NAME)` of variables before it. */
+export function environmentOf(set: StatefulSet, ordinal: number, zone: string, secret: Labels = {}): Record<string, string> {
   const fields: Labels = {
     'metadata.name': `${set.metadata.name}-${ordinal}`,
     'metadata.namespace': 'events',
@@ -120,8 +138,8 @@ export function environmentOf(set: StatefulSet, ordinal: number, zone: string): 
   };
   const environment: Record<string, string> = {};
   for (const { name, value, valueFrom } of set.spec.template.spec.containers[0].env) {
-    const text = value ?? fields[valueFrom?.fieldRef.fieldPath ?? ''];
-    if (text === undefined) throw new Error(`${name} is from a field that no pod has`);
+    const text = value ?? fields[valueFrom?.fieldRef?.fieldPath ?? ''] ?? secret[valueFrom?.secretKeyRef?.key ?? ''];
+    if (text === undefined) throw new Error(`${name} is from a field that no pod has, or from a key that the Secret lacks`);
     environment[name] = text.replaceAll(/\$\((\w+)\)/g, (all, variable: string) => environment[variable] ?? all);
   }
   return environment;

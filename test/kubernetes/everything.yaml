@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 99d4a51ea859f472: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, add9988d035976b5: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition of three replicas bears the loss of one broker.

@@ -1,6 +1,7 @@
 /** What is rendered of the Helm chart: by Kubernetes' own schemas, and where they say nothing, by what the documents say of each other. */
+import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { PrometheusRule } from '@kubernetes-models/prometheus-operator/monitoring.coreos.com/v1/PrometheusRule';
 import { ServiceMonitor } from '@kubernetes-models/prometheus-operator/monitoring.coreos.com/v1/ServiceMonitor';
 import { StatefulSet } from 'kubernetes-models/apps/v1/StatefulSet';
@@ -11,6 +12,10 @@ import { parse } from 'yaml';
 import { alerts, headline, renditions } from '../../scripts/kubernetes.ts';
 import { root } from '../../scripts/steps.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
+import { exposedListeners } from '../../src/broker/config/protection.ts';
+import { readSettings } from '../../src/broker/config/sources.ts';
+import { kubernetesPlan, POD_USER, secretFiles } from '../../src/cli/security/kubernetes-files.ts';
+import { secureCluster } from '../../src/cli/security/secure-cluster.ts';
 import { environmentOf, type Manifest, manifestsIn, ofKind, selects } from './cluster.ts';
 
 const models = { StatefulSet, Service, PodDisruptionBudget, ServiceMonitor, PrometheusRule };
@@ -18,6 +23,13 @@ const models = { StatefulSet, Service, PodDisruptionBudget, ServiceMonitor, Prom
 const INDEX = 'apps.kubernetes.io/pod-index';
 const HOSTNAME = 'external-dns.alpha.kubernetes.io/hostname';
 const read = (file: string) => readFileSync(join(root, file), 'utf8');
+
+/** The Secret of `flotilla security init --kubernetes events --names '*.example.com'`. */
+const secret = await (async () => {
+  const plan = kubernetesPlan({ namespace: 'events', release: 'flotilla' }, { admin: 'admin', names: ['*.example.com'] });
+  const cluster = await secureCluster(plan, new Map([[POD_USER, 'hush']]));
+  return Object.fromEntries((await secretFiles(cluster, 'hush', 1)).map(({ path, text }) => [basename(path), text]));
+})();
 
 /** What the schema of its kind says against a manifest. */
 function complaint(manifest: Manifest): string | undefined {
@@ -58,7 +70,7 @@ describe.each(renditions)('$file', (rendition) => {
   const ids = Array.from({ length: set.spec.replicas }, (_, at) => set.spec.ordinals.start + at);
   const configs = ids.map((id) => {
     const options = container.args.slice(1).map((arg) => arg.replace(/^--set=/, ''));
-    return loadConfig({ environment: environmentOf(set, id, 'a'), set: options });
+    return loadConfig({ environment: environmentOf(set, id, 'a', secret), set: options });
   });
 
   test('is what the chart gives now (else: node scripts/kubernetes.ts)', () => {
@@ -129,7 +141,7 @@ describe.each(renditions)('$file', (rendition) => {
 
   test('the data are on the volume that stays', () => {
     const directory = /\bFLOTILLA_LOG_DIRS=(\S+)/.exec(read('deploy/Dockerfile'))?.[1];
-    expect(container.volumeMounts).toEqual([{ name: set.spec.volumeClaimTemplates[0]?.metadata.name, mountPath: directory }]);
+    expect(container.volumeMounts[0]).toEqual({ name: set.spec.volumeClaimTemplates[0]?.metadata.name, mountPath: directory });
   });
 
   test('a monitor finds one service, and its port', () => {
@@ -139,6 +151,53 @@ describe.each(renditions)('$file', (rendition) => {
       expect(found[0]?.metadata.labels[spec.jobLabel]).toBe('flotilla');
       expect(found[0]?.spec.ports.map(({ name }) => name)).toContain(spec.endpoints[0]?.port);
     }
+  });
+});
+
+describe('with security.enabled', () => {
+  const file = 'test/kubernetes/secure.yaml';
+  const manifests = manifestsIn(file);
+  const [set] = ofKind(manifests, 'StatefulSet');
+  if (set === undefined) throw new Error(`${file} has no StatefulSet`);
+  const { containers, volumes: [volume] = [] } = set.spec.template.spec;
+  const certificate = new X509Certificate(secret['tls.crt'] ?? '');
+  /** Far more than `replicas`: pods that are added need no new certificate. */
+  const environment = environmentOf(set, 12, 'a', secret);
+  const config = loadConfig({ environment });
+
+  test('every listener needs TLS and a login, ACLs deny by default, and the broker obeys every variable', () => {
+    expect(config.listeners).toHaveLength(2);
+    expect(exposedListeners(config)).toEqual([]);
+    expect(config.security).toMatchObject({ hasAuthorizer: true, allowsWithoutAcl: false, tokens: expect.anything() });
+    expect([...config.security.superUsers]).toEqual(['User:admin', 'User:CN=ops,O=shop', `User:${POD_USER}`]);
+    expect(readSettings({ environment }).warnings).toEqual([]);
+  });
+
+  test('the files that a broker reads are mounted, from keys that the Secret has', () => {
+    const mountPath = containers[0].volumeMounts.find(({ name }) => name === volume?.name)?.mountPath;
+    const mounted = new Map(volume?.secret.items.map(({ key, path }) => [`${mountPath}/${path}`, secret[key]]));
+    const { keystore, truststore } = config.security.listeners.get('SASL_SSL')?.tls ?? {};
+    const paths = [keystore?.location, keystore?.keyLocation, truststore?.location, environment['FLOTILLA_CA']];
+    expect(paths.map((path) => mounted.get(path ?? ''))).toEqual(
+      ['tls.crt', 'tls.key', 'ca.crt', 'ca.crt'].map((key) => secret[key] ?? key),
+    );
+  });
+
+  test('the certificate names each pod, from inside and outside, and the service', () => {
+    const hosts = [...config.advertisedListeners.map(({ host }) => host), environment['FLOTILLA_BOOTSTRAP']?.split(':')[0] ?? ''];
+    expect([...hosts, 'flotilla.events.svc'].filter((host) => certificate.checkHost(host) === undefined)).toEqual([]);
+  });
+
+  test('the command line in a pod, and so its hook, logs in as a user that the cluster starts with', () => {
+    expect([...config.security.initialUsers.keys()]).toContain(environment['FLOTILLA_USER']);
+    expect(environment['FLOTILLA_PASSWORD']).toBe('hush');
+  });
+
+  test('Prometheus scrapes with TLS, by a name that the certificate has', () => {
+    const [{ port, scheme, tlsConfig } = { port: '' }] = ofKind(manifests, 'ServiceMonitor')[0]?.spec.endpoints ?? [];
+    expect([port, scheme, tlsConfig?.ca.secret]).toEqual(['grpc', 'https', { name: volume?.secret.secretName, key: 'ca.crt' }]);
+    // The chart is rendered for the default namespace.
+    expect(certificate.checkHost(tlsConfig?.serverName.replace('.default.', '.events.') ?? '')).toBeDefined();
   });
 });
 

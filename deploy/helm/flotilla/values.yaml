@@ -45,11 +45,21 @@ shutdownSeconds: 10
 # More of the pods' spec: affinity, imagePullSecrets, nodeSelector, priorityClassName, serviceAccountName, tolerations.
 pod: {}
 
+# TLS, logins by SCRAM, and ACLs that deny by default, on every listener: deploy/kubernetes/README.md#tls-logins-and-acls.
+security:
+  enabled: false
+  # The Secret made from the folder `secret` of `flotilla security init --kubernetes NAMESPACE`. Empty: RELEASE-security.
+  secret: ""
+  # Another Secret for tls.crt, tls.key and ca.crt, such as one of cert-manager. Empty: they are in `secret`.
+  tlsSecret: ""
+  # Who may do everything. The chart adds User:flotilla-pod, as whom the command line in a pod logs in.
+  superUsers: ["User:admin"]
+
 # For clients outside of the Kubernetes cluster: a load balancer for each broker, on port 9102. `{id}` stands for the broker's id.
 external:
   # What each is reached by: `flotilla-{id}.example.com`. Empty: nobody comes from outside.
   host: ""
-  # Of the services, by which you make the load balancers private (there is no TLS and no authentication) and register their names.
+  # Of the services, by which you make the load balancers private (a must without `security.enabled`) and register their names.
   annotations: {}
 
 # For the Prometheus operator, where it is there.
@@ -57,6 +67,8 @@ prometheus:
   # What to scrape (ServiceMonitor).
   monitor: false
   interval: 15s
+  # With `security.enabled`: the Secret with `username` and `password` of a user who may describe the cluster. Empty: RELEASE-prometheus.
+  secret: ""
   # deploy/observability/alerts.yml (PrometheusRule).
   alerts: false
   # Labels that your Prometheus selects both by.

@@ -20,7 +20,25 @@ spec:
       {{- include "flotilla.selector" . | nindent 6 }}
       app.kubernetes.io/component: headless
   endpoints:
+    {{- if include "flotilla.secure" . }}
+    - port: grpc
+      scheme: https
+      tlsConfig:
+        # Prometheus asks each pod at its IP address, which the certificate does not name.
+        serverName: {{ .Release.Name }}.{{ .Release.Namespace }}.svc
+        ca:
+          secret:
+            name: {{ include "flotilla.tlsSecret" . | quote }}
+            key: ca.crt
+      basicAuth:
+        {{- range list "username" "password" }}
+        {{ . }}:
+          name: {{ $.Values.prometheus.secret | default (printf "%s-prometheus" $.Release.Name) | quote }}
+          key: {{ . }}
+        {{- end }}
+    {{- else }}
     - port: http
+    {{- end }}
       path: /metrics
       interval: {{ .Values.prometheus.interval }}
 {{- end }}

@@ -73,9 +73,9 @@ spec:
                 fieldRef:
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
             - name: FLOTILLA_LISTENERS
-              value: PLAINTEXT://0.0.0.0:9101{{ if .Values.external.host }},EXTERNAL://0.0.0.0:9102{{ end }}
+              value: {{ include "flotilla.listener" . }}://0.0.0.0:9101{{ if .Values.external.host }},EXTERNAL://0.0.0.0:9102{{ end }}
             - name: FLOTILLA_ADVERTISED_LISTENERS
-              value: PLAINTEXT://$(POD_NAME).{{ include "flotilla.domain" . }}:9101
+              value: {{ include "flotilla.listener" . }}://$(POD_NAME).{{ include "flotilla.domain" . }}:9101
                 {{- with .Values.external.host }},EXTERNAL://{{ replace "{id}" "$(FLOTILLA_NODE_ID)" . }}:9102{{ end }}
             - name: FLOTILLA_CONTROLLER_QUORUM_VOTERS
               value: {{ include "flotilla.voters" . }}
@@ -87,7 +87,12 @@ spec:
               value: 0.0.0.0:7180
             # What the command line in the pod talks to.
             - name: FLOTILLA_BOOTSTRAP
+              {{- if include "flotilla.secure" . }}
+              value: $(POD_NAME).{{ include "flotilla.domain" . }}:9101
+            {{- include "flotilla.securityVariables" . | trim | nindent 12 }}
+              {{- else }}
               value: 127.0.0.1:9101
+              {{- end }}
           ports:
             - name: grpc
               containerPort: 9101
@@ -133,6 +138,23 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /var/lib/flotilla
+      {{- if include "flotilla.secure" . }}
+            # As a whole folder, in which Kubernetes replaces the files when the Secret changes.
+            - name: certificates
+              mountPath: /etc/flotilla
+              readOnly: true
+      volumes:
+        - name: certificates
+          secret:
+            secretName: {{ include "flotilla.tlsSecret" . | quote }}
+            # 0440: the broker reads them by fsGroup.
+            defaultMode: 288
+            items:
+              {{- range list "tls.crt" "tls.key" "ca.crt" }}
+              - key: {{ . }}
+                path: {{ . }}
+              {{- end }}
+      {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,0 +1,361 @@
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 49fbf8c5417201e7: change that instead.
+---
+# Source: flotilla/templates/disruption-budget.yaml
+# A partition of three replicas bears the loss of one broker.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: flotilla
+  labels:
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/instance: flotilla
+    app.kubernetes.io/version: 0.1.0
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: flotilla
+      app.kubernetes.io/instance: flotilla
+---
+# Source: flotilla/templates/external.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-1-external
+  labels:
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/instance: flotilla
+    app.kubernetes.io/version: 0.1.0
+  annotations:
+    external-dns.alpha.kubernetes.io/hostname: "flotilla-1.example.com"
+spec:
+  type: LoadBalancer
+  selector:
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/instance: flotilla
+    apps.kubernetes.io/pod-index: "1"
+  ports:
+    - name: external
+      port: 9102
+      targetPort: external
+---
+# Source: flotilla/templates/external.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-2-external
+  labels:
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/instance: flotilla
+    app.kubernetes.io/version: 0.1.0
+  annotations:
+    external-dns.alpha.kubernetes.io/hostname: "flotilla-2.example.com"
+spec:
+  type: LoadBalancer
+  selector:
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/instance: flotilla
+    apps.kubernetes.io/pod-index: "2"
+  ports:
+    - name: external
+      port: 9102
+      targetPort: external
+---
+# Source: flotilla/templates/external.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-3-external
+  labels:
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/instance: flotilla
+    app.kubernetes.io/version: 0.1.0
+  annotations:
+    external-dns.alpha.kubernetes.io/hostname: "flotilla-3.example.com"
+spec:
+  type: LoadBalancer
+  selector:
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/instance: flotilla
+    apps.kubernetes.io/pod-index: "3"
+  ports:
+    - name: external
+      port: 9102
+      targetPort: external
+---
+# Source: flotilla/templates/services.yaml
+# Where clients connect first: any broker that is ready. It tells them the names of all.
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla
+  labels:
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/instance: flotilla
+    app.kubernetes.io/version: 0.1.0
+spec:
+  selector:
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/instance: flotilla
+  ports:
+    - name: grpc
+      port: 9101
+      targetPort: grpc
+---
+# Source: flotilla/templates/services.yaml
+# Gives each broker a name of its own, also while it is not ready: the others must reach it to make it so.
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-headless
+  labels:
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/instance: flotilla
+    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/component: headless
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/instance: flotilla
+  ports:
+    - name: grpc
+      port: 9101
+      targetPort: grpc
+    - name: http
+      port: 7180
+      targetPort: http
+---
+# Source: flotilla/templates/statefulset.yaml
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: flotilla
+  labels:
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/instance: flotilla
+    app.kubernetes.io/version: 0.1.0
+spec:
+  serviceName: flotilla-headless
+  replicas: 3
+  # So that a pod's number is its broker's id.
+  ordinals:
+    start: 1
+  # Brokers need each other to form the cluster.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: flotilla
+      app.kubernetes.io/instance: flotilla
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: flotilla
+        app.kubernetes.io/instance: flotilla
+    spec:
+      automountServiceAccountToken: false
+      # They would be variables that look like settings.
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 90
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: flotilla
+              app.kubernetes.io/instance: flotilla
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: flotilla
+              app.kubernetes.io/instance: flotilla
+      containers:
+        - name: broker
+          image: flotilla
+          imagePullPolicy: IfNotPresent
+          args:
+            - start
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: FLOTILLA_NODE_ID
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
+            # Kubernetes copies the node's label to the pod from 1.35 on; before, it is empty, and there are no racks.
+            - name: FLOTILLA_BROKER_RACK
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['topology.kubernetes.io/zone']
+            - name: FLOTILLA_LISTENERS
+              value: SASL_SSL://0.0.0.0:9101,EXTERNAL://0.0.0.0:9102
+            - name: FLOTILLA_ADVERTISED_LISTENERS
+              value: SASL_SSL://$(POD_NAME).flotilla-headless.$(POD_NAMESPACE).svc:9101,EXTERNAL://flotilla-$(FLOTILLA_NODE_ID).example.com:9102
+            - name: FLOTILLA_CONTROLLER_QUORUM_VOTERS
+              value: 1@flotilla-1.flotilla-headless.$(POD_NAMESPACE).svc:9101,2@flotilla-2.flotilla-headless.$(POD_NAMESPACE).svc:9101,3@flotilla-3.flotilla-headless.$(POD_NAMESPACE).svc:9101
+            - name: FLOTILLA_DEFAULT_REPLICATION_FACTOR
+              value: "3"
+            - name: FLOTILLA_SHUTDOWN_TIMEOUT_MS
+              value: 10s
+            - name: FLOTILLA_HTTP_LISTENER
+              value: 0.0.0.0:7180
+            # What the command line in the pod talks to.
+            - name: FLOTILLA_BOOTSTRAP
+              value: $(POD_NAME).flotilla-headless.$(POD_NAMESPACE).svc:9101
+            - name: FLOTILLA_LISTENER_SECURITY_PROTOCOL_MAP
+              value: EXTERNAL:SASL_SSL
+            - name: FLOTILLA_SSL_KEYSTORE_LOCATION
+              value: /etc/flotilla/tls.crt
+            - name: FLOTILLA_SSL_KEY_LOCATION
+              value: /etc/flotilla/tls.key
+            - name: FLOTILLA_SSL_TRUSTSTORE_LOCATION
+              value: /etc/flotilla/ca.crt
+            - name: FLOTILLA_AUTHORIZER_CLASS_NAME
+              value: StandardAuthorizer
+            - name: FLOTILLA_SUPER_USERS
+              value: "User:admin;User:CN=ops,O=shop;User:flotilla-pod"
+            - name: FLOTILLA_CLUSTER_SECRET
+              valueFrom:
+                secretKeyRef:
+                  name: "flotilla-security"
+                  key: cluster-secret
+            - name: FLOTILLA_DELEGATION_TOKEN_SECRET_KEY
+              valueFrom:
+                secretKeyRef:
+                  name: "flotilla-security"
+                  key: token-key
+            - name: FLOTILLA_INITIAL_USERS
+              valueFrom:
+                secretKeyRef:
+                  name: "flotilla-security"
+                  key: initial-users
+            - name: FLOTILLA_PASSWORD
+              valueFrom:
+                secretKeyRef:
+                  name: "flotilla-security"
+                  key: pod-password
+            # With FLOTILLA_PASSWORD, how the command line in the pod logs in.
+            - name: FLOTILLA_USER
+              value: flotilla-pod
+            - name: FLOTILLA_CA
+              value: /etc/flotilla/ca.crt
+          ports:
+            - name: grpc
+              containerPort: 9101
+            - name: http
+              containerPort: 7180
+            - name: external
+              containerPort: 9102
+          readinessProbe:
+            httpGet:
+              path: /readyz
+              port: http
+            periodSeconds: 5
+            timeoutSeconds: 5
+          livenessProbe:
+            httpGet:
+              path: /livez
+              port: http
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          lifecycle:
+            preStop:
+              exec:
+                command: [flotilla, cluster, health, --wait, --timeout, "60"]
+          resources:
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: "1"
+              memory: 1Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: data
+              mountPath: /var/lib/flotilla
+            # As a whole folder, in which Kubernetes replaces the files when the Secret changes.
+            - name: certificates
+              mountPath: /etc/flotilla
+              readOnly: true
+      volumes:
+        - name: certificates
+          secret:
+            secretName: "flotilla-tls"
+            # 0440: the broker reads them by fsGroup.
+            defaultMode: 288
+            items:
+              - key: tls.crt
+                path: tls.crt
+              - key: tls.key
+                path: tls.key
+              - key: ca.crt
+                path: ca.crt
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            storage: 100Gi
+---
+# Source: flotilla/templates/prometheus.yaml
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: flotilla
+  labels:
+    app.kubernetes.io/name: flotilla
+    app.kubernetes.io/instance: flotilla
+    app.kubernetes.io/version: 0.1.0
+spec:
+  # The alerts ask for the job `flotilla`.
+  jobLabel: app.kubernetes.io/name
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: flotilla
+      app.kubernetes.io/instance: flotilla
+      app.kubernetes.io/component: headless
+  endpoints:
+    - port: grpc
+      scheme: https
+      tlsConfig:
+        # Prometheus asks each pod at its IP address, which the certificate does not name.
+        serverName: flotilla.default.svc
+        ca:
+          secret:
+            name: "flotilla-tls"
+            key: ca.crt
+      basicAuth:
+        username:
+          name: "flotilla-prometheus"
+          key: username
+        password:
+          name: "flotilla-prometheus"
+          key: password
+      path: /metrics
+      interval: 15s
