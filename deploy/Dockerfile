@@ -5,8 +5,9 @@ ARG BASE=node:24-bookworm-slim
 FROM ${BASE} AS modules
 WORKDIR /flotilla
 COPY package.json package-lock.json ./
-# The base image has Node 24 already, so the pinned one stays out.
-RUN npm ci --omit=dev --no-audit --no-fund && rm -rf node_modules/node-linux-* node_modules/node-bin-* node_modules/.bin/node
+# The base image has Node 24 already, so the pinned one stays out. Types and source maps are 8 MB that nothing runs.
+RUN npm ci --omit=dev --no-audit --no-fund && rm -rf node_modules/node-linux-* node_modules/node-bin-* node_modules/.bin/node \
+  && find node_modules -type f \( -name '*.d.ts' -o -name '*.d.[cm]ts' -o -name '*.map' \) -delete
 
 FROM ${BASE} AS root
 # A broker needs neither npm nor headers nor manuals: with them the image is 90 MB larger.
@@ -20,10 +21,16 @@ COPY src ./src
 # V8 takes compiled code only where its options are the same.
 ENV NODE_COMPILE_CACHE=/flotilla/compiled NODE_OPTIONS=--max-semi-space-size=2
 RUN ln -s /flotilla/bin/flotilla.js /usr/local/bin/flotilla && install -d -o node -g node /var/lib/flotilla "$NODE_COMPILE_CACHE"
+# A new volume gets the owner of the directory that it is mounted on. docker-compose.secure.yaml mounts some here.
+RUN install -d -o node -g node /etc/flotilla /security /security/broker-1 /security/broker-2 /security/broker-3
 USER node
 # A first broker with all that others will have, so that they start from compiled code, also where the file system is read-only. What compiles is 12 MB that stay.
 RUN flotilla start --set node.id=1 --set log.dirs=/tmp/first --set flotilla.http.listener=127.0.0.1:7180 & \
   flotilla cluster health --bootstrap 127.0.0.1:9400 --wait --timeout 120 && kill $! && wait $! && rm -r /tmp/first
+# The same with TLS and a login. Its keys are removed with it.
+RUN flotilla security init /tmp/first --hosts 127.0.0.1 --password-file /tmp/first/password >/dev/null
+RUN flotilla start --config /tmp/first/broker-1/broker.yaml & \
+  flotilla cluster health --profile /tmp/first/client/profile.yaml --wait --timeout 120 && kill $! && wait $! && rm -r /tmp/first
 
 # One layer, without what was removed above.
 FROM scratch

@@ -1,12 +1,18 @@
 /** What can be said of deploy/ without a Docker engine; with one, test/docker runs it. */
+import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { root } from '../../scripts/steps.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
+import { exposedListeners } from '../../src/broker/config/protection.ts';
+import { readSources } from '../../src/cli/files/config.ts';
+import { flotilla } from '../cli/fake.ts';
+import { TemporaryDirectory } from '../processes.ts';
 
 interface Service {
+  readonly command?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
   readonly ports?: readonly string[];
   readonly volumes?: readonly string[];
@@ -37,6 +43,43 @@ describe.each(['docker-compose.yaml', 'docker-compose.single.yaml'])('%s', (file
   it('mounts files that there are', () => {
     const mounted = Object.values(servicesOf(file)).flatMap(({ volumes = [] }) => volumes.filter((volume) => volume.startsWith('./')));
     expect(mounted.map((volume) => volume.split(':')[0] ?? '').filter((path) => !existsSync(join(deploy, path)))).toEqual([]);
+  });
+});
+
+describe('docker-compose.secure.yaml', () => {
+  const services = servicesOf('docker-compose.secure.yaml');
+  const directory = new TemporaryDirectory();
+  const mountsOf = (name: string) => (services[name]?.volumes ?? []).map((volume) => volume.split(':'));
+
+  beforeAll(async () => {
+    const command = services['security']?.command?.map((word) => word.replace(/(?<=^|=)\/security/, directory.path)) ?? [];
+    expect((await flotilla(command)).code).toBe(0);
+  });
+
+  afterAll(() => directory[Symbol.dispose]());
+
+  it.each([1, 2, 3])('gives broker %d its own folder alone, closed listeners, and a certificate for both', async (id) => {
+    const { environment = {}, ports } = services[`secure-${id}`] ?? {};
+    const [[data] = [], [keys, home] = [], ...others] = mountsOf(`secure-${id}`);
+    expect([data, others]).toEqual([`secure-data-${id}`, []]);
+    expect(mountsOf('security')).toContainEqual([keys, `/security/broker-${id}`]);
+    const config = loadConfig(await readSources({ config: directory.join(`broker-${id}`, 'broker.yaml') }, environment));
+    expect(exposedListeners(config)).toEqual([]);
+    expect(config.security.listeners.get('HOST')?.tls?.keystore.location).toBe(`${home}/keystore.pem`);
+    const [internal, host] = config.advertisedListeners;
+    expect(config.voters).toContainEqual({ brokerId: config.nodeId, address: `${internal?.host}:${internal?.port}` });
+    expect(ports).toEqual([`${host?.host}:${host?.port}:7101`]);
+    const certificate = new X509Certificate(readFileSync(directory.join(`broker-${id}`, 'keystore.pem')));
+    expect([certificate.checkHost(`secure-${id}`), certificate.checkIP(host?.host ?? '')]).not.toContain(undefined);
+  });
+
+  it('shares no service and no volume with the open files, whose project it is in', () => {
+    const namesIn = (file: string) => {
+      const { services, volumes } = parse(readFileSync(join(deploy, file), 'utf8')) as Record<string, object>;
+      return Object.keys({ ...services, ...volumes });
+    };
+    const open = ['docker-compose.yaml', 'docker-compose.single.yaml'].flatMap(namesIn);
+    expect(namesIn('docker-compose.secure.yaml').filter((name) => open.includes(name))).toEqual([]);
   });
 });
 

@@ -1,4 +1,4 @@
-/** The cluster of deploy/docker-compose.yaml, with ports, names and volumes of its own, and what a person would do to it. */
+/** The cluster of a compose file in deploy/, with ports, names and volumes of its own, and what a person would do to it. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -11,15 +11,18 @@ import { IMAGE } from './images.ts';
 
 const MAIN = join(root, 'src/cli/main.ts');
 const BROKERS = 5;
+export const SECURE_BROKERS = ['secure-1', 'secure-2', 'secure-3'];
 const run = promisify(execFile);
 
 export class ComposeCluster implements AsyncDisposable {
   readonly bootstrap: string;
+  readonly #file: string;
   readonly #project: string;
   readonly #environment: Readonly<Record<string, string>>;
   readonly #plugin = hasComposePlugin();
 
-  private constructor(firstPort: number) {
+  private constructor(file: string, firstPort: number) {
+    this.#file = file;
     const ports = Array.from({ length: BROKERS }, (_, at) => firstPort + at);
     this.bootstrap = ports.map((port) => `127.0.0.1:${port}`).join(',');
     this.#project = `flotilla-test-${process.pid}`;
@@ -28,7 +31,7 @@ export class ComposeCluster implements AsyncDisposable {
 
   /** Resolves when three containers are healthy. */
   static async start(): Promise<ComposeCluster> {
-    const cluster = new ComposeCluster(await freePorts(BROKERS));
+    const cluster = new ComposeCluster('docker-compose.yaml', await freePorts(BROKERS));
     try {
       await new DockerComposeEnvironment(join(root, 'deploy'), 'docker-compose.yaml')
         .withProjectName(cluster.#project)
@@ -43,6 +46,19 @@ export class ComposeCluster implements AsyncDisposable {
     return cluster;
   }
 
+  /** Of docker-compose.secure.yaml, by the `up` that a person types. Resolves when three containers are healthy. */
+  static async startSecure(): Promise<ComposeCluster> {
+    const cluster = new ComposeCluster('docker-compose.secure.yaml', await freePorts(BROKERS));
+    try {
+      await cluster.compose(['up', '--detach']);
+      await cluster.untilHealthy(SECURE_BROKERS);
+    } catch (error) {
+      await cluster[Symbol.asyncDispose]();
+      throw error;
+    }
+    return cluster;
+  }
+
   get network(): string {
     return `${this.#project}_default`;
   }
@@ -50,7 +66,7 @@ export class ComposeCluster implements AsyncDisposable {
   /** `docker compose` with these arguments, or docker-compose 1.29. Returns what it printed. */
   async compose(args: readonly string[], image = IMAGE): Promise<string> {
     const [file, ...first] = this.#plugin ? ['docker', 'compose'] : ['docker-compose'];
-    const all = [...first, '--project-name', this.#project, '--file', 'deploy/docker-compose.yaml', '--profile', 'five', ...args];
+    const all = [...first, '--project-name', this.#project, '--file', `deploy/${this.#file}`, '--profile', 'five', ...args];
     const { stdout } = await run(file as string, all, { cwd: root, env: { ...process.env, ...this.#environment, FLOTILLA_IMAGE: image } });
     return stdout.trim();
   }
@@ -64,7 +80,13 @@ export class ComposeCluster implements AsyncDisposable {
   /** Creates, or creates anew from another image, and resolves when they are healthy. */
   async up(services: readonly string[], image = IMAGE): Promise<void> {
     await this.compose(['up', '--detach', '--no-deps', ...services], image);
-    for (const service of services) while ((await this.#inspect(service, '{{.State.Health.Status}}')) !== 'healthy') await setTimeout(500);
+    await this.untilHealthy(services);
+  }
+
+  async untilHealthy(services: readonly string[]): Promise<void> {
+    const ids = (await this.compose(['ps', '--quiet', ...services])).split('\n');
+    const states = async () => (await run('docker', ['inspect', '--format', '{{.State.Health.Status}}', ...ids])).stdout.trim().split('\n');
+    while ((await states()).some((state) => state !== 'healthy')) await setTimeout(250);
   }
 
   /** Every broker is ready, and every replica in sync. */

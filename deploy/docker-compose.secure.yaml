@@ -1,0 +1,111 @@
+# Three brokers with TLS, logins and ACLs that deny by default, for docker compose (v2) and docker-compose 1.29. See deploy/README.md#a-secure-cluster.
+# Clients on the host: 127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103. Clients in a container of this network: secure-1:9101,secure-2:9101,secure-3:9101.
+# It shares the project of docker-compose.yaml, so its services, volumes and network all have other names.
+
+x-container: &container
+  image: ${FLOTILLA_IMAGE:-flotilla}
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+x-broker: &broker
+  <<: *container
+  # The file has the id, the voters and the secrets. The variables below override its listeners.
+  command: [start, --config, /etc/flotilla/broker.yaml]
+  depends_on:
+    security: { condition: service_completed_successfully }
+  networks: [secure]
+  mem_limit: ${FLOTILLA_MEMORY:-1g}
+  # More than shutdown.timeout.ms, in which a broker hands over what it leads.
+  stop_grace_period: 30s
+  restart: unless-stopped
+  logging:
+    driver: json-file
+    options: { max-size: 10m, max-file: "3" }
+
+x-environment: &environment
+  FLOTILLA_INTER_BROKER_LISTENER_NAME: INTERNAL
+  FLOTILLA_LISTENERS: INTERNAL://0.0.0.0:9101,HOST://0.0.0.0:7101
+  FLOTILLA_LISTENER_SECURITY_PROTOCOL_MAP: INTERNAL:SASL_SSL,HOST:SASL_SSL
+  # For the healthcheck alone.
+  FLOTILLA_HTTP_LISTENER: 127.0.0.1:7180
+  # For the command line inside the container, which also needs --user and a password.
+  FLOTILLA_BOOTSTRAP: 127.0.0.1:9101
+  FLOTILLA_CA: /etc/flotilla/ca.pem
+
+services:
+  # Makes the keys and the administrator on the first `up`, and changes nothing on later ones.
+  security:
+    <<: *container
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
+      args:
+        BASE: ${FLOTILLA_BASE_IMAGE:-node:24-bookworm-slim}
+    command:
+      - security
+      - init
+      - /security
+      - --if-missing
+      - --hosts=secure-1:9101,secure-2:9101,secure-3:9101
+      - --connect=${FLOTILLA_HOST:-127.0.0.1}:${FLOTILLA_PORT_1:-7101},${FLOTILLA_HOST:-127.0.0.1}:${FLOTILLA_PORT_2:-7102},${FLOTILLA_HOST:-127.0.0.1}:${FLOTILLA_PORT_3:-7103}
+      - --password-file=/security/client/password
+      - --client-dir=flotilla-client
+    network_mode: none
+    # It is no broker, which is what the image's healthcheck asks.
+    healthcheck: { disable: true }
+    # Each broker gets its own folder alone, without the authority's key and the password.
+    volumes:
+      - secure-authority:/security
+      - secure-keys-1:/security/broker-1
+      - secure-keys-2:/security/broker-2
+      - secure-keys-3:/security/broker-3
+
+  secure-1:
+    <<: *broker
+    hostname: secure-1
+    environment:
+      <<: *environment
+      FLOTILLA_ADVERTISED_LISTENERS: INTERNAL://secure-1:9101,HOST://${FLOTILLA_HOST:-127.0.0.1}:${FLOTILLA_PORT_1:-7101}
+    ports: ["${FLOTILLA_HOST:-127.0.0.1}:${FLOTILLA_PORT_1:-7101}:7101"]
+    volumes: ["secure-data-1:/var/lib/flotilla", "secure-keys-1:/etc/flotilla:ro"]
+  secure-2:
+    <<: *broker
+    hostname: secure-2
+    environment:
+      <<: *environment
+      FLOTILLA_ADVERTISED_LISTENERS: INTERNAL://secure-2:9101,HOST://${FLOTILLA_HOST:-127.0.0.1}:${FLOTILLA_PORT_2:-7102}
+    ports: ["${FLOTILLA_HOST:-127.0.0.1}:${FLOTILLA_PORT_2:-7102}:7101"]
+    volumes: ["secure-data-2:/var/lib/flotilla", "secure-keys-2:/etc/flotilla:ro"]
+  secure-3:
+    <<: *broker
+    hostname: secure-3
+    environment:
+      <<: *environment
+      FLOTILLA_ADVERTISED_LISTENERS: INTERNAL://secure-3:9101,HOST://${FLOTILLA_HOST:-127.0.0.1}:${FLOTILLA_PORT_3:-7103}
+    ports: ["${FLOTILLA_HOST:-127.0.0.1}:${FLOTILLA_PORT_3:-7103}:7101"]
+    volumes: ["secure-data-3:/var/lib/flotilla", "secure-keys-3:/etc/flotilla:ro"]
+
+  # `run --rm -T client-files | tar -x` makes the folder flotilla-client: the password, the authority's certificate, and a file for each kind of client.
+  client-files:
+    <<: *container
+    profiles: [tools]
+    entrypoint: [tar, --create, --directory=/security, "--transform=s/^client/flotilla-client/", client]
+    command: []
+    network_mode: none
+    healthcheck: { disable: true }
+    # What it prints holds the password.
+    logging: { driver: none }
+    volumes: ["secure-authority:/security:ro"]
+
+networks:
+  secure: {}
+
+volumes:
+  secure-authority: {}
+  secure-keys-1: {}
+  secure-keys-2: {}
+  secure-keys-3: {}
+  secure-data-1: {}
+  secure-data-2: {}
+  secure-data-3: {}
