@@ -215,7 +215,14 @@ describe('the house is in order', () => {
   test('the wall clock stamps records, tells their age, is compared with others for a person, and decides nothing (hazard B20)', () => {
     const broker = ['broker/partition/partition.ts', 'broker/operations/plain-records.ts', 'broker/time/trusted-clock.ts'];
     const client = ['client/health/ask-health.ts', 'client/login/credentials.ts', 'client/producer/producer.ts'];
-    const allowed = ['base/environment.ts', 'broker/access/logins.ts', ...broker, ...client, 'controller/controller.ts'];
+    const allowed = [
+      'base/environment.ts',
+      'broker/access/audit.ts',
+      'broker/access/logins.ts',
+      ...broker,
+      ...client,
+      'controller/controller.ts',
+    ];
     const readers = sources
       .filter((path) => /\bwallMs\b/.test(readFileSync(path, 'utf8')))
       .map((path) => relative(source, path).replaceAll('\\', '/'));

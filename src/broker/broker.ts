@@ -48,7 +48,7 @@ export interface Broker {
   readonly replicas: Iterable<Replica>;
   /** For simulation, which asks for passes: what looks for rot here; undefined: not yet. */
   readonly scrubber: Scrubber | undefined;
-  /** For simulation: the metadata as far as this broker follows them; undefined: it follows none yet. */
+  /** The metadata as far as this broker follows them; undefined: it follows none yet. */
   readonly metadata: MetadataImage | undefined;
 }
 

@@ -29,7 +29,7 @@ export async function composeBroker(
   config: BrokerConfig,
   log: ProcessLogger,
   fatal: (error: Error) => void,
-  probes = new Probes(config.nodeId),
+  probes = new Probes(config),
 ): Promise<Broker> {
   const limit = openFileLimit();
   const { file } = config.security.audit;
@@ -46,8 +46,9 @@ export async function composeBroker(
     openStateStore: async (path) => (await import('../platform/state-store.ts')).openLevelStore(path),
     ...brokerDials((listener) => tls?.calling(listener), log),
     createTransport: (options) => new RpcPeerTransport(options),
-    serve: ({ listeners, service, operations }) =>
-      openPorts({
+    serve: ({ listeners, service, logins, operations }) => {
+      probes.checkWith({ logins, operations });
+      return openPorts({
         listeners,
         log,
         openFileLimit: limit,
@@ -56,9 +57,10 @@ export async function composeBroker(
           new SingleStreamProtocol({ listener: name, service, log }),
           new GrpcProtocol({ listener: name, service, log }),
           new KafkaProtocol({ listener: name, operations, log }),
-          new HttpProtocol({ routes: probes.routes, names: namesOf(config), log }),
+          new HttpProtocol({ routes: probes.routesOf(name), names: namesOf(config), log }),
         ],
-      }).then((ports) => tls?.watchedWhileOpen(ports) ?? ports),
+      }).then((ports) => tls?.watchedWhileOpen(ports) ?? ports);
+    },
     certificates: tls && (() => tls.certificates()),
     crc32,
     crc32c: nativeCrc32c,

@@ -1,8 +1,10 @@
-/** One request and its answer. Nothing is read of a request but its path, its query, and what it calls this host. */
+/** One request and its answer. Nothing is read of a request but its path, its query, its login, and what it calls this host. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { messageOf } from '../base/errors.ts';
+import { certificateSubjectOf } from '../port/tls.ts';
+import { plainAddress } from '../security/address.ts';
 import { type HttpAnswer, type HttpRoutes, refusal } from './routes.ts';
 
 /** The name or address in a Host header or an origin. */
@@ -21,7 +23,7 @@ export async function send(response: ServerResponse, answer: HttpAnswer): Promis
   // What is true now need not be so in a second.
   const headers = { 'cache-control': 'no-store' };
   if (!('content' in answer)) {
-    response.writeHead(answer.status, { ...headers, 'content-type': 'application/json' });
+    response.writeHead(answer.status, { ...headers, ...answer.headers, 'content-type': 'application/json' });
     response.end(`${JSON.stringify(answer.body)}\n`);
     return;
   }
@@ -32,10 +34,15 @@ export async function send(response: ServerResponse, answer: HttpAnswer): Promis
   await pipeline(typeof data === 'string' ? Readable.from([data]) : data, response).catch(() => undefined);
 }
 
-async function answerTo({ method, url = '/', headers }: IncomingMessage, routes: HttpRoutes, signal: AbortSignal): Promise<HttpAnswer> {
+async function answerTo(
+  { method, url = '/', headers, socket }: IncomingMessage,
+  routes: HttpRoutes,
+  signal: AbortSignal,
+): Promise<HttpAnswer> {
   if (method !== 'GET' && method !== 'HEAD') return refusal(405, 'only GET and HEAD');
   const [path = '/', query] = url.split('?', 2);
   const route = Object.hasOwn(routes, path) ? routes[path] : undefined;
   if (route === undefined) return refusal(404, `no such path; there are ${Object.keys(routes).join(', ')}`);
-  return route({ query: new URLSearchParams(query), host: hostIn(headers.host), signal });
+  const caller = { host: plainAddress(socket.remoteAddress ?? ''), certificate: certificateSubjectOf(socket) };
+  return route({ query: new URLSearchParams(query), host: hostIn(headers.host), caller, authorization: headers.authorization, signal });
 }

@@ -1,6 +1,7 @@
 /** HTTP on connections that came in elsewhere: a port that speaks other protocols as well. */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { isEncrypted } from '../port/tls.ts';
 import { respond, send } from './answer.ts';
 import { refusalOf } from './pages.ts';
 import type { HttpRoutes } from './routes.ts';
@@ -60,7 +61,7 @@ export class HttpConnections {
     clearTimeout(connection.timer);
     connection.waiting++;
     response.once('close', () => this.#answered(socket, connection));
-    const refused = refusalOf(request.headers, this.#names);
+    const refused = refusalOf(request.headers, this.#names, isEncrypted(socket) ? 'https' : 'http');
     if (refused === undefined) void respond(request, response, this.#routes);
     else {
       // It shall not take the place of those who may ask.

@@ -10,14 +10,14 @@ import { type HttpAnswer, refusal } from './routes.ts';
 const ADDRESS = /^(?:localhost|\d+(?:\.\d+){3}|\[[\da-f:.%]+\])$/i;
 
 /** Undefined: it may ask. `names`: what this machine is called, in lower case. */
-export function refusalOf(headers: IncomingHttpHeaders, names: ReadonlySet<string>): HttpAnswer | undefined {
+export function refusalOf(headers: IncomingHttpHeaders, names: ReadonlySet<string>, scheme: 'http' | 'https'): HttpAnswer | undefined {
   const host = hostIn(headers.host).toLowerCase();
   // Whoever says nothing is no browser.
   if (host !== '' && !ADDRESS.test(host) && !names.has(host)) {
     return refusal(403, `this broker does not know itself as ${host}: ask for it by its address, or by its name in advertised.listeners`);
   }
   const { origin, 'sec-fetch-site': site = 'none' } = headers;
-  const isOwn = origin === undefined || origin === `http://${headers.host}`;
+  const isOwn = origin === undefined || origin === `${scheme}://${headers.host}`;
   if (isOwn && (site === 'none' || site === 'same-origin')) return undefined;
   return refusal(403, 'pages of other sites get nothing here');
 }

@@ -1,47 +1,67 @@
-/** What a broker says of itself over HTTP: /livez, /readyz and /metrics on all its listeners, and on `flotilla.http.listener`, which also has /debug/…. */
+/** What a broker says of itself over HTTP: /livez, /readyz, /metrics and /debug/…, on its listeners and on `flotilla.http.listener`. */
 import { RELEASE } from '../base/release.ts';
-import type { Broker } from '../broker/broker.ts';
+import type { Broker, Serve } from '../broker/broker.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
+import { isSecured, requiresLogin } from '../broker/config/security.ts';
+import { HTTP_LISTENER, HttpGuard } from './guard.ts';
 import type { MetricsPage } from './metrics.ts';
-import type { HttpAnswer, HttpRoutes } from './routes.ts';
+import type { Profiles } from './profiles.ts';
+import { type HttpAnswer, type HttpRoute, type HttpRoutes, refusal } from './routes.ts';
 import type { HttpServer } from './server.ts';
 
-type Watched = Pick<Broker, 'readiness' | 'observe'>;
+type Watched = Pick<Broker, 'readiness' | 'observe'> & Partial<Pick<Broker, 'metadata'>>;
+type Settings = Pick<BrokerConfig, 'nodeId' | 'httpListener' | 'httpProfiles' | 'security' | 'settings'>;
 
 export class Probes {
-  /** For everybody who reaches a listener. */
-  readonly routes: HttpRoutes = {
-    '/livez': () => this.#live(),
-    '/healthz': () => this.#live(),
-    '/readyz': () => this.#ready(),
-    '/metrics': () => this.#metrics(),
-  };
-  readonly #brokerId: number;
+  readonly #config: Settings;
+  readonly #guard: HttpGuard;
   #broker: Watched | undefined;
   #server: HttpServer | undefined;
   #page: Promise<MetricsPage> | undefined;
+  #profiles: Profiles | undefined;
 
-  constructor(brokerId: number) {
-    this.#brokerId = brokerId;
+  constructor(config: Settings) {
+    this.#config = config;
+    this.#guard = new HttpGuard(config.security);
   }
 
   /** Listens where `flotilla.http.listener` says so, from before the broker's directory is taken until it has ended. Errors: LISTENER. */
-  static async open({
-    nodeId,
-    httpListener,
-    httpProfiles,
-  }: Pick<BrokerConfig, 'nodeId' | 'httpListener' | 'httpProfiles'>): Promise<Probes> {
-    const probes = new Probes(nodeId);
+  static async open(config: Settings): Promise<Probes> {
+    const { httpListener, httpProfiles } = config;
+    const probes = new Probes(config);
     if (httpListener === undefined) return probes;
     // Loaded where somebody is sure to ask: a broker starts without it.
-    const [{ serveHttp }, { profileRoutes }] = await Promise.all([import('./server.ts'), import('./profiles.ts'), probes.#loadPage()]);
-    probes.#server = await serveHttp(httpListener, { ...probes.routes, ...profileRoutes(httpListener.host, httpProfiles) });
+    const [{ serveHttp }, { forThisMachine }] = await Promise.all([import('./server.ts'), import('./profiles.ts'), probes.#loadPage()]);
+    const allowed = (route: HttpRoute) => (httpProfiles === 'anywhere' ? route : forThisMachine(httpListener.host, route));
+    probes.#server = await serveHttp(httpListener, { ...probes.routesOf(HTTP_LISTENER), ...probes.#profileRoutes(HTTP_LISTENER, allowed) });
     return probes;
   }
 
   /** Undefined: there is no listener for HTTP alone. */
   get port(): number | undefined {
     return this.#server?.port;
+  }
+
+  /** What one of the broker's listeners answers. It has profiles if it requires a login. */
+  routesOf(listener: string): HttpRoutes {
+    const guard = this.#guard;
+    const security = this.#config.security.listeners.get(listener);
+    const live = guard.probe(listener, (isBrief) => this.#live(isBrief));
+    return {
+      '/livez': live,
+      '/healthz': live,
+      '/readyz': guard.probe(listener, (isBrief) => this.#ready(isBrief)),
+      '/metrics': guard.protect(listener, 'read-metrics', () => this.#metrics()),
+      ...(security !== undefined && requiresLogin(security) && this.#profileRoutes(listener, (route) => route)),
+    };
+  }
+
+  /** Call it before the listeners open. */
+  checkWith({ logins, operations }: Pick<Parameters<Serve>[0], 'logins' | 'operations'>): void {
+    this.#guard.logins = logins;
+    void operations.then(({ broker }) => {
+      this.#guard.rights = broker.rights;
+    });
   }
 
   watch(broker: Watched): void {
@@ -53,17 +73,46 @@ export class Probes {
   }
 
   /** That it answers is the answer: its one event loop runs. A broker that can't go on ends itself. */
-  #live(): HttpAnswer {
-    return { status: 200, body: { status: 'alive', brokerId: this.#brokerId, release: RELEASE } };
+  #live(isBrief: boolean): HttpAnswer {
+    return { status: 200, body: { status: 'alive', ...(!isBrief && { brokerId: this.#config.nodeId, release: RELEASE }) } };
   }
 
-  #ready(): HttpAnswer {
+  #ready(isBrief: boolean): HttpAnswer {
     const { ready, reasons } = this.#broker?.readiness ?? { ready: false, reasons: ['its data directory is being opened'] };
-    return { status: ready ? 200 : 503, body: { status: ready ? 'ready' : 'not ready', brokerId: this.#brokerId, reasons } };
+    const body = { status: ready ? 'ready' : 'not ready', ...(!isBrief && { brokerId: this.#config.nodeId, reasons }) };
+    return { status: ready ? 200 : 503, body };
   }
 
   async #metrics(): Promise<HttpAnswer> {
     return (await this.#loadPage()).answer(this.#broker);
+  }
+
+  #profileRoutes(listener: string, allowed: (route: HttpRoute) => HttpRoute): HttpRoutes {
+    const route = (kind: keyof Profiles): HttpRoute =>
+      this.#guard.protect(
+        listener,
+        'take-profile',
+        allowed(async (request) => {
+          if (kind === 'heap' && this.#hasSecrets)
+            return refusal(403, "a heap snapshot would show this broker's secrets; take /debug/allocations");
+          const { profiles } = await import('./profiles.ts');
+          this.#profiles ??= profiles();
+          return this.#profiles[kind](request);
+        }),
+      );
+    return { '/debug/cpu': route('cpu'), '/debug/allocations': route('allocations'), '/debug/heap': route('heap') };
+  }
+
+  /** The credentials of a removed user may still be in the log's cache. */
+  get #hasSecrets(): boolean {
+    const { security, settings } = this.#config;
+    const stored = this.#broker?.metadata?.security;
+    return (
+      isSecured(security) ||
+      settings.some(({ secret }) => secret !== undefined) ||
+      stored?.hadUsers === true ||
+      (stored?.tokens.size ?? 0) > 0
+    );
   }
 
   #loadPage(): Promise<MetricsPage> {

@@ -1,15 +1,22 @@
 /** /debug/… of a broker: where its time and its memory go, for people who look for what is slow. One profile at a time. */
-import type { BrokerConfig } from '../broker/config/config.ts';
 import { allocationProfile, cpuProfile, heapSnapshot } from '../platform/profiles.ts';
-import { type HttpAnswer, type HttpContent, type HttpRequest, type HttpRoute, type HttpRoutes, refusal } from './routes.ts';
+import { type HttpAnswer, type HttpContent, type HttpRoute, refusal } from './routes.ts';
 
 const DEFAULT_SECONDS = 10;
 const MAX_SECONDS = 120;
 
-/** `listener`: the host that it is on. */
-export function profileRoutes(listener: string, who: BrokerConfig['httpProfiles']): HttpRoutes {
-  // A page in somebody's browser may reach the loopback too, under a name of its own.
-  const mayHave = ({ host }: HttpRequest) => who === 'anywhere' || (isLoopback(listener) && isLoopback(host));
+export type Profiles = Readonly<Record<'cpu' | 'allocations' | 'heap', HttpRoute>>;
+
+/** `listener`: the host that the route is served on. A page in somebody's browser may reach the loopback too, under a name of its own. */
+export function forThisMachine(listener: string, route: HttpRoute): HttpRoute {
+  return (request) =>
+    isLoopback(listener) && isLoopback(request.host)
+      ? route(request)
+      : refusal(403, 'profiles are for this machine alone: see flotilla.http.profiles');
+}
+
+/** Make them once for all listeners. */
+export function profiles(): Profiles {
   let busy = false;
   const done = () => {
     busy = false;
@@ -17,7 +24,6 @@ export function profileRoutes(listener: string, who: BrokerConfig['httpProfiles'
   const alone =
     (take: HttpRoute): HttpRoute =>
     async (request) => {
-      if (!mayHave(request)) return refusal(403, 'profiles are for this machine alone: see flotilla.http.profiles');
       if (busy) return refusal(429, 'another profile is being taken; try again when it is done');
       busy = true;
       return take(request);
@@ -33,9 +39,9 @@ export function profileRoutes(listener: string, who: BrokerConfig['httpProfiles'
       }
     });
   return {
-    '/debug/cpu': sampled(cpuProfile, 'cpuprofile'),
-    '/debug/allocations': sampled(allocationProfile, 'heapprofile'),
-    '/debug/heap': alone(() => file(heapSnapshot().once('close', done), 'heapsnapshot')),
+    cpu: sampled(cpuProfile, 'cpuprofile'),
+    allocations: sampled(allocationProfile, 'heapprofile'),
+    heap: alone(() => file(heapSnapshot().once('close', done), 'heapsnapshot')),
   };
 }
 

@@ -1,8 +1,11 @@
 /** What is answered over HTTP, by path. */
+import type { OutgoingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
 
 /** JSON, or what `content` is. */
-export type HttpAnswer = { readonly status: number; readonly body: unknown } | { readonly status: number; readonly content: HttpContent };
+export type HttpAnswer =
+  | { readonly status: number; readonly body: unknown; readonly headers?: OutgoingHttpHeaders }
+  | { readonly status: number; readonly content: HttpContent };
 
 export interface HttpContent {
   /** Its media type. */
@@ -16,6 +19,9 @@ export interface HttpRequest {
   readonly query: URLSearchParams;
   /** What the caller took this host for, without the port. */
   readonly host: string;
+  /** The address that it calls from, and the subject of its verified certificate. */
+  readonly caller: { readonly host: string; readonly certificate: string | undefined };
+  readonly authorization: string | undefined;
   /** Aborts when nobody waits for the answer any more. */
   readonly signal: AbortSignal;
 }

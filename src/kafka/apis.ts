@@ -46,12 +46,9 @@ import { offsetDelete } from './api/offset-delete.ts';
 import { offsetFetch } from './api/offset-fetch.ts';
 import { offsetForLeaderEpoch } from './api/offset-for-leader-epoch.ts';
 import { produce } from './api/produce.ts';
-
 import { renewDelegationToken } from './api/renew-delegation-token.ts';
-
 import { saslAuthenticate } from './api/sasl-authenticate.ts';
 import { saslHandshake } from './api/sasl-handshake.ts';
-
 import { syncGroup } from './api/sync-group.ts';
 import { unregisterBroker } from './api/unregister-broker.ts';
 import { updateFeatures } from './api/update-features.ts';

@@ -56,7 +56,7 @@ export function readClientFinal(message: string, first: ClientFirst, server: Ser
   const [binding, nonce, ...extensions] = message.split(',');
   const last = extensions.pop() ?? '';
   const proof = last.startsWith('p=') ? fromBase64(last.slice(2)) : undefined;
-  // librdkafka before 2.6.1 puts its own nonce in front once more. Kafka takes anything in front; this takes only that.
+  // Older librdkafka (2.0, for one) puts its own nonce in front once more. Kafka takes anything in front; this takes only that.
   const isOurs = nonce === `r=${server.nonce}` || nonce === `r=${first.nonce}${server.nonce}`;
   if (proof === undefined || !isOurs || binding !== `c=${header}` || !extensions.every((extension) => EXTENSION.test(extension)))
     return undefined;

@@ -4,7 +4,6 @@ import type { Socket } from 'node:net';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { TlsSettings } from '../../src/broker/config/security.ts';
-import { Probes } from '../../src/http/probes.ts';
 import { HttpProtocol } from '../../src/http/protocol.ts';
 import { borrowReads } from '../../src/port/borrowed-reads.ts';
 import type { PortsOptions } from '../../src/port/port.ts';
@@ -31,7 +30,10 @@ async function serve(settings: Partial<TlsSettings> = {}, more: Partial<PortsOpt
     },
     close: async () => {},
   };
-  const protocols = () => [who, new HttpProtocol({ routes: new Probes(1).routes, names: [], log })];
+  const protocols = () => [
+    who,
+    new HttpProtocol({ routes: { '/healthz': () => ({ status: 200, body: { status: 'alive' } }) }, names: [], log }),
+  ];
   const { ports, port } = await portWith({ log, protocols, tls: () => tls.serving('SSL'), ...more });
   onTestFinished(() => ports.close(0));
   const call = (said: string, options: ConnectionOptions = {}): TLSSocket => {

@@ -31,7 +31,7 @@ export class Decoys {
   }
 
   /** No password fits it. It looks like most credentials of `users`, and one `key` always gives one name the same salt. */
-  of(users: Users, key: Uint8Array | string, mechanism: ScramMechanism, name: string): ScramCredential {
+  of(users: Users, key: string, mechanism: ScramMechanism, name: string): ScramCredential {
     const { iterations, saltBytes, isText } = this.#shapesOf(users).get(mechanism) ?? OWN_SHAPE;
     const random: number[] = [];
     while (random.length < saltBytes) random.push(...this.#cryptography.hmac('sha512', key, `salt ${random.length} ${mechanism} ${name}`));

@@ -1,6 +1,7 @@
 /** Checks passwords against the users in the metadata, those of `sasl.jaas.config`, and delegation tokens. */
 import { toBase64 } from '../../base/base64.ts';
 import type { Cryptography } from '../../base/cryptography.ts';
+import type { BrokerId } from '../../base/ids.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { credentialOf, type ScramCredential, type ScramMechanism, scramHashes, scramMechanisms } from '../../security/credential.ts';
 import { tokenHmac } from '../../security/delegation-token.ts';
@@ -80,8 +81,10 @@ export class Passwords {
   }
 
   #decoy(mechanism: ScramMechanism, name: string): ScramCredential {
-    const { security, clusterId = '' } = this.#options.image();
-    return this.#decoys.of(security.users, `${clusterId} ${this.#options.security.clusterSecret?.reveal()}`, mechanism, name);
+    const { security, clusterId, brokers } = this.#options.image();
+    // Any client is told the cluster's id, but a directory's only with a right on the cluster.
+    const secret = this.#options.security.clusterSecret?.reveal() ?? brokers.get(Math.min(...brokers.keys()) as BrokerId)?.directoryId;
+    return this.#decoys.of(security.users, `${clusterId} ${secret}`, mechanism, name);
   }
 
   /** The credential that the password gives with the salt of `like`. */

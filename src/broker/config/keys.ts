@@ -74,7 +74,7 @@ export const brokerKeys = [
     type: 'string',
     default: undefined,
     dynamic: false,
-    doc: 'One more place for /livez, /readyz and /metrics over HTTP, and the only one for /debug, as host:port. Absent: listeners answer the first three.',
+    doc: 'One more place for /livez, /readyz and /metrics over HTTP, and for /debug, as host:port. It has no TLS and no login. Absent: listeners answer the first three, and /debug if they require a login.',
   },
   {
     key: 'flotilla.http.profiles',
@@ -82,7 +82,7 @@ export const brokerKeys = [
     default: 'loopback',
     values: ['loopback', 'anywhere'],
     dynamic: false,
-    doc: 'Who gets /debug/cpu, /debug/allocations and /debug/heap, which show what is in the memory of the broker: whoever asks, or only where flotilla.http.listener is on the loopback.',
+    doc: 'Who gets /debug/cpu, /debug/allocations and /debug/heap from flotilla.http.listener, which show what is in the memory of the broker: whoever asks, or only where flotilla.http.listener is on the loopback.',
   },
   {
     key: 'controller.quorum.voters',

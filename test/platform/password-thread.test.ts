@@ -1,0 +1,14 @@
+import { expect, it } from 'vitest';
+import { nodeCryptography } from '../../src/platform/cryptography.ts';
+import { threadedCryptography } from '../../src/platform/password-thread.ts';
+
+it('salts as the calling thread does, starts again after it died, and refuses once it is closed', async () => {
+  const threaded = threadedCryptography();
+  const salt = Buffer.from('salt');
+  await expect(threaded.saltPassword('sha256', 'no iterations', salt, 0)).rejects.toMatchObject({ code: 'BROKER_NOT_AVAILABLE' });
+  const both = (cryptography: typeof nodeCryptography) =>
+    Promise.all((['sha256', 'sha512'] as const).map(async (name) => [...(await cryptography.saltPassword(name, 'pässword', salt, 10))]));
+  expect(await both(threaded)).toEqual(await both(nodeCryptography));
+  await threaded.close();
+  await expect(both(threaded)).rejects.toMatchObject({ code: 'BROKER_NOT_AVAILABLE' });
+});
