@@ -1,16 +1,23 @@
 import type { Http2Server, ServerHttp2Session } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { Message } from '@bufbuild/protobuf';
-import { type handleBidiStreamingCall, type handleUnaryCall, Server, ServerCredentials } from '@grpc/grpc-js';
+import {
+  type handleBidiStreamingCall,
+  Server,
+  ServerCredentials,
+  type ServerReadableStream,
+  type ServerUnaryCall,
+  type sendUnaryData,
+} from '@grpc/grpc-js';
 import type { Logger } from '../base/environment.ts';
-import { type FlotillaError, messageOf } from '../base/errors.ts';
+import { FlotillaError, messageOf } from '../base/errors.ts';
 import { beginsWith, type Protocol } from '../port/protocol.ts';
 import { CallCertificates } from './grpc-certificates.ts';
 import { codecFor, FLOW_CONTROL_WINDOW_BYTES, MAX_MESSAGE_BYTES } from './grpc-codec.ts';
 import { crashOnInvariant, logFailedCall, toServiceError } from './grpc-errors.ts';
 import { refuseCalls } from './grpc-refusal.ts';
 import { ServerStream } from './grpc-server-stream.ts';
-import type { CallContext, RpcService, StreamHandler, UnaryHandler } from './types.ts';
+import type { Admission, CallContext, RpcService, StreamHandler, UnaryHandler } from './types.ts';
 
 export interface GrpcOptions {
   /** What {@link CallContext.listener} says of calls that came in here. */
@@ -47,7 +54,8 @@ export class GrpcProtocol implements Protocol {
       'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
       'grpc.enable_channelz': 0,
     });
-    for (const [key, handler] of service.unary) this.registerUnary(key, handler);
+    const admit = service.admissionOn?.(listener);
+    for (const [key, handler] of service.unary) this.registerUnary(key, handler, admit);
     for (const [key, handler] of service.streams) this.registerStream(key, handler);
     this.connections = this.grpc.createConnectionInjector(ServerCredentials.createInsecure());
     this.tuneSessions();
@@ -83,17 +91,24 @@ export class GrpcProtocol implements Protocol {
     this.onQuiet = undefined;
   }
 
-  private registerUnary(key: string, { method, handle }: UnaryHandler): void {
+  private registerUnary(key: string, { method, handle }: UnaryHandler, admit: Admission | undefined): void {
     const input = codecFor(method.input);
     const output = codecFor(method.output);
-    const call: handleUnaryCall<Message, Message> = (incoming, respond) => {
+    const call = (incoming: ServerUnaryCall<Message, Message> | UnreadCall, respond: sendUnaryData<Message>) => {
       const abort = new AbortController();
       incoming.on('cancelled', () => abort.abort());
       const headers = incoming.metadata.getMap() as Record<string, string>;
       const certificate = this.certificates.subjectOf(incoming);
       const context: CallContext = { listener: this.listener, headers, peer: incoming.getPeer(), certificate, signal: abort.signal };
       this.calls++;
-      this.answer(handle as UnaryCall, incoming.request, context)
+      const answer = (request: Message) => this.answer(handle as UnaryCall, request, context);
+      const answered =
+        admit === undefined
+          ? answer((incoming as ServerUnaryCall<Message, Message>).request)
+          : admit(method, context)
+              .then(() => requestOf(incoming as UnreadCall, abort.signal))
+              .then(answer);
+      answered
         .then(
           (response) => respond(null, response),
           (error) => {
@@ -105,7 +120,8 @@ export class GrpcProtocol implements Protocol {
           this.toldIfQuiet();
         });
     };
-    this.grpc.register(`/${key}`, call, output.serialize, input.deserialize, 'unary');
+    // The two are the same on the wire, but gRPC reads a client's stream only when it is asked to.
+    this.grpc.register(`/${key}`, call, output.serialize, input.deserialize, admit === undefined ? 'unary' : 'clientStream');
   }
 
   /** A handler that throws at once rejects all the same. */
@@ -155,3 +171,15 @@ export class GrpcProtocol implements Protocol {
 }
 
 type UnaryCall = (request: Message, context: CallContext) => Promise<Message>;
+
+type UnreadCall = ServerReadableStream<Message, Message>;
+
+function requestOf(call: UnreadCall, signal: AbortSignal): Promise<Message> {
+  return new Promise((resolve, reject) => {
+    const gone = () => reject(new FlotillaError('ABORTED', 'The caller is gone.'));
+    if (signal.aborted) return gone();
+    call.once('cancelled', gone);
+    call.once('end', () => reject(new FlotillaError('INVALID_REQUEST', 'The call has no request.')));
+    call.once('data', resolve);
+  });
+}

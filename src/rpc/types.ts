@@ -91,7 +91,12 @@ export type Dial = (address: string, listener?: string) => RpcChannel;
 export interface RpcService {
   readonly unary: ReadonlyMap<string, UnaryHandler>;
   readonly streams: ReadonlyMap<string, StreamHandler>;
+  /** Undefined: the listener lets everybody in. */
+  admissionOn?(listener: string): Admission | undefined;
 }
+
+/** Rejects if a unary call would be refused whatever its request is. A transport asks first, so that it reads and decodes no stranger's request. */
+export type Admission = (method: DescMethod, context: CallContext) => Promise<void>;
 
 /** Keys of {@link RpcService}: `flotilla.v1.Data/Produce`. */
 export function methodKey(method: DescMethod): string {

@@ -9,6 +9,7 @@ import { Controller } from '../../gen/flotilla/v1/controller_pb.ts';
 import { Logins as LoginService, RenewResponseSchema } from '../../gen/flotilla/v1/login_pb.ts';
 import { ProveResponseSchema, Raft } from '../../gen/flotilla/v1/raft_pb.ts';
 import {
+  type Admission,
   AUTHORIZATION_HEADER,
   type CallContext,
   type RpcService,
@@ -61,6 +62,18 @@ export class LoginGate implements RpcService {
     this.streams.set(...this.#proveHandler());
   }
 
+  /** The call is checked again when its request has come, since the login may have ended by then. */
+  admissionOn(listener: string): Admission | undefined {
+    if (this.#isOpen(listener)) return undefined;
+    return async (method, context) => {
+      if (this.#withoutUser(method, context) === undefined) await this.#logIn(context);
+    };
+  }
+
+  #isOpen(listener: string): boolean {
+    return this.#options.security.listeners.get(listener)?.protocol === 'PLAINTEXT';
+  }
+
   #call({ method, handle }: UnaryHandler, request: never, context: CallContext): Promise<unknown> {
     try {
       const admitted = this.#withoutUser(method, context);
@@ -83,7 +96,7 @@ export class LoginGate implements RpcService {
 
   /** The context of a broker, or of a caller on a PLAINTEXT listener. Undefined: a user has to log in. Errors: NOT_A_BROKER. */
   #withoutUser(method: DescMethod, context: CallContext): CallContext | undefined {
-    const { brokers, security } = this.#options;
+    const { brokers } = this.#options;
     try {
       if (brokers.isBroker(context)) return withLogin(context, AS_BROKER);
       const refusal = isOfBrokers(method) ? brokers.refusalOn(context.listener) : undefined;
@@ -93,7 +106,7 @@ export class LoginGate implements RpcService {
       if (!brokers.showsProof(context)) this.#logRefusal(context, error);
       throw error;
     }
-    return security.listeners.get(context.listener)?.protocol === 'PLAINTEXT' ? context : undefined;
+    return this.#isOpen(context.listener) ? context : undefined;
   }
 
   #logIn(context: CallContext): Login | Promise<Login> {
