@@ -2,6 +2,7 @@
  * Brokers as processes of their own, started as production starts them, with every connection among them and from clients going through
  * {@link TcpProxy}: each listener binds one port and advertises another, which is the proxy's.
  */
+
 import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -15,6 +16,7 @@ import { CopiedBroker, type CopyOptions } from './copied-broker.ts';
 import { buildLibraries, Machine } from './machine.ts';
 import { Namespaces } from './namespaces.ts';
 import { CLIENTS, openedBy, TcpProxy } from './proxy.ts';
+import { type ClientLogin, makeSecurity } from './security.ts';
 
 const CONFIG = 'broker.yaml';
 /** A cluster that has lost a majority never gets there. */
@@ -34,6 +36,8 @@ export interface ClusterOptions {
   readonly machines?: boolean | undefined;
   /** Whether each broker has a network namespace of its own. Needs root. */
   readonly namespaces?: boolean | undefined;
+  /** Whether brokers require TLS, logins and their secret. */
+  readonly secure?: boolean | undefined;
 }
 
 export class Cluster implements AsyncDisposable {
@@ -52,8 +56,10 @@ export class Cluster implements AsyncDisposable {
   readonly spokenFor = new Set<number>();
   /** Its directory stays, for whoever looks for the reason. */
   keep = false;
+  /** Undefined: the cluster is not secure. */
+  login: ClientLogin | undefined;
   readonly #layout: Layout;
-  readonly #set: Settings;
+  #set: Settings;
   readonly #brokers: readonly BrokerProcess[];
   readonly #machines: readonly Machine[];
   readonly #copies = new Set<CopiedBroker>();
@@ -93,6 +99,7 @@ export class Cluster implements AsyncDisposable {
     const layout = layoutFrom(options.port ?? (await freePorts(portsNeeded(count))), count);
     const cluster = new Cluster(mkdtempSync(join(tmpdir(), 'flotilla-jepsen-')), layout, options);
     try {
+      if (options.secure === true) await cluster.#secure();
       for (const id of [...cluster.ids, cluster.spare]) await cluster.#open(cluster.#ports(id), id);
       await Promise.all(cluster.ids.map((id) => cluster.broker(id).start()));
       return cluster;
@@ -249,6 +256,13 @@ export class Cluster implements AsyncDisposable {
 
   get #proxyHost(): string {
     return this.namespaces?.host ?? LOOPBACK;
+  }
+
+  async #secure(): Promise<void> {
+    const { settings, login } = await makeSecurity(this.directory, [...new Set([this.#proxyHost, this.hostOf(this.#elsewhere)])]);
+    this.#set = { ...settings, ...this.#set };
+    this.login = login;
+    this.#configure();
   }
 
   /** Writes the configuration of each broker. */

@@ -12,6 +12,8 @@ const GOALS = {
   pairs: { of: possiblePairs, seconds: 20, atATime: 18 },
 } as const;
 
+const SECURE_EVERY = 4;
+
 export type Goal = keyof typeof GOALS;
 
 export function isGoal(name: string): name is Goal {
@@ -25,6 +27,8 @@ export interface CoverOptions {
   readonly seed: number;
   readonly brokers: number;
   readonly set: readonly string[];
+  /** All runs are secure. Default: those of every {@link SECURE_EVERY}th seed. */
+  readonly secure: boolean;
   readonly trace: string;
   /** Both: see Setting. */
   readonly burst: number | undefined;
@@ -47,7 +51,9 @@ export async function cover(goal: Goal, options: CoverOptions): Promise<boolean>
       const free = names.filter((name) => !underWay.has(name));
       const taken = leastCovered(free, atATime, validRuns());
       for (const name of taken) underWay.add(name);
-      const again = argumentsOf({ ...options, nemesis: taken.join(), seconds, seed: next++ });
+      const seed = next++;
+      const secure = options.secure || seed % SECURE_EVERY === 0;
+      const again = argumentsOf({ ...options, nemesis: taken.join(), seconds, seed, secure });
       if (!(await succeeds([...again, '--trace', trace, '--ledger'], clusters === 1 ? '' : `${cluster} | `))) invalid.push(again.join(' '));
       for (const name of taken) underWay.delete(name);
     }

@@ -27,6 +27,7 @@ const { values, positionals } = parseArgs({
     history: { type: 'string' },
     report: { type: 'string' },
     trace: { type: 'string', default: 'on' },
+    secure: { type: 'boolean', default: false },
     ledger: { type: 'boolean', default: false },
     clusters: { type: 'string', default: '1' },
     help: { type: 'boolean', default: false },
@@ -38,10 +39,11 @@ const [burst, restMs, port] = [values.burst, values.rest, values.port].map((text
 const seconds = Number(values.seconds ?? (values.minutes === undefined ? usualSeconds : Number(values.minutes) * 60));
 
 if (values.help) {
-  console.log(`npm run jepsen -- --workload W --nemesis LIST --minutes N --seconds N --seed N --brokers N --port N --burst N --rest N --set key=value --history FILE --report FILE --trace off --ledger
+  console.log(`npm run jepsen -- --workload W --nemesis LIST --minutes N --seconds N --seed N --brokers N --port N --burst N --rest N --set key=value --secure --history FILE --report FILE --trace off --ledger
 npm run jepsen -- --nemesis A+B,C+D    each pair for 20 s, or --seconds
 npm run jepsen -- --nemesis pairs      the pairs that were covered least, for --minutes; alone: each nemesis alone; with --clusters N, N runs side by side;
-                                       --burst N --rest N: N records in a row, then N ms without (3 and 4), so that more clusters share a processor
+                                       --burst N --rest N: N records in a row, then N ms without (3 and 4), so that more clusters share a processor;
+                                       every fourth seed is secure, or with --secure all
 npm run jepsen -- ledger               what was covered by these, and by runs with --ledger
 npm run jepsen -- check FILE           judges a kept history again; --report FILE writes a page about it
 npm run jepsen -- summary DIRECTORY    a page for each history in it, and one about all
@@ -55,7 +57,7 @@ else if (isGoal(values.nemesis)) {
   const [seed, brokers, clusters] = [Number(values.seed), Number(values.brokers), Number(values.clusters)];
   process.exitCode = (await cover(values.nemesis, { ...values, seconds, seed, brokers, burst, restMs, clusters })) ? 0 : 1;
 } else {
-  const { workload, nemesis, set, history, report, ledger } = values;
+  const { workload, nemesis, set, secure, history, report, ledger } = values;
   const [seed, brokers] = [Number(values.seed), Number(values.brokers)];
   const valid = await run({
     workload,
@@ -67,6 +69,7 @@ else if (isGoal(values.nemesis)) {
     burst,
     restMs,
     set,
+    secure,
     history,
     report,
     ledger,

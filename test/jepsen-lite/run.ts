@@ -35,6 +35,8 @@ export interface RunOptions {
   readonly restMs: number | undefined;
   /** `key=value` of broker settings. */
   readonly set: readonly string[];
+  /** With TLS, SCRAM, a secret between brokers and the authorizer. */
+  readonly secure: boolean;
   /** Where the history goes. Default: to the brokers' data, which stay when something is wrong. */
   readonly history: string | undefined;
   /** Where a page about the run goes, if it is wanted. */
@@ -58,6 +60,7 @@ export async function run(options: RunOptions): Promise<boolean> {
   await using cluster = await Cluster.start({
     brokers: options.brokers,
     port: options.port,
+    secure: options.secure,
     set: [...new Set(names.flatMap((name) => faults[name].set ?? [])), ...options.set],
     machines: names.some((name) => faults[name].needs === 'machines'),
     namespaces: means.missing.namespaces === undefined,
@@ -79,13 +82,14 @@ export async function run(options: RunOptions): Promise<boolean> {
   const random = new SeededRandom(options.seed);
   const workload = await startWorkload(options.workload, {
     bootstrap: cluster.bootstrap,
+    login: cluster.login,
     gaps,
     history,
     random: random.fork(),
     burst: options.burst,
     restMs: options.restMs,
   });
-  await using client = await connect({ bootstrap: cluster.bootstrap });
+  await using client = await connect({ bootstrap: cluster.bootstrap, ...cluster.login });
   const ended = new AbortController();
   const watching = watchLeaders(client, workload.topic, history, ended.signal);
   const world: World = { cluster, random, workload, client, frail: random.pick(cluster.ids), gaps, say };
@@ -112,13 +116,13 @@ export async function run(options: RunOptions): Promise<boolean> {
   return valid;
 }
 
-type Replayed = Pick<RunOptions, 'seed' | 'workload' | 'nemesis' | 'seconds' | 'brokers' | 'burst' | 'restMs' | 'set'>;
+type Replayed = Pick<RunOptions, 'seed' | 'workload' | 'nemesis' | 'seconds' | 'brokers' | 'burst' | 'restMs' | 'set' | 'secure'>;
 
 /** What the command needs to do the run again. */
-export function argumentsOf({ seed, workload, nemesis, seconds, brokers, burst, restMs, set }: Replayed): string[] {
+export function argumentsOf({ seed, workload, nemesis, seconds, brokers, burst, restMs, set, secure }: Replayed): string[] {
   const given = { seed, workload, nemesis, seconds, brokers, burst, rest: restMs };
   const single = Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, String(value)]));
-  return [...single, ...set.flatMap((each) => ['--set', each])];
+  return [...single, ...(secure ? ['--secure'] : []), ...set.flatMap((each) => ['--set', each])];
 }
 
 /** Without what can't be done here, which is said. Errors: nothing is left. */

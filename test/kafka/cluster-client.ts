@@ -5,6 +5,7 @@ import type { Api, ApiDefinition } from '../../src/kafka/api.ts';
 import type { Read, Written } from '../../src/kafka/wire/codec.ts';
 import type { SimCluster } from '../../src/testing/world/cluster.ts';
 import type { VirtualEnvironment } from '../../src/testing/world/virtual-environment.ts';
+import { saslOf } from '../sim/security.ts';
 import { type AnyType, NetworkConnection } from './network-connection.ts';
 
 const BACKOFF_MS = 100;
@@ -152,6 +153,7 @@ export class ClusterClient {
     const { requestTimeoutMs = REQUEST_TIMEOUT_MS, failed = () => {} } = this.#options;
     const connection = new NetworkConnection(address, {
       ...{ cluster: this.#cluster, environment: this.environment, requestTimeoutMs },
+      sasl: saslOf(this.#cluster, 'kafka'),
       failed: (error) => this.#isClosed || failed(error),
     });
     this.#connections.set(address, connection);

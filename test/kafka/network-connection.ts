@@ -1,8 +1,11 @@
 /** A connection of Kafka's protocol over the simulated network. Requests and answers arrive late, in their order, or are lost with the connection. */
 import type { ServedOperations } from '../../src/broker/operations/served.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
-import type { Api, ApiDefinition } from '../../src/kafka/api.ts';
+import { saslAuthenticate } from '../../src/kafka/api/sasl-authenticate.ts';
+import { saslHandshake } from '../../src/kafka/api/sasl-handshake.ts';
+import { type Api, type ApiDefinition, UnansweredRequestError } from '../../src/kafka/api.ts';
 import { KafkaSession } from '../../src/kafka/session.ts';
+import { NoLoginError } from '../../src/kafka/session-login.ts';
 import type { Read, Type, Written } from '../../src/kafka/wire/codec.ts';
 import { WireReader } from '../../src/kafka/wire/reader.ts';
 import type { SimCluster } from '../../src/testing/world/cluster.ts';
@@ -12,12 +15,17 @@ import { frameOf } from './caller.ts';
 
 export type AnyType = Type<unknown, never>;
 
+/** As in Kafka's Java client. */
+const RENEW_SHARE = 0.85;
+
 /** The process at the client's end. The name of its environment is that of its machine. */
 export interface ConnectionOptions {
   readonly cluster: SimCluster;
   readonly environment: VirtualEnvironment;
   /** The connection ends when an answer takes longer, as with Kafka's clients. */
   readonly requestTimeoutMs: number;
+  /** For SASL PLAIN. Absent: the listener needs no login. */
+  readonly sasl?: { readonly username: string; readonly password: string } | undefined;
   /** Told why a broker could not answer a request: it never should. */
   readonly failed: (error: unknown) => void;
 }
@@ -29,6 +37,9 @@ export class NetworkConnection {
   readonly #waiting = new Map<number, (frame: Buffer | undefined) => void>();
   #isOpen = true;
   #sent = 0;
+  /** Requests wait for the last login, in their order. */
+  #login: Promise<void> | undefined;
+  #renewAtMs = 0;
 
   constructor(address: string, options: ConnectionOptions) {
     const { cluster, environment } = options;
@@ -57,11 +68,34 @@ export class NetworkConnection {
   }
 
   /** Resolves with the answer; undefined: the connection ended first, and nobody knows whether the request was carried out. */
-  async ask<Q extends AnyType, R extends AnyType>(
+  ask<Q extends AnyType, R extends AnyType>(
     api: ApiDefinition<Q, R> & Api,
     version: number,
     request: Written<Q>,
     timeoutMs = this.#options.requestTimeoutMs,
+  ): Promise<Read<R> | undefined> {
+    const { sasl, environment } = this.#options;
+    if (sasl !== undefined && environment.monotonicMs() >= this.#renewAtMs) this.#login = this.#logIn(sasl, timeoutMs);
+    const exchange = () => this.#exchange(api, version, request, timeoutMs);
+    return this.#login?.then(exchange) ?? exchange();
+  }
+
+  async #logIn({ username, password }: NonNullable<ConnectionOptions['sasl']>, timeoutMs: number): Promise<void> {
+    const { environment, failed } = this.#options;
+    this.#renewAtMs = Number.POSITIVE_INFINITY;
+    await this.#exchange(saslHandshake, 1, { mechanism: 'PLAIN' }, timeoutMs);
+    const askedMs = environment.monotonicMs();
+    const answer = await this.#exchange(saslAuthenticate, 2, { authBytes: Buffer.from(`\0${username}\0${password}`) }, timeoutMs);
+    if (answer === undefined) return;
+    if (answer.errorCode !== 0) failed(new Error(`the login was refused: ${answer.errorMessage}`));
+    if (answer.sessionLifetimeMs > 0) this.#renewAtMs = askedMs + answer.sessionLifetimeMs * RENEW_SHARE;
+  }
+
+  async #exchange<Q extends AnyType, R extends AnyType>(
+    api: ApiDefinition<Q, R> & Api,
+    version: number,
+    request: Written<Q>,
+    timeoutMs: number,
   ): Promise<Read<R> | undefined> {
     if (!this.#isOpen) return undefined;
     const { cluster, environment } = this.#options;
@@ -111,6 +145,7 @@ export class NetworkConnection {
 /** The broker's end, as src/kafka/connection.ts has it with a socket. */
 class ServerEnd {
   readonly #pipe: Pipe;
+  readonly #host: string;
   readonly #failed: (error: unknown) => void;
   readonly #heard: (frame: Buffer) => void;
   #session: KafkaSession | undefined;
@@ -120,6 +155,7 @@ class ServerEnd {
 
   constructor(cluster: SimCluster, pipe: Pipe, failed: (error: unknown) => void, heard: (frame: Buffer) => void) {
     this.#pipe = pipe;
+    this.#host = cluster.network.ipOf(pipe.clientHost);
     this.#failed = failed;
     this.#heard = heard;
     const machine = [...cluster.machines, ...cluster.copies].find(({ environment }) => environment === pipe.serverEnvironment);
@@ -142,18 +178,24 @@ class ServerEnd {
     const session = new KafkaSession({
       operations,
       listener: pipe.served.listener,
-      host: pipe.clientHost,
+      host: this.#host,
       answer: (parts, sent) => {
         const frame = Buffer.concat(parts);
         sent();
         pipe.push('down', frame.length, () => this.#heard(frame));
       },
       failed: (error) => {
-        this.#failed(error);
+        if (!isOfLateLogin(error)) this.#failed(error);
         pipe.break('the broker could not answer');
       },
     });
     this.#session = session;
     for (const frame of this.#early.splice(0)) session.receive(frame);
   }
+}
+
+/** A request or a login was held up for too long, or met a broker that stops. The client connects again. */
+function isOfLateLogin(error: unknown): boolean {
+  if (error instanceof NoLoginError) return /has expired|no login within/.test(error.message);
+  return error instanceof UnansweredRequestError && /can't check logins/.test(error.message);
 }

@@ -26,8 +26,8 @@ export class TestAuthority {
     this.#own = own;
   }
 
-  static async create(subject = 'CN=Test authority'): Promise<TestAuthority> {
-    return new TestAuthority(await createAuthority({ subject: attributesOf(subject), ...validFor(3650) }));
+  static async create(subject = 'CN=Test authority', validity: Validity = validFor(3650)): Promise<TestAuthority> {
+    return new TestAuthority(await createAuthority({ subject: attributesOf(subject), ...validity }));
   }
 
   /** The authority's certificate. */

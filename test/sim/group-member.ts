@@ -14,6 +14,7 @@ import {
 } from '../../src/gen/flotilla/v1/group_pb.ts';
 import type { Connect, RpcChannel, RpcStream } from '../../src/rpc/types.ts';
 import type { SimCluster } from '../../src/testing/world/cluster.ts';
+import { loggedIn } from './security.ts';
 
 const CALL_MS = 2_000;
 
@@ -88,7 +89,7 @@ export class GroupMember {
   constructor(cluster: SimCluster, options: GroupMemberOptions) {
     const { environment, connect } = cluster.client(options.memberId);
     this.environment = environment;
-    this.#connect = connect;
+    this.#connect = loggedIn(cluster, 'app', connect);
     this.#brokers = cluster.bootstrap.split(',');
     this.#options = options;
     this.memberId = options.memberId;

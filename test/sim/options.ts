@@ -26,6 +26,7 @@ const USAGE = `npm run sim: the production broker and SDK under faults, on a vir
 
 of the world:
   --swarm off      one standard cluster under all faults, instead of what the seed draws
+  --secure on|off  with or without logins, a secret between brokers and ACLs (default: a quarter of the seeds)
   --brokers N      so many brokers
   --safety MS      simulated milliseconds under faults before all is healed (default ${DEFAULT_SAFETY_MS}; exactly so many, when it is given)
   --faults a,b     these instead of those that the seed draws
@@ -58,6 +59,7 @@ const OPTIONS = {
   without: { type: 'string' },
   muted: { type: 'string' },
   swarm: { type: 'string' },
+  secure: { type: 'string' },
   core: { type: 'boolean', default: false },
   campaign: { type: 'boolean', default: false },
   trace: { type: 'boolean', default: false },
@@ -96,14 +98,14 @@ export function parseOptions(args: readonly string[]): Options {
   const number = (option: NumberOption) => numberOf(option, values[option]);
   const [command = 'run', ...more] = positionals;
   if ((command !== 'run' && command !== 'ledger') || more.length > 0) misunderstood(`'${positionals.join(' ')}' is no command`);
-  if (values.swarm !== undefined && values.swarm !== 'on' && values.swarm !== 'off') misunderstood('--swarm is on or off');
   const overrides: Overrides = {
     brokers: number('brokers'),
     safetyMs: number('safety'),
     faults: listOf(values.faults, 'faults'),
     without: listOf(values.without, 'without'),
     muted: values.muted?.split(',').map((each) => numberOf('muted', each) ?? 0),
-    swarm: values.swarm === undefined ? undefined : values.swarm === 'on',
+    swarm: switchOf('swarm', values.swarm),
+    secure: switchOf('secure', values.secure),
   };
   if (values.campaign && Object.values(overrides).some((override) => override !== undefined)) {
     misunderstood('a campaign runs the worlds that the seeds draw: leave the options of the world out');
@@ -128,11 +130,12 @@ export function parseOptions(args: readonly string[]): Options {
 
 /** The command that runs this seed again, in this world. */
 export function replayCommand(kind: Kind, seed: number, overrides: Overrides, steps?: number): string {
-  const { brokers, safetyMs, faults, without, muted, swarm } = overrides;
+  const { brokers, safetyMs, faults, without, muted, swarm, secure } = overrides;
   const flags = [
     kind === 'core' ? '--core' : '',
     steps === undefined ? '' : `--steps ${steps}`,
     swarm === false ? '--swarm off' : '',
+    secure === undefined ? '' : `--secure ${secure ? 'on' : 'off'}`,
     brokers === undefined ? '' : `--brokers ${brokers}`,
     safetyMs === undefined ? '' : `--safety ${safetyMs}`,
     faults === undefined ? '' : `--faults ${faults.join(',')}`,
@@ -149,6 +152,11 @@ function numberOf(option: string, text: string | undefined): number | undefined 
   const number = Number(text);
   if (text.trim() === '' || !(number >= 0)) misunderstood(`--${option} is a number, not '${text}'`);
   return number;
+}
+
+function switchOf(option: string, text: string | undefined): boolean | undefined {
+  if (text !== undefined && text !== 'on' && text !== 'off') misunderstood(`--${option} is on or off`);
+  return text === undefined ? undefined : text === 'on';
 }
 
 function listOf(text: string | undefined, option: string): string[] | undefined {

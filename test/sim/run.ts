@@ -18,6 +18,7 @@ import { allInService, allWhole, checkRemoved, compareLogs, converged, describe,
 import { undrainAll } from './faults/membership.ts';
 import { Invariants, Violation } from './invariants.ts';
 import { Nemesis } from './nemesis.ts';
+import { grantRights } from './security.ts';
 import { traceOf } from './trace.ts';
 import { Workload } from './workload.ts';
 import { drawWorld, type Overrides, type World } from './world.ts';
@@ -161,6 +162,7 @@ class Simulation {
     const { signal } = new AbortController();
     await this.cluster.startAll();
     await this.#settle(Promise.all(this.cluster.machines.map(({ broker }) => broker?.ready(signal))), FORM_MS);
+    if (this.#world.secure) await this.#settle(grantRights(this.cluster), FORM_MS);
     this.#enter('creating topics');
     await this.#settle(this.#workload.start(), FORM_MS);
   }

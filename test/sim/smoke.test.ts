@@ -19,6 +19,11 @@ describe('the production broker and SDK in simulation', () => {
     expect(effective).toBeGreaterThan(3);
   });
 
+  test('keep them with logins, a secret between brokers and ACLs', async () => {
+    const { operations } = await simulate({ seed: 4, secure: true, safetyMs: 3_000, untilItCounts: false });
+    expect(operations).toBeGreaterThan(0);
+  });
+
   test('the same seed is the same world, event by event', async () => {
     const short = { safetyMs: 3_000, untilItCounts: false };
     const first = await simulate({ seed: SEED, ...short });

@@ -10,6 +10,7 @@ import type { Operation } from '../jepsen-lite/checker.ts';
 import type { ProducedRecord } from '../kafka/idempotent-producer.ts';
 import { KeyedRecords } from './compacted.ts';
 import { CompactedReaders, type Place } from './compacted-readers.ts';
+import { saslOf } from './security.ts';
 import { Tide } from './tide.ts';
 import { Administration } from './workload-administration.ts';
 import { GroupLoad } from './workload-groups.ts';
@@ -262,7 +263,8 @@ export class Workload {
 
   async #open(): Promise<Host> {
     const { environment, connect } = this.#cluster.client(`client-${++this.#clients}`);
-    const client = await Client.open({ environment, connect }, { bootstrap: this.#cluster.bootstrap, connectTimeoutMs: CONNECT_MS });
+    const options = { bootstrap: this.#cluster.bootstrap, connectTimeoutMs: CONNECT_MS, sasl: saslOf(this.#cluster, 'app') };
+    const client = await Client.open({ environment, connect }, options);
     const host = { environment, client };
     this.opened.push(host);
     return host;

@@ -4,6 +4,7 @@ import type { NetworkShape } from '../../src/testing/world/network-link.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
 import { type Breakage, drawBreakage } from './breakage.ts';
 import { FAULTS } from './faults/faults.ts';
+import { drawSecurity } from './security.ts';
 import { drawKafka } from './workload-kafka.ts';
 import { drawCompaction, drawWorkload, type WorkloadShape } from './workload-shape.ts';
 
@@ -33,6 +34,8 @@ export interface World {
   readonly controllers: number;
   /** Brokers have a listener of their own, and clients another. */
   readonly clientListener: boolean;
+  /** Brokers and clients log in, and ACLs decide: see security.ts. */
+  readonly secure: boolean;
   readonly settings: Readonly<Record<string, string | number>>;
   readonly network: NetworkShape;
   readonly disk: DiskShape;
@@ -56,6 +59,7 @@ export interface Overrides {
   readonly muted?: readonly number[] | undefined;
   /** False: one standard cluster, and all faults that there are. */
   readonly swarm?: boolean | undefined;
+  readonly secure?: boolean | undefined;
   readonly workload?: Partial<WorkloadShape> | undefined;
 }
 
@@ -67,7 +71,11 @@ export function drawWorld(seed: number, overrides: Overrides = {}): World {
   const random = new SeededRandom(seed);
   const parts = Array.from({ length: 11 }, () => random.fork()) as [Part, Part, Part, Part, Part, Part, Part, Part, Part, Part, Part];
   const [ofCluster, ofSettings, ofNetwork, ofDisk, ofWeather, ofWorkload, ofBreakage, ofSeeds, ofCompaction, ofListeners, ofKafka] = parts;
+  const ofSecurity = random.fork();
   const swarm = overrides.swarm ?? true;
+  const clientListener = swarm && ofListeners.chance(0.3);
+  const drawnSecure = ofSecurity.chance(0.25);
+  const secure = overrides.secure ?? (swarm && drawnSecure);
   const drawnBrokers = ofCluster.pick([1, 2, 3, 3, 3, 3, 4, 4, 5, 5]);
   const brokers = overrides.brokers ?? (swarm ? drawnBrokers : 3);
   const controllers = Math.min(brokers, ofCluster.pick([3, 3, 3, 5]));
@@ -79,8 +87,13 @@ export function drawWorld(seed: number, overrides: Overrides = {}): World {
     seed,
     brokers,
     controllers,
-    clientListener: swarm && ofListeners.chance(0.3),
-    settings: { ...drawSettings(ofSettings, swarm), ...(workload.compaction !== undefined && drawCleaner(ofCompaction)) },
+    clientListener,
+    secure,
+    settings: {
+      ...drawSettings(ofSettings, swarm),
+      ...(workload.compaction !== undefined && drawCleaner(ofCompaction)),
+      ...(secure && drawSecurity(ofSecurity, clientListener)),
+    },
     network: swarm ? drawNetwork(ofNetwork) : { minDelayMs: 0.05, maxDelayMs: 0.5, loss: 0 },
     disk: { latencyMs, disorderly: ofDisk.chance(0.5) },
     weather: drawWeather(ofWeather, swarm, { ...overrides, without: [...(overrides.without ?? []), ...tooMuchFor(workload)] }),

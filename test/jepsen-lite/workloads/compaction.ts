@@ -50,7 +50,7 @@ export class CompactionWorkload implements Workload {
   }
 
   static async start(setting: Setting): Promise<CompactionWorkload> {
-    const client = await connect({ bootstrap: setting.bootstrap });
+    const client = await connect({ bootstrap: setting.bootstrap, ...setting.login });
     const workload = new CompactionWorkload(client, setting);
     await client.admin.alterBrokerConfigs(undefined, { set: { 'log.cleaner.backoff.ms': String(CLEAN_EVERY_MS) } });
     await client.admin.createTopic({ name: workload.topic, partitions: PARTITIONS, replicas: 3, configs: CONFIGS });

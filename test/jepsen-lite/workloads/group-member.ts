@@ -2,8 +2,10 @@
  * A member of a consumer group in a process of its own, so that it can die with work in hand: `node group-member.ts BOOTSTRAP GROUP TOPIC`. What it does it says on
  * its standard output, a line each; what it has said before it dies arrives. SIGTERM: it leaves.
  */
+
 import { setTimeout } from 'node:timers/promises';
 import { connect, FlotillaError, type RebalanceEvent } from '../../../src/client/index.ts';
+import type { ClientLogin } from '../security.ts';
 
 /** Times are milliseconds of the system's monotonic clock, which all processes share. */
 export type MemberLine =
@@ -47,7 +49,8 @@ async function member(bootstrap: string, group: string, topic: string): Promise<
   const held = new Map<number, Tenure>();
   let tenures = 0;
   let isOver = false;
-  const client = await connect({ bootstrap });
+  const login = JSON.parse(process.env['JEPSEN_LOGIN'] ?? '{}') as Partial<ClientLogin>;
+  const client = await connect({ bootstrap, ...login });
   const subscription = client.subscribe(topic, { group, sessionTimeoutMs: SESSION_MS, onRebalance });
   process.once('SIGTERM', () => subscription.stop());
   const committing = setInterval(() => void commit(), COMMIT_EVERY_MS);

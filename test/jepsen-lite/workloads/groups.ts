@@ -63,7 +63,7 @@ export class GroupsWorkload implements Workload {
   }
 
   static async start(setting: Setting): Promise<GroupsWorkload> {
-    const client = await connect({ bootstrap: setting.bootstrap });
+    const client = await connect({ bootstrap: setting.bootstrap, ...setting.login });
     const workload = new GroupsWorkload(client, setting);
     await client.admin.createTopic({ name: workload.topic, partitions: PARTITIONS, replicas: 3 });
     workload.#work = [workload.#produce(), workload.#change(), workload.#ask()];
@@ -148,7 +148,7 @@ export class GroupsWorkload implements Workload {
     const name = `member-${++this.#counts.came}`;
     const args = [join(import.meta.dirname, 'group-member.ts'), this.#setting.bootstrap, this.group, this.topic];
     // Not traced as brokers are.
-    const env = { ...process.env, NODE_OPTIONS: '', FLOTILLA_TRACE: '' };
+    const env = { ...process.env, NODE_OPTIONS: '', FLOTILLA_TRACE: '', JEPSEN_LOGIN: JSON.stringify(this.#setting.login ?? {}) };
     const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
     const member: Member = { name, child, ended: once(child, 'close'), diedAt: Number.POSITIVE_INFINITY };
     createInterface(child.stdout).on('line', (line) => this.#said(member, line));

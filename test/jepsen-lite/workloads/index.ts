@@ -23,7 +23,8 @@ const workloads: Readonly<Record<string, StartWorkload>> = {
   groups: (setting) => GroupsWorkload.start(setting),
   idempotence: (setting) =>
     LogWorkload.start(setting, {
-      open: (bootstrap) => flotillaLog(bootstrap, { producer: { requestTimeoutMs: IMPATIENT_MS, maxBatchBytes: 1_000, maxInFlight: 5 } }),
+      open: (bootstrap, { login }) =>
+        flotillaLog(bootstrap, { login, producer: { requestTimeoutMs: IMPATIENT_MS, maxBatchBytes: 1_000, maxInFlight: 5 } }),
       provokesRetries: true,
     }),
   kafkajs: (setting) => LogWorkload.start(setting, { open: kafkajsLog, burst: setting.burst ?? BURST, restMs: setting.restMs }),

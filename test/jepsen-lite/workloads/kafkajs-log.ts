@@ -1,6 +1,8 @@
 /** The log workload's client by kafkajs: an idempotent producer, and consumers that are the only members of their groups. */
+
 import { setTimeout } from 'node:timers/promises';
 import kafkajs, { type Admin, type Consumer, type EachBatchPayload, type Kafka, type Producer } from 'kafkajs';
+import type { ClientLogin } from '../security.ts';
 import type { LogClient, LogProducer, ReadBatch } from './log-client.ts';
 
 const PAUSE_MS = 200;
@@ -11,10 +13,16 @@ const CREATE_WITHIN_MS = 25_000;
 const MOST_RECORDS = 1_000;
 const MOST_BATCHES = 10;
 
-export async function kafkajsLog(bootstrap: string): Promise<LogClient> {
+export async function kafkajsLog(bootstrap: string, { login }: { readonly login?: ClientLogin | undefined } = {}): Promise<LogClient> {
   process.env['KAFKAJS_NO_PARTITIONER_WARNING'] = '1';
   const { Kafka, logLevel } = kafkajs;
-  const kafka = new Kafka({ clientId: 'jepsen', brokers: bootstrap.split(','), logLevel: logLevel.NOTHING });
+  // Its default threshold is as long as a login lasts here, which would renew before every request.
+  const secure = login && {
+    ssl: login.tls,
+    sasl: { mechanism: 'scram-sha-512' as const, ...login.sasl },
+    reauthenticationThreshold: 2_000,
+  };
+  const kafka = new Kafka({ clientId: 'jepsen', brokers: bootstrap.split(','), logLevel: logLevel.NOTHING, ...secure });
   const admin = kafka.admin({ retry: RETRY });
   await admin.connect();
   return new KafkajsLog(kafka, admin);

@@ -1,6 +1,8 @@
 /** What the workload `log` needs of a system, so that the same load and the same checker meet others as well. */
+
 import { type Client, connect } from '../../../src/client/index.ts';
 import type { ProducerOptions } from '../../../src/client/producer/options.ts';
+import type { ClientLogin } from '../security.ts';
 
 export interface LogClient {
   /** With three replicas. */
@@ -31,12 +33,13 @@ export interface ReadBatch {
 
 export interface FlotillaOptions {
   readonly producer?: ProducerOptions;
+  readonly login?: ClientLogin | undefined;
   /** Of another release. Default: this one's. */
   readonly connect?: typeof connect;
 }
 
 export async function flotillaLog(bootstrap: string, options: FlotillaOptions = {}): Promise<LogClient> {
-  return new FlotillaLog(await (options.connect ?? connect)({ bootstrap }), options.producer);
+  return new FlotillaLog(await (options.connect ?? connect)({ bootstrap, ...options.login }), options.producer);
 }
 
 class FlotillaLog implements LogClient {

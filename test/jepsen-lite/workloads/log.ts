@@ -2,10 +2,12 @@
  * The log workload: idempotent producers send values that are unique, consumers follow from the beginning, one of them starting over now and
  * then; at the end everything is read back.
  */
+
 import { setTimeout } from 'node:timers/promises';
 import { messageOf } from '../../../src/base/errors.ts';
 import type { Verdict } from '../checker.ts';
 import type { Gaps } from '../gaps.ts';
+import type { ClientLogin } from '../security.ts';
 import { flotillaLog, type LogClient, type LogProducer } from './log-client.ts';
 import { Recorder } from './recorder.ts';
 import { RECOVER_WITHIN_MS, recovers, throughputRecovers } from './recovery.ts';
@@ -30,7 +32,7 @@ export interface Load {
   /** Default `jepsen`. */
   readonly topic?: string;
   /** Default: this release's client with its defaults. */
-  readonly open?: (bootstrap: string) => Promise<LogClient>;
+  readonly open?: (bootstrap: string, options: { readonly login: ClientLogin | undefined }) => Promise<LogClient>;
   /** Records that each producer sends in a row. Default 1. */
   readonly burst?: number;
   /** And how long it rests then. Default {@link REST_MS}. */
@@ -68,8 +70,8 @@ export class LogWorkload implements Workload {
     this.topic = load.topic ?? 'jepsen';
   }
 
-  static async start(setting: Pick<Setting, 'bootstrap' | 'gaps' | 'history'>, load: Load = {}): Promise<LogWorkload> {
-    const client = await (load.open ?? flotillaLog)(setting.bootstrap);
+  static async start(setting: Pick<Setting, 'bootstrap' | 'login' | 'gaps' | 'history'>, load: Load = {}): Promise<LogWorkload> {
+    const client = await (load.open ?? flotillaLog)(setting.bootstrap, { login: setting.login });
     const workload = new LogWorkload(client, setting, load);
     await client.createTopic(workload.topic, PARTITIONS);
     for (let producer = 1; producer <= PRODUCERS; producer++) workload.#producing.push(workload.#produce(producer));

@@ -2,15 +2,18 @@
  * The metadata workload: several clients create, change, read and delete the same few topics. For each name there is an order of all calls in which every answer is right,
  * and in the end every broker shows what comes of it.
  */
+
 import { setTimeout } from 'node:timers/promises';
 import { create } from '@bufbuild/protobuf';
 import { hex } from '../../../src/base/bytes.ts';
 import { messageOf } from '../../../src/base/errors.ts';
 import { type Client, connect, type ErrorCode, FlotillaError } from '../../../src/client/index.ts';
 import { Admin, MetadataRequestSchema } from '../../../src/gen/flotilla/v1/admin_pb.ts';
-import { grpcConnect } from '../../../src/rpc/grpc-channel.ts';
+import { grpcConnectWith } from '../../../src/rpc/grpc-channel.ts';
+import { AUTHORIZATION_HEADER } from '../../../src/rpc/types.ts';
 import type { SeededRandom } from '../../../src/testing/world/random.ts';
 import type { TopicCall } from '../history.ts';
+import type { ClientLogin } from '../security.ts';
 import { leaderOf } from './leader.ts';
 import { Recorder } from './recorder.ts';
 import { recovers } from './recovery.ts';
@@ -64,7 +67,7 @@ export class MetadataWorkload implements Workload {
   }
 
   static async start(setting: Setting): Promise<MetadataWorkload> {
-    const open = () => connect({ bootstrap: setting.bootstrap });
+    const open = () => connect({ bootstrap: setting.bootstrap, ...setting.login });
     const observer = await open();
     const clients = await Promise.all(Array.from({ length: CLIENTS }, open));
     const workload = new MetadataWorkload(observer, clients, setting);
@@ -166,7 +169,7 @@ export class MetadataWorkload implements Workload {
   async #disagreements(): Promise<string[]> {
     const { brokers } = await this.#observer.admin.describeCluster();
     const live = brokers.filter(({ alive }) => alive);
-    const shown = await Promise.all(live.map(({ address }) => topicsOf(address)));
+    const shown = await Promise.all(live.map(({ address }) => topicsOf(address, this.#setting.login)));
     const [first = []] = shown;
     return shown.flatMap((topics, at) =>
       topics.join() === first.join() ? [] : [`brokers ${live[0]?.brokerId} and ${live[at]?.brokerId}`],
@@ -175,10 +178,11 @@ export class MetadataWorkload implements Workload {
 }
 
 /** As this one broker knows them: a client would ask any. */
-async function topicsOf(address: string): Promise<string[]> {
-  const channel = grpcConnect(address);
+async function topicsOf(address: string, login: ClientLogin | undefined): Promise<string[]> {
+  const channel = grpcConnectWith(login?.tls)(address);
+  const headers = login && { [AUTHORIZATION_HEADER]: `Basic ${btoa(`${login.sasl.username}:${login.sasl.password}`)}` };
   try {
-    const { topics } = await channel.unary(Admin.method.metadata, create(MetadataRequestSchema), { timeoutMs: CALL_MS });
+    const { topics } = await channel.unary(Admin.method.metadata, create(MetadataRequestSchema), { timeoutMs: CALL_MS, headers });
     return topics
       .map(({ name, topicId, partitions, configs }) => {
         const setting = configs.find(({ key }) => key === SETTING)?.value;

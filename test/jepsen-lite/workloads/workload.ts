@@ -1,12 +1,16 @@
 /** What clients do while things break. One interface for all, so that each nemesis meets each workload. */
+
 import type { SeededRandom } from '../../../src/testing/world/random.ts';
 import type { Gaps } from '../gaps.ts';
 import type { HistoryWriter } from '../history.ts';
+import type { ClientLogin } from '../security.ts';
 
 /** Where a workload runs. */
 export interface Setting {
   /** `host:port,…` of the brokers, as clients reach them. */
   readonly bootstrap: string;
+  /** Absent: the cluster is not secure. */
+  readonly login?: ClientLogin | undefined;
   /** Told of each acknowledgement, by partition. */
   readonly gaps: Gaps;
   /** Takes each operation when it has ended, or is known to be without an answer. Default: it is judged, and not kept. */

@@ -4,6 +4,7 @@ import { sleep } from '../../../src/client/wait.ts';
 import type { SimCluster } from '../../../src/testing/world/cluster.ts';
 import type { SimMachine } from '../../../src/testing/world/machine.ts';
 import { allWhole } from '../convergence.ts';
+import { saslOf } from '../security.ts';
 import { type Fault, type Occurrence, victimOf } from './fault.ts';
 
 /** Disks are copied, and brokers return with copies. */
@@ -160,8 +161,13 @@ function runBeside(occurrence: Occurrence): void {
 }
 
 /** Nobody sent these to the original: whoever reads one there finds a record that was never sent. */
-async function sendBeside({ bite }: Occurrence, platform: ReturnType<SimCluster['client']>, copies: readonly SimMachine[]): Promise<void> {
-  const client = await Client.open(platform, { bootstrap: copies.map(({ address }) => address).join(','), connectTimeoutMs: FOR_EVER_MS });
+async function sendBeside(
+  { cluster, bite }: Occurrence,
+  platform: ReturnType<SimCluster['client']>,
+  copies: readonly SimMachine[],
+): Promise<void> {
+  const bootstrap = copies.map(({ address }) => address).join(',');
+  const client = await Client.open(platform, { bootstrap, connectTimeoutMs: FOR_EVER_MS, sasl: saslOf(cluster, 'app') });
   const { topics } = await client.admin.describeCluster();
   const producer = client.producer({ deliveryTimeoutMs: FOR_EVER_MS });
   for (let sent = 0; ; sent++) {

@@ -11,6 +11,7 @@ import type { RpcChannel } from '../../../src/rpc/types.ts';
 import type { SimCluster } from '../../../src/testing/world/cluster.ts';
 import type { SeededRandom } from '../../../src/testing/world/random.ts';
 import { VirtualEnvironment } from '../../../src/testing/world/virtual-environment.ts';
+import { loggedIn } from '../security.ts';
 import type { Fault, Occurrence } from './fault.ts';
 
 const CALL_MS = 5_000;
@@ -85,7 +86,8 @@ async function setState(channel: RpcChannel, brokerId: number, state: BrokerStat
 
 async function asOperator(cluster: SimCluster, random: SeededRandom, work: (channel: RpcChannel) => Promise<void>): Promise<void> {
   const environment = new VirtualEnvironment(cluster.time, random.fork());
-  const channel = cluster.network.connectFrom('operator', environment)(random.pick(cluster.machines).address);
+  const connect = loggedIn(cluster, 'operator', cluster.network.connectFrom('operator', environment));
+  const channel = connect(random.pick(cluster.machines).address);
   try {
     await work(channel);
   } finally {
