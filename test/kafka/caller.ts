@@ -8,18 +8,19 @@ import { WireReader } from '../../src/kafka/wire/reader.ts';
 import { WireWriter } from '../../src/kafka/wire/writer.ts';
 import type { SimWorld } from '../broker/sim-world.ts';
 
+type World = Pick<SimWorld, 'cluster' | 'settle'>;
 type AnyType = Type<unknown, never>;
 
 export class KafkaCaller {
   readonly session: KafkaSession;
   /** Why the broker ended the connection. */
   failure: unknown;
-  readonly #world: SimWorld;
+  readonly #world: World;
   readonly #waiting = new Map<number, (frame: Buffer) => void>();
   readonly #clientId: string;
   #sent = 0;
 
-  private constructor(world: SimWorld, operations: ServedOperations, clientId: string) {
+  private constructor(world: World, operations: ServedOperations, clientId: string) {
     this.#world = world;
     this.#clientId = clientId;
     this.session = new KafkaSession({
@@ -38,12 +39,12 @@ export class KafkaCaller {
   }
 
   /** A connection to a broker that is up. */
-  static connect(world: SimWorld, brokerId: number, clientId = 'test'): Promise<KafkaCaller> {
+  static connect(world: World, brokerId: number, clientId = 'test'): Promise<KafkaCaller> {
     return world.settle(KafkaCaller.open(world, brokerId, clientId));
   }
 
   /** The same for whoever lives in the simulated time, and moves it no further. `changed`: what the broker does otherwise than it would. */
-  static async open(world: SimWorld, brokerId: number, clientId: string, changed: Partial<ServedOperations> = {}): Promise<KafkaCaller> {
+  static async open(world: World, brokerId: number, clientId: string, changed: Partial<ServedOperations> = {}): Promise<KafkaCaller> {
     const { operations } = world.cluster.machine(brokerId);
     if (operations === undefined) throw new Error(`broker ${brokerId} has never run`);
     return new KafkaCaller(world, { ...(await operations), ...changed }, clientId);

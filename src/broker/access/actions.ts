@@ -34,7 +34,7 @@ const table = {
   'describe-topic': {
     ...topic('describe'),
     kafka: ['Metadata', 'DescribeTopicPartitions'],
-    grpc: ['Metadata', 'DescribeTopic', 'DescribeCluster'],
+    grpc: ['Metadata', 'DescribeTopic', 'DescribeCluster', 'DescribeReplicas'],
     note: 'Every list leaves out the topics without it.',
   },
   'see-hot-keys': {

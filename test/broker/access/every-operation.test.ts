@@ -1,0 +1,108 @@
+/** Everything that a client can ask, with just the rights that it needs, and with each of them missing. */
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { type ErrorCode, FlotillaError } from '../../../src/base/errors.ts';
+import { type TopicId, topicIdToBytes } from '../../../src/base/ids.ts';
+import { type Action, actions } from '../../../src/broker/access/actions.ts';
+import { Rights } from '../../../src/broker/access/rights.ts';
+import { Switchboard } from '../../../src/broker/rpc/switchboard.ts';
+import { Controller } from '../../../src/gen/flotilla/v1/controller_pb.ts';
+import { Logins } from '../../../src/gen/flotilla/v1/login_pb.ts';
+import { Raft } from '../../../src/gen/flotilla/v1/raft_pb.ts';
+import { apis } from '../../../src/kafka/apis.ts';
+import { GuardedCluster, textOfAnswer } from './guarded-cluster.ts';
+import { cases, exceptions, type RightsCase, type Subject } from './rights-cases.ts';
+
+let cluster: GuardedCluster;
+beforeAll(async () => {
+  cluster = await GuardedCluster.open();
+  await cluster.commit('hidden-group', await cluster.topic('hidden-topic'));
+});
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+const refusals: Readonly<Record<string, ErrorCode>> = {
+  topic: 'TOPIC_AUTHORIZATION_FAILED',
+  group: 'GROUP_AUTHORIZATION_FAILED',
+  cluster: 'CLUSTER_AUTHORIZATION_FAILED',
+  user: 'DELEGATION_TOKEN_AUTHORIZATION_FAILED',
+};
+
+/** All errors anywhere in an answer. */
+function codesOf(answer: unknown): readonly ErrorCode[] {
+  const numbers = Array.from(textOfAnswer(answer).matchAll(/"(?:errorCode|code)":(-?[1-9]\d*)/g), ([, number]) => Number(number));
+  return [...new Set(numbers)].map((number) => FlotillaError.fromNumber(number, '').code);
+}
+
+/** Where all logs end: the metadata's, the groups' and the topics'. */
+function ends(): string {
+  const { metadata, partitions } = cluster.served.broker;
+  return JSON.stringify([metadata.image.index, Array.from(partitions.all(), ({ replica }) => replica.describe().lastIndex)]);
+}
+
+function absent(number: number): Subject {
+  const topicId = String(number + 100).padStart(32, 'a') as TopicId;
+  return { name: `absent-${number}`, topicId, bytes: topicIdToBytes(topicId), groupId: `absent-${number}` };
+}
+
+async function subjectOf({ creates, needs }: RightsCase, number: number): Promise<Subject> {
+  if (creates) return absent(number);
+  const topic = await cluster.topic(needs.includes('alter topic') ? `growing-${number}` : 'orders');
+  const groupId = `billing-${number}.`;
+  if (needs.some((right) => right.endsWith('group')) || cases[number]?.lists === 'groupId') await cluster.commit(groupId, topic);
+  return { ...topic, groupId };
+}
+
+function grant(needs: readonly string[], { name, groupId }: Subject): Promise<void> {
+  const names: Readonly<Record<string, string>> = { topic: name, group: groupId, user: 'User:carol' };
+  return cluster.grant(...needs.map((right) => `${right} ${names[right.split(' ')[1] ?? ''] ?? ''}`.trim()));
+}
+
+async function expectRefused(one: RightsCase, subject: Subject, missing: string, number: number): Promise<void> {
+  const type = missing.split(' ')[1] ?? '';
+  await grant(
+    one.needs.filter((right) => right !== missing),
+    subject,
+  );
+  const before = ends();
+  const answer = await one.ask(cluster, subject);
+  const text = textOfAnswer(answer);
+  expect(codesOf(answer), text).toEqual(one.lists === undefined ? [refusals[type]] : []);
+  expect(ends()).toBe(before);
+  expect(text).not.toMatch(/hidden-|a note|86400123/);
+  if (one.byId || one.lists) expect(text).not.toContain(subject[one.lists ?? 'name']);
+  if (one.lists || one.creates || (type !== 'group' && (type !== 'topic' || one.byId))) return;
+  // The answer is the same, to the letter, where there is no such thing.
+  const field = type === 'topic' ? 'name' : 'groupId';
+  const other = absent(number)[field];
+  const ofAbsent = await one.ask(cluster, { ...subject, [field]: other });
+  expect(textOfAnswer(ofAbsent).replaceAll(other, subject[field])).toBe(text);
+}
+
+it.each(cases.map((one, number) => ({ ...one, number })))('$protocol $api needs $needs', async ({ number, ...one }) => {
+  const subject = await subjectOf(one, number);
+  for (const missing of one.needs) await expectRefused(one, subject, missing, number);
+  await grant(one.needs, subject);
+  const spies = (['require', 'refusal', 'check', 'allows'] as const).map((method) => vi.spyOn(Rights.prototype, method));
+  const answer = await one.ask(cluster, subject);
+  const asked = spies.flatMap((spy) => spy.mock.calls.map(([, action]) => action as Action));
+  for (const spy of spies) spy.mockRestore();
+  const text = textOfAnswer(answer);
+  expect(codesOf(answer), text).toEqual(one.gets === undefined ? [] : [one.gets]);
+  expect(text).not.toContain('hidden-topic');
+  if (one.lists !== undefined) expect(text).toContain(subject[one.lists]);
+  const rows = asked.map((action) => actions[action]).filter((row) => row[one.protocol]?.includes(one.api));
+  const told = rows.flatMap(({ operation, resourceType, orOnCluster }) => [`${operation} ${resourceType}`, `${orOnCluster} cluster`]);
+  expect(told, 'the rows that were asked, and that name this API').toEqual(expect.arrayContaining([...one.needs]));
+});
+
+it('has a case or a reason for every API and method, and the table names no others', () => {
+  const { unary, streams } = new Switchboard({ monotonicMs: () => 0 });
+  const methods = [...[...unary.values(), ...streams.values()].map(({ method }) => method), ...Logins.methods];
+  const forClients = methods.filter(({ parent }) => parent !== Raft && parent !== Controller);
+  const served = new Set([...Array.from(apis.values(), ({ name }) => `kafka ${name}`), ...forClients.map(({ name }) => `grpc ${name}`)]);
+  expect(new Set([...cases.map(({ protocol, api }) => `${protocol} ${api}`), ...Object.keys(exceptions)])).toEqual(served);
+  const named = Object.values(actions).flatMap(({ kafka = [], grpc = [] }) => [
+    ...kafka.map((name) => `kafka ${name}`),
+    ...grpc.map((name) => `grpc ${name}`),
+  ]);
+  expect(named.filter((name) => !served.has(name))).toEqual([]);
+});

@@ -1,0 +1,128 @@
+/** Simulated brokers with an authorizer. Bob is a super user, and Alice has the rights that a test gives her. */
+import { create, type DescMethod, type MessageInitShape, type MessageShape } from '@bufbuild/protobuf';
+import { type TopicId, topicIdToBytes } from '../../../src/base/ids.ts';
+import type { Call } from '../../../src/broker/operations/call.ts';
+import { createAcls, deleteAcls } from '../../../src/broker/operations/security/acls.ts';
+import type { ServedOperations } from '../../../src/broker/operations/served.ts';
+import { createTopic } from '../../../src/broker/operations/topics.ts';
+import { partitionKey } from '../../../src/coordinator/group/partition-key.ts';
+import { saslAuthenticate } from '../../../src/kafka/api/sasl-authenticate.ts';
+import { saslHandshake } from '../../../src/kafka/api/sasl-handshake.ts';
+import type { RpcChannel } from '../../../src/rpc/types.ts';
+import { type Acl, CLUSTER_NAME } from '../../../src/security/acl.ts';
+import { KafkaCaller } from '../../kafka/caller.ts';
+import { ALICE, basic, CLOSED, ClosedCluster, type Settings } from './closed-cluster.ts';
+
+export const BOB = { username: 'bob', password: 'builder', allowPlaintext: true };
+
+export const asBob: Call = {
+  caller: { principal: 'User:bob', host: '10.0.0.2', clientId: '', listener: 'CLIENT' },
+  ...{ signal: undefined, timeoutMs: 0, forwarded: false },
+};
+
+const GUARDED: Settings = {
+  ...CLOSED,
+  'authorizer.class.name': 'StandardAuthorizer',
+  'super.users': 'User:bob',
+  'delegation.token.secret.key': 'the key of the tokens',
+  'auto.create.topics.enable': 'true',
+  'group.initial.rebalance.delay.ms': 0,
+};
+
+/** An ACL of Alice's: `read topic orders`, `describe cluster`, `deny write topic ord*` (prefixed). */
+export function aclOf(text: string): Acl {
+  const [operation, resourceType, name = CLUSTER_NAME] = text.replace(/^deny /, '').split(' ');
+  const isPrefix = /.\*$/.test(name);
+  return {
+    ...{ principal: 'User:alice', host: '*', operation, resourceType, permission: text.startsWith('deny ') ? 'deny' : 'allow' },
+    ...{ resourceName: isPrefix ? name.slice(0, -1) : name, patternType: isPrefix ? 'prefixed' : 'literal' },
+  } as Acl;
+}
+
+/** An answer with its large numbers and bytes as text, to search in. */
+export function textOfAnswer(answer: unknown): string {
+  return JSON.stringify(answer, function (this: Record<string, unknown>, key, value) {
+    if (this[key] instanceof Uint8Array) return Buffer.from(this[key]).toString('latin1');
+    return typeof value === 'bigint' ? String(value) : value;
+  });
+}
+
+export class GuardedCluster extends ClosedCluster {
+  /** Of broker 1. */
+  served!: ServedOperations;
+  /** Alice's connection to broker 1. */
+  kafka!: KafkaCaller;
+  #channel!: RpcChannel;
+
+  static async open(brokers = 1): Promise<GuardedCluster> {
+    const guarded = await new GuardedCluster(brokers, () => GUARDED).start();
+    guarded.served = await guarded.settle(guarded.cluster.machine(1).operations as Promise<ServedOperations>);
+    guarded.kafka = await guarded.logIn();
+    guarded.#channel = guarded.channel(1);
+    return guarded;
+  }
+
+  async logIn({ username, password } = ALICE): Promise<KafkaCaller> {
+    const kafka = await KafkaCaller.connect(this, 1);
+    await kafka.ask(saslHandshake, 1, { mechanism: 'PLAIN' });
+    await kafka.ask(saslAuthenticate, 2, { authBytes: Buffer.from(`\0${username}\0${password}`) });
+    return kafka;
+  }
+
+  /** Gives Alice just these rights. One that she has already is never away in between. */
+  async grant(...rights: readonly string[]): Promise<void> {
+    const wanted = rights.map(aclOf);
+    const isWanted = (acl: Acl) => wanted.some((each) => Object.entries(each).every(([key, value]) => acl[key as keyof Acl] === value));
+    const others = [...this.served.broker.metadata.image.security.acls.values()].filter((acl) => !isWanted(acl));
+    if (wanted.length > 0) await this.settle(createAcls(this.served, asBob, { items: wanted, allOrNothing: true }));
+    if (others.length > 0) await this.settle(deleteAcls(this.served, asBob, { items: others, allOrNothing: true }));
+  }
+
+  /** The topic of this name, which is made if there is none. */
+  async topic(name: string, partitions = 1) {
+    const { metadata } = this.served.broker;
+    const configs = new Map([['retention.ms', '86400123']]);
+    if (!metadata.image.topicIds.has(name))
+      await this.settle(createTopic(this.served, asBob, { name, partitions, replicas: 0, configs, validateOnly: false }));
+    const topicId = metadata.image.topicIds.get(name) as TopicId;
+    return { name, topicId, bytes: topicIdToBytes(topicId) };
+  }
+
+  /** Makes the group, with offset 0 of the first partition of each topic. */
+  async commit(groupId: string, ...topics: readonly { readonly topicId: TopicId }[]): Promise<void> {
+    const offset = { offset: 0n, leaderEpoch: -1, metadata: 'a note', acknowledged: [], rewind: true };
+    const offsets = topics.map(({ topicId }) => ({ ...offset, key: partitionKey(topicId, 0) }));
+    await this.settle(this.served.groups.findCoordinator(groupId, asBob));
+    await this.cluster.time.run(10);
+    await this.settle(this.served.groups.resetOffsets({ groupId, offsets, evict: false }, asBob));
+  }
+
+  /** Sends one message, and keeps the stream open. A stream that fails has its error as the last answer. */
+  stream<M extends DescMethod>(method: M, request: MessageInitShape<M['input']>, { username, password } = ALICE) {
+    const answers: MessageShape<M['output']>[] = [];
+    const closed = (error: unknown) => {
+      if (error !== undefined) answers.push({ error: { code: (error as { number?: number }).number, message: String(error) } } as never);
+    };
+    const receiver = { message: (answer: unknown) => void answers.push(answer as never), closed, drained() {} };
+    const stream = this.#channel.stream(method as DescMethod, receiver, { headers: basic(username, password) });
+    const send = (more: MessageInitShape<M['input']>) => stream.send(create<M['input']>(method.input, more));
+    send(request);
+    return { answers, send, cancel: () => stream.cancel() };
+  }
+
+  /** The first answer. */
+  async call<M extends DescMethod>(method: M, request: MessageInitShape<M['input']>, user = ALICE): Promise<MessageShape<M['output']>> {
+    if (method.methodKind === 'unary') {
+      const headers = basic(user.username, user.password);
+      return this.settle(this.#channel.unary(method, create<M['input']>(method.input, request), { headers, timeoutMs: 30_000 }));
+    }
+    const { answers, cancel } = this.stream(method, request, user);
+    await this.until(() => answers.length > 0);
+    cancel();
+    return answers[0] as MessageShape<M['output']>;
+  }
+
+  async until(holds: () => boolean, withinMs = 10_000): Promise<void> {
+    if (!(await this.cluster.time.runUntil(holds, withinMs))) throw new Error(`not within ${withinMs} ms: ${holds}`);
+  }
+}
