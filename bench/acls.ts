@@ -47,9 +47,10 @@ export function noteAcls(figures: Figures, count: number): void {
   }
 }
 
-/** Milliseconds. */
+/** Milliseconds of this thread, so that other programs and the collector beside it do not count. */
 function timed(work: () => void): number {
-  const start = performance.now();
+  const start = process.threadCpuUsage();
   work();
-  return performance.now() - start;
+  const { user, system } = process.threadCpuUsage(start);
+  return (user + system) / 1000;
 }

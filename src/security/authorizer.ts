@@ -3,7 +3,7 @@
  * looks only at the ACLs that apply to it, however many others there are.
  */
 import { type AccessDecision, type AccessQuestion, type Acl, type AclOperation, aclKey, type ResourceType } from './acl.ts';
-import { addressBytes } from './address.ts';
+import { Host, HostAcls } from './host-acls.ts';
 import { PrefixTree } from './prefix-tree.ts';
 import { BROKER } from './principal.ts';
 
@@ -14,8 +14,8 @@ export interface AuthorizerSettings {
   readonly allowsWithoutAcl: boolean;
 }
 
-/** The ACLs of one resource pattern: by principal, then by {@link hostKey}. */
-type PatternAcls = Map<string, PrefixTree<readonly Acl[]>>;
+/** The ACLs of one resource pattern: by principal. */
+type PatternAcls = Map<string, HostAcls>;
 
 interface TypeAcls {
   readonly literal: Map<string, PatternAcls>;
@@ -42,8 +42,7 @@ const implied: Readonly<Partial<Record<AclOperation, AclOperation>>> = {
 export class Authorizer {
   readonly #settings: AuthorizerSettings;
   readonly #types = new Map<ResourceType, TypeAcls>();
-  /** The keys of callers' hosts: reading an address takes longer than a decision. */
-  readonly #hostKeys = new Map<string, string>();
+  readonly #hosts = new Map<string, Host>();
 
   constructor(settings: AuthorizerSettings, acls: Iterable<Acl> = []) {
     this.#settings = settings;
@@ -102,11 +101,11 @@ export class Authorizer {
   }
 
   #decideBy(patterns: readonly PatternAcls[], { principal, host, operation }: AccessQuestion): AccessDecision {
-    const key = this.#keyOfCaller(host);
+    const from = this.#hostOf(host);
     const applying: (readonly Acl[])[] = [];
     for (const pattern of patterns) {
-      pattern.get(EVERYBODY)?.collect(key, applying);
-      pattern.get(principal)?.collect(key, applying);
+      pattern.get(EVERYBODY)?.collect(from, applying);
+      pattern.get(principal)?.collect(from, applying);
     }
     let allowing: Acl | undefined;
     for (const acls of applying) {
@@ -119,13 +118,13 @@ export class Authorizer {
     return allowing === undefined ? NO_MATCH : { allowed: true, reason: 'acl', acl: allowing };
   }
 
-  #keyOfCaller(host: string): string {
-    const known = this.#hostKeys.get(host);
+  #hostOf(text: string): Host {
+    const known = this.#hosts.get(text);
     if (known !== undefined) return known;
-    if (this.#hostKeys.size >= MAX_KNOWN_HOSTS) this.#hostKeys.clear();
-    const key = addressKey(host);
-    this.#hostKeys.set(host, key);
-    return key;
+    if (this.#hosts.size >= MAX_KNOWN_HOSTS) this.#hosts.clear();
+    const host = new Host(text);
+    this.#hosts.set(text, host);
+    return host;
   }
 
   #ofType(type: ResourceType): TypeAcls {
@@ -145,11 +144,8 @@ export class Authorizer {
     keep(own, key, isPresent ? acl : undefined);
     keep(byPrincipal, principal, own.size > 0 ? own : undefined);
     const changed = (pattern: PatternAcls = new Map()) => {
-      const hosts = pattern.get(principal) ?? new PrefixTree();
-      hosts.update(hostKey(acl.host), (acls = []) => {
-        const after = [...acls.filter((each) => each !== before), ...(isPresent ? [acl] : [])];
-        return after.length > 0 ? after : undefined;
-      });
+      const hosts = pattern.get(principal) ?? new HostAcls();
+      hosts.update(acl.host, (acls) => acls.filter((each) => each !== before).concat(isPresent ? [acl] : []));
       keep(pattern, principal, hosts.isEmpty ? undefined : hosts);
       return pattern.size > 0 ? pattern : undefined;
     };
@@ -165,22 +161,4 @@ function covers({ operation: named, permission }: Acl, operation: AclOperation):
 function keep<V>(map: Map<string, V>, key: string, value: V | undefined): void {
   if (value === undefined) map.delete(key);
   else map.set(key, value);
-}
-
-/** The host of an ACL as a text with which the {@link addressKey} of each of its addresses begins. */
-function hostKey(host: string): string {
-  if (host === '*') return '';
-  const [, network = '', digits] = /^(.+)\/(\d{1,3})$/.exec(host) ?? [];
-  const bytes = addressBytes(network);
-  if (bytes === undefined) return addressKey(host);
-  // An IPv4 range that is written inside IPv6 counts the 96 bits before it too.
-  const bits = Number(digits) - (bytes.length === 4 && network.includes(':') ? 96 : 0);
-  return bits < 0 || bits > 8 * bytes.length ? addressKey(host) : addressKey(network).slice(0, 1 + bits);
-}
-
-/** The family of an address and then its bits. A text that is no address matches only itself. */
-function addressKey(host: string): string {
-  const bytes = addressBytes(host);
-  if (bytes === undefined) return JSON.stringify(host);
-  return [bytes.length === 4 ? '4' : '6', ...bytes.map((byte) => byte.toString(2).padStart(8, '0'))].join('');
 }

@@ -276,6 +276,21 @@ describe('PersistentMap', () => {
     );
   });
 
+  test('tells what has changed since an earlier map', () => {
+    const key = fc.oneof(fc.string({ maxLength: 2 }), fc.constantFrom('topic-kkxuinr5b', 'topic-1x000d929rh'));
+    const keys = fc.array(key, { maxLength: 80, size: 'max' });
+    const property = fc.property(keys, keys, keys, (first, gone, set) => {
+      const before = PersistentMap.from<string, string>(first.map((k) => [k, `old ${k}`] as const));
+      const fewer = gone.reduce((map, k) => map.without(k), before);
+      const after = set.reduce((map, k) => map.with(k, `new ${k}`), fewer);
+      const onlyIn = (one: typeof before, other: typeof before) =>
+        [...one].flatMap(([k, value]) => (other.get(k) === value ? [] : [value])).sort();
+      const { removed, added } = after.changesSince(before);
+      expect([removed.toSorted(), added.toSorted()]).toEqual([onlyIn(before, after), onlyIn(after, before)]);
+    });
+    fc.assert(property, { seed: 26, numRuns: 50 });
+  });
+
   test('holds keys whose hashes collide', () => {
     // FNV-1a maps both to one value, found by a search.
     const [a, b] = ['topic-kkxuinr5b', 'topic-1x000d929rh'];

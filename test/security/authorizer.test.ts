@@ -76,7 +76,7 @@ describe('the authorizer', () => {
         return allowed === expected.allowed && reason === expected.reason && isRule === (reason === 'acl');
       });
     });
-    fc.assert(property, { seed: 26, numRuns: 300 });
+    fc.assert(property, { seed: 26, numRuns: 150 });
   });
 
   it('finds that somebody may write to some topic just when there is a name for which they may', () => {

@@ -62,8 +62,8 @@ export class GuardedCluster extends ClosedCluster {
     return guarded;
   }
 
-  async logIn({ username, password } = ALICE): Promise<KafkaCaller> {
-    const kafka = await KafkaCaller.connect(this, 1);
+  async logIn({ username, password } = ALICE, brokerId = 1): Promise<KafkaCaller> {
+    const kafka = await KafkaCaller.connect(this, brokerId);
     await kafka.ask(saslHandshake, 1, { mechanism: 'PLAIN' });
     await kafka.ask(saslAuthenticate, 2, { authBytes: Buffer.from(`\0${username}\0${password}`) });
     return kafka;
