@@ -84,7 +84,7 @@ export class Rights {
 
   /** Calls `changed` after ACLs have changed, before any more I/O is done. Returns what ends that. */
   watch(changed: () => void): () => void {
-    this.#watchers.add(changed);
+    if (this.isEnforced) this.#watchers.add(changed);
     return () => this.#watchers.delete(changed);
   }
 
