@@ -18,6 +18,7 @@
  *   --only sdk               records that the SDK sends and receives a CPU second; an awaited send beside a bare call; handlers in order for each key
  *   --only testing,package   a cluster inside a test, to its first record; the size of the client's package
  *   --only tls               produce with TLS to clients and between brokers, as a share of plain: three rounds of --seconds (20) each
+ *   --only quota             what arrives under a quota of 10 MB a second, produced and consumed
  *   --seconds N              of produce (default 60); it goes on until the write-ahead log was written over three times
  *   --smoke                  all parts in a few seconds: that it runs, not what it says
  *   --json                   one object at the end
@@ -56,6 +57,7 @@ import { MOVE, noteReplacement, noteThrottledMove, REPLACEMENT, SMALL_MOVE, SMAL
 import { notePlannedRestarts } from './planned-restarts.ts';
 import { plot } from './plot.ts';
 import { measureSwallowedGap } from './proxied.ts';
+import { noteQuota } from './quota.ts';
 import { noteRecovery, noteRestart } from './restart.ts';
 import { noteSdk, SDK, SMALL_SDK } from './sdk.ts';
 import { noteTls } from './security.ts';
@@ -104,6 +106,7 @@ const apart = [
   'throttle',
   'replace',
   'checker',
+  'quota',
   'acls',
   'tls',
   ...ofSdk,
@@ -134,6 +137,7 @@ if (values.only !== undefined && [...apart].some((part) => parts.has(part))) {
   if (parts.has('testing')) await noteTesting(figures, values.smoke ? 1 : 5);
   if (parts.has('sdk')) await noteSdk(figures, values.smoke ? SMALL_SDK : SDK);
   if (parts.has('groups')) await noteMembers(figures, values.smoke ? SMALL_GROUP : GROUP);
+  if (parts.has('quota')) await noteQuota(figures, Math.min(20, seconds));
   if (parts.has('package')) notePackage(figures);
   figures.end();
   process.exit();

@@ -11,6 +11,7 @@ import { MetadataStore } from '../metadata/view.ts';
 import type { Replica } from '../raft/types.ts';
 import { Audit } from './access/audit.ts';
 import { Logins } from './access/logins.ts';
+import { Quotas } from './access/quotas.ts';
 import { openAccess } from './assembly/access.ts';
 import { type Assembly, assemble } from './assembly/assembly.ts';
 import { handOverOptions } from './assembly/membership.ts';
@@ -23,6 +24,7 @@ import { type Asker, type Home, identifyHandler, openHome } from './membership/h
 import { type Readiness, readinessOf } from './membership/readiness.ts';
 import type { Observation } from './metrics/observation.ts';
 import type { ServedOperations } from './operations/served.ts';
+import { withRequestQuota } from './rpc/request-quota.ts';
 import { Switchboard } from './rpc/switchboard.ts';
 import { until } from './time/image-wait.ts';
 import type { Scrubber } from './upkeep/scrubber.ts';
@@ -63,6 +65,7 @@ export async function startBroker(given: BrokerOptions): Promise<Broker> {
   options.setLogLevel?.(options.config.logLevel);
   const audit = new Audit(options);
   const logins = new Logins({ ...options, security: options.config.security, audit });
+  const quotas = new Quotas(metadata, options.environment);
   const home = await openHome(options);
   const parts = new Parts(options.environment, options.log);
   parts.add('lock', { stop: () => home.lock.release() });
@@ -75,15 +78,18 @@ export async function startBroker(given: BrokerOptions): Promise<Broker> {
   try {
     const operations = Promise.withResolvers<ServedOperations>();
     const { listeners } = options.config;
-    const service = gate(switchboard, logins, () => [...(broker?.addresses.values() ?? [])]);
-    const served = await options.serve({ listeners, service, logins, operations: operations.promise, log: options.log });
+    const service = gate(withRequestQuota(switchboard, { quotas, environment: options.environment }), logins, () => [
+      ...(broker?.addresses.values() ?? []),
+    ]);
+    const served = await options.serve({ listeners, service, logins, quotas, operations: operations.promise, log: options.log });
     parts.add('listeners', {
       stop: (leftMs) => {
         switchboard.clear();
         return served.close(leftMs);
       },
     });
-    broker = new RunningBroker({ options, home, switchboard, metadata, audit, logins, served, parts, serving: operations.resolve });
+    parts.add('quotas', quotas);
+    broker = new RunningBroker({ options, home, switchboard, metadata, audit, logins, quotas, served, parts, serving: operations.resolve });
     return broker;
   } catch (error) {
     await home.lock.release();
@@ -98,6 +104,7 @@ interface Listening {
   readonly metadata: MetadataStore;
   readonly audit: Audit;
   readonly logins: Logins;
+  readonly quotas: Quotas;
   readonly served: Served;
   /** Its directory and its listeners; {@link assemble} adds the others. */
   readonly parts: Parts;
@@ -139,9 +146,16 @@ class RunningBroker implements Broker {
   }
 
   async observe(): Promise<Observation> {
-    const { served, switchboard, logins } = this.#listening;
+    const { options, served, switchboard, logins } = this.#listening;
     const rooms = await this.#assembly?.observe();
-    return { ready: this.readiness.ready, connections: served.connections, requests: switchboard.requests, logins: logins.counts, rooms };
+    return {
+      ready: this.readiness.ready,
+      connections: served.connections,
+      requests: switchboard.requests,
+      logins: logins.counts,
+      certificates: options.certificates?.() ?? [],
+      rooms,
+    };
   }
 
   get removed(): Promise<void> {
@@ -188,7 +202,7 @@ class RunningBroker implements Broker {
   }
 
   async #assemble(): Promise<Assembly> {
-    const { options, home, switchboard, metadata, audit, parts } = this.#listening;
+    const { options, home, switchboard, metadata, audit, quotas, parts } = this.#listening;
     const cluster = await home.formation.form(this.#stopping.signal);
     const assembly = await assemble({
       options,
@@ -197,6 +211,7 @@ class RunningBroker implements Broker {
       switchboard,
       metadata,
       audit,
+      quotas,
       parts,
       advertised: this.addresses,
       stopping: () => this.#stopping.signal.aborted,

@@ -1,7 +1,7 @@
 /** A broker's TLS, put together: what its ports accept, how it calls other brokers, and the watch over its certificate files. */
 import type { ConnectionOptions } from 'node:tls';
 import type { Logger } from '../base/environment.ts';
-import type { CertificateInUse } from '../broker/assembly/options.ts';
+import type { CertificateInUse } from '../broker/access/certificate.ts';
 import type { SecurityConfig, TlsSettings } from '../broker/config/security.ts';
 import { ListenerTls } from '../platform/tls-listener.ts';
 import type { ServerTls } from '../port/handshake.ts';

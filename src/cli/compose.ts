@@ -4,6 +4,7 @@ import { hostname } from 'node:os';
 import { intoLog } from '../broker/access/audit.ts';
 import { type Broker, startBroker } from '../broker/broker.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
+import { exposedListeners, exposureWarning } from '../broker/config/protection.ts';
 import { Probes } from '../http/probes.ts';
 import { HttpProtocol } from '../http/protocol.ts';
 import { KafkaProtocol } from '../kafka/protocol.ts';
@@ -35,6 +36,8 @@ export async function composeBroker(
   const { file } = config.security.audit;
   const hasTls = [...config.security.listeners.values()].some((listener) => listener.tls !== undefined);
   const tls = hasTls ? await (await import('./broker-tls.ts')).BrokerTls.open(config.security, log) : undefined;
+  const exposed = exposedListeners(config);
+  if (exposed.length > 0) log.warn('listener.exposed', { reason: exposureWarning(exposed) });
   const broker = await startBroker({
     config,
     log,
@@ -46,12 +49,13 @@ export async function composeBroker(
     openStateStore: async (path) => (await import('../platform/state-store.ts')).openLevelStore(path),
     ...brokerDials((listener) => tls?.calling(listener), log),
     createTransport: (options) => new RpcPeerTransport(options),
-    serve: ({ listeners, service, logins, operations }) => {
+    serve: ({ listeners, service, logins, quotas, operations }) => {
       probes.checkWith({ logins, operations });
       return openPorts({
         listeners,
         log,
         openFileLimit: limit,
+        admit: (host) => quotas.admit(host),
         tls: ({ name }) => tls?.serving(name),
         protocols: ({ name }) => [
           new SingleStreamProtocol({ listener: name, service, log }),
@@ -61,6 +65,7 @@ export async function composeBroker(
         ],
       }).then((ports) => tls?.watchedWhileOpen(ports) ?? ports);
     },
+    exposedListeners: exposed,
     certificates: tls && (() => tls.certificates()),
     crc32,
     crc32c: nativeCrc32c,

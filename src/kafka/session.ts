@@ -4,6 +4,7 @@
  */
 import { messageOf } from '../base/errors.ts';
 import type { Caller } from '../broker/access/caller.ts';
+import { REQUEST_MS, Throttle } from '../broker/access/throttle.ts';
 import { Appends } from '../broker/operations/append.ts';
 import type { ServedOperations } from '../broker/operations/served.ts';
 import { plainAddress } from '../security/address.ts';
@@ -14,7 +15,8 @@ import { type KafkaCall, UnansweredRequestError } from './api.ts';
 import { apis } from './apis.ts';
 import { kafkaError } from './errors.ts';
 import { checkServed, encodeResponse, type Request, readBareToken, readRequest } from './frame.ts';
-import { NoLoginError, SessionLogin } from './session-login.ts';
+import { byteQuotaOf, changesTopics, isLenient } from './quotas.ts';
+import { NoLoginError, SASL_AUTHENTICATE, SASL_HANDSHAKE, SessionLogin } from './session-login.ts';
 import type { SessionState } from './session-state.ts';
 
 export interface SessionOptions {
@@ -45,6 +47,7 @@ interface Begun {
 
 export class KafkaSession implements SessionState {
   readonly login: SessionLogin;
+  readonly throttle: Throttle;
   readonly #options: SessionOptions;
   readonly #host: string;
   /** Frames that came before the login was done. Each is read once those before it are answered. */
@@ -66,6 +69,7 @@ export class KafkaSession implements SessionState {
     const { operations, listener, certificate } = options;
     const { environment, config } = operations.broker;
     this.#options = options;
+    this.throttle = new Throttle(operations.broker);
     this.#host = plainAddress(options.host);
     this.login = new SessionLogin({
       logins: operations.logins,
@@ -92,7 +96,7 @@ export class KafkaSession implements SessionState {
 
   get appends(): Appends {
     const caller = this.#caller ?? this.#callerOf('');
-    this.#appends ??= new Appends(this.#options.operations.broker, caller, () => 0);
+    this.#appends ??= new Appends(this.#options.operations.broker, caller, () => 0, this.throttle);
     this.#appends.caller = caller;
     return this.#appends;
   }
@@ -132,6 +136,7 @@ export class KafkaSession implements SessionState {
     this.#early.length = 0;
     this.#waiting.length = 0;
     this.login.close();
+    this.throttle.close();
     this.#appends?.close();
     this.#abort?.abort();
     for (const { patience } of this.#begun) patience?.abort();
@@ -139,7 +144,7 @@ export class KafkaSession implements SessionState {
 
   #begin(): void {
     if (this.#early.length > 0 && this.#waiting.length + this.#begun.length === 0) this.#readEarly();
-    for (let next = this.#waiting[0]; next !== undefined && this.#mayBegin(next); next = this.#waiting[0]) {
+    for (let next = this.#waiting[0]; next !== undefined && this.#mayBegin(next) && !this.#isThrottled(next); next = this.#waiting[0]) {
       this.#waiting.shift();
       const begun: Begun = { request: next, response: undefined, afterwards: [], patience: undefined };
       this.#begun.push(begun);
@@ -178,6 +183,14 @@ export class KafkaSession implements SessionState {
     return areProduced && this.#begunBytes + bytes <= this.#options.operations.broker.config.queuedMaxRequestBytes;
   }
 
+  /** A login is never held up: the old one could expire meanwhile. */
+  #isThrottled({ api, clientId }: Request): boolean {
+    if (this.login.current === undefined || api.key === SASL_HANDSHAKE || api.key === SASL_AUTHENTICATE) return false;
+    const quota = byteQuotaOf(api);
+    if (quota !== undefined) this.throttle.join(this.#callerOf(clientId), quota);
+    return this.throttle.holds(() => this.#begin());
+  }
+
   async #carryOut(begun: Begun): Promise<void> {
     const { broker } = this.#options.operations;
     const { request } = begun;
@@ -185,9 +198,10 @@ export class KafkaSession implements SessionState {
     const sinceMs = broker.environment.monotonicMs();
     counts.inFlight++;
     try {
-      const { body, error } = await this.#answer(begun);
+      const call = this.#callOf(begun);
+      const { body, error } = await this.#answer(request, call);
       counts.answered(error);
-      begun.response = body === undefined ? [] : encodeResponse(request, body);
+      begun.response = body === undefined ? [] : this.#encode(request, call, body);
     } catch (error) {
       // Whoever sent the requests behind it could not tell their answers apart.
       begun.response = error instanceof Error ? error : new Error(messageOf(error));
@@ -197,12 +211,21 @@ export class KafkaSession implements SessionState {
     this.#answerInOrder();
   }
 
-  async #answer(begun: Begun): Promise<{ readonly body: unknown; readonly error?: { readonly code: number } }> {
-    const { api, message } = begun.request;
-    const call = this.#callOf(begun);
+  /** The answer says how long the connection is held back now (KIP-219). */
+  #encode(request: Request, { caller }: KafkaCall, body: unknown): readonly Uint8Array[] {
+    const { throttle } = this;
+    if (changesTopics(request.api)) throttle.take(caller, 'controller_mutation_rate', 0);
+    const throttleTimeMs = throttle.waitMs;
+    return throttle.timed(caller, 0, () => encodeResponse(request, throttleTimeMs === 0 ? body : { ...(body as object), throttleTimeMs }));
+  }
+
+  async #answer(
+    { api, message }: Request,
+    call: KafkaCall,
+  ): Promise<{ readonly body: unknown; readonly error?: { readonly code: number } }> {
     if (this.login.isExpiredFor(api.key)) throw new NoLoginError(`the login of ${call.caller.principal} has expired, and was not renewed`);
     try {
-      return { body: await api.answer(message, call) };
+      return { body: await this.throttle.timed(call.caller, REQUEST_MS, () => api.answer(message, call)) };
     } catch (thrown) {
       if (thrown instanceof UnansweredRequestError) throw thrown;
       const error = kafkaError(this.#options.operations.broker, thrown);
@@ -211,7 +234,7 @@ export class KafkaSession implements SessionState {
   }
 
   #callOf(begun: Begun): KafkaCall {
-    const { clientId, version } = begun.request;
+    const { api, clientId, version } = begun.request;
     // No getters here: V8 puts them into its old generation, where they would keep each request's bytes until a full collection.
     return {
       caller: this.#callerOf(clientId),
@@ -222,6 +245,7 @@ export class KafkaSession implements SessionState {
       },
       timeoutMs: 0,
       forwarded: false,
+      isLenient: isLenient(api, version),
       version,
       operations: this.#options.operations,
       apis,

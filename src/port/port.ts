@@ -21,8 +21,8 @@ export interface PortsOptions {
   /** The TLS of a listener. Undefined: it has none. */
   readonly tls?: ((listener: Listener) => ServerTls | undefined) | undefined;
   /**
-   * Asked once for each new connection, with its IP address: for how many milliseconds (30 s at most) nothing is read from it. A connection
-   * that would have to wait is closed at once if a tenth of the listener's connections wait already.
+   * Asked once for each new connection, with its IP address: for how many milliseconds nothing is read from it. A connection is
+   * closed at once if that is more than 30 s, or if it would have to wait and a tenth of the listener's connections wait already.
    */
   readonly admit?: ((host: string) => number) | undefined;
   readonly log: Logger;
@@ -152,18 +152,15 @@ class Port {
   }
 
   #hold(socket: Socket, holdMs: number, then: () => void): void {
-    if (this.#held.size >= Math.ceil(this.#server.maxConnections * HELD_SHARE)) {
+    if (holdMs > MAX_HOLD_MS || this.#held.size >= Math.ceil(this.#server.maxConnections * HELD_SHARE)) {
       this.#log.debug('connection-dropped', { listener: this.#listener.name, from: `${socket.remoteAddress}:${socket.remotePort}` });
       socket.destroy();
       return;
     }
-    const timer = setTimeout(
-      () => {
-        this.#held.delete(socket);
-        then();
-      },
-      Math.min(holdMs, MAX_HOLD_MS),
-    );
+    const timer = setTimeout(() => {
+      this.#held.delete(socket);
+      then();
+    }, holdMs);
     this.#held.add(socket);
     socket.once('close', () => {
       clearTimeout(timer);

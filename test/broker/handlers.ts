@@ -3,6 +3,7 @@ import { FlotillaError } from '../../src/base/errors.ts';
 import type { TopicId } from '../../src/base/ids.ts';
 import { Audit } from '../../src/broker/access/audit.ts';
 import { Logins } from '../../src/broker/access/logins.ts';
+import { Quotas } from '../../src/broker/access/quotas.ts';
 import { Rights } from '../../src/broker/access/rights.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
 import type { BrokerContext } from '../../src/broker/operations/context.ts';
@@ -52,6 +53,7 @@ export function contextOf(
     rights: new Rights({ security: config.security, metadata, environment, audit }),
     audit,
     environment,
+    quotas: new Quotas(metadata, environment),
     produceLoad: new ProduceLoad(),
     fetchLoad: new FetchLoad(),
     requests: new RequestCounts(),

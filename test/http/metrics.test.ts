@@ -63,7 +63,8 @@ it('has every metric of the table, with its type and its labels, and no other', 
   for (const { name, type, labels } of metrics) {
     expect({ name, type: now.types.get(name) }).toEqual({ name, type });
     const samples = now.samplesOf(name);
-    expect({ name, samples: samples.length }).not.toEqual({ name, samples: 0 });
+    // This broker has no TLS: test/operations/secure-cluster.test.ts reads that one.
+    expect({ name, hasSamples: samples.length > 0 }).toEqual({ name, hasSamples: !name.startsWith('flotilla_certificate_') });
     for (const sample of samples) expect(Object.keys(sample.labels).filter((label) => label !== 'le')).toEqual(labels);
   }
 

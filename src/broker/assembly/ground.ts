@@ -11,6 +11,7 @@ import type { RaftHostSettings } from '../../raft/settings.ts';
 import type { RaftHost } from '../../raft/types.ts';
 import { type BrokerStorage, openStorage } from '../../storage/storage.ts';
 import type { Audit } from '../access/audit.ts';
+import type { Quotas } from '../access/quotas.ts';
 import { DynamicConfig } from '../config/dynamic-config.ts';
 import { raftSettings, walSettings } from '../config/raft-settings.ts';
 import { CLAIM_TIMEOUT_MS, claimBroker } from '../membership/claim.ts';
@@ -29,6 +30,7 @@ export interface AssemblyOptions {
   readonly cluster: FormedCluster;
   readonly switchboard: Switchboard;
   readonly audit: Audit;
+  readonly quotas: Quotas;
   /** Still empty. */
   readonly metadata: MetadataStore;
   /** Those that run already; all others are added. */

@@ -8,7 +8,9 @@ import type { MakeCore, PeerIdentity, PeerTransport } from '../../raft/types.ts'
 import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
 import type { Connect, Dial, RpcService, StreamHandler } from '../../rpc/types.ts';
+import type { CertificateInUse } from '../access/certificate.ts';
 import type { Logins } from '../access/logins.ts';
+import type { Quotas } from '../access/quotas.ts';
 import type { BrokerConfig } from '../config/config.ts';
 import type { ServedOperations } from '../operations/served.ts';
 
@@ -19,19 +21,6 @@ export interface ServedTransport extends PeerTransport {
   callerAddress(brokerId: BrokerId): string | undefined;
   /** Bytes that wait for the connections to other brokers. */
   readonly pendingBytes: number;
-}
-
-/** A certificate of a listener's keystore or truststore. */
-export interface CertificateInUse {
-  readonly listener: string;
-  /** In RFC 2253. */
-  readonly subject: string;
-  /** When it expires, in milliseconds since 1970. */
-  readonly notAfterMs: number;
-  /** False only for the broker's own. True for the rest of its chain, and for the truststore. */
-  readonly isAuthority: boolean;
-  /** Only of the broker's own: why the listener's changed files could not be loaded. */
-  readonly problem: string | undefined;
 }
 
 export interface BrokerOptions {
@@ -60,6 +49,8 @@ export interface BrokerOptions {
   readonly cryptography: Cryptography & { close?(): Promise<void> };
   /** Needed where a listener takes OAUTHBEARER. Called at the first token. */
   readonly openTokenVerifier?: ((rules: TokenRules) => Promise<TokenVerifier>) | undefined;
+  /** For `cluster health`: listeners that other machines can reach, and that lack TLS or a login. Absent: none, as in a simulation. */
+  readonly exposedListeners?: readonly string[] | undefined;
   /** The certificates that are in use now. Absent: there is no TLS. */
   readonly certificates?: (() => readonly CertificateInUse[]) | undefined;
   readonly log: Logger;
@@ -77,6 +68,7 @@ export type Serve = (options: {
   readonly listeners: BrokerConfig['listeners'];
   readonly service: RpcService;
   readonly logins: Logins;
+  readonly quotas: Pick<Quotas, 'admit'>;
   /** For protocols that are not gRPC. Resolves once this broker serves clients. */
   readonly operations: Promise<ServedOperations>;
   readonly log: Logger;

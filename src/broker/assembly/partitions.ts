@@ -51,6 +51,7 @@ export function holdPartitions(ground: Ground): Held {
     metadata,
     rights: new Rights({ security: config.security, metadata, environment, audit }),
     audit,
+    quotas: ground.quotas,
     environment,
     produceLoad: new ProduceLoad(),
     fetchLoad: new FetchLoad(),

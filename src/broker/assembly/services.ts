@@ -42,8 +42,22 @@ export function serveHealth({ ground, held, quorum, upkeep }: Rooms, readiness: 
   const { broker: context, clock, diskRoom: disk } = held;
   const { incarnation } = storage;
   const { scrubber } = upkeep;
+  const { certificates, exposedListeners } = ground.options;
   const controllerId = () => controllerIdOf(quorum);
-  switchboard.addUnary(healthHandler({ context, clock, host, incarnation, disk, scrubber, controllerId, readiness }));
+  switchboard.addUnary(
+    healthHandler({
+      context,
+      clock,
+      host,
+      incarnation,
+      disk,
+      scrubber,
+      controllerId,
+      readiness,
+      certificates,
+      exposedListeners,
+    }),
+  );
 }
 
 /** From when the broker is a member of its cluster: one that has yet to catch up would tell clients that their topics don't exist. */

@@ -79,6 +79,11 @@ export function exposedListeners({ listeners, security }: Pick<Protection, 'list
   });
 }
 
+/** What a broker says of those at its start. */
+export function exposureWarning(names: readonly string[]): string {
+  return `Other machines can reach listener ${names.join(', ')} without both TLS and a login. Keep the network trusted, or close the cluster: flotilla security init.`;
+}
+
 function fail(message: string): never {
   throw new FlotillaError('INVALID_CONFIG', message);
 }

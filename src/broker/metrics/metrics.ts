@@ -81,6 +81,23 @@ export const metrics: readonly Metric[] = [
     read: ({ rooms }) => Array.from(rooms?.context.rights.denials ?? [], ([action, value]) => ({ labels: { action }, value })),
   },
   {
+    name: 'flotilla_throttled_total',
+    type: 'counter',
+    help: 'How often a client was over a quota, and had to wait or was refused.',
+    labels: ['quota'],
+    read: ({ rooms }) => Array.from(rooms?.context.quotas.throttled ?? [], ([quota, value]) => ({ labels: { quota }, value })),
+  },
+  {
+    name: 'flotilla_certificate_expiry_timestamp_seconds',
+    type: 'gauge',
+    help: "When the broker's own certificate expires, in seconds since the epoch.",
+    labels: ['listener'],
+    read: ({ certificates }) =>
+      certificates.flatMap(({ listener, notAfterMs, isAuthority }) =>
+        isAuthority ? [] : { labels: { listener }, value: notAfterMs / 1000 },
+      ),
+  },
+  {
     name: 'flotilla_audit_left_out_total',
     type: 'counter',
     help: 'Events that the audit log has no line for: too many came, or its file could not be written.',

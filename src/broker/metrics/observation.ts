@@ -2,6 +2,7 @@
 import type { TopicId } from '../../base/ids.ts';
 import type { RaftHost } from '../../raft/types.ts';
 import type { WriteAheadLog } from '../../storage/types.ts';
+import type { CertificateInUse } from '../access/certificate.ts';
 import type { Logins } from '../access/logins.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
 import type { BrokerContext } from '../operations/context.ts';
@@ -22,6 +23,7 @@ export interface Observation {
   readonly ready: boolean;
   readonly connections: number;
   readonly requests: RequestCounts;
+  readonly certificates: readonly CertificateInUse[];
   readonly logins: Logins['counts'];
   /** Undefined: the broker has not joined its cluster yet. */
   readonly rooms: ObservedRooms | undefined;

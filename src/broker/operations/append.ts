@@ -4,6 +4,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import type { Caller } from '../access/caller.ts';
 import { topicTarget } from '../access/rights.ts';
+import { Throttle } from '../access/throttle.ts';
 import type { Acks } from '../partition/partition.ts';
 import type { ProduceResult } from '../partition/partition-state.ts';
 import { timeoutOf } from './call.ts';
@@ -35,6 +36,8 @@ export interface AppendRequest {
 export class Appends {
   /** A Kafka connection names its client in each request, and may renew its login. */
   caller: Caller;
+  /** Counts what is appended. The connection is to take no more batches while it holds. */
+  readonly throttle: Throttle;
   readonly #context: BrokerContext;
   readonly #unread: () => number;
   readonly #plain: PlainBatches;
@@ -43,7 +46,8 @@ export class Appends {
   #closed = false;
 
   /** `unread`: answers that the client has yet to take. */
-  constructor(context: BrokerContext, caller: Caller, unread: () => number) {
+  constructor(context: BrokerContext, caller: Caller, unread: () => number, throttle = new Throttle(context)) {
+    this.throttle = throttle;
     this.caller = caller;
     this.#context = context;
     this.#unread = unread;
@@ -53,6 +57,7 @@ export class Appends {
   /** The connection is gone: what still waits for its partition is not appended. */
   close(): void {
     this.#closed = true;
+    this.throttle.close();
   }
 
   /** @throws THROTTLING_QUOTA_EXCEEDED when the client goes on sending, and reads no answers: it is to be cut off. */
@@ -103,6 +108,7 @@ export class Appends {
       const partition = partitions.find(topicId, request.partition);
       const deadlineMs = sinceMs + timeoutOf(this.#context, request);
       const batch = records instanceof Uint8Array ? records : this.#plain.build(records, partition.maxMessageBytes);
+      this.throttle.take(this.caller, 'producer_byte_rate', batch.length);
       produced = partition.produce(batch, { acks, leaderEpoch, deadlineMs });
     } catch (error) {
       return this.#refused(bytes, error);

@@ -16,6 +16,8 @@ export interface Terms {
 
 export interface Call extends Terms {
   readonly caller: Caller;
+  /** Its client is too old for THROTTLING_QUOTA_EXCEEDED: a change of topics is taken also over the quota, and the connection waits afterwards. */
+  readonly isLenient?: boolean;
 }
 
 /** What is left for those who are asked in turn. */

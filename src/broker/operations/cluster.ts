@@ -10,7 +10,7 @@ import { controllerIds } from '../membership/controllers.ts';
 import { type Call, inTime } from './call.ts';
 import type { BrokerContext } from './context.ts';
 import { type ControllerContext, controllerFor, decide } from './decisions.ts';
-import { checkNotOffsets, hasLeaders, nameOf, refuseHiddenCollision, targetOf } from './topics.ts';
+import { checkNotOffsets, hasLeaders, nameOf, partitionCount, refuseHiddenCollision, targetOf } from './topics.ts';
 
 export interface ClusterDescription {
   /** Undefined: this broker has not learnt it yet. */
@@ -125,6 +125,7 @@ export async function operate(
   return decide(context, call, {
     what: `deciding ${operation.type}`,
     validateOnly: options.validateOnly,
+    partitions: addedPartitions(context.broker, operation),
     ask: (controller, signal) => controller.operate(operation, options, signal),
     carriedOut: (image) => {
       if (operation.type === 'placeTopic') return hasLeaders(image, operation.topicId);
@@ -147,6 +148,13 @@ const actionOf: Readonly<Record<Operation['type'], Action>> = {
   alterBrokerConfigs: 'alter-broker-configs',
   changeSecurity: 'act-as-broker',
 };
+
+/** Undefined: it is no operation that adds any. */
+function addedPartitions(broker: BrokerContext, operation: Operation): number | undefined {
+  if (operation.type === 'placeTopic' || operation.type === 'placePartitions') return operation.partitions.length;
+  if (operation.type !== 'growTopic') return undefined;
+  return Math.max(0, operation.partitions - partitionCount(broker, { name: operation.topic, topicId: operation.topicId }));
+}
 
 /** Undefined: the cluster. */
 function resourceOf(operation: Operation): Target | undefined {

@@ -5,6 +5,7 @@ import type { MetadataView } from '../../metadata/image.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
 import type { Audit } from '../access/audit.ts';
+import type { Quotas } from '../access/quotas.ts';
 import type { Rights } from '../access/rights.ts';
 import type { BrokerConfig } from '../config/config.ts';
 import type { AssignedReplicas } from '../partition/assigned-replicas.ts';
@@ -23,6 +24,7 @@ export interface BrokerContext {
   /** Asked by every operation, before it does or tells anything. */
   readonly rights: Rights;
   readonly audit: Audit;
+  readonly quotas: Quotas;
   readonly environment: Environment;
   readonly produceLoad: ProduceLoad;
   readonly fetchLoad: FetchLoad;

@@ -37,14 +37,19 @@ export interface Deciding<D extends Decision> {
   readonly ask: (controller: Controller, signal: AbortSignal) => Promise<D>;
   /** Nothing changes, so nothing is waited for. */
   readonly validateOnly?: boolean;
+  /** How many partitions it creates or deletes, for the caller's `controller_mutation_rate`. */
+  readonly partitions?: number | undefined;
   /** Until this holds here, it is not carried out. Default: it is as soon as this broker knows of it. */
   readonly carriedOut?: ((image: MetadataImage, decision: D) => boolean) | undefined;
 }
 
-/** Errors: those of the controller; {@link UnseenDecisionError}. */
+/** Errors: those of the controller; THROTTLING_QUOTA_EXCEEDED; {@link UnseenDecisionError}. */
 export async function decide<D extends Decision>(context: ControllerContext, call: Call, deciding: Deciding<D>): Promise<D> {
-  const { metadata } = context.broker;
-  const { what, ask, validateOnly = false, carriedOut } = deciding;
+  const { metadata, quotas } = context.broker;
+  const { what, ask, validateOnly = false, partitions, carriedOut } = deciding;
+  // What was passed on has been counted where the client asked.
+  const counts = partitions !== undefined && !validateOnly && !call.forwarded;
+  const giveBack = counts ? quotas.changeTopics(call.caller, partitions, call.isLenient ?? false) : undefined;
   const decided: D[] = [];
   try {
     return await inTime(context.broker, call, what, async ({ signal }) => {
@@ -57,6 +62,7 @@ export async function decide<D extends Decision>(context: ControllerContext, cal
       return decision;
     });
   } catch (error) {
+    if (decided.length === 0) giveBack?.();
     throw decided.length > 0 && error instanceof FlotillaError ? new UnseenDecisionError(error, decided[0]) : error;
   }
 }

@@ -8,6 +8,7 @@ import type { BrokerId, TopicId } from '../../base/ids.ts';
 import type { BatchRun } from '../../storage/types.ts';
 import type { Caller } from '../access/caller.ts';
 import { topicTarget } from '../access/rights.ts';
+import { readableBytes, Throttle } from '../access/throttle.ts';
 import type { Isolation, Partition } from '../partition/partition.ts';
 import type { BrokerContext } from './context.ts';
 import type { FetchesInHand } from './fetch-load.ts';
@@ -93,10 +94,13 @@ class Fetching<P extends FetchPosition> implements Fetched<P> {
 /** What one connection reads. */
 export class Fetches {
   readonly #context: BrokerContext;
+  readonly #throttle: Throttle;
   readonly #oldReads: OldReads<() => void>;
 
-  constructor(context: BrokerContext) {
+  /** `throttle` counts what is read. The connection is to ask for no more while it holds. */
+  constructor(context: BrokerContext, throttle = new Throttle(context)) {
     this.#context = context;
+    this.#throttle = throttle;
     this.#oldReads = new OldReads(context.environment, context.produceLoad, (wakes) => {
       for (const wake of wakes) wake();
     });
@@ -125,6 +129,7 @@ export class Fetches {
       pull.release();
       throw error;
     }
+    this.#throttle.take(terms.caller, 'consumer_byte_rate', pull.pendingBytes);
     return { partitions: pull.partitions, release: () => pull.release() };
   }
 }
@@ -148,7 +153,7 @@ class Pull<P extends FetchPosition> implements FetchesInHand {
     this.#context = context;
     this.#oldReads = oldReads;
     this.#terms = terms;
-    this.#maxBytes = Math.max(1, Math.min(terms.maxBytes, MAX_FETCH_BYTES));
+    this.#maxBytes = Math.max(1, readableBytes(context.quotas, terms.caller, Math.min(terms.maxBytes, MAX_FETCH_BYTES)));
     this.partitions = positions.map((position) => this.#open(position));
     context.fetchLoad.streams.add(this);
     this.#unwatch = context.rights.isEnforced ? context.rights.watch(() => this.#checkRights()) : undefined;

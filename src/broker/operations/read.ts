@@ -6,6 +6,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { BatchRun } from '../../storage/types.ts';
 import type { Caller } from '../access/caller.ts';
+import { readableBytes, Throttle } from '../access/throttle.ts';
 import type { Isolation } from '../partition/partition.ts';
 import type { BrokerContext } from './context.ts';
 import type { FetchesInHand } from './fetch-load.ts';
@@ -42,6 +43,8 @@ export interface ReadReceiver {
 
 export class ReadSession implements FetchesInHand {
   readonly caller: Caller;
+  /** Nothing is read while it holds. */
+  readonly throttle: Throttle;
   readonly #context: BrokerContext;
   readonly #receiver: ReadReceiver;
   readonly #readers = new Map<number, Reader>();
@@ -62,6 +65,8 @@ export class ReadSession implements FetchesInHand {
 
   constructor(context: BrokerContext, caller: Caller, receiver: ReadReceiver) {
     this.caller = caller;
+    this.throttle = new Throttle(context);
+    this.throttle.join(caller, 'consumer_byte_rate');
     this.#context = context;
     this.#receiver = receiver;
     this.#oldReads = new OldReads(context.environment, context.produceLoad, (readers) => {
@@ -152,6 +157,7 @@ export class ReadSession implements FetchesInHand {
     this.#oldReads.close();
     this.#nearest?.close();
     this.#unwatch();
+    this.throttle.close();
     this.#context.fetchLoad.streams.delete(this);
   }
 
@@ -217,9 +223,9 @@ export class ReadSession implements FetchesInHand {
   #pump(): void {
     while (this.#receiver.writable && !this.#closed && this.#credit > 0 && this.#reads < MAX_CONCURRENT_READS) {
       const [reader] = this.#queue;
-      if (reader === undefined) return;
+      if (reader === undefined || this.throttle.holds(() => this.resume())) return;
       this.#queue.delete(reader);
-      const bytes = Math.min(this.#maxBytes, this.#credit);
+      const bytes = readableBytes(this.#context.quotas, this.caller, Math.min(this.#maxBytes, this.#credit));
       const isOld = bytesBehind(reader.partition.replica.log, reader.offset) > OLD_DATA_BYTES;
       if (!isOld || this.#oldReads.begin(reader, bytes)) void this.#read(reader, bytes, isOld);
     }
@@ -240,6 +246,7 @@ export class ReadSession implements FetchesInHand {
         // Without bytes the caller learns where it goes on: what was there is compacted away.
         if (run.bytes > 0 || run.nextOffset > reader.offset) {
           spent = run.bytes;
+          this.throttle.take(this.caller, 'consumer_byte_rate', spent);
           this.#receiver.read(reader, run);
         }
         reader.offset = run.nextOffset;

@@ -31,6 +31,7 @@ export async function createTopic(context: ControllerContext, call: Call, topic:
   const created = await decide(context, call, {
     what: `creating topic ${name}`,
     validateOnly,
+    partitions: topic.partitions > 0 ? topic.partitions : context.broker.config.numPartitions,
     ask: (controller, signal) => controller.createTopic(topic, signal),
     carriedOut: (image, { topicId }) => hasLeaders(image, topicId),
   });
@@ -47,6 +48,7 @@ export async function deleteTopic(
   if (!call.forwarded) checkNotOffsets(nameOf(context.broker, topic));
   return decide(context, call, {
     what: `deleting topic ${nameOf(context.broker, topic)}`,
+    partitions: partitionCount(context.broker, topic),
     ask: (controller, signal) => controller.deleteTopic(topic, signal),
   });
 }
@@ -84,6 +86,13 @@ export function nameOf(
   { name, topicId }: { readonly name: string; readonly topicId?: TopicId | undefined },
 ): string {
   return name === '' && topicId !== undefined ? (metadata.image.topics.get(topicId)?.name ?? name) : name;
+}
+
+/** 0: there is no such topic. */
+export function partitionCount(broker: Pick<BrokerContext, 'metadata'>, topic: Parameters<typeof nameOf>[1]): number {
+  const { topics, topicIds } = broker.metadata.image;
+  const topicId = topicIds.get(nameOf(broker, topic));
+  return (topicId && topics.get(topicId)?.partitions.length) ?? 0;
 }
 
 /** Which partition has a group's offsets follows from how many there are, and without it there are none. Errors: INVALID_TOPIC_EXCEPTION. */

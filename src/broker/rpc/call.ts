@@ -1,5 +1,6 @@
 /** A gRPC call as the operations take it. */
 import type { CallContext } from '../../rpc/types.ts';
+import { ANONYMOUS, BROKER } from '../../security/principal.ts';
 import type { Call } from '../operations/call.ts';
 import { callerOf } from './wire.ts';
 
@@ -12,5 +13,8 @@ export function callOf(
   { timeoutMs }: { readonly timeoutMs: number },
   forwarded: boolean = context.headers[FORWARDED_HEADER] !== undefined,
 ): Call {
-  return { caller: callerOf(context), signal: context.signal, timeoutMs, forwarded };
+  const caller = callerOf(context);
+  // Brokers are anonymous on a PLAINTEXT listener. A user who claimed to pass a call on would skip its quota.
+  const mayForward = caller.principal === BROKER || caller.principal === ANONYMOUS;
+  return { caller, signal: context.signal, timeoutMs, forwarded: forwarded && mayForward };
 }

@@ -15,6 +15,7 @@ import {
 } from '../../gen/flotilla/v1/data_pb.ts';
 import { type CallContext, type RpcStream, type StreamHandler, type StreamReceiver, streamHandler } from '../../rpc/types.ts';
 import type { BatchRun } from '../../storage/types.ts';
+import { REQUEST_MS } from '../access/throttle.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { RecordsLostError } from '../operations/losses.ts';
 import { MAX_READ_PARTITIONS, type ReadReceiver, ReadSession } from '../operations/read.ts';
@@ -53,6 +54,11 @@ class FetchStream implements StreamReceiver<FetchRequest>, ReadReceiver {
   }
 
   message(request: FetchRequest): void {
+    const { throttle, caller } = this.#session;
+    throttle.timed(caller, REQUEST_MS, () => this.#obey(request));
+  }
+
+  #obey(request: FetchRequest): void {
     const session = this.#session;
     session.configure({ maxPartitionBytes: request.maxPartitionBytes, isolation: isolations[request.isolationLevel] });
     if (request.rack !== '') session.near(request.rack);
@@ -137,6 +143,7 @@ class FetchStream implements StreamReceiver<FetchRequest>, ReadReceiver {
     if (!this.writable || this.#closed || this.#results.length === 0) return;
     const response = create(FetchResponseSchema);
     response.results = this.#results;
+    response.throttleTimeMs = this.#session.throttle.waitMs;
     const releases = this.#releases;
     this.#session.sent(this.#resultBytes);
     this.#results = [];

@@ -23,6 +23,7 @@ import { FEATURE_LEVEL, LEAST_FEATURE_LEVEL } from '../../metadata/records.ts';
 import type { RaftHost, Room } from '../../raft/types.ts';
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { Caller } from '../access/caller.ts';
+import type { CertificateInUse } from '../access/certificate.ts';
 import { controllerIds } from '../membership/controllers.ts';
 import type { Readiness } from '../membership/readiness.ts';
 import { loadedTopics } from '../operations/carried-load.ts';
@@ -48,6 +49,9 @@ export interface HealthOptions {
   /** 0: none known. */
   readonly controllerId: () => number;
   readonly readiness: () => Readiness;
+  readonly exposedListeners?: readonly string[] | undefined;
+  /** Those in use now. Absent: there is no TLS. */
+  readonly certificates?: (() => readonly CertificateInUse[]) | undefined;
 }
 
 export function healthHandler(options: HealthOptions): [string, UnaryHandler] {
@@ -65,7 +69,8 @@ export function healthHandler(options: HealthOptions): [string, UnaryHandler] {
   });
 }
 
-function ownHealth({ context, clock, incarnation, disk, scrubber, controllerId, readiness }: HealthOptions): HealthResponse {
+function ownHealth(options: HealthOptions): HealthResponse {
+  const { context, clock, incarnation, disk, scrubber, controllerId, readiness, certificates, exposedListeners } = options;
   const { image } = context.metadata;
   const { space, room } = disk;
   return create(HealthResponseSchema, {
@@ -83,6 +88,12 @@ function ownHealth({ context, clock, incarnation, disk, scrubber, controllerId, 
     ),
     notReady: [...readiness().reasons],
     clockMs: BigInt(clock.stampMs()),
+    exposedListeners: [...(exposedListeners ?? [])],
+    certificates: (certificates?.() ?? []).map(({ notAfterMs, problem = '', ...names }) => ({
+      ...names,
+      notAfterMs: BigInt(notAfterMs),
+      problem,
+    })),
     quorumRecoveredOn: recoveredAlone(image) ?? 0,
     ...(space !== undefined && {
       disk: create(DiskHealthSchema, {

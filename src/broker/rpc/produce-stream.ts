@@ -13,6 +13,7 @@ import {
   Acks as WireAcks,
 } from '../../gen/flotilla/v1/data_pb.ts';
 import { type CallContext, type RpcStream, type StreamHandler, type StreamReceiver, streamHandler } from '../../rpc/types.ts';
+import { REQUEST_MS } from '../access/throttle.ts';
 import { type AppendRequest, Appends } from '../operations/append.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import type { PlainRecord } from '../operations/plain-records.ts';
@@ -34,6 +35,7 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
   #unanswered = 0;
   #flushQueued = false;
   #writable = true;
+  #isPaused = false;
   #state: 'open' | 'ending' | 'closed' = 'open';
 
   constructor(context: BrokerContext, call: CallContext, responder: RpcStream<ProduceResponse>) {
@@ -41,14 +43,22 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
     this.#responder = responder;
     this.#counts = context.requests.of(Data.method.produce);
     this.#appends = new Appends(context, callerOf(call), () => this.#results.length);
+    this.#appends.throttle.join(this.#appends.caller, 'producer_byte_rate');
+    this.#obeyQuota();
+    // A client that hears nothing would take the broker for dead.
+    if (this.#isPaused) this.#send();
   }
 
   message(request: ProduceRequest): void {
-    for (const batch of request.batches) {
-      if (this.#state === 'closed') return;
-      this.#appends.checkReads();
-      this.#append(batch);
-    }
+    const { throttle, caller } = this.#appends;
+    throttle.timed(caller, REQUEST_MS, () => {
+      for (const batch of request.batches) {
+        if (this.#state === 'closed') return;
+        this.#appends.checkReads();
+        this.#append(batch);
+      }
+    });
+    this.#obeyQuota();
   }
 
   /** A client that ended cleanly still gets its results; one that was cut off has nowhere to get them. */
@@ -65,6 +75,14 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
     this.#writable = true;
     this.#flush();
   }
+
+  readonly #obeyQuota = (): void => {
+    const isHeld = this.#state === 'open' && this.#appends.throttle.holds(this.#obeyQuota);
+    if (isHeld === this.#isPaused) return;
+    this.#isPaused = isHeld;
+    if (isHeld) this.#responder.pause?.();
+    else this.#responder.resume?.();
+  };
 
   #append(batch: ProduceBatch): void {
     const { correlation } = batch;
@@ -97,15 +115,21 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
 
   #flush(): void {
     if (!this.#writable || this.#results.length === 0 || this.#state === 'closed') return;
-    const response: ProduceResponse = { $typeName: 'flotilla.v1.ProduceResponse', results: this.#results, throttleTimeMs: 0 };
+    this.#send();
+    this.#endIfDone();
+  }
+
+  #send(): void {
+    const throttleTimeMs = this.#appends.throttle.waitMs;
+    const response: ProduceResponse = { $typeName: 'flotilla.v1.ProduceResponse', results: this.#results, throttleTimeMs };
     this.#results = [];
     this.#writable = this.#responder.send(response);
-    this.#endIfDone();
   }
 
   #endIfDone(): void {
     if (this.#state !== 'ending' || this.#unanswered + this.#results.length > 0) return;
     this.#state = 'closed';
+    this.#appends.close();
     this.#responder.end();
   }
 

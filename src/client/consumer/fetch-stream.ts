@@ -6,6 +6,7 @@ import {
   FetchPartitionSchema,
   type FetchRequest,
   FetchRequestSchema,
+  type FetchResponse,
   type FetchResult,
   type IsolationLevel,
 } from '../../gen/flotilla/v1/data_pb.ts';
@@ -24,6 +25,8 @@ export interface FetchStreamOwner {
   received(partition: FetchedPartition, result: FetchResult, stream: FetchStream): void;
   /** The partition's leader, on this stream, names the broker to read it at. */
   guided(partition: FetchedPartition, brokerId: number, stream: FetchStream): void;
+  /** The broker sends no records for so long, because of a quota. */
+  throttled(stream: FetchStream, ms: number): void;
   streamBroke(stream: FetchStream, partitions: readonly FetchedPartition[], error?: Error): void;
 }
 
@@ -59,7 +62,7 @@ export class FetchStream implements PartitionStream {
     this.#stream = channel.stream(
       Data.method.fetch,
       {
-        message: ({ results }) => this.#receive(results),
+        message: (response) => this.#receive(response),
         closed: (error) => this.#break(error),
         // Requests are small and bounded by what the consumer does; they queue.
         drained: () => {},
@@ -140,9 +143,10 @@ export class FetchStream implements PartitionStream {
     });
   }
 
-  #receive(results: readonly FetchResult[]): void {
+  #receive({ results, throttleTimeMs }: FetchResponse): void {
     if (this.#closed) return;
     this.lastHeardMs = this.#environment.monotonicMs();
+    if (throttleTimeMs > 0) this.#owner.throttled(this, throttleTimeMs);
     for (const result of results) {
       this.#unreadBytes += result.recordBatches.length;
       const partition = this.#partitions.get(result.partitionHandle);

@@ -308,6 +308,10 @@ export class Fetcher implements FetchStreamOwner {
     this.#readAt(partition, near ?? leader);
   }
 
+  throttled({ address }: FetchStream, ms: number): void {
+    this.#cluster.observer.throttled('fetch', address, ms, this.#cluster.environment.monotonicMs());
+  }
+
   streamBroke(stream: FetchStream, partitions: readonly FetchedPartition[], error?: Error): void {
     if (this.#streams.get(stream.address) === stream) this.#streams.delete(stream.address);
     for (const partition of partitions) {

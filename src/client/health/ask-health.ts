@@ -131,6 +131,11 @@ function reportOf(answer: HealthResponse, clockMs: number): BrokerReport {
     loads: new Map(answer.loads.map((load) => [hex(load.topicId), topicLoadOf(load)])),
     troubles: answer.troubles.map(({ group, kind, detail }) => ({ group, kind: troubles[kind] ?? 'failed', detail })),
     troubleCount: answer.troubleCount,
+    exposedListeners: answer.exposedListeners,
+    certificates: answer.certificates.map(({ subject, notAfterMs, isAuthority, problem }) => ({
+      ...{ subject, isAuthority, problem: problem || undefined },
+      leftMs: Number(notAfterMs - answer.clockMs),
+    })),
   };
 }
 

@@ -1,7 +1,7 @@
 /** Findings about brokers: who is down, what is short, what differs, what is under way. */
 import { FlotillaError } from '../../base/errors.ts';
 import { UnreachableBrokerError } from '../cluster/reach.ts';
-import { type HealthFinding, isOrAre, many, type Severity, Tally } from './findings.ts';
+import { finding, type HealthFinding, isOrAre, many, Tally } from './findings.ts';
 import type { BrokerReport } from './reports.ts';
 import type { HealthView } from './view.ts';
 
@@ -54,10 +54,6 @@ function controllerFindings({ reports, report }: HealthView): HealthFinding[] {
     findings.push({ kind: 'quorum-recovered', severity: 'notice', message, mend, count: 1, named: [String(survivor)] });
   }
   return findings;
-}
-
-function finding(kind: string, severity: Severity, tally: Tally, message: string, mend: string): HealthFinding[] {
-  return tally.count === 0 ? [] : [{ kind, severity, message, mend, count: tally.count, named: tally.named }];
 }
 
 /** `broker 2 is`, `brokers 2, 3 are`. */

@@ -30,6 +30,11 @@ export class Tally {
   }
 }
 
+/** None where the tally is empty. */
+export function finding(kind: string, severity: Severity, tally: Tally, message: string, mend: string): HealthFinding[] {
+  return tally.count === 0 ? [] : [{ kind, severity, message, mend, count: tally.count, named: tally.named }];
+}
+
 /** `1 partition`, `2 partitions`. */
 export function many(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;

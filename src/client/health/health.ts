@@ -7,6 +7,7 @@ import { type HealthFinding, isOrAre, MAX_NAMED, many, type Severity, Tally } fr
 import { loadFindings } from './load.ts';
 import type { PartitionCondition } from './partitions.ts';
 import type { ClusterReport, ReplicaTroubleKind } from './reports.ts';
+import { securityFindings } from './security.ts';
 import { type BrokerHealth, conditions, HealthView } from './view.ts';
 
 /** `degraded`: everything is served, and something that protects it is missing. `unavailable`: something is not served. */
@@ -35,6 +36,7 @@ export function assessHealth(report: ClusterReport): ClusterHealth {
     ...conditionFindings(view),
     ...troubleFindings(view),
     ...brokerFindings(view),
+    ...securityFindings(view),
     ...loadFindings(view),
     ...moveFindings(view),
     ...lossFindings(view),

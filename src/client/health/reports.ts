@@ -38,6 +38,19 @@ export interface BrokerReport {
   /** What is wrong with others; of more than 1,000 the first. */
   readonly troubles: readonly ReplicaTrouble[];
   readonly troubleCount: number;
+  /** Names of its listeners that other machines can reach, and that lack TLS or a login. Absent: an older release. */
+  readonly exposedListeners?: readonly string[] | undefined;
+  /** Those that its listeners use now, and the authorities that they trust. Absent: an older release. */
+  readonly certificates?: readonly CertificateReport[] | undefined;
+}
+
+export interface CertificateReport {
+  readonly subject: string;
+  /** Milliseconds until it expires, by the broker's clock. Below 0: it has expired. */
+  readonly leftMs: number;
+  readonly isAuthority: boolean;
+  /** Why the files that replaced it could not be loaded. */
+  readonly problem: string | undefined;
 }
 
 /** A second, over about the last minute. */

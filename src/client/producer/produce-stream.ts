@@ -1,5 +1,5 @@
 import type { Environment, Timer } from '../../base/environment.ts';
-import { type Acks, Data, type ProduceRequest, type ProduceResult } from '../../gen/flotilla/v1/data_pb.ts';
+import { type Acks, Data, type ProduceRequest, type ProduceResponse, type ProduceResult } from '../../gen/flotilla/v1/data_pb.ts';
 import type { RpcChannel, RpcStream } from '../../rpc/types.ts';
 import type { ProducerBatch } from './batch.ts';
 
@@ -11,6 +11,8 @@ export const LINGER_MS = 5;
 export interface ProduceStreamOptions {
   readonly acks: Acks;
   readonly requestTimeoutMs: number;
+  /** The broker at this address reads nothing more for so long, because of a quota. */
+  readonly throttled?: (address: string, ms: number) => void;
 }
 
 /** The batches of one partition, as the stream to its leader takes them. */
@@ -59,7 +61,7 @@ export class ProduceStream {
     this.#stream = channel.stream(
       Data.method.produce,
       {
-        message: (response) => this.#receive(response.results),
+        message: (response) => this.#receive(response),
         closed: (error) => this.#break(error),
         drained: () => {
           this.#blocked = false;
@@ -82,7 +84,7 @@ export class ProduceStream {
   /** Milliseconds since anything was heard, while something is awaited; 0: nothing is. */
   silentMs(nowMs: number): number {
     const first = this.#inFlight.values().next().value;
-    return first === undefined ? 0 : nowMs - Math.max(this.#lastHeardMs, first.batch.sentAtMs);
+    return first === undefined ? 0 : Math.max(0, nowMs - Math.max(this.#lastHeardMs, first.batch.sentAtMs));
   }
 
   attach(queue: StreamedQueue): void {
@@ -168,9 +170,11 @@ export class ProduceStream {
     return bytes.length;
   }
 
-  #receive(results: readonly ProduceResult[]): void {
+  #receive({ results, throttleTimeMs }: ProduceResponse): void {
     if (this.#closed) return;
-    this.#lastHeardMs = this.#environment.monotonicMs();
+    // A broker that throttles is not silent.
+    this.#lastHeardMs = this.#environment.monotonicMs() + throttleTimeMs;
+    if (throttleTimeMs > 0) this.#options.throttled?.(this.address, throttleTimeMs);
     for (const result of results) {
       const sent = this.#inFlight.get(result.correlation);
       // A second answer to one batch says nothing new.

@@ -16,7 +16,8 @@ export class ProduceStreams {
 
   constructor(cluster: Cluster, options: ProduceStreamOptions) {
     this.#cluster = cluster;
-    this.#options = options;
+    const { observer, environment } = cluster;
+    this.#options = { ...options, throttled: (broker, ms) => observer.throttled('produce', broker, ms, environment.monotonicMs()) };
   }
 
   to(address: string): ProduceStream {

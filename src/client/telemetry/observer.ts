@@ -16,6 +16,8 @@ export interface ClientEvents {
   };
   /** Record batches arrived from a broker. */
   readonly 'flotilla:fetch': { readonly topic: string; readonly partition: number; readonly bytes: number; readonly broker: string };
+  /** A broker holds this client back for `durationMs`, because it is over a quota. */
+  readonly 'flotilla:throttle': { readonly kind: 'produce' | 'fetch'; readonly broker: string; readonly durationMs: number };
   readonly 'flotilla:commit': {
     readonly group: string;
     readonly partitions: number;
@@ -111,6 +113,12 @@ export class Observer {
   fetched({ topic, partition }: { readonly topic: string; readonly partition: number }, bytes: number, broker: string): void {
     this.counts.receivedBytes += bytes;
     if (bytes > 0 && this.hears('flotilla:fetch')) this.publish('flotilla:fetch', { topic, partition, bytes, broker });
+  }
+
+  throttled(kind: 'produce' | 'fetch', broker: string, durationMs: number, nowMs: number): void {
+    this.counts.throttled(durationMs, nowMs);
+    this.warnOnce(`brokers slow down this client's ${kind === 'produce' ? 'writes' : 'reads'}: it is over a quota (flotilla quota list)`);
+    this.publish('flotilla:throttle', { kind, broker, durationMs });
   }
 
   #channel(name: string): DiagnosticsChannel {

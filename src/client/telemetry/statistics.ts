@@ -23,6 +23,8 @@ export interface ClientStatistics {
     /** Records that are committed and not read, now, of all consumers and subscriptions. */
     readonly lag: number;
   };
+  /** Milliseconds in which at least one broker held this client back, because it was over a quota. */
+  readonly throttledMs: number;
   readonly underWay: {
     /** Calls that wait for their answers now. */
     readonly calls: number;
@@ -47,6 +49,15 @@ export class Counts {
   retries = 0;
   receivedRecords = 0;
   receivedBytes = 0;
+  #throttledMs = 0;
+  #throttledUntilMs = 0;
+
+  /** Waits that overlap count once. */
+  throttled(durationMs: number, nowMs: number): void {
+    const fromMs = Math.max(nowMs, this.#throttledUntilMs);
+    this.#throttledUntilMs = Math.max(fromMs, nowMs + durationMs);
+    this.#throttledMs += this.#throttledUntilMs - fromMs;
+  }
 
   snapshot({ bufferedBytes, unreadBytes, lag, underWay }: Present): ClientStatistics {
     return {
@@ -59,6 +70,7 @@ export class Counts {
         bufferedBytes,
       },
       received: { records: this.receivedRecords, bytes: this.receivedBytes, unreadBytes, lag },
+      throttledMs: Math.round(this.#throttledMs),
       underWay,
     };
   }

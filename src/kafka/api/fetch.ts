@@ -95,7 +95,7 @@ export const fetch = defineApi({
     const sessions = session.kept(FetchSessions<Position>, () => new FetchSessions(operations.broker.environment));
     const { errorCode, sessionId, positions, tells } = sessions.open(sessionRequestOf(asked, version));
     if (errorCode !== NO_ERROR) return { errorCode, responses: [] };
-    const fetches = session.kept(Fetches, () => new Fetches(operations.broker));
+    const fetches = session.kept(Fetches, () => new Fetches(operations.broker, session.throttle));
     const { partitions, release } = await fetches.fetch(positions, {
       ...asked,
       isolation: asked.isolationLevel === READ_COMMITTED ? 'read_committed' : 'read_uncommitted',

@@ -16,7 +16,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/health.proto.
  */
 export const file_flotilla_v1_health: GenFile = /*@__PURE__*/
-  fileDesc("ChhmbG90aWxsYS92MS9oZWFsdGgucHJvdG8SC2Zsb3RpbGxhLnYxIikKDUhlYWx0aFJlcXVlc3QSGAoQaW5jbHVkZV9yZXBsaWNhcxgBIAEoCCLaBAoOSGVhbHRoUmVzcG9uc2USEQoJYnJva2VyX2lkGAEgASgNEhMKC2luY2FybmF0aW9uGAIgASgDEg8KB3JlbGVhc2UYAyABKAkSGQoRbWluX2ZlYXR1cmVfbGV2ZWwYBCABKA0SGQoRbWF4X2ZlYXR1cmVfbGV2ZWwYBSABKA0SFQoNZmVhdHVyZV9sZXZlbBgGIAEoDRIWCg5tZXRhZGF0YV9pbmRleBgHIAEoAxIVCg1jb250cm9sbGVyX2lkGAggASgNEhMKC2NvbnRyb2xsZXJzGAkgAygNEi4KB2Jyb2tlcnMYCiADKAsyHS5mbG90aWxsYS52MS5SZWdpc3RlcmVkQnJva2VyEhEKCW5vdF9yZWFkeRgLIAMoCRIlCgRkaXNrGAwgASgLMhcuZmxvdGlsbGEudjEuRGlza0hlYWx0aBIpCgVzY3J1YhgNIAEoCzIaLmZsb3RpbGxhLnYxLlNjcnViUHJvZ3Jlc3MSKgoGdG9waWNzGA4gAygLMhouZmxvdGlsbGEudjEuVG9waWNSZXBsaWNhcxItCgh0cm91YmxlcxgPIAMoCzIbLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlEhUKDXRyb3VibGVfY291bnQYECABKA0SIQoFZXJyb3IYESABKAsyEi5mbG90aWxsYS52MS5FcnJvchIbChNxdW9ydW1fcmVjb3ZlcmVkX29uGBIgASgNEiUKBWxvYWRzGBMgAygLMhYuZmxvdGlsbGEudjEuVG9waWNMb2FkEhAKCGNsb2NrX21zGBQgASgDIkMKEFJlZ2lzdGVyZWRCcm9rZXISEQoJYnJva2VyX2lkGAEgASgNEg0KBWFsaXZlGAIgASgIEg0KBXN0YXRlGAMgASgJInMKCkRpc2tIZWFsdGgSEgoKZnJlZV9ieXRlcxgBIAEoAxITCgt0b3RhbF9ieXRlcxgCIAEoAxIXCg93YXRlcm1hcmtfYnl0ZXMYAyABKAMSIwoEcm9vbRgEIAEoDjIVLmZsb3RpbGxhLnYxLkRpc2tSb29tIkkKDVNjcnViUHJvZ3Jlc3MSDwoHcnVubmluZxgBIAEoCBIQCghzZWdtZW50cxgCIAEoDRIVCg1zZWdtZW50c19kb25lGAMgASgNInMKDVRvcGljUmVwbGljYXMSEAoIdG9waWNfaWQYASABKAwSEgoKcGFydGl0aW9ucxgCIAMoDRIPCgdsZWFkZXJzGAMgAygNEisKB2xhZ2dpbmcYBCADKAsyGi5mbG90aWxsYS52MS5MYWdnaW5nVm90ZXJzImwKDUxhZ2dpbmdWb3RlcnMSEQoJcGFydGl0aW9uGAEgASgNEg8KB2Jyb2tlcnMYAiADKA0SFwoPcmVmdXNlc19yZWNvcmRzGAMgASgIEh4KFnVucmVhY2hhYmxlX21pbl9pbnN5bmMYBCABKA0iXgoOUmVwbGljYVRyb3VibGUSDQoFZ3JvdXAYASABKAkSLQoEa2luZBgCIAEoDjIfLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlS2luZBIOCgZkZXRhaWwYAyABKAkqYQoIRGlza1Jvb20SGQoVRElTS19ST09NX1VOU1BFQ0lGSUVEEAASEwoPRElTS19ST09NX0FNUExFEAESEQoNRElTS19ST09NX0xPVxACEhIKDkRJU0tfUk9PTV9OT05FEAMq7AEKElJlcGxpY2FUcm91YmxlS2luZBIkCiBSRVBMSUNBX1RST1VCTEVfS0lORF9VTlNQRUNJRklFRBAAEiAKHFJFUExJQ0FfVFJPVUJMRV9LSU5EX09QRU5JTkcQARIfChtSRVBMSUNBX1RST1VCTEVfS0lORF9GQUlMRUQQAhIkCiBSRVBMSUNBX1RST1VCTEVfS0lORF9RVUFSQU5USU5FRBADEiAKHFJFUExJQ0FfVFJPVUJMRV9LSU5EX0RBTUFHRUQQBBIlCiFSRVBMSUNBX1RST1VCTEVfS0lORF9PTl9QUk9CQVRJT04QBWIGcHJvdG8z", [file_flotilla_v1_common, file_flotilla_v1_load]);
+  fileDesc("ChhmbG90aWxsYS92MS9oZWFsdGgucHJvdG8SC2Zsb3RpbGxhLnYxIikKDUhlYWx0aFJlcXVlc3QSGAoQaW5jbHVkZV9yZXBsaWNhcxgBIAEoCCKrBQoOSGVhbHRoUmVzcG9uc2USEQoJYnJva2VyX2lkGAEgASgNEhMKC2luY2FybmF0aW9uGAIgASgDEg8KB3JlbGVhc2UYAyABKAkSGQoRbWluX2ZlYXR1cmVfbGV2ZWwYBCABKA0SGQoRbWF4X2ZlYXR1cmVfbGV2ZWwYBSABKA0SFQoNZmVhdHVyZV9sZXZlbBgGIAEoDRIWCg5tZXRhZGF0YV9pbmRleBgHIAEoAxIVCg1jb250cm9sbGVyX2lkGAggASgNEhMKC2NvbnRyb2xsZXJzGAkgAygNEi4KB2Jyb2tlcnMYCiADKAsyHS5mbG90aWxsYS52MS5SZWdpc3RlcmVkQnJva2VyEhEKCW5vdF9yZWFkeRgLIAMoCRIlCgRkaXNrGAwgASgLMhcuZmxvdGlsbGEudjEuRGlza0hlYWx0aBIpCgVzY3J1YhgNIAEoCzIaLmZsb3RpbGxhLnYxLlNjcnViUHJvZ3Jlc3MSKgoGdG9waWNzGA4gAygLMhouZmxvdGlsbGEudjEuVG9waWNSZXBsaWNhcxItCgh0cm91YmxlcxgPIAMoCzIbLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlEhUKDXRyb3VibGVfY291bnQYECABKA0SIQoFZXJyb3IYESABKAsyEi5mbG90aWxsYS52MS5FcnJvchIbChNxdW9ydW1fcmVjb3ZlcmVkX29uGBIgASgNEiUKBWxvYWRzGBMgAygLMhYuZmxvdGlsbGEudjEuVG9waWNMb2FkEhAKCGNsb2NrX21zGBQgASgDEhkKEWV4cG9zZWRfbGlzdGVuZXJzGBUgAygJEjQKDGNlcnRpZmljYXRlcxgWIAMoCzIeLmZsb3RpbGxhLnYxLkNlcnRpZmljYXRlSGVhbHRoInMKEUNlcnRpZmljYXRlSGVhbHRoEhAKCGxpc3RlbmVyGAEgASgJEg8KB3N1YmplY3QYAiABKAkSFAoMbm90X2FmdGVyX21zGAMgASgDEhQKDGlzX2F1dGhvcml0eRgEIAEoCBIPCgdwcm9ibGVtGAUgASgJIkMKEFJlZ2lzdGVyZWRCcm9rZXISEQoJYnJva2VyX2lkGAEgASgNEg0KBWFsaXZlGAIgASgIEg0KBXN0YXRlGAMgASgJInMKCkRpc2tIZWFsdGgSEgoKZnJlZV9ieXRlcxgBIAEoAxITCgt0b3RhbF9ieXRlcxgCIAEoAxIXCg93YXRlcm1hcmtfYnl0ZXMYAyABKAMSIwoEcm9vbRgEIAEoDjIVLmZsb3RpbGxhLnYxLkRpc2tSb29tIkkKDVNjcnViUHJvZ3Jlc3MSDwoHcnVubmluZxgBIAEoCBIQCghzZWdtZW50cxgCIAEoDRIVCg1zZWdtZW50c19kb25lGAMgASgNInMKDVRvcGljUmVwbGljYXMSEAoIdG9waWNfaWQYASABKAwSEgoKcGFydGl0aW9ucxgCIAMoDRIPCgdsZWFkZXJzGAMgAygNEisKB2xhZ2dpbmcYBCADKAsyGi5mbG90aWxsYS52MS5MYWdnaW5nVm90ZXJzImwKDUxhZ2dpbmdWb3RlcnMSEQoJcGFydGl0aW9uGAEgASgNEg8KB2Jyb2tlcnMYAiADKA0SFwoPcmVmdXNlc19yZWNvcmRzGAMgASgIEh4KFnVucmVhY2hhYmxlX21pbl9pbnN5bmMYBCABKA0iXgoOUmVwbGljYVRyb3VibGUSDQoFZ3JvdXAYASABKAkSLQoEa2luZBgCIAEoDjIfLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlS2luZBIOCgZkZXRhaWwYAyABKAkqYQoIRGlza1Jvb20SGQoVRElTS19ST09NX1VOU1BFQ0lGSUVEEAASEwoPRElTS19ST09NX0FNUExFEAESEQoNRElTS19ST09NX0xPVxACEhIKDkRJU0tfUk9PTV9OT05FEAMq7AEKElJlcGxpY2FUcm91YmxlS2luZBIkCiBSRVBMSUNBX1RST1VCTEVfS0lORF9VTlNQRUNJRklFRBAAEiAKHFJFUExJQ0FfVFJPVUJMRV9LSU5EX09QRU5JTkcQARIfChtSRVBMSUNBX1RST1VCTEVfS0lORF9GQUlMRUQQAhIkCiBSRVBMSUNBX1RST1VCTEVfS0lORF9RVUFSQU5USU5FRBADEiAKHFJFUExJQ0FfVFJPVUJMRV9LSU5EX0RBTUFHRUQQBBIlCiFSRVBMSUNBX1RST1VCTEVfS0lORF9PTl9QUk9CQVRJT04QBWIGcHJvdG8z", [file_flotilla_v1_common, file_flotilla_v1_load]);
 
 /**
  * @generated from message flotilla.v1.HealthRequest
@@ -166,6 +166,20 @@ export type HealthResponse = Message<"flotilla.v1.HealthResponse"> & {
    * @generated from field: int64 clock_ms = 20;
    */
   clockMs: bigint;
+
+  /**
+   * Names of its listeners that other machines can reach, and that lack TLS or a login.
+   *
+   * @generated from field: repeated string exposed_listeners = 21;
+   */
+  exposedListeners: string[];
+
+  /**
+   * Those that its listeners use now, and the authorities that they trust.
+   *
+   * @generated from field: repeated flotilla.v1.CertificateHealth certificates = 22;
+   */
+  certificates: CertificateHealth[];
 };
 
 /**
@@ -174,6 +188,49 @@ export type HealthResponse = Message<"flotilla.v1.HealthResponse"> & {
  */
 export const HealthResponseSchema: GenMessage<HealthResponse> = /*@__PURE__*/
   messageDesc(file_flotilla_v1_health, 1);
+
+/**
+ * @generated from message flotilla.v1.CertificateHealth
+ */
+export type CertificateHealth = Message<"flotilla.v1.CertificateHealth"> & {
+  /**
+   * @generated from field: string listener = 1;
+   */
+  listener: string;
+
+  /**
+   * RFC 2253.
+   *
+   * @generated from field: string subject = 2;
+   */
+  subject: string;
+
+  /**
+   * When it expires, in milliseconds since the epoch.
+   *
+   * @generated from field: int64 not_after_ms = 3;
+   */
+  notAfterMs: bigint;
+
+  /**
+   * @generated from field: bool is_authority = 4;
+   */
+  isAuthority: boolean;
+
+  /**
+   * Why the files that replaced it could not be loaded. Empty: there is no such problem.
+   *
+   * @generated from field: string problem = 5;
+   */
+  problem: string;
+};
+
+/**
+ * Describes the message flotilla.v1.CertificateHealth.
+ * Use `create(CertificateHealthSchema)` to create a new message.
+ */
+export const CertificateHealthSchema: GenMessage<CertificateHealth> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_health, 2);
 
 /**
  * @generated from message flotilla.v1.RegisteredBroker
@@ -204,7 +261,7 @@ export type RegisteredBroker = Message<"flotilla.v1.RegisteredBroker"> & {
  * Use `create(RegisteredBrokerSchema)` to create a new message.
  */
 export const RegisteredBrokerSchema: GenMessage<RegisteredBroker> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 2);
+  messageDesc(file_flotilla_v1_health, 3);
 
 /**
  * @generated from message flotilla.v1.DiskHealth
@@ -238,7 +295,7 @@ export type DiskHealth = Message<"flotilla.v1.DiskHealth"> & {
  * Use `create(DiskHealthSchema)` to create a new message.
  */
 export const DiskHealthSchema: GenMessage<DiskHealth> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 3);
+  messageDesc(file_flotilla_v1_health, 4);
 
 /**
  * @generated from message flotilla.v1.ScrubProgress
@@ -265,7 +322,7 @@ export type ScrubProgress = Message<"flotilla.v1.ScrubProgress"> & {
  * Use `create(ScrubProgressSchema)` to create a new message.
  */
 export const ScrubProgressSchema: GenMessage<ScrubProgress> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 4);
+  messageDesc(file_flotilla_v1_health, 5);
 
 /**
  * @generated from message flotilla.v1.TopicReplicas
@@ -303,7 +360,7 @@ export type TopicReplicas = Message<"flotilla.v1.TopicReplicas"> & {
  * Use `create(TopicReplicasSchema)` to create a new message.
  */
 export const TopicReplicasSchema: GenMessage<TopicReplicas> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 5);
+  messageDesc(file_flotilla_v1_health, 6);
 
 /**
  * @generated from message flotilla.v1.LaggingVoters
@@ -339,7 +396,7 @@ export type LaggingVoters = Message<"flotilla.v1.LaggingVoters"> & {
  * Use `create(LaggingVotersSchema)` to create a new message.
  */
 export const LaggingVotersSchema: GenMessage<LaggingVoters> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 6);
+  messageDesc(file_flotilla_v1_health, 7);
 
 /**
  * @generated from message flotilla.v1.ReplicaTrouble
@@ -368,7 +425,7 @@ export type ReplicaTrouble = Message<"flotilla.v1.ReplicaTrouble"> & {
  * Use `create(ReplicaTroubleSchema)` to create a new message.
  */
 export const ReplicaTroubleSchema: GenMessage<ReplicaTrouble> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 7);
+  messageDesc(file_flotilla_v1_health, 8);
 
 /**
  * @generated from enum flotilla.v1.DiskRoom

@@ -1,0 +1,162 @@
+/**
+ * What each user, client id and address has used of its quotas on this broker. Use comes first and is paid for afterwards by waiting, so a request of any size
+ * gets through. A connection waits by its `Throttle` (throttle.ts).
+ */
+import { ByteRate } from '../../base/byte-rate.ts';
+import type { Clock } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { MetadataView } from '../../metadata/image.ts';
+import { BROKER, principalName } from '../../security/principal.ts';
+import { entityKey, type Quota, type QuotaKey, quotaKeys } from '../../security/quota.ts';
+import { addressLimit, clientLimit, type QuotaLimit } from '../../security/quota-precedence.ts';
+import type { Caller } from './caller.ts';
+
+/** How much unused time is saved up. Kafka saves ten seconds of bytes, which lets a client run far above its quota for that long. */
+const BURST_MS: Readonly<Record<QuotaKey, number>> = {
+  producer_byte_rate: 250,
+  consumer_byte_rate: 250,
+  request_percentage: 1_000,
+  controller_mutation_rate: 10_000,
+  connection_creation_rate: 1_000,
+};
+
+/** A connection that would have to wait longer is closed: its client would give up before. */
+export const MAX_CONNECTION_WAIT_MS = 10_000;
+
+/** Clients choose their own ids, so there may be any number of them, of any length. */
+export const MAX_ACCOUNTS = 20_000;
+const MAX_ACCOUNT_CHARS = 512;
+
+/** One percent of a thread is 10 ms a second. */
+const MS_PER_PERCENT = 10;
+
+/** What one group of connections has used of one quota. */
+export class Account {
+  /** Bytes, milliseconds, partitions or connections a second. */
+  perSecond: number;
+  readonly #burstMs: number;
+  readonly #rate: ByteRate;
+
+  constructor(key: QuotaKey, perSecond: number) {
+    this.perSecond = perSecond;
+    this.#burstMs = BURST_MS[key];
+    this.#rate = new ByteRate(() => this.perSecond);
+  }
+
+  /** A negative amount is given back. */
+  take(amount: number, nowMs: number): void {
+    // First, so that a changed quota applies to the debt alone, and not to the burst.
+    this.waitMs(nowMs);
+    this.#rate.take(amount, nowMs);
+  }
+
+  /** Until all that was taken is paid for. */
+  waitMs(nowMs: number): number {
+    return this.#rate.waitMs(nowMs + this.#burstMs);
+  }
+}
+
+interface Rule {
+  readonly account: string;
+  readonly perSecond: number;
+}
+
+export class Quotas {
+  /** How often somebody was told to wait or was refused, by quota. */
+  readonly throttled = new Map<QuotaKey, number>(quotaKeys.map((key) => [key, 0]));
+  readonly #metadata: Pick<MetadataView, 'image'>;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #accounts = new Map<string, Account>();
+  #rules = new WeakMap<Caller, Map<QuotaKey, Rule | undefined>>();
+  #rulesOf: ReadonlyMap<string, Quota> | undefined;
+  #isStopped = false;
+
+  constructor(metadata: Pick<MetadataView, 'image'>, clock: Pick<Clock, 'monotonicMs'>) {
+    this.#metadata = metadata;
+    this.#clock = clock;
+  }
+
+  /** To be asked again at each use. Undefined: the caller has no such quota. */
+  accountOf(caller: Caller, key: QuotaKey): Account | undefined {
+    const { quotas } = this.#metadata.image.security;
+    if (quotas.size === 0 || caller.principal === BROKER || this.#isStopped) return undefined;
+    if (quotas !== this.#rulesOf) {
+      this.#rulesOf = quotas;
+      this.#rules = new WeakMap();
+    }
+    const rules = this.#rules.get(caller) ?? new Map<QuotaKey, Rule | undefined>();
+    if (!rules.has(key)) {
+      const limit = clientLimit(quotas, key, principalName(caller.principal), caller.clientId);
+      this.#rules.set(caller, rules.set(key, limit && ruleOf(key, limit)));
+    }
+    const rule = rules.get(key);
+    return rule && this.#account(key, rule);
+  }
+
+  /** Counts a new connection, and returns how long to hold it back. Infinity: it is to be closed. */
+  admit(host: string): number {
+    const { quotas } = this.#metadata.image.security;
+    const limit = quotas.size === 0 ? undefined : addressLimit(quotas, host);
+    if (limit === undefined) return 0;
+    const key = 'connection_creation_rate';
+    const account = this.#account(key, ruleOf(key, limit));
+    const nowMs = this.#clock.monotonicMs();
+    const isHopeless = account.waitMs(nowMs) > MAX_CONNECTION_WAIT_MS;
+    if (!isHopeless) account.take(1, nowMs);
+    const waitMs = isHopeless ? Number.POSITIVE_INFINITY : account.waitMs(nowMs);
+    if (waitMs > 0) this.count(key);
+    return waitMs;
+  }
+
+  /**
+   * Counts partitions that are about to be created or deleted (KIP-599). Returns what gives them back if that fails.
+   * Errors: THROTTLING_QUOTA_EXCEEDED while earlier changes are not paid for, unless `isLenient`.
+   */
+  changeTopics(caller: Caller, partitions: number, isLenient: boolean): () => void {
+    const key = 'controller_mutation_rate';
+    const account = this.accountOf(caller, key);
+    if (account === undefined) return () => {};
+    const waitMs = account.waitMs(this.#clock.monotonicMs());
+    if (waitMs > 0 && !isLenient) {
+      this.count(key);
+      throw new FlotillaError(
+        'THROTTLING_QUOTA_EXCEEDED',
+        `${caller.principal} is over its quota ${key}=${account.perSecond}. Try again in ${Math.ceil(waitMs / 1000)} s.`,
+      );
+    }
+    account.take(partitions, this.#clock.monotonicMs());
+    return () => account.take(-partitions, this.#clock.monotonicMs());
+  }
+
+  /** Lets all who wait go on, so that they don't hold up the broker's stop. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  count(key: QuotaKey): void {
+    this.throttled.set(key, (this.throttled.get(key) ?? 0) + 1);
+  }
+
+  #account(key: QuotaKey, { account: name, perSecond }: Rule): Account {
+    let account = this.#accounts.get(name);
+    if (account === undefined) {
+      if (this.#accounts.size >= MAX_ACCOUNTS) this.#forgetHalf();
+      account = new Account(key, perSecond);
+      this.#accounts.set(name, account);
+    }
+    account.perSecond = perSecond;
+    return account;
+  }
+
+  /** Those who owe the least go, so that a flood of new client ids frees nobody of a debt. */
+  #forgetHalf(): void {
+    const nowMs = this.#clock.monotonicMs();
+    const owing = Array.from(this.#accounts, ([name, account]) => ({ name, waitMs: account.waitMs(nowMs) }));
+    for (const { name } of owing.sort((a, b) => a.waitMs - b.waitMs).slice(0, MAX_ACCOUNTS / 2)) this.#accounts.delete(name);
+  }
+}
+
+function ruleOf(key: QuotaKey, { limit, sharedBy }: QuotaLimit): Rule {
+  const account = `${key} ${entityKey({ ...sharedBy, clientId: sharedBy.clientId?.slice(0, MAX_ACCOUNT_CHARS) })}`;
+  return { account, perSecond: key === 'request_percentage' ? limit * MS_PER_PERCENT : limit };
+}
