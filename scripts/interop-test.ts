@@ -58,6 +58,8 @@ if (files.length > 0) {
   if (values.quick && here.includes('java')) {
     console.log(`${SKIPPED}MirrorMaker, which takes long: npm run test:interop -- java/mirror`);
     args.push('--exclude', 'test/interop/java/mirror.long.ts');
+    console.log(`${SKIPPED}Kafka's tools for users, ACLs, quotas and tokens: npm run test:interop -- java/security-tools`);
+    args.push('--exclude', 'test/interop/java/security-tools.long.ts');
   }
   const env = { ...process.env, ...(values.quick && { INTEROP_QUICK: '1' }) };
   process.exitCode = spawnSync(node as string, args, { cwd: root, stdio: 'inherit', env }).status ?? 1;

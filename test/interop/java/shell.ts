@@ -10,27 +10,30 @@ const decoded = (text = '') => Buffer.from(text, 'base64').toString();
 /** Kafka's command-line tools, in one process for all. */
 export class Shell implements AsyncDisposable {
   readonly #child: ChildProcess;
+  readonly #brokers: () => string[];
   readonly #answers: Interface;
   readonly #ended: Promise<unknown>;
   /** One tool runs at a time. */
   #last: Promise<string> = Promise.resolve('');
 
-  private constructor(child: ChildProcess) {
+  private constructor(child: ChildProcess, addresses: () => string[]) {
+    this.#brokers = addresses;
     this.#child = child;
     this.#ended = new Promise((resolve) => child.once('close', resolve));
     this.#answers = createInterface(child.stdout!);
     process.once('exit', () => child.kill('SIGKILL'));
   }
 
-  static async open(): Promise<Shell> {
+  /** `addresses`: of the brokers that the tools ask. */
+  static async open(addresses = brokers): Promise<Shell> {
     const [file = '', ...args] = await javaCommand(KAFKA_VERSION, 'tools', join(import.meta.dirname, 'Shell.java'));
-    return new Shell(spawn(file, args, { stdio: ['pipe', 'pipe', 'inherit'] }));
+    return new Shell(spawn(file, args, { stdio: ['pipe', 'pipe', 'inherit'] }), addresses);
   }
 
   /** What a tool says, once it has ended well. Those of the package `org.apache.kafka.tools` go by their short names. */
   async run(tool: string, args: readonly string[], stdin = ''): Promise<string> {
     const name = tool.startsWith('kafka.') ? tool : `org.apache.kafka.tools.${tool}`;
-    const bootstrap = ['--bootstrap-server', brokers().join(',')];
+    const bootstrap = ['--bootstrap-server', this.#brokers().join(',')];
     // kafka-cluster takes it behind its command, kafka-metadata-quorum and kafka-features before it, all others anywhere.
     const all = tool === 'ClusterTool' ? [...args, ...bootstrap] : [...bootstrap, ...args];
     // An empty word would be none.

@@ -5,6 +5,7 @@ import { consumerGroups } from './consumer-groups.ts';
 import { groups } from './groups.ts';
 import { records } from './records.ts';
 import { replicas } from './replicas.ts';
+import { security } from './security.ts';
 import { settings } from './settings.ts';
 import { deletions, topics } from './topics.ts';
 
@@ -12,6 +13,7 @@ export const cases: readonly Case[] = [
   ...topics,
   ...settings,
   ...cluster,
+  ...security,
   ...replicas,
   ...records,
   ...groups,
