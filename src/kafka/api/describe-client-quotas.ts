@@ -4,7 +4,7 @@ import { listQuotas } from '../../broker/operations/security/quotas.ts';
 import { plainAddress } from '../../security/address.ts';
 import type { QuotaEntity } from '../../security/quota.ts';
 import { defineApi } from '../api.ts';
-import { outcomeOf } from '../errors.ts';
+import { NO_ERROR } from '../errors.ts';
 import { entityFields, partOf, quotaEntity } from '../security/quotas.ts';
 import type { Read } from '../wire/codec.ts';
 import { boolean, float64, int8, int16, int32, string } from '../wire/primitives.ts';
@@ -36,7 +36,7 @@ export const describeClientQuotas = defineApi({
         entity: entityFields(entity),
         values: Object.entries(values).map(([key, value]) => ({ key, value })),
       }));
-    return { ...outcomeOf(undefined), entries };
+    return { errorCode: NO_ERROR, errorMessage: '', entries };
   },
   refuse: ({ errorCode, errorMessage }) => ({ errorCode, errorMessage, entries: null }),
 });

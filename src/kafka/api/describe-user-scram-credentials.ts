@@ -5,7 +5,7 @@ import { doubledKeys } from '../../broker/operations/security/change.ts';
 import { listUsers, noSuchUser } from '../../broker/operations/security/users.ts';
 import { kafkaNumbers } from '../../security/kafka-numbers.ts';
 import { defineApi } from '../api.ts';
-import { outcomeOf } from '../errors.ts';
+import { NO_ERROR, outcomeOf } from '../errors.ts';
 import { int8, int16, int32, string } from '../wire/primitives.ts';
 import { array, from, nullable, struct } from '../wire/schema.ts';
 
@@ -39,7 +39,7 @@ export const describeUserScramCredentials = defineApi({
       const credentialInfos = mechanisms.map((each) => ({ ...each, mechanism: kafkaNumbers.mechanism.numberOf(each.mechanism) }));
       return { user, ...outcomeOf(undefined), credentialInfos };
     });
-    return { ...outcomeOf(undefined), results };
+    return { errorCode: NO_ERROR, errorMessage: '', results };
   },
   refuse: ({ errorCode, errorMessage }, { users }) => ({
     errorCode,
