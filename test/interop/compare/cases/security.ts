@@ -1,4 +1,4 @@
-/** Users, quotas and delegation tokens, on a listener without a login. */
+/** Users, quotas, delegation tokens and SASL, on a listener without a login. */
 import { alterClientQuotas } from '../../../../src/kafka/api/alter-client-quotas.ts';
 import { alterUserScramCredentials } from '../../../../src/kafka/api/alter-user-scram-credentials.ts';
 import { createDelegationToken } from '../../../../src/kafka/api/create-delegation-token.ts';
@@ -7,6 +7,8 @@ import { describeDelegationToken } from '../../../../src/kafka/api/describe-dele
 import { describeUserScramCredentials } from '../../../../src/kafka/api/describe-user-scram-credentials.ts';
 import { expireDelegationToken } from '../../../../src/kafka/api/expire-delegation-token.ts';
 import { renewDelegationToken } from '../../../../src/kafka/api/renew-delegation-token.ts';
+import { saslAuthenticate } from '../../../../src/kafka/api/sasl-authenticate.ts';
+import { saslHandshake } from '../../../../src/kafka/api/sasl-handshake.ts';
 import { asking, type Case } from '../case.ts';
 
 const password = { name: 'compared', mechanism: 1, iterations: 4096, salt: Uint8Array.of(1), saltedPassword: new Uint8Array(32) };
@@ -52,4 +54,6 @@ export const security: readonly Case[] = [
   asking(renewDelegationToken, 'without a login', () => ({ hmac, renewPeriodMs: -1 })),
   asking(expireDelegationToken, 'without a login', () => ({ hmac, expiryTimePeriodMs: -1 })),
   asking(describeDelegationToken, 'without a login', () => ({ owners: null })),
+  asking(saslHandshake, 'where no login is asked for', () => ({ mechanism: 'PLAIN' })),
+  asking(saslAuthenticate, 'where no login is asked for', () => ({ authBytes: new Uint8Array() })),
 ];
