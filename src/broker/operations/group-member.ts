@@ -139,6 +139,11 @@ export class GroupMember implements MemberConnection {
     this.#joined?.coordinator.disconnected(this.#joined.groupId, this.#joined.memberId, this);
   }
 
+  /** Another connection speaks for the member now. The coordinator forgets this one without a word, so nothing else must hold on to it. */
+  replaced(): void {
+    this.#unwatch?.();
+  }
+
   maySee(topicId: TopicId): boolean {
     return this.#options.rights.allows(this.caller, 'subscribe', { topicId });
   }

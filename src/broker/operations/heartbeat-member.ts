@@ -4,7 +4,9 @@
  *
  * Several assignments may pass between two answers, and the member hears of the newest alone. What it was never told of it can't let go: that is let go here.
  */
+
 import type { PartitionKey } from '../../coordinator/group/partition-key.ts';
+import type { Caller } from '../access/caller.ts';
 import type { GivenJoin, GroupMember, MemberMessage, MemberProtocol } from './group-member.ts';
 
 export interface HeartbeatMemberOptions {
@@ -83,6 +85,16 @@ export class HeartbeatMember implements MemberProtocol {
 
   disconnected(): void {
     this.#member.disconnected();
+  }
+
+  replaced(): void {
+    this.#member.replaced();
+  }
+
+  /** Whether it was opened with the rights of this caller. */
+  isOf({ principal, host }: Caller): boolean {
+    const { caller } = this.#member;
+    return caller.principal === principal && caller.host === host;
   }
 
   answered(): void {

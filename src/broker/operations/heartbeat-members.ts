@@ -82,7 +82,9 @@ export class HeartbeatMembers {
     const member = this.#members.get(keyOf(given));
     // One that got no answer says all of itself, and is told all.
     const isWhole = given.rebalanceTimeoutMs !== undefined && (topics ?? pattern) !== undefined && held !== undefined;
-    if (member !== undefined && !isWhole && epoch === member.toldEpoch) {
+    // Another caller with its id does not get to use its rights.
+    const isOwn = !this.#options.context.rights.isEnforced || member?.isOf(call.caller);
+    if (member !== undefined && isOwn && !isWhole && epoch === member.toldEpoch) {
       const isSame = topics === undefined && pattern === undefined && assignor === undefined;
       return member.say({ subscription: isSame ? undefined : subscriptionOf(given, (await this.#find(given)).subscription), held });
     }
@@ -106,6 +108,7 @@ export class HeartbeatMembers {
         if (this.#members.get(key) === ended) this.#members.delete(key);
       },
     });
+    this.#members.get(key)?.replaced();
     this.#members.set(key, opened);
     return opened.join({ ...join, groupId, member: { ...member, clientId: caller.clientId } });
   }

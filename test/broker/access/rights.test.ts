@@ -227,6 +227,18 @@ describe('a pattern', () => {
     expect(assignment?.topicPartitions).toEqual([{ topicId: orders.topicId, partitions: [0, 1] }]);
   });
 
+  it("gives a caller that uses another's member id none of that one's rights", async () => {
+    await cluster.grant('read group *');
+    const unset = { instanceId: null, rackId: null, serverAssignor: null, subscribedTopicNames: null, topicPartitions: null };
+    const beat = { ...unset, groupId: 'borrowed', memberId: 'bob', rebalanceTimeoutMs: -1 };
+    const join = { ...beat, memberEpoch: 0, rebalanceTimeoutMs: 5_000, topicPartitions: [], subscribedTopicRegex: 'none' };
+    const { memberEpoch } = await (await cluster.logIn(BOB)).ask(consumerGroupHeartbeat, 1, join);
+    const first = await cluster.kafka.ask(consumerGroupHeartbeat, 1, { ...beat, memberEpoch, subscribedTopicRegex: 'pay-.*' });
+    await cluster.cluster.time.run(100);
+    const second = await cluster.kafka.ask(consumerGroupHeartbeat, 1, { ...beat, memberEpoch: first.memberEpoch });
+    expect(textOfAnswer([first, second])).not.toContain(wages.topicId);
+  });
+
   it('does not let a member assign topics that it may not see', async () => {
     await cluster.grant('read group *', 'read topic pay-orders');
     const alice = member('assigning', { pattern: 'pay-none', assignor: 'client' });
