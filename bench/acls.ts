@@ -32,12 +32,12 @@ export function noteAcls(figures: Figures, count: number): void {
     metadata.publish(applyRecords(metadata.image, 1, [{ type: 'featureLevel', level: SECURITY_LEVEL }]));
     const addMs = timed(() => {
       for (const each of all) {
-        const acl: Acl = { ...asked, host: '*', patternType: 'literal', permission: 'allow', ...each.acl };
+        const acl = decoded<Acl>({ ...asked, host: '*', patternType: 'literal', permission: 'allow', ...each.acl });
         metadata.publish(applyRecords(metadata.image, metadata.image.index + 1, [{ type: 'addAcl', acl }]));
       }
     });
     // In another order than they were added, so that the processor's caches help no more than in a broker.
-    const questions = all.map((_, n) => ({ ...asked, ...spread((n * 7919) % count).question }));
+    const questions = all.map((_, n) => decoded({ ...asked, ...spread((n * 7919) % count).question }));
     const decideAll = () => {
       for (const question of questions) if (!rights.decide(question).allowed) throw new Error(`refused: ${JSON.stringify(question)}`);
     };
@@ -45,6 +45,11 @@ export function noteAcls(figures: Figures, count: number): void {
     figures.note(`${count} ACLs, ${name}: decide, µs`, (1000 * decideMs) / count, { atMost: 2 });
     figures.note(`${count} ACLs, ${name}: add one, µs`, (1000 * addMs) / count);
   }
+}
+
+/** With flat strings, as a broker reads them from bytes. Those of a template are trees of their parts, which V8 compares slowly. */
+function decoded<T>(value: T): T {
+  return JSON.parse(JSON.stringify(value)) as T;
 }
 
 /** Milliseconds of this thread, so that other programs and the collector beside it do not count. */
