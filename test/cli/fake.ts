@@ -4,6 +4,7 @@ import { FlotillaError } from '../../src/base/errors.ts';
 import type { Streams } from '../../src/cli/io.ts';
 import { execute } from '../../src/cli/main.ts';
 import type { LineRecord } from '../../src/cli/records/json.ts';
+import type { Connect } from '../../src/cli/session.ts';
 import type {
   Admin,
   BrokerAnswer,
@@ -551,6 +552,8 @@ export interface Outcome {
 
 export interface Setting {
   readonly cluster?: FakeCluster;
+  /** In the place of `cluster`. */
+  readonly connect?: Connect;
   readonly stdin?: string | Uint8Array | Readable;
   readonly env?: Readonly<Record<string, string>>;
   /** Called for each line of stdout; may close it. */
@@ -569,7 +572,7 @@ export async function flotilla(argv: readonly string[], setting: Setting = {}): 
     stderr: collect(err),
     env: setting.env ?? {},
   };
-  const code = await execute(argv, streams, () => cluster.connect(), setting.interrupt);
+  const code = await execute(argv, streams, setting.connect ?? (() => cluster.connect()), setting.interrupt);
   const bytes = Buffer.concat(out);
   return {
     code,

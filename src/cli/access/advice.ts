@@ -7,7 +7,7 @@ export function adviceFor(error: unknown, { tls, sasl, doubt }: Access): string 
   if (!(error instanceof FlotillaError)) return undefined;
   if (error.message.includes('sasl.allowPlaintext')) return 'On the command line, these are --tls (or --ca FILE) and --allow-plaintext.';
   if (error.code.endsWith('_AUTHORIZATION_FAILED')) {
-    return '`flotilla user whoami` shows who you are. An administrator gives rights with `flotilla acl add`.';
+    return '`flotilla user whoami` shows who you are. --user or --profile logs in as somebody else.';
   }
   const hasToken = sasl !== undefined && 'token' in sasl;
   switch (error.code) {
@@ -18,7 +18,7 @@ export function adviceFor(error: unknown, { tls, sasl, doubt }: Access): string 
     case 'SASL_AUTHENTICATION_FAILED':
       if (sasl === undefined) return 'Add --user NAME with --password-file FILE, or --token-file FILE, or --profile NAME.';
       return hasToken
-        ? 'Check the token of --token-file or FLOTILLA_TOKEN.'
+        ? 'Check the token of --token-file or FLOTILLA_TOKEN, or log in with --user NAME.'
         : (doubt ?? 'Check --user, and --password-file or FLOTILLA_PASSWORD.');
     default:
       return undefined;

@@ -9,7 +9,7 @@ import { count } from '../output/format.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
 
-const NO_AUTHORIZER = 'The brokers have no authorizer (authorizer.class.name), so everybody may do everything';
+const NO_AUTHORIZER = 'the brokers have no authorizer (authorizer.class.name), so everybody may do everything';
 
 export async function listAcls(session: Session, resource: string | undefined, { forUser }: { readonly forUser?: string }): Promise<void> {
   const filter = resource === undefined ? {} : filterOf(resource);
@@ -74,7 +74,7 @@ export async function checkAccess(session: Session, question: Question): Promise
 
 function reasonOf({ reason, acl }: AccessDecision): string {
   if (acl !== undefined) return `the rule "${aclText(acl)}" decides`;
-  if (reason === 'no-authorizer') return NO_AUTHORIZER.replace('The', 'the');
+  if (reason === 'no-authorizer') return NO_AUTHORIZER;
   if (reason === 'super-user') return 'the user is in super.users';
   return reason === 'no-acl' ? 'the resource has no rule, and allow.everyone.if.no.acl.found is on' : 'no rule allows it';
 }
@@ -88,5 +88,5 @@ function aclTable({ colour }: Session, acls: readonly Acl[]): string {
 async function noteIfUnused(session: Session, admin: Admin): Promise<void> {
   const question = { principal: ANONYMOUS, operation: 'describe', resourceType: 'cluster' } as const;
   const decision = await admin.acls.check(question, session.call).catch(() => undefined);
-  if (decision?.reason === 'no-authorizer') session.note(`${NO_AUTHORIZER}. The rules count once they have one.`);
+  if (decision?.reason === 'no-authorizer') session.note(`The rules have no effect: ${NO_AUTHORIZER}.`);
 }

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { Secret } from '../../base/secret.ts';
 import { printable, quoted } from '../../base/shown.ts';
-import { readNewPassword, readPassword } from '../access/secrets.ts';
+import { oddityOf, readNewPassword, readPassword } from '../access/secrets.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
@@ -36,6 +36,8 @@ export async function addUser(session: Session, user: string, { passwordStdin, n
   const password = given ?? new Secret(randomBytes(RANDOM_PASSWORD_BYTES).toString('hex'));
   await client.admin.users.set(name, password.reveal(), session.call);
   if (session.json) return void (await session.out.json({ name, replaced, ...(given === undefined && { password: password.reveal() }) }));
+  const oddity = oddityOf(password);
+  if (oddity !== undefined) session.note(oddity);
   const done = replaced ? `Replaced the password of ${printable(name)}.` : `Added the user ${printable(name)}.`;
   if (given !== undefined) return void (await session.out.line(done));
   // Only the password goes to stdout, so that `> FILE` makes a password file.

@@ -1,4 +1,5 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
+import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import {
   type AclSchema,
   CheckAccessRequestSchema,
@@ -82,7 +83,7 @@ export class AclAdmin {
   }
 }
 
-function errorOf<Answer extends { readonly error?: unknown }>({ error }: Answer): Answer['error'] {
+function errorOf({ error }: { readonly error?: WireError | undefined }): WireError | undefined {
   return error;
 }
 

@@ -16,6 +16,14 @@ export function isDenied(error: unknown): error is FlotillaError {
   return error instanceof FlotillaError && OF_THE_CLUSTER.has(error.code);
 }
 
+/** Names the partition, because a broker that denies a topic tells only its id. */
+export function deniedAt(
+  { topic, partition }: { readonly topic: string; readonly partition: number },
+  error: FlotillaError,
+): FlotillaError {
+  return new FlotillaError(error.code, `${topic}-${partition}: ${error.message}`);
+}
+
 /** TLS failed with one broker. Others may have good certificates. */
 export function isHandshakeFailure(error: unknown): error is FlotillaError {
   return error instanceof FlotillaError && error.code === 'SSL_HANDSHAKE_FAILED';

@@ -4,7 +4,7 @@ import type { FetchResult } from '../../gen/flotilla/v1/data_pb.ts';
 import { fromWire, isRetriable } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { noSuchPartition } from '../cluster/metadata-cache.ts';
-import { isDenied, isHandshakeFailure } from '../cluster/refusals.ts';
+import { deniedAt, isDenied, isHandshakeFailure } from '../cluster/refusals.ts';
 import type { Where } from '../options/place.ts';
 import { LongWaits } from '../telemetry/long-waits.ts';
 import { Deferred, retryDelayMs } from '../wait.ts';
@@ -269,6 +269,7 @@ export class Fetcher implements FetchStreamOwner {
       this.#abandon(partition, stream);
       const error = fromWire(result.error);
       if (error.code === 'OFFSET_OUT_OF_RANGE') void this.#outOfRange(partition, lostOf(partition, result));
+      else if (isDenied(error)) this.fail(deniedAt(partition, error));
       else if (!isRetriable(result.error)) this.fail(error);
       else {
         const { leader } = result.error;

@@ -11,6 +11,8 @@ import { abortable, withDeadline } from '../wait.ts';
 export const PROVIDER_TIMEOUT_MS = 8_000;
 /** The least time between two calls of the function, unless a broker refuses a result that nobody refused before. */
 const PROVIDER_PAUSE_MS = 1_000;
+/** Longer than a call or a stream takes to be tried again. */
+const LAST_TRY_MS = 30_000;
 /** Less than the share after which streams are renewed, so that a renewal finds a new token. */
 const REFRESH_SHARE = 0.75;
 
@@ -18,12 +20,13 @@ const REFRESH_SHARE = 0.75;
 export interface Credential {
   /** The value of the header `authorization`. */
   readonly header: Secret;
-  /** It replaces one that was refused. */
-  readonly isSecondTry: boolean;
+  /** Until then a refusal is final, because this credential replaces a refused one. It is in the past for any other. */
+  readonly lastTryUntilMs: number;
+  /** The addresses where it has worked. A refusal there is news, and worth another try. */
+  readonly acceptedAt: Set<string>;
   refreshAtMs: number;
   endsAtMs: number;
-  /** What a broker last said to it. */
-  verdict?: 'accepted' | 'refused';
+  wasRefused: boolean;
 }
 
 export function isSameSecret(a: Credential | undefined, b: Credential): boolean {
@@ -70,14 +73,14 @@ export class Credentials {
     return (await this.#fetching?.catch(() => undefined)) ?? current;
   }
 
-  /** A broker refused the credential. Resolves with another one that is worth a try, or with undefined. */
-  async replace(refused: Credential): Promise<Credential | undefined> {
+  /** The broker at this address refused the credential. Resolves with another one that is worth a try, or with undefined. */
+  async replace(refused: Credential, address: string): Promise<Credential | undefined> {
     const { secret } = this.#sasl;
     if (secret instanceof Secret) return undefined;
-    const isFinal = refused.isSecondTry && refused.verdict !== 'accepted';
-    refused.verdict = 'refused';
-    refused.endsAtMs = Math.min(refused.endsAtMs, this.#environment.monotonicMs() + PROVIDER_PAUSE_MS);
-    if (isFinal) return undefined;
+    const nowMs = this.#environment.monotonicMs();
+    refused.wasRefused = true;
+    refused.endsAtMs = Math.min(refused.endsAtMs, nowMs + PROVIDER_PAUSE_MS);
+    if (nowMs < refused.lastTryUntilMs && !refused.acceptedAt.has(address)) return undefined;
     const next = this.#held === refused ? await this.#fetch(secret).catch(() => undefined) : this.#held;
     return isSameSecret(next, refused) ? undefined : next;
   }
@@ -115,7 +118,9 @@ export class Credentials {
     const nowMs = this.#environment.monotonicMs();
     return {
       header: new Secret(header),
-      isSecondTry: this.#held?.verdict === 'refused',
+      lastTryUntilMs: this.#held?.wasRefused ? nowMs + LAST_TRY_MS : Number.NEGATIVE_INFINITY,
+      acceptedAt: new Set(),
+      wasRefused: false,
       refreshAtMs: nowMs + Math.max(PROVIDER_PAUSE_MS, lifeMs * REFRESH_SHARE),
       endsAtMs: nowMs + Math.max(PROVIDER_PAUSE_MS, lifeMs),
     };

@@ -70,10 +70,10 @@ export class LoginChannel implements RpcChannel {
     for (let credential = first; ; ) {
       try {
         const answer = await this.#channel.unary(method, request, { ...options, headers: withLogin(credential, options.headers) });
-        credential.verdict = 'accepted';
+        credential.acceptedAt.add(this.address);
         return answer;
       } catch (error) {
-        const next = isLoginRefused(error) ? await this.#inTime(this.#credentials.replace(credential), options) : undefined;
+        const next = isLoginRefused(error) ? await this.#inTime(this.#credentials.replace(credential, this.address), options) : undefined;
         if (next === undefined || credential !== first) throw error;
         credential = next;
       }
@@ -86,7 +86,7 @@ export class LoginChannel implements RpcChannel {
       if (!isLoginRefused(error)) return receiver.closed(error);
       // The owner of a stream opens another one after LOGIN_EXPIRED, and that one gets the new credential.
       void this.#credentials
-        .replace(credential)
+        .replace(credential, this.address)
         .then((next) => receiver.closed(next === undefined ? error : new FlotillaError('LOGIN_EXPIRED', error.message)));
     };
     this.#renewal.opened(credential);

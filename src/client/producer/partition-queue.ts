@@ -17,7 +17,7 @@ import { fromWire, isRetriable } from '../cluster/calls.ts';
 import { failureOf, neverConnected } from '../cluster/connection-failure.ts';
 import { type MetadataCache, noSuchPartition, type TopicState } from '../cluster/metadata-cache.ts';
 import { type Reach, UnreachableBrokerError } from '../cluster/reach.ts';
-import { isDenied, isFinalRefusal, isRefusal } from '../cluster/refusals.ts';
+import { deniedAt, isDenied, isFinalRefusal, isRefusal } from '../cluster/refusals.ts';
 import { retryDelayMs } from '../wait.ts';
 import { halves, ProducerBatch, type Waiting } from './batch.ts';
 import type { ProduceStream, StreamedQueue } from './produce-stream.ts';
@@ -197,7 +197,7 @@ export class PartitionQueue implements StreamedQueue {
       this.#rewinding = true;
       if (error.leader && this.#owner.metadata.applyHint(this.topic, this.partition, error.leader)) this.#rewindAtOnce = true;
     } else if (failure?.code === 'MESSAGE_TOO_LARGE' && batch.count > 1 && !batch.settled) this.#split(batch);
-    else if (failure) this.#giveUp(batch, isDenied(failure) ? withDoubt(batch, failure) : failure);
+    else if (failure) this.#giveUp(batch, isDenied(failure) ? withDoubt(batch, deniedAt(this, failure)) : failure);
     this.#afterAnswer();
   }
 

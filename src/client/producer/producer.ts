@@ -117,6 +117,7 @@ export class Producer implements QueueOwner, AsyncDisposable {
    * @throws FlotillaError UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION, MESSAGE_TOO_LARGE, INVALID_RECORD ({@link RecordTypeError} with a typed topic), INVALID_TIMESTAMP,
    *   REQUEST_TIMED_OUT (deliveryTimeoutMs; the message says whether it may have been appended),
    *   NETWORK_EXCEPTION (the leader tells an address that can't be reached from here), OUT_OF_ORDER_SEQUENCE_NUMBER (the same doubt, see its message),
+   *   TOPIC_AUTHORIZATION_FAILED, SASL_AUTHENTICATION_FAILED, SSL_HANDSHAKE_FAILED,
    *   THROTTLING_QUOTA_EXCEEDED (100,000 calls wait already), CLOSED, ABORTED
    */
   send(topic: string, record: RecordToSend, options?: SendOptions): Promise<RecordMetadata>;

@@ -1,0 +1,272 @@
+/** What a login adds to calls and streams, against a broker that knows only who may come in and for how long. */
+import { inspect } from 'node:util';
+import { create } from '@bufbuild/protobuf';
+import { describe, expect, it } from 'vitest';
+import { silentLogger } from '../../../src/base/environment.ts';
+import { FlotillaError } from '../../../src/base/errors.ts';
+import { checkConnect } from '../../../src/client/connect-options.ts';
+import type { SaslOptions } from '../../../src/client/index.ts';
+import { PROVIDER_TIMEOUT_MS } from '../../../src/client/login/credentials.ts';
+import { withIdentity } from '../../../src/client/login/identity.ts';
+import { Admin, MetadataRequestSchema } from '../../../src/gen/flotilla/v1/admin_pb.ts';
+import { Data, FetchRequestSchema } from '../../../src/gen/flotilla/v1/data_pb.ts';
+import { Logins } from '../../../src/gen/flotilla/v1/login_pb.ts';
+import type { RpcChannel } from '../../../src/rpc/types.ts';
+import { ScriptedBrokers } from '../scripted-brokers.ts';
+
+const refused = () => new FlotillaError('SASL_AUTHENTICATION_FAILED', 'wrong login');
+const claimsOf = (header = '') => JSON.parse(Buffer.from(header.split('.')[1] ?? '', 'base64url').toString());
+
+class Rig {
+  readonly brokers = new ScriptedBrokers(1);
+  readonly warnings: string[] = [];
+  readonly streamHeaders: unknown[] = [];
+  readonly channel: RpcChannel;
+  accepts = (_header: string) => true;
+  /** When the login of the last renewal ends. */
+  endsAtMs = Number.POSITIVE_INFINITY;
+  lateRenewals = 0;
+
+  constructor(sasl: SaslOptions) {
+    const { environment } = this.brokers;
+    const log = { ...silentLogger, warn: (event: string) => void this.warnings.push(event) };
+    const connect = (address: string): RpcChannel => {
+      const inner = this.brokers.connect(address);
+      return {
+        ...inner,
+        unary: async (method, request, options) => {
+          const answer = await inner.unary(method, request, options);
+          if (!this.accepts(options.headers?.['authorization'] ?? '')) throw refused();
+          return answer;
+        },
+        stream: (method, receiver, options) => {
+          this.streamHeaders.push(options.headers);
+          return inner.stream(method, receiver, options);
+        },
+      };
+    };
+    const settings = checkConnect({ bootstrap: 'b1:9400', sasl, clientId: 'größe 1' });
+    const closing = new AbortController().signal;
+    this.channel = withIdentity(connect, { ...settings, environment, confidential: true, log, closing })('b1:9400');
+    this.brokers.answer(Logins.method.renew, () => {
+      const header = this.sent.at(-1) ?? '';
+      if (environment.wallMs() > this.endsAtMs) this.lateRenewals++;
+      this.endsAtMs = header.startsWith('Basic') ? environment.wallMs() + 10_000 : claimsOf(header).exp * 1000;
+      return { lifetimeMs: BigInt(Math.max(1, Math.floor(this.endsAtMs - environment.wallMs()))) };
+    });
+  }
+
+  get sent(): (string | undefined)[] {
+    return this.brokers.asked.map(({ headers }) => headers?.['authorization']);
+  }
+
+  get renewals(): number {
+    return this.brokers.calls('Renew').length;
+  }
+
+  /** A token that lasts so long, by an issuer whose clock is the broker's. */
+  token(seconds: number): string {
+    const iat = Math.floor(this.brokers.environment.wallMs() / 1000);
+    return `e30.${Buffer.from(JSON.stringify({ iat, exp: iat + seconds })).toString('base64url')}.c2ln`;
+  }
+
+  call(): Promise<string> {
+    const call = this.channel.unary(Admin.method.metadata, create(MetadataRequestSchema), { timeoutMs: 30_000 });
+    return this.brokers.settle(call).then(
+      () => 'answered',
+      ({ code, message }) => `${code}: ${message}`,
+    );
+  }
+
+  open() {
+    const seen: string[] = [];
+    const closed = (error: Error | undefined) => void seen.push((error as FlotillaError).code);
+    const stream = this.channel.stream(Data.method.fetch, { message() {}, drained: () => void seen.push('drained'), closed }, {});
+    return { stream, seen };
+  }
+
+  breakStream(error: Error = new FlotillaError('NETWORK_EXCEPTION', 'cut')): void {
+    this.brokers.stream(Data.method.fetch).breakOff(error);
+  }
+
+  pass(ms: number): Promise<void> {
+    return this.brokers.settle(this.brokers.pass(ms));
+  }
+}
+
+it('calls and streams say who the client is, and a renewal names the streams', async () => {
+  const rig = new Rig({ username: 'jörg', password: 'a:b ü' });
+  await rig.call();
+  rig.open();
+  await rig.pass(1);
+  const who = { authorization: `Basic ${Buffer.from('jörg:a:b ü').toString('base64')}`, 'flotilla-client-id': 'gr%C3%B6%C3%9Fe%201' };
+  const [call, renewal] = rig.brokers.asked.map(({ headers }) => headers);
+  expect(call).toEqual(who);
+  expect(renewal).toEqual({ ...who, 'flotilla-login-id': expect.stringMatching(/^[\da-f]{32}$/) });
+  expect(rig.streamHeaders).toEqual([renewal]);
+});
+
+describe('renewal', () => {
+  it('serves all streams of a channel, and stops with the last one', async () => {
+    const rig = new Rig({ username: 'alice', password: 'right' });
+    await rig.call();
+    await rig.pass(60_000);
+    expect(rig.renewals).toBe(0);
+    rig.open();
+    await rig.pass(3_000);
+    rig.open();
+    await rig.pass(38_000);
+    expect([rig.renewals, rig.lateRenewals]).toEqual([6, 0]);
+    rig.breakStream();
+    await rig.pass(8_000);
+    rig.breakStream();
+    await rig.pass(60_000);
+    expect(rig.renewals).toBe(7);
+  });
+
+  it.each([
+    ['lasts for ever', () => ({})],
+    ['is unknown to an older broker', () => Promise.reject(new FlotillaError('UNSUPPORTED_VERSION', 'no such call'))],
+    ['is refused, with no other password to try', () => Promise.reject(refused())],
+  ])('is asked for once where the login %s', async (_name, answer) => {
+    const rig = new Rig({ username: 'alice', password: 'right' });
+    rig.brokers.answer(Logins.method.renew, answer);
+    rig.open();
+    await rig.pass(300_000);
+    expect(rig.renewals).toBe(1);
+  });
+
+  it('is tried again after its answer was lost', async () => {
+    const rig = new Rig({ username: 'alice', password: 'right' });
+    rig.brokers.answer(Logins.method.renew, () => (rig.renewals < 3 ? Promise.reject(new FlotillaError('NETWORK_EXCEPTION', 'cut')) : {}));
+    rig.open();
+    await rig.pass(2_000);
+    expect(rig.renewals).toBe(3);
+  });
+
+  it('has a new token in time, and fetches one for each period', async () => {
+    let fetched = 0;
+    const rig: Rig = new Rig({
+      token: () => {
+        fetched++;
+        return rig.token(60);
+      },
+    });
+    rig.open();
+    await rig.pass(500_000);
+    expect([fetched, rig.renewals, rig.lateRenewals]).toEqual([11, 11, 0]);
+  });
+
+  it('is made anew for a stream whose token may end sooner', async () => {
+    const lives = [3_600, 20];
+    const rig: Rig = new Rig({ token: () => rig.token(lives.shift() ?? 20) });
+    rig.open();
+    await rig.pass(5_000);
+    const first = rig.sent[0];
+    rig.accepts = (header) => header !== first;
+    await rig.call();
+    rig.open();
+    await rig.pass(100_000);
+    expect(rig.renewals).toBeGreaterThan(5);
+    expect(rig.lateRenewals).toBe(0);
+  });
+});
+
+describe('a function that gives the secret', () => {
+  it('may fail while the token is good', async () => {
+    let isDown = false;
+    const rig: Rig = new Rig({ token: () => (isDown ? Promise.reject(new Error('503')) : rig.token(60)) });
+    const { seen } = rig.open();
+    await rig.pass(40_000);
+    isDown = true;
+    await rig.pass(14_000);
+    expect(await rig.call()).toBe('answered');
+    isDown = false;
+    await rig.pass(100_000);
+    expect([seen, rig.lateRenewals, rig.warnings[0]]).toEqual([[], 0, 'the function that gives the token failed: 503']);
+  });
+
+  it('is named when it fails or hangs and there is no good token, and gets another chance', async () => {
+    const results = [() => Promise.reject(new Error('503')), () => new Promise<string>(() => {}), () => 5, () => 'a.b.c'];
+    const rig = new Rig({ token: () => results.shift()?.() as string });
+    const failed = 'SASL_AUTHENTICATION_FAILED: the function that gives the token failed: ';
+    for (const outcome of [
+      '503',
+      `no result within ${PROVIDER_TIMEOUT_MS} ms`,
+      'the result of sasl.token is a token as text, not a number',
+    ]) {
+      expect([await rig.call(), await rig.call()]).toEqual([failed + outcome, failed + outcome]);
+      await rig.pass(1_000);
+    }
+    expect(await rig.call()).toBe('answered');
+  });
+
+  it('is asked once more after a refusal, however many calls were refused', async () => {
+    let fetched = 0;
+    const rig = new Rig({ token: () => `t${++fetched}` });
+    rig.accepts = (header) => header === 'Bearer t2';
+    expect(await Promise.all([rig.call(), rig.call(), rig.call()])).toEqual(['answered', 'answered', 'answered']);
+    rig.accepts = (header) => header === 'Bearer t3';
+    expect([await Promise.all([rig.call(), rig.call()]), fetched]).toEqual([['answered', 'answered'], 3]);
+    rig.accepts = () => false;
+    expect([await rig.call(), await rig.call(), fetched]).toEqual([...Array(2).fill('SASL_AUTHENTICATION_FAILED: wrong login'), 4]);
+  });
+
+  it('costs no second failed login where it gives the same again', async () => {
+    const rig = new Rig({ username: 'alice', password: () => 'wrong' });
+    rig.accepts = () => false;
+    await rig.call();
+    expect(rig.sent).toHaveLength(1);
+  });
+
+  it('has a refused stream opened again once', async () => {
+    let fetched = 0;
+    const rig = new Rig({ token: () => `t${++fetched}` });
+    rig.brokers.answer(Logins.method.renew, () => new Promise(() => {}));
+    for (const code of ['LOGIN_EXPIRED', 'SASL_AUTHENTICATION_FAILED']) {
+      const { seen } = rig.open();
+      await rig.pass(1);
+      rig.breakStream(refused());
+      await rig.pass(1);
+      expect(seen).toEqual([code]);
+    }
+  });
+
+  it('holds a stream back, which may be cancelled meanwhile', async () => {
+    const rig: Rig = new Rig({ token: () => rig.brokers.pass(100).then(() => rig.token(60)) });
+    const [kept, cancelled] = [rig.open(), rig.open()];
+    expect(kept.stream.send(create(FetchRequestSchema, { rack: 'a' }))).toBe(false);
+    cancelled.stream.cancel();
+    await rig.pass(200);
+    expect([kept.seen, cancelled.seen]).toEqual([['drained'], ['NETWORK_EXCEPTION']]);
+    expect(rig.brokers.streams.map(({ sent }) => sent)).toMatchObject([[{ rack: 'a' }]]);
+  });
+});
+
+describe('without TLS', () => {
+  const sasl = { username: 'alice', password: 'a secret' };
+
+  it('a login goes to no other machine', async () => {
+    const brokers = new ScriptedBrokers();
+    await expect(brokers.client({ sasl })).rejects.toThrow('the password or token is not sent to b1:9400 without TLS');
+    await expect(brokers.client({ sasl, tls: true })).rejects.toThrow('this platform has no TLS');
+    expect(brokers.asked).toEqual([]);
+  });
+
+  it('nor to one that the brokers name', async () => {
+    const partitions = [{ partition: 0, leader: 2, replicas: [2] }];
+    const brokers = new ScriptedBrokers(3, { topics: [{ name: 't', topicId: new Uint8Array(16), partitions }] });
+    const client = await brokers.client({ bootstrap: '127.0.0.1:9400', sasl });
+    const sent = brokers.settle(client.producer({ idempotent: false }).send('t', { value: 'a' }));
+    await expect(sent).rejects.toThrow(/is not sent to b\d:9400 without TLS/);
+    expect([new Set(brokers.asked.map(({ broker }) => broker)), brokers.streams]).toEqual([new Set([127]), []]);
+    await brokers.settle(client.close());
+  });
+
+  it('unless the application says so; and nothing shows the secret', async () => {
+    const client = await new ScriptedBrokers().client({ sasl: { ...sasl, allowPlaintext: true } });
+    const shown = inspect([client, client.producer(), client.statistics], { depth: 20, showHidden: true, getters: true });
+    expect(shown).not.toMatch(new RegExp(`a secret|${btoa('alice:a secret')}`));
+    await client.close();
+  });
+});
