@@ -1,4 +1,5 @@
 /** The worker thread of password-thread.ts. */
+import { constants } from 'node:os';
 import { parentPort } from 'node:worker_threads';
 import { must } from '../base/assert.ts';
 import type { Cryptography } from '../base/cryptography.ts';
@@ -7,7 +8,8 @@ import { yieldToOthers } from './thread-priority.ts';
 
 const port = must(parentPort ?? undefined, 'this module runs in a worker thread');
 
-yieldToOthers();
+// Clients wait for this thread: at the lowest priority, a busy machine gives it so little time that their logins time out.
+yieldToOthers(constants.priority.PRIORITY_BELOW_NORMAL);
 
 // The copy leaves out the pool of Node's that the result may lie in.
 port.on('message', async (request: Parameters<Cryptography['saltPassword']>) => {

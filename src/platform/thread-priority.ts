@@ -1,10 +1,10 @@
-import { constants, setPriority } from 'node:os';
+import { constants, getPriority, setPriority } from 'node:os';
 
-/** Gives the calling thread the lowest priority. Only Linux has priorities of threads: elsewhere it would be the whole process's. */
-export function yieldToOthers(): void {
+/** Lowers the priority of the calling thread, by default to the lowest. Only Linux has priorities of threads: elsewhere it would be the whole process's. */
+export function yieldToOthers(priority: number = constants.priority.PRIORITY_LOW): void {
   if (process.platform !== 'linux') return;
   try {
-    setPriority(constants.priority.PRIORITY_LOW);
+    setPriority(Math.max(priority, getPriority()));
   } catch {
     // A sandbox refuses it: the work is done all the same.
   }

@@ -1,3 +1,5 @@
+import { readdirSync } from 'node:fs';
+import { getPriority } from 'node:os';
 import { expect, it } from 'vitest';
 import { nodeCryptography } from '../../src/platform/cryptography.ts';
 import { threadedCryptography } from '../../src/platform/password-thread.ts';
@@ -11,4 +13,16 @@ it('salts as the calling thread does, starts again after it died, and refuses on
   expect(await both(threaded)).toEqual(await both(nodeCryptography));
   await threaded.close();
   await expect(both(threaded)).rejects.toMatchObject({ code: 'BROKER_NOT_AVAILABLE' });
+});
+
+it('yields to other threads, but not so far that a busy machine starves it', async () => {
+  // Only Linux has priorities of threads.
+  if (process.platform !== 'linux') return;
+  const threads = () => readdirSync('/proc/self/task').map(Number);
+  const before = threads();
+  const threaded = threadedCryptography();
+  await threaded.saltPassword('sha256', 'password', Buffer.from('salt'), 1);
+  const priorities = threads().flatMap((id) => (before.includes(id) ? [] : getPriority(id)));
+  await threaded.close();
+  expect(Math.max(...priorities)).toBe(Math.max(10, getPriority()));
 });
