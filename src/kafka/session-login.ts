@@ -76,10 +76,13 @@ export class SessionLogin {
     this.#knowsVersions = true;
   }
 
-  /** Whether a request of the API must end the connection. Until the old login expires, other requests may come in the middle of a renewal. */
-  isExpiredFor(key: number): boolean {
-    if (this.#expiresMs === undefined || key === SASL_HANDSHAKE || (key === SASL_AUTHENTICATE && this.#step !== undefined)) return false;
-    return this.#options.environment.monotonicMs() >= this.#expiresMs;
+  /** Of a request with this API key. Until the old login expires, other requests may come in the middle of a renewal. @throws NoLoginError */
+  checkNotExpired(key: number): void {
+    if (this.#expiresMs === undefined || key === SASL_HANDSHAKE || (key === SASL_AUTHENTICATE && this.#step !== undefined)) return;
+    const { logins, environment, origin } = this.#options;
+    if (this.current === undefined || environment.monotonicMs() < this.#expiresMs) return;
+    logins.tellFate('expired', origin, this.current);
+    throw new NoLoginError(`the login of ${this.current.principal} has expired, and was not renewed`);
   }
 
   /** Errors: ILLEGAL_SASL_STATE, UNSUPPORTED_SASL_MECHANISM. */
@@ -112,6 +115,7 @@ export class SessionLogin {
       if ('next' in answer) return { reply: answer.reply, lifetimeMs: 0 };
       const { principal } = this.current ?? answer.login;
       if (principal !== answer.login.principal) await this.#refuse(`a renewal must log in as ${principal} again`);
+      if (this.current !== undefined) this.#options.logins.tellFate('renewed', this.#options.origin, answer.login);
       this.#take(answer.login);
       return { reply: answer.reply, lifetimeMs: answer.login.lifetimeMs ?? 0 };
     } catch (error) {

@@ -16,7 +16,7 @@ import { apis } from './apis.ts';
 import { kafkaError } from './errors.ts';
 import { checkServed, encodeResponse, type Request, readBareToken, readRequest } from './frame.ts';
 import { byteQuotaOf, changesTopics, isLenient } from './quotas.ts';
-import { NoLoginError, SASL_AUTHENTICATE, SASL_HANDSHAKE, SessionLogin } from './session-login.ts';
+import { SASL_AUTHENTICATE, SASL_HANDSHAKE, SessionLogin } from './session-login.ts';
 import type { SessionState } from './session-state.ts';
 
 export interface SessionOptions {
@@ -223,7 +223,7 @@ export class KafkaSession implements SessionState {
     { api, message }: Request,
     call: KafkaCall,
   ): Promise<{ readonly body: unknown; readonly error?: { readonly code: number } }> {
-    if (this.login.isExpiredFor(api.key)) throw new NoLoginError(`the login of ${call.caller.principal} has expired, and was not renewed`);
+    this.login.checkNotExpired(api.key);
     try {
       return { body: await this.throttle.timed(call.caller, REQUEST_MS, () => api.answer(message, call)) };
     } catch (thrown) {

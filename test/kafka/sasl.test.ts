@@ -206,6 +206,7 @@ describe('a renewal', () => {
     expect(await Promise.all(sent)).toMatchObject([appended, { errorCode: 0 }, appended, { sessionLifetimeMs: 60_000 }, appended]);
     rig.environment.advance(59_999);
     expect([await send(apiVersions, 0, {}), state.failure]).toMatchObject([{ errorCode: 0 }, undefined]);
+    expect(rig.fates).toEqual(['renewed User:alice']);
   });
 
   it.each([false, true])('that is missed ends the connection at its next request, after a handshake: %s', async (hasHandshake) => {
@@ -220,6 +221,7 @@ describe('a renewal', () => {
     await commit();
     expect([await before, await after, replica.lastIndex]).toEqual([expect.any(Object), undefined, lastIndex]);
     expect(state.failure).toMatchObject({ message: expect.stringContaining('has expired') });
+    expect(rig.fates).toEqual(['expired User:alice']);
   });
 
   it('may come late from a client that was idle', async () => {

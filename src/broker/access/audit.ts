@@ -31,6 +31,8 @@ export interface AuditedLogin {
   readonly reason?: string | undefined;
 }
 
+export type LoginFate = 'renewed' | 'expired';
+
 /** Characters of a text in a line. */
 export const MAX_TEXT = 256;
 
@@ -94,6 +96,14 @@ export class Audit {
     if (this.#perSecond === 0) return;
     const fields = bounded({ principal, host, listener, mechanism, allowed, reason });
     this.#count(allowed ? 'routine' : 'refusal', JSON.stringify(fields), () => ({ event: 'audit.login', fields }));
+  }
+
+  /** The login of an open connection or stream was renewed, or it expired and ended that connection or stream. */
+  loginFate(fate: LoginFate, { principal, host, listener, mechanism }: Omit<AuditedLogin, 'allowed' | 'reason'>): void {
+    if (this.#perSecond === 0) return;
+    const fields = bounded({ principal, host, listener, mechanism });
+    const describe = () => ({ event: `audit.login-${fate}`, fields });
+    this.#count(fate === 'renewed' ? 'routine' : 'refusal', `${fate} ${JSON.stringify(fields)}`, describe);
   }
 
   /**

@@ -18,7 +18,7 @@ export interface LoginChecksOptions {
   readonly security: SecurityConfig;
   readonly environment: Environment;
   readonly cryptography: Cryptography;
-  readonly audit: Pick<Audit, 'login'>;
+  readonly audit: Pick<Audit, 'login' | 'loginFate'>;
   /** Needed where a listener takes OAUTHBEARER. */
   readonly openTokenVerifier?: ((rules: TokenRules) => Promise<TokenVerifier>) | undefined;
   /** Errors: BROKER_NOT_AVAILABLE. */

@@ -9,6 +9,7 @@ import { type PrincipalMapper, principalMapper } from '../../security/principal-
 import { bearerToken } from '../../security/sasl.ts';
 import type { ListenerSecurity, SaslSettings } from '../config/security.ts';
 import { within } from '../time/deadline.ts';
+import type { LoginFate } from './audit.ts';
 import { type Attempt, type Login, type Origin, openRefusal } from './login.ts';
 import { LoginChecks, type LoginChecksOptions, type LoginOutcome } from './login-checks.ts';
 import { Memory } from './login-memory.ts';
@@ -120,6 +121,11 @@ export class Logins {
    */
   watch({ proof }: Login, ended: () => void): () => void {
     return proof?.kind === 'user' || proof?.kind === 'delegation token' ? this.#watches.add(proof, ended) : () => {};
+  }
+
+  /** Tells the audit log what became of the login of an open connection or stream. */
+  tellFate(fate: LoginFate, { host, listener }: Origin, { principal, mechanism }: Login): void {
+    this.#options.audit.loginFate(fate, { principal, host, listener, mechanism });
   }
 
   async stop(): Promise<void> {

@@ -25,14 +25,14 @@ import type { BrokerCheck } from '../access/broker-check.ts';
 import type { RefusalLog } from '../access/broker-refusals.ts';
 import type { Login, Logins } from '../access/logins.ts';
 import type { SecurityConfig } from '../config/security.ts';
-import { LoginStreams, withLogin } from './login-streams.ts';
+import { LoginStreams, originOf, withLogin } from './login-streams.ts';
 import { hostOf } from './wire.ts';
 
 export interface LoginGateOptions {
   /** What callers reach once they are let in. */
   readonly service: RpcService;
   readonly security: SecurityConfig;
-  readonly logins: Pick<Logins, 'byHeader' | 'watch'>;
+  readonly logins: Pick<Logins, 'byHeader' | 'watch' | 'tellFate'>;
   readonly brokers: BrokerCheck;
   readonly refusals: RefusalLog;
   readonly environment: Environment;
@@ -110,8 +110,7 @@ export class LoginGate implements RpcService {
   }
 
   #logIn(context: CallContext): Login | Promise<Login> {
-    const { listener, certificate, headers, signal } = context;
-    return this.#options.logins.byHeader({ listener, host: hostOf(context), certificate }, headers[AUTHORIZATION_HEADER], signal);
+    return this.#options.logins.byHeader(originOf(context), context.headers[AUTHORIZATION_HEADER], context.signal);
   }
 
   /** A stranger could open FollowMetadata while the cluster has no users, and ask for the metadata later. */

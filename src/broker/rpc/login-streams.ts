@@ -4,7 +4,8 @@ import { InvariantError } from '../../base/assert.ts';
 import type { Scheduler, Timer } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { type CallContext, LOGIN_ID_HEADER, type RpcStream, type StreamHandler, type StreamReceiver } from '../../rpc/types.ts';
-import type { Login, Logins } from '../access/logins.ts';
+import type { Login, Logins, Origin } from '../access/logins.ts';
+import { hostOf } from './wire.ts';
 
 /** A paused transport still delivers the few messages that it had read. */
 const MAX_HELD_MESSAGES = 16;
@@ -13,8 +14,12 @@ export function withLogin(context: CallContext, { principal, byDelegationToken }
   return { ...context, login: { principal, byDelegationToken } };
 }
 
+export function originOf(context: CallContext): Origin {
+  return { listener: context.listener, host: hostOf(context), certificate: context.certificate };
+}
+
 interface Surroundings {
-  readonly logins: Pick<Logins, 'watch'>;
+  readonly logins: Pick<Logins, 'watch' | 'tellFate'>;
   readonly scheduler: Scheduler;
   /** Streams by {@link renewalKey}. */
   readonly renewable: Map<string, Set<LoginStream>>;
@@ -23,7 +28,7 @@ interface Surroundings {
 export class LoginStreams {
   readonly #surroundings: Surroundings;
 
-  constructor(logins: Pick<Logins, 'watch'>, scheduler: Scheduler) {
+  constructor(logins: Surroundings['logins'], scheduler: Scheduler) {
     this.#surroundings = { logins, scheduler, renewable: new Map() };
   }
 
@@ -38,7 +43,10 @@ export class LoginStreams {
   /** The caller's streams last as long as `login` from now on. */
   renew(context: CallContext, login: Login): void {
     const key = renewalKey(context, login);
-    if (key !== undefined) for (const stream of this.#surroundings.renewable.get(key) ?? []) stream.follow(login);
+    const streams = key === undefined ? undefined : this.#surroundings.renewable.get(key);
+    if (streams === undefined) return;
+    for (const stream of streams) stream.follow(login);
+    this.#surroundings.logins.tellFate('renewed', originOf(context), login);
   }
 }
 
@@ -102,7 +110,10 @@ class LoginStream implements StreamReceiver<never> {
     const { logins, scheduler } = this.#surroundings;
     this.#expiry?.cancel();
     this.#unwatch?.();
-    const expire = () => this.#end(new FlotillaError('LOGIN_EXPIRED', 'The login of this stream has expired. Open a new stream.'));
+    const expire = () => {
+      logins.tellFate('expired', originOf(this.#context), login);
+      this.#end(new FlotillaError('LOGIN_EXPIRED', 'The login of this stream has expired. Open a new stream.'));
+    };
     const revoke = () => this.#end(new FlotillaError('SASL_AUTHENTICATION_FAILED', 'The login of this stream is no longer valid.'));
     this.#expiry = login.lifetimeMs === undefined ? undefined : scheduler.after(login.lifetimeMs, expire);
     this.#unwatch = logins.watch(login, revoke);

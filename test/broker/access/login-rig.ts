@@ -40,6 +40,8 @@ export class LoginRig {
   readonly config: BrokerConfig;
   readonly logins: Logins;
   readonly audited: AuditedLogin[] = [];
+  /** Such as `renewed User:alice`. */
+  readonly fates: string[] = [];
   /** The hash and the iterations of each password that the broker has salted. */
   readonly salted: string[] = [];
   /** What the issuer says of bearer tokens. An error is thrown. */
@@ -62,7 +64,10 @@ export class LoginRig {
       security: this.config.security,
       environment: this.environment,
       cryptography: { ...nodeCryptography, saltPassword },
-      audit: { login: (login) => void this.audited.push(login) },
+      audit: {
+        login: (login) => void this.audited.push(login),
+        loginFate: (fate, { principal }) => void this.fates.push(`${fate} ${principal}`),
+      },
       openTokenVerifier: async () => ({ verify, close() {} }),
     });
     if (isServing) this.logins.follow(this.metadata);

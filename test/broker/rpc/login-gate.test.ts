@@ -101,7 +101,9 @@ describe('a stream whose login is being checked', () => {
     };
     const environment = new ManualEnvironment();
     const checked = Promise.withResolvers<Login>();
-    const stream = new LoginStreams({ watch }, environment).open(handler, responder, { ...call, signal: over.signal }, checked.promise);
+    const streams = new LoginStreams({ watch, tellFate: (fate) => void events.push(fate) }, environment);
+    const context = { ...call, headers: { [LOGIN_ID_HEADER]: 'id' }, signal: over.signal };
+    const stream = streams.open(handler, responder, context, checked.promise);
     const send = (...texts: string[]) => {
       for (const text of texts) stream.message(text as never);
     };
@@ -109,7 +111,7 @@ describe('a stream whose login is being checked', () => {
       checked.resolve(login);
       return settled();
     };
-    return { events, stream, send, pass, checked, over, watches, environment };
+    return { events, stream, send, pass, checked, over, watches, environment, renew: () => streams.renew(context, login) };
   }
 
   it('is paused, and then gets what came meanwhile, in order', async () => {
@@ -135,6 +137,15 @@ describe('a stream whose login is being checked', () => {
       [],
       ['cancel BROKER_NOT_AVAILABLE'],
     ]);
+  });
+
+  it('tells the audit log of a renewal and of its expiry, but not of a renewal without a stream', async () => {
+    const { events, pass, renew, environment } = open();
+    await pass();
+    renew();
+    environment.advance(LIFETIME_MS);
+    renew();
+    expect(events.slice(3)).toEqual(['renewed', 'expired', 'cancel LOGIN_EXPIRED', 'closed']);
   });
 
   it('ends with what its handler throws', async () => {
