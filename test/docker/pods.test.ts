@@ -4,7 +4,7 @@ import { chmodSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { environmentOf, manifestsIn, ofKind, secretOf } from '../kubernetes/cluster.ts';
-import { run, TemporaryDirectory } from '../processes.ts';
+import { run, TemporaryDirectory, until } from '../processes.ts';
 import { IMAGE } from './images.ts';
 
 const NETWORK = `flotilla-test-pods-${process.pid}`;
@@ -54,7 +54,8 @@ describe.each(['deploy/kubernetes/flotilla.yaml', 'test/kubernetes/secure.yaml']
   });
 
   test('they form a cluster by their names, and one that comes back at another address is found', async () => {
-    expect(await healthy(1)).toContain('3 brokers');
+    // Two are healthy before the third has registered.
+    await until(async () => (await healthy(1)).includes('3 brokers'));
     await flotilla(1, 'topic', 'create', 'orders', '--partitions', '6');
     const before = await addressOf(2);
     await docker('exec', nameOf(2), ...container.lifecycle.preStop.exec.command);
