@@ -60,6 +60,7 @@ async function works(project: string): Promise<void> {
   holds(project, /^typed: function, function, 1\n$/, [process.execPath, 'built/typed.js']);
   holds(project, /^plain: hello, lz4\n$/, [process.execPath, 'plain.js']);
   holds(project, /flotilla topic create/, ['npx', 'flotilla', '--help']);
+  holds(project, /^password: \w+$/m, [process.execPath, COMMAND, 'security', 'init']);
   await serves(project, process.execPath);
 }
 

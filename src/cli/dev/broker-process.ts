@@ -63,8 +63,8 @@ export class BrokerProcess {
 
   /** Resolves when the broker serves. No change when it runs already. Errors: {@link Failure} with what it said at its end. */
   async start(): Promise<void> {
-    // One that was killed a moment ago is dead before this process is told.
-    if (this.#child?.pid !== undefined && !isAlive(this.#child.pid)) await this.#exited;
+    // One that was killed a moment ago may still be ending, or be dead before this process is told.
+    if (this.#child?.pid !== undefined && (this.#child.killed || !isAlive(this.#child.pid))) await this.#exited;
     if (this.#child !== undefined) return;
     const log = openSync(this.#files.log, 'a');
     // A group of its own: Ctrl-C in the terminal reaches only the parent, which ends the brokers in its own way.
