@@ -17,6 +17,7 @@
  *   --only groups            a consumer group of 100 members on 300 partitions: one joins, leaves, is killed; the broker that coordinates it is
  *   --only sdk               records that the SDK sends and receives a CPU second; an awaited send beside a bare call; handlers in order for each key
  *   --only testing,package   a cluster inside a test, to its first record; the size of the client's package
+ *   --only logins            produce latency beside 50 failing logins a second, as a multiple of that without: five rounds of --records N (5,000) each
  *   --only tls               produce with TLS to clients and between brokers, as a share of plain: three rounds of --seconds (20) each
  *   --only quota             what arrives under a quota of 10 MB a second, produced and consumed
  *   --seconds N              of produce (default 60); it goes on until the write-ahead log was written over three times
@@ -38,6 +39,7 @@ import { measureBarePipeline } from './bare-pipeline.ts';
 import { noteChecker } from './checker.ts';
 import { noteCompaction } from './compaction.ts';
 import { DevCluster, type Usage, usageOf, writtenByDisk } from './dev-cluster.ts';
+import { noteFailingLogins } from './failing-logins.ts';
 import { chosen, Figures, sum } from './figures.ts';
 import { noteFailover, noteIdle } from './groups.ts';
 import { noteManyPartitions } from './many-partitions.ts';
@@ -109,6 +111,7 @@ const apart = [
   'quota',
   'acls',
   'tls',
+  'logins',
   ...ofSdk,
 ] as const;
 const parts = chosen(values.only, ['latency', 'produce', 'consume', 'bare', 'catch-up', 'old-read', 'gaps', ...apart]);
@@ -133,6 +136,7 @@ if (values.only !== undefined && [...apart].some((part) => parts.has(part))) {
   if (parts.has('replace')) await noteReplacement(figures, values.smoke ? SMALL_REPLACEMENT : REPLACEMENT);
   if (parts.has('checker')) await noteChecker(figures, Number(values.records ?? (values.smoke ? 100_000 : 10_000_000)));
   if (parts.has('acls')) noteAcls(figures, values.smoke ? 500 : 10_000);
+  if (parts.has('logins')) await noteFailingLogins(figures, values.smoke ? 1 : 5, Number(values.records ?? latencyRecords));
   if (parts.has('tls')) await noteTls(figures, values.smoke ? 1 : 3, Number(values.seconds ?? (values.smoke ? 1 : 20)));
   if (parts.has('testing')) await noteTesting(figures, values.smoke ? 1 : 5);
   if (parts.has('sdk')) await noteSdk(figures, values.smoke ? SMALL_SDK : SDK);
