@@ -33,15 +33,19 @@ export class Passwords {
   }
 
   /** A failure takes the same work for every name. Errors: BROKER_NOT_AVAILABLE. */
-  async check(host: string, { plainUsers, mechanisms }: SaslSettings, name: string, password: string): Promise<Verdict> {
-    if (this.#isSame(password, plainUsers.get(name)?.reveal())) return { kind: 'configured user', name };
+  async check(host: string, sasl: SaslSettings, name: string, password: string): Promise<Verdict> {
+    if (this.#isSame(password, sasl.plainUsers.get(name)?.reveal())) return { kind: 'configured user', name };
     if (this.#isSame(password, this.#tokenPassword(name))) return { kind: 'delegation token', tokenId: name };
+    return this.#queue.run(host, () => this.#checkUser(sasl, name, password));
+  }
+
+  async #checkUser({ plainUsers, mechanisms }: SaslSettings, name: string, password: string): Promise<Verdict> {
     const { cryptography, image } = this.#options;
     for (const mechanism of scramMechanisms) {
       const isAccepted = mechanisms.includes('PLAIN') || mechanisms.includes(mechanism);
       if (!isAccepted || !this.#decoys.isInUse(image().security.users, mechanism)) continue;
       const credential = this.#credentialOrDecoy(mechanism, name);
-      const given = await this.#salted(host, credential, password);
+      const given = await this.#salted(credential, password);
       if (cryptography.equal(given.storedKey, credential.storedKey)) return { kind: 'user', name, credential };
     }
     const { users, tokens } = image().security;
@@ -66,7 +70,7 @@ export class Passwords {
       const password = this.#tokenPassword(tokenId);
       if (password === undefined) return { credential: decoy, verdict: () => wrongPassword('delegation tokens are off') };
       return {
-        credential: await this.#salted(host, decoy, password),
+        credential: await this.#queue.run(host, () => this.#salted(decoy, password)),
         verdict: (fits) => (fits ? { kind: 'delegation token', tokenId } : wrongPassword('wrong password of a delegation token')),
       };
     };
@@ -88,11 +92,9 @@ export class Passwords {
   }
 
   /** The credential that the password gives with the salt of `like`. */
-  async #salted(host: string, { mechanism, salt, iterations }: ScramCredential, password: string): Promise<ScramCredential> {
+  async #salted({ mechanism, salt, iterations }: ScramCredential, password: string): Promise<ScramCredential> {
     const { cryptography } = this.#options;
-    const saltedPassword = await this.#queue.run(host, () =>
-      cryptography.saltPassword(scramHashes[mechanism].name, password, salt, iterations),
-    );
+    const saltedPassword = await cryptography.saltPassword(scramHashes[mechanism].name, password, salt, iterations);
     return credentialOf(cryptography, { mechanism, salt, iterations, saltedPassword });
   }
 
