@@ -7,7 +7,7 @@ import { nodeEnvironment } from '../src/platform/environment.ts';
 import type { AccessQuestion, Acl } from '../src/security/acl.ts';
 import { type Figures, median } from './figures.ts';
 
-const ROUNDS = 7;
+const ROUNDS = 31;
 
 type Spread = (n: number) => { readonly acl: Partial<Acl>; readonly question: Partial<AccessQuestion> };
 

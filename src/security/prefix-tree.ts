@@ -2,13 +2,17 @@
 interface Node<V> {
   /** The characters between its parent and it. */
   label: string;
+  /** The length of all labels from the root to here. */
+  end: number;
+  /** Those labels, where it has a value. */
+  key: string;
   value: V | undefined;
   /** By the first character of their labels. */
   children: Map<number, Node<V>> | undefined;
 }
 
 export class PrefixTree<V> {
-  readonly #root: Node<V> = { label: '', value: undefined, children: undefined };
+  readonly #root: Node<V> = { label: '', end: 0, key: '', value: undefined, children: undefined };
 
   get isEmpty(): boolean {
     return this.#root.value === undefined && this.#root.children === undefined;
@@ -18,22 +22,25 @@ export class PrefixTree<V> {
   update(key: string, change: (value: V | undefined) => V | undefined): void {
     const path = [this.#root];
     let node = this.#root;
-    for (let at = 0; at < key.length; at += node.label.length) {
-      node = childTowards(node, key.slice(at));
+    while (node.end < key.length) {
+      node = childTowards(node, key.slice(node.end));
       path.push(node);
     }
+    node.key = key;
     node.value = change(node.value);
     for (let parent = path.at(-2); parent !== undefined; parent = path.at(-2)) tidy(parent, path.pop() as Node<V>);
   }
 
   /** Adds the values of all keys with which the text begins to `found`, the shortest key first. */
   collect(text: string, found: V[]): void {
-    let at = 0;
     let node: Node<V> | undefined = this.#root;
-    while (node !== undefined && (node.label.length < 2 || text.startsWith(node.label, at))) {
-      if (node.value !== undefined) found.push(node.value);
-      at += node.label.length;
-      node = at < text.length ? node.children?.get(text.charCodeAt(at)) : undefined;
+    while (node !== undefined) {
+      // The way down looks at one character of each label, and a whole key is compared once: that is faster than comparing each label.
+      if (node.value !== undefined) {
+        if (text.slice(0, node.end) !== node.key) return;
+        found.push(node.value);
+      }
+      node = node.end < text.length ? node.children?.get(text.charCodeAt(node.end)) : undefined;
     }
   }
 }
@@ -43,12 +50,13 @@ function childTowards<V>(node: Node<V>, rest: string): Node<V> {
   node.children ??= new Map();
   const present = node.children.get(rest.charCodeAt(0));
   if (present !== undefined && rest.startsWith(present.label)) return present;
-  const made: Node<V> = { label: rest, value: undefined, children: undefined };
+  const made: Node<V> = { label: rest, end: node.end + rest.length, key: '', value: undefined, children: undefined };
   node.children.set(rest.charCodeAt(0), made);
   if (present === undefined) return made;
   let shared = 1;
   while (rest[shared] === present.label[shared]) shared++;
   made.label = rest.slice(0, shared);
+  made.end = node.end + shared;
   present.label = present.label.slice(shared);
   made.children = new Map([[present.label.charCodeAt(0), present]]);
   return made;
