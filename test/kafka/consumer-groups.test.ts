@@ -228,6 +228,6 @@ describe('offsets and descriptions', () => {
     }
     expect(await caller.ask(describeGroups, 6, { groups: ['billing'] })).toMatchObject({ groups: [{ errorCode: 69 }] });
     const { members } = await world.settle(world.client.admin.groups.describe('billing'));
-    expect(members).toMatchObject([{ memberId: 'a', clientId: 'a', host: 'a' }]);
+    expect(members).toMatchObject([{ memberId: 'a', clientId: 'a', host: expect.stringMatching(/^10(\.\d+){3}$/) }]);
   });
 });
