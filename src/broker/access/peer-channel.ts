@@ -175,7 +175,7 @@ export class PeerChannel implements RpcChannel {
   }
 
   #reported(error: Error): Error {
-    if (!(error instanceof FlotillaError) || (error.code !== 'NOT_A_BROKER' && error.code !== 'SSL_HANDSHAKE_FAILED')) return error;
+    if (!(error instanceof FlotillaError) || error.code !== 'NOT_A_BROKER') return error;
     this.#options.refusals.warn('broker.refused', { address: this.address, listener: this.#route.listener, reason: error.message });
     const message = `This broker and the one at ${this.address} do not accept each other. ${error.message}`;
     return new FlotillaError('BROKER_NOT_AVAILABLE', message, { cause: error });
