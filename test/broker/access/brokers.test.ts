@@ -116,6 +116,18 @@ describe('closing an open cluster', () => {
     ...{ 'authorizer.class.name': 'StandardAuthorizer', 'super.users': 'User:alice' },
   });
 
+  it('does not take a controller on another listener for one that has moved, which would fence all brokers', async () => {
+    const onlyVoter = (port: number) => ({ 'controller.quorum.voters': `1@${hostOf(1)}:${port}` });
+    await using world = await new ClosedCluster(2, (id) => ({ ...both(id), ...onlyVoter(9000) })).start();
+    for (const id of [2, 1]) {
+      await world.restart(id, { ...moved(id), ...onlyVoter(9093) });
+      await world.ready(id);
+    }
+    await world.cluster.time.run(10_000);
+    expect(world.warnings.filter(({ event }) => /moved|fenced/.test(event))).toEqual([]);
+    expect(world.cluster.machine(1).broker?.metadata?.brokers.get(2 as BrokerId)?.fenced).toBe(false);
+  });
+
   it('loses no record and fences no broker that runs, also when a step is undone', async () => {
     await using world = await new ClosedCluster(BROKERS.length, open).start();
     const acknowledged: string[] = [];
