@@ -38,7 +38,7 @@ export class Rights {
   /** False: there is no authorizer, and everybody may do everything. */
   readonly isEnforced: boolean;
   /** Refusals since the start. */
-  readonly denials = new Map<Action, number>();
+  readonly denials = new Map(Object.keys(actions).map((action) => [action, 0]));
   readonly #options: RightsOptions;
   readonly #authorizer: Authorizer;
   readonly #watchers = new Set<() => void>();
