@@ -1,5 +1,5 @@
 /** How long a decision takes among many ACLs, however they are spread, and what it costs to add them one by one. No broker runs. */
-import { Rights } from '../src/broker/access/rights.ts';
+import { Rights } from '../src/broker/access/rights/rights.ts';
 import { applyRecords } from '../src/metadata/apply.ts';
 import { SECURITY_LEVEL } from '../src/metadata/records.ts';
 import { MetadataStore } from '../src/metadata/view.ts';

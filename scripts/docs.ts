@@ -2,7 +2,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { actions } from '../src/broker/access/actions.ts';
+import { actions } from '../src/broker/access/rights/actions.ts';
 import { idleTopicKeys } from '../src/broker/config/idle-topic-keys.ts';
 import { inKafka, kafkaSettings } from '../src/broker/config/kafka.ts';
 import { brokerKeys, topicKeys } from '../src/broker/config/keys.ts';

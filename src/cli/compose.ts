@@ -1,7 +1,7 @@
 /** The production broker: the real clock, disk, state store and ports behind the broker's interfaces. */
 
 import { hostname } from 'node:os';
-import { intoLog } from '../broker/access/audit.ts';
+import { intoLog } from '../broker/access/rights/audit.ts';
 import { type Broker, startBroker } from '../broker/broker.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
 import { exposedListeners, exposureWarning } from '../broker/config/protection.ts';

@@ -1,7 +1,7 @@
 /** Who gets what over HTTP from a broker with security: a listener requires the same login as for its other protocols, and the same rights. */
 import { FlotillaError } from '../base/errors.ts';
-import type { Login, Logins } from '../broker/access/logins.ts';
-import type { Rights } from '../broker/access/rights.ts';
+import type { Login, Logins } from '../broker/access/logins/logins.ts';
+import type { Rights } from '../broker/access/rights/rights.ts';
 import { requiresLogin, type SecurityConfig } from '../broker/config/security.ts';
 import { ANONYMOUS } from '../security/principal.ts';
 import { type HttpAnswer, type HttpRequest, type HttpRoute, refusal } from './routes.ts';

@@ -1,8 +1,8 @@
 /** Who is at the other end of a connection: its SASL login (KIP-43, KIP-152), and the renewals of that (KIP-368). */
 import type { Environment, Timer } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
-import { LOGIN_TIMEOUT_MS, type Login, type Logins, type Origin } from '../broker/access/logins.ts';
-import type { SaslStep } from '../broker/access/sasl-exchange.ts';
+import { LOGIN_TIMEOUT_MS, type Login, type Logins, type Origin } from '../broker/access/logins/logins.ts';
+import type { SaslStep } from '../broker/access/logins/sasl-exchange.ts';
 import type { SaslMechanism } from '../security/credential.ts';
 
 export const SASL_HANDSHAKE = 17;

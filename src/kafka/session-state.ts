@@ -1,5 +1,5 @@
 /** What a connection keeps between its requests. */
-import type { Throttle } from '../broker/access/throttle.ts';
+import type { Throttle } from '../broker/access/quotas/throttle.ts';
 import type { Appends } from '../broker/operations/append.ts';
 import type { SessionLogin } from './session-login.ts';
 

@@ -4,7 +4,7 @@
  */
 import { messageOf } from '../base/errors.ts';
 import type { Caller } from '../broker/access/caller.ts';
-import { REQUEST_MS, Throttle } from '../broker/access/throttle.ts';
+import { REQUEST_MS, Throttle } from '../broker/access/quotas/throttle.ts';
 import { Appends } from '../broker/operations/append.ts';
 import type { ServedOperations } from '../broker/operations/served.ts';
 import { plainAddress } from '../security/address.ts';

@@ -1,10 +1,10 @@
 import { silentLogger } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import type { TopicId } from '../../src/base/ids.ts';
-import { Audit } from '../../src/broker/access/audit.ts';
-import { Logins } from '../../src/broker/access/logins.ts';
-import { Quotas } from '../../src/broker/access/quotas.ts';
-import { Rights } from '../../src/broker/access/rights.ts';
+import { Logins } from '../../src/broker/access/logins/logins.ts';
+import { Quotas } from '../../src/broker/access/quotas/quotas.ts';
+import { Audit } from '../../src/broker/access/rights/audit.ts';
+import { Rights } from '../../src/broker/access/rights/rights.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
 import type { BrokerContext } from '../../src/broker/operations/context.ts';
 import { FetchLoad } from '../../src/broker/operations/fetch-load.ts';

@@ -1,7 +1,7 @@
 /** Who gets what over HTTP from a broker with security. */
 import { get, type RequestOptions } from 'node:https';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Rights } from '../../src/broker/access/rights.ts';
+import { Rights } from '../../src/broker/access/rights/rights.ts';
 import type { ServedOperations } from '../../src/broker/operations/served.ts';
 import { MAX_WAITING_LOGINS } from '../../src/http/guard.ts';
 import { Probes } from '../../src/http/probes.ts';

@@ -2,7 +2,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
-import { LOGIN_TIMEOUT_MS } from '../../src/broker/access/logins.ts';
+import { LOGIN_TIMEOUT_MS } from '../../src/broker/access/logins/logins.ts';
 import type { ServedOperations } from '../../src/broker/operations/served.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import { produce } from '../../src/kafka/api/produce.ts';

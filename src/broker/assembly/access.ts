@@ -1,11 +1,11 @@
 /** What stands between a broker and the network: the gate for those who call it, and the proofs for those whom it calls. */
 import type { MetadataView } from '../../metadata/image.ts';
 import type { Connect, Dial, RpcService } from '../../rpc/types.ts';
-import { BrokerCheck } from '../access/broker-check.ts';
-import { BrokerProof } from '../access/broker-proof.ts';
-import { RefusalLog } from '../access/broker-refusals.ts';
-import type { Logins } from '../access/logins.ts';
-import { PeerChannel } from '../access/peer-channel.ts';
+import { BrokerCheck } from '../access/brokers/check.ts';
+import { PeerChannel } from '../access/brokers/peer-channel.ts';
+import { BrokerProof } from '../access/brokers/proof.ts';
+import { RefusalLog } from '../access/brokers/refusals.ts';
+import type { Logins } from '../access/logins/logins.ts';
 import { LoginGate } from '../rpc/login-gate.ts';
 import type { BrokerOptions } from './options.ts';
 

@@ -1,5 +1,5 @@
 /** Puts the rooms of a broker together once its cluster is known, each on those before it. */
-import type { Logins } from '../access/logins.ts';
+import type { Logins } from '../access/logins/logins.ts';
 import type { Readiness } from '../membership/readiness.ts';
 import type { ObservedRooms } from '../metrics/observation.ts';
 import type { ServedOperations } from '../operations/served.ts';

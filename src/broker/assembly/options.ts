@@ -9,8 +9,8 @@ import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
 import type { Connect, Dial, RpcService, StreamHandler } from '../../rpc/types.ts';
 import type { CertificateInUse } from '../access/certificate.ts';
-import type { Logins } from '../access/logins.ts';
-import type { Quotas } from '../access/quotas.ts';
+import type { Logins } from '../access/logins/logins.ts';
+import type { Quotas } from '../access/quotas/quotas.ts';
 import type { BrokerConfig } from '../config/config.ts';
 import type { ServedOperations } from '../operations/served.ts';
 

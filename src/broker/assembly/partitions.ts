@@ -1,5 +1,5 @@
 /** The partitions that this broker holds, and what the operations on them share. */
-import { Rights } from '../access/rights.ts';
+import { Rights } from '../access/rights/rights.ts';
 import { GroupCoordinators } from '../groups/coordinators.ts';
 import { addressOf } from '../membership/controllers.ts';
 import type { BrokerContext } from '../operations/context.ts';

@@ -1,5 +1,5 @@
 /** What a broker answers, over each protocol that it speaks. */
-import type { Logins } from '../access/logins.ts';
+import type { Logins } from '../access/logins/logins.ts';
 import { controllerIds } from '../membership/controllers.ts';
 import { LEADERS_WITHIN_MS, type Readiness, readinessOf } from '../membership/readiness.ts';
 import { type ObservedRooms, observe } from '../metrics/observation.ts';

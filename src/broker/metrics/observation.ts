@@ -3,7 +3,7 @@ import type { TopicId } from '../../base/ids.ts';
 import type { RaftHost } from '../../raft/types.ts';
 import type { WriteAheadLog } from '../../storage/types.ts';
 import type { CertificateInUse } from '../access/certificate.ts';
-import type { Logins } from '../access/logins.ts';
+import type { Logins } from '../access/logins/logins.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { highWatermarks } from '../operations/describe-topic.ts';

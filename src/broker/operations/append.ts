@@ -3,8 +3,8 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import type { Caller } from '../access/caller.ts';
-import { topicTarget } from '../access/rights.ts';
-import { Throttle } from '../access/throttle.ts';
+import { Throttle } from '../access/quotas/throttle.ts';
+import { topicTarget } from '../access/rights/rights.ts';
 import type { Acks } from '../partition/partition.ts';
 import type { ProduceResult } from '../partition/partition-state.ts';
 import { timeoutOf } from './call.ts';
@@ -72,17 +72,16 @@ export class Appends {
   /**
    * Appends a batch; resolves as its acks say. Up to the proposal all is done before this returns, so batches are appended in the order of the calls. Only one for a
    * partition that is about to be led here waits for that: telling the producer to try again would cost both more.
-   * `caller`: where each request of a connection has a client id of its own.
    * Errors: TOPIC_AUTHORIZATION_FAILED, those of Partition.produce, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REQUEST, THROTTLING_QUOTA_EXCEEDED; ABORTED after {@link close}.
    */
-  append(request: AppendRequest, caller = this.caller): Promise<ProduceResult> {
+  append(request: AppendRequest): Promise<ProduceResult> {
     const bytes = request.records instanceof Uint8Array ? request.records.length : 0;
     this.#batches++;
     this.#bytes += bytes;
     this.#context.produceLoad.began(bytes);
     try {
       const { rights } = this.#context;
-      if (rights.isEnforced) rights.require(caller, 'produce', topicTarget(request.topic));
+      if (rights.isEnforced) rights.require(this.caller, 'produce', topicTarget(request.topic));
       this.#checkRoom();
       const topicId = this.#topicIdOf(request);
       const opening = this.#context.assignedReplicas.opening(topicId, request.partition);

@@ -3,9 +3,9 @@
 import type { BrokerId, ClusterId, TopicId } from '../../base/ids.ts';
 import type { ControllerHint, Operation, Reassignment } from '../../controller/types.ts';
 import type { BrokerRegistration, MetadataImage, QuorumRecovery } from '../../metadata/image.ts';
-import type { Action } from '../access/actions.ts';
 import type { Caller } from '../access/caller.ts';
-import type { Target } from '../access/rights.ts';
+import type { Action } from '../access/rights/actions.ts';
+import type { Target } from '../access/rights/rights.ts';
 import { controllerIds } from '../membership/controllers.ts';
 import { type Call, inTime } from './call.ts';
 import type { BrokerContext } from './context.ts';

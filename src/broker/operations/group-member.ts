@@ -12,7 +12,7 @@ import type { Subscription } from '../../coordinator/group/image.ts';
 import { type PartitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
 import type { MemberConnection } from '../../coordinator/group/session.ts';
 import type { Caller } from '../access/caller.ts';
-import type { Rights } from '../access/rights.ts';
+import type { Rights } from '../access/rights/rights.ts';
 import type { GroupConfig } from '../config/groups.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
 import { checkedMember, checkedSubscription, checkGroupId, type GivenMember } from './group-input.ts';

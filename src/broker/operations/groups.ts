@@ -26,8 +26,8 @@ import {
 } from '../../coordinator/group/offsets.ts';
 import { type PartitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
 import type { GroupRecord } from '../../coordinator/group/records.ts';
-import type { Action } from '../access/actions.ts';
 import type { Caller } from '../access/caller.ts';
+import type { Action } from '../access/rights/actions.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
 import type { OffsetsTopic } from '../groups/offsets-topic.ts';
 import type { KnownLeader } from '../partition/not-leader.ts';

@@ -6,7 +6,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { BatchRun } from '../../storage/types.ts';
 import type { Caller } from '../access/caller.ts';
-import { readableBytes, Throttle } from '../access/throttle.ts';
+import { readableBytes, Throttle } from '../access/quotas/throttle.ts';
 import type { Isolation } from '../partition/partition.ts';
 import type { BrokerContext } from './context.ts';
 import type { FetchesInHand } from './fetch-load.ts';

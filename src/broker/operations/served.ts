@@ -1,5 +1,5 @@
 /** All that a broker does for clients, for every protocol that they speak. */
-import type { Logins } from '../access/logins.ts';
+import type { Logins } from '../access/logins/logins.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
 import type { ClassicGroupOperations } from './classic-groups.ts';
 import type { GroupOperations } from './groups.ts';

@@ -7,7 +7,7 @@ import { collidingTopic } from '../../controller/policy.ts';
 import type { AlterTopicConfigs, CreateTopic } from '../../controller/types.ts';
 import type { MetadataImage, TopicImage } from '../../metadata/image.ts';
 import type { Caller } from '../access/caller.ts';
-import type { Target } from '../access/rights.ts';
+import type { Target } from '../access/rights/rights.ts';
 import { validateTopicConfig } from '../config/config.ts';
 import type { Call } from './call.ts';
 import type { BrokerContext } from './context.ts';

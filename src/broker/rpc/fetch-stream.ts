@@ -15,7 +15,7 @@ import {
 } from '../../gen/flotilla/v1/data_pb.ts';
 import { type CallContext, type RpcStream, type StreamHandler, type StreamReceiver, streamHandler } from '../../rpc/types.ts';
 import type { BatchRun } from '../../storage/types.ts';
-import { REQUEST_MS } from '../access/throttle.ts';
+import { REQUEST_MS } from '../access/quotas/throttle.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { RecordsLostError } from '../operations/losses.ts';
 import { MAX_READ_PARTITIONS, type ReadReceiver, ReadSession } from '../operations/read.ts';

@@ -21,9 +21,9 @@ import {
   unaryHandler,
 } from '../../rpc/types.ts';
 import { ANONYMOUS, BROKER } from '../../security/principal.ts';
-import type { BrokerCheck } from '../access/broker-check.ts';
-import type { RefusalLog } from '../access/broker-refusals.ts';
-import type { Login, Logins } from '../access/logins.ts';
+import type { BrokerCheck } from '../access/brokers/check.ts';
+import type { RefusalLog } from '../access/brokers/refusals.ts';
+import type { Login, Logins } from '../access/logins/logins.ts';
 import type { SecurityConfig } from '../config/security.ts';
 import { LoginStreams, originOf, withLogin } from './login-streams.ts';
 import { hostOf } from './wire.ts';

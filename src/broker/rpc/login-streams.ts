@@ -4,7 +4,7 @@ import { InvariantError } from '../../base/assert.ts';
 import type { Scheduler, Timer } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { type CallContext, LOGIN_ID_HEADER, type RpcStream, type StreamHandler, type StreamReceiver } from '../../rpc/types.ts';
-import type { Login, Logins, Origin } from '../access/logins.ts';
+import type { Login, Logins, Origin } from '../access/logins/logins.ts';
 import { hostOf } from './wire.ts';
 
 /** A paused transport still delivers the few messages that it had read. */

@@ -13,7 +13,7 @@ import {
   Acks as WireAcks,
 } from '../../gen/flotilla/v1/data_pb.ts';
 import { type CallContext, type RpcStream, type StreamHandler, type StreamReceiver, streamHandler } from '../../rpc/types.ts';
-import { REQUEST_MS } from '../access/throttle.ts';
+import { REQUEST_MS } from '../access/quotas/throttle.ts';
 import { type AppendRequest, Appends } from '../operations/append.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import type { PlainRecord } from '../operations/plain-records.ts';

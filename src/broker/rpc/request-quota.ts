@@ -6,7 +6,7 @@ import { Controller } from '../../gen/flotilla/v1/controller_pb.ts';
 import { Raft } from '../../gen/flotilla/v1/raft_pb.ts';
 import type { CallContext, RpcService, UnaryHandler } from '../../rpc/types.ts';
 import type { Caller } from '../access/caller.ts';
-import { REQUEST_MS, Throttle, type ThrottleContext } from '../access/throttle.ts';
+import { REQUEST_MS, Throttle, type ThrottleContext } from '../access/quotas/throttle.ts';
 import { callerOf } from './wire.ts';
 
 export function withRequestQuota({ unary, streams }: RpcService, context: ThrottleContext): RpcService {

@@ -2,7 +2,7 @@
 
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
-import { topicTarget } from '../../broker/access/rights.ts';
+import { topicTarget } from '../../broker/access/rights/rights.ts';
 import type { AppendRequest } from '../../broker/operations/append.ts';
 import type { BrokerContext } from '../../broker/operations/context.ts';
 import type { Acks } from '../../broker/partition/partition.ts';
@@ -94,7 +94,7 @@ async function appended(
     if (rights.isEnforced) rights.check(caller, 'produce', topicTarget(topic));
     const batch = batchOf(chunks, version, operations.broker);
     const request = { topic, partition: index, records: batch, acks, leaderEpoch: 0, timeoutMs, transactionalId: '' };
-    const { baseOffset, logAppendTimeMs, logStartOffset } = await session.appends.append(request, caller);
+    const { baseOffset, logAppendTimeMs, logStartOffset } = await session.appends.append(request);
     return { index, errorCode: NO_ERROR, baseOffset, logAppendTimeMs, logStartOffset };
   } catch (error) {
     const known = kafkaError(operations.broker, error);

@@ -1,6 +1,6 @@
 /** Topics in requests for groups: older versions name them, newer ones have their ids. */
 import type { TopicId } from '../../base/ids.ts';
-import type { Action } from '../../broker/access/actions.ts';
+import type { Action } from '../../broker/access/rights/actions.ts';
 import { keyOf } from '../../broker/operations/named-partitions.ts';
 import type { KafkaCall } from '../api.ts';
 import { NO_UUID } from '../wire/primitives.ts';

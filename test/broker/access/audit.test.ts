@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type LogFields, silentLogger } from '../../../src/base/environment.ts';
-import { Audit, MAX_TEXT, MAX_WAITING_CHANGES } from '../../../src/broker/access/audit.ts';
-import { MAX_REPEATED } from '../../../src/broker/access/audit-repeats.ts';
+import { Audit, MAX_TEXT, MAX_WAITING_CHANGES } from '../../../src/broker/access/rights/audit.ts';
+import { MAX_REPEATED } from '../../../src/broker/access/rights/audit-repeats.ts';
 import { loadConfig } from '../../../src/broker/config/config.ts';
 import type { Acl } from '../../../src/security/acl.ts';
 import { BROKER } from '../../../src/security/principal.ts';

@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import type { BrokerId } from '../../../src/base/ids.ts';
 import { Secret } from '../../../src/base/secret.ts';
-import { listenerAt } from '../../../src/broker/access/broker-addresses.ts';
-import { BrokerCheck } from '../../../src/broker/access/broker-check.ts';
-import { BrokerProof } from '../../../src/broker/access/broker-proof.ts';
+import { listenerAt } from '../../../src/broker/access/brokers/addresses.ts';
+import { BrokerCheck } from '../../../src/broker/access/brokers/check.ts';
+import { BrokerProof } from '../../../src/broker/access/brokers/proof.ts';
 import { loadConfig } from '../../../src/broker/config/config.ts';
 import type { BrokerRegistration } from '../../../src/metadata/image.ts';
 import { MetadataStore } from '../../../src/metadata/view.ts';

@@ -2,8 +2,8 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { type ErrorCode, FlotillaError } from '../../../src/base/errors.ts';
 import { type TopicId, topicIdToBytes } from '../../../src/base/ids.ts';
-import { type Action, actions } from '../../../src/broker/access/actions.ts';
-import { Rights } from '../../../src/broker/access/rights.ts';
+import { type Action, actions } from '../../../src/broker/access/rights/actions.ts';
+import { Rights } from '../../../src/broker/access/rights/rights.ts';
 import { Switchboard } from '../../../src/broker/rpc/switchboard.ts';
 import { Controller } from '../../../src/gen/flotilla/v1/controller_pb.ts';
 import { Logins } from '../../../src/gen/flotilla/v1/login_pb.ts';

@@ -2,9 +2,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { BrokerId, DirectoryId } from '../../../src/base/ids.ts';
-import { FORGET_MS, FREE_FAILURES, MAX_WAIT_MS, MAX_WAITING, networkOf } from '../../../src/broker/access/failed-logins.ts';
-import type { Login } from '../../../src/broker/access/logins.ts';
-import { MAX_QUEUED, PasswordQueue } from '../../../src/broker/access/password-queue.ts';
+import { FORGET_MS, FREE_FAILURES, MAX_WAIT_MS, MAX_WAITING, networkOf } from '../../../src/broker/access/logins/failed-logins.ts';
+import type { Login } from '../../../src/broker/access/logins/logins.ts';
+import { MAX_QUEUED, PasswordQueue } from '../../../src/broker/access/logins/password-queue.ts';
 import type { BrokerRegistration } from '../../../src/metadata/image.ts';
 import type { ScramMechanism } from '../../../src/security/credential.ts';
 import { settled } from '../manual-environment.ts';

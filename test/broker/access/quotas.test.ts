@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Caller } from '../../../src/broker/access/caller.ts';
-import { MAX_ACCOUNTS, Quotas } from '../../../src/broker/access/quotas.ts';
-import { readableBytes, Throttle } from '../../../src/broker/access/throttle.ts';
+import { MAX_ACCOUNTS, Quotas } from '../../../src/broker/access/quotas/quotas.ts';
+import { readableBytes, Throttle } from '../../../src/broker/access/quotas/throttle.ts';
 import { emptyImage } from '../../../src/metadata/apply.ts';
 import { BROKER } from '../../../src/security/principal.ts';
 import { entityKey, type Quota } from '../../../src/security/quota.ts';

@@ -1,7 +1,7 @@
 /** What rights do beyond yes and no to one request: lists, running reads, patterns, and the SDK with the least that it needs. */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCodes } from '../../../src/base/errors.ts';
-import { Audit } from '../../../src/broker/access/audit.ts';
+import { Audit } from '../../../src/broker/access/rights/audit.ts';
 import { metrics } from '../../../src/broker/metrics/metrics.ts';
 import { HotKeys } from '../../../src/broker/partition/hot-keys.ts';
 import { Admin } from '../../../src/gen/flotilla/v1/admin_pb.ts';

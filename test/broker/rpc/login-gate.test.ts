@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { create, type DescService } from '@bufbuild/protobuf';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
-import type { Login } from '../../../src/broker/access/logins.ts';
+import type { Login } from '../../../src/broker/access/logins/logins.ts';
 import { LoginStreams } from '../../../src/broker/rpc/login-streams.ts';
 import { Controller } from '../../../src/gen/flotilla/v1/controller_pb.ts';
 import { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';

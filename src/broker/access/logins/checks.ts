@@ -1,17 +1,17 @@
 /** The way of every password and token: the memory of good ones, the wait of an address that fails, the check, the audit log, the delay of a failure. */
-import { must } from '../../base/assert.ts';
-import { toBase64 } from '../../base/base64.ts';
-import type { Cryptography } from '../../base/cryptography.ts';
-import type { Environment, Timer } from '../../base/environment.ts';
-import { FlotillaError } from '../../base/errors.ts';
-import type { TokenRules, TokenVerifier } from '../../base/token-verifier.ts';
-import type { MetadataImage } from '../../metadata/image.ts';
-import { ANONYMOUS, userPrincipal } from '../../security/principal.ts';
-import type { OAuthSettings, SaslSettings, SecurityConfig } from '../config/security.ts';
-import type { Audit } from './audit.ts';
+import { must } from '../../../base/assert.ts';
+import { toBase64 } from '../../../base/base64.ts';
+import type { Cryptography } from '../../../base/cryptography.ts';
+import type { Environment, Timer } from '../../../base/environment.ts';
+import { FlotillaError } from '../../../base/errors.ts';
+import type { TokenRules, TokenVerifier } from '../../../base/token-verifier.ts';
+import type { MetadataImage } from '../../../metadata/image.ts';
+import { ANONYMOUS, userPrincipal } from '../../../security/principal.ts';
+import type { OAuthSettings, SaslSettings, SecurityConfig } from '../../config/security.ts';
+import type { Audit } from '../rights/audit.ts';
 import { FailedLogins } from './failed-logins.ts';
 import { type Attempt, type Login, loginFailed, openRefusal, type Proof, type Refusal, type Verdict, wrongPassword } from './login.ts';
-import { Memory } from './login-memory.ts';
+import { Memory } from './memory.ts';
 import { Passwords } from './passwords.ts';
 
 export interface LoginChecksOptions {

@@ -1,13 +1,13 @@
 /** The callee's side: whether a caller is a broker of this cluster, and where nobody has to prove it. */
-import { FlotillaError } from '../../base/errors.ts';
-import type { MetadataView } from '../../metadata/image.ts';
-import { AUTHORIZATION_HEADER, type CallContext } from '../../rpc/types.ts';
-import { userPrincipal } from '../../security/principal.ts';
-import { principalMapper } from '../../security/principal-mapping.ts';
-import { listenersForBrokers } from '../config/broker-listeners.ts';
-import type { BrokerConfig } from '../config/config.ts';
-import { isSecured } from '../config/security.ts';
-import { type BrokerProof, CLUSTER_SCHEME, type ProofAnswer, SAME_SECRET } from './broker-proof.ts';
+import { FlotillaError } from '../../../base/errors.ts';
+import type { MetadataView } from '../../../metadata/image.ts';
+import { AUTHORIZATION_HEADER, type CallContext } from '../../../rpc/types.ts';
+import { userPrincipal } from '../../../security/principal.ts';
+import { principalMapper } from '../../../security/principal-mapping.ts';
+import { listenersForBrokers } from '../../config/broker-listeners.ts';
+import type { BrokerConfig } from '../../config/config.ts';
+import { isSecured } from '../../config/security.ts';
+import { type BrokerProof, CLUSTER_SCHEME, type ProofAnswer, SAME_SECRET } from './proof.ts';
 
 export interface BrokerCheckOptions {
   readonly config: BrokerConfig;

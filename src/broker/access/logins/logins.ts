@@ -1,20 +1,20 @@
 /** Who a caller is. Kafka's protocol, gRPC and HTTP all ask here, so a listener requires the same of each. */
-import { must } from '../../base/assert.ts';
-import { fromBase64 } from '../../base/base64.ts';
-import { FlotillaError } from '../../base/errors.ts';
-import type { MetadataImage, MetadataView } from '../../metadata/image.ts';
-import type { SaslMechanism } from '../../security/credential.ts';
-import { ANONYMOUS, userPrincipal } from '../../security/principal.ts';
-import { type PrincipalMapper, principalMapper } from '../../security/principal-mapping.ts';
-import { bearerToken } from '../../security/sasl.ts';
-import type { ListenerSecurity, SaslSettings } from '../config/security.ts';
-import { within } from '../time/deadline.ts';
-import type { LoginFate } from './audit.ts';
+import { must } from '../../../base/assert.ts';
+import { fromBase64 } from '../../../base/base64.ts';
+import { FlotillaError } from '../../../base/errors.ts';
+import type { MetadataImage, MetadataView } from '../../../metadata/image.ts';
+import type { SaslMechanism } from '../../../security/credential.ts';
+import { ANONYMOUS, userPrincipal } from '../../../security/principal.ts';
+import { type PrincipalMapper, principalMapper } from '../../../security/principal-mapping.ts';
+import { bearerToken } from '../../../security/sasl.ts';
+import type { ListenerSecurity, SaslSettings } from '../../config/security.ts';
+import { within } from '../../time/deadline.ts';
+import type { LoginFate } from '../rights/audit.ts';
+import { LoginChecks, type LoginChecksOptions, type LoginOutcome } from './checks.ts';
 import { type Attempt, type Login, type Origin, openRefusal } from './login.ts';
-import { LoginChecks, type LoginChecksOptions, type LoginOutcome } from './login-checks.ts';
-import { Memory } from './login-memory.ts';
-import { LoginWatches } from './login-watches.ts';
+import { Memory } from './memory.ts';
 import { firstStep, type SaslStep, textOf } from './sasl-exchange.ts';
+import { LoginWatches } from './watches.ts';
 
 export type { Login, Origin } from './login.ts';
 

@@ -2,14 +2,14 @@
  * The audit log: who did what to which resource, and whether it was allowed. It gets at most `flotilla.audit.events.per.second` lines. Allowed routine and
  * refusals may take a third of them each, so that neither can crowd out administrative changes.
  */
-import type { AuditOutput, Environment, LogFields, Logger, Timer } from '../../base/environment.ts';
-import type { AccessDecision, Acl } from '../../security/acl.ts';
-import { BROKER } from '../../security/principal.ts';
-import type { BrokerConfig } from '../config/config.ts';
-import { isSecured } from '../config/security.ts';
+import type { AuditOutput, Environment, LogFields, Logger, Timer } from '../../../base/environment.ts';
+import type { AccessDecision, Acl } from '../../../security/acl.ts';
+import { BROKER } from '../../../security/principal.ts';
+import type { BrokerConfig } from '../../config/config.ts';
+import { isSecured } from '../../config/security.ts';
+import type { Caller } from '../caller.ts';
 import { type Action, actions } from './actions.ts';
 import { type AuditEvent, Repeats } from './audit-repeats.ts';
-import type { Caller } from './caller.ts';
 
 export interface AuditOptions {
   readonly config: Pick<BrokerConfig, 'security' | 'nodeId'>;

@@ -2,10 +2,10 @@
  * How long one connection or stream has to wait for its quotas. It waits for what its account owed when it last took something, not for what others take
  * after that. So connections that share a quota take turns, and none starves.
  */
-import { MAX_RATE_WAIT_MS } from '../../base/byte-rate.ts';
-import type { Environment, Timer } from '../../base/environment.ts';
-import type { QuotaKey } from '../../security/quota.ts';
-import type { Caller } from './caller.ts';
+import { MAX_RATE_WAIT_MS } from '../../../base/byte-rate.ts';
+import type { Environment, Timer } from '../../../base/environment.ts';
+import type { QuotaKey } from '../../../security/quota.ts';
+import type { Caller } from '../caller.ts';
 import type { Quotas } from './quotas.ts';
 
 /** What reading a request and writing its answer cost the broker's thread, besides the time that it measures. */

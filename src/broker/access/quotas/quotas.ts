@@ -2,14 +2,14 @@
  * What each user, client id and address has used of its quotas on this broker. Use comes first and is paid for afterwards by waiting, so a request of any size
  * gets through. A connection waits by its `Throttle` (throttle.ts).
  */
-import { ByteRate } from '../../base/byte-rate.ts';
-import type { Clock } from '../../base/environment.ts';
-import { FlotillaError } from '../../base/errors.ts';
-import type { MetadataView } from '../../metadata/image.ts';
-import { BROKER, principalName } from '../../security/principal.ts';
-import { entityKey, type Quota, type QuotaKey, quotaKeys } from '../../security/quota.ts';
-import { addressLimit, clientLimit, type QuotaLimit } from '../../security/quota-precedence.ts';
-import type { Caller } from './caller.ts';
+import { ByteRate } from '../../../base/byte-rate.ts';
+import type { Clock } from '../../../base/environment.ts';
+import { FlotillaError } from '../../../base/errors.ts';
+import type { MetadataView } from '../../../metadata/image.ts';
+import { BROKER, principalName } from '../../../security/principal.ts';
+import { entityKey, type Quota, type QuotaKey, quotaKeys } from '../../../security/quota.ts';
+import { addressLimit, clientLimit, type QuotaLimit } from '../../../security/quota-precedence.ts';
+import type { Caller } from '../caller.ts';
 
 /** How much unused time is saved up. Kafka saves ten seconds of bytes, which lets a client run far above its quota for that long. */
 const BURST_MS: Readonly<Record<QuotaKey, number>> = {

@@ -1,5 +1,5 @@
 /** Events of the audit log that come again and again: the first is told at once, and its repeats once a minute with their count. */
-import type { LogFields } from '../../base/environment.ts';
+import type { LogFields } from '../../../base/environment.ts';
 
 export const REPEATS_EVERY_MS = 60_000;
 

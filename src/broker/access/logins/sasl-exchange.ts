@@ -1,13 +1,13 @@
 /** One SASL login, message by message. */
-import { must } from '../../base/assert.ts';
-import { toBase64 } from '../../base/base64.ts';
-import type { Cryptography } from '../../base/cryptography.ts';
-import { FlotillaError } from '../../base/errors.ts';
-import type { SaslMechanism, ScramMechanism } from '../../security/credential.ts';
-import { INVALID_TOKEN, readBearer, readPlain } from '../../security/sasl.ts';
-import { provesPassword, readClientFinal, readClientFirst, serverFinal, serverFirst } from '../../security/scram.ts';
+import { must } from '../../../base/assert.ts';
+import { toBase64 } from '../../../base/base64.ts';
+import type { Cryptography } from '../../../base/cryptography.ts';
+import { FlotillaError } from '../../../base/errors.ts';
+import type { SaslMechanism, ScramMechanism } from '../../../security/credential.ts';
+import { INVALID_TOKEN, readBearer, readPlain } from '../../../security/sasl.ts';
+import { provesPassword, readClientFinal, readClientFirst, serverFinal, serverFirst } from '../../../security/scram.ts';
+import type { LoginChecks, SaslAttempt } from './checks.ts';
 import { type Login, openRefusal } from './login.ts';
-import type { LoginChecks, SaslAttempt } from './login-checks.ts';
 
 /** Takes the client's next message. Errors: SASL_AUTHENTICATION_FAILED, which is final, and BROKER_NOT_AVAILABLE. */
 export type SaslStep = (message: Uint8Array) => Promise<SaslReply>;

@@ -1,8 +1,8 @@
 /** What a broker knows about an address before it calls there. A cluster that is being closed has brokers on open and on secure listeners. */
-import type { BrokerId } from '../../base/ids.ts';
-import type { MetadataImage } from '../../metadata/image.ts';
-import type { ListenerSettings } from '../config/broker-listeners.ts';
-import { isSameListener } from '../config/listeners.ts';
+import type { BrokerId } from '../../../base/ids.ts';
+import type { MetadataImage } from '../../../metadata/image.ts';
+import type { ListenerSettings } from '../../config/broker-listeners.ts';
+import { isSameListener } from '../../config/listeners.ts';
 
 type Brokers = MetadataImage['brokers'];
 

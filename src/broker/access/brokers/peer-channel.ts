@@ -3,10 +3,10 @@
  * becomes BROKER_NOT_AVAILABLE, so that the rest of the broker keeps trying as if the other one were down.
  */
 import type { DescMethod, MessageShape } from '@bufbuild/protobuf';
-import type { Environment } from '../../base/environment.ts';
-import { FlotillaError } from '../../base/errors.ts';
-import { Raft } from '../../gen/flotilla/v1/raft_pb.ts';
-import type { MetadataView } from '../../metadata/image.ts';
+import type { Environment } from '../../../base/environment.ts';
+import { FlotillaError } from '../../../base/errors.ts';
+import { Raft } from '../../../gen/flotilla/v1/raft_pb.ts';
+import type { MetadataView } from '../../../metadata/image.ts';
 import {
   AUTHORIZATION_HEADER,
   type CallOptions,
@@ -15,12 +15,12 @@ import {
   type RpcStream,
   type StreamOptions,
   type StreamReceiver,
-} from '../../rpc/types.ts';
-import type { BrokerConfig } from '../config/config.ts';
-import { brokersAt, listenerAt } from './broker-addresses.ts';
-import { type BrokerProof, CLUSTER_SCHEME, type ProofAnswer, SAME_SECRET } from './broker-proof.ts';
-import type { RefusalLog } from './broker-refusals.ts';
+} from '../../../rpc/types.ts';
+import type { BrokerConfig } from '../../config/config.ts';
+import { brokersAt, listenerAt } from './addresses.ts';
 import { ProvingStream, type WhenProved } from './peer-stream.ts';
+import { type BrokerProof, CLUSTER_SCHEME, type ProofAnswer, SAME_SECRET } from './proof.ts';
+import type { RefusalLog } from './refusals.ts';
 
 export interface PeerChannelOptions {
   readonly config: BrokerConfig;

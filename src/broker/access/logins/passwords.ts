@@ -1,11 +1,11 @@
 /** Checks passwords against the users in the metadata, those of `sasl.jaas.config`, and delegation tokens. */
-import { toBase64 } from '../../base/base64.ts';
-import type { Cryptography } from '../../base/cryptography.ts';
-import type { BrokerId } from '../../base/ids.ts';
-import type { MetadataImage } from '../../metadata/image.ts';
-import { credentialOf, type ScramCredential, type ScramMechanism, scramHashes, scramMechanisms } from '../../security/credential.ts';
-import { tokenHmac } from '../../security/delegation-token.ts';
-import type { SaslSettings, SecurityConfig } from '../config/security.ts';
+import { toBase64 } from '../../../base/base64.ts';
+import type { Cryptography } from '../../../base/cryptography.ts';
+import type { BrokerId } from '../../../base/ids.ts';
+import type { MetadataImage } from '../../../metadata/image.ts';
+import { credentialOf, type ScramCredential, type ScramMechanism, scramHashes, scramMechanisms } from '../../../security/credential.ts';
+import { tokenHmac } from '../../../security/delegation-token.ts';
+import type { SaslSettings, SecurityConfig } from '../../config/security.ts';
 import { type Verdict, wrongPassword } from './login.ts';
 import { Decoys } from './password-decoys.ts';
 import { PasswordQueue } from './password-queue.ts';

@@ -1,5 +1,5 @@
 /** Warnings about brokers that don't accept each other. A refused broker keeps trying, so each warning comes once a minute. */
-import type { Clock, LogFields, Logger } from '../../base/environment.ts';
+import type { Clock, LogFields, Logger } from '../../../base/environment.ts';
 
 const QUIET_MS = 60_000;
 /** Strangers can cause these warnings from any number of addresses. */

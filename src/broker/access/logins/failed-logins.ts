@@ -2,10 +2,10 @@
  * An address that fails again and again waits before its next check. Its logins wait side by side, not in a row, so a flood delays
  * a good user behind the same address by {@link MAX_WAIT_MS} at most. A name whose last login from there was good does not wait.
  */
-import type { Clock } from '../../base/environment.ts';
-import { addressBytes } from '../../security/address.ts';
+import type { Clock } from '../../../base/environment.ts';
+import { addressBytes } from '../../../security/address.ts';
 import { tooManyLogins } from './login.ts';
-import { Memory } from './login-memory.ts';
+import { Memory } from './memory.ts';
 
 /** So many failures cost nothing: people mistype. */
 export const FREE_FAILURES = 5;

@@ -1,7 +1,7 @@
 /** A stream to another broker that opens only after that broker has proved itself. Its owner gives it up if that takes too long. */
 
-import { FlotillaError } from '../../base/errors.ts';
-import type { RpcStream, StreamReceiver } from '../../rpc/types.ts';
+import { FlotillaError } from '../../../base/errors.ts';
+import type { RpcStream, StreamReceiver } from '../../../rpc/types.ts';
 
 /** Called once: with this broker's `authorization`, or with the reason why there is none. */
 export type WhenProved = (outcome: string | Error) => void;

@@ -1,6 +1,6 @@
 /** What a login is, and what the parts of `logins.ts` tell each other. */
-import { FlotillaError } from '../../base/errors.ts';
-import type { SaslMechanism, ScramCredential } from '../../security/credential.ts';
+import { FlotillaError } from '../../../base/errors.ts';
+import type { SaslMechanism, ScramCredential } from '../../../security/credential.ts';
 
 /** Where a connection came in. */
 export interface Origin {

@@ -1,7 +1,7 @@
 /** Credentials for names that have none. They make an unknown user look like a wrong password: the same messages and the same work. */
-import type { Cryptography } from '../../base/cryptography.ts';
-import type { SecurityImage } from '../../metadata/security.ts';
-import { MIN_ITERATIONS, SALT_BYTES, type ScramCredential, type ScramMechanism, scramHashes } from '../../security/credential.ts';
+import type { Cryptography } from '../../../base/cryptography.ts';
+import type { SecurityImage } from '../../../metadata/security.ts';
+import { MIN_ITERATIONS, SALT_BYTES, type ScramCredential, type ScramMechanism, scramHashes } from '../../../security/credential.ts';
 
 /** What an outsider sees of a credential, apart from the random bytes. */
 interface Shape {

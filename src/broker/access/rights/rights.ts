@@ -1,17 +1,17 @@
 /** What callers may do on this broker: the table of actions, decided by the ACLs of its metadata. Every operation asks here before it does anything. */
-import type { Scheduler } from '../../base/environment.ts';
-import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
-import type { TopicId } from '../../base/ids.ts';
-import { quoted } from '../../base/shown.ts';
-import type { MetadataView } from '../../metadata/image.ts';
-import { PersistentMap } from '../../metadata/persistent-map.ts';
-import { type AccessDecision, type AccessQuestion, type Acl, CLUSTER_NAME, type ResourceType } from '../../security/acl.ts';
-import { Authorizer } from '../../security/authorizer.ts';
-import { BROKER } from '../../security/principal.ts';
-import type { SecurityConfig } from '../config/security.ts';
+import type { Scheduler } from '../../../base/environment.ts';
+import { type ErrorCode, FlotillaError } from '../../../base/errors.ts';
+import type { TopicId } from '../../../base/ids.ts';
+import { quoted } from '../../../base/shown.ts';
+import type { MetadataView } from '../../../metadata/image.ts';
+import { PersistentMap } from '../../../metadata/persistent-map.ts';
+import { type AccessDecision, type AccessQuestion, type Acl, CLUSTER_NAME, type ResourceType } from '../../../security/acl.ts';
+import { Authorizer } from '../../../security/authorizer.ts';
+import { BROKER } from '../../../security/principal.ts';
+import type { SecurityConfig } from '../../config/security.ts';
+import type { Caller } from '../caller.ts';
 import { type Action, type ActionRow, actions } from './actions.ts';
 import type { Audit } from './audit.ts';
-import type { Caller } from './caller.ts';
 
 export interface RightsOptions {
   readonly security: Pick<SecurityConfig, 'hasAuthorizer' | 'allowsWithoutAcl' | 'superUsers'>;

@@ -9,11 +9,11 @@
  *   callee = HMAC(secret, "callee", request, challenge)   The request names the callee, so nobody can pass it on to another broker.
  *   caller = HMAC(secret, "caller", challenge)   It is worth nothing at any other process.
  */
-import { toBase64 } from '../../base/base64.ts';
-import type { Cryptography } from '../../base/cryptography.ts';
-import { FlotillaError } from '../../base/errors.ts';
-import type { BrokerId } from '../../base/ids.ts';
-import type { Secret } from '../../base/secret.ts';
+import { toBase64 } from '../../../base/base64.ts';
+import type { Cryptography } from '../../../base/cryptography.ts';
+import { FlotillaError } from '../../../base/errors.ts';
+import type { BrokerId } from '../../../base/ids.ts';
+import type { Secret } from '../../../base/secret.ts';
 
 /** The scheme of `authorization` between brokers. Alone, it asks to be known by the certificate. */
 export const CLUSTER_SCHEME = 'Cluster';

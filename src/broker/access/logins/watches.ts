@@ -1,6 +1,6 @@
 /** Ends logins whose user was removed, or whose delegation token expired or was revoked. */
-import type { Scheduler, Timer } from '../../base/environment.ts';
-import type { SecurityImage } from '../../metadata/security.ts';
+import type { Scheduler, Timer } from '../../../base/environment.ts';
+import type { SecurityImage } from '../../../metadata/security.ts';
 import type { Proof } from './login.ts';
 
 /** Timers follow the monotonic clock and tokens the wall clock, so tokens are looked at again at least this often. */

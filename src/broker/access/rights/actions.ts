@@ -2,7 +2,7 @@
  * What a caller can ask of a broker, and the right that it needs: one table for Kafka's protocol, gRPC and HTTP. The rows that Kafka has follow its
  * KafkaApis and ControllerApis. docs/security/rights.md is made of it.
  */
-import type { AclOperation, ResourceType } from '../../security/acl.ts';
+import type { AclOperation, ResourceType } from '../../../security/acl.ts';
 
 export interface ActionRow {
   readonly operation: AclOperation;
