@@ -212,13 +212,13 @@ describe('the house is in order', () => {
     expect(wrong.map((path) => relative(root, path))).toEqual([]);
   });
 
-  test('the wall clock stamps records, tells their age, is compared with others for a person, and decides nothing (hazard B20)', () => {
+  test('the wall clock stamps records, tells their age, is compared with others for a person, ends tokens, and decides nothing else (hazard B20)', () => {
     const broker = ['broker/partition/partition.ts', 'broker/operations/plain-records.ts', 'broker/time/trusted-clock.ts'];
     const client = ['client/health/ask-health.ts', 'client/login/credentials.ts', 'client/producer/producer.ts'];
     const allowed = [
       'base/environment.ts',
-      'broker/access/audit.ts',
-      'broker/access/logins.ts',
+      'broker/access/rights/audit.ts',
+      'broker/access/logins/logins.ts',
       ...broker,
       ...client,
       'controller/controller.ts',
