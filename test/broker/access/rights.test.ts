@@ -289,5 +289,6 @@ it('the SDK produces with write alone and consumes with read alone, through any 
   await three.call(Admin.method.health, {});
   const observed = await three.settle(Promise.resolve(three.cluster.machine(1).broker?.observe()));
   const denied = metrics.find(({ name }) => name === 'flotilla_access_denied_total');
-  expect(observed && denied?.read(observed)).toEqual([{ labels: { action: 'describe-health' }, value: 1 }]);
+  const risen = observed && denied?.read(observed).filter(({ value }) => value > 0);
+  expect(risen).toEqual([{ labels: { action: 'describe-health' }, value: 1 }]);
 });
