@@ -1,6 +1,6 @@
 /** Topics and partitions whose replicas stand where a person says: functions of the newest image, run by the runtime on the leading controller. */
 import { FlotillaError } from '../base/errors.ts';
-import type { BrokerId } from '../base/ids.ts';
+import { type BrokerId, METADATA_TOPIC_ID } from '../base/ids.ts';
 import { type MetadataImage, takesReplicas } from '../metadata/image.ts';
 import type { CreateTopicRecord, MetadataRecord } from '../metadata/records.ts';
 import { checkPartitions, checkTopicName, refuseColliding } from './policy.ts';
@@ -9,7 +9,7 @@ import type { PlacePartitions, PlaceTopic } from './types.ts';
 
 /**
  * None where the topic is there already with this id: the caller asks again.
- * Throws INVALID_TOPIC_EXCEPTION, TOPIC_ALREADY_EXISTS, INVALID_PARTITIONS, INVALID_REPLICA_ASSIGNMENT, INVALID_CONFIG.
+ * Throws INVALID_REQUEST (a reserved id), INVALID_TOPIC_EXCEPTION, TOPIC_ALREADY_EXISTS, INVALID_PARTITIONS, INVALID_REPLICA_ASSIGNMENT, INVALID_CONFIG.
  */
 export function placeTopicRecords(
   image: MetadataImage,
@@ -17,6 +17,8 @@ export function placeTopicRecords(
   validateConfigs: (configs: ReadonlyMap<string, string>) => void,
 ): MetadataRecord[] {
   if (image.topics.has(topicId)) return [];
+  // The one id below the metadata's is zero, which is no id in Kafka's protocol.
+  if (topicId <= METADATA_TOPIC_ID) throw new FlotillaError('INVALID_REQUEST', `the topic id ${topicId} is reserved: choose a random one`);
   checkTopicName(name);
   refuseExisting(image, name);
   refuseColliding(image, name);

@@ -45,6 +45,7 @@ export async function deleteTopic(
   topic: { readonly name: string; readonly topicId: TopicId | undefined },
 ): Promise<{ readonly topicId: TopicId; readonly index: number }> {
   context.broker.rights.require(call.caller, 'delete-topic', targetOf(topic));
+  if (topic.name !== '') context.broker.rights.check(call.caller, 'name-topic-to-delete', topic.name);
   if (!call.forwarded) checkNotOffsets(nameOf(context.broker, topic));
   return decide(context, call, {
     what: `deleting topic ${nameOf(context.broker, topic)}`,

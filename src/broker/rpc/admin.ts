@@ -203,7 +203,11 @@ class AdminService {
     const response = create(OperateResponseSchema);
     const { validateOnly, forwarded } = request;
     return this.#answer(response, call, {
-      work: () => operate(this.#context, callOf(call, request, forwarded), operationFromWire(request), { validateOnly }),
+      work: () => {
+        // With the id of a deleted topic, a user's own topic would meet what is left of another's.
+        if (request.operation.case === 'placeTopic') this.#context.broker.rights.check(callerOf(call), 'act-as-broker');
+        return operate(this.#context, callOf(call, request, forwarded), operationFromWire(request), { validateOnly });
+      },
       done: ({ index }) => {
         response.metadataIndex = BigInt(index);
       },

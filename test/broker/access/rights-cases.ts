@@ -288,7 +288,7 @@ const operations: Readonly<Record<NonNullable<Operation['case']>, RightsCase>> =
     value: { topic, present: 1, partitions: [{ brokers: [1] }] },
   })),
   placeTopic: operate(
-    'create topic',
+    'create topic, cluster-action cluster',
     ({ name, bytes: topicId }) => ({ case: 'placeTopic', value: { name, topicId, partitions: [{ brokers: [1] }] } }),
     { creates },
   ),

@@ -1,6 +1,7 @@
 /** What rights do beyond yes and no to one request: lists, running reads, patterns, and the SDK with the least that it needs. */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCodes } from '../../../src/base/errors.ts';
+import { METADATA_TOPIC_ID, topicIdToBytes } from '../../../src/base/ids.ts';
 import { Audit } from '../../../src/broker/access/rights/audit.ts';
 import { metrics } from '../../../src/broker/metrics/metrics.ts';
 import { HotKeys } from '../../../src/broker/partition/hot-keys.ts';
@@ -61,6 +62,25 @@ describe('in a request about several things', () => {
     expect(await create('passing')).toMatchObject([{ errorCode: 0 }]);
     expect((await cluster.call(Admin.method.deleteTopic, { name: 'passing' })).error).toBeUndefined();
   });
+});
+
+it('a topic that the caller may not describe is deleted by its id, or with the right on the cluster, and not by its name', async () => {
+  const [first, second] = [await cluster.topic('unseen-1'), await cluster.topic('unseen-2')];
+  const deleted = async (topic: object) => (await cluster.call(Admin.method.deleteTopic, topic)).error?.code;
+  await cluster.grant('delete topic unseen-*', 'deny describe topic unseen-*');
+  expect([await deleted({ name: first.name }), await deleted({ topicId: first.bytes })]).toEqual([TOPIC_REFUSED, undefined]);
+  await cluster.grant('delete cluster', 'deny describe topic unseen-*');
+  expect(await deleted({ name: second.name })).toBeUndefined();
+});
+
+it("only a broker chooses a new topic's id, and never that of the metadata", async () => {
+  await cluster.grant('all topic own-*');
+  const place = async (topicId: Uint8Array, user = ALICE) => {
+    const value = { name: 'own-id', topicId, partitions: [{ brokers: [1] }] };
+    return (await cluster.call(Admin.method.operate, { operation: { case: 'placeTopic', value } }, user)).error?.code;
+  };
+  expect(await place(topicIdToBytes(METADATA_TOPIC_ID), BOB)).toBe(ErrorCodes.INVALID_REQUEST.code);
+  expect(await place(new Uint8Array(16).fill(7))).toBe(ErrorCodes.CLUSTER_AUTHORIZATION_FAILED.code);
 });
 
 describe('an answer does not show', () => {
@@ -289,6 +309,6 @@ it('the SDK produces with write alone and consumes with read alone, through any 
   await three.call(Admin.method.health, {});
   const observed = await three.settle(Promise.resolve(three.cluster.machine(1).broker?.observe()));
   const denied = metrics.find(({ name }) => name === 'flotilla_access_denied_total');
-  const risen = observed && denied?.read(observed).filter(({ value }) => value > 0);
+  const risen = observed && denied?.read(observed).filter(({ value }) => value !== 0);
   expect(risen).toEqual([{ labels: { action: 'describe-health' }, value: 1 }]);
 });

@@ -50,6 +50,12 @@ const table = {
     note: 'Also for a topic that is made on first use.',
   },
   'delete-topic': { ...topic('delete'), orOnCluster: 'delete', isChange, kafka: ['DeleteTopics'], grpc: ['DeleteTopic'] },
+  'name-topic-to-delete': {
+    ...{ ...topic('describe'), orOnCluster: 'delete' },
+    kafka: ['DeleteTopics'],
+    grpc: ['DeleteTopic'],
+    note: 'A topic that is deleted by its id does not need it.',
+  },
   'add-partitions': { ...topic('alter'), isChange, kafka: ['CreatePartitions'], grpc: ['Operate'] },
   'delete-records': { ...topic('delete'), isChange, kafka: ['DeleteRecords'], grpc: ['DeleteRecords'] },
   'describe-topic-configs': {
@@ -121,7 +127,7 @@ const table = {
     ...cluster('cluster-action'),
     isChange,
     grpc: ['Operate'],
-    note: 'To pass on a change of users, ACLs, quotas or tokens.',
+    note: 'To pass on a change of users, ACLs, quotas or tokens, or to choose the id of a new topic.',
   },
 
   'describe-users': { ...cluster('describe'), kafka: ['DescribeUserScramCredentials'], grpc: ['ListUsers'] },

@@ -1276,7 +1276,7 @@ export const GrowTopicSchema: GenMessage<GrowTopic> = /*@__PURE__*/
  */
 export type PlaceTopic = Message<"flotilla.v1.PlaceTopic"> & {
   /**
-   * Chosen by the caller, so that it may ask again when an answer was lost.
+   * Random, and chosen by the caller, so that it may ask again when an answer was lost. That needs the right cluster-action.
    *
    * @generated from field: bytes topic_id = 1;
    */
