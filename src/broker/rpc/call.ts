@@ -1,6 +1,6 @@
 /** A gRPC call as the operations take it. */
 import type { CallContext } from '../../rpc/types.ts';
-import { ANONYMOUS, BROKER } from '../../security/principal.ts';
+import { BROKER } from '../../security/principal.ts';
 import type { Call } from '../operations/call.ts';
 import { callerOf } from './wire.ts';
 
@@ -14,7 +14,7 @@ export function callOf(
   forwarded: boolean = context.headers[FORWARDED_HEADER] !== undefined,
 ): Call {
   const caller = callerOf(context);
-  // Brokers are anonymous on a PLAINTEXT listener. A user who claimed to pass a call on would skip its quota.
-  const mayForward = caller.principal === BROKER || caller.principal === ANONYMOUS;
+  // Only on a PLAINTEXT listener does a caller have no login, and may be a broker all the same. A user who claimed to pass a call on would skip its quota.
+  const mayForward = caller.principal === BROKER || context.login === undefined;
   return { caller, signal: context.signal, timeoutMs, forwarded: forwarded && mayForward };
 }

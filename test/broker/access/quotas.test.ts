@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Caller } from '../../../src/broker/access/caller.ts';
 import { MAX_ACCOUNTS, Quotas } from '../../../src/broker/access/quotas/quotas.ts';
 import { readableBytes, Throttle } from '../../../src/broker/access/quotas/throttle.ts';
+import { callOf } from '../../../src/broker/rpc/call.ts';
 import { emptyImage } from '../../../src/metadata/apply.ts';
 import { BROKER } from '../../../src/security/principal.ts';
 import { entityKey, type Quota } from '../../../src/security/quota.ts';
@@ -99,15 +100,26 @@ describe('bytes', () => {
   });
 });
 
-it("a request's time counts as a share of the thread, also when it fails", () => {
+it("a request's time counts as a share of the thread, also when it fails, and costs a second's wait at most", () => {
   const { environment, connect } = broker(ofAlice({ request_percentage: 1 }));
   const throttle = connect();
   const work = () => {
-    environment.now += 25;
+    environment.now += 10;
     throw new Error('refused');
   };
   expect(() => throttle.timed(alice, 5, work)).toThrow('refused');
-  expect(throttle.waitMs).toBe(2000);
+  expect(throttle.waitMs).toBe(500);
+  expect(() => throttle.timed(alice, 5, work)).toThrow('refused');
+  expect(throttle.waitMs).toBe(1000);
+});
+
+it('only a caller that may be a broker passes a call on, which counts for no quota', () => {
+  const isForwarded = (principal?: string) => {
+    const login = principal === undefined ? undefined : { principal, byDelegationToken: false };
+    const context = { listener: 'A', headers: {}, peer: '10.0.0.1:1', signal: new AbortController().signal, login };
+    return callOf(context, { timeoutMs: 0 }, true).forwarded;
+  };
+  expect([undefined, BROKER, 'User:alice', 'User:ANONYMOUS'].map(isForwarded)).toEqual([true, true, false, false]);
 });
 
 it('connections wait for their turn, and one that would wait too long counts for nothing', () => {

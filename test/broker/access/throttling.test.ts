@@ -60,6 +60,13 @@ describe('the SDK', () => {
     expect(await secondsOf(world, ask)).toBeCloseTo(5, 0);
   });
 
+  it.each([0.0001, Number.MIN_VALUE])('can raise a request_percentage of %s that binds it too', async (tiny) => {
+    await using world = await limited({ request_percentage: tiny });
+    const { quotas } = world.client.admin;
+    await world.settle(quotas.alter({ user: null }, { set: { request_percentage: 50 } }));
+    expect(await secondsOf(world, () => world.settle(quotas.list()))).toBeLessThan(0.1);
+  });
+
   it('tries a change of topics again until the quota takes it', async () => {
     await using world = await limited({ controller_mutation_rate: 1 });
     const { admin } = world.client;

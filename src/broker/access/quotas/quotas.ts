@@ -27,6 +27,10 @@ export const MAX_CONNECTION_WAIT_MS = 10_000;
 export const MAX_ACCOUNTS = 20_000;
 const MAX_ACCOUNT_CHARS = 512;
 
+/** An account of `request_percentage` owes no more: its callers wait a second at most, so they might never pay a larger debt. */
+const MAX_REQUEST_DEBT_MS = 10_000;
+/** A smaller rate could make a debt infinite, and no higher quota would end that. */
+const LEAST_PER_SECOND = 1e-9;
 /** One percent of a thread is 10 ms a second. */
 const MS_PER_PERCENT = 10;
 
@@ -35,19 +39,21 @@ export class Account {
   /** Bytes, milliseconds, partitions or connections a second. */
   perSecond: number;
   readonly #burstMs: number;
+  readonly #maxDebtMs: number;
   readonly #rate: ByteRate;
 
   constructor(key: QuotaKey, perSecond: number) {
     this.perSecond = perSecond;
     this.#burstMs = BURST_MS[key];
+    this.#maxDebtMs = key === 'request_percentage' ? MAX_REQUEST_DEBT_MS : Number.POSITIVE_INFINITY;
     this.#rate = new ByteRate(() => this.perSecond);
   }
 
   /** A negative amount is given back. */
   take(amount: number, nowMs: number): void {
     // First, so that a changed quota applies to the debt alone, and not to the burst.
-    this.waitMs(nowMs);
-    this.#rate.take(amount, nowMs);
+    const roomMs = Math.max(0, this.#maxDebtMs - this.waitMs(nowMs));
+    this.#rate.take(Math.min(amount, (roomMs * this.perSecond) / 1000), nowMs);
   }
 
   /** Until all that was taken is paid for. */
@@ -158,5 +164,5 @@ export class Quotas {
 
 function ruleOf(key: QuotaKey, { limit, sharedBy }: QuotaLimit): Rule {
   const account = `${key} ${entityKey({ ...sharedBy, clientId: sharedBy.clientId?.slice(0, MAX_ACCOUNT_CHARS) })}`;
-  return { account, perSecond: key === 'request_percentage' ? limit * MS_PER_PERCENT : limit };
+  return { account, perSecond: Math.max(LEAST_PER_SECOND, key === 'request_percentage' ? limit * MS_PER_PERCENT : limit) };
 }

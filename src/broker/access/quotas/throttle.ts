@@ -10,6 +10,8 @@ import type { Quotas } from './quotas.ts';
 
 /** What reading a request and writing its answer cost the broker's thread, besides the time that it measures. */
 export const REQUEST_MS = 0.1;
+/** As in Kafka. With a longer wait for `request_percentage`, heartbeats would come late, and nobody could raise a quota that binds everybody. */
+const MAX_REQUEST_WAIT_MS = 1_000;
 
 export interface ThrottleContext {
   readonly quotas: Quotas;
@@ -46,7 +48,8 @@ export class Throttle {
     if (account === undefined) return;
     const nowMs = environment.monotonicMs();
     account.take(amount, nowMs);
-    const waitMs = account.waitMs(nowMs);
+    const owedMs = account.waitMs(nowMs);
+    const waitMs = key === 'request_percentage' ? Math.min(owedMs, MAX_REQUEST_WAIT_MS) : owedMs;
     if (waitMs > 0) quotas.count(key);
     this.#turns ??= new Map();
     this.#turns.set(key, { caller, atMs: nowMs + waitMs });
