@@ -116,7 +116,8 @@ export class KafkaConnection {
   }
 
   get #isFull(): boolean {
-    const { pending, pendingBytes, login } = this.#session;
+    const { pending, pendingBytes, login, holdsUnanswered } = this.#session;
+    if (holdsUnanswered) return true;
     // Before the login, what a frame may be depends on the answer to the one before it.
     return pending >= (login.current === undefined ? 1 : MAX_PENDING) || pendingBytes > this.#maxBytes || this.#socket.writableNeedDrain;
   }

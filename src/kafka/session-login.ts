@@ -54,6 +54,11 @@ export class SessionLogin {
     return this.#options.logins.mechanismsOf(this.#options.origin.listener);
   }
 
+  /** It has a login that will expire, and has not expired yet. */
+  get hasTimeLeft(): boolean {
+    return this.#expiresMs !== undefined && this.#options.environment.monotonicMs() < this.#expiresMs;
+  }
+
   /** After SaslHandshake v0 the next frame is a SASL message without a request header. */
   get awaitsBareToken(): boolean {
     return this.#hasBareTokens && this.#step !== undefined;
@@ -79,8 +84,8 @@ export class SessionLogin {
   /** Of a request with this API key. Until the old login expires, other requests may come in the middle of a renewal. @throws NoLoginError */
   checkNotExpired(key: number): void {
     if (this.#expiresMs === undefined || key === SASL_HANDSHAKE || (key === SASL_AUTHENTICATE && this.#step !== undefined)) return;
-    const { logins, environment, origin } = this.#options;
-    if (this.current === undefined || environment.monotonicMs() < this.#expiresMs) return;
+    const { logins, origin } = this.#options;
+    if (this.current === undefined || this.hasTimeLeft) return;
     logins.tellFate('expired', origin, this.current);
     throw new NoLoginError(`the login of ${this.current.principal} has expired, and was not renewed`);
   }

@@ -53,6 +53,8 @@ export class KafkaSession implements SessionState {
   /** Frames that came before the login was done. Each is read once those before it are answered. */
   readonly #early: Buffer[] = [];
   readonly #waiting: Request[] = [];
+  /** Requests that came before the login expired. They may wait past that, for a quota or for each other, with the renewal behind them. */
+  readonly #inTime = new WeakSet<Request>();
   /** Those that are being carried out, in their order. */
   readonly #begun: Begun[] = [];
   readonly #kept = new Map<unknown, object>();
@@ -89,6 +91,12 @@ export class KafkaSession implements SessionState {
     return this.#early.length + this.#waiting.length + this.#begun.length;
   }
 
+  /** The last request has acks=0, and has not begun. Its client may close the connection at any moment, which would drop it. */
+  get holdsUnanswered(): boolean {
+    const last = this.#waiting.at(-1);
+    return last?.api.key === produce.key && (last.message as { readonly acks: number }).acks === 0;
+  }
+
   get signal(): AbortSignal {
     this.#abort ??= new AbortController();
     return this.#abort.signal;
@@ -119,7 +127,11 @@ export class KafkaSession implements SessionState {
   receive(frame: Buffer): void {
     if (this.#isClosed) return;
     if (this.login.current === undefined || this.#early.length > 0) this.#early.push(frame);
-    else this.#waiting.push(readRequest(frame));
+    else {
+      const request = readRequest(frame);
+      if (this.login.hasTimeLeft) this.#inTime.add(request);
+      this.#waiting.push(request);
+    }
     this.#bytes += frame.length;
     this.#begin();
   }
@@ -198,6 +210,7 @@ export class KafkaSession implements SessionState {
     const sinceMs = broker.environment.monotonicMs();
     counts.inFlight++;
     try {
+      if (!this.#inTime.has(request)) this.login.checkNotExpired(request.api.key);
       const call = this.#callOf(begun);
       const { body, error } = await this.#answer(request, call);
       counts.answered(error);
@@ -223,7 +236,6 @@ export class KafkaSession implements SessionState {
     { api, message }: Request,
     call: KafkaCall,
   ): Promise<{ readonly body: unknown; readonly error?: { readonly code: number } }> {
-    this.login.checkNotExpired(api.key);
     try {
       return { body: await this.throttle.timed(call.caller, REQUEST_MS, () => api.answer(message, call)) };
     } catch (thrown) {

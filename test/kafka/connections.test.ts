@@ -1,5 +1,6 @@
 /** Real connections whose clients do what they should not: their end is quick, and nobody else notices. */
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { Account, Quotas } from '../../src/broker/access/quotas/quotas.ts';
 import type { ServedOperations } from '../../src/broker/operations/served.ts';
 import type { Partition } from '../../src/broker/partition/partition.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
@@ -20,6 +21,7 @@ const MAX_REQUEST_BYTES = 1 << 20;
 let ports: Ports;
 let port: number;
 let log: Heard;
+let environment: ManualEnvironment;
 let partitions: Partition[];
 /** Fetches whose records are still held. */
 let fetches: ReadonlySet<unknown>;
@@ -29,7 +31,8 @@ let counted: (api: string) => number | undefined;
 async function open(...settings: string[]): Promise<void> {
   log = new Heard();
   partitions = [];
-  const broker = contextOf(partitions, new ManualEnvironment(), [
+  environment = new ManualEnvironment();
+  const broker = contextOf(partitions, environment, [
     'listeners=MIXED://127.0.0.1:0',
     `socket.request.max.bytes=${MAX_REQUEST_BYTES}`,
     ...settings,
@@ -125,6 +128,22 @@ it('goes on reading after a burst of requests that get no answer', async () => {
   caller.socket.end(unanswered.repeat(500), 'latin1');
   await caller.closed;
   expect(counted('Produce')).toBe(1000);
+});
+
+it('appends what a throttled client sent with acks=0 before it left', async () => {
+  const account = new Account('producer_byte_rate', 1000);
+  account.take(1000, environment.monotonicMs());
+  const quota = vi.spyOn(Quotas.prototype, 'accountOf').mockReturnValue(account);
+  onTestFinished(() => quota.mockRestore());
+  const unanswered = framed(frameOf(produce, 3, { correlationId: 0, clientId: 'test' }, { acks: 0, timeoutMs: 0, topicData: [] }));
+  const caller = new Caller(port, unanswered.repeat(5));
+  caller.socket.end();
+  await vi.waitUntil(() => quota.mock.calls.length > 0, { interval: 1 });
+  // By this answer the broker has had the time to see the end.
+  await new Caller(port, asks(1)).hears(answerTo(1));
+  environment.advance(1000);
+  await caller.closed;
+  expect(counted('Produce')).toBe(5);
 });
 
 it('holds at most 100 requests of a connection, however many one read brings, and answers all', async () => {

@@ -224,6 +224,17 @@ describe('a renewal', () => {
     expect(rig.fates).toEqual(['expired User:alice']);
   });
 
+  it('that came in time counts, however long the broker holds back the requests before it', async () => {
+    const { rig, logIn, send, append, commit, state } = await connect([REAUTH]);
+    await logIn();
+    rig.environment.advance(50_000);
+    const sent = [append(), send(apiVersions, 0, {}), send(saslHandshake, 1, { mechanism: 'PLAIN' })];
+    rig.environment.advance(20_000);
+    await commit();
+    expect(await Promise.all(sent)).toMatchObject([{}, { errorCode: 0 }, { errorCode: 0 }]);
+    expect(state.failure).toBeUndefined();
+  });
+
   it('may come late from a client that was idle', async () => {
     const { rig, logIn, ask } = await connect([REAUTH]);
     await logIn();
