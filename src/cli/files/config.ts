@@ -42,9 +42,12 @@ function formerDirectory(value = ''): string | undefined {
 /** In YAML a colon and a blank stand there. */
 const ASSIGNMENT = /^[ \t\f]*[\w.-]+[ \t\f]*=/m;
 
+/** YAML's `key: |` with its indented lines, which may hold `=`: a JAAS entry does, and the end of a PEM key. */
+const BLOCK_TEXT = /^([ \t]*)[\w.-]+:[ \t]+[|>][-+\d]*(?:[ \t]+#.*|[ \t]*)(?:[\r\n]+\1[ \t].*)+/gm;
+
 async function readConfigFile(path: string): Promise<unknown> {
   const text = await readText(path);
-  if (ASSIGNMENT.test(text)) return readProperties(path, text);
+  if (ASSIGNMENT.test(text.replaceAll(BLOCK_TEXT, ''))) return readProperties(path, text);
   const { content, error } = await parseYaml(text);
   if (error === undefined && (content === null || (typeof content === 'object' && !Array.isArray(content)))) return content;
   // Keys and values with a blank or a colon alone between are of Java's format as well; whatever else is wrong is told as YAML.

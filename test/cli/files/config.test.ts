@@ -49,6 +49,21 @@ describe('YAML', () => {
     expect(await read(text)).toEqual({ ...file, other: { rack: '1.0' } });
   });
 
+  it.each(['\n', '\r\n'])('with texts of several lines that look like properties, and %j', async (end) => {
+    const lines = [
+      'sasl.jaas.config: >- # users',
+      '  module required',
+      '  user_ann="a";',
+      'ssl.keystore.key: |',
+      '  AAAA',
+      '',
+      '  BB==',
+      '',
+    ];
+    const file = { 'sasl.jaas.config': 'module required user_ann="a";', 'ssl.keystore.key': 'AAAA\n\nBB==\n' };
+    expect(await read(lines.join(end))).toEqual(file);
+  });
+
   it('says where it is wrong', async () => {
     expect(await refusal('broker:\n  rack: a\n num.partitions: 3\n')).toMatch(/^INVALID_CONFIG: broker\.yaml is not valid YAML: .* line 3/);
     expect(await refusal('node.id,1\n')).toBe(
@@ -108,4 +123,19 @@ describe('properties', () => {
     expect(await refusal(written)).toMatch(message);
     expect(await refusal(written)).toMatch(/^INVALID_CONFIG: /);
   });
+});
+
+it.each([
+  'node.id=1\nflotilla.cluster.secret=hunter2 # new',
+  'node.id=1\nssl.truststore.password=c:\\hunter2',
+  'node.id=1\n"ssl.key.password"=hunter2',
+  'ssl.keystore.key=-----BEGIN PRIVATE KEY-----\nhunter2+\n-----END PRIVATE KEY-----',
+  'ssl.keystore.key=-----BEGIN PRIVATE KEY-----\nAAAA\nhunter2+\n-----END PRIVATE KEY-----',
+  'flotilla.cluster.secret=\nhunter2',
+  'node.id: 1\nssl.key.password: *hunter2',
+  'node.id: 1\nssl.key.password: |hunter2',
+  'node.id: 1\nssl.key.password: !a!hunter2 b',
+])('%j is refused by line, and its secret is not shown', async (written) => {
+  expect(await refusal(written)).toMatch(/^INVALID_CONFIG: .*line \d/);
+  expect(await refusal(written)).not.toContain('hunter2');
 });
