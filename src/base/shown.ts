@@ -49,3 +49,8 @@ function visible(character: string): string {
   const known = { '\t': '\\t', '\n': '\\n', '\r': '\\r' }[character];
   return known ?? `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`;
 }
+
+/** The text as one word of a command that somebody pastes into a shell. */
+export function shellWord(text: string): string {
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}

@@ -2,9 +2,9 @@
 import { accessSync, constants, existsSync, lchownSync, lstatSync, readdirSync, type Stats, statfsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { FlotillaError } from '../base/errors.ts';
+import { shellWord } from '../base/shown.ts';
 import { spaceOf } from '../platform/disk.ts';
 import { byteSize } from './output/format.ts';
-import { shellWord } from './output/shell.ts';
 
 /** SQLite keeps the lock of a directory, and LevelDB the state in it: they have codes of their own. */
 const REFUSALS = /^(?:EACCES|EPERM|EROFS|ENOSPC|EDQUOT|ENOTDIR|EEXIST|EISDIR|ERR_SQLITE_ERROR|LEVEL_.*)$/;

@@ -1,5 +1,7 @@
 /** /debug/… of a broker: where its time and its memory go, for people who look for what is slow. One profile at a time. */
+
 import { allocationProfile, cpuProfile, heapSnapshot } from '../platform/profiles.ts';
+import { isLoopback } from '../security/address.ts';
 import { type HttpAnswer, type HttpContent, type HttpRoute, refusal } from './routes.ts';
 
 const DEFAULT_SECONDS = 10;
@@ -43,10 +45,6 @@ export function profiles(): Profiles {
     allocations: sampled(allocationProfile, 'heapprofile'),
     heap: alone(() => file(heapSnapshot().once('close', done), 'heapsnapshot')),
   };
-}
-
-function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '[::1]' || /^127(?:\.\d+){3}$/.test(host);
 }
 
 function file(data: HttpContent['data'], extension: string): HttpAnswer {

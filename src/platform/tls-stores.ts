@@ -1,7 +1,9 @@
 /** From the bytes of a keystore or a truststore to keys and certificates. The content tells the format. No error shows any of it. */
+
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { FlotillaError } from '../base/errors.ts';
 import type { Secret } from '../base/secret.ts';
+import { shellWord } from '../base/shown.ts';
 import { type PemBlock, pemBlocks } from './tls-pem.ts';
 import { isPkcs12, readPkcs12, type StoreContent } from './tls-pkcs12.ts';
 
@@ -41,7 +43,7 @@ export function readIdentity(sources: readonly StoreSource[], passwords: Passwor
 
 /** Errors: INVALID_CONFIG. */
 export function readAuthorities(source: StoreSource): X509Certificate[] {
-  const file = shellWord(source.path);
+  const file = shellWord(source.path ?? 'FILE');
   const advice = 'A truststore must be PEM. Convert it, and use the new file';
   if (isJks(source.bytes)) fail(`${nameOf(source)} is a JKS file. ${advice}: keytool -list -rfc -keystore ${file} > ca.pem`);
   if (isPkcs12(source.bytes))
@@ -53,7 +55,7 @@ export function readAuthorities(source: StoreSource): X509Certificate[] {
 
 function keystoreContent(source: StoreSource, passwords: Passwords): StoreContent {
   const name = nameOf(source);
-  const file = shellWord(source.path);
+  const file = shellWord(source.path ?? 'FILE');
   if (isJks(source.bytes))
     fail(
       `${name} is a JKS file. Convert it, and use the new file: keytool -importkeystore -srckeystore ${file} -destkeystore keystore.p12 -deststoretype PKCS12`,
@@ -77,7 +79,7 @@ function blocksOf(source: StoreSource): PemBlock[] {
   const blocks = pemBlocks(source.bytes) ?? damaged(source);
   if (blocks.length > 0) return blocks;
   if (source.bytes.length === 0) fail(`${nameOf(source)} is empty. Write the PEM text into it.`);
-  const convert = `If it is a certificate in DER, convert it: openssl x509 -inform der -in ${shellWord(source.path)} -out certificate.pem`;
+  const convert = `If it is a certificate in DER, convert it: openssl x509 -inform der -in ${shellWord(source.path ?? 'FILE')} -out certificate.pem`;
   return fail(
     `${nameOf(source)} is not PEM: it has no line -----BEGIN. ${source.path === undefined ? 'Give it the text, not a path.' : convert}`,
   );
@@ -118,10 +120,6 @@ function isJks(bytes: Buffer): boolean {
 
 function nameOf({ setting, path }: StoreSource): string {
   return path === undefined ? setting : `${path} (${setting})`;
-}
-
-function shellWord(path = 'FILE'): string {
-  return /^[\w./:@+-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
 }
 
 function damaged(source: StoreSource): never {

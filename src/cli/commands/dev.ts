@@ -2,11 +2,11 @@
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { shellWord } from '../../base/shown.ts';
 import { DevCluster, type DevClusterOptions } from '../dev/cluster.ts';
 import { type DevLogin, PASSWORD_FILE } from '../dev/security.ts';
 import { UsageError } from '../failures.ts';
 import { fileText } from '../io.ts';
-import { shellWord } from '../output/shell.ts';
 import type { Session } from '../session.ts';
 
 export interface DevOptions extends DevClusterOptions {

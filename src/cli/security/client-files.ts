@@ -1,6 +1,6 @@
 /** The folder `client`: how the command line, the SDK, Kafka's clients and curl reach the cluster. None of these files holds a password. */
 import { join } from 'node:path';
-import { shellWord } from '../output/shell.ts';
+import { shellWord } from '../../base/shown.ts';
 import type { PlannedFile } from './files.ts';
 import type { SecureCluster } from './secure-cluster.ts';
 

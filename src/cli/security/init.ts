@@ -1,8 +1,8 @@
 /** `flotilla security init`: everything that a new secure cluster and its clients need, in one directory. */
 import { existsSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
+import { shellWord } from '../../base/shown.ts';
 import { Failure, UsageError } from '../failures.ts';
-import { shellWord } from '../output/shell.ts';
 import type { Session } from '../session.ts';
 import { isComplete, readCluster, refuseHalfMade, withAuthority } from './authority-files.ts';
 import { brokerFiles, brokerFolder } from './broker-files.ts';

@@ -1,6 +1,6 @@
 /** What a person does with the files of `flotilla security`, as lines to read and paste. */
 import { join, resolve } from 'node:path';
-import { shellWord } from '../output/shell.ts';
+import { shellWord } from '../../base/shown.ts';
 import { brokerFolder } from './broker-files.ts';
 import { SECRET_FOLDER } from './kubernetes-files.ts';
 import { type ClusterPlan, type PlannedBroker, withId } from './secure-cluster.ts';
