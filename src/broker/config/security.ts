@@ -1,6 +1,8 @@
 /** How a broker is protected: what each listener requires, and who has rights. A configuration that protects less than it seems to is refused. */
+
 import { FlotillaError } from '../../base/errors.ts';
 import { Secret } from '../../base/secret.ts';
+import type { TokenRules } from '../../base/token-verifier.ts';
 import { parseCredential, type SaslMechanism, type ScramCredential } from '../../security/credential.ts';
 import { principalMapper } from '../../security/principal-mapping.ts';
 import type { Endpoint } from './listeners.ts';
@@ -36,15 +38,8 @@ export interface TlsSettings {
   readonly cipherSuites: readonly string[];
 }
 
-export interface OAuthSettings {
-  readonly jwksUrl: string;
-  readonly jwksRefreshMs: number;
-  readonly issuer: string;
-  /** Never empty. */
-  readonly audiences: readonly string[];
-  readonly subjectClaim: string;
-  readonly clockSkewMs: number;
-}
+/** Its `audiences` are never empty. */
+export type OAuthSettings = TokenRules;
 
 export interface SaslSettings {
   readonly mechanisms: readonly SaslMechanism[];
