@@ -243,7 +243,7 @@ export const Raft: GenService<{
     output: typeof IdentifyResponseSchema;
   },
   /**
-   * The callee proves that it has the cluster's secret, and ends the stream. The request is in the metadata (src/broker/access/broker-proof.ts), so a
+   * The callee proves that it has the cluster's secret, and ends the stream. The request is in the metadata (src/broker/access/brokers/proof.ts), so a
    * stranger is refused before any message is read. It is a stream, so that it can take the same kind of connection as the three above.
    *
    * @generated from rpc flotilla.v1.Raft.Prove
