@@ -9,10 +9,11 @@ import { ErrorCodes } from '../src/base/errors.ts';
 import { Exit } from '../src/cli/failures.ts';
 import { parse } from '../src/cli/program.ts';
 
-const pages = ['.', 'docs', 'docs/adr', 'deploy', 'deploy/kubernetes', 'deploy/observability', 'examples'].flatMap((folder) =>
-  readdirSync(join(root, folder))
-    .filter((name) => name.endsWith('.md'))
-    .map((name) => join(folder, name)),
+const pages = ['.', 'docs', 'docs/adr', 'docs/security', 'deploy', 'deploy/kubernetes', 'deploy/observability', 'examples'].flatMap(
+  (folder) =>
+    readdirSync(join(root, folder))
+      .filter((name) => name.endsWith('.md'))
+      .map((name) => join(folder, name)),
 );
 const read = (page: string) => readFileSync(join(root, page), 'utf8');
 

@@ -8,6 +8,7 @@ export interface ServerStreamOptions {
   readonly listener: string;
   /** See {@link CallContext.certificate}. */
   readonly certificate: string | undefined;
+  readonly loggedIn?: CallContext['loggedIn'];
   /** False for server streaming, where the caller's half-close says nothing. */
   readonly reportsHalfClose: boolean;
   /** Turns what a handler threw into the status to end with. */
@@ -40,6 +41,7 @@ export class ServerStream implements RpcStream<Message> {
       headers: duplex.metadata.getMap() as Record<string, string>,
       peer: duplex.getPeer(),
       certificate: this.options.certificate,
+      loggedIn: this.options.loggedIn,
       signal: this.abort.signal,
     };
     // gRPC says `cancelled` whenever the stream is closed without our status, and destroys it then: `close` always comes.

@@ -15,6 +15,7 @@ import { beginsWith, type Protocol } from '../port/protocol.ts';
 import { CallCertificates } from './grpc-certificates.ts';
 import { codecFor, FLOW_CONTROL_WINDOW_BYTES, MAX_MESSAGE_BYTES } from './grpc-codec.ts';
 import { crashOnInvariant, logFailedCall, toServiceError } from './grpc-errors.ts';
+import { LoginDeadlines } from './grpc-login-deadlines.ts';
 import { refuseCalls } from './grpc-refusal.ts';
 import { ServerStream } from './grpc-server-stream.ts';
 import type { Admission, CallContext, RpcService, StreamHandler, UnaryHandler } from './types.ts';
@@ -40,6 +41,8 @@ export class GrpcProtocol implements Protocol {
   private readonly connections: ReturnType<Server['createConnectionInjector']>;
   private readonly streams = new Set<ServerStream>();
   private readonly certificates = new CallCertificates();
+  /** Undefined: the listener lets everybody in. */
+  private readonly deadlines: LoginDeadlines | undefined;
   private calls = 0;
   private onQuiet: (() => void) | undefined;
 
@@ -55,6 +58,7 @@ export class GrpcProtocol implements Protocol {
       'grpc.enable_channelz': 0,
     });
     const admit = service.admissionOn?.(listener);
+    this.deadlines = admit && new LoginDeadlines();
     for (const [key, handler] of service.unary) this.registerUnary(key, handler, admit);
     for (const [key, handler] of service.streams) this.registerStream(key, handler);
     this.connections = this.grpc.createConnectionInjector(ServerCredentials.createInsecure());
@@ -67,6 +71,7 @@ export class GrpcProtocol implements Protocol {
 
   take(socket: Socket): void {
     this.certificates.add(socket);
+    this.deadlines?.add(socket);
     this.connections.injectConnection(socket);
   }
 
@@ -99,7 +104,14 @@ export class GrpcProtocol implements Protocol {
       incoming.on('cancelled', () => abort.abort());
       const headers = incoming.metadata.getMap() as Record<string, string>;
       const certificate = this.certificates.subjectOf(incoming);
-      const context: CallContext = { listener: this.listener, headers, peer: incoming.getPeer(), certificate, signal: abort.signal };
+      const context: CallContext = {
+        listener: this.listener,
+        headers,
+        peer: incoming.getPeer(),
+        certificate,
+        loggedIn: this.deadlines?.lift,
+        signal: abort.signal,
+      };
       this.calls++;
       const answer = (request: Message) => this.answer(handle as UnaryCall, request, context);
       const answered =
@@ -136,6 +148,7 @@ export class GrpcProtocol implements Protocol {
       const stream = new ServerStream(duplex, {
         listener: this.listener,
         certificate: this.certificates.subjectOf(duplex),
+        loggedIn: this.deadlines?.lift,
         reportsHalfClose: method.methodKind !== 'server_streaming',
         failed: (error) => this.failed(key, error),
         released: () => {

@@ -121,6 +121,8 @@ export interface CallContext {
   readonly peer: string;
   /** The subject (RFC 2253) of the certificate that the caller showed, once TLS has verified it. */
   readonly certificate?: string | undefined;
+  /** The broker calls it with `peer` once the caller has logged in. Where one is needed, a connection without any login is closed in time. */
+  readonly loggedIn?: ((peer: string) => void) | undefined;
   /** Who the caller proved to be. The broker adds it before a handler sees the call. Absent: nobody asked. */
   readonly login?: { readonly principal: string; readonly byDelegationToken: boolean } | undefined;
   /** Aborts when the caller is gone or its deadline has passed. */

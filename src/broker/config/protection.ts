@@ -62,7 +62,7 @@ function checkPromises({ security, settings, listeners, advertisedListeners }: P
     fail(`flotilla.cluster.secret is set, but every listener is PLAINTEXT, where nobody proves anything. ${advice}`);
   if (security.superUsers.size > 0 && !isSecured(security))
     fail('super.users is set, but everybody may do everything. Set authorizer.class.name=StandardAuthorizer.');
-  const named = advertisedListeners.find(({ name }) => /^(?:SASL_|SSL$)/i.test(name) && !security.listeners.has(name));
+  const named = advertisedListeners.find(({ name }) => /^(?:SASL_PLAINTEXT|SASL_SSL|SSL)$/i.test(name) && !security.listeners.has(name));
   if (named !== undefined) fail(`advertised.listeners has ${named.name}, but listeners does not. Add ${named.name}://host:port there.`);
   for (const { key, value } of settings) {
     const listener = listenerSetting(key)?.listener;

@@ -146,7 +146,7 @@ const loginKeys = [
     type: 'duration',
     default: '100ms',
     min: 0,
-    max: 10_000,
+    max: 2_147_483_647,
     dynamic: false,
     doc: 'How long the answer to a failed login waits. An address that fails again and again waits longer.',
   },

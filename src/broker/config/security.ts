@@ -117,14 +117,13 @@ export function securityConfig(values: SecurityValues, listeners: readonly Endpo
 export function protocolsOf(values: SecurityValues): (listener: string) => SecurityProtocol {
   const named = (text: string) => securityProtocols.find((protocol) => protocol === text.trim().toUpperCase());
   const pairs = ((values('listener.security.protocol.map') ?? []) as readonly string[]).filter((pair) => pair !== '');
-  const mapped = new Map(
-    pairs.map((pair) => {
-      const [name = '', protocol = ''] = pair.split(':');
-      const advice = `Write NAME:PROTOCOL, with one of ${securityProtocols.join(', ')}.`;
-      return [name.trim().toUpperCase(), named(protocol) ?? fail(`listener.security.protocol.map has ${pair}. ${advice}`)];
-    }),
-  );
-  return (listener) => mapped.get(listener.toUpperCase()) ?? named(listener) ?? 'PLAINTEXT';
+  const mapped = new Map(pairs.map((pair) => [pair.split(':')[0]?.trim().toUpperCase(), pair]));
+  return (listener) => {
+    const pair = mapped.get(listener.toUpperCase());
+    if (pair === undefined) return named(listener) ?? 'PLAINTEXT';
+    const advice = `Write NAME:PROTOCOL, with one of ${securityProtocols.join(', ')}.`;
+    return named(pair.split(':')[1] ?? '') ?? fail(`listener.security.protocol.map has ${pair}. ${advice}`);
+  };
 }
 
 /** Whether this broker has anything to protect: a listener that requires something, or an authorizer. */

@@ -132,7 +132,7 @@ function readOthers(layers: readonly ConfigLayer[]): Pick<ReadSettings, 'problem
   for (const [source, given] of layers) {
     if (source === 'environment') continue;
     for (const [key, value] of given) {
-      if (rowOf(key) !== undefined) continue;
+      if (rowOf(key) !== undefined || (key.startsWith('listener.name.') && value.trim() === '')) continue;
       const kafkas = kafkaKeyOf(key, value);
       if (kafkas === undefined) unknown.push(unknownBrokerKey(key, source === 'file' ? 'in the file' : 'in --set'));
       else append(kafkas.isRefused ? refused : idle, kafkas.says, key);
@@ -236,7 +236,9 @@ function readAssignments(assignments: readonly string[]): Map<string, string> {
   return new Map(
     assignments.map((assignment) => {
       const at = assignment.indexOf('=');
-      if (at < 1) throw new FlotillaError('INVALID_CONFIG', `--set ${assignment} is not valid. Write --set key=value.`);
+      const [, key = '', rest] = /^([\w.-]*)(.*)$/s.exec(assignment) ?? [];
+      const shown = rowOf(key)?.isSecret === true && rest !== '' ? `${key} ${HIDDEN}` : assignment;
+      if (at < 1) throw new FlotillaError('INVALID_CONFIG', `--set ${shown} is not valid. Write --set key=value.`);
       return [assignment.slice(0, at).trim(), unquoted(assignment.slice(at + 1))] as const;
     }),
   );

@@ -131,6 +131,7 @@ export class LoginGate implements RpcService {
     const admitted = this.#withoutUser(LoginService.method.renew, context);
     if (admitted !== undefined) return create(RenewResponseSchema, { principal: admitted.login?.principal ?? ANONYMOUS });
     const login = await this.#logIn(context);
+    context.loggedIn?.(context.peer);
     this.#loggedIn.renew(context, login);
     // 0 would mean for ever.
     const lifetimeMs = login.lifetimeMs === undefined ? 0 : Math.max(1, Math.floor(login.lifetimeMs));

@@ -11,6 +11,7 @@ import { hostOf } from './wire.ts';
 const MAX_HELD_MESSAGES = 16;
 
 export function withLogin(context: CallContext, { principal, byDelegationToken }: NonNullable<CallContext['login']>): CallContext {
+  context.loggedIn?.(context.peer);
   return { ...context, login: { principal, byDelegationToken } };
 }
 

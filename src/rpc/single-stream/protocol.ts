@@ -8,8 +8,9 @@ import { beginsWith, type Protocol } from '../../port/protocol.ts';
 import { certificateSubjectOf } from '../../port/tls.ts';
 import { codecFor, type MessageCodec } from '../grpc-codec.ts';
 import { crashOnInvariant, logFailedCall, toTrailers } from '../grpc-errors.ts';
+import { LoginDeadlines } from '../grpc-login-deadlines.ts';
 import type { GrpcOptions } from '../grpc-server.ts';
-import type { RpcStream, StreamReceiver } from '../types.ts';
+import type { CallContext, RpcStream, StreamReceiver } from '../types.ts';
 import { Connection, PREFACE, SERVER_GREETING, SETTINGS } from './connection.ts';
 import { malformed } from './frames.ts';
 import type { Headers } from './headers.ts';
@@ -21,9 +22,12 @@ export class SingleStreamProtocol implements Protocol {
   readonly name = 'gRPC between brokers';
   readonly #options: GrpcOptions;
   readonly #streams = new Set<ServedStream>();
+  /** Undefined: the listener lets everybody in. */
+  readonly #deadlines: LoginDeadlines | undefined;
 
   constructor(options: GrpcOptions) {
     this.#options = options;
+    this.#deadlines = options.service.admissionOn?.(options.listener) && new LoginDeadlines();
   }
 
   recognizes(first: Buffer): boolean | undefined {
@@ -33,7 +37,8 @@ export class SingleStreamProtocol implements Protocol {
   take(socket: Socket): void {
     socket.read(PREFACE.length);
     socket.write(SERVER_GREETING);
-    const stream = new ServedStream(socket, this.#options);
+    this.#deadlines?.add(socket);
+    const stream = new ServedStream(socket, { ...this.#options, loggedIn: this.#deadlines?.lift });
     this.#streams.add(stream);
     socket.once('close', () => this.#streams.delete(stream));
   }
@@ -43,8 +48,10 @@ export class SingleStreamProtocol implements Protocol {
   }
 }
 
+type StreamOptions = GrpcOptions & Pick<CallContext, 'loggedIn'>;
+
 class ServedStream implements RpcStream<Message> {
-  readonly #options: GrpcOptions;
+  readonly #options: StreamOptions;
   readonly #peer: string;
   readonly #certificate: string | undefined;
   readonly #connection: Connection;
@@ -55,7 +62,7 @@ class ServedStream implements RpcStream<Message> {
   /** Undefined before the stream is open, and after it was told of the end. */
   #receiver: StreamReceiver<Message> | undefined;
 
-  constructor(socket: Socket, options: GrpcOptions) {
+  constructor(socket: Socket, options: StreamOptions) {
     this.#options = options;
     this.#peer = `${socket.remoteAddress}:${socket.remotePort}`;
     this.#certificate = certificateSubjectOf(socket);
@@ -88,11 +95,11 @@ class ServedStream implements RpcStream<Message> {
     if (this.#method !== undefined) throw malformed('its headers twice');
     this.#method = headers[':path']?.slice(1) ?? '';
     this.#connection.sendHeaders({ ':status': '200', 'content-type': 'application/grpc' }, false);
-    const { service, listener } = this.#options;
+    const { service, listener, loggedIn } = this.#options;
     const handler = service.streams.get(this.#method);
     if (handler?.method.parent !== Raft) throw new FlotillaError('UNSUPPORTED_VERSION', "This connection serves only Raft's streams.");
     this.#codecs = { input: codecFor(handler.method.input), output: codecFor(handler.method.output) };
-    const context = { listener, headers, peer: this.#peer, certificate: this.#certificate, signal: this.#abort.signal };
+    const context = { listener, headers, peer: this.#peer, certificate: this.#certificate, loggedIn, signal: this.#abort.signal };
     this.#receiver = handler.open(this as RpcStream<never>, context) as StreamReceiver<Message>;
   }
 

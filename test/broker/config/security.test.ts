@@ -58,6 +58,14 @@ describe('a configuration that protects less than it seems to is refused', () =>
   it.each([
     [{ 'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL', 'security.inter.broker.protocol': 'PLAINTEXT' }],
     [{ 'sasl.enabled.mechanisms': '', 'ssl.client.auth': '', 'authorizer.class.name': '', 'listener.name.a.ssl.client.auth': 'none' }],
+    [
+      {
+        'listener.security.protocol.map': 'UNUSED:TLS',
+        'connection.failed.authentication.delay.ms': '1m',
+        'listener.name.a.super.users': '',
+      },
+    ],
+    [{ 'advertised.listeners': 'PLAINTEXT://a:9400,SASL_LATER://a:9401' }],
     [{ ...authorizer, 'super.users': 'User:ANONYMOUS' }],
     [{ ...tls, 'flotilla.cluster.secret': '', 'ssl.client.auth': 'required' }],
     [oauth],
@@ -135,6 +143,10 @@ describe('secrets', () => {
     expect(config.security.clusterSecret?.reveal()).toBe(word);
     expect(config.settings.filter(({ value }) => value === '[hidden]')).toHaveLength(given.length + 1);
     expect(`${inspect(config, { depth: null, maxArrayLength: null })}${JSON.stringify(config)}`).not.toContain(word);
+  });
+
+  it('show in no complaint about --set', () => {
+    expect(refused({}, { set: [`flotilla.cluster.secret:${word}`] })).toContain('--set flotilla.cluster.secret [hidden] is not valid');
   });
 
   it('show in no complaint about a variable', () => {
