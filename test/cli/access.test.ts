@@ -165,6 +165,12 @@ describe('flotilla profile', () => {
     expect([existsSync(file), existsSync(join(home, 'prod.password')), (await run('profile list --json')).json]).toEqual([false, true, []]);
   });
 
+  it("removes a password also when another profile's name ends with its own", async () => {
+    for (const name of ['test', 'loadtest']) await run(`profile add ${name} --user bob --password-stdin`, {}, { stdin: 'hidden' });
+    await run('profile remove test');
+    expect(['test', 'loadtest'].map((name) => existsSync(join(home, `secrets/${name}.password`)))).toEqual([false, true]);
+  });
+
   it('imports a file, whose paths count from where it is, into the default place', async () => {
     write('admin.yaml', 'bootstrap: a:1\nca: ca.pem\nuser: admin\npasswordFile: prod.password\n');
     const env = { FLOTILLA_PROFILES: '', FLOTILLA_CLIENT_ID: 'not mine' };

@@ -40,7 +40,9 @@ export async function writeProfile(name: string, profile: Profile | undefined, e
   const text = document.toString({ lineWidth: 0 });
   await replaceFile(isThere ? await realpath(file) : file, text);
   if (!isProfileName(name)) return;
-  for (const kind of kinds) if (!text.includes(`${name}.${kind}`)) await rm(secretFile(name, kind, env), { force: true });
+  // With the separator, since `test.password` is also the end of `loadtest.password`.
+  const isNamed = (base: string) => text.includes(`/${base}`) || text.includes(`\\${base}`);
+  for (const kind of kinds) if (!isNamed(`${name}.${kind}`)) await rm(secretFile(name, kind, env), { force: true });
 }
 
 /** Nobody ever sees half of the file, or can read it but its owner. */
