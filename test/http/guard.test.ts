@@ -143,4 +143,7 @@ it('failing logins leave connections for probes, and a good password gets in at 
     status: 401,
     headers: { 'www-authenticate': [expect.any(String), 'Bearer realm="flotilla"'] },
   });
+  await rig.settle(Promise.all(failing));
+  // Logins that have failed give their places back.
+  expect(await rig.settle(ask(basic('carol', 'from the file')))).toMatchObject({ status: 403 });
 });

@@ -254,6 +254,14 @@ describe('a renewal', () => {
     expect([state.failure, session.login.current?.principal]).toEqual([expect.any(Error), 'User:alice']);
   });
 
+  it('with a new delegation token outlasts the old token', async () => {
+    const { rig, logIn, state } = await connect();
+    await logIn(`\0old\0${rig.addToken('old', 'User:alice', 5_000)}`);
+    await logIn(`\0new\0${rig.addToken('new', 'User:alice', 60_000)}`);
+    rig.environment.advance(10_000);
+    expect(state.failure).toBeUndefined();
+  });
+
   it('with a delegation token marks the caller', async () => {
     const { rig, logIn, append, commit, session } = await connect();
     await logIn();

@@ -131,6 +131,14 @@ describe('changed files', () => {
     expect(log.lines.map(([event]) => event)).toEqual(['certificates-not-loaded', 'certificates-loaded']);
   });
 
+  test('are taken up when only the truststore has lost an authority', async () => {
+    const trusted = fileOf(ca + foreignCa);
+    const tls = await open({ location: fileOf(broker.keystore) }, trusting(trusted));
+    writeFileSync(trusted, ca);
+    await looks(tls, 2);
+    expect(subjectsOf(tls.current.authorities)).toEqual(['CN=Test authority']);
+  });
+
   test('with a certificate that is not valid yet are taken up once it is', async () => {
     const notBefore = new Date(Date.now() + 60_000);
     const location = fileOf(broker.keystore);

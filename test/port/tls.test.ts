@@ -133,6 +133,15 @@ describe('a listener with TLS', () => {
     await hanging.closed;
   });
 
+  test('keeps a connection beyond the deadline of its handshake', async () => {
+    const { call, taken } = await serve();
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    await answerOf(call('?'));
+    vi.advanceTimersByTime(60_000);
+    expect(taken[0]?.destroyed).toBe(false);
+  });
+
   test('gives borrowed reads in order, and none while the socket is paused', async () => {
     const { call, taken } = await serve();
     const caller = call('?');

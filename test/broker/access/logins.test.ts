@@ -68,6 +68,18 @@ describe('a password', () => {
     expect(await (await open(['sasl.enabled.mechanisms=OAUTHBEARER'])).ask(basic('alice', 'secret'))).toBeInstanceOf(FlotillaError);
   });
 
+  it('that is remembered on one listener does not count on another', async () => {
+    const { rig, ask } = await open([
+      'listeners=SASL_PLAINTEXT://127.0.0.1:0,OUTSIDE://127.0.0.1:0',
+      'listener.security.protocol.map=OUTSIDE:SASL_PLAINTEXT',
+      'listener.name.outside.sasl.enabled.mechanisms=SCRAM-SHA-512',
+    ]);
+    const carol = basic('carol', 'from the file');
+    expect(await ask(carol)).toMatchObject({ principal: 'User:carol' });
+    const outside = rig.logins.byHeader({ ...ORIGIN, listener: 'OUTSIDE' }, carol, new AbortController().signal);
+    expect(await rig.settle(outside)).toMatchObject(WRONG);
+  });
+
   it('never gives User:ANONYMOUS, or a principal that is no user', async () => {
     const { rig, ask } = await open();
     rig.bearers.set('x', { subject: 'ANONYMOUS', expiresMs: 1e13 });
@@ -152,6 +164,15 @@ describe('a bearer token', () => {
     expect(call('Bearer x')).toMatchObject({ lifetimeMs: 540_000 });
     rig.environment.advance(1);
     expect(await ask('Bearer x')).toMatchObject({ code: 'SASL_AUTHENTICATION_FAILED' });
+  });
+
+  it('is refused with the authorization id of somebody else, also when it is remembered', async () => {
+    const { rig } = await open();
+    rig.bearers.set('x', { subject: 'erin', expiresMs: rig.environment.wallMs() + 600_000 });
+    const actAs = (name: string) =>
+      rig.settle(rig.logins.bySasl(ORIGIN, 'OAUTHBEARER')(Buffer.from(`n,a=${name},\x01auth=Bearer x\x01\x01`)));
+    expect(await actAs('erin')).toMatchObject({ login: { principal: 'User:erin' } });
+    expect(await actAs('alice')).toEqual({ reply: expect.anything(), next: expect.any(Function) });
   });
 
   it('that only the clock skew saves lasts as long as that, and is not remembered for longer', async () => {

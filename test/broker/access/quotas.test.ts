@@ -3,10 +3,14 @@ import type { Caller } from '../../../src/broker/access/caller.ts';
 import { MAX_ACCOUNTS, Quotas } from '../../../src/broker/access/quotas/quotas.ts';
 import { readableBytes, Throttle } from '../../../src/broker/access/quotas/throttle.ts';
 import { callOf } from '../../../src/broker/rpc/call.ts';
+import { withRequestQuota } from '../../../src/broker/rpc/request-quota.ts';
+import { Admin } from '../../../src/gen/flotilla/v1/admin_pb.ts';
+import { Controller } from '../../../src/gen/flotilla/v1/controller_pb.ts';
 import { emptyImage } from '../../../src/metadata/apply.ts';
 import { BROKER } from '../../../src/security/principal.ts';
 import { entityKey, type Quota } from '../../../src/security/quota.ts';
 import { refusalOf } from '../../refusal.ts';
+import { call } from '../handlers.ts';
 import { ManualEnvironment } from '../manual-environment.ts';
 
 const alice: Caller = { principal: 'User:alice', host: '10.0.0.1', clientId: 'app', listener: 'CLIENT' };
@@ -120,6 +124,21 @@ it('only a caller that may be a broker passes a call on, which counts for no quo
     return callOf(context, { timeoutMs: 0 }, true).forwarded;
   };
   expect([undefined, BROKER, 'User:alice', 'User:ANONYMOUS'].map(isForwarded)).toEqual([true, true, false, false]);
+});
+
+it("a default quota does not count brokers' heartbeats, which are anonymous on a PLAINTEXT listener", async () => {
+  const { environment, quotas } = broker({ entity: { user: null }, values: { request_percentage: 1 } });
+  const handle = async () => {
+    environment.now += 50;
+  };
+  const unary = new Map([Controller.method.brokerHeartbeat, Admin.method.metadata].map((method) => [method.name, { method, handle }]));
+  const counted = withRequestQuota({ unary, streams: new Map() }, { quotas, environment });
+  const throttledAfter = async (name: string) => {
+    await counted.unary.get(name)?.handle({} as never, call);
+    return quotas.throttled.get('request_percentage');
+  };
+  expect(await throttledAfter('BrokerHeartbeat')).toBe(0);
+  expect(await throttledAfter('Metadata')).toBe(1);
 });
 
 it('connections wait for their turn, and one that would wait too long counts for nothing', () => {

@@ -8,6 +8,7 @@ import { HotKeys } from '../../../src/broker/partition/hot-keys.ts';
 import { Admin } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { Groups, type MemberResponse } from '../../../src/gen/flotilla/v1/group_pb.ts';
+import { Security } from '../../../src/gen/flotilla/v1/security_pb.ts';
 import { consumerGroupDescribe } from '../../../src/kafka/api/consumer-group-describe.ts';
 import { consumerGroupHeartbeat } from '../../../src/kafka/api/consumer-group-heartbeat.ts';
 import { createDelegationToken } from '../../../src/kafka/api/create-delegation-token.ts';
@@ -267,6 +268,14 @@ describe('a pattern', () => {
     await cluster.until(() => bob.holds() === 'pay-wages,pay-wages', 20_000);
     expect(textOfAnswer(alice.answers)).not.toContain(wages.name);
   });
+});
+
+it('a user may check its own access from its own address, and needs a right for any other address', async () => {
+  await cluster.grant();
+  const codeFrom = async (host: string) =>
+    (await cluster.call(Security.method.checkAccess, { host, operation: 'read', resourceType: 'topic', resourceName: 'orders' })).error
+      ?.code;
+  expect([await codeFrom(''), await codeFrom('10.9.9.9')]).toEqual([undefined, ErrorCodes.CLUSTER_AUTHORIZATION_FAILED.code]);
 });
 
 it('the SDK produces with write alone and consumes with read alone, through any broker, and each decision is audited once', async () => {

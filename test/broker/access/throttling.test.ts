@@ -52,6 +52,18 @@ describe('the SDK', () => {
     await world.settle(Promise.all([first.close(), second.close()]));
   });
 
+  it('does not get around its debt by reading with a new stream', async () => {
+    await using world = await limited({ consumer_byte_rate: 200 });
+    await world.settle(world.client.producer().send('orders', { value }));
+    const readOne = async () => {
+      const consumer = world.client.consumer({ topics: ['orders'], from: 'beginning' });
+      await world.take(consumer, 1);
+      await world.settle(consumer.close());
+    };
+    await readOne();
+    expect(await secondsOf(world, readOne)).toBeGreaterThan(9);
+  });
+
   it('waits with its calls for its share of the thread', async () => {
     await using world = await limited({ request_percentage: 0.1 });
     const ask = async () => {

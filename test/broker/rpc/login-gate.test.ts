@@ -111,7 +111,8 @@ describe('a stream whose login is being checked', () => {
       checked.resolve(login);
       return settled();
     };
-    return { events, stream, send, pass, checked, over, watches, environment, renew: () => streams.renew(context, login) };
+    const renew = (listener = context.listener) => streams.renew({ ...context, listener }, login);
+    return { events, stream, send, pass, checked, over, watches, environment, renew };
   }
 
   it('is paused, and then gets what came meanwhile, in order', async () => {
@@ -146,6 +147,15 @@ describe('a stream whose login is being checked', () => {
     environment.advance(LIFETIME_MS);
     renew();
     expect(events.slice(3)).toEqual(['renewed', 'expired', 'cancel LOGIN_EXPIRED', 'closed']);
+  });
+
+  it('is not renewed through another listener, whose logins may last longer', async () => {
+    const { events, pass, renew, environment } = open();
+    await pass();
+    environment.advance(LIFETIME_MS - 1);
+    renew('INSIDE');
+    environment.advance(1);
+    expect(events).toContain('cancel LOGIN_EXPIRED');
   });
 
   it('ends with what its handler throws', async () => {

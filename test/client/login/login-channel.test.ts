@@ -136,6 +136,17 @@ describe('renewal', () => {
     expect(rig.renewals).toBe(1);
   });
 
+  it('begins again with a stream that opens after the last one has closed', async () => {
+    const rig = new Rig({ username: 'alice', password: 'right' });
+    rig.open();
+    await rig.pass(1_000);
+    rig.breakStream();
+    await rig.pass(1_000);
+    rig.open();
+    await rig.pass(9_000);
+    expect(rig.renewals).toBe(3);
+  });
+
   it('is tried again after its answer was lost', async () => {
     const rig = new Rig({ username: 'alice', password: 'right' });
     rig.brokers.answer(Logins.method.renew, () => (rig.renewals < 3 ? Promise.reject(new FlotillaError('NETWORK_EXCEPTION', 'cut')) : {}));
