@@ -7,9 +7,6 @@ export interface Gs2Header {
   readonly actsAs: string | undefined;
 }
 
-/** The answer to a token that is refused (RFC 7628, section 3.2.2). The client acknowledges it, and then the exchange fails. */
-export const INVALID_TOKEN = '{"status":"invalid_token"}';
-
 const SEPARATOR = '\x01';
 
 /** Undefined: the header is malformed, or demands channel binding. `y` says that the client could bind, which is no demand. */

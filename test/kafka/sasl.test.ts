@@ -167,11 +167,10 @@ describe('a login', () => {
     expect([final?.toString('utf8', 4, 6), session.login.current?.principal]).toEqual([last, last && 'User:alice']);
   });
 
-  it('with a refused bearer token has the round of RFC 7628, and one that could not be checked has no answer', async () => {
+  it('with a refused bearer token fails at its first message, and one that could not be checked has no answer', async () => {
     const refused = await connect();
-    const challenge = await refused.logIn('n,,\x01auth=Bearer x\x01\x01', 'OAUTHBEARER');
-    expect([challenge?.errorCode, Buffer.from(challenge!.authBytes).toString()]).toEqual([0, '{"status":"invalid_token"}']);
-    expect(await refused.authenticate('\x01')).toMatchObject({ errorCode: 58, errorMessage: expect.stringContaining('forged') });
+    const answer = await refused.logIn('n,,\x01auth=Bearer x\x01\x01', 'OAUTHBEARER');
+    expect(answer).toMatchObject({ errorCode: 58, errorMessage: expect.stringContaining('forged') });
     const down = await connect();
     down.rig.bearers.set('x', new FlotillaError('BROKER_NOT_AVAILABLE', 'The issuer is down.'));
     expect(await down.logIn('n,,\x01auth=Bearer x\x01\x01', 'OAUTHBEARER')).toBeUndefined();

@@ -2,9 +2,8 @@
 import { must } from '../../../base/assert.ts';
 import { toBase64 } from '../../../base/base64.ts';
 import type { Cryptography } from '../../../base/cryptography.ts';
-import { FlotillaError } from '../../../base/errors.ts';
 import type { SaslMechanism, ScramMechanism } from '../../../security/credential.ts';
-import { INVALID_TOKEN, readBearer, readPlain } from '../../../security/sasl.ts';
+import { readBearer, readPlain } from '../../../security/sasl.ts';
 import { provesPassword, readClientFinal, readClientFirst, serverFinal, serverFirst } from '../../../security/scram.ts';
 import type { LoginChecks, SaslAttempt } from './checks.ts';
 import { type Login, openRefusal } from './login.ts';
@@ -50,16 +49,12 @@ async function plain({ checks, attempt }: Exchange, message: string): Promise<Sa
   return { reply: NOTHING, login: login instanceof Promise ? await login : checks.admit(attempt, login) };
 }
 
+/** A refused token fails at once. RFC 7628 has a challenge first, but kafkajs takes that for a success and never learns the reason. */
 async function bearer({ checks, attempt }: Exchange, message: string): Promise<SaslReply> {
   const given = readBearer(message);
   if (given === undefined) return checks.refuse(attempt, openRefusal('the OAUTHBEARER message is malformed or has no token'));
-  try {
-    const login = checks.bearer(attempt, must(attempt.sasl.oauth, 'OAUTHBEARER has its settings'), given.token, given.actsAs);
-    return { reply: NOTHING, login: login instanceof Promise ? await login : checks.admit(attempt, login) };
-  } catch (error) {
-    if (!(error instanceof FlotillaError) || error.retriable) throw error;
-    return { reply: encoder.encode(INVALID_TOKEN), next: () => Promise.reject(error) };
-  }
+  const login = checks.bearer(attempt, must(attempt.sasl.oauth, 'OAUTHBEARER has its settings'), given.token, given.actsAs);
+  return { reply: NOTHING, login: login instanceof Promise ? await login : checks.admit(attempt, login) };
 }
 
 async function scram({ checks, cryptography, attempt: unnamed }: Exchange, mechanism: ScramMechanism, message: string): Promise<SaslReply> {
