@@ -22,6 +22,8 @@ export async function cached(name: string, command: (directory: string) => reado
     rmSync(unfinished, { recursive: true });
     throw new Error(`${file} ${args.join(' ')}: exit ${code}: ${out}${err}`);
   }
-  renameSync(unfinished, directory);
+  // Another run may have made it meanwhile.
+  if (existsSync(directory)) rmSync(unfinished, { recursive: true });
+  else renameSync(unfinished, directory);
   return directory;
 }

@@ -9,6 +9,10 @@ export interface Finished {
 
 const running = new Set<Running>();
 
+process.once('exit', () => {
+  for (const each of running) void each.end('SIGKILL');
+});
+
 /** Ends those that a failed test has left, and shows what they said. */
 export async function endRunning(): Promise<void> {
   for (const each of running) {
@@ -29,8 +33,6 @@ export class Running implements AsyncDisposable {
     this.command = [file, ...args].join(' ');
     this.#child = spawn(file, args, { stdio: 'pipe' });
     running.add(this);
-    const kill = () => this.#child.kill('SIGKILL');
-    process.once('exit', kill);
     this.#child.stdout!.on('data', (chunk: Buffer) => {
       this.#out += chunk.toString();
     });
@@ -42,7 +44,6 @@ export class Running implements AsyncDisposable {
     this.finished = new Promise((resolve, reject) => {
       this.#child.once('error', reject).once('close', (code) => {
         running.delete(this);
-        process.removeListener('exit', kill);
         resolve({ code, out: this.#out, err: this.#err });
       });
     });
@@ -56,6 +57,10 @@ export class Running implements AsyncDisposable {
     return this.#out + this.#err;
   }
 
+  get hasEnded(): boolean {
+    return this.#child.exitCode !== null || this.#child.signalCode !== null;
+  }
+
   /** Until it has said so; rejects when it ends before. */
   says(pattern: RegExp): Promise<void> {
     return this.until(() => pattern.test(this.said));
@@ -63,8 +68,7 @@ export class Running implements AsyncDisposable {
 
   /** Until what it works for is so; rejects when it ends before. */
   async until(condition: () => boolean | Promise<boolean>): Promise<void> {
-    const hasEnded = () => this.#child.exitCode !== null || this.#child.signalCode !== null;
-    await until(async () => hasEnded() || (await condition()));
+    await until(async () => this.hasEnded || (await condition()));
     if (!(await condition())) throw new Error(`${this.command} ended before it was done: ${this.said}`);
   }
 

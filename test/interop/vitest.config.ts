@@ -11,6 +11,8 @@ export default defineConfig({
     testTimeout: 900_000,
     // It may fetch a language's packages first.
     hookTimeout: 600_000,
+    // In a quick run, some files have no case.
+    passWithNoTests: true,
     pool: 'forks',
     isolate: false,
     maxWorkers: 1,

@@ -1,0 +1,73 @@
+/** The clients that this machine can run, each as the application of `applications/contract.ts`. */
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { javaCommand, KAFKA_VERSION } from '../java/jvm.ts';
+import { type Kind, kinds } from '../kinds.ts';
+import { pythonEnvironment } from '../python/packages.ts';
+
+const kindOf = {
+  java: 'java',
+  'confluent-kafka': 'python',
+  'kafka-python': 'python',
+  'franz-go': 'go',
+  sarama: 'go',
+  kcat: 'kcat',
+  kafkajs: 'node',
+  platformatic: 'node',
+  sdk: 'node',
+} as const satisfies Record<string, Kind['folder']>;
+
+export type ClientName = keyof typeof kindOf;
+
+export type Program = ClientName | 'throttled java';
+
+export const clients = (Object.keys(kindOf) as ClientName[]).filter((name) =>
+  kinds.some(({ folder, isHere }) => folder === kindOf[name] && isHere),
+);
+
+const run = promisify(execFile);
+const source = (file: string) => join(import.meta.dirname, 'applications', file);
+
+/** Installs and compiles what the clients need, with `directory` for the programs. Resolves with the command that starts each. */
+export async function prepareClients(directory: string, wanted: readonly ClientName[]): Promise<(program: Program) => string[]> {
+  const needs = (kind: Kind['folder']) => wanted.some((client) => kindOf[client] === kind);
+  const [java, python, go] = await Promise.all([
+    needs('java') ? prepareJava(directory) : [],
+    needs('python') ? preparePython() : [],
+    needs('go') ? prepareGo(directory) : [],
+  ]);
+  return (client) => {
+    if (client === 'java') return [...java, 'Application'];
+    if (client === 'throttled java') return [...java, 'Throttled'];
+    if (kindOf[client] === 'go') return [...go, `client=${client}`];
+    if (kindOf[client] === 'python') return [...python, source(`with_${client.replace('-', '_')}.py`)];
+    return [process.execPath, source(`${client}.ts`)];
+  };
+}
+
+async function prepareJava(directory: string): Promise<string[]> {
+  // The client alone lacks the JSON library with which it reads tokens.
+  const command = await javaCommand(KAFKA_VERSION, 'tools');
+  const jars = command.pop() ?? '';
+  await run('javac', [
+    '-J-XX:TieredStopAtLevel=1',
+    '-proc:none',
+    '-cp',
+    jars,
+    '-d',
+    directory,
+    source('Application.java'),
+    source('Throttled.java'),
+  ]);
+  return [...command, `${directory}:${jars}`];
+}
+
+async function preparePython(): Promise<string[]> {
+  return ['env', ...Object.entries(await pythonEnvironment()).map((pair) => pair.join('=')), 'python3'];
+}
+
+async function prepareGo(directory: string): Promise<string[]> {
+  await run('go', ['build', '-o', directory, './secure'], { cwd: join(import.meta.dirname, '../go') });
+  return [join(directory, 'secure')];
+}

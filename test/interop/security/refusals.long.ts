@@ -1,0 +1,92 @@
+/** What Kafka's client for Java, kafkajs and the SDK tell an application that brokers don't let in, or throw out. */
+import { afterAll, beforeAll, expect } from 'vitest';
+import { EXPIRED, TestAuthority } from '../../security/certificates.ts';
+import { isQuick, testAtLength } from '../quick.ts';
+import { ENDLESS, type Given } from './applications/contract.ts';
+import { clients } from './clients.ts';
+import type { Flaw } from './issuer.ts';
+import { errorOf, expectAllRead } from './outcomes.ts';
+import { SecureCluster } from './secure-cluster.ts';
+
+const tried = (['java', 'kafkajs', 'sdk'] as const).filter((client) => clients.includes(client));
+type Tried = (typeof tried)[number];
+
+let cluster: SecureCluster;
+
+if (!isQuick) {
+  beforeAll(async () => {
+    cluster = await SecureCluster.start(3600, tried);
+  });
+  afterAll(() => cluster[Symbol.asyncDispose]());
+}
+
+function testEach(name: string, mechanism: Given['mechanism'], run: (client: Tried, given: Given) => Promise<void>): void {
+  testAtLength(name, async () => {
+    await Promise.all(tried.map(async (client) => run(client, await cluster.newUser(client, mechanism))));
+  });
+}
+
+const producerError = (client: Tried, given: Given) => errorOf(cluster.run(client, { ...given, role: 'producer' }));
+
+for (const mechanism of ['PLAIN', 'SCRAM-SHA-512'] as const)
+  testEach(`an unknown user gets the same answer as a wrong password with ${mechanism}`, mechanism, async (client, given) => {
+    const errors = [
+      await producerError(client, { ...given, password: 'wrong' }),
+      await producerError(client, { ...given, user: 'nobody' }),
+    ];
+    const [wrong, unknown] = errors.map((error) => error.replaceAll(/127\.0\.0\.1:\d+/g, 'a broker'));
+    expect.soft(wrong, client).toContain('the user name or the password is wrong');
+    expect.soft(unknown, client).toBe(wrong);
+  });
+
+// Node checks a certificate after the handshake and can send no alert then, so Kafka's clients only see their connections close.
+const badCertificate: Readonly<Record<Tried, readonly [expired: RegExp, foreign: RegExp]>> = {
+  java: [/TimeoutException/, /TimeoutException/],
+  kafkajs: [/Closed connection/, /Closed connection/],
+  sdk: [/SSL_HANDSHAKE_FAILED.*has expired/, /SSL_HANDSHAKE_FAILED.*does not trust/],
+};
+
+testEach('an expired certificate, and one of another authority', 'certificate', async (client, given) => {
+  const expired = await cluster.certificateOf(given.user, EXPIRED);
+  const foreign = await cluster.certificateOf(given.user, undefined, await TestAuthority.create());
+  const errors = await Promise.all([expired, foreign].map((files) => producerError(client, { ...given, ...files })));
+  expect.soft(errors, client).toEqual(badCertificate[client].map((pattern) => expect.stringMatching(pattern)));
+  const refusals = cluster.log.split('\n').filter((line) => line.includes('tls-refused'));
+  for (const cause of ['has expired', 'does not trust']) expect.soft(refusals).toContainEqual(expect.stringContaining(cause));
+});
+
+const badTokens: readonly (readonly [name: string, Flaw, told: string])[] = [
+  ['an expired token', { clockAheadSeconds: -600, lifeSeconds: 300 }, 'it has expired'],
+  ['a token that an unknown issuer has signed', { hasUnknownKey: true }, 'it is not signed by the issuer that this broker trusts'],
+  ['an issuer whose clock is a minute ahead', { clockAheadSeconds: 60 }, 'check the clocks of the issuer and the broker'],
+];
+
+for (const [name, flaw, told] of badTokens)
+  testEach(name, 'OAUTHBEARER', async (client, given) => {
+    cluster.issuer.flaws.set(given.user, flaw);
+    expect.soft(await producerError(client, given), client).toContain(told);
+  });
+
+testEach('an issuer whose clock is a minute behind does no harm', 'OAUTHBEARER', async (client, given) => {
+  cluster.issuer.flaws.set(given.user, { clockAheadSeconds: -60 });
+  await expectAllRead(cluster.run(client, given), Number(given.records));
+});
+
+/** The error of an application that sends and reads without end, when this happens. */
+async function errorAfter(client: Tried, given: Given, change: () => Promise<unknown>): Promise<string> {
+  const application = cluster.run(client, { ...given, records: ENDLESS });
+  await application.says(/^read 5$/m);
+  await change();
+  return errorOf(application);
+}
+
+testEach('a user is removed while it is connected', 'SCRAM-SHA-512', async (client, given) => {
+  const error = await errorAfter(client, given, () => cluster.admin.users.remove(given.user));
+  expect.soft(error, client).toMatch(/the user name or the password is wrong|no longer valid/);
+});
+
+testEach('the right to read is taken away from a reader', 'SCRAM-SHA-512', async (client, given) => {
+  const right = { principal: given.user, operation: 'read', resourceType: 'topic' } as const;
+  const error = await errorAfter(client, given, () => cluster.admin.acls.delete(right));
+  expect.soft(error, client).toMatch(/TopicAuthorizationException|TOPIC_AUTHORIZATION_FAILED/);
+});
