@@ -7,7 +7,9 @@ import { nodeEnvironment } from '../src/platform/environment.ts';
 import type { AccessQuestion, Acl } from '../src/security/acl.ts';
 import { type Figures, median } from './figures.ts';
 
-const ROUNDS = 31;
+const ROUNDS = 7;
+/** The kernel may count a thread's time in steps of 4 ms, so a round must be far longer. */
+const PASSES = 20;
 
 type Spread = (n: number) => { readonly acl: Partial<Acl>; readonly question: Partial<AccessQuestion> };
 
@@ -39,10 +41,11 @@ export function noteAcls(figures: Figures, count: number): void {
     // In another order than they were added, so that the processor's caches help no more than in a broker.
     const questions = all.map((_, n) => decoded({ ...asked, ...spread((n * 7919) % count).question }));
     const decideAll = () => {
-      for (const question of questions) if (!rights.decide(question).allowed) throw new Error(`refused: ${JSON.stringify(question)}`);
+      for (let pass = 0; pass < PASSES; pass++)
+        for (const question of questions) if (!rights.decide(question).allowed) throw new Error(`refused: ${JSON.stringify(question)}`);
     };
     const decideMs = median(Array.from({ length: ROUNDS }, () => timed(decideAll)));
-    figures.note(`${count} ACLs, ${name}: decide, µs`, (1000 * decideMs) / count, { atMost: 2 });
+    figures.note(`${count} ACLs, ${name}: decide, µs`, (1000 * decideMs) / count / PASSES, { atMost: 2 });
     figures.note(`${count} ACLs, ${name}: add one, µs`, (1000 * addMs) / count);
   }
 }
