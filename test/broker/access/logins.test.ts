@@ -172,7 +172,10 @@ describe('a bearer token', () => {
     const actAs = (name: string) =>
       rig.settle(rig.logins.bySasl(ORIGIN, 'OAUTHBEARER')(Buffer.from(`n,a=${name},\x01auth=Bearer x\x01\x01`)));
     expect(await actAs('erin')).toMatchObject({ login: { principal: 'User:erin' } });
-    expect(await actAs('alice')).toEqual({ reply: expect.anything(), next: expect.any(Function) });
+    expect(await actAs('alice')).toMatchObject({
+      code: 'SASL_AUTHENTICATION_FAILED',
+      message: expect.stringContaining('authorization id'),
+    });
   });
 
   it('that only the clock skew saves lasts as long as that, and is not remembered for longer', async () => {
