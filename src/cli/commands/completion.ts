@@ -24,11 +24,13 @@ export function completionScript(shell: Shell, program: Command): string {
 }
 
 function walk(command: Command, path: string, inherited: readonly Option[]): Node[] {
-  const options = [...new Set([...command.options, ...inherited])].filter(({ hidden }) => !hidden).map((option) => ({
-    flag: option.long ?? option.flags,
-    about: option.description,
-    choices: option.argChoices ?? [],
-  }));
+  const options = [...new Set([...command.options, ...inherited])]
+    .filter(({ hidden }) => !hidden)
+    .map((option) => ({
+      flag: option.long ?? option.flags,
+      about: option.description,
+      choices: option.argChoices ?? [],
+    }));
   const node: Node = {
     path,
     commands: command.commands.map((child) => ({ name: child.name(), about: child.description() })),
