@@ -40,17 +40,26 @@ function attribute(pair: DerElement): string {
 
 /** Java 17 reads all of these as UTF-8, which gives different subjects the same name. Here each type is read in its own encoding. */
 function textOf({ tag, content }: DerElement): string | undefined {
-  if (tag === Tag.bmp) return decoded(content, 'utf-16be');
-  if (tag === Tag.teletex) return decoded(content, 'utf-8') ?? Array.from(content, (byte) => String.fromCharCode(byte)).join('');
-  return tag === Tag.utf8 || tag === Tag.printable || tag === Tag.ia5 || tag === Tag.general ? decoded(content, 'utf-8') : undefined;
+  if (tag === Tag.bmp) return fromUtf16(content);
+  if (tag === Tag.teletex) return fromUtf8(content) ?? Array.from(content, (byte) => String.fromCharCode(byte)).join('');
+  return tag === Tag.utf8 || tag === Tag.printable || tag === Tag.ia5 || tag === Tag.general ? fromUtf8(content) : undefined;
 }
 
-function decoded(bytes: Uint8Array, encoding: string): string | undefined {
+/** Undefined: the bytes are no UTF-8. This folder has no TextDecoder, and `decodeURIComponent` is as strict. */
+function fromUtf8(bytes: Uint8Array): string | undefined {
   try {
-    return new TextDecoder(encoding, { fatal: true, ignoreBOM: true }).decode(bytes);
+    return decodeURIComponent(Array.from(bytes, (byte) => `%${byte.toString(16).padStart(2, '0')}`).join(''));
   } catch {
     return undefined;
   }
+}
+
+/** Big-endian. Undefined: half a character is left over. */
+function fromUtf16(bytes: Uint8Array): string | undefined {
+  if (bytes.length % 2 !== 0) return undefined;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const text = Array.from({ length: bytes.length / 2 }, (_, at) => String.fromCharCode(view.getUint16(2 * at))).join('');
+  return /\p{Surrogate}/u.test(text) ? undefined : text;
 }
 
 function escaped(text: string): string {

@@ -29,6 +29,8 @@ describe('a subject', () => {
   test('in an old or a wrong encoding never shares its name with another', () => {
     const names = [pair(CN, Buffer.of(0, 0xfc), 0x1e), pair(CN, Buffer.of(0xf6), 0x14), pair(CN, Buffer.of(0xfc))];
     expect(names.map((name) => subjectOf(certificateOf([[name]])))).toEqual(['CN=ü', 'CN=ö', 'CN=#0c01fc']);
+    const halves = [pair(CN, Buffer.of(0, 0xfc, 0), 0x1e), pair(CN, Buffer.of(0xd8, 0), 0x1e)];
+    expect(halves.map((name) => subjectOf(certificateOf([[name]])))).toEqual(['CN=#1e0300fc00', 'CN=#1e02d800']);
   });
 
   test('is undefined if it is empty, or if the certificate is cut anywhere', async () => {
