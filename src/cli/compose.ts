@@ -37,7 +37,6 @@ export async function composeBroker(
   const hasTls = [...config.security.listeners.values()].some((listener) => listener.tls !== undefined);
   const tls = hasTls ? await (await import('./broker-tls.ts')).BrokerTls.open(config.security, log) : undefined;
   const exposed = exposedListeners(config);
-  if (exposed.length > 0) log.warn('listener.exposed', { reason: exposureWarning(exposed) });
   const broker = await startBroker({
     config,
     log,
@@ -63,7 +62,10 @@ export async function composeBroker(
           new KafkaProtocol({ listener: name, operations, log }),
           new HttpProtocol({ routes: probes.routesOf(name), names: namesOf(config), log }),
         ],
-      }).then((ports) => tls?.watchedWhileOpen(ports) ?? ports);
+      }).then((ports) => {
+        if (exposed.length > 0) log.warn('listener.exposed', { reason: exposureWarning(exposed) });
+        return tls?.watchedWhileOpen(ports) ?? ports;
+      });
     },
     exposedListeners: exposed,
     certificates: tls && (() => tls.certificates()),
