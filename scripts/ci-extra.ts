@@ -1,7 +1,8 @@
 /**
- * `npm run ci:extra [-- PART-OF-A-NAME …]`: what takes longer than the tests do. Needs nothing but Node: what needs more says so where it is
- * left out. Under 15 minutes on two cores.
+ * `npm run ci:extra [-- --all] [-- PART-OF-A-NAME …]`: what takes longer than the tests do. It needs nothing but Node: a step that needs more
+ * says what it leaves out. About 20 minutes on two cores, and 10 more with `--all`.
  */
+import { parseArgs } from 'node:util';
 import { SEED } from '../test/seeds.ts';
 import { root, runSteps, type Step, tool } from './steps.ts';
 
@@ -34,6 +35,28 @@ const steps: readonly Step[] = [
     '--without',
     'older-disk,clone',
   ),
+  npm('jepsen-lite', 'jepsen', 'test/jepsen-lite/main.ts', '--nemesis', 'kill,pause,power,partition', '--seconds', '45', '--seed', seed),
+  npm('kill -9 of all brokers, a few', 'kill-all', 'test/jepsen-lite/kill-all.ts', '--kills', '3', '--seed', seed),
+  npm('upgrade from the release before, and back', 'test:upgrade', 'test/upgrade/main.ts', '--short'),
+  npm('disks that fail, hang and fill up', 'test:faults', 'scripts/faults-test.ts'),
+  npm('clients in Python and Go', 'test:languages', 'scripts/languages-test.ts'),
+  npm("people's Kafka clients and tools, a case of each", 'test:interop', 'scripts/interop-test.ts', '--quick'),
+  {
+    name: 'operations on real processes',
+    command: [...tool('vitest', 'vitest'), 'run', '--config', 'test/operations/vitest.config.ts'],
+    alone: 'npm run test:operations',
+  },
+  npm('demo', 'demo', 'src/cli/demo/proof.ts'),
+  npm('install on a bare machine', 'test:install', 'scripts/install-test.ts'),
+  npm('API reference', 'reference', 'scripts/reference.ts'),
+  npm('the package, from an archive and from git', 'test:package', 'scripts/package-test.ts'),
+  npm('image and compose file, short', 'test:docker', 'scripts/docker-test.ts', '-t', 'serves|reach|killed'),
+  npm('chart on a real Kubernetes', 'test:kubernetes', 'scripts/kubernetes-test.ts', '--changed'),
+  { ...script('manifests for Kubernetes, rendered anew', 'scripts/kubernetes.ts', '--check'), alone: 'node scripts/kubernetes.ts' },
+];
+
+/** These check the tests and the benchmarks, or search further than `npm test` does. CI has no time for them. */
+const further: readonly Step[] = [
   npm('mutants, a few', 'mutants', 'test/mutants/main.ts', '--smoke'),
   {
     ...npm(
@@ -49,18 +72,6 @@ const steps: readonly Step[] = [
     shows: /^(?:ran: |skipped: |no test runs|tests run it|[0-9a-f]{8} )/,
   },
   npm('exhaustive small model', 'model', 'test/model/main.ts', '--minutes', '0.08'),
-  npm('jepsen-lite', 'jepsen', 'test/jepsen-lite/main.ts', '--nemesis', 'kill,pause,power,partition', '--seconds', '45', '--seed', seed),
-  npm('kill -9 of all brokers, a few', 'kill-all', 'test/jepsen-lite/kill-all.ts', '--kills', '3', '--seed', seed),
-  npm('upgrade from the release before, and back', 'test:upgrade', 'test/upgrade/main.ts', '--short'),
-  npm('disks that fail, hang and fill up', 'test:faults', 'scripts/faults-test.ts'),
-  npm('clients in Python and Go', 'test:languages', 'scripts/languages-test.ts'),
-  npm("people's Kafka clients and tools, a case of each", 'test:interop', 'scripts/interop-test.ts', '--quick'),
-  {
-    name: 'operations on real processes',
-    command: [...tool('vitest', 'vitest'), 'run', '--config', 'test/operations/vitest.config.ts'],
-    alone: 'npm run test:operations',
-  },
-  npm('demo', 'demo', 'src/cli/demo/proof.ts'),
   npm('bench, short', 'bench', 'bench/main.ts', '--smoke'),
   {
     ...script(
@@ -78,16 +89,11 @@ const steps: readonly Step[] = [
     alone: 'node bench/cost.ts --beside . --pairs 1',
   },
   npm('bench of a cluster that runs itself, short', 'bench', 'bench/main.ts', '--smoke', '--only', 'timeline,planned,partitions,replace'),
-  npm('install on a bare machine', 'test:install', 'scripts/install-test.ts'),
-  npm('API reference', 'reference', 'scripts/reference.ts'),
-  npm('the package, from an archive and from git', 'test:package', 'scripts/package-test.ts'),
-  npm('image and compose file, short', 'test:docker', 'scripts/docker-test.ts', '-t', 'serves|reach|killed'),
-  npm('chart on a real Kubernetes', 'test:kubernetes', 'scripts/kubernetes-test.ts', '--changed'),
-  { ...script('manifests for Kubernetes, rendered anew', 'scripts/kubernetes.ts', '--check'), alone: 'node scripts/kubernetes.ts' },
 ];
 
-const wanted = process.argv.slice(2);
+const { values, positionals: wanted } = parseArgs({ options: { all: { type: 'boolean', default: false } }, allowPositionals: true });
+const offered = values.all || wanted.length > 0 ? [...steps, ...further] : steps;
 runSteps(
-  steps.filter(({ name }) => wanted.length === 0 || wanted.some((part) => name.includes(part))),
+  offered.filter(({ name }) => wanted.length === 0 || wanted.some((part) => name.includes(part))),
   { keepGoing: true },
 );
