@@ -55,6 +55,7 @@ export type { PartitionCondition } from './health/partitions.ts';
 export type {
   BrokerAnswer,
   BrokerReport,
+  CertificateReport,
   DiskReport,
   ReplicaReport,
   ReplicaTrouble,

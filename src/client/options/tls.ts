@@ -5,7 +5,7 @@ import type { Observer } from '../telemetry/observer.ts';
 import { callback, flag, type Read, type Reads, readOptions, refusedSecret, text } from './values.ts';
 
 /** As in Node's `tls.connect`: the contents of files, not their names. */
-export type TlsOptions = ClientTls;
+export interface TlsOptions extends ClientTls {}
 
 /** {@link TlsOptions} with each PEM as one text. */
 export interface TlsSettings extends TlsOptions {
