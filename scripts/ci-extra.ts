@@ -1,6 +1,6 @@
 /**
  * `npm run ci:extra [-- --all] [-- PART-OF-A-NAME …]`: what takes longer than the tests do. It needs nothing but Node: a step that needs more
- * says what it leaves out. About 20 minutes on two cores, and 10 more with `--all`.
+ * says what it leaves out. It takes 20 to 25 minutes on two slow cores, and 10 more with `--all`.
  */
 import { parseArgs } from 'node:util';
 import { SEED } from '../test/seeds.ts';
