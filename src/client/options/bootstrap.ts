@@ -18,7 +18,8 @@ export function bootstrapAddresses(bootstrap: unknown): string[] {
 
 /** Whether the addresses ask for TLS, as `SSL://host:port` does. Undefined: they don't say. @throws FlotillaError INVALID_REQUEST */
 export function bootstrapAsksForTls(bootstrap: unknown): boolean | undefined {
-  const [tls, plain] = [TLS, PLAIN].map((scheme) => itemsOf(bootstrap).some((item) => scheme.test(item)));
+  const items = itemsOf(bootstrap);
+  const [tls, plain] = [TLS, PLAIN].map((scheme) => items.some((item) => scheme.test(item)));
   if (tls && plain) throw new FlotillaError('INVALID_REQUEST', 'bootstrap has addresses with TLS and without: give those of one listener');
   return tls || plain ? tls : undefined;
 }
