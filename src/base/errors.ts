@@ -45,8 +45,13 @@ export const ErrorCodes = {
   OUT_OF_ORDER_SEQUENCE_NUMBER: { code: 45, retriable: false },
   DUPLICATE_SEQUENCE_NUMBER: { code: 46, retriable: false },
   INVALID_PRODUCER_EPOCH: { code: 47, retriable: false },
+  INVALID_TXN_STATE: { code: 48, retriable: false },
+  INVALID_PRODUCER_ID_MAPPING: { code: 49, retriable: false },
+  INVALID_TRANSACTION_TIMEOUT: { code: 50, retriable: false },
+  CONCURRENT_TRANSACTIONS: { code: 51, retriable: true },
   TRANSACTIONAL_ID_AUTHORIZATION_FAILED: { code: 53, retriable: false },
   SECURITY_DISABLED: { code: 54, retriable: false },
+  OPERATION_NOT_ATTEMPTED: { code: 55, retriable: false },
   STORAGE_ERROR: { code: 56, retriable: true },
   SASL_AUTHENTICATION_FAILED: { code: 58, retriable: false },
   UNKNOWN_PRODUCER_ID: { code: 59, retriable: false },
@@ -73,7 +78,9 @@ export const ErrorCodes = {
   NO_REASSIGNMENT_IN_PROGRESS: { code: 85, retriable: false },
   GROUP_SUBSCRIBED_TO_TOPIC: { code: 86, retriable: false },
   INVALID_RECORD: { code: 87, retriable: false },
+  UNSTABLE_OFFSET_COMMIT: { code: 88, retriable: true },
   THROTTLING_QUOTA_EXCEEDED: { code: 89, retriable: true },
+  PRODUCER_FENCED: { code: 90, retriable: false },
   RESOURCE_NOT_FOUND: { code: 91, retriable: false },
   DUPLICATE_RESOURCE: { code: 92, retriable: false },
   UNACCEPTABLE_CREDENTIAL: { code: 93, retriable: false },
@@ -83,6 +90,7 @@ export const ErrorCodes = {
   DUPLICATE_BROKER_REGISTRATION: { code: 101, retriable: false },
   BROKER_ID_NOT_REGISTERED: { code: 102, retriable: true },
   INCONSISTENT_CLUSTER_ID: { code: 104, retriable: false },
+  TRANSACTIONAL_ID_NOT_FOUND: { code: 105, retriable: false },
   INELIGIBLE_REPLICA: { code: 107, retriable: true },
   FENCED_MEMBER_EPOCH: { code: 110, retriable: false },
   UNRELEASED_INSTANCE_ID: { code: 111, retriable: true },
@@ -105,6 +113,8 @@ export const ErrorCodes = {
   LOGIN_EXPIRED: { code: 1006, retriable: true },
   /** The method is for brokers, and the caller has not proved that it is one. A broker that gets this keeps trying. */
   NOT_A_BROKER: { code: 1007, retriable: true },
+  /** The transaction timed out, or an operator aborted it. The producer may begin another one. */
+  TRANSACTION_ABORTED: { code: 1008, retriable: false },
 } as const satisfies Record<string, { code: number; retriable: boolean }>;
 
 export type ErrorCode = keyof typeof ErrorCodes;

@@ -6,11 +6,14 @@ export const INTERNAL_PREFIX = '__';
 /** Its partitions' logs are those of the group coordinators (src/coordinator/group), not of records. */
 export const OFFSETS_TOPIC = '__consumer_offsets';
 
+/** Its partitions' logs are those of the transaction coordinators (src/coordinator/transaction). */
+export const TRANSACTIONS_TOPIC = '__transaction_state';
+
 /** A legal name that no topic should have: clients ask for it to learn of the brokers alone. */
 export const NO_TOPIC = '__none';
 
 /** Names that the system keeps for itself, here or in Kafka: nobody's use of one makes a topic. */
-const RESERVED: ReadonlySet<string> = new Set([OFFSETS_TOPIC, '__transaction_state', '__share_group_state', '__cluster_metadata']);
+const RESERVED: ReadonlySet<string> = new Set([OFFSETS_TOPIC, TRANSACTIONS_TOPIC, '__share_group_state', '__cluster_metadata']);
 
 export function isReserved(topic: string): boolean {
   return RESERVED.has(topic);

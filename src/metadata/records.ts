@@ -197,8 +197,10 @@ export const OPERATIONS_LEVEL = 3;
 export const KAFKA_CLIENTS_LEVEL = 4;
 /** From this level on the metadata hold users, ACLs, quotas and delegation tokens: records 27 to 34, and format 4 of the image. */
 export const SECURITY_LEVEL = 5;
+/** From this level on there are transactions: __transaction_state, markers in partitions, and pending offsets in the logs of groups. */
+export const TRANSACTIONS_LEVEL = 6;
 /** The feature level that a new cluster starts at, and the highest that this build reads. */
-export const FEATURE_LEVEL = SECURITY_LEVEL;
+export const FEATURE_LEVEL = TRANSACTIONS_LEVEL;
 /** The lowest that this build runs at. */
 export const LEAST_FEATURE_LEVEL = 1;
 

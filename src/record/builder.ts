@@ -17,6 +17,8 @@ export interface BatchBuilderOptions {
   /** Default: none. As Kafka's producer does, the batch is compressed whether or not that makes it smaller. */
   readonly compression?: Compression | undefined;
   readonly isTransactional?: boolean | undefined;
+  /** Only brokers write control batches: see marker.ts. */
+  readonly isControl?: boolean | undefined;
 }
 
 /** At most how many bytes a record adds to a batch before compression. */
@@ -33,7 +35,7 @@ export function recordSizeBound(key: Uint8Array | null, value: Uint8Array | null
 export class BatchBuilder {
   private readonly crc32c: Crc32c;
   private readonly compression: Compression | undefined;
-  private readonly isTransactional: boolean;
+  private readonly kind: number;
   private buffer = new Uint8Array(INITIAL_BYTES);
   private position = BATCH_HEADER_BYTES;
   private records = 0;
@@ -46,7 +48,7 @@ export class BatchBuilder {
   constructor(options: BatchBuilderOptions) {
     this.crc32c = options.crc32c;
     this.compression = options.compression;
-    this.isTransactional = options.isTransactional ?? false;
+    this.kind = (options.isTransactional ? BatchAttribute.transactional : 0) | (options.isControl ? BatchAttribute.control : 0);
   }
 
   /** Bytes of the batch so far, before compression, its header included. */
@@ -102,7 +104,7 @@ export class BatchBuilder {
   build(): Uint8Array {
     assert(this.records > 0, 'a batch has at least one record');
     const batch = this.payload();
-    const attributes = CompressionCodec[this.compression?.name ?? 'none'] | (this.isTransactional ? BatchAttribute.transactional : 0);
+    const attributes = CompressionCodec[this.compression?.name ?? 'none'] | this.kind;
     writeInt32(batch, BatchField.batchLength, batch.length - BATCH_OVERHEAD_BYTES);
     writeInt32(batch, BatchField.leaderEpoch, -1);
     batch[BatchField.magic] = BATCH_MAGIC;

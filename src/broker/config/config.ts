@@ -28,6 +28,7 @@ import { checkProtection, listenerOfProtocol } from './protection.ts';
 import { type SecurityConfig, type SecurityValues, securityConfig } from './security.ts';
 import { listenerSetting } from './security-keys.ts';
 import { type ConfigLayer, type ConfigSources, type EffectiveSetting, environmentName, readSettings, rowOf } from './sources.ts';
+import { type TransactionConfig, transactionConfig } from './transactions.ts';
 import { type ConfigKey, type ConfigValue, parseConfigValue, saysNoBound } from './value.ts';
 
 /** What a partition obeys; sizes in bytes, times in milliseconds. */
@@ -105,6 +106,7 @@ export interface BrokerConfig {
   readonly cleaner: CleanerConfig;
   readonly connections: ConnectionConfig;
   readonly groups: GroupConfig;
+  readonly transactions: TransactionConfig;
   readonly security: SecurityConfig;
   readonly diskMinFreeBytes: number;
   readonly diskMinFreePercent: number;
@@ -336,6 +338,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[]): Broker
       },
       connections: connectionConfig(number),
       groups: groupConfig(number),
+      transactions: transactionConfig(number),
       topicDefaults: topicDefaults(values, settings),
       settings,
     }),

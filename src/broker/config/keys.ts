@@ -7,6 +7,7 @@
 import { connectionKeys } from './connections.ts';
 import { groupKeys } from './groups.ts';
 import { securityKeys } from './security-keys.ts';
+import { transactionKeys } from './transactions.ts';
 import type { ConfigKey } from './value.ts';
 
 const INT32_MAX = 2_147_483_647;
@@ -553,6 +554,7 @@ export const brokerKeys = [
   },
   ...connectionKeys,
   ...groupKeys,
+  ...transactionKeys,
   ...securityKeys,
 ] as const satisfies readonly ConfigKey[];
 

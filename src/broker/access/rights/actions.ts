@@ -25,10 +25,11 @@ export interface ActionRow {
 const topic = (operation: AclOperation) => ({ operation, resourceType: 'topic' }) as const;
 const group = (operation: AclOperation) => ({ operation, resourceType: 'group' }) as const;
 const cluster = (operation: AclOperation) => ({ operation, resourceType: 'cluster' }) as const;
+const transactionalId = (operation: AclOperation) => ({ operation, resourceType: 'transactional-id' }) as const;
 const isChange = true;
 
 const table = {
-  produce: { ...topic('write'), kafka: ['Produce'], grpc: ['Produce'] },
+  produce: { ...topic('write'), kafka: ['Produce', 'AddPartitionsToTxn'], grpc: ['Produce'] },
   fetch: { ...topic('read'), kafka: ['Fetch'], grpc: ['Fetch'] },
   'list-offsets': { ...topic('describe'), kafka: ['ListOffsets', 'OffsetForLeaderEpoch'], grpc: ['ListOffsets'] },
   'describe-topic': {
@@ -74,7 +75,7 @@ const table = {
   'see-topic-offsets': { ...topic('describe'), kafka: ['OffsetFetch'], grpc: ['FetchOffsets'] },
   'change-topic-offsets': {
     ...topic('read'),
-    kafka: ['OffsetCommit', 'OffsetDelete'],
+    kafka: ['OffsetCommit', 'TxnOffsetCommit', 'OffsetDelete'],
     grpc: ['CommitOffsets', 'ResetOffsets', 'DeleteOffsets'],
   },
 
@@ -84,7 +85,7 @@ const table = {
     kafka: ['JoinGroup', 'SyncGroup', 'Heartbeat', 'LeaveGroup', 'ConsumerGroupHeartbeat'],
     grpc: ['Member'],
   },
-  'commit-offsets': { ...group('read'), kafka: ['OffsetCommit'], grpc: ['CommitOffsets'] },
+  'commit-offsets': { ...group('read'), kafka: ['OffsetCommit', 'AddOffsetsToTxn', 'TxnOffsetCommit'], grpc: ['CommitOffsets'] },
   'fetch-offsets': { ...group('describe'), kafka: ['OffsetFetch'], grpc: ['FetchOffsets'] },
   'reset-offsets': { ...group('read'), isChange, grpc: ['ResetOffsets'], note: 'As in Kafka, where a reset is a commit.' },
   'delete-offsets': { ...group('delete'), isChange, kafka: ['OffsetDelete'], grpc: ['DeleteOffsets'] },
@@ -97,6 +98,21 @@ const table = {
   },
   'describe-group': { ...group('describe'), kafka: ['DescribeGroups', 'ConsumerGroupDescribe'], grpc: ['DescribeGroup'] },
   'delete-group': { ...group('delete'), isChange, kafka: ['DeleteGroups'], grpc: ['DeleteGroup'] },
+
+  'find-transaction-coordinator': { ...transactionalId('describe'), kafka: ['FindCoordinator'], grpc: ['FindTransactionCoordinator'] },
+  transact: {
+    ...transactionalId('write'),
+    kafka: ['InitProducerId', 'AddPartitionsToTxn', 'AddOffsetsToTxn', 'Produce', 'TxnOffsetCommit', 'EndTxn'],
+    grpc: ['InitProducer', 'Produce', 'CommitOffsets', 'EndTransaction'],
+  },
+  'describe-transaction': {
+    ...transactionalId('describe'),
+    kafka: ['DescribeTransactions', 'ListTransactions'],
+    grpc: ['DescribeTransaction', 'ListTransactions'],
+    note: 'Lists leave out the other ids.',
+  },
+  'abort-transaction': { ...transactionalId('write'), orOnCluster: 'alter', isChange, grpc: ['AbortTransaction'] },
+  'abort-by-partition': { ...cluster('alter'), orOnCluster: 'cluster-action', isChange, kafka: ['WriteTxnMarkers'] },
 
   'get-producer-id': { ...cluster('idempotent-write'), orOnAnyTopic: 'write', kafka: ['InitProducerId'], grpc: ['AllocateProducerId'] },
   'describe-broker-configs': {

@@ -1,0 +1,71 @@
+/** The settings of transactions: part of the table in keys.ts. */
+import type { ConfigKey } from './value.ts';
+
+const INT32_MAX = 2_147_483_647;
+
+export const transactionKeys = [
+  {
+    key: 'transaction.state.log.num.partitions',
+    type: 'int',
+    default: '12',
+    min: 1,
+    max: 10_000,
+    dynamic: false,
+    doc: 'Number of partitions of __transaction_state. The first transactional producer creates that topic, and the number never changes.',
+  },
+  {
+    key: 'transaction.state.log.replication.factor',
+    type: 'int',
+    default: '3',
+    min: 1,
+    max: 7,
+    dynamic: true,
+    doc: 'Number of replicas of __transaction_state. A cluster with fewer brokers uses fewer until it grows.',
+  },
+  {
+    key: 'transaction.max.timeout.ms',
+    type: 'duration',
+    default: '15m',
+    min: 1,
+    max: INT32_MAX,
+    dynamic: true,
+    doc: 'The longest transaction timeout that a producer may ask for.',
+  },
+  {
+    key: 'transactional.id.expiration.ms',
+    type: 'duration',
+    default: '7d',
+    min: 1,
+    max: INT32_MAX,
+    dynamic: true,
+    doc: 'How long a coordinator remembers a transactional id that nobody uses.',
+  },
+  {
+    key: 'transaction.remove.expired.transaction.cleanup.interval.ms',
+    type: 'duration',
+    default: '1h',
+    min: 1,
+    max: INT32_MAX,
+    dynamic: true,
+    doc: 'How often expired transactional ids are removed.',
+  },
+] as const satisfies readonly ConfigKey[];
+
+/** Times in milliseconds. */
+export interface TransactionConfig {
+  readonly topicPartitions: number;
+  readonly topicReplicas: number;
+  readonly maxTimeoutMs: number;
+  readonly idExpirationMs: number;
+  readonly expirationIntervalMs: number;
+}
+
+export function transactionConfig(number: (key: (typeof transactionKeys)[number]['key']) => number): TransactionConfig {
+  return {
+    topicPartitions: number('transaction.state.log.num.partitions'),
+    topicReplicas: number('transaction.state.log.replication.factor'),
+    maxTimeoutMs: number('transaction.max.timeout.ms'),
+    idExpirationMs: number('transactional.id.expiration.ms'),
+    expirationIntervalMs: number('transaction.remove.expired.transaction.cleanup.interval.ms'),
+  };
+}
