@@ -19,12 +19,12 @@ import {
 } from '../../gen/flotilla/v1/group_pb.ts';
 import { type CallOptions, callReads, clock, fromWire, withRetries } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import { GroupCoordinator } from '../cluster/coordinator.ts';
 import { askMetadata, PAGE_TIMEOUT_MS } from '../cluster/each-broker.ts';
 import { NO_TOPIC } from '../cluster/metadata-cache.ts';
 import { UnreachableBrokerError } from '../cluster/reach.ts';
 import { isRefusal } from '../cluster/refusals.ts';
 import { findOffsets } from '../consumer/offsets.ts';
-import { Coordinator } from '../group/coordinator.ts';
 import { readGroup } from '../group/subscribe-options.ts';
 import type { Place } from '../options/place.ts';
 import { flag, type Reads } from '../options/values.ts';
@@ -211,8 +211,8 @@ export class GroupAdmin {
     return readCall(this.#cluster.observer, call, options, reads);
   }
 
-  #coordinator(group: string): Coordinator {
-    return new Coordinator(this.#cluster, group);
+  #coordinator(group: string): GroupCoordinator {
+    return new GroupCoordinator(this.#cluster, group);
   }
 
   async #topicId(topic: string, options: CallOptions | undefined): Promise<Uint8Array> {

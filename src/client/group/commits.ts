@@ -4,16 +4,16 @@ import type { FlotillaError } from '../../base/errors.ts';
 import { CommitOffsetsRequestSchema, type CommitResult, CommittedOffsetSchema, Groups } from '../../gen/flotilla/v1/group_pb.ts';
 import { type CallOptions, fromWire } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import type { GroupCoordinator } from '../cluster/coordinator.ts';
 import { isDenied } from '../cluster/refusals.ts';
 import type { Acknowledgements } from './acknowledgements.ts';
 import type { AssignedPartition } from './assigned-partition.ts';
-import type { Coordinator } from './coordinator.ts';
 import type { Membership } from './membership.ts';
 
 /** Tells the coordinator what is done: every so often, and when it is asked to. One commit is under way at a time, and has all that there is to say. */
 export class Commits {
   readonly #cluster: Cluster;
-  readonly #coordinator: Coordinator;
+  readonly #coordinator: GroupCoordinator;
   readonly #membership: Pick<Membership, 'memberId' | 'epoch'>;
   readonly #ownership: { readonly partitions: Iterable<AssignedPartition> };
   readonly #intervalMs: number;
@@ -24,7 +24,7 @@ export class Commits {
 
   constructor(
     cluster: Cluster,
-    coordinator: Coordinator,
+    coordinator: GroupCoordinator,
     membership: Pick<Membership, 'memberId' | 'epoch'>,
     ownership: { readonly partitions: Iterable<AssignedPartition> },
     intervalMs: number,

@@ -15,11 +15,11 @@ import {
 import type { RpcStream } from '../../rpc/types.ts';
 import { fromWire, isRetriable } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import type { GroupCoordinator } from '../cluster/coordinator.ts';
 import { isFinalRefusal } from '../cluster/refusals.ts';
 import { LongWaits } from '../telemetry/long-waits.ts';
 import { Deferred, retryDelayMs, sleep, withDeadline } from '../wait.ts';
 import { type Assignor, compute } from './assignor.ts';
-import type { Coordinator } from './coordinator.ts';
 
 export interface MembershipOptions {
   readonly topics: readonly string[];
@@ -59,7 +59,7 @@ const FIRST_SESSION_MS = 45_000;
 export class Membership {
   readonly memberId: string;
   readonly #cluster: Cluster;
-  readonly #coordinator: Coordinator;
+  readonly #coordinator: GroupCoordinator;
   readonly #options: MembershipOptions;
   readonly #owner: MembershipOwner;
   readonly #closing = new AbortController();
@@ -82,7 +82,7 @@ export class Membership {
   /** Its instance id is still taken. */
   #awaitsAnother = false;
 
-  constructor(cluster: Cluster, coordinator: Coordinator, options: MembershipOptions, owner: MembershipOwner) {
+  constructor(cluster: Cluster, coordinator: GroupCoordinator, options: MembershipOptions, owner: MembershipOwner) {
     const id = mintUuid(() => cluster.environment.uint32());
     this.memberId = id.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5');
     this.#cluster = cluster;

@@ -10,6 +10,7 @@ import {
   type TopicPartitions,
   TopicPartitionsSchema,
 } from '../../gen/flotilla/v1/group_pb.ts';
+import type { GroupCoordinator } from '../cluster/coordinator.ts';
 import type { Fetcher } from '../consumer/fetcher.ts';
 import type { Where } from '../options/place.ts';
 import { LongWaits } from '../telemetry/long-waits.ts';
@@ -17,7 +18,6 @@ import type { ClientLogger } from '../telemetry/observer.ts';
 import type { Topic } from '../topics/topic.ts';
 import { abortable, retryDelayMs, sleep, withDeadline } from '../wait.ts';
 import { AssignedPartition } from './assigned-partition.ts';
-import type { Coordinator } from './coordinator.ts';
 
 /** Partitions that come or go. */
 export interface RebalanceEvent {
@@ -53,7 +53,7 @@ export interface OwnershipOptions {
  */
 export class Ownership {
   readonly #environment: Environment;
-  readonly #coordinator: Coordinator;
+  readonly #coordinator: GroupCoordinator;
   readonly #fetcher: Fetcher;
   readonly #options: OwnershipOptions;
   /** By topic id and number. */
@@ -64,7 +64,7 @@ export class Ownership {
   #answered = 0;
   #handles = 0;
 
-  constructor(environment: Environment, coordinator: Coordinator, fetcher: Fetcher, options: OwnershipOptions) {
+  constructor(environment: Environment, coordinator: GroupCoordinator, fetcher: Fetcher, options: OwnershipOptions) {
     this.#environment = environment;
     this.#coordinator = coordinator;
     this.#fetcher = fetcher;

@@ -1,6 +1,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { type CallOptions, callReads } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import { GroupCoordinator } from '../cluster/coordinator.ts';
 import { Fetcher } from '../consumer/fetcher.ts';
 import { readPartitions } from '../consumer/options.ts';
 import { type Place, readSeek } from '../options/place.ts';
@@ -15,7 +16,6 @@ import { defineTopic } from '../topics/topic.ts';
 import { abortError, onAbort, withDeadline } from '../wait.ts';
 import type { AssignedPartition } from './assigned-partition.ts';
 import { Commits } from './commits.ts';
-import { Coordinator } from './coordinator.ts';
 import { Deliveries } from './deliveries.ts';
 import { IdleMember } from './idle-member.ts';
 import { Membership } from './membership.ts';
@@ -76,7 +76,7 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
     this.#producer = producer;
     this.#onClosed = onClosed;
     this.#fetcher = new Fetcher(cluster, settings.fetch, () => this.close());
-    const coordinator = new Coordinator(cluster, settings.group);
+    const coordinator = new GroupCoordinator(cluster, settings.group);
     const typed = new Map(topics.map((topic) => (typeof topic === 'string' ? [topic, defineTopic(topic)] : [topic.name, topic])));
     this.#ownership = new Ownership(cluster.environment, coordinator, this.#fetcher, {
       from: settings.from,

@@ -1,24 +1,35 @@
 import { create, type DescMethod, type MessageShape } from '@bufbuild/protobuf';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
-import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
+import type { LeaderHint, Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import { FindCoordinatorRequestSchema, Groups } from '../../gen/flotilla/v1/group_pb.ts';
-import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, fromWire, inTime, isInDoubt, isRetriable } from '../cluster/calls.ts';
-import type { Cluster } from '../cluster/cluster.ts';
-import { type FailedCall, isFinalRefusal, isHandshakeFailure, throwIfUntrusted } from '../cluster/refusals.ts';
+import { FindTransactionCoordinatorRequestSchema, Transactions } from '../../gen/flotilla/v1/transaction_pb.ts';
+import type { RpcChannel } from '../../rpc/types.ts';
 import { linkSignals, retryDelayMs, sleep, throwIfAborted } from '../wait.ts';
+import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, fromWire, inTime, isInDoubt, isRetriable } from './calls.ts';
+import type { Cluster } from './cluster.ts';
+import { type FailedCall, isFinalRefusal, isHandshakeFailure, throwIfUntrusted } from './refusals.ts';
 
 /** One broker's time to answer, so that one that hangs leaves time for the others. */
 const ATTEMPT_TIMEOUT_MS = 3_000;
 
-/** The broker that coordinates a group: who it is, and calls that go to it wherever it moves. */
-export class Coordinator {
-  readonly group: string;
+/** Asks one broker who the coordinator is. */
+type Lookup = (
+  channel: RpcChannel,
+  call: { readonly timeoutMs: number; readonly signal: AbortSignal },
+) => Promise<{ readonly coordinator?: LeaderHint | undefined; readonly error?: WireError | undefined }>;
+
+/** The broker that coordinates a group or a transactional id: who it is, and calls that go to it wherever it moves. */
+class Coordinator {
   readonly #cluster: Cluster;
+  readonly #subject: string;
+  readonly #lookup: Lookup;
   #address: string | undefined;
 
-  constructor(cluster: Cluster, group: string) {
+  /** `subject`: what it coordinates, for messages. */
+  constructor(cluster: Cluster, subject: string, lookup: Lookup) {
     this.#cluster = cluster;
-    this.group = group;
+    this.#subject = subject;
+    this.#lookup = lookup;
   }
 
   /** After an error, or a stream that broke: the coordinator is where the error says, or to be looked for. */
@@ -30,13 +41,12 @@ export class Coordinator {
   async find(signal: AbortSignal): Promise<string> {
     if (this.#address !== undefined) return this.#address;
     const { metadata, channels } = this.#cluster;
-    const request = create(FindCoordinatorRequestSchema, { groupId: this.group });
     const failures: FailedCall[] = [];
     for (const address of metadata.addresses()) {
       throwIfAborted(signal);
       try {
         const call = { timeoutMs: ATTEMPT_TIMEOUT_MS, signal };
-        const { coordinator, error } = await channels.get(address).unary(Groups.method.findCoordinator, request, call);
+        const { coordinator, error } = await this.#lookup(channels.get(address), call);
         if (error) throw fromWire(error);
         if (coordinator === undefined) throw this.#unknown();
         this.#address = coordinator.address;
@@ -52,7 +62,7 @@ export class Coordinator {
   }
 
   #unknown(): FlotillaError {
-    return new FlotillaError('COORDINATOR_NOT_AVAILABLE', `nobody says who coordinates the group '${this.group}'`);
+    return new FlotillaError('COORDINATOR_NOT_AVAILABLE', `nobody says who coordinates ${this.#subject}`);
   }
 
   /** A call to the coordinator, for an answer that holds its error; tried again while that is retriable and time is left. `mayBeDone`: one before it may have been carried out. */
@@ -89,7 +99,7 @@ export class Coordinator {
         mayBeDone ||= isInDoubt(failure);
         const wait = retryDelayMs(round, environment);
         if (deadline - environment.monotonicMs() <= wait) {
-          const message = `the coordinator of the group '${this.group}' did not answer ${inTime(options)}: ${messageOf(failure)}`;
+          const message = `the coordinator of ${this.#subject} did not answer ${inTime(options)}: ${messageOf(failure)}`;
           throw new FlotillaError('REQUEST_TIMED_OUT', message, { cause: failure });
         }
         await sleep(environment, wait, signal);
@@ -97,6 +107,25 @@ export class Coordinator {
     } finally {
       release();
     }
+  }
+}
+
+export class GroupCoordinator extends Coordinator {
+  readonly group: string;
+
+  constructor(cluster: Cluster, group: string) {
+    const request = create(FindCoordinatorRequestSchema, { groupId: group });
+    super(cluster, `the group '${group}'`, (channel, call) => channel.unary(Groups.method.findCoordinator, request, call));
+    this.group = group;
+  }
+}
+
+export class TransactionCoordinator extends Coordinator {
+  constructor(cluster: Cluster, transactionalId: string) {
+    const request = create(FindTransactionCoordinatorRequestSchema, { transactionalId });
+    super(cluster, `the transactional id '${transactionalId}'`, (channel, call) =>
+      channel.unary(Transactions.method.findTransactionCoordinator, request, call),
+    );
   }
 }
 
