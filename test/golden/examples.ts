@@ -185,7 +185,7 @@ const groupMember = {
   sessionTimeoutMs: 10_000,
   subscription: { topics: ['audit', 'orders'], pattern: 'ord.*', assignor: 'range', userData: new Uint8Array([1, 2, 3]) },
 };
-const committedOffset = { offset: 2 ** 40, leaderEpoch: 300, metadata: 'ünterwegs', pendingProducerId: -1 };
+const committedOffset = { offset: 2 ** 40, leaderEpoch: 300, metadata: 'ünterwegs' };
 export const groupRecords: readonly GroupRecord[] = [
   { type: 'group', groupId, ...emptyGroup, epoch: 1 },
   { type: 'member', groupId, member: groupMember },
@@ -253,6 +253,20 @@ export const classicRecords: readonly GroupRecord[] = [
   { type: 'classicAssignment', groupId: 'classic', memberId: 'client-1', assignment: text('its share') },
 ];
 export const groupsOfBothKinds = groupsMachine.apply(groups, 10, classicRecords).state;
+const pendingOffsets = (producerId: number, offset: number): GroupRecord => ({
+  ...{ type: 'pendingOffsets', transaction: { producerId, epoch: 300, serial: 70_000 }, groupId, committedAtMs: 1_700_000_000_001 },
+  offsets: new Map([[orders0, { ...committedOffset, offset, acknowledged: [{ first: offset + 2, last: offset + 3 }] }]]),
+});
+/** Of offsets in transactions: from feature level 6 on. */
+export const offsetTransactionRecords: readonly GroupRecord[] = [
+  pendingOffsets(4711, 10),
+  pendingOffsets(2 ** 40, 20),
+  pendingOffsets(4712, 30),
+  { type: 'marker', marker: { producerId: 4711, epoch: 301, serial: 70_000, outcome: 'commit' }, writtenAtMs: 1_700_000_000_002 },
+  { type: 'marker', marker: { producerId: 4713, epoch: 0, serial: 1, outcome: 'abort' }, writtenAtMs: 1_700_000_000_003 },
+  { type: 'markersRemoved', producerIds: [4713] },
+];
+export const groupsWithTransactions = groupsMachine.apply(groupsOfBothKinds, 11, offsetTransactionRecords).state;
 
 export function producers(): ProducerState {
   const state = new ProducerState(0);

@@ -42,6 +42,7 @@ import {
   groupRecords,
   groups,
   groupsOfBothKinds,
+  groupsWithTransactions,
   heartbeatOfV2,
   image,
   log,
@@ -49,6 +50,7 @@ import {
   messagesV1,
   movedImage,
   moves,
+  offsetTransactionRecords,
   producers,
   records,
   rows,
@@ -124,10 +126,14 @@ const imageText = ({ index, clusterId, featureLevel, brokers, topics, nextReplic
 const securedImage = applyRecords(movedImage, movedImage.index + 1, [{ type: 'featureLevel', level: 5 }, ...securityRecords]).image;
 const securedText = (secured: MetadataImage) => ({ ...imageText(secured), security: securityText(secured.security) });
 
-const groupsText = (image: GroupsImage) =>
-  [...image.groups.values()].map(({ members, classic, offsets, ...group }) => {
-    return { ...group, members: [...members], classic: classic && { ...classic, members: [...classic.members] }, offsets: [...offsets] };
-  });
+const groupsText = ({ groups: all, transactions, markers }: GroupsImage) => ({
+  groups: [...all.values()].map(({ members, classic, offsets, pending, ...group }) => ({
+    ...{ ...group, members: [...members], classic: classic && { ...classic, members: [...classic.members] } },
+    ...{ offsets: [...offsets], pending: [...pending] },
+  })),
+  transactions: [...transactions],
+  markers: [...markers],
+});
 
 async function readDirectoryFile(bytes: Uint8Array): Promise<unknown> {
   const disk = new SimDisk(new TestEnvironment(), seeded(1));
@@ -484,6 +490,20 @@ export const formats: readonly Format[] = [
     write: () => encodeGroups(groupsOfBothKinds),
     read: (bytes) => groupsText(decodeGroups(bytes)),
     says: groupsText(groupsOfBothKinds),
+    uncovered: 'all',
+  },
+  {
+    name: 'offset-transaction-records-v0',
+    write: () => encodeRecords(groupCodec, offsetTransactionRecords),
+    read: (bytes) => decodeRecords(groupCodec, bytes),
+    says: offsetTransactionRecords,
+    uncovered: 'all',
+  },
+  {
+    name: 'groups-v3',
+    write: () => encodeGroups(groupsWithTransactions),
+    read: (bytes) => groupsText(decodeGroups(bytes)),
+    says: groupsText(groupsWithTransactions),
     uncovered: 'all',
   },
   {

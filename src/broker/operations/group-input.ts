@@ -106,7 +106,7 @@ function checkedOffset(
   }
   const acknowledged = given.acknowledged.map(({ first, last }) => ({ first: position(first), last: position(last) }));
   checkRanges(offset, acknowledged);
-  return { offset, leaderEpoch: Math.max(-1, leaderEpoch), metadata, acknowledged, pendingProducerId: -1, rewind, forgets };
+  return { offset, leaderEpoch: Math.max(-1, leaderEpoch), metadata, acknowledged, rewind, forgets };
 }
 
 function checkRanges(offset: number, ranges: readonly OffsetRange[]): void {

@@ -31,7 +31,7 @@ import type { Action } from '../access/rights/actions.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
 import type { OffsetsTopic } from '../groups/offsets-topic.ts';
 import type { KnownLeader } from '../partition/not-leader.ts';
-import { type Call, inTime } from './call.ts';
+import { type Call, inTime, timeoutOf } from './call.ts';
 import { describedClassicMembers } from './classic-members.ts';
 import type { BrokerContext } from './context.ts';
 import { checkedOffsets, checkGroupId, type GivenOffset } from './group-input.ts';
@@ -62,6 +62,15 @@ export interface ListedGroup {
 }
 
 export interface DescribedGroup extends ListedGroup, VisibleGroup {}
+
+export interface FetchedOffsets {
+  readonly committed: readonly (readonly [PartitionKey, CommittedOffset])[];
+  /** The partitions whose offset an open transaction may still replace. They need not have a committed one. */
+  readonly pending: ReadonlySet<PartitionKey>;
+}
+
+/** How long a fetch of stable offsets waits for markers. */
+const STABLE_WAIT_MS = 1_000;
 
 /** Of each: REQUEST_TIMED_OUT, ABORTED; and of those for one group GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID, NOT_COORDINATOR (a {@link NotLeaderError}), COORDINATOR_LOAD_IN_PROGRESS. */
 export class GroupOperations {
@@ -125,12 +134,35 @@ export class GroupOperations {
    * `reader`: the member that asks. It is refused, with UNKNOWN_MEMBER_ID or
    * STALE_MEMBER_EPOCH, when the group has members and it is none.
    */
-  async fetchOffsets(
-    groupId: string,
-    partitions: Iterable<PartitionKey>,
-    call: Call,
-    reader?: OffsetReader,
-  ): Promise<readonly (readonly [PartitionKey, CommittedOffset])[]> {
+  async fetchOffsets(groupId: string, partitions: Iterable<PartitionKey>, call: Call, reader?: OffsetReader): Promise<FetchedOffsets> {
+    const fetchedFrom = this.#offsetsQuery(groupId, partitions, call);
+    const image = await this.#atCoordinator(groupId, call, `fetching offsets of group ${groupId}`, (coordinator) =>
+      coordinator.read((newest) => {
+        if (reader !== undefined) checkReader(newest, groupId, reader);
+        return newest;
+      }),
+    );
+    return fetchedFrom(image);
+  }
+
+  /** As {@link fetchOffsets}, at a moment when none of them is pending. It waits up to a second for that. Errors: UNSTABLE_OFFSET_COMMIT. */
+  async fetchStableOffsets(groupId: string, partitions: Iterable<PartitionKey>, call: Call): Promise<FetchedOffsets['committed']> {
+    const fetchedFrom = this.#offsetsQuery(groupId, partitions, call);
+    const isStable = (image: GroupsImage) => !image.groups.get(groupId)?.pending.size || fetchedFrom(image).pending.size === 0;
+    const waitMs = Math.min(STABLE_WAIT_MS, timeoutOf(this.#context, call) / 2);
+    const image = await this.#atCoordinator(groupId, call, `fetching offsets of group ${groupId}`, async (coordinator) => {
+      await coordinator.confirmed();
+      return coordinator.awaited(isStable, waitMs);
+    });
+    if (image !== undefined) return fetchedFrom(image).committed;
+    throw new FlotillaError(
+      'UNSTABLE_OFFSET_COMMIT',
+      `An open transaction has written offsets of group ${groupId}. Try again: it ends within its timeout.`,
+    );
+  }
+
+  /** Checks the rights, and returns a function that picks the wanted offsets from an image. */
+  #offsetsQuery(groupId: string, partitions: Iterable<PartitionKey>, call: Call): (image: GroupsImage) => FetchedOffsets {
     const { rights } = this.#context;
     rights.require(call.caller, 'fetch-offsets', groupId);
     checkGroupId(groupId);
@@ -138,13 +170,13 @@ export class GroupOperations {
     this.#requireOfKnownTopics(call, 'see-topic-offsets', wanted);
     const isWanted = (key: PartitionKey) =>
       wanted.size === 0 ? rights.allows(call.caller, 'see-topic-offsets', { topicId: topicOf(key) }) : wanted.has(key);
-    const committed = await this.#atCoordinator(groupId, call, `fetching offsets of group ${groupId}`, (coordinator) =>
-      coordinator.read((image) => {
-        if (reader !== undefined) checkReader(image, groupId, reader);
-        return image.groups.get(groupId)?.offsets;
-      }),
-    );
-    return [...(committed ?? [])].filter(([key]) => isWanted(key));
+    return ({ groups }) => {
+      const group = groups.get(groupId);
+      return {
+        committed: [...(group?.offsets ?? [])].filter(([key]) => isWanted(key)),
+        pending: new Set([...(group?.pending.keys() ?? [])].filter(isWanted)),
+      };
+    };
   }
 
   /** Those that this broker coordinates and the caller may describe: for all of them, ask every broker. Errors: COORDINATOR_LOAD_IN_PROGRESS (some would be missing). */

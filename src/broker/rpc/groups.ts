@@ -70,8 +70,9 @@ function handlersOfOffsets(context: BrokerContext, groups: GroupOperations): [st
       );
       return { results };
     }),
-    answering(context, method.fetchOffsets, async ({ groupId, partitions, timeoutMs }, call) => {
-      const offsets = await groups.fetchOffsets(groupId, keysFromWire(partitions), { ...call, timeoutMs });
+    answering(context, method.fetchOffsets, async ({ groupId, partitions, timeoutMs, requireStable }, call) => {
+      const asked = [groupId, keysFromWire(partitions), { ...call, timeoutMs }] as const;
+      const offsets = requireStable ? await groups.fetchStableOffsets(...asked) : (await groups.fetchOffsets(...asked)).committed;
       return { offsets: offsets.map((each) => offsetToWire(each, context.metadata.image)) };
     }),
     answering(context, method.resetOffsets, async ({ groupId, offsets, evictMembers: evict }, call) => {

@@ -1,19 +1,31 @@
 /** Image and records to the next image and what changed. Pure. What did not change is shared. */
 import { must, unreachable } from '../../base/assert.ts';
 import { PersistentMap } from '../../metadata/persistent-map.ts';
-import type { ClassicGeneration, ClassicMember, CommittedOffset, Group, GroupsDelta, GroupsImage, Member } from './image.ts';
+import type { ClassicGeneration, ClassicMember, CommittedOffset, Group, GroupDetails, GroupsDelta, GroupsImage, Member } from './image.ts';
 import type { PartitionKey } from './partition-key.ts';
-import type { GroupRecord } from './records.ts';
+import { applyTransactionRecord, withoutPending } from './pending-offsets.ts';
+import type { GroupRecord, TransactionRecord } from './records.ts';
 
-export const noGroups: GroupsImage = { groups: PersistentMap.empty() };
+export const noGroups: GroupsImage = { groups: PersistentMap.empty(), transactions: PersistentMap.empty(), markers: PersistentMap.empty() };
+
+const nothingYet: Omit<Group, keyof GroupDetails> = {
+  members: PersistentMap.empty(),
+  classic: undefined,
+  offsets: PersistentMap.empty(),
+  pending: PersistentMap.empty(),
+};
 
 export function applyGroupRecords(
   image: GroupsImage,
   records: readonly GroupRecord[],
 ): { readonly state: GroupsImage; readonly delta: GroupsDelta } {
-  let { groups } = image;
+  let { groups, transactions, markers } = image;
   const members: { groupId: string; memberId: string }[] = [];
   for (const record of records) {
+    if (record.type === 'pendingOffsets' || record.type === 'marker' || record.type === 'markersRemoved') {
+      ({ groups, transactions, markers } = applyTransactionRecord({ groups, transactions, markers }, record));
+      continue;
+    }
     const { groupId } = record;
     if (record.type === 'groupRemoved') {
       groups = groups.without(groupId);
@@ -26,14 +38,14 @@ export function applyGroupRecords(
     else if (record.type === 'classicGeneration' && record.isOver)
       for (const memberId of group?.members.keys() ?? []) members.push({ groupId, memberId });
   }
-  return { state: { groups }, delta: { members } };
+  return { state: { groups, transactions, markers }, delta: { members } };
 }
 
-function applyTo(group: Group | undefined, record: Exclude<GroupRecord, { type: 'groupRemoved' }>): Group {
+function applyTo(group: Group | undefined, record: Exclude<GroupRecord, { type: 'groupRemoved' } | TransactionRecord>): Group {
   if (record.type === 'group') {
     const { type: _, ...said } = record;
-    const { members, classic, offsets } = group ?? { members: PersistentMap.empty(), classic: undefined, offsets: PersistentMap.empty() };
-    return { members, classic, offsets, ...said };
+    const { members, classic, offsets, pending } = group ?? nothingYet;
+    return { members, classic, offsets, pending, ...said };
   }
   const known = must(group, 'a record is of a group that is there', record.groupId);
   switch (record.type) {
@@ -50,11 +62,11 @@ function applyTo(group: Group | undefined, record: Exclude<GroupRecord, { type: 
     case 'held':
       return withMember(known, record.memberId, { epoch: record.epoch, held: record.partitions });
     case 'offsets':
-      return { ...known, offsets: withOffsets(known.offsets, record) };
+      return { ...known, offsets: withOffsets(known.offsets, record), pending: withoutPending(known.pending, record.offsets) };
     case 'offsetsRemoved': {
       let { offsets } = known;
       for (const key of record.partitions) offsets = offsets.without(key);
-      return { ...known, offsets };
+      return { ...known, offsets, pending: withoutPending(known.pending, record.partitions) };
     }
     case 'classicGeneration': {
       const { leader, isOver } = record;

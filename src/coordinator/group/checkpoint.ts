@@ -1,17 +1,32 @@
 /**
  * All groups of a partition in bytes: the state in its log's snapshots.
  *
- *   u8 format (2; 1 while no group has members of Kafka's classic protocol), varint groups, for each by id:
+ *   u8 format (3; 2 while there are no transactions and no markers; 1 while also no group has members of Kafka's classic protocol), varint groups, for each by id:
  *     the body of a `group` record (records.ts)
  *     varint members, for each by id: member details, varint epoch, partitions of the target, partitions held, each with: varint the epoch at which it was given
  *     from format 2 on: u8 1 with the generation of its classic members or 0: string leader, u8 isOver,
  *       varint members, for each by id: classic member (records.ts), varint, so many bytes assignment
  *     partitions with offsets, each with: varint committedAtMs, the offset as in an `offsets` record
+ *     from format 3 on: partitions with pending offsets, each with: varint offsets, for each in order: varint producerId, an offset as above
+ *   from format 3 on, each by producer id as text:
+ *     varint open transactions, for each: transaction (records.ts), varint groups, for each by id: string groupId
+ *     varint last markers, for each: transaction, varint writtenAtMs
  */
 import { must } from '../../base/assert.ts';
 import { PersistentMap } from '../../metadata/persistent-map.ts';
 import { ByteReader, ByteWriter, MalformedRecordError } from '../../rsm/codec.ts';
-import type { ClassicGeneration, ClassicMember, CommittedOffset, Group, GroupsImage, Member } from './image.ts';
+import { noGroups } from './apply.ts';
+import type {
+  ClassicGeneration,
+  ClassicMember,
+  CommittedOffset,
+  Group,
+  GroupsImage,
+  LastMarker,
+  Member,
+  OffsetTransaction,
+  PendingOffset,
+} from './image.ts';
 import { type PartitionKey, readPartitions, writePartitions } from './partition-key.ts';
 import {
   readBytes,
@@ -21,20 +36,32 @@ import {
   readMember,
   readOffset,
   readSet,
+  readTransaction,
   writeBytes,
   writeClassicMember,
   writeGroup,
   writeHeld,
   writeMember,
   writeOffset,
+  writeTransaction,
 } from './records.ts';
 
 /** Brokers below feature level 4 read no later one, and no group has classic members there. */
 const FIRST_FORMAT = 1;
-const FORMAT = 2;
+const CLASSIC_FORMAT = 2;
+/** Only brokers of feature level 6 read it. */
+const FORMAT = 3;
 
-export function encodeGroups({ groups }: GroupsImage): Uint8Array {
-  const format = [...groups.values()].some(({ classic }) => classic !== undefined) ? FORMAT : FIRST_FORMAT;
+const noPending: Group['pending'] = PersistentMap.empty();
+
+function oldestFormatOf({ groups, transactions, markers }: GroupsImage): number {
+  if (transactions.size + markers.size > 0) return FORMAT;
+  return [...groups.values()].some(({ classic }) => classic !== undefined) ? CLASSIC_FORMAT : FIRST_FORMAT;
+}
+
+export function encodeGroups(image: GroupsImage): Uint8Array {
+  const { groups } = image;
+  const format = oldestFormatOf(image);
   const w = new ByteWriter().u8(format).varint(groups.size);
   for (const group of inOrder(groups)) {
     writeGroup(w, group);
@@ -44,12 +71,11 @@ export function encodeGroups({ groups }: GroupsImage): Uint8Array {
       writePartitions(w.varint(member.epoch), member.target);
       writeHeld(w, member.held);
     }
-    if (format === FORMAT) writeClassic(w, group.classic);
-    writePartitions(w, group.offsets.keys(), (key) => {
-      const committed = must(group.offsets.get(key), 'a key of the map', key);
-      writeOffset(w.varint(committed.committedAtMs), committed);
-    });
+    if (format >= CLASSIC_FORMAT) writeClassic(w, group.classic);
+    writePartitions(w, group.offsets.keys(), (key) => writeCommitted(w, must(group.offsets.get(key), 'a key of the map', key)));
+    if (format === FORMAT) writePending(w, group.pending);
   }
+  if (format === FORMAT) writeTransactions(w, image);
   return w.finish();
 }
 
@@ -63,13 +89,15 @@ export function decodeGroups(bytes: Uint8Array): GroupsImage {
     const group = {
       ...readGroup(r),
       members: readMembers(r),
-      classic: format === FORMAT ? readClassic(r) : undefined,
+      classic: format >= CLASSIC_FORMAT ? readClassic(r) : undefined,
       offsets: readOffsets(r),
+      pending: format === FORMAT ? readPending(r) : noPending,
     };
     groups = groups.with(group.groupId, group);
   }
+  const image = { ...noGroups, groups, ...(format === FORMAT && readTransactions(r)) };
   r.end();
-  return { groups };
+  return image;
 }
 
 function readMembers(r: ByteReader): Group['members'] {
@@ -105,10 +133,55 @@ function readClassic(r: ByteReader): ClassicGeneration | undefined {
 function readOffsets(r: ByteReader): Group['offsets'] {
   let offsets = PersistentMap.empty<PartitionKey, CommittedOffset>();
   readPartitions(r, (key) => {
-    const committedAtMs = r.varint();
-    offsets = offsets.with(key, { ...readOffset(r), committedAtMs });
+    offsets = offsets.with(key, readCommitted(r));
   });
   return offsets;
+}
+
+function writeCommitted(w: ByteWriter, committed: CommittedOffset): void {
+  writeOffset(w.varint(committed.committedAtMs), committed);
+}
+
+function readCommitted(r: ByteReader): CommittedOffset {
+  const committedAtMs = r.varint();
+  return { ...readOffset(r), committedAtMs };
+}
+
+function writePending(w: ByteWriter, pending: Group['pending']): void {
+  writePartitions(w, pending.keys(), (key) => {
+    const waiting = must(pending.get(key), 'a key of the map', key);
+    w.varint(waiting.length);
+    for (const { producerId, offset } of waiting) writeCommitted(w.varint(producerId), offset);
+  });
+}
+
+function readPending(r: ByteReader): Group['pending'] {
+  let pending = noPending;
+  const readOne = (): PendingOffset => ({ producerId: r.varint(), offset: readCommitted(r) });
+  readPartitions(r, (key) => {
+    pending = pending.with(key, Array.from({ length: r.count(7) }, readOne));
+  });
+  return pending;
+}
+
+function writeTransactions(w: ByteWriter, { transactions, markers }: GroupsImage): void {
+  w.varint(transactions.size);
+  for (const transaction of inOrder(transactions)) {
+    writeTransaction(w, transaction).varint(transaction.groupIds.size);
+    for (const groupId of [...transaction.groupIds].sort()) w.string(groupId);
+  }
+  w.varint(markers.size);
+  for (const marker of inOrder(markers)) writeTransaction(w, marker).varint(marker.writtenAtMs);
+}
+
+function readTransactions(r: ByteReader): Omit<GroupsImage, 'groups'> {
+  const readGroupIds = () => new Set(Array.from({ length: r.count(1) }, () => r.string()));
+  const transactions = Array.from({ length: r.count(4) }, (): OffsetTransaction => ({ ...readTransaction(r), groupIds: readGroupIds() }));
+  const markers = Array.from({ length: r.count(4) }, (): LastMarker => ({ ...readTransaction(r), writtenAtMs: r.varint() }));
+  return {
+    transactions: PersistentMap.from(transactions.map((each) => [`${each.producerId}`, each])),
+    markers: PersistentMap.from(markers.map((each) => [`${each.producerId}`, each])),
+  };
 }
 
 function inOrder<V>(map: PersistentMap<string, V>): V[] {

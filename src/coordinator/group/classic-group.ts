@@ -30,6 +30,7 @@ import {
 import { assignmentRecords, departureRecords, generationRecords, successionRecords } from './classic-records.ts';
 import { ClassicRoster, type ClassicSession, MAX_GROUP_BYTES } from './classic-roster.ts';
 import type { Group } from './image.ts';
+import type { ClassicCommitter } from './offsets.ts';
 import type { GroupRecord } from './records.ts';
 
 /** Ids that were given out and not used yet; the oldest makes room. */
@@ -183,7 +184,7 @@ export class ClassicGroup {
   }
 
   /** Whether offsets may be committed. Errors: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS. */
-  checkCommit(commit: ClassicHeartbeat): void {
+  checkCommit(commit: ClassicCommitter): void {
     const { memberId, instanceId, generation } = commit;
     if (generation < 0 && this.size === 0) return;
     if (generation < 0 && memberId === '' && instanceId === '') {
@@ -194,9 +195,9 @@ export class ClassicGroup {
     }
     const member = this.#roster.find(commit);
     this.#checkGeneration(commit);
-    // Who is to have its partitions is not known yet.
-    if (this.#phase === 'completing') throw this.#rebalancing();
-    this.#listen(member);
+    // Who is to have its partitions is not known yet. A transaction may go on, because the next owner waits for its pending offsets.
+    if (this.#phase === 'completing' && !commit.isTransactional) throw this.#rebalancing();
+    if (!commit.isTransactional) this.#listen(member);
   }
 
   /** All members are removed: they may join again, as new ones. */

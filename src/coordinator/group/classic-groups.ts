@@ -16,7 +16,7 @@ import type { ClassicGuests } from './classic-guests.ts';
 import { unknownMember } from './classic-roster.ts';
 import type { Group, GroupsImage } from './image.ts';
 import { CONSUMER } from './membership.ts';
-import type { ClassicMembership } from './offsets.ts';
+import type { ClassicCommitter, ClassicMembership } from './offsets.ts';
 import type { GroupRecord } from './records.ts';
 
 export interface ClassicGroupsOptions {
@@ -129,7 +129,7 @@ export class ClassicGroups implements ClassicMembership {
   }
 
   /** Errors: see {@link ClassicGroup.checkCommit}. */
-  checkCommit(groupId: string, commit: ClassicHeartbeat): void {
+  checkCommit(groupId: string, commit: ClassicCommitter): void {
     const group = this.#own(groupId);
     if (group !== undefined) group.checkCommit(commit);
     else if (commit.generation >= 0) throw unknownMember(groupId, commit.memberId);

@@ -1,10 +1,12 @@
-/** Many commits share an entry of the log: one goes at once when none is under way, and what comes meanwhile goes together. */
+/** Many commits and markers share an entry of the log: one goes at once when none is under way, and what comes meanwhile goes together. */
 import { FlotillaError } from '../../base/errors.ts';
+import type { Marker } from '../../record/marker.ts';
 import type { Operation } from '../../rsm/types.ts';
 import { applyGroupRecords } from './apply.ts';
 import type { GroupsImage } from './image.ts';
 import { type ClassicMembership, type Commit, type Committing, commitOffsets } from './offsets.ts';
 import type { GroupRecord } from './records.ts';
+import { markerRecords } from './transactions.ts';
 
 /** Commits of a coordinator that wait; more are refused with THROTTLING_QUOTA_EXCEEDED. */
 export const MAX_WAITING_COMMITS = 10_000;
@@ -14,7 +16,7 @@ const MAX_ENTRY_WEIGHT = 8_000;
 type Outcome = Committing['response'];
 
 interface Waiting {
-  readonly commit: Commit;
+  readonly commit: Commit | Marker;
   readonly resolve: (outcome: Outcome) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -34,7 +36,8 @@ export class CommitQueue {
     this.#options = options;
   }
 
-  commit(commit: Commit): Promise<Outcome> {
+  /** The outcome of a marker is empty. */
+  commit(commit: Commit | Marker): Promise<Outcome> {
     if (this.#waiting.length >= MAX_WAITING_COMMITS)
       return Promise.reject(new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `${MAX_WAITING_COMMITS} commits wait already. Try again.`));
     return new Promise((resolve, reject) => {
@@ -86,7 +89,7 @@ export class CommitQueue {
 /** Each on what the ones before it leave; one that is refused does not count for the others. */
 export function commitTogether(
   image: GroupsImage,
-  commits: readonly Commit[],
+  commits: readonly (Commit | Marker)[],
   nowMs: number,
   classic?: ClassicMembership,
 ): { readonly records: GroupRecord[]; readonly response: readonly (Outcome | FlotillaError)[] } {
@@ -94,7 +97,10 @@ export function commitTogether(
   const records: GroupRecord[] = [];
   const response = commits.map((commit) => {
     try {
-      const committing = commitOffsets(newest, commit, nowMs, classic);
+      const committing: Committing =
+        'outcome' in commit
+          ? { records: markerRecords(newest, commit, nowMs), response: new Map() }
+          : commitOffsets(newest, commit, nowMs, classic);
       newest = applyGroupRecords(newest, committing.records).state;
       for (const record of committing.records) records.push(record);
       return committing.response;
@@ -107,7 +113,9 @@ export function commitTogether(
 }
 
 /** In partitions of plain commits, which take some thirty bytes each. */
-function weightOf({ offsets, groupId, memberId }: Commit): number {
+function weightOf(commit: Commit | Marker): number {
+  if ('outcome' in commit) return 1;
+  const { offsets, groupId, memberId } = commit;
   let bytes = groupId.length + memberId.length;
   for (const { metadata, acknowledged } of offsets.values()) bytes += 3 * metadata.length + 8 * acknowledged.length;
   return 1 + offsets.size + bytes / 32;

@@ -10,8 +10,10 @@ import type { TopicId } from '../../base/ids.ts';
 import { pause } from '../../base/pause.ts';
 import type { MetadataDelta, MetadataView } from '../../metadata/image.ts';
 import type { ReplicaOwner } from '../../raft/types.ts';
+import type { Marker, ProducerIdentity } from '../../record/marker.ts';
 import { MAX_OPERATION_BYTES, StateMachineRuntime } from '../../rsm/runtime.ts';
 import type { Operation, StateMachineReplica } from '../../rsm/types.ts';
+import type { OpenTransaction, Participant } from '../transaction/participant.ts';
 import type { Assignment } from './assignment.ts';
 import { assignWith } from './assignors.ts';
 import type { ClassicGroupSettings } from './classic-group.ts';
@@ -21,6 +23,7 @@ import { entriesOf } from './classic-records.ts';
 import { ClientAssignments } from './client-assignment.ts';
 import { CommitQueue } from './commit-queue.ts';
 import type { Group, GroupsDelta, GroupsImage, Subscription } from './image.ts';
+import { ImageWatch } from './image-watch.ts';
 import { joinAnyRecords } from './kind.ts';
 import { groupsMachine } from './machine.ts';
 import { type Join, releaseRecords, removeRecords, subscribeRecords } from './membership.ts';
@@ -31,6 +34,7 @@ import { reconcileTogether } from './reconciliation.ts';
 import type { GroupRecord } from './records.ts';
 import { type MemberConnection, MemberSession } from './session.ts';
 import type { PatternMatches } from './topic-pattern.ts';
+import { expireMarkers, orphanRecords } from './transactions.ts';
 
 export interface GroupCoordinatorOptions {
   /** Of __consumer_offsets. */
@@ -56,14 +60,19 @@ export interface GroupCoordinatorOptions {
 const MAX_RECONCILED = 100;
 const RETRY_MS = 1_000;
 
-export class GroupCoordinator {
+export class GroupCoordinator implements Participant {
   /** Groups whose members speak Kafka's classic protocol. */
   readonly classic: ClassicGroups;
+  /** Of __consumer_offsets. */
+  readonly partition: number;
   readonly #options: GroupCoordinatorOptions;
   readonly #sessions = new Map<string, MemberSession>();
   /** The stream that a member opened last, until its join is answered. */
   readonly #joining = new Map<string, MemberConnection>();
   readonly #commits: CommitQueue;
+  readonly #watch: ImageWatch;
+  /** The open transactions as they were last listed, by producer id, and when each was first listed. */
+  #listed = new Map<number, { readonly serial: number; readonly sinceMs: number }>();
   readonly #clientAssignments: ClientAssignments;
   readonly #sight: PatternSight | undefined;
   /** As they were when groups were last looked at for them. */
@@ -101,7 +110,9 @@ export class GroupCoordinator {
 
   private constructor(options: GroupCoordinatorOptions) {
     this.#options = options;
+    this.partition = options.partition;
     const { environment, log } = options;
+    this.#watch = new ImageWatch(environment);
     const guests = new ClassicGuests({
       ...{ random: environment, wallClockMs: options.wallClockMs, metadata: () => options.metadata.image },
       join: (join, connection) => this.join(join, connection),
@@ -246,11 +257,50 @@ export class GroupCoordinator {
     return this.#commits.commit(commit);
   }
 
+  /** The serial of the transaction that this producer has open in this log, with this epoch. */
+  openSerial({ producerId, epoch }: ProducerIdentity): number | undefined {
+    const open = this.#runtime.newest.transactions.get(`${producerId}`);
+    return open?.epoch === epoch ? open.serial : undefined;
+  }
+
+  /** The runtime bounds the wait, so there is no deadline. */
+  async writeMarker(marker: Marker): Promise<void> {
+    await this.#commits.commit(marker);
+  }
+
+  /** `firstOffset` is the serial. The age counts from the first call that listed the transaction, so commits need not read the clock. */
+  openTransactions(): readonly OpenTransaction[] {
+    const now = this.#options.environment.monotonicMs();
+    const open = Array.from(this.#runtime.newest.transactions.values(), ({ producerId, epoch, serial }) => {
+      const listed = this.#listed.get(producerId);
+      return { producerId, epoch, firstOffset: serial, ageMs: listed?.serial === serial ? now - listed.sinceMs : 0 };
+    });
+    this.#listed = new Map(open.map(({ producerId, firstOffset, ageMs }) => [producerId, { serial: firstOffset, sinceMs: now - ageMs }]));
+    return open.sort((a, b) => b.ageMs - a.ageMs);
+  }
+
+  abortOrphan({ producerId, epoch, firstOffset: serial }: OpenTransaction): Promise<boolean> {
+    return this.run((image) => {
+      const records = orphanRecords(image, { producerId, epoch, serial }, this.#options.wallClockMs());
+      return { records, response: records.length > 0 };
+    });
+  }
+
+  /** The first committed image from now on that `isAwaited` accepts. Undefined: none came in time, or this broker coordinates no more. */
+  async awaited(isAwaited: (image: GroupsImage) => boolean, waitMs: number): Promise<GroupsImage | undefined> {
+    const { state, active } = this.#runtime;
+    if (!active) return undefined;
+    return isAwaited(state) ? state : this.#watch.next(isAwaited, waitMs);
+  }
+
   /** Removes what nobody needs any more. */
   async expire(nowMs: number, retentionMs: number): Promise<void> {
     const { classic } = this;
     const topicName = (topicId: TopicId) => this.#options.metadata.image.topics.get(topicId)?.name;
-    const expired = (image: GroupsImage) => expireOffsets(image, nowMs, retentionMs, { classic, topicName });
+    const expired = (image: GroupsImage) => [
+      ...expireOffsets(image, nowMs, retentionMs, { classic, topicName }),
+      ...expireMarkers(image, nowMs),
+    ];
     if (expired(this.#runtime.state).length > 0) await this.run((image) => ({ records: expired(image), response: undefined }));
   }
 
@@ -285,6 +335,7 @@ export class GroupCoordinator {
   #end(): void {
     this.#clientAssignments.clear();
     this.#due.clear();
+    this.#watch.clear();
     const reason = new FlotillaError('NOT_COORDINATOR', 'This broker coordinates the group no more. Find its coordinator and return.');
     for (const session of this.#sessions.values()) session.end(reason);
     this.#sessions.clear();
@@ -293,6 +344,7 @@ export class GroupCoordinator {
 
   #applied({ members }: GroupsDelta): void {
     if (!this.active) return;
+    this.#watch.applied(this.#runtime.state);
     for (const { groupId, memberId } of members) {
       const session = this.#sessionOf(groupId, memberId);
       const member = this.#runtime.state.groups.get(groupId)?.members.get(memberId);

@@ -7,10 +7,25 @@
  * the members' targets were computed for. A member's follows once it holds nothing beyond its target.
  */
 import type { PersistentMap } from '../../metadata/persistent-map.ts';
+import type { TransactionIdentity } from '../../record/marker.ts';
 import type { PartitionKey } from './partition-key.ts';
 
 export interface GroupsImage {
   readonly groups: PersistentMap<string, Group>;
+  /** The transactions that have written offsets to this log and have no marker in it, by producer id in decimal digits. */
+  readonly transactions: PersistentMap<string, OffsetTransaction>;
+  /** Each producer's last marker, by producer id in decimal digits. */
+  readonly markers: PersistentMap<string, LastMarker>;
+}
+
+export interface OffsetTransaction extends TransactionIdentity {
+  /** The groups that it wrote offsets of. They may have been deleted since. */
+  readonly groupIds: ReadonlySet<string>;
+}
+
+export interface LastMarker extends TransactionIdentity {
+  /** Wall clock, milliseconds. */
+  readonly writtenAtMs: number;
 }
 
 export interface Group {
@@ -30,10 +45,12 @@ export interface Group {
   /** Undefined: none of its members speaks Kafka's classic protocol. */
   readonly classic: ClassicGeneration | undefined;
   readonly offsets: PersistentMap<PartitionKey, CommittedOffset>;
+  /** Offsets that wait for the marker of their transaction. A list is in the order of the log, is never empty, and has a producer once. */
+  readonly pending: PersistentMap<PartitionKey, readonly PendingOffset[]>;
 }
 
 /** What a group says of itself, but for its members and offsets. */
-export type GroupDetails = Omit<Group, 'members' | 'classic' | 'offsets'>;
+export type GroupDetails = Omit<Group, 'members' | 'classic' | 'offsets' | 'pending'>;
 
 /**
  * The members that joined together last. Their generation is the group's `epoch`, the protocol that they chose its `assignor`; `assignmentEpoch` is the same as `epoch` once the
@@ -119,8 +136,11 @@ export interface CommittedOffset {
   readonly acknowledged: readonly OffsetRange[];
   /** Wall clock, milliseconds. */
   readonly committedAtMs: number;
-  /** Of the transaction that it is part of, and that has not ended: always -1, until there are transactions. */
-  readonly pendingProducerId: number;
+}
+
+export interface PendingOffset {
+  readonly producerId: number;
+  readonly offset: CommittedOffset;
 }
 
 export interface OffsetRange {

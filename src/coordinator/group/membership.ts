@@ -155,6 +155,7 @@ export function newGroup(groupId: string): Group {
     members: PersistentMap.empty(),
     classic: undefined,
     offsets: PersistentMap.empty(),
+    pending: PersistentMap.empty(),
   };
 }
 

@@ -4,11 +4,13 @@
  */
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
+import type { TransactionIdentity } from '../../record/marker.ts';
 import { subscribedTopics } from './consumer-protocol.ts';
 import { type CommittedOffset, type Group, type GroupsImage, sizeOf, speaksClassic } from './image.ts';
 import { CONSUMER, findMember, groupRecord, newGroup } from './membership.ts';
 import { type PartitionKey, topicOf } from './partition-key.ts';
-import type { GroupRecord } from './records.ts';
+import type { GroupRecord, WrittenOffsets } from './records.ts';
+import { admitTransaction } from './transactions.ts';
 
 /** Of one partition: what is done beyond that is done again after a restart. */
 export const MAX_ACKNOWLEDGED_RANGES = 1_000;
@@ -21,6 +23,16 @@ export interface Commit {
   /** Of a client of Kafka's protocol, whose `memberEpoch` may be a generation, or below 0 without membership. Its group.instance.id, or empty. */
   readonly kafkaInstanceId?: string | undefined;
   readonly offsets: ReadonlyMap<PartitionKey, OffsetToCommit>;
+  /** The offsets stay pending until this transaction ends. */
+  readonly transaction?: TransactionIdentity | undefined;
+}
+
+/** Who commits, in the terms of Kafka's classic protocol. */
+export interface ClassicCommitter {
+  readonly memberId: string;
+  readonly instanceId: string;
+  readonly generation: number;
+  readonly isTransactional?: boolean;
 }
 
 /** What offsets depend on of groups in which all members speak Kafka's classic protocol. */
@@ -30,7 +42,7 @@ export interface ClassicMembership {
   /** What they consume is about to change. */
   isRebalancing(groupId: string): boolean;
   /** @throws what a member is told that may not commit */
-  checkCommit(groupId: string, commit: { readonly memberId: string; readonly instanceId: string; readonly generation: number }): void;
+  checkCommit(groupId: string, commit: ClassicCommitter): void;
 }
 
 /** Of a coordinator that has no such groups. */
@@ -39,7 +51,7 @@ export const noClassicMembers: ClassicMembership = { size: () => 0, isRebalancin
 export interface OffsetToCommit extends Omit<CommittedOffset, 'committedAtMs'> {
   /** May go below what is committed. */
   readonly rewind: boolean;
-  /** Instead of an offset: there is none any more. */
+  /** Instead of an offset: there is none any more. A transaction ignores it. */
   readonly forgets?: boolean | undefined;
 }
 
@@ -51,19 +63,24 @@ export interface Committing {
   readonly response: ReadonlyMap<PartitionKey, CommitOutcome>;
 }
 
-/** Errors, of the whole commit: UNKNOWN_MEMBER_ID; for clients of Kafka's protocol also FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS, GROUP_ID_NOT_FOUND. */
+/**
+ * Errors, of the whole commit: UNKNOWN_MEMBER_ID; for clients of Kafka's protocol also FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS, GROUP_ID_NOT_FOUND;
+ * those of {@link admitTransaction}.
+ */
 export function commitOffsets(image: GroupsImage, commit: Commit, committedAtMs: number, classic = noClassicMembers): Committing {
-  const { groupId } = commit;
+  const { groupId, transaction } = commit;
   const group = image.groups.get(groupId);
+  const records = transaction === undefined ? [] : admitTransaction(image, transaction, committedAtMs);
   const check = checkOf(image, commit, classic);
   const taken = new Map<PartitionKey, OffsetToCommit>();
   const forgotten = new Set<PartitionKey>();
   const response = new Map<PartitionKey, CommitOutcome>();
   for (const [key, offset] of commit.offsets) {
     const error = check(key);
-    const before = group?.offsets.get(key);
+    const own = transaction && group?.pending.get(key)?.find(({ producerId }) => producerId === transaction.producerId);
+    const before = own?.offset ?? group?.offsets.get(key);
     if (error === undefined && offset.forgets) {
-      if (before !== undefined) forgotten.add(key);
+      if (transaction === undefined && group !== undefined && hasOffset(group, key)) forgotten.add(key);
       response.set(key, { offset: -1 });
       continue;
     }
@@ -71,10 +88,12 @@ export function commitOffsets(image: GroupsImage, commit: Commit, committedAtMs:
     if (error === undefined && !isLate) taken.set(key, offset);
     response.set(key, error === undefined ? { offset: isLate ? before.offset : offset.offset } : { error });
   }
-  const records: GroupRecord[] = forgotten.size === 0 ? [] : [{ type: 'offsetsRemoved', groupId, partitions: forgotten }];
+  if (forgotten.size > 0) records.push({ type: 'offsetsRemoved', groupId, partitions: forgotten });
   if (taken.size === 0) return { records, response };
   if (group === undefined) records.push(groupRecord(newGroup(groupId)));
-  return { records: [...records, offsetsRecord(groupId, committedAtMs, taken)], response };
+  const written = writtenOffsets(groupId, committedAtMs, taken);
+  records.push(transaction === undefined ? { type: 'offsets', ...written } : { type: 'pendingOffsets', transaction, ...written });
+  return { records, response };
 }
 
 export interface OffsetReader {
@@ -94,9 +113,14 @@ export function checkReader(image: GroupsImage, groupId: string, { memberId, epo
 function checkOf(image: GroupsImage, commit: Commit, classic: ClassicMembership): (key: PartitionKey) => FlotillaError | undefined {
   const { groupId, memberId, memberEpoch, kafkaInstanceId } = commit;
   const members = (image.groups.get(groupId)?.members.size ?? 0) + classic.size(groupId);
+  const isTransactional = kafkaInstanceId !== undefined && commit.transaction !== undefined;
+  // TxnOffsetCommit names no member before version 3, so only the producer's epoch fences it.
+  if (isTransactional && memberId === '' && kafkaInstanceId === '' && memberEpoch < 0) return () => undefined;
   if (kafkaInstanceId !== undefined && members === classic.size(groupId)) {
+    if (memberEpoch >= 0 && isTransactional && !image.groups.has(groupId))
+      throw new FlotillaError('ILLEGAL_GENERATION', `There is no group ${groupId}, so it has no generation ${memberEpoch}.`);
     if (memberEpoch >= 0) findGroup(image, groupId);
-    classic.checkCommit(groupId, { memberId, instanceId: kafkaInstanceId, generation: memberEpoch });
+    classic.checkCommit(groupId, { memberId, instanceId: kafkaInstanceId, generation: memberEpoch, isTransactional });
     return () => undefined;
   }
   if (memberId === '') {
@@ -107,7 +131,7 @@ function checkOf(image: GroupsImage, commit: Commit, classic: ClassicMembership)
     );
   }
   const { group, member } = findMember(image, groupId, memberId);
-  const code = speaksClassic(group, memberId) ? 'ILLEGAL_GENERATION' : 'STALE_MEMBER_EPOCH';
+  const code = isTransactional || speaksClassic(group, memberId) ? 'ILLEGAL_GENERATION' : 'STALE_MEMBER_EPOCH';
   return (key) => {
     const givenAt = member.held.get(key);
     if (givenAt !== undefined && givenAt <= memberEpoch && memberEpoch <= member.epoch) return undefined;
@@ -134,7 +158,7 @@ export function resetOffsets(
   const evicted = members
     .filter(({ held }) => held.size > 0)
     .map(({ memberId, held }): GroupRecord => ({ type: 'held', groupId, memberId, epoch: 0, partitions: held }));
-  return [groupRecord(group), ...evicted, offsetsRecord(groupId, nowMs, offsets)];
+  return [groupRecord(group), ...evicted, { type: 'offsets', ...writtenOffsets(groupId, nowMs, offsets) }];
 }
 
 /** As the metadata has it; undefined: this broker knows no such topic, or not yet. */
@@ -156,14 +180,14 @@ export function deleteOffsets(
       `Members of group ${groupId} consume the topic with the id ${topicOf(inUse)}: stop them first.`,
     );
   }
-  const there = new Set([...partitions].filter((key) => group.offsets.has(key)));
+  const there = new Set([...partitions].filter((key) => hasOffset(group, key)));
   return there.size === 0 ? [] : [{ type: 'offsetsRemoved', groupId, partitions: there }];
 }
 
 /** Offsets of topics that are gone for good: one that is created again has another id. */
 export function forgetTopics({ groups }: GroupsImage, topics: ReadonlySet<TopicId>): GroupRecord[] {
-  return [...groups.values()].flatMap(({ groupId, offsets }): GroupRecord[] => {
-    const partitions = new Set([...offsets.keys()].filter((key) => topics.has(topicOf(key))));
+  return [...groups.values()].flatMap(({ groupId, offsets, pending }): GroupRecord[] => {
+    const partitions = new Set([...offsets.keys(), ...pending.keys()].filter((key) => topics.has(topicOf(key))));
     return partitions.size === 0 ? [] : [{ type: 'offsetsRemoved', groupId, partitions }];
   });
 }
@@ -187,7 +211,8 @@ const MAX_EXPIRED = 10_000;
 
 /**
  * What nobody needs any more: offsets of groups that have been without members for `retentionMs`, offsets of topics that nobody in the group consumes, counted from their
- * commit, and groups with nothing left. Nothing of a group that is being assigned anew. Kafka: offsets.retention.minutes, KIP-211.
+ * commit, and groups with nothing left. Nothing of a group that is being assigned anew, and nothing that a transaction is about to replace.
+ * Kafka: offsets.retention.minutes, KIP-211.
  */
 export function expireOffsets(
   { groups }: GroupsImage,
@@ -202,15 +227,15 @@ export function expireOffsets(
   let count = 0;
   for (const group of groups.values()) {
     if (count >= MAX_EXPIRED) break;
-    const { groupId, offsets, emptySinceMs, epoch, assignmentEpoch } = group;
+    const { groupId, offsets, pending, emptySinceMs, epoch, assignmentEpoch } = group;
     const size = sizeOf(group);
     // Who joined has nothing yet, and what a member had that left is nobody's: it may be consumed again in a moment.
     if ((size > 0 && assignmentEpoch !== epoch) || classic.isRebalancing(groupId)) continue;
     const isConsumed = consumption(group, topicName);
     const isDue = ([key, { committedAtMs }]: readonly [PartitionKey, CommittedOffset]) =>
-      isConsumed(topicOf(key)) === false && nowMs - Math.max(committedAtMs, emptySinceMs) >= retentionMs;
+      isConsumed(topicOf(key)) === false && !pending.has(key) && nowMs - Math.max(committedAtMs, emptySinceMs) >= retentionMs;
     const expired = new Set([...offsets].filter(isDue).map(([key]) => key));
-    const isLeftOver = size === 0 && expired.size === offsets.size && nowMs - emptySinceMs >= retentionMs;
+    const isLeftOver = size === 0 && pending.size === 0 && expired.size === offsets.size && nowMs - emptySinceMs >= retentionMs;
     if (isLeftOver) records.push({ type: 'groupRemoved', groupId });
     else if (expired.size > 0) records.push({ type: 'offsetsRemoved', groupId, partitions: expired });
     count += expired.size + Number(isLeftOver);
@@ -237,9 +262,13 @@ function consumption({ members, classic, protocolType, assignor }: Group, topicN
   };
 }
 
-function offsetsRecord(groupId: string, committedAtMs: number, offsets: Commit['offsets']): GroupRecord {
+function hasOffset({ offsets, pending }: Group, key: PartitionKey): boolean {
+  return offsets.has(key) || pending.has(key);
+}
+
+function writtenOffsets(groupId: string, committedAtMs: number, offsets: Commit['offsets']): WrittenOffsets {
   const said = [...offsets].map(([key, { rewind: _rewind, forgets: _forgets, ...committed }]) => [key, committed] as const);
-  return { type: 'offsets', groupId, committedAtMs, offsets: new Map(said) };
+  return { groupId, committedAtMs, offsets: new Map(said) };
 }
 
 function notEmpty(groupId: string, members: number, advice: string): FlotillaError {

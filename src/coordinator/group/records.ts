@@ -7,7 +7,7 @@
  *   4 target         string groupId, string memberId, partitions
  *   5 held           string groupId, string memberId, varint epoch, partitions, each with: varint the epoch at which it was given
  *   6 offsets        string groupId, varint committedAtMs, partitions, each with: varint offset, varint leaderEpoch + 1, string metadata,
- *                    varint pendingProducerId + 1, varint ranges, for each: varint records between the one before (or offset) and it, varint its records - 1
+ *                    varint 0 (readers ignore it), varint ranges, for each: varint records between the one before (or offset) and it, varint its records - 1
  *   7 offsetsRemoved string groupId, partitions
  *   8 groupRemoved   string groupId
  *
@@ -17,6 +17,13 @@
  *  10 classicMember     string groupId, classic member: one that is there keeps its assignment
  *  11 classicAssignment string groupId, string memberId, varint, so many bytes assignment
  *
+ * From feature level 6 on, of transactions:
+ *
+ *  12 pendingOffsets transaction, then the body of 6
+ *  13 marker         transaction, u8 outcome (0: abort, 1: commit), varint writtenAtMs
+ *  14 markersRemoved varint producers, for each: varint producerId
+ *
+ * Transaction: varint producerId, varint epoch, varint serial.
  * Partitions: see partition-key.ts. Member details: string memberId, string instanceId, string clientId, string host, string rack, varint rebalanceTimeoutMs,
  * varint sessionTimeoutMs, varint topics, for each: string, string pattern, string assignor, varint, so many bytes userData.
  * Classic member: string memberId, string instanceId, string clientId, string host, varint rebalanceTimeoutMs, varint sessionTimeoutMs, varint protocols, for each:
@@ -24,6 +31,7 @@
  */
 import { must } from '../../base/assert.ts';
 import { copyOf } from '../../base/bytes.ts';
+import type { Marker, TransactionIdentity } from '../../record/marker.ts';
 import { type BodyCodecs, type ByteReader, type ByteWriter, type RecordCodec, recordCodec } from '../../rsm/codec.ts';
 import type { ClassicMemberDetails, CommittedOffset, GroupDetails, MemberDetails, OffsetRange } from './image.ts';
 import { type PartitionKey, readPartitions, writePartitions } from './partition-key.ts';
@@ -40,19 +48,24 @@ export type GroupRecord =
       readonly epoch: number;
       readonly partitions: ReadonlyMap<PartitionKey, number>;
     }
-  | {
-      readonly type: 'offsets';
-      readonly groupId: string;
-      readonly committedAtMs: number;
-      readonly offsets: ReadonlyMap<PartitionKey, Omit<CommittedOffset, 'committedAtMs'>>;
-    }
+  | ({ readonly type: 'offsets' } & WrittenOffsets)
   | { readonly type: 'offsetsRemoved'; readonly groupId: string; readonly partitions: ReadonlySet<PartitionKey> }
   | { readonly type: 'groupRemoved'; readonly groupId: string }
   | { readonly type: 'classicGeneration'; readonly groupId: string; readonly leader: string; readonly isOver: boolean }
   | { readonly type: 'classicMember'; readonly groupId: string; readonly member: ClassicMemberDetails }
-  | { readonly type: 'classicAssignment'; readonly groupId: string; readonly memberId: string; readonly assignment: Uint8Array };
+  | { readonly type: 'classicAssignment'; readonly groupId: string; readonly memberId: string; readonly assignment: Uint8Array }
+  | TransactionRecord;
 
-type RecordOf<T extends GroupRecord['type']> = Extract<GroupRecord, { readonly type: T }>;
+export type TransactionRecord =
+  | ({ readonly type: 'pendingOffsets'; readonly transaction: TransactionIdentity } & WrittenOffsets)
+  | { readonly type: 'marker'; readonly marker: Marker; readonly writtenAtMs: number }
+  | { readonly type: 'markersRemoved'; readonly producerIds: readonly number[] };
+
+export interface WrittenOffsets {
+  readonly groupId: string;
+  readonly committedAtMs: number;
+  readonly offsets: ReadonlyMap<PartitionKey, Omit<CommittedOffset, 'committedAtMs'>>;
+}
 
 const bodies: BodyCodecs<GroupRecord> = {
   group: { number: 1, write: writeGroup, read: (r) => ({ type: 'group', ...readGroup(r) }) },
@@ -76,11 +89,7 @@ const bodies: BodyCodecs<GroupRecord> = {
     write: (w, r) => writeHeld(w.string(r.groupId).string(r.memberId).varint(r.epoch), r.partitions),
     read: (r) => ({ type: 'held', groupId: r.string(), memberId: r.string(), epoch: r.varint(), partitions: readHeld(r) }),
   },
-  offsets: {
-    number: 6,
-    write: (w, r) => writeOffsets(w.string(r.groupId).varint(r.committedAtMs), r.offsets),
-    read: (r) => ({ type: 'offsets', groupId: r.string(), committedAtMs: r.varint(), offsets: readOffsets(r) }),
-  },
+  offsets: { number: 6, write: writeOffsets, read: (r) => ({ type: 'offsets', ...readOffsets(r) }) },
   offsetsRemoved: {
     number: 7,
     write: (w, r) => writePartitions(w.string(r.groupId), r.partitions),
@@ -105,6 +114,31 @@ const bodies: BodyCodecs<GroupRecord> = {
     number: 11,
     write: (w, r) => writeBytes(w.string(r.groupId).string(r.memberId), r.assignment),
     read: (r) => ({ type: 'classicAssignment', groupId: r.string(), memberId: r.string(), assignment: readBytes(r) }),
+  },
+  pendingOffsets: {
+    number: 12,
+    write: (w, r) => writeOffsets(writeTransaction(w, r.transaction), r),
+    read: (r) => ({ type: 'pendingOffsets', transaction: readTransaction(r), ...readOffsets(r) }),
+  },
+  marker: {
+    number: 13,
+    write: (w, r) =>
+      writeTransaction(w, r.marker)
+        .u8(Number(r.marker.outcome === 'commit'))
+        .varint(r.writtenAtMs),
+    read: (r) => ({
+      type: 'marker',
+      marker: { ...readTransaction(r), outcome: r.u8() === 0 ? 'abort' : 'commit' },
+      writtenAtMs: r.varint(),
+    }),
+  },
+  markersRemoved: {
+    number: 14,
+    write: (w, r) => {
+      w.varint(r.producerIds.length);
+      for (const producerId of r.producerIds) w.varint(producerId);
+    },
+    read: (r) => ({ type: 'markersRemoved', producerIds: Array.from({ length: r.count(1) }, () => r.varint()) }),
   },
 };
 
@@ -198,22 +232,32 @@ export function readHeld(r: ByteReader): Map<PartitionKey, number> {
   return partitions;
 }
 
-function writeOffsets(w: ByteWriter, offsets: RecordOf<'offsets'>['offsets']): void {
+export function writeTransaction(w: ByteWriter, { producerId, epoch, serial }: TransactionIdentity): ByteWriter {
+  return w.varint(producerId).varint(epoch).varint(serial);
+}
+
+export function readTransaction(r: ByteReader): TransactionIdentity {
+  return { producerId: r.varint(), epoch: r.varint(), serial: r.varint() };
+}
+
+function writeOffsets(w: ByteWriter, { groupId, committedAtMs, offsets }: WrittenOffsets): void {
+  w.string(groupId).varint(committedAtMs);
   writePartitions(w, offsets.keys(), (key) => writeOffset(w, must(offsets.get(key), 'a key of the map', key)));
 }
 
-function readOffsets(r: ByteReader): RecordOf<'offsets'>['offsets'] {
+function readOffsets(r: ByteReader): WrittenOffsets {
+  const [groupId, committedAtMs] = [r.string(), r.varint()];
   const offsets = new Map<PartitionKey, Omit<CommittedOffset, 'committedAtMs'>>();
   readPartitions(r, (key) => offsets.set(key, readOffset(r)));
-  return offsets;
+  return { groupId, committedAtMs, offsets };
 }
 
 export function writeOffset(w: ByteWriter, committed: Omit<CommittedOffset, 'committedAtMs'>): void {
-  const { offset, leaderEpoch, metadata, pendingProducerId, acknowledged } = committed;
+  const { offset, leaderEpoch, metadata, acknowledged } = committed;
   w.varint(offset)
     .varint(leaderEpoch + 1)
     .string(metadata)
-    .varint(pendingProducerId + 1);
+    .varint(0);
   w.varint(acknowledged.length);
   let next = offset;
   for (const { first, last } of acknowledged) {
@@ -226,7 +270,7 @@ export function readOffset(r: ByteReader): Omit<CommittedOffset, 'committedAtMs'
   const offset = r.varint();
   const leaderEpoch = r.varint() - 1;
   const metadata = r.string();
-  const pendingProducerId = r.varint() - 1;
+  r.varint();
   let next = offset;
   const acknowledged: OffsetRange[] = Array.from({ length: r.count(2) }, () => {
     const first = next + r.varint();
@@ -234,5 +278,5 @@ export function readOffset(r: ByteReader): Omit<CommittedOffset, 'committedAtMs'
     next = last + 1;
     return { first, last };
   });
-  return { offset, leaderEpoch, metadata, pendingProducerId, acknowledged };
+  return { offset, leaderEpoch, metadata, acknowledged };
 }

@@ -1,6 +1,7 @@
 /** OffsetFetch: how far groups have come. */
 import type { GroupOperations } from '../../broker/operations/groups.ts';
 import { byNamedTopic } from '../../broker/operations/named-partitions.ts';
+import type { PartitionKey } from '../../coordinator/group/partition-key.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { groupError, ofGroup } from '../groups/errors.ts';
 import { askedPartition, refusedTopics, UNKNOWN_TOPIC_ID, unknownPartition } from '../groups/partitions.ts';
@@ -10,7 +11,7 @@ import { array, between, from, nullable, struct, until } from '../wire/schema.ts
 
 const UNSTABLE_OFFSET_COMMIT = 88;
 
-type Committed = Awaited<ReturnType<GroupOperations['fetchOffsets']>>[number][1];
+type Committed = Awaited<ReturnType<GroupOperations['fetchOffsets']>>['committed'][number][1];
 
 const askedGroup = struct({
   groupId: string,
@@ -89,12 +90,20 @@ async function topicsOf(
   const refused = refusedTopics(call, 'see-topic-offsets', topics ?? []);
   const allowed = (topics ?? []).filter((topic) => !refused.has(topic));
   const keys = allowed.flatMap((topic) => topic.partitionIndexes.flatMap((index) => askedPartition(call, topic, index) ?? []));
-  const committed = await groups.fetchOffsets(groupId, keys, call, memberId === null ? undefined : { memberId, epoch: memberEpoch });
-  const view = (index: number, offset: Committed) => viewOf(index, offset, requireStable);
+  const { committed, pending } = await groups.fetchOffsets(
+    groupId,
+    keys,
+    call,
+    memberId === null ? undefined : { memberId, epoch: memberEpoch },
+  );
+  const isUnstable = (key: PartitionKey | undefined) => requireStable && key !== undefined && pending.has(key);
   if (topics === null)
-    return byNamedTopic(broker.metadata.image, committed).map(({ partitions, ...topic }) => ({
+    return byNamedTopic(
+      broker.metadata.image,
+      committed.map(([key, offset]) => [key, isUnstable(key) ? undefined : offset] as const),
+    ).map(({ partitions, ...topic }) => ({
       ...topic,
-      partitions: partitions.map(([index, offset]) => view(index, offset)),
+      partitions: partitions.map(([index, offset]) => (offset === undefined ? none(index, UNSTABLE_OFFSET_COMMIT) : viewOf(index, offset))),
     }));
   const offsets = new Map(committed);
   return topics.map((topic) => ({
@@ -103,8 +112,9 @@ async function topicsOf(
       const refusal = refused.get(topic);
       if (refusal !== undefined) return none(index, refusal);
       const key = askedPartition(call, topic, index);
+      if (isUnstable(key)) return none(index, UNSTABLE_OFFSET_COMMIT);
       const offset = key && offsets.get(key);
-      if (offset !== undefined) return view(index, offset);
+      if (offset !== undefined) return viewOf(index, offset);
       // By name, a topic that is not there has no offsets, and that is no error.
       const isGone = key === undefined && unknownPartition(call, topic) === UNKNOWN_TOPIC_ID;
       return none(index, isGone ? UNKNOWN_TOPIC_ID : 0);
@@ -112,9 +122,7 @@ async function topicsOf(
   }));
 }
 
-function viewOf(partitionIndex: number, committed: Committed, requireStable: boolean): Written<typeof partition> {
-  const { offset, leaderEpoch, metadata, pendingProducerId } = committed;
-  if (requireStable && pendingProducerId >= 0) return none(partitionIndex, UNSTABLE_OFFSET_COMMIT);
+function viewOf(partitionIndex: number, { offset, leaderEpoch, metadata }: Committed): Written<typeof partition> {
   return { partitionIndex, committedOffset: offset, committedLeaderEpoch: leaderEpoch, metadata, errorCode: 0 };
 }
 

@@ -88,7 +88,7 @@ describe('a group of consumers', () => {
       'UNKNOWN_MEMBER_ID',
       'UNKNOWN_MEMBER_ID',
     ]);
-    expect((await groups.fetchOffsets('g', [], call)).map(([, committed]) => committed.offset)).toEqual([2]);
+    expect((await groups.fetchOffsets('g', [], call)).committed.map(([, committed]) => committed.offset)).toEqual([2]);
     expect((await groups.describeGroup('g', call)).state).toBe('empty');
     await groups.deleteGroup('g', call);
   });
@@ -109,7 +109,7 @@ describe('a commit', () => {
 
   it('without membership is taken while the group has no members, and is there for all who read', async () => {
     expect(await commit(-1)).toBe('none');
-    expect((await groups.fetchOffsets('g', [key], call)).length).toBe(1);
+    expect((await groups.fetchOffsets('g', [key], call)).committed.length).toBe(1);
     await working();
     expect(await commit(-1)).toBe('UNKNOWN_MEMBER_ID');
   });

@@ -40,7 +40,7 @@ describe('offsets to commit', () => {
       { ...plain, leaderEpoch: -7, ...ranges([5n, 5n], [7n, 9n]) },
       { ...plain, offset: 2n ** 53n - 2n, rewind: true },
     ];
-    const common = { leaderEpoch: -1, metadata: '', pendingProducerId: -1 };
+    const common = { leaderEpoch: -1, metadata: '' };
     const acknowledged = [
       { first: 5, last: 5 },
       { first: 7, last: 9 },

@@ -76,7 +76,7 @@ const offsets = (...given: readonly (readonly [PartitionKey, number])[]): GivenO
 const commit = (given: readonly GivenOffset[], more: Partial<Call> = {}, member = { memberId: '', memberEpoch: 0 }) =>
   groups.commitOffsets({ groupId: 'g', ...member, offsets: given }, { ...call, ...more });
 const committed = async (...wanted: readonly PartitionKey[]) =>
-  (await groups.fetchOffsets('g', wanted, call)).map(([key, { offset }]) => [numberOf(key), offset]);
+  (await groups.fetchOffsets('g', wanted, call)).committed.map(([key, { offset }]) => [numberOf(key), offset]);
 const state = async () => {
   const { state: now, members } = await groups.describeGroup('g', call);
   return [now, ...members.map(({ assigned, revoked }) => `${assigned.map(numberOf)}|${revoked.map(numberOf)}`)];

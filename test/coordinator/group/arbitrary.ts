@@ -69,7 +69,7 @@ function committed({ offset, text, ranges, a }: Choice) {
     next = first + length + 1;
     return { first, last: first + length };
   });
-  return { offset, leaderEpoch: (a % 5) - 1, metadata: text, acknowledged, pendingProducerId: -1, rewind: a % 2 === 0 };
+  return { offset, leaderEpoch: (a % 5) - 1, metadata: text, acknowledged, rewind: a % 2 === 0 };
 }
 
 /** Members of Kafka's classic protocol, three at most. */

@@ -107,7 +107,7 @@ class World {
   }
 
   commit(keys: readonly PartitionKey[], groupId = 'g') {
-    const one: OffsetToCommit = { offset: 5, leaderEpoch: 1, metadata: '', acknowledged: [], pendingProducerId: -1, rewind: false };
+    const one: OffsetToCommit = { offset: 5, leaderEpoch: 1, metadata: '', acknowledged: [], rewind: false };
     return this.coordinator.commit({ groupId, memberId: '', memberEpoch: 0, offsets: new Map(keys.map((key) => [key, one])) });
   }
 

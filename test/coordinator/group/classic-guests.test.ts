@@ -107,7 +107,7 @@ it('one that gave everything up gets its share at once, and its commits count fo
   const a = await alone();
   const b = await consumer('b');
   const commit = async ({ generation }: ClassicJoined) => {
-    const offset = { offset: 5, leaderEpoch: -1, metadata: '', acknowledged: [], pendingProducerId: -1, rewind: true };
+    const offset = { offset: 5, leaderEpoch: -1, metadata: '', acknowledged: [], rewind: true };
     const offsets = new Map([0, 1, 2, 3].map((partition) => [partitionKey(topicId, partition), offset]));
     const asked = { groupId: GROUP, memberId: a.memberId, memberEpoch: generation, kafkaInstanceId: '', offsets };
     return [...(await world.coordinator.commit(asked)).values()].map((outcome) => ('error' in outcome ? outcome.error.code : 'none'));

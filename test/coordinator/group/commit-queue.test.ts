@@ -14,7 +14,7 @@ import { outcome, settled } from '../../rsm/fakes.ts';
 
 function commit(offset: number, more: Partial<Commit> & { partitions?: number; each?: Partial<OffsetToCommit> } = {}): Commit {
   const { partitions = 1, each, ...rest } = more;
-  const one = { offset, leaderEpoch: 1, metadata: '', acknowledged: [], pendingProducerId: -1, rewind: false, ...each };
+  const one = { offset, leaderEpoch: 1, metadata: '', acknowledged: [], rewind: false, ...each };
   const offsets = new Map(Array.from({ length: partitions }, (_, number) => [partitionKey(uuid(1), number), one]));
   return { groupId: 'g', memberId: '', memberEpoch: 0, offsets, ...rest };
 }

@@ -66,11 +66,11 @@ const everyRecord: readonly GroupRecord[] = [
     groupId: 'g',
     committedAtMs: 2 ** 41,
     offsets: new Map([
-      [p0, { offset: 0, leaderEpoch: -1, metadata: '', acknowledged: [], pendingProducerId: -1 }],
+      [p0, { offset: 0, leaderEpoch: -1, metadata: '', acknowledged: [] }],
       [
         p12,
         {
-          ...{ offset: 2 ** 40, leaderEpoch: 0, metadata: 'x', pendingProducerId: 8 },
+          ...{ offset: 2 ** 40, leaderEpoch: 0, metadata: 'x' },
           acknowledged: [
             { first: 2 ** 40 + 1, last: 2 ** 40 + 1 },
             { first: 2 ** 40 + 5, last: 2 ** 40 + 300 },
@@ -199,8 +199,8 @@ describe('bytes that are damaged', () => {
 
   test('of a newer release are told from damage', () => {
     const newer = encodeGroups(noGroups);
-    newer[0] = 3;
-    expect(() => groupsMachine.decodeState(newer)).toThrow(/format 3 of groups: this broker is older than it, upgrade/);
+    newer[0] = 4;
+    expect(() => groupsMachine.decodeState(newer)).toThrow(/format 4 of groups: this broker is older than it, upgrade/);
   });
 
   test('that say that many items follow are refused before anything is made of them', () => {

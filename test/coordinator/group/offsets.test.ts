@@ -27,7 +27,7 @@ const DAY = 86_400_000;
 const apply = (image: GroupsImage, records: readonly GroupRecord[]): GroupsImage => applyGroupRecords(image, records).state;
 
 function at(offset: number, more: Partial<OffsetToCommit> = {}): OffsetToCommit {
-  return { offset, leaderEpoch: 1, metadata: '', acknowledged: [], pendingProducerId: -1, rewind: false, ...more };
+  return { offset, leaderEpoch: 1, metadata: '', acknowledged: [], rewind: false, ...more };
 }
 
 function commit(offsets: readonly (readonly [PartitionKey, OffsetToCommit])[], member?: { id: string; epoch: number }): Commit {
@@ -130,7 +130,7 @@ describe('commits', () => {
     const acknowledged = [{ first: 11, last: 12 }];
     const after = apply(image, commitOffsets(image, commit([[p0, at(9, { acknowledged, metadata: 'x' })]]), 2).records);
     expect(after.groups.get('g')?.offsets.get(p0)).toEqual({
-      ...{ offset: 9, leaderEpoch: 1, metadata: 'x', acknowledged, pendingProducerId: -1, committedAtMs: 2 },
+      ...{ offset: 9, leaderEpoch: 1, metadata: 'x', acknowledged, committedAtMs: 2 },
     });
   });
 

@@ -175,7 +175,7 @@ test('groups that are looked at together take one entry as far as they fit, and 
   const size = encodeRecords(groupCodec, reconcile(groups[0], input)).length;
   const together = (of: typeof groups, maxBytes: number) => {
     const { records, response } = reconcileTogether(of, input, maxBytes);
-    return [response, new Set(records.map(({ groupId }) => groupId)).size];
+    return [response, new Set(records.map((record) => 'groupId' in record && record.groupId)).size];
   };
   expect([3 * size, 3 * size - 1, 2 * size, 2 * size - 1, 1].map((maxBytes) => together(groups, maxBytes))).toEqual([
     [3, 3],

@@ -1,0 +1,64 @@
+/** Decides which writes and markers of transactions the log takes (hazard B33): functions from the newest image to records. */
+import { FlotillaError } from '../../base/errors.ts';
+import { hasEnded, type Marker, type TransactionIdentity } from '../../record/marker.ts';
+import type { GroupsImage, LastMarker } from './image.ts';
+import type { GroupRecord } from './records.ts';
+
+/** A marker is remembered for writes that were enlisted before it and reach the log after it. No request waits this long. */
+export const MARKER_RETENTION_MS = 3_600_000;
+/** Last markers of one partition of __consumer_offsets. One more makes it forget the oldest. */
+export const MAX_MARKERS = 50_000;
+/** Markers that one record removes. */
+const MAX_REMOVED = 10_000;
+
+/** The records that must come before a write of the transaction. Errors: INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE. */
+export function admitTransaction(image: GroupsImage, transaction: TransactionIdentity, nowMs: number): GroupRecord[] {
+  const { producerId, epoch } = transaction;
+  const ender = endedBy(image, transaction);
+  if (ender === undefined) return abortEarlier(image, transaction, nowMs);
+  if (ender.epoch > epoch)
+    throw new FlotillaError(
+      'INVALID_PRODUCER_EPOCH',
+      `The transaction of producer ${producerId} with epoch ${epoch} has ended, and the epoch is ${ender.epoch} now. The offsets were not written.`,
+    );
+  throw new FlotillaError('INVALID_TXN_STATE', `The transaction of producer ${producerId} has ended. The offsets were not written.`);
+}
+
+/** None if the transaction has ended already. */
+export function markerRecords(image: GroupsImage, marker: Marker, nowMs: number): GroupRecord[] {
+  if (endedBy(image, marker) !== undefined) return [];
+  const isFull = image.markers.size >= MAX_MARKERS && !image.markers.has(`${marker.producerId}`);
+  const room = isFull ? removal([...image.markers.values()].sort((a, b) => a.writtenAtMs - b.writtenAtMs)) : [];
+  return [...room, ...abortEarlier(image, marker, nowMs), { type: 'marker', marker, writtenAtMs: nowMs }];
+}
+
+/** None unless this very transaction is open. */
+export function orphanRecords(image: GroupsImage, orphan: TransactionIdentity, nowMs: number): GroupRecord[] {
+  const open = image.transactions.get(`${orphan.producerId}`);
+  return open?.epoch === orphan.epoch && open.serial === orphan.serial ? markerRecords(image, { ...orphan, outcome: 'abort' }, nowMs) : [];
+}
+
+export function expireMarkers({ markers }: GroupsImage, nowMs: number): GroupRecord[] {
+  return removal([...markers.values()].filter(({ writtenAtMs }) => nowMs - writtenAtMs >= MARKER_RETENTION_MS));
+}
+
+/** What shows that the transaction has ended: the producer's last marker, or a later transaction that is open. */
+function endedBy({ markers, transactions }: GroupsImage, transaction: TransactionIdentity): TransactionIdentity | undefined {
+  const last = markers.get(`${transaction.producerId}`);
+  if (hasEnded(transaction, last)) return last;
+  const open = transactions.get(`${transaction.producerId}`);
+  const isOwn = open?.serial === transaction.serial && open.epoch <= transaction.epoch;
+  return !isOwn && hasEnded(transaction, open) ? open : undefined;
+}
+
+/** An earlier transaction that is still open is an orphan, and its offsets must not commit with a later one. */
+function abortEarlier({ transactions }: GroupsImage, { producerId, serial }: TransactionIdentity, nowMs: number): GroupRecord[] {
+  const open = transactions.get(`${producerId}`);
+  if (open === undefined || open.serial === serial) return [];
+  return [{ type: 'marker', marker: { producerId, epoch: open.epoch, serial: open.serial, outcome: 'abort' }, writtenAtMs: nowMs }];
+}
+
+function removal(markers: readonly LastMarker[]): GroupRecord[] {
+  const producerIds = markers.slice(0, MAX_REMOVED).map(({ producerId }) => producerId);
+  return producerIds.length === 0 ? [] : [{ type: 'markersRemoved', producerIds }];
+}
