@@ -123,6 +123,15 @@ export function baseSequenceOf(batch: Uint8Array): number {
   return readInt32(batch, BatchField.baseSequence);
 }
 
+/** Whether the batch at `at` is a marker, which holds no record for readers. */
+export function isControlBatch(bytes: Uint8Array, at = 0): boolean {
+  return (readInt16(bytes, at + BatchField.attributes) & BatchAttribute.control) !== 0;
+}
+
+export function isTransactionalBatch(bytes: Uint8Array, at = 0): boolean {
+  return (readInt16(bytes, at + BatchField.attributes) & BatchAttribute.transactional) !== 0;
+}
+
 export function lastOffsetDeltaOf(batch: Uint8Array): number {
   return readInt32(batch, BatchField.lastOffsetDelta);
 }

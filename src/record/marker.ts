@@ -9,7 +9,7 @@
  */
 import { readInt32, writeInt32 } from '../base/big-endian.ts';
 import { FlotillaError } from '../base/errors.ts';
-import { BATCH_HEADER_BYTES, baseSequenceOf, producerEpochOf, producerIdOf } from './batch.ts';
+import { BATCH_HEADER_BYTES, baseSequenceOf, isControlBatch, producerEpochOf, producerIdOf } from './batch.ts';
 import { BatchBuilder } from './builder.ts';
 import type { Crc32c } from './types.ts';
 
@@ -71,6 +71,11 @@ export class MarkerBuilder {
     this.#builder.setProducer(producerId, epoch, -1);
     return this.#builder.build();
   }
+}
+
+/** What producer state needs of a batch: its header, or all of a marker. */
+export function scannedPartOf(batch: Uint8Array): Uint8Array {
+  return batch.subarray(0, batch.length >= MARKER_BYTES && isControlBatch(batch) ? MARKER_BYTES : BATCH_HEADER_BYTES);
 }
 
 /** Reads a control batch, of which `batch` must hold at least {@link MARKER_BYTES}. Errors: CORRUPT_MESSAGE. */

@@ -3,7 +3,7 @@ import { must } from '../base/assert.ts';
 import type { FlotillaError } from '../base/errors.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import { entrySize } from '../raft/core/entry-codec.ts';
-import { BATCH_HEADER_BYTES } from '../record/batch.ts';
+import { scannedPartOf } from '../record/marker.ts';
 import { areFewNoops, isRecordBatch, maxTimestampOf } from './payload.ts';
 import type { HeaderVisitor } from './segment.ts';
 import type { BatchRun } from './types.ts';
@@ -93,7 +93,7 @@ export class LogTail {
     for (let i = this.#firstAbove(fromOffset); i < this.#entries.length; i++) {
       const entry = this.#entries[i];
       if (entry === undefined || entry.nextOffset > untilOffset) return;
-      if (isRecordBatch(entry) && !visit(entry.payload.subarray(0, BATCH_HEADER_BYTES), entry.nextOffset)) return;
+      if (isRecordBatch(entry) && !visit(scannedPartOf(entry.payload), entry.nextOffset)) return;
     }
   }
 

@@ -13,7 +13,8 @@ import type { Disk } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import type { LogPosition } from '../raft/core/types.ts';
-import { BATCH_HEADER_BYTES } from '../record/batch.ts';
+import { BATCH_CRC_START, BATCH_HEADER_BYTES, statedCrc } from '../record/batch.ts';
+import { MARKER_BYTES, scannedPartOf } from '../record/marker.ts';
 import { type Checksums, maxTimestampOf, payloadIntact } from './payload.ts';
 import { EXTENSIONS, SegmentFiles, type SegmentName } from './segment-files.ts';
 import {
@@ -233,10 +234,13 @@ export class Segment {
 
   async #visitRun(rows: readonly IndexRow[], visit: HeaderVisitor): Promise<boolean> {
     const start = must(rows[0], 'a run has rows').position;
-    const end = must(rows.at(-1), 'a run has rows').position + BATCH_HEADER_BYTES;
-    const bytes = await this.#files.read('log', start, end - start);
+    const last = must(rows.at(-1), 'a run has rows');
+    const bytes = await this.#files.read('log', start, last.position + scannedBytes(last) - start);
     for (const row of rows) {
-      const header = bytes.subarray(row.position - start, row.position - start + BATCH_HEADER_BYTES);
+      const header = scannedPartOf(bytes.subarray(row.position - start, row.position - start + scannedBytes(row)));
+      // A row vouches for the header only, so the rest of a marker is checked against the batch's own checksum.
+      const isWhole = header.length < MARKER_BYTES || this.#checksums.crc32c(header.subarray(BATCH_CRC_START)) === statedCrc(header);
+      if (!isWhole) throw this.#corrupt(`entry ${row.index}`);
       if (!isOfRow(row, header, 0, this.#checksums.crc32)) throw this.#corrupt(`entry ${row.index}`);
       if (!visit(header, row.nextOffset)) return false;
     }
@@ -480,4 +484,9 @@ function headerRuns(rows: readonly IndexRow[]): IndexRow[][] {
     end = row.position + BATCH_HEADER_BYTES;
   }
   return runs;
+}
+
+/** What a scan reads of a batch. One of a marker's size may be a marker. */
+function scannedBytes({ length }: IndexRow): number {
+  return length === MARKER_BYTES ? MARKER_BYTES : BATCH_HEADER_BYTES;
 }

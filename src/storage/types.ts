@@ -89,7 +89,7 @@ export interface PartitionLog {
    * the time (milliseconds since the epoch). Undefined: there is none.
    */
   offsetForTime(timestampMs: number, fromOffset?: number): Promise<number | undefined>;
-  /** Every batch header that is stored from `fromOffset` on, in order, 61 bytes each, also below {@link logStartOffset}: to rebuild producer state. */
+  /** Every batch header that is stored from `fromOffset` on, in order, also below {@link logStartOffset}: to rebuild producer state. 61 bytes each, but all of a marker. */
   scanBatchHeaders(fromOffset: number, visit: (header: Uint8Array, nextOffset: number) => void): Promise<void>;
   /** State that recovery starts from (producer state, a state machine's checkpoint), written at each segment roll with where it stands. */
   readonly snapshot: { readonly index: number; readonly nextOffset: number; readonly state: Uint8Array } | undefined;

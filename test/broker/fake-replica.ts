@@ -4,6 +4,7 @@ import { type Entry, EntryKind } from '../../src/raft/core/entry.ts';
 import type { Configuration, Proposal } from '../../src/raft/core/types.ts';
 import type { Leadership, Replica, ReplicaOwner } from '../../src/raft/types.ts';
 import { readBatchHeader } from '../../src/record/batch.ts';
+import { scannedPartOf } from '../../src/record/marker.ts';
 import type { BatchRun, PartitionLog } from '../../src/storage/types.ts';
 
 export const topicId = '0123456789abcdef0123456789abcdef' as TopicId;
@@ -67,7 +68,7 @@ export class FakeLog {
 
   async scanBatchHeaders(from: number, visit: (header: Uint8Array, nextOffset: number) => void): Promise<void> {
     for (const { kind, nextOffset, payload } of this.entries) {
-      if (kind === EntryKind.batch && nextOffset > from) visit(payload.subarray(0, 61), nextOffset);
+      if (kind === EntryKind.batch && nextOffset > from) visit(scannedPartOf(payload), nextOffset);
     }
   }
 

@@ -104,7 +104,7 @@ const formats: readonly Newer[] = [
     name: 'the state of producers',
     bytes: newer(readGolden('producer-state-v1'), 0),
     read: (bytes) => ProducerState.decode(bytes, 9),
-    says: /version 99; this broker reads 1: start the release that wrote it/,
+    says: /version 99; this broker reads up to 2: start the release that wrote it/,
   },
   {
     name: 'a configuration',

@@ -1,12 +1,22 @@
 /**
- * What a partition keeps in step with its replica's log: the high watermark, producer state, and who waits for what to commit.
+ * What a partition keeps in step with its replica's log: the high watermark, the last stable offset, producer state, and who waits for what to commit.
  * All calls from the replica are synchronous and in log order.
  */
 import type { Environment, Timer } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { type Entry, EntryKind } from '../../raft/core/entry.ts';
 import type { Leadership, Replica, ReplicaOwner } from '../../raft/types.ts';
-import { baseSequenceOf, lastOffsetDeltaOf, logAppendTimeOf, maxTimestampOf, producerEpochOf, producerIdOf } from '../../record/batch.ts';
+import {
+  baseSequenceOf,
+  isControlBatch,
+  isTransactionalBatch,
+  lastOffsetDeltaOf,
+  logAppendTimeOf,
+  maxTimestampOf,
+  producerEpochOf,
+  producerIdOf,
+} from '../../record/batch.ts';
+import { readMarker } from '../../record/marker.ts';
 import { NotLeaderError } from './not-leader.ts';
 import { ProducerState } from './producer-state.ts';
 import { WaiterQueue } from './waiters.ts';
@@ -24,7 +34,7 @@ export interface ProduceResult {
 
 /** Told once per apply, not per record. */
 export interface PartitionSubscriber {
-  /** The high watermark, the role or the log start moved. */
+  /** The high watermark, the last stable offset, the role or the log start moved. */
   advanced(): void;
   /** The partition is gone from this broker. Nothing follows. */
   closed(error: FlotillaError): void;
@@ -49,13 +59,15 @@ export class PartitionState implements ReplicaOwner {
   /** Times that producer state was read from the log. */
   #restores = 0;
   #highWatermark: number;
+  /** The last stable offset as last known, while producer state is being restored. */
+  #formerStableOffset = 0;
   #appliedIndex: number;
   #term: number;
   #timer: Timer | undefined;
   #timerAt = Number.POSITIVE_INFINITY;
   #closed: FlotillaError | undefined;
   /** Told last when the partition leaves this broker. */
-  onClosed: () => void = () => {};
+  onClosed: (error: FlotillaError) => void = () => {};
 
   constructor(
     replica: Replica,
@@ -83,6 +95,14 @@ export class PartitionState implements ReplicaOwner {
     return this.#highWatermark;
   }
 
+  /** Every transaction with records below it has a committed marker. It lies between the log's start and the high watermark. */
+  get lastStableOffset(): number {
+    const producers = this.#producers;
+    if (producers !== undefined && producers.transactions === undefined) return this.#highWatermark;
+    const unstable = producers?.transactions?.firstUnstableOffset ?? this.#formerStableOffset;
+    return Math.min(Math.max(unstable, this.#replica.log.logStartOffset), this.#highWatermark);
+  }
+
   /** Undefined until {@link restore} has ended. */
   get producers(): ProducerState | undefined {
     return this.#producers;
@@ -108,14 +128,17 @@ export class PartitionState implements ReplicaOwner {
     const unrecorded = this.#unrecorded;
     this.#unrecorded = [];
     this.appended(unrecorded);
+    this.#producers.transactions?.startAt(log.logStartOffset);
+    // Readers of committed records got nothing until now.
+    this.notify();
   }
 
   async #read(): Promise<ProducerState> {
     const { log } = this.#replica;
     const producers =
       log.snapshot === undefined || !this.#holdsRecords
-        ? new ProducerState(0)
-        : ProducerState.decode(log.snapshot.state, log.snapshot.nextOffset);
+        ? new ProducerState(0, this.#environment)
+        : ProducerState.decode(log.snapshot.state, log.snapshot.nextOffset, this.#environment);
     // What commits during the scan is not in it: that comes from #unrecorded.
     const scannedTo = log.nextOffset;
     await log.scanBatchHeaders(producers.nextOffset, (header, nextOffset) => {
@@ -132,6 +155,7 @@ export class PartitionState implements ReplicaOwner {
     const error = this.notLeader('a snapshot of the leader took the place of the log');
     this.#committed.rejectAll(error);
     this.#durable.rejectAll(error);
+    this.#formerStableOffset = this.lastStableOffset;
     this.#producers = undefined;
     this.#unrecorded = [];
     this.#highWatermark = log.nextOffset;
@@ -181,6 +205,7 @@ export class PartitionState implements ReplicaOwner {
       this.#highWatermark = last.nextOffset;
       this.#producers?.committed(last.nextOffset);
     }
+    this.#producers?.transactions?.startAt(this.#replica.log.logStartOffset);
     this.#releaseCommitted();
     this.notify();
   }
@@ -217,7 +242,7 @@ export class PartitionState implements ReplicaOwner {
     return this.#durable.wait(index, deadlineMs, result);
   }
 
-  /** Resolves once the entry has been applied here. */
+  /** Resolves once the entry has been applied here: a majority has it, whatever min.insync.replicas says. */
   untilApplied(index: number, deadlineMs: number): Promise<void> {
     if (index <= this.#appliedIndex) return Promise.resolve();
     this.#expireAt(deadlineMs);
@@ -254,7 +279,7 @@ export class PartitionState implements ReplicaOwner {
     const subscribers = this.#subscribers ?? [];
     this.#subscribers = undefined;
     for (const subscriber of subscribers) subscriber.closed(error);
-    this.onClosed();
+    this.onClosed(error);
   }
 
   notLeader(why: string): NotLeaderError {
@@ -312,10 +337,14 @@ function record(producers: ProducerState, header: Uint8Array, nextOffset: number
     producers.advance(nextOffset);
     return;
   }
+  if (isControlBatch(header)) {
+    producers.appendMarker(readMarker(header), nextOffset);
+    return;
+  }
   // Not what it holds: of one that was compacted some records are gone, and their sequences are not (hazard B30).
   const recordCount = lastOffsetDeltaOf(header) + 1;
   const firstSequence = baseSequenceOf(header);
-  producers.append({
+  const batch = {
     producerId,
     epoch: producerEpochOf(header),
     firstSequence,
@@ -325,7 +354,8 @@ function record(producers: ProducerState, header: Uint8Array, nextOffset: number
     index,
     logAppendTimeMs: logAppendTimeOf(header),
     timestampMs: maxTimestampOf(header),
-  });
+  };
+  producers.append(batch, isTransactionalBatch(header));
 }
 
 function capitalized(text: string): string {

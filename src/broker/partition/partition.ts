@@ -3,6 +3,7 @@ import { must } from '../../base/assert.ts';
 import type { Environment } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
+import type { OpenTransaction, Participant } from '../../coordinator/transaction/participant.ts';
 import { crc32 } from '../../raft/core/crc32.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
 import type { Replica } from '../../raft/types.ts';
@@ -17,19 +18,22 @@ import {
 } from '../../record/batch.ts';
 import { MAX_LOOKED_INTO_BYTES } from '../../record/cleaning.ts';
 import type { CompressionTable } from '../../record/compression.ts';
+import { type Marker, MarkerBuilder } from '../../record/marker.ts';
 import type { BatchHeader, Crc32c } from '../../record/types.ts';
 import { encodeLogStart } from '../../storage/log-start.ts';
 import { encodeTombstoneFloor } from '../../storage/tombstone-floor.ts';
 import type { BatchRun } from '../../storage/types.ts';
 import { logSettingsOf, type TopicConfig } from '../config/config.ts';
+import type { AbortedTransaction } from './aborted-index.ts';
 import { CleanedPoints } from './cleaned-points.ts';
 import type { HotKeys } from './hot-keys.ts';
 import { PartitionLoad } from './partition-load.ts';
 import { PartitionState, type PartitionSubscriber, type ProduceResult } from './partition-state.ts';
-import type { ProducerBatch } from './producer-state.ts';
+import type { ProducerBatch, ProducerState } from './producer-state.ts';
 import { newestRecord, recordAt } from './record-times.ts';
 import { RefusedRecordsError } from './refused-records.ts';
 import type { TopicTotals } from './topic-totals.ts';
+import { markersToEnd, orphanMarker } from './transaction-rules.ts';
 
 /** quorum: durable on a majority (and min.insync.replicas). leader: durable here. none: answered at once. */
 export type Acks = 'quorum' | 'leader' | 'none';
@@ -84,7 +88,7 @@ export interface PartitionOptions {
   readonly elected?: (() => void) | undefined;
 }
 
-export class Partition {
+export class Partition implements Participant {
   readonly topicId: TopicId;
   readonly topic: string;
   readonly partition: number;
@@ -170,9 +174,9 @@ export class Partition {
     return this.state.highWatermark;
   }
 
-  /** Where read_committed readers may go. Equal to the high watermark: there are no transactions yet. */
+  /** Where read_committed readers may go. It passes a transaction when its marker has committed. */
   get lastStableOffset(): number {
-    return this.state.highWatermark;
+    return this.state.lastStableOffset;
   }
 
   get log(): Replica['log'] {
@@ -211,8 +215,7 @@ export class Partition {
     const header = validateBatch(batch, { maxBytes: this.#config.maxMessageBytes, crc32c: this.#crc32c });
     checkKind(header, acks);
     if (header.producerId >= 0) {
-      const producers = must(this.state.producers, 'producer state is restored before a leader takes batches');
-      const original = producers.check(header.producerId, header.producerEpoch, header.baseSequence, header.recordCount);
+      const original = this.#producers.check(header.producerId, header.producerEpoch, header.baseSequence, header.recordCount);
       // What is appended is not refused for what has changed since.
       if (original !== undefined) return this.#answerAgain(original, leaderEpoch, deadlineMs);
     }
@@ -226,20 +229,78 @@ export class Partition {
     this.#checkRoom?.();
     if (appendTime) stampLogAppendTime(batch, now, this.#crc32c);
     const baseOffset = this.replica.nextOffset;
-    stampBatch(batch, baseOffset, leaderEpoch);
-    const { index, nextOffset } = this.replica.propose({
-      kind: EntryKind.batch,
-      payload: batch,
-      recordCount: header.recordCount,
-      payloadChecksum: statedCrc(batch),
-    });
-    this.state.proposed(batch, nextOffset, index);
+    const index = this.#propose(batch, header.recordCount);
     this.load.produced(batch.length, header.recordCount);
     this.#hotKeys?.appended(this, batch);
     const { logStartOffset } = this;
     if (acks === 'none') return Promise.resolve({ baseOffset: -1, leaderEpoch, logAppendTimeMs, logStartOffset });
     const result = { baseOffset, leaderEpoch, logAppendTimeMs, logStartOffset };
     return acks === 'leader' ? this.state.untilDurable(index, deadlineMs, result) : this.state.untilCommitted(index, deadlineMs, result);
+  }
+
+  /** Returns the index of the batch's entry. */
+  #propose(batch: Uint8Array, recordCount: number): number {
+    const { replica } = this;
+    stampBatch(batch, replica.nextOffset, this.leaderEpoch);
+    const { index, nextOffset } = replica.propose({
+      kind: EntryKind.batch,
+      payload: batch,
+      recordCount,
+      payloadChecksum: statedCrc(batch),
+    });
+    this.state.proposed(batch, nextOffset, index);
+    return index;
+  }
+
+  get #producers(): ProducerState {
+    return must(this.state.producers, 'producer state is restored before a leader takes batches');
+  }
+
+  /** No limit of the topic or the disk refuses a marker: readers would wait for it. */
+  async writeMarker(marker: Marker, deadlineMs: number): Promise<void> {
+    this.#checkRecords();
+    this.#checkLeader(0);
+    this.#proposeMarkers(markersToEnd(this.#producers, marker));
+    await this.#untilAllCommitted(deadlineMs);
+  }
+
+  openTransactions(): readonly OpenTransaction[] {
+    const open = this.state.producers?.transactions?.openTransactions() ?? [];
+    return open.map(({ sinceMs, ...transaction }) => ({ ...transaction, ageMs: this.#environment.monotonicMs() - sinceMs }));
+  }
+
+  async abortOrphan({ producerId, epoch, firstOffset }: OpenTransaction, deadlineMs: number): Promise<boolean> {
+    this.#checkLeader(0);
+    const open = this.#producers.transactions?.openOf(producerId);
+    if (open?.firstOffset !== firstOffset || open.epoch !== epoch) return false;
+    this.#proposeMarkers([orphanMarker(this.#producers, open)]);
+    await this.#untilAllCommitted(deadlineMs);
+    return true;
+  }
+
+  async #untilAllCommitted(deadlineMs: number): Promise<void> {
+    const { leaderEpoch } = this;
+    await this.state.untilApplied(this.replica.lastIndex, deadlineMs);
+    // The entry that was applied at this index may be a newer leader's.
+    if (!this.isLeader || this.leaderEpoch !== leaderEpoch)
+      throw this.state.notLeader('the leader changed before the marker was committed');
+  }
+
+  #proposeMarkers(markers: readonly Marker[]): void {
+    for (const marker of markers) this.#propose(new MarkerBuilder(this.#crc32c).build(marker, this.#environment.wallMs()), 1);
+  }
+
+  /**
+   * The aborted transactions that overlap the offsets from `fromOffset` up to, but not including, `toOffset`, sorted by first offset. The list is complete
+   * below {@link readableTo} of read_committed. After a restart it may again have entries that {@link forgetAborted} removed.
+   */
+  abortedBetween(fromOffset: number, toOffset: number): readonly AbortedTransaction[] {
+    return this.state.producers?.transactions?.aborted.between(fromOffset, toOffset) ?? [];
+  }
+
+  /** For the cleaner, once the records of these transactions are gone from the log. Reads that are under way still see them. */
+  forgetAborted(isGone: (aborted: AbortedTransaction) => boolean): void {
+    this.state.producers?.transactions?.forgetAborted(isGone);
   }
 
   /** The answer to a batch that is sent again: that of the first time, once it has committed. */
@@ -284,7 +345,9 @@ export class Partition {
 
   /** The offset that readers come to, and wait at. */
   readableTo(isolation: Isolation): number {
-    return isolation === 'read_committed' ? this.lastStableOffset : this.highWatermark;
+    if (isolation === 'read_uncommitted') return this.highWatermark;
+    // While producer state is being restored, nobody knows what was aborted.
+    return this.state.producers === undefined ? this.logStartOffset : this.lastStableOffset;
   }
 
   /**

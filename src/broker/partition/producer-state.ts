@@ -5,13 +5,17 @@
  *
  * Snapshot format (big-endian), producers from the least to the most recently appended:
  *
- *   0  u8   version, 1
+ *   0  u8   version: 1, or 2 if there is anything to remember of transactions
  *   1  u32  producers
  *   5  for each: i64 producerId, u8 batches, then for each batch, oldest first:
  *      i16 producerEpoch, i32 firstSequence, i32 lastSequence, i64 baseOffset, i64 nextOffset
+ *      version 2 only: the transactions (transaction-state.ts)
  */
 import { assert } from '../../base/assert.ts';
+import type { Clock } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import type { Marker } from '../../record/marker.ts';
+import { TransactionState } from './transaction-state.ts';
 
 /** Committed batches kept of each producer, as in Kafka: so many may be in flight and still be recognised. */
 export const BATCHES_PER_PRODUCER = 5;
@@ -20,12 +24,14 @@ export const BATCHES_PER_PRODUCER = 5;
 export const MAX_PRODUCERS = 16_384;
 
 const SEQUENCE_MASK = 0x7fff_ffff;
-const SNAPSHOT_VERSION = 1;
+const PLAIN_VERSION = 1;
+const TRANSACTIONS_VERSION = 2;
 const SNAPSHOT_HEADER_BYTES = 5;
 const PRODUCER_BYTES = 9;
 const BATCH_BYTES = 26;
 /** A snapshot is cut at a committed offset, so a producer has no more batches than this in it. */
 const MAX_SNAPSHOT_BATCHES = 255;
+const STOPPED_CLOCK = { monotonicMs: () => 0 };
 
 /** One batch of an idempotent producer, where it stands in the log. */
 export interface ProducerBatch {
@@ -52,11 +58,17 @@ export function sequenceAfter(sequence: number, count: number): number {
 export class ProducerState {
   /** From the least to the most recently appended; each producer's batches in log order. */
   readonly #producers = new Map<number, ProducerBatch[]>();
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  #transactions: TransactionState | undefined;
   #nextOffset: number;
   #committedOffset: number;
 
-  /** @param nextOffset where the log stands that this state is of; all before it is committed. */
-  constructor(nextOffset: number) {
+  /**
+   * @param nextOffset where the log stands that this state is of; all before it is committed.
+   * @param clock tells the age of open transactions.
+   */
+  constructor(nextOffset: number, clock: Pick<Clock, 'monotonicMs'> = STOPPED_CLOCK) {
+    this.#clock = clock;
     this.#nextOffset = nextOffset;
     this.#committedOffset = nextOffset;
   }
@@ -68,6 +80,16 @@ export class ProducerState {
 
   get size(): number {
     return this.#producers.size;
+  }
+
+  /** Undefined until the log has a transaction. */
+  get transactions(): TransactionState | undefined {
+    return this.#transactions;
+  }
+
+  /** The newest epoch of a producer's batches and markers; -1: it has none here. */
+  epochOf(producerId: number): number {
+    return Math.max(this.#producers.get(producerId)?.at(-1)?.epoch ?? -1, this.#transactions?.lastMarkerOf(producerId)?.epoch ?? -1);
   }
 
   /** The last batch of each producer, the most recently appended one last. */
@@ -86,6 +108,8 @@ export class ProducerState {
    * UNKNOWN_PRODUCER_ID (it was silent for so long that it may have been forgotten), DUPLICATE_SEQUENCE_NUMBER (committed long ago, its offset is no longer known).
    */
   check(producerId: number, epoch: number, firstSequence: number, recordCount: number): ProducerBatch | undefined {
+    const marker = this.#transactions?.lastMarkerOf(producerId);
+    if (marker !== undefined && epoch < marker.epoch) throw epochEnded(producerId, epoch, marker.epoch);
     const batches = this.#producers.get(producerId);
     const last = batches?.at(-1);
     if (batches === undefined || last === undefined || epoch > last.epoch) {
@@ -116,10 +140,11 @@ export class ProducerState {
   }
 
   /** Records an appended batch. Batches without a producer only move {@link nextOffset}; what was recorded already is passed over. */
-  append(batch: ProducerBatch): void {
+  append(batch: ProducerBatch, isTransactional = false): void {
     if (batch.nextOffset <= this.#nextOffset) return;
     this.#nextOffset = batch.nextOffset;
     if (batch.producerId < 0) return;
+    if (isTransactional) this.#join(batch);
     const batches = this.#producers.get(batch.producerId) ?? [];
     this.#producers.delete(batch.producerId);
     this.#producers.set(batch.producerId, batches);
@@ -131,6 +156,15 @@ export class ProducerState {
     if (this.#producers.size > MAX_PRODUCERS) this.#forgetSilent();
   }
 
+  /** Records an appended marker, unless it was recorded already. */
+  appendMarker(marker: Marker, nextOffset: number): void {
+    if (nextOffset <= this.#nextOffset) return;
+    this.#nextOffset = nextOffset;
+    this.#transactions ??= new TransactionState();
+    this.#transactions.end(marker, nextOffset - 1);
+    this.#transactions.committed(this.#committedOffset);
+  }
+
   /** Moves past a batch of no producer. */
   advance(nextOffset: number): void {
     if (nextOffset > this.#nextOffset) this.#nextOffset = nextOffset;
@@ -139,6 +173,7 @@ export class ProducerState {
   /** All below `offset` is committed: it will not be truncated. */
   committed(offset: number): void {
     if (offset > this.#committedOffset) this.#committedOffset = offset;
+    this.#transactions?.committed(offset);
   }
 
   /** The log now ends at `nextOffset`: forgets what was above. */
@@ -149,13 +184,14 @@ export class ProducerState {
     });
     if (nextOffset >= this.#nextOffset) return;
     this.#nextOffset = nextOffset;
+    this.#transactions?.truncate(nextOffset);
     for (const [producerId, batches] of this.#producers) {
       while ((batches.at(-1)?.nextOffset ?? 0) > nextOffset) batches.pop();
       if (batches.length === 0) this.#producers.delete(producerId);
     }
   }
 
-  /** The state as it was at the committed offset `nextOffset`. */
+  /** The state as it was at `nextOffset`, where the committed log ends. A transaction whose marker comes later is open in it. */
   encode(nextOffset: number): Uint8Array {
     const kept: (readonly [number, readonly ProducerBatch[]])[] = [];
     let bytes = SNAPSHOT_HEADER_BYTES;
@@ -165,9 +201,12 @@ export class ProducerState {
       kept.push([producerId, below]);
       bytes += PRODUCER_BYTES + below.length * BATCH_BYTES;
     }
-    const encoded = new Uint8Array(bytes);
+    const transactions = this.#transactions?.encode(nextOffset) ?? [];
+    const encoded = new Uint8Array(bytes + transactions.length);
+    encoded.set(transactions, bytes);
     const view = new DataView(encoded.buffer);
-    view.setUint8(0, SNAPSHOT_VERSION);
+    // Without transactions it stays readable for the releases before them.
+    view.setUint8(0, transactions.length === 0 ? PLAIN_VERSION : TRANSACTIONS_VERSION);
     view.setUint32(1, kept.length);
     let at = SNAPSHOT_HEADER_BYTES;
     for (const [producerId, batches] of kept) {
@@ -187,14 +226,14 @@ export class ProducerState {
   }
 
   /** The state that {@link encode} wrote at `nextOffset`. Errors: STORAGE_ERROR. */
-  static decode(encoded: Uint8Array, nextOffset: number): ProducerState {
-    const state = new ProducerState(nextOffset);
+  static decode(encoded: Uint8Array, nextOffset: number, clock: Pick<Clock, 'monotonicMs'> = STOPPED_CLOCK): ProducerState {
+    const state = new ProducerState(nextOffset, clock);
     const view = new DataView(encoded.buffer, encoded.byteOffset, encoded.byteLength);
     const version = encoded.length < SNAPSHOT_HEADER_BYTES ? 0 : view.getUint8(0);
-    if (version !== SNAPSHOT_VERSION)
+    if (version !== PLAIN_VERSION && version !== TRANSACTIONS_VERSION)
       throw new FlotillaError(
         'STORAGE_ERROR',
-        `A producer snapshot has version ${version}; this broker reads ${SNAPSHOT_VERSION}: start the release that wrote it.`,
+        `A producer snapshot has version ${version}; this broker reads up to ${TRANSACTIONS_VERSION}: start the release that wrote it.`,
       );
     let at = SNAPSHOT_HEADER_BYTES;
     for (let left = view.getUint32(1); left > 0; left--) {
@@ -215,13 +254,21 @@ export class ProducerState {
       }
       state.#producers.set(producerId, batches);
     }
+    if (version === TRANSACTIONS_VERSION) state.#transactions = TransactionState.decode(encoded.subarray(at), clock.monotonicMs());
     return state;
   }
 
-  /** Only a producer whose batches are all committed may be forgotten: truncation must be able to undo the others. */
+  #join({ producerId, epoch, baseOffset }: ProducerBatch): void {
+    this.#transactions ??= new TransactionState();
+    if (this.#transactions.openOf(producerId) !== undefined) return;
+    this.#transactions.begin({ producerId, epoch, firstOffset: baseOffset, sinceMs: this.#clock.monotonicMs() });
+    this.#transactions.committed(this.#committedOffset);
+  }
+
+  /** Only a producer whose batches are all committed may be forgotten: truncation must be able to undo the others. One in a transaction stays. */
   #forgetSilent(): void {
     for (const [producerId, batches] of this.#producers) {
-      if ((batches.at(-1)?.nextOffset ?? 0) > this.#committedOffset) continue;
+      if ((batches.at(-1)?.nextOffset ?? 0) > this.#committedOffset || this.#transactions?.isActive(producerId)) continue;
       this.#producers.delete(producerId);
       return;
     }
@@ -239,6 +286,13 @@ function forgotten(producerId: number, sequence: number): FlotillaError {
   return new FlotillaError(
     'UNKNOWN_PRODUCER_ID',
     `Producer ${producerId} sent sequence ${sequence}, and is not among the last ${MAX_PRODUCERS} producers of this partition: go on under a new producer id.`,
+  );
+}
+
+function epochEnded(producerId: number, epoch: number, markerEpoch: number): FlotillaError {
+  return new FlotillaError(
+    'INVALID_PRODUCER_EPOCH',
+    `Producer ${producerId} has epoch ${markerEpoch} here, the batch has ${epoch}: its transaction has ended or timed out, or a newer instance took over.`,
   );
 }
 

@@ -414,7 +414,7 @@ describe('a snapshot of the leader that takes the place of the log', () => {
     fake.fakeLog.append(fake.entries.slice(0, 3));
     fake.entries = [];
     await partition.state.restored();
-    expect([partition.highWatermark, advances]).toEqual([7, 1]);
+    expect([partition.highWatermark, advances]).toEqual([7, 2]);
     expect(await Promise.all([quorum, leader, ...applied].map(outcome))).toEqual([
       'NOT_LEADER_OR_FOLLOWER',
       'NOT_LEADER_OR_FOLLOWER',

@@ -1,0 +1,52 @@
+/** What a partition's leader decides about the batches and markers of transactions, by its log as appended (hazard B33). */
+import { FlotillaError } from '../../base/errors.ts';
+import { hasEnded, type Marker, type ProducerIdentity, type TransactionIdentity } from '../../record/marker.ts';
+import type { ProducerState } from './producer-state.ts';
+import { MAX_OPEN_TRANSACTIONS } from './transaction-state.ts';
+
+/** The markers to append for a coordinator's marker: none if the log shows that its transaction has ended. */
+export function markersToEnd(producers: ProducerState, marker: Marker): readonly Marker[] {
+  const { producerId, epoch, outcome } = marker;
+  const open = producers.transactions?.openOf(producerId);
+  if (hasEnded(marker, producers.transactions?.lastMarkerOf(producerId)) || epoch < producers.epochOf(producerId)) return [];
+  // A marker has the epoch of its transaction or the next one, so an older transaction is not the one that commits.
+  const isOrphan = open !== undefined && outcome === 'commit' && open.epoch < epoch - 1;
+  return isOrphan ? [orphanMarker(producers, open), marker] : [marker];
+}
+
+/** The marker that aborts a transaction which no coordinator knows. It repeats the last serial, so the serials of later transactions stay valid. */
+export function orphanMarker(producers: ProducerState, { producerId, epoch }: ProducerIdentity): Marker {
+  return { producerId, epoch, serial: producers.transactions?.lastMarkerOf(producerId)?.serial ?? 0, outcome: 'abort' };
+}
+
+/**
+ * The markers to append before the first batch of a transaction that the coordinator has confirmed: one, if an older epoch left a transaction open.
+ * Errors: INVALID_TXN_STATE (the transaction has ended since), THROTTLING_QUOTA_EXCEEDED.
+ */
+export function markersToBegin(producers: ProducerState, transaction: TransactionIdentity): readonly Marker[] {
+  const { transactions } = producers;
+  const { producerId, epoch } = transaction;
+  if (hasEnded(transaction, transactions?.lastMarkerOf(producerId))) {
+    throw new FlotillaError(
+      'INVALID_TXN_STATE',
+      `The transaction of producer ${producerId} (epoch ${epoch}) ended before this batch could join it. Send the records in a new transaction.`,
+    );
+  }
+  if (transactions?.hasRoom === false) {
+    throw new FlotillaError(
+      'THROTTLING_QUOTA_EXCEEDED',
+      `This partition has ${MAX_OPEN_TRANSACTIONS} open transactions, which is its limit. Try again when some have ended.`,
+    );
+  }
+  const open = transactions?.openOf(producerId);
+  return open === undefined ? [] : [orphanMarker(producers, open)];
+}
+
+/** For a batch that is not transactional. Errors: INVALID_TXN_STATE. */
+export function checkNoTransaction(producers: ProducerState, producerId: number): void {
+  if (producers.transactions?.openOf(producerId) === undefined) return;
+  throw new FlotillaError(
+    'INVALID_TXN_STATE',
+    `Producer ${producerId} has an open transaction in this partition, and the batch is not transactional. Commit or abort the transaction first.`,
+  );
+}
