@@ -2,6 +2,7 @@
 
 const LONGEST = 60;
 const MOST_NAMES = 5;
+const UNSEEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\u00a0]/gu;
 
 /** `'paid' (a string)`, `5 (a number)`, `an object with vaule, kye`, `a Promise: await it first`. Never longer than a line, whatever was given. */
 export function shown(value: unknown): string {
@@ -36,7 +37,7 @@ export function quoted(text: string): string {
 
 /** The whole text with what can't be seen written out, so that a terminal takes none of it for a command. */
 export function printable(text: string): string {
-  return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\u00a0]/gu, visible);
+  return text.replace(UNSEEN, visible);
 }
 
 /** Without the blanks and the one pair of quotes that docker's --env-file, a .env with Windows' line ends or another shell leave in a value. */
@@ -48,6 +49,13 @@ export function unquoted(text: string): string {
 function visible(character: string): string {
   const known = { '\t': '\\t', '\n': '\\n', '\r': '\\r' }[character];
   return known ?? `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`;
+}
+
+/** Somebody else's text as the last argument of a command that is shown: no option, and with what can't be seen written as bash and zsh read it. */
+export function shellArgument(text: string): string {
+  const escaped = text.replace(/[\\']/g, '\\$&').replace(UNSEEN, (character) => encodeURIComponent(character).replaceAll('%', '\\x'));
+  const word = printable(text) === text ? shellWord(text) : `$'${escaped}'`;
+  return text.startsWith('-') ? `-- ${word}` : word;
 }
 
 /** The text as one word of a command that somebody pastes into a shell. */

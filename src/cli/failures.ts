@@ -46,6 +46,8 @@ const nextSteps: Partial<Record<ErrorCode, string>> = {
   GROUP_ID_NOT_FOUND: '`flotilla group list` shows the groups.',
   NON_EMPTY_GROUP: '`flotilla group describe NAME` shows its members and where they run.',
   GROUP_SUBSCRIBED_TO_TOPIC: '`flotilla group describe NAME` shows its members and where they run.',
+  TRANSACTIONAL_ID_NOT_FOUND: '`flotilla txn list --all` shows the transactional ids.',
+  INVALID_TXN_STATE: '`flotilla txn describe ID` shows which partitions it still waits for.',
   NOT_ENOUGH_REPLICAS: '`flotilla cluster describe` shows who is alive; then try again.',
   NOT_CONTROLLER: '`flotilla cluster describe` shows who leads the metadata quorum; then try again.',
   OFFSET_OUT_OF_RANGE:

@@ -41,7 +41,8 @@ export class Output {
   }
 
   json(value: unknown): Promise<void> | undefined {
-    return this.line(JSON.stringify(value));
+    // JSON.stringify leaves DEL and the C1 controls as they are, and terminals obey some of them.
+    return this.line(JSON.stringify(value).replace(/[\x7f-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`));
   }
 
   /** Everything written has left the process, or nobody reads any more. */

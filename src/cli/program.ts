@@ -13,6 +13,7 @@ import * as value from './arguments/options.ts';
 import { defineAcl, defineProfile, defineQuota, defineUser } from './arguments/security-commands.ts';
 import { defineSecuritySetup } from './arguments/setup-commands.ts';
 import { defineTopic } from './arguments/topic-commands.ts';
+import { defineTransactions } from './arguments/transaction-commands.ts';
 import { Exit } from './failures.ts';
 import type { Streams } from './io.ts';
 import type { GlobalOptions } from './session.ts';
@@ -79,6 +80,7 @@ export function defineProgram(streams: Pick<Streams, 'stdout' | 'stderr' | 'env'
   defineBalance(program, choose);
   defineReassign(program, choose);
   defineGroup(program, choose);
+  defineTransactions(program, choose);
   defineUser(program, choose);
   defineAcl(program, choose);
   defineQuota(program, choose);

@@ -32,7 +32,8 @@ export type { PartitionRecovery, RecoveryCandidate, RecoveryPlan } from './admin
 export type { QuotaAdmin, QuotaChange } from './admin/quotas.ts';
 export type { OngoingReassignment, PartitionReassignment } from './admin/reassignments.ts';
 export type { BrokerScrub, ScrubFinding } from './admin/scrub.ts';
-export type { PartitionInfo, TopicDescription, TopicInfo, TopicPartitionInfo } from './admin/topic-info.ts';
+export type { OpenTransactionInfo, PartitionInfo, TopicDescription, TopicInfo, TopicPartitionInfo } from './admin/topic-info.ts';
+export type { TransactionDescription, TransactionPartition, TransactionStateName } from './admin/transactions.ts';
 export type { SetUserOptions, UserAdmin, UserInfo } from './admin/users.ts';
 export { Client, type ClientPlatform } from './client.ts';
 export type { CallOptions } from './cluster/calls.ts';

@@ -35,6 +35,7 @@ import type {
   Subscription,
   TopicInfo,
 } from '../../src/client/index.ts';
+import { answerOf, healthy } from './fake-health.ts';
 
 const FAKE_KEYS: readonly string[] = ['num.partitions', 'leader.replication.throttled.rate'];
 /** Shown of the cluster and of topics only where it is set. */
@@ -324,7 +325,10 @@ export class FakeCluster {
     return { name, topicId: this.#idOf(name), partitions, configs };
   }
 
-  #admin(): Pick<Admin, Exclude<keyof Admin, 'groups' | 'metadata' | 'users' | 'acls' | 'quotas' | 'whoAmI'>> {
+  #admin(): Pick<
+    Admin,
+    Exclude<keyof Admin, 'groups' | 'metadata' | 'users' | 'acls' | 'quotas' | 'whoAmI' | `${string}Transaction${string}`>
+  > {
     return {
       createTopic: async (request) => {
         if (this.topics.has(request.name)) throw new FlotillaError('TOPIC_ALREADY_EXISTS', `Topic '${request.name}' exists already.`);
@@ -368,6 +372,8 @@ export class FakeCluster {
           inSync: partition.replicas,
           logStartOffset: 0,
           highWatermark: topic.logs[partition.partition]!.length,
+          lastStableOffset: topic.logs[partition.partition]!.length,
+          openTransactions: [],
           sizeBytes: this.sizes.get(`${name}/${partition.partition}`) ?? 10,
           load: this.loads.get(`${name}/${partition.partition}`),
           error: undefined,
@@ -483,51 +489,6 @@ export class FakeCluster {
       listOffsets: async (queries) => queries.map(({ topic, partition, at }) => offsetOf(this.topic(topic).logs[partition]!, at)),
     };
   }
-}
-
-function healthy(): ClusterHealth {
-  const disk = { freeBytes: 5e9, totalBytes: 10e9, watermarkBytes: 1e8, room: 'ample' } as const;
-  return {
-    status: 'healthy',
-    clusterId: 'c'.repeat(32),
-    controllerId: 1,
-    featureLevel: 3,
-    findings: [],
-    brokers: [1, 2, 3].map((brokerId) => ({
-      brokerId,
-      address: `127.0.0.1:${7100 + brokerId}`,
-      rack: undefined,
-      state: 'ready',
-      release: '1.0.0',
-      features: { min: 1, max: 3 },
-      disk,
-      leaders: 4,
-      replicas: 12,
-      controller: brokerId === 1,
-    })),
-    topics: 1,
-    partitions: { total: 12, whole: 12, 'under-replicated': 0, refusing: 0, untold: 0, leaderless: 0, offline: 0 },
-  };
-}
-
-function answerOf(brokerId: number): BrokerAnswer {
-  const told = {
-    release: '1.0.0',
-    incarnation: 1,
-    features: { min: 1, max: 3 },
-    featureLevel: 3,
-    disk: undefined,
-    scrub: undefined,
-    controllerId: 1,
-    controllers: [1, 2, 3],
-    metadataIndex: 10,
-    brokers: [],
-    notReady: [],
-    replicas: new Map(),
-    troubles: [],
-    troubleCount: 0,
-  };
-  return { brokerId, address: `127.0.0.1:${7100 + brokerId}`, rack: undefined, alive: true, told };
 }
 
 /** -1: no record is as young as the time. */

@@ -11,6 +11,9 @@ import { failureOf } from './failures.ts';
 import type { ClusterContext, LedLog, PartitionDescription } from './other-brokers.ts';
 import { withVisibleSettings } from './topic-names.ts';
 
+/** How many open transactions of one partition are described. */
+const MAX_OPEN_TRANSACTIONS = 100;
+
 export interface TopicDescription {
   readonly topic: TopicImage;
   /** By partition number. */
@@ -74,7 +77,13 @@ async function describeHere(
     const partition = broker.partitions.find(topic.topicId, number);
     const { leaderEpoch: epoch, ...status } = partition.status();
     const segments: SegmentSize[] = [];
-    const log: LedLog = { ...status, load: loadOf(partition, partition.load.rates(), broker.hotKeys), segments };
+    const log: LedLog = {
+      ...status,
+      lastStableOffset: partition.lastStableOffset,
+      openTransactions: partition.openTransactions().slice(0, MAX_OPEN_TRANSACTIONS),
+      load: loadOf(partition, partition.load.rates(), broker.hotKeys),
+      segments,
+    };
     led = { leader: broker.config.nodeId, leaderEpoch: epoch, log };
     if (includeSegments) {
       for await (const { nextOffset, sizeBytes, maxTimestamp } of measuredSegments(partition.replica.log))

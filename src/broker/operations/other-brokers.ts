@@ -1,6 +1,7 @@
 /** What a broker asks of the others: what only a partition's leader knows or can do, and what a broker alone knows of itself. */
 import type { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId, ReplicaId } from '../../base/ids.ts';
+import type { OpenTransaction } from '../../coordinator/transaction/participant.ts';
 import type { PartitionRecovery } from '../../metadata/image.ts';
 import type { SettingType } from '../config/setting-type.ts';
 import type { ConfigSource } from '../config/sources.ts';
@@ -65,6 +66,9 @@ export interface PartitionDescription {
 export interface LedLog {
   readonly logStartOffset: number;
   readonly highWatermark: number;
+  readonly lastStableOffset: number;
+  /** The oldest ones, oldest first. */
+  readonly openTransactions: readonly OpenTransaction[];
   readonly sizeBytes: number;
   readonly inSync: readonly number[];
   /** Undefined: a broker of an older release leads. */

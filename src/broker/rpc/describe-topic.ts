@@ -52,8 +52,15 @@ function partitionToWire(description: PartitionDescription, image: MetadataImage
   });
 }
 
-function logToWire({ sizeBytes, inSync, load, segments }: LedLog) {
+function logToWire({ lastStableOffset, openTransactions, sizeBytes, inSync, load, segments }: LedLog) {
   return {
+    lastStableOffset: BigInt(lastStableOffset),
+    openTransactions: openTransactions.map(({ producerId, epoch, firstOffset, ageMs }) => ({
+      producerId: BigInt(producerId),
+      epoch,
+      firstOffset: BigInt(firstOffset),
+      ageMs: BigInt(Math.round(ageMs)),
+    })),
     sizeBytes: BigInt(sizeBytes),
     inSync: [...inSync],
     ...(load !== undefined && { load: loadToWire(load) }),
@@ -86,10 +93,27 @@ export function partitionFromWire(described: PartitionOnWire): PartitionDescript
   };
 }
 
-function logFromWire({ logStartOffset, highWatermark, sizeBytes, inSync, load, segments }: PartitionOnWire): LedLog {
+function logFromWire(described: PartitionOnWire): LedLog {
+  const {
+    logStartOffset,
+    highWatermark,
+    lastStableOffset = highWatermark,
+    openTransactions,
+    sizeBytes,
+    inSync,
+    load,
+    segments,
+  } = described;
   return {
     logStartOffset: Number(logStartOffset),
     highWatermark: Number(highWatermark),
+    lastStableOffset: Number(lastStableOffset),
+    openTransactions: openTransactions.map(({ producerId, epoch, firstOffset, ageMs }) => ({
+      producerId: Number(producerId),
+      epoch,
+      firstOffset: Number(firstOffset),
+      ageMs: Number(ageMs),
+    })),
     sizeBytes: Number(sizeBytes),
     inSync,
     load: load && loadFromWire(load),

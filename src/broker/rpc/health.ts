@@ -10,6 +10,7 @@ import {
   DiskRoom as DiskRoomOnWire,
   type HealthResponse,
   HealthResponseSchema,
+  HeldPartitionSchema,
   LaggingVotersSchema,
   RegisteredBrokerSchema,
   ReplicaTroubleKind,
@@ -28,6 +29,7 @@ import { controllerIds } from '../membership/controllers.ts';
 import type { Readiness } from '../membership/readiness.ts';
 import { loadedTopics } from '../operations/carried-load.ts';
 import type { BrokerContext } from '../operations/context.ts';
+import { type HeldPartition, heldPartitions } from '../operations/held-partitions.ts';
 import { type ReplicaHealth, recoveredAlone, replicaHealth, type TroubleKind } from '../operations/replica-health.ts';
 import type { HotKeys } from '../partition/hot-keys.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
@@ -38,6 +40,7 @@ import { answerError, callerOf } from './wire.ts';
 
 /** Replicas in trouble that are named; the rest are counted. */
 export const MAX_TROUBLES = 1_000;
+const MAX_HELD_PARTITIONS = 1_000;
 
 export interface HealthOptions {
   readonly context: BrokerContext;
@@ -128,7 +131,9 @@ function addReplicas(answer: HealthResponse, caller: Caller, { context, host }: 
   const hotKeys: Pick<HotKeys, 'of'> = {
     of: (topicId, partition) => (rights.allows(caller, 'see-hot-keys', { topicId }) ? context.hotKeys.of(topicId, partition) : []),
   };
-  answer.loads = loadedTopics([...partitions.all()].filter(isVisible), hotKeys).map(topicLoadToWire);
+  const visible = [...partitions.all()].filter(isVisible);
+  answer.loads = loadedTopics(visible, hotKeys).map(topicLoadToWire);
+  answer.heldPartitions = heldPartitions(visible).slice(0, MAX_HELD_PARTITIONS).map(heldToWire);
   const topics = new Map<string, TopicReplicas>();
   for (const replica of replicaHealth(context, host)) {
     if (!isVisible(replica)) continue;
@@ -152,6 +157,15 @@ function addReplicas(answer: HealthResponse, caller: Caller, { context, host }: 
       topic.lagging.push(create(LaggingVotersSchema, { ...lag, partition, brokers: [...brokers] }));
     }
   }
+}
+
+function heldToWire(held: HeldPartition): HealthResponse['heldPartitions'][number] {
+  return create(HeldPartitionSchema, {
+    group: formatGroupName(held),
+    producerId: BigInt(held.producerId),
+    ageMs: BigInt(Math.round(held.ageMs)),
+    recordsBehind: BigInt(held.recordsBehind),
+  });
 }
 
 function groupName({ topics }: MetadataImage, { topicId, partition }: ReplicaHealth): string {

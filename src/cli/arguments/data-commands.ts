@@ -138,6 +138,14 @@ export function defineRecordCommands(program: Command, choose: Choose): void {
     .option('--partition <n>', 'read this partition only', value.integer(0, 2 ** 31 - 1))
     .option('--max <n>', 'end after so many records', value.integer(1, Number.MAX_SAFE_INTEGER))
     .option('--until-end', 'end at what is the end now; with --group, once the group has done all up to there')
+    .addOption(
+      new Option(
+        '--isolation <level>',
+        'read_committed leaves out aborted records, and stops at open transactions; default: read_uncommitted',
+      )
+        .choices(value.ISOLATIONS)
+        .argParser(value.isolation),
+    )
     .option('--rack <name>', 'read from replicas on this rack (broker.rack), where they keep up; else from the leaders')
     .addOption(format().default('value'))
     .addOption(encoding())
@@ -149,6 +157,7 @@ export function defineRecordCommands(program: Command, choose: Choose): void {
         'flotilla consume orders --from @-15m --max 100',
         'flotilla consume orders --group billing',
         'flotilla consume orders --group nightly --until-end',
+        'flotilla consume orders --isolation read_committed --until-end',
         'flotilla consume orders --rack eu-west-1a',
         'flotilla consume orders --from @2026-01-31T12:00:00Z --partition 0 --encoding base64',
       ),

@@ -38,7 +38,7 @@ export function defineGroup(program: Command, choose: Choose): void {
     .argument('<group>')
     .description('sets committed offsets: of all partitions that have one, or of those of --topic')
     .addOption(new Option('--to <where>', 'beginning, end, an offset, or @TIME').argParser((text) => value.startingPoint(text)))
-    .addOption(new Option('--shift <n>', 'so many records on, or back with a minus').argParser(shift))
+    .addOption(new Option('--shift <n>', 'so many offsets on, or back with a minus').argParser(shift))
     .option('--file <file>', 'lines of TOPIC,PARTITION,OFFSET; -: standard input')
     .addOption(topics())
     .option('--dry-run', 'shows what it would do, changes nothing')

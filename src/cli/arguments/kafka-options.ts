@@ -16,6 +16,7 @@ const instead: Readonly<Record<string, string>> = {
   '--offset': '--from',
   '--max-messages': '--max',
   '--timeout-ms': '--until-end, which ends at what is the end now',
+  '--isolation-level': '--isolation',
   '--property': '--format, --key-separator and --null-marker',
   '--reader-property': '--format, --key-separator and --null-marker',
   '--formatter-property': '--format',
@@ -31,6 +32,8 @@ const instead: Readonly<Record<string, string>> = {
   '--shift-by': '--shift',
   '--from-file': '--file',
   '--execute': 'what happens without --dry-run',
+  // Transactions.
+  '--transactional-id': 'an argument: flotilla txn describe billing-1',
   // Rights and quotas.
   '--allow-principal': 'an argument: flotilla acl add alice read topic:orders',
   '--deny-principal': 'an argument: flotilla acl add alice read topic:orders --deny',

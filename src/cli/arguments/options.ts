@@ -3,7 +3,7 @@ import { InvalidArgumentError } from 'commander';
 import { messageOf } from '../../base/errors.ts';
 import { parseGroupName } from '../../base/group-name.ts';
 import { quoted, unquoted } from '../../base/shown.ts';
-import type { ConfigOwner, Where } from '../../client/index.ts';
+import type { ConfigOwner, Isolation, Where } from '../../client/index.ts';
 import { timeOf } from './times.ts';
 
 export const DEFAULT_BOOTSTRAP = '127.0.0.1:7101';
@@ -97,6 +97,13 @@ export function word<const Word extends string>(
     if (isWord(known, found)) return known[found] as Word;
     throw new InvalidArgumentError(`Give ${words.slice(0, -1).join(', ')} or ${words.at(-1)}.`);
   };
+}
+
+export const ISOLATIONS = ['read_committed', 'read_uncommitted'] as const;
+
+/** Also with a hyphen or a blank for the underscore, in camel case, or without `read`. */
+export function isolation(text: string): Isolation {
+  return word(ISOLATIONS)(unquoted(text).replace(/^(?:read[-_ ]?)?/i, 'read_'));
 }
 
 function isWord<Words extends object>(words: Words, text: string): text is Extract<keyof Words, string> {

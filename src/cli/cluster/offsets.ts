@@ -1,9 +1,14 @@
 /** Places in partitions as offsets. */
-import type { Admin, GroupPartition, Where } from '../../client/index.ts';
+import type { Admin, GroupPartition, Isolation, Where } from '../../client/index.ts';
 import type { Call } from '../session.ts';
 
 /** Where reading from a place begins in each partition, in their order. Infinity: at the end, as no record there is as young as the time. */
-export async function offsetsAt(admin: Admin, partitions: readonly GroupPartition[], where: Where, call: Call): Promise<readonly number[]> {
+export async function offsetsAt(
+  admin: Admin,
+  partitions: readonly GroupPartition[],
+  where: Where,
+  call: Call & { readonly isolation?: Isolation | undefined },
+): Promise<readonly number[]> {
   if (typeof where === 'object' && 'offset' in where) return partitions.map(() => where.offset);
   const queries = partitions.map(({ topic, partition }) => ({ topic, partition, at: where }));
   const offsets = await admin.listOffsets(queries, call);

@@ -71,11 +71,10 @@ export async function benchConsume(session: Session, options: BenchOptions): Pro
       session.note(`writing ${byteSize(records * options.recordSize)} to read …`);
       await filling.run(Number.POSITIVE_INFINITY, records, session.signal);
     }
-    const total = await recordCount(client, topic, session.call);
+    const offsets = await offsetCount(client, topic, session.call);
     const until = performance.now() + options.seconds * 1000;
     const sums = { records: 0, bytes: 0, elapsedMs: 0 };
-    while (total > 0 && performance.now() < until && !session.signal.aborted)
-      await readOnce(client, topic, total, until, sums, session.signal);
+    while (offsets > 0 && performance.now() < until && !session.signal.aborted) await readOnce(client, topic, until, sums, session.signal);
     await report(session, 'consume', options, { ...sums, latency: undefined });
   });
 }
@@ -175,24 +174,23 @@ class Sending {
 async function readOnce(
   client: Client,
   topic: string,
-  total: number,
   untilMs: number,
   sums: { records: number; bytes: number; elapsedMs: number },
   signal: AbortSignal,
 ): Promise<void> {
   const started = performance.now();
   let read = 0;
-  await using consumer = client.consumer({ topics: [topic], from: 'beginning', signal });
+  await using consumer = client.consumer({ topics: [topic], from: 'beginning', until: 'end', signal });
   for await (const { key, value } of consumer) {
     sums.bytes += (key?.length ?? 0) + (value?.length ?? 0);
     read++;
-    if (read >= total || ((read & 0x3ff) === 0 && performance.now() > untilMs)) break;
+    if ((read & 0x3ff) === 0 && performance.now() > untilMs) break;
   }
   sums.records += read;
   sums.elapsedMs += performance.now() - started;
 }
 
-async function recordCount(client: Client, topic: string, call: Call): Promise<number> {
+async function offsetCount(client: Client, topic: string, call: Call): Promise<number> {
   const { partitions } = await client.admin.describeTopic(topic, call);
   return partitions.reduce((sum, { logStartOffset, highWatermark }) => sum + highWatermark - logStartOffset, 0);
 }

@@ -1,9 +1,11 @@
 /** `flotilla consume`: prints records as they come. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FlotillaError } from '../../base/errors.ts';
-import type { Client, ReceivedRecord, Subscription, Where } from '../../client/index.ts';
+import { printable } from '../../base/shown.ts';
+import type { Client, Isolation, PartitionInfo, ReceivedRecord, Subscription, Where } from '../../client/index.ts';
 import { offsetsAt } from '../cluster/offsets.ts';
 import { Failure, UsageError } from '../failures.ts';
+import { count } from '../output/format.ts';
 import type { RecordEncoding } from '../records/base64.ts';
 import { lineFormat, type RecordFormat } from '../records/formats.ts';
 import { type Call, callUntil, type Session } from '../session.ts';
@@ -20,6 +22,7 @@ export interface ConsumeOptions {
   readonly untilEnd?: boolean;
   readonly format: RecordFormat;
   readonly encoding: RecordEncoding;
+  readonly isolation?: Isolation;
   readonly rack?: string;
 }
 
@@ -31,8 +34,8 @@ export async function consume(session: Session, topic: string, options: ConsumeO
   }
   const { from = options.untilEnd === true ? 'beginning' : 'end' } = options;
   await using client = await session.connect();
-  const partitions = await choosePartitions(client, topic, options.partition, session.call);
-  const ranges = options.untilEnd === true ? await rangesOf(client, topic, partitions, from, session.call) : undefined;
+  const chosen = await choosePartitions(client, topic, options.partition, session.call);
+  const ranges = options.untilEnd === true ? await rangesOf(session, client, chosen, from, options.isolation) : undefined;
   // Partitions with something to read, and where that ends.
   const remaining = ranges && new Map([...ranges].flatMap(([partition, { start, end }]) => (start < end ? [[partition, end]] : [])));
   if (remaining?.size === 0) {
@@ -46,8 +49,9 @@ export async function consume(session: Session, topic: string, options: ConsumeO
   await using consumer = client.consumer({
     topics: [{ topic, partitions: options.partition === undefined ? undefined : [options.partition] }],
     from,
-    // Of a compacted topic the last records may be gone: then none comes that would say so.
+    // The last offsets may hold no record that would say so: markers, aborted or compacted records.
     until: options.untilEnd === true ? 'end' : undefined,
+    isolation: options.isolation,
     rack: options.rack,
     signal: session.signal,
   });
@@ -70,7 +74,7 @@ export async function consume(session: Session, topic: string, options: ConsumeO
 async function consumeAsMember(
   session: Session,
   topic: string,
-  { group, from = 'beginning', partition, untilEnd, max }: ConsumeOptions & { readonly group: string },
+  { group, from = 'beginning', partition, untilEnd, max, isolation }: ConsumeOptions & { readonly group: string },
   toLine: ReturnType<typeof lineFormat>,
 ): Promise<void> {
   if (partition !== undefined) throw new UsageError('A group decides itself who reads which partition: leave out --partition, or --group.');
@@ -80,9 +84,9 @@ async function consumeAsMember(
     );
   }
   await using client = await session.connect();
-  const partitions = await choosePartitions(client, topic, undefined, session.call);
-  const ends = untilEnd === true ? await rangesOf(client, topic, partitions, from, session.call) : undefined;
-  await using subscription = client.subscribe(topic, { group, from, clientId: 'flotilla consume' });
+  const chosen = await choosePartitions(client, topic, undefined, session.call);
+  const ends = untilEnd === true ? await rangesOf(session, client, chosen, from, isolation) : undefined;
+  await using subscription = client.subscribe(topic, { group, from, isolation, clientId: 'flotilla consume' });
   const stop = () => subscription.stop();
   session.signal.addEventListener('abort', stop, { once: true });
   if (session.signal.aborted) return;
@@ -150,24 +154,44 @@ interface Range {
   readonly end: number;
 }
 
+/** With read_committed the end is the last stable offset. */
 async function rangesOf(
+  session: Session,
   client: Client,
-  topic: string,
-  partitions: readonly number[],
+  { topic, partitions }: Chosen,
   from: Where,
-  call: Call,
+  isolation: Isolation | undefined,
 ): Promise<Map<number, Range>> {
-  const places = partitions.map((partition) => ({ topic, partition }));
-  const ends = await offsetsAt(client.admin, places, 'end', call);
-  const starts = await offsetsAt(client.admin, places, from, call);
-  return new Map(partitions.map((partition, at) => [partition, { start: starts[at] ?? 0, end: ends[at] ?? 0 }]));
+  const places = partitions.map(({ partition }) => ({ topic, partition }));
+  const ends = await offsetsAt(client.admin, places, 'end', { ...session.call, isolation });
+  const starts = await offsetsAt(client.admin, places, from, { ...session.call, isolation });
+  if (isolation === 'read_committed') tellHidden(session, { topic, partitions }, ends);
+  return new Map(partitions.map(({ partition }, at) => [partition, { start: starts[at] ?? 0, end: ends[at] ?? 0 }]));
 }
 
-async function choosePartitions(client: Client, topic: string, partition: number | undefined, call: Call): Promise<readonly number[]> {
+/** Without this, whoever copies a topic would take a part of it for the whole. */
+function tellHidden(session: Session, { topic, partitions }: Chosen, ends: readonly number[]): void {
+  const held = partitions.flatMap((partition, at) => {
+    const end = ends[at] ?? 0;
+    return end < partition.highWatermark ? [{ ...partition, end }] : [];
+  });
+  const [first] = held;
+  if (first === undefined) return;
+  const id = first.openTransactions.find(({ firstOffset }) => firstOffset === first.end)?.transactionalId;
+  const whose = id === undefined ? '' : ` of '${printable(id)}'`;
+  const more = held.length === 1 ? '' : `, and later records of ${count(held.length - 1, 'more partition')} are hidden too`;
+  const hidden = `an open transaction${whose} hides the records of ${topic}/${first.partition} from offset ${first.end} on${more}`;
+  session.note(`${hidden}: \`flotilla topic describe ${topic}\` shows more`);
+}
+
+interface Chosen {
+  readonly topic: string;
+  readonly partitions: readonly PartitionInfo[];
+}
+
+async function choosePartitions(client: Client, topic: string, partition: number | undefined, call: Call): Promise<Chosen> {
   const { partitions } = await client.admin.describeTopic(topic, call);
-  if (partition === undefined) return partitions.map((each) => each.partition);
-  if (!partitions.some((each) => each.partition === partition)) {
-    throw new Failure(`Topic '${topic}' has no partition ${partition}: it has 0 to ${partitions.length - 1}.`);
-  }
-  return [partition];
+  const chosen = partitions.filter((each) => partition === undefined || each.partition === partition);
+  if (chosen.length === 0) throw new Failure(`Topic '${topic}' has no partition ${partition}: it has 0 to ${partitions.length - 1}.`);
+  return { topic, partitions: chosen };
 }

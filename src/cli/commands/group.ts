@@ -25,7 +25,7 @@ interface Progress extends GroupPartition {
   readonly committed: number | undefined;
   /** The offset after the last record. */
   readonly end: number;
-  /** Records from the committed offset on that are not done. Undefined: it depends on where a member begins. */
+  /** Offsets from the committed one on that are not done, markers and aborted records included. Undefined: it depends on where a member begins. */
   readonly lag: number | undefined;
   readonly metadata: string;
   /** Who works on it: a member's id. */
@@ -146,6 +146,7 @@ export async function resetGroup(session: Session, name: string, options: ResetO
   const members = group?.members.length ?? 0;
   const moment = momentShown(options.to);
   if (moment !== undefined && !session.json) session.note(`to the first records from ${moment} on`);
+  if (!session.json) await tellOpenTransaction(session, admin, resets);
   if (options.dryRun !== true) await admin.groups.resetOffsets(name, resets, { ...session.call, evictMembers: options.evict === true });
   if (session.json)
     return void (await session.out.json({ group: name, dryRun: options.dryRun === true, members, to: moment, offsets: resets }));
@@ -159,6 +160,16 @@ export async function resetGroup(session: Session, name: string, options: ResetO
   if (options.dryRun !== true) return;
   const advice = members > 0 && options.evict !== true ? ` It has ${count(members, 'member')}: stop them first, or add --evict.` : '';
   session.note(`Nothing was changed.${advice}`);
+}
+
+/** The end of a log may lie inside a transaction, and then the group reads only a part of that transaction. */
+async function tellOpenTransaction(session: Session, admin: Admin, resets: readonly Reset[]): Promise<void> {
+  const stable = await offsetsAt(admin, resets, 'end', { ...session.call, isolation: 'read_committed' });
+  for (const [at, reset] of resets.entries()) {
+    const first = stable[at] ?? reset.offset;
+    if (first < reset.offset)
+      session.note(`${keyOf(reset)} has an open transaction from offset ${first} on: the group skips its records before ${reset.offset}`);
+  }
 }
 
 /** From here on, an offset beyond the end is a time: 2001 in seconds. */

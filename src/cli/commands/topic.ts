@@ -1,5 +1,6 @@
 /** `flotilla topic create | list | describe | alter | delete-records | delete`. */
 import { FlotillaError } from '../../base/errors.ts';
+import { printable } from '../../base/shown.ts';
 import { escapedKey, keyText, type PartitionLoad, percent } from '../../client/health/partition-load.ts';
 import type { Admin, PartitionInfo, TopicConfigChange, Where } from '../../client/index.ts';
 import { momentShown } from '../arguments/times.ts';
@@ -7,7 +8,7 @@ import { carryOut } from '../cluster/moves.ts';
 import { offsetsAt } from '../cluster/offsets.ts';
 import { tellUnwritable } from '../cluster/unwritable.ts';
 import { UsageError } from '../failures.ts';
-import { byteSize, count, integerText } from '../output/format.ts';
+import { byteSize, count, integerText, shortDuration } from '../output/format.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
 
@@ -76,9 +77,11 @@ export async function describeTopic(session: Session, name: string): Promise<voi
     partition.load === undefined ? '-' : `${byteSize(partition.load.producedBytes)}/s`,
     partition.load === undefined ? '-' : `${integerText(partition.load.producedRecords)}/s`,
     partition.load === undefined ? '-' : `${byteSize(partition.load.fetchedBytes)}/s`,
+    integerText(partition.lastStableOffset),
   ]);
   const head = ['PARTITION', 'LEADER', 'EPOCH', 'REPLICAS', 'IN SYNC', 'START', 'HIGH WATERMARK', 'SIZE', 'IN', 'RECORDS IN', 'OUT'];
-  await session.out.line(table(head, rows, session.colour));
+  await session.out.line(table([...head, 'LAST STABLE'], rows, session.colour));
+  await tellOpenTransactions(session, topic.partitions);
   await tellHotKeys(session, topic.partitions);
   for (const { partition, recoveries } of topic.partitions) {
     for (const { brokerId, endOffset, atMs } of recoveries) {
@@ -92,6 +95,20 @@ export async function describeTopic(session: Session, name: string): Promise<voi
     if (error !== undefined)
       session.note(`partition ${partition}: its leader did not answer, so its offsets are not known: ${error.message}`);
   }
+}
+
+async function tellOpenTransactions(session: Session, partitions: readonly PartitionInfo[]): Promise<void> {
+  const rows = partitions.flatMap(({ partition, openTransactions }) =>
+    openTransactions.map(({ transactionalId = '-', producerId, firstOffset, ageMs }) => [
+      partition,
+      printable(transactionalId),
+      producerId,
+      integerText(firstOffset),
+      shortDuration(ageMs),
+    ]),
+  );
+  if (rows.length === 0) return;
+  await session.out.line(`\n${table(['PARTITION', 'OPEN TRANSACTION', 'PRODUCER', 'FIRST OFFSET', 'OPEN FOR'], rows, session.colour)}`);
 }
 
 /** Partitions whose hottest keys are shown: those that most is produced to. */
@@ -121,6 +138,8 @@ function partitionJson(partition: PartitionInfo) {
     inSync,
     logStartOffset,
     highWatermark,
+    lastStableOffset: partition.lastStableOffset,
+    openTransactions: partition.openTransactions,
     sizeBytes,
     ...(load !== undefined && { load: loadJson(load) }),
     ...(recoveries.length > 0 && { recoveries }),

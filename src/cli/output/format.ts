@@ -38,6 +38,12 @@ export function duration(ms: number): string {
   return `${Math.floor(ms / 86400e3)} d`;
 }
 
+/** As {@link duration}, but finer below two minutes: `40 ms`, `90 s`. */
+export function shortDuration(ms: number): string {
+  if (ms < 1_000) return `${Math.floor(ms)} ms`;
+  return ms < 120_000 ? `${Math.floor(ms / 1_000)} s` : duration(ms);
+}
+
 export function milliseconds(ms: number): string {
   return `${ms.toFixed(ms < 10 ? 2 : ms < 100 ? 1 : 0)} ms`;
 }

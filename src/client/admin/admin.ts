@@ -6,7 +6,6 @@ import {
   DeleteTopicRequestSchema,
   DescribeClusterRequestSchema,
   DescribeConfigsRequestSchema,
-  DescribeTopicRequestSchema,
   MetadataRequestSchema,
   type TopicMetadata,
   TransferLeaderRequestSchema,
@@ -21,7 +20,7 @@ import { askHealth } from '../health/ask-health.ts';
 import { assessHealth, type ClusterHealth } from '../health/health.ts';
 import type { BrokerAnswer } from '../health/reports.ts';
 import type { Place } from '../options/place.ts';
-import { flag, partitionNumber, type Reads, brokerId as readBrokerId, text, topicName, whole } from '../options/values.ts';
+import { filledText, flag, partitionNumber, type Reads, brokerId as readBrokerId, text, topicName, whole } from '../options/values.ts';
 import { describeRaftGroup, listRaftGroups, type RaftGroupFilter } from '../raft/groups.ts';
 import type { RaftGroupDescription } from '../raft/wire.ts';
 import { AclAdmin } from './acls.ts';
@@ -44,6 +43,7 @@ import {
 } from './configs.ts';
 import { createTopic, type TopicSpec } from './create-topic.ts';
 import { deleteRecords } from './delete-records.ts';
+import { describeTopic } from './describe-topic.ts';
 import { finalAnswer, unless } from './final-answer.ts';
 import { GroupAdmin } from './groups.ts';
 import {
@@ -77,7 +77,8 @@ import {
   reassignPartitions,
 } from './reassignments.ts';
 import { type BrokerScrub, scrub } from './scrub.ts';
-import { configsOf, idOf, type TopicDescription, type TopicInfo, topicDescription, topicInfo } from './topic-info.ts';
+import { configsOf, idOf, type TopicDescription, type TopicInfo, topicInfo } from './topic-info.ts';
+import { abortTransaction, describeTransaction, listTransactions, type TransactionDescription } from './transactions.ts';
 import { UserAdmin } from './users.ts';
 
 /**
@@ -287,17 +288,38 @@ export class Admin {
     return answer.topics.filter(isShown).map(topicInfo);
   }
 
-  /** A topic with the offsets and sizes of its partitions, asked of their leaders. @throws UNKNOWN_TOPIC_OR_PARTITION */
+  /** A topic with the offsets, sizes and open transactions of its partitions, asked of their leaders. @throws UNKNOWN_TOPIC_OR_PARTITION */
   async describeTopic(name: string, options?: CallOptions): Promise<TopicDescription> {
-    topicName(name, 'name');
-    const answer = await callAny(
-      this.#cluster,
-      AdminService.method.describeTopic,
-      (timeoutMs) => create(DescribeTopicRequestSchema, { name, timeoutMs }),
-      ({ error }) => finalAnswer(error),
-      this.#read('describeTopic', options, callReads),
-    );
-    return topicDescription(answer);
+    return describeTopic(this.#cluster, topicName(name, 'name'), this.#read('describeTopic', options, callReads));
+  }
+
+  /**
+   * The transactional ids that the caller may describe, sorted, each with its newest transaction. It asks every live broker. `openOnly`: only those whose
+   * transaction is ongoing, committing or aborting. Default: false. Kafka: ListTransactions (KIP-664).
+   * @throws UNSUPPORTED_VERSION (a broker's release has no transactions)
+   */
+  async listTransactions(options?: CallOptions & { readonly openOnly?: boolean | undefined }): Promise<TransactionDescription[]> {
+    const { openOnly = false, ...call } = this.#read('listTransactions', options, { ...callReads, openOnly: flag });
+    return listTransactions(this.#cluster, openOnly, call);
+  }
+
+  /**
+   * A transactional id with its newest transaction. Kafka: DescribeTransactions (KIP-664).
+   * @throws TRANSACTIONAL_ID_NOT_FOUND, UNSUPPORTED_VERSION
+   */
+  async describeTransaction(transactionalId: string, options?: CallOptions): Promise<TransactionDescription> {
+    const call = this.#read('describeTransaction', options, callReads);
+    return describeTransaction(this.#cluster, filledText(transactionalId, 'transactionalId'), call);
+  }
+
+  /**
+   * Aborts the open transaction of an id, as its timeout would: the producer gets TRANSACTION_ABORTED and may begin another. Resolves with true once the
+   * abort is durable, and with false if no transaction was open. If an answer is lost, the call is repeated: it then resolves with false, or aborts the next one.
+   * @throws TRANSACTIONAL_ID_NOT_FOUND, INVALID_TXN_STATE (it is committing), UNSUPPORTED_VERSION
+   */
+  async abortTransaction(transactionalId: string, options?: CallOptions): Promise<boolean> {
+    const call = this.#read('abortTransaction', options, callReads);
+    return abortTransaction(this.#cluster, filledText(transactionalId, 'transactionalId'), call);
   }
 
   async describeCluster(options?: CallOptions): Promise<ClusterDescription> {

@@ -1,6 +1,5 @@
 import { create } from '@bufbuild/protobuf';
 import { hex } from '../../base/bytes.ts';
-import { FlotillaError } from '../../base/errors.ts';
 import { compareGroupNames } from '../../base/group-name.ts';
 import { type TopicId, topicIdToBytes } from '../../base/ids.ts';
 import {
@@ -12,24 +11,21 @@ import {
   GroupState,
   Groups,
   ListGroupsRequestSchema,
+  type ListGroupsResponse,
   type MemberDescription,
   ResetOffsetsRequestSchema,
   type TopicPartitions,
   type CommittedOffset as WireOffset,
 } from '../../gen/flotilla/v1/group_pb.ts';
-import { type CallOptions, callReads, clock, fromWire, withRetries } from '../cluster/calls.ts';
+import { type CallOptions, callReads, clock } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { GroupCoordinator } from '../cluster/coordinator.ts';
-import { askMetadata, PAGE_TIMEOUT_MS } from '../cluster/each-broker.ts';
-import { NO_TOPIC } from '../cluster/metadata-cache.ts';
-import { UnreachableBrokerError } from '../cluster/reach.ts';
-import { isRefusal } from '../cluster/refusals.ts';
 import { findOffsets } from '../consumer/offsets.ts';
 import { readGroup } from '../group/subscribe-options.ts';
 import type { Place } from '../options/place.ts';
 import { flag, type Reads } from '../options/values.ts';
-import { throwIfAborted } from '../wait.ts';
 import { Changes } from './changes.ts';
+import { askEveryCoordinator } from './every-coordinator.ts';
 import { unless } from './final-answer.ts';
 import { committedReads, readCall, readEach, resetReads } from './input.ts';
 
@@ -111,32 +107,16 @@ export class GroupAdmin {
   /** All groups, by name: every live broker is asked for those that it coordinates, and again while one does not answer, since its groups would be missing. */
   async list(options?: CallOptions): Promise<GroupSummary[]> {
     const call = this.#read('groups.list', options, callReads);
-    const answers = await withRetries(this.#cluster, call, async (_address, timeoutMs, signal) => {
-      const { brokers } = await askMetadata(this.#cluster, [NO_TOPIC], { timeoutMs, signal });
-      const live = brokers.filter(({ alive, address }) => alive && address !== '');
-      return Promise.all(live.map(({ brokerId, address }) => this.#listOf(brokerId, address, signal)));
-    });
+    const question = {
+      coordinated: 'groups',
+      method: Groups.method.listGroups,
+      request: create(ListGroupsRequestSchema),
+      errorOf: ({ error }: ListGroupsResponse) => error,
+    };
+    const answers = await askEveryCoordinator(this.#cluster, question, call);
     // One that moved meanwhile is told of by both.
-    const byName = new Map(answers.flat().map((listing) => [listing.groupId, summaryOf(listing)]));
+    const byName = new Map(answers.flatMap(({ groups }) => groups).map((listing) => [listing.groupId, summaryOf(listing)]));
     return [...byName.values()].sort((a, b) => (a.group < b.group ? -1 : 1));
-  }
-
-  async #listOf(brokerId: number, address: string, signal: AbortSignal): Promise<readonly GroupListing[]> {
-    const { channels, reach } = this.#cluster;
-    try {
-      const options = { timeoutMs: PAGE_TIMEOUT_MS, signal };
-      const call = channels.get(address).unary(Groups.method.listGroups, create(ListGroupsRequestSchema), options);
-      const answer = await reach.watch(address, call);
-      if (answer.error !== undefined) throw fromWire(answer.error);
-      return answer.groups;
-    } catch (error) {
-      throwIfAborted(signal);
-      if (isRefusal(error)) throw error;
-      if (!(error instanceof FlotillaError) || error instanceof UnreachableBrokerError) throw error;
-      throw new FlotillaError('BROKER_NOT_AVAILABLE', `Broker ${brokerId} does not say which groups it coordinates: ${error.message}`, {
-        cause: error,
-      });
-    }
   }
 
   /** @throws GROUP_ID_NOT_FOUND */

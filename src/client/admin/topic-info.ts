@@ -32,6 +32,10 @@ export interface TopicDescription extends Omit<TopicInfo, 'partitions'> {
 export interface PartitionInfo extends TopicPartitionInfo {
   readonly logStartOffset: number;
   readonly highWatermark: number;
+  /** `read_committed` readers stop here: at the first offset of the oldest open transaction, or else at the high watermark. */
+  readonly lastStableOffset: number;
+  /** Oldest first; 100 at most. */
+  readonly openTransactions: readonly OpenTransactionInfo[];
   readonly sizeBytes: number;
   /** Broker ids whose log is within reach of the leader's. */
   readonly inSync: readonly number[];
@@ -39,6 +43,18 @@ export interface PartitionInfo extends TopicPartitionInfo {
   readonly load: PartitionLoad | undefined;
   /** Set when the leader could not be asked: offsets and sizes are then not known. */
   readonly error: FlotillaError | undefined;
+}
+
+/** A transaction that has records in a partition and has not ended there. */
+export interface OpenTransactionInfo {
+  /** Undefined: the caller may not describe the id, or its coordinator did not name it. */
+  readonly transactionalId: string | undefined;
+  readonly producerId: number;
+  readonly epoch: number;
+  /** Of its first record in this partition. */
+  readonly firstOffset: number;
+  /** Milliseconds since the leader's replica first saw it. A restart of that broker begins the count again. */
+  readonly ageMs: number;
 }
 
 export function topicInfo(topic: TopicMetadata): TopicInfo {
@@ -52,7 +68,11 @@ export function topicInfo(topic: TopicMetadata): TopicInfo {
   return { name: topic.name, topicId: hex(topic.topicId), partitions, configs: configsOf(topic.configs) };
 }
 
-export function topicDescription({ name, topicId, partitions, configs }: DescribeTopicResponse): TopicDescription {
+/** `ids`: transactional ids by producer id. */
+export function topicDescription(
+  { name, topicId, partitions, configs }: DescribeTopicResponse,
+  ids: ReadonlyMap<number, string>,
+): TopicDescription {
   const described = partitions.map((each) => ({
     partition: each.partition,
     leader: idOf(each.leader),
@@ -61,6 +81,14 @@ export function topicDescription({ name, topicId, partitions, configs }: Describ
     recoveries: readRecoveries(each.recoveries),
     logStartOffset: Number(each.logStartOffset),
     highWatermark: Number(each.highWatermark),
+    lastStableOffset: Number(each.lastStableOffset ?? each.highWatermark),
+    openTransactions: each.openTransactions.map(({ producerId, epoch, firstOffset, ageMs }) => ({
+      transactionalId: ids.get(Number(producerId)),
+      producerId: Number(producerId),
+      epoch,
+      firstOffset: Number(firstOffset),
+      ageMs: Number(ageMs),
+    })),
     sizeBytes: Number(each.sizeBytes),
     inSync: each.inSync,
     load: loadOf(each.load),

@@ -2,6 +2,7 @@
 import { create } from '@bufbuild/protobuf';
 import { hex } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { Admin, ListReassignmentsRequestSchema, MetadataRequestSchema } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { BrokerNode } from '../../gen/flotilla/v1/common_pb.ts';
 import {
@@ -11,6 +12,7 @@ import {
   ReplicaTroubleKind as ReplicaTroubleKindOnWire,
 } from '../../gen/flotilla/v1/health_pb.ts';
 import type { RpcChannel } from '../../rpc/types.ts';
+import { openTransactionsAt } from '../admin/transactions.ts';
 import { type CallOptions, fromWire } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { type AskOptions, askBroker, askMetadata, PAGE_TIMEOUT_MS, whileWanted } from '../cluster/each-broker.ts';
@@ -48,7 +50,12 @@ export async function askHealth(
     }));
     const channels = answered.map(({ address }) => cluster.channels.get(address));
     const known = replicas ? await askTopics(channels, silence(told), signal) : { topics: [], moves: [] };
-    return { clusterId: found.clusterId, brokers, ...known };
+    // A caller who may not see the coordinators' topic still learns of transactions from the partitions.
+    const hasTransactions =
+      known.topics.some(({ name }) => name === TRANSACTIONS_TOPIC) || answered.some(({ report }) => report.heldPartitions?.length);
+    const addresses = answered.map(({ address }) => address);
+    const transactions = hasTransactions ? await openTransactionsAt(cluster, addresses, signal) : undefined;
+    return { clusterId: found.clusterId, brokers, ...known, transactions };
   });
 }
 
@@ -131,6 +138,12 @@ function reportOf(answer: HealthResponse, clockMs: number): BrokerReport {
     loads: new Map(answer.loads.map((load) => [hex(load.topicId), topicLoadOf(load)])),
     troubles: answer.troubles.map(({ group, kind, detail }) => ({ group, kind: troubles[kind] ?? 'failed', detail })),
     troubleCount: answer.troubleCount,
+    heldPartitions: answer.heldPartitions.map(({ group, producerId, ageMs, recordsBehind }) => ({
+      group,
+      producerId: Number(producerId),
+      ageMs: Number(ageMs),
+      recordsBehind: Number(recordsBehind),
+    })),
     exposedListeners: answer.exposedListeners,
     certificates: answer.certificates.map(({ subject, notAfterMs, isAuthority, problem }) => ({
       ...{ subject, isAuthority, problem: problem || undefined },

@@ -8,6 +8,7 @@ import { loadFindings } from './load.ts';
 import type { PartitionCondition } from './partitions.ts';
 import type { ClusterReport, ReplicaTroubleKind } from './reports.ts';
 import { securityFindings } from './security.ts';
+import { transactionFindings } from './transactions.ts';
 import { type BrokerHealth, conditions, HealthView } from './view.ts';
 
 /** `degraded`: everything is served, and something that protects it is missing. `unavailable`: something is not served. */
@@ -37,6 +38,7 @@ export function assessHealth(report: ClusterReport): ClusterHealth {
     ...troubleFindings(view),
     ...brokerFindings(view),
     ...securityFindings(view),
+    ...transactionFindings(view),
     ...loadFindings(view),
     ...moveFindings(view),
     ...lossFindings(view),

@@ -1,6 +1,7 @@
 /** What each broker says of itself and of its replicas: what an assessment of the whole (health.ts) stands on. */
 import type { FlotillaError } from '../../base/errors.ts';
 import type { PartitionRecovery } from '../../gen/flotilla/v1/admin_pb.ts';
+import type { TransactionDescription } from '../admin/transactions.ts';
 import type { PartitionLoad } from './partition-load.ts';
 
 /** `opening`: not open yet. `failed`: could not be opened. `quarantined`, `on-probation`: open, and counts for nothing. `damaged`: part of it is being put right. */
@@ -42,6 +43,19 @@ export interface BrokerReport {
   readonly exposedListeners?: readonly string[] | undefined;
   /** Those that its listeners use now, and the authorities that they trust. Absent: an older release. */
   readonly certificates?: readonly CertificateReport[] | undefined;
+  /** The partitions that it leads and that have an open transaction; oldest first, 1,000 at most. Absent: an older release. */
+  readonly heldPartitions?: readonly HeldPartition[] | undefined;
+}
+
+/** A partition in which an open transaction holds up `read_committed` readers. */
+export interface HeldPartition {
+  /** TOPIC/PARTITION */
+  readonly group: string;
+  /** Of its oldest open transaction. */
+  readonly producerId: number;
+  readonly ageMs: number;
+  /** Offsets from the last stable offset to the high watermark. */
+  readonly recordsBehind: number;
 }
 
 export interface CertificateReport {
@@ -125,6 +139,8 @@ export interface ClusterReport {
   readonly clusterId: string;
   readonly topics: readonly KnownTopic[];
   readonly moves: readonly KnownMove[];
+  /** The open ones that the caller may describe. Absent: the coordinators were not asked. */
+  readonly transactions?: readonly TransactionDescription[] | undefined;
   /** All that are registered, by id. */
   readonly brokers: readonly BrokerAnswer[];
 }

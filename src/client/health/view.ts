@@ -36,6 +36,8 @@ export class HealthView {
   mostReplicas = 0;
   readonly conditions = new Map<PartitionCondition, Tally>(conditions.map((condition) => [condition, new Tally()]));
   readonly notPreferred = new Tally();
+  /** TOPIC/PARTITION of those that nobody leads. */
+  readonly leaderless = new Set<string>();
   /** By name: topics that can take no record, and what they would need for it. */
   readonly unwritable = new Map<string, { readonly replicas: number; readonly minInsync: number }>();
 
@@ -52,6 +54,7 @@ export class HealthView {
       this.partitions[partition.condition]++;
       this.mostReplicas = Math.max(this.mostReplicas, partition.replicas.length);
       if (partition.leader !== 0) count(this.leaders, partition.leader);
+      else this.leaderless.add(partition.group);
       for (const brokerId of partition.replicas) count(this.replicas, brokerId);
       if (!moving.has(partition.group)) this.#tallyPreferred(partition);
     }

@@ -18,7 +18,14 @@ const segment = (failure?: Error) => ({
 /** Led here, with two segments. */
 function led(partition: number, failure?: Error) {
   const log = { nextOffset: 10, sizeBytes: 100, segments: () => [segment(), { ...segment(failure), base: { offset: 8 } }] };
-  return { partition, status: () => status, load: { rates: () => rates }, replica: { log, configuration: { voters: [1, 2, 3] } } };
+  return {
+    partition,
+    status: () => status,
+    lastStableOffset: 9,
+    openTransactions: () => [],
+    load: { rates: () => rates },
+    replica: { log, configuration: { voters: [1, 2, 3] } },
+  };
 }
 
 /** What broker 2 says of all partitions; it leads those of `highWatermarks`. */
@@ -29,7 +36,10 @@ function told(...highWatermarks: (number | undefined)[]): readonly PartitionDesc
     leaderEpoch: 3,
     replicas: [],
     recoveries: [],
-    log: highWatermark === undefined ? undefined : { ...status, highWatermark, load: undefined, segments: [] },
+    log:
+      highWatermark === undefined
+        ? undefined
+        : { ...status, highWatermark, lastStableOffset: highWatermark, openTransactions: [], load: undefined, segments: [] },
     error: highWatermark === undefined ? new FlotillaError('NOT_LEADER_OR_FOLLOWER', 'not I') : undefined,
   }));
 }

@@ -19,7 +19,15 @@ const allowance = { timeoutMs: 100, signal: new AbortController().signal };
 function leader() {
   const status = () => ({ logStartOffset: 5, highWatermark: 9, sizeBytes: 100, inSync: [1, 2], leaderEpoch: 1 });
   const rates = () => ({ producedBytes: 1.5, producedRecords: 2, fetchedBytes: 3, fetchedRecords: 4, requests: 0 });
-  const led = { partition: 0, status, load: { rates }, replica: { configuration: { voters: [1, 2, 3] } } };
+  const openTransactions = () => [{ producerId: 7, epoch: 1, firstOffset: 6, ageMs: 40.5 }];
+  const led = {
+    partition: 0,
+    status,
+    lastStableOffset: 6,
+    openTransactions,
+    load: { rates },
+    replica: { configuration: { voters: [1, 2, 3] } },
+  };
   const lost: LedHere = {
     partition: 1,
     status: () => {
@@ -48,7 +56,12 @@ it("a partition is described alike by its leader and by way of another, with a h
   const near = { ...oneOfThree([2, 2]), others };
   const [direct, passedOn] = [await describe(far, {}, 'external'), await describe(near, {}, 'external')];
   expect(direct.partitions).toMatchObject([
-    { highWatermark: 9n, load: { producedBytes: 1.5 } },
+    {
+      highWatermark: 9n,
+      lastStableOffset: 6n,
+      openTransactions: [{ producerId: 7n, firstOffset: 6n, ageMs: 41n }],
+      load: { producedBytes: 1.5 },
+    },
     { error: { leader: { brokerId: 3, address: 'host3:9092', leaderEpoch: 8 } } },
   ]);
   expect(passedOn).toEqual(direct);

@@ -38,7 +38,9 @@ function offered(shell: Shell, line: string): string[] {
 
 describe.each(shells)('in %s', (shell) => {
   it.each([
-    ['flotilla t', ['topic']],
+    ['flotilla t', ['topic', 'txn']],
+    ['flotilla txn ', ['abort', 'describe', 'list']],
+    ['flotilla consume orders --isolation ', ['read_committed', 'read_uncommitted']],
     ['flotilla topic ', ['alter', 'create', 'delete', 'delete-records', 'describe', 'list']],
     ['flotilla topic de', ['delete', 'delete-records', 'describe']],
     ['flotilla --json topic d', ['delete', 'delete-records', 'describe']],

@@ -50,7 +50,7 @@ describe('topic', () => {
     });
     const { out } = await flotilla(['topic', 'describe', 'orders'], { cluster });
     expect(out).toMatch(/^PARTITION +LEADER +EPOCH +REPLICAS/m);
-    expect(out).toMatch(/^2 +3 +7 +3,1,2 +3,1,2 +0 +1 +10 B +- +- +-$/m);
+    expect(out).toMatch(/^2 +3 +7 +3,1,2 +3,1,2 +0 +1 +10 B +- +- +- +1$/m);
     expect(out).not.toContain('\u001b');
   });
 
@@ -63,8 +63,8 @@ describe('topic', () => {
     const rates = { producedBytes: 1_250_000, producedRecords: 3400.4, fetchedBytes: 999, leaderWeight: 4 };
     cluster.loads.set('orders/1', { ...rates, fetchedRecords: 3, hotKeys });
     const { out } = await flotilla(['topic', 'describe', 'orders'], { cluster });
-    expect(out).toMatch(/ SIZE +IN +RECORDS IN +OUT$/m);
-    expect(out).toMatch(/^1 .* 10 B +1\.3 MB\/s +3,400\/s +999 B\/s$/m);
+    expect(out).toMatch(/ SIZE +IN +RECORDS IN +OUT +LAST STABLE$/m);
+    expect(out).toMatch(/^1 .* 10 B +1\.3 MB\/s +3,400\/s +999 B\/s +0$/m);
     expect(out).toMatch(/^1 +"user-17" 61%, "\\u001b\[2J" 10%$/m);
     const { json } = await flotilla(['topic', 'describe', 'orders', '--json'], { cluster });
     expect((json as { partitions: { load?: unknown }[] }).partitions[1]?.load).toEqual({

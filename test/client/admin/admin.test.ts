@@ -195,11 +195,14 @@ const cases: Readonly<Record<string, Case>> = {
       partitions: [
         {
           ...topic.partitions[0],
+          // An older broker sends neither of these.
+          ...{ lastStableOffset: 9, openTransactions: [] },
           ...{ logStartOffset: 3, highWatermark: 9, sizeBytes: 500, inSync: [2], error: undefined },
           load: { producedBytes: 8, producedRecords: 0, fetchedBytes: 0, fetchedRecords: 0, leaderWeight: 0, hotKeys: [] },
         },
         {
           ...topic.partitions[1],
+          ...{ lastStableOffset: 0, openTransactions: [] },
           ...{ logStartOffset: 0, highWatermark: 0, sizeBytes: 0, inSync: [], load: undefined },
           error: expect.objectContaining({ code: 'NETWORK_EXCEPTION', message: 'gone' }) as unknown,
         },

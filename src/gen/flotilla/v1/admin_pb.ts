@@ -18,7 +18,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/admin.proto.
  */
 export const file_flotilla_v1_admin: GenFile = /*@__PURE__*/
-  fileDesc("ChdmbG90aWxsYS92MS9hZG1pbi5wcm90bxILZmxvdGlsbGEudjEiIQoPTWV0YWRhdGFSZXF1ZXN0Eg4KBnRvcGljcxgBIAMoCSLAAQoQTWV0YWRhdGFSZXNwb25zZRISCgpjbHVzdGVyX2lkGAEgASgJEigKB2Jyb2tlcnMYAiADKAsyFy5mbG90aWxsYS52MS5Ccm9rZXJOb2RlEioKBnRvcGljcxgDIAMoCzIaLmZsb3RpbGxhLnYxLlRvcGljTWV0YWRhdGESFQoNY29udHJvbGxlcl9pZBgEIAEoDRITCgthcGlfdmVyc2lvbhgFIAEoDRIWCg5tZXRhZGF0YV9pbmRleBgGIAEoAyKxAQoNVG9waWNNZXRhZGF0YRIMCgRuYW1lGAEgASgJEhAKCHRvcGljX2lkGAIgASgMEjIKCnBhcnRpdGlvbnMYAyADKAsyHi5mbG90aWxsYS52MS5QYXJ0aXRpb25NZXRhZGF0YRIhCgVlcnJvchgEIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEikKB2NvbmZpZ3MYBSADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeSKSAQoRUGFydGl0aW9uTWV0YWRhdGESEQoJcGFydGl0aW9uGAEgASgNEg4KBmxlYWRlchgCIAEoDRIUCgxsZWFkZXJfZXBvY2gYAyABKAUSEAoIcmVwbGljYXMYBCADKA0SMgoKcmVjb3ZlcmllcxgFIAMoCzIeLmZsb3RpbGxhLnYxLlBhcnRpdGlvblJlY292ZXJ5Il0KEVBhcnRpdGlvblJlY292ZXJ5EhIKCmdlbmVyYXRpb24YASABKA0SEQoJYnJva2VyX2lkGAIgASgNEhIKCmVuZF9vZmZzZXQYAyABKAMSDQoFYXRfbXMYBCABKAMiywEKEkNyZWF0ZVRvcGljUmVxdWVzdBIMCgRuYW1lGAEgASgJEhIKCnBhcnRpdGlvbnMYAiABKA0SEAoIcmVwbGljYXMYAyABKA0SKQoHY29uZmlncxgEIAMoCzIYLmZsb3RpbGxhLnYxLkNvbmZpZ0VudHJ5EhUKDXZhbGlkYXRlX29ubHkYBSABKAgSEgoKdGltZW91dF9tcxgGIAEoDRIRCglmb3J3YXJkZWQYByABKAgSGAoQcmVmdXNlX2NvbGxpZGluZxgIIAEoCCJ7ChNDcmVhdGVUb3BpY1Jlc3BvbnNlEikKBXRvcGljGAEgASgLMhouZmxvdGlsbGEudjEuVG9waWNNZXRhZGF0YRIhCgVlcnJvchgCIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEhYKDm1ldGFkYXRhX2luZGV4GAMgASgDIlsKEkRlbGV0ZVRvcGljUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCHRvcGljX2lkGAIgASgMEhIKCnRpbWVvdXRfbXMYAyABKA0SEQoJZm9yd2FyZGVkGAQgASgIImIKE0RlbGV0ZVRvcGljUmVzcG9uc2USIQoFZXJyb3IYASABKAsyEi5mbG90aWxsYS52MS5FcnJvchIQCgh0b3BpY19pZBgCIAEoDBIWCg5tZXRhZGF0YV9pbmRleBgDIAEoAyLJAQoYQWx0ZXJUb3BpY0NvbmZpZ3NSZXF1ZXN0EgwKBG5hbWUYASABKAkSJQoDc2V0GAIgAygLMhguZmxvdGlsbGEudjEuQ29uZmlnRW50cnkSDgoGcmVtb3ZlGAMgAygJEhUKDXZhbGlkYXRlX29ubHkYBCABKAgSEgoKdGltZW91dF9tcxgFIAEoDRIRCglmb3J3YXJkZWQYBiABKAgSKgoGYmVmb3JlGAcgASgLMhouZmxvdGlsbGEudjEuQ29uZmlnc0JlZm9yZSI6Cg1Db25maWdzQmVmb3JlEikKB2NvbmZpZ3MYASADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeSKBAQoZQWx0ZXJUb3BpY0NvbmZpZ3NSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEikKB2NvbmZpZ3MYAiADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeRIWCg5tZXRhZGF0YV9pbmRleBgDIAEoAyJjChREZWxldGVSZWNvcmRzUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SFQoNYmVmb3JlX29mZnNldBgDIAEoAxISCgp0aW1lb3V0X21zGAQgASgNIlQKFURlbGV0ZVJlY29yZHNSZXNwb25zZRIYChBsb2dfc3RhcnRfb2Zmc2V0GAEgASgDEiEKBWVycm9yGAIgASgLMhIuZmxvdGlsbGEudjEuRXJyb3IiUgoURGVzY3JpYmVUb3BpY1JlcXVlc3QSDAoEbmFtZRgBIAEoCRISCgp0aW1lb3V0X21zGAIgASgNEhgKEGluY2x1ZGVfc2VnbWVudHMYAyABKAgivAEKFURlc2NyaWJlVG9waWNSZXNwb25zZRIMCgRuYW1lGAEgASgJEhAKCHRvcGljX2lkGAIgASgMEjUKCnBhcnRpdGlvbnMYAyADKAsyIS5mbG90aWxsYS52MS5QYXJ0aXRpb25EZXNjcmlwdGlvbhIpCgdjb25maWdzGAQgAygLMhguZmxvdGlsbGEudjEuQ29uZmlnRW50cnkSIQoFZXJyb3IYBSABKAsyEi5mbG90aWxsYS52MS5FcnJvciLsAgoUUGFydGl0aW9uRGVzY3JpcHRpb24SEQoJcGFydGl0aW9uGAEgASgNEg4KBmxlYWRlchgCIAEoDRIUCgxsZWFkZXJfZXBvY2gYAyABKAUSEAoIcmVwbGljYXMYBCADKA0SGAoQbG9nX3N0YXJ0X29mZnNldBgFIAEoAxIWCg5oaWdoX3dhdGVybWFyaxgGIAEoAxISCgpzaXplX2J5dGVzGAcgASgDEg8KB2luX3N5bmMYCCADKA0SIQoFZXJyb3IYCSABKAsyEi5mbG90aWxsYS52MS5FcnJvchIxCghzZWdtZW50cxgKIAMoCzIfLmZsb3RpbGxhLnYxLlNlZ21lbnREZXNjcmlwdGlvbhIoCgRsb2FkGAwgASgLMhouZmxvdGlsbGEudjEuUGFydGl0aW9uTG9hZBIyCgpyZWNvdmVyaWVzGAsgAygLMh4uZmxvdGlsbGEudjEuUGFydGl0aW9uUmVjb3ZlcnkiVwoSU2VnbWVudERlc2NyaXB0aW9uEhMKC25leHRfb2Zmc2V0GAEgASgDEhIKCnNpemVfYnl0ZXMYAiABKAMSGAoQbWF4X3RpbWVzdGFtcF9tcxgDIAEoAyIsChZEZXNjcmliZUNsdXN0ZXJSZXF1ZXN0EhIKCnRpbWVvdXRfbXMYASABKA0iuQIKF0Rlc2NyaWJlQ2x1c3RlclJlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSFQoNY29udHJvbGxlcl9pZBgCIAEoDRIYChBjb250cm9sbGVyX2Vwb2NoGAMgASgDEigKB2Jyb2tlcnMYBCADKAsyFy5mbG90aWxsYS52MS5Ccm9rZXJOb2RlEioKBnRvcGljcxgFIAMoCzIaLmZsb3RpbGxhLnYxLlRvcGljTWV0YWRhdGESDgoGdm90ZXJzGAYgAygNEiEKBWVycm9yGAcgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISGgoSd2FudGVkX2NvbnRyb2xsZXJzGAggAygNEjQKD3F1b3J1bV9yZWNvdmVyeRgJIAEoCzIbLmZsb3RpbGxhLnYxLlF1b3J1bVJlY292ZXJ5Im0KDlF1b3J1bVJlY292ZXJ5EhIKCmdlbmVyYXRpb24YASABKA0SEQoJYnJva2VyX2lkGAIgASgNEhIKCmxhc3RfaW5kZXgYAyABKAMSEQoJbGFzdF90ZXJtGAQgASgDEg0KBWF0X21zGAUgASgDImAKFVRyYW5zZmVyTGVhZGVyUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SEQoJdG9fYnJva2VyGAMgASgNEhIKCnRpbWVvdXRfbXMYBCABKA0iOwoWVHJhbnNmZXJMZWFkZXJSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yIpEBChlSZWFzc2lnblBhcnRpdGlvbnNSZXF1ZXN0EjYKCnBhcnRpdGlvbnMYASADKAsyIi5mbG90aWxsYS52MS5QYXJ0aXRpb25SZWFzc2lnbm1lbnQSEgoKdGltZW91dF9tcxgCIAEoDRIRCglmb3J3YXJkZWQYAyABKAgSFQoNdmFsaWRhdGVfb25seRgEIAEoCCJsChVQYXJ0aXRpb25SZWFzc2lnbm1lbnQSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg8KB2Jyb2tlcnMYAyADKA0SDgoGY2FuY2VsGAQgASgIEhAKCHRvcGljX2lkGAUgASgMIlcKGlJlYXNzaWduUGFydGl0aW9uc1Jlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISFgoObWV0YWRhdGFfaW5kZXgYAiABKAMiKgoYTGlzdFJlYXNzaWdubWVudHNSZXF1ZXN0Eg4KBnRvcGljcxgBIAMoCSJ0ChlMaXN0UmVhc3NpZ25tZW50c1Jlc3BvbnNlEjQKCnBhcnRpdGlvbnMYASADKAsyIC5mbG90aWxsYS52MS5PbmdvaW5nUmVhc3NpZ25tZW50EiEKBWVycm9yGAIgASgLMhIuZmxvdGlsbGEudjEuRXJyb3IiawoTT25nb2luZ1JlYXNzaWdubWVudBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SEAoIcmVwbGljYXMYAyADKA0SDgoGdGFyZ2V0GAQgAygNEhAKCHRvcGljX2lkGAUgASgMIqkFCg5PcGVyYXRlUmVxdWVzdBIsCgpncm93X3RvcGljGAEgASgLMhYuZmxvdGlsbGEudjEuR3Jvd1RvcGljSAASPQoTcmFpc2VfZmVhdHVyZV9sZXZlbBgCIAEoCzIeLmZsb3RpbGxhLnYxLlJhaXNlRmVhdHVyZUxldmVsSAASPwoUYWx0ZXJfYnJva2VyX2NvbmZpZ3MYAyABKAsyHy5mbG90aWxsYS52MS5BbHRlckJyb2tlckNvbmZpZ3NIABJDChZzZXRfcmVwbGljYXRpb25fZmFjdG9yGAQgASgLMiEuZmxvdGlsbGEudjEuU2V0UmVwbGljYXRpb25GYWN0b3JIABI9ChNjaGFuZ2VfYnJva2VyX3N0YXRlGAUgASgLMh4uZmxvdGlsbGEudjEuQ2hhbmdlQnJva2VyU3RhdGVIABI8ChJjaGFuZ2VfY29udHJvbGxlcnMYBiABKAsyHi5mbG90aWxsYS52MS5DaGFuZ2VDb250cm9sbGVyc0gAEjoKEXJlY292ZXJfcGFydGl0aW9uGAcgASgLMh0uZmxvdGlsbGEudjEuUmVjb3ZlclBhcnRpdGlvbkgAEi4KC3BsYWNlX3RvcGljGAggASgLMhcuZmxvdGlsbGEudjEuUGxhY2VUb3BpY0gAEjgKEHBsYWNlX3BhcnRpdGlvbnMYCSABKAsyHC5mbG90aWxsYS52MS5QbGFjZVBhcnRpdGlvbnNIABI2Cg9jaGFuZ2Vfc2VjdXJpdHkYCiABKAsyGy5mbG90aWxsYS52MS5DaGFuZ2VTZWN1cml0eUgAEhUKDXZhbGlkYXRlX29ubHkYDSABKAgSEgoKdGltZW91dF9tcxgOIAEoDRIRCglmb3J3YXJkZWQYDyABKAhCCwoJb3BlcmF0aW9uIkwKD09wZXJhdGVSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEhYKDm1ldGFkYXRhX2luZGV4GAIgASgDIlYKDkNoYW5nZVNlY3VyaXR5Eg8KB2NoYW5nZXMYASABKAwSGwoTb25seV9hc19maXJzdF91c2VycxgCIAEoCBIWCg5yZXF1aXJlZF91c2VycxgDIAMoCSIwChFDaGFuZ2VDb250cm9sbGVycxILCgNhZGQYASADKA0SDgoGcmVtb3ZlGAIgAygNIkAKCUdyb3dUb3BpYxINCgV0b3BpYxgBIAEoCRISCgpwYXJ0aXRpb25zGAIgASgNEhAKCHRvcGljX2lkGAMgASgMIokBCgpQbGFjZVRvcGljEhAKCHRvcGljX2lkGAEgASgMEgwKBG5hbWUYAiABKAkSKQoHY29uZmlncxgDIAMoCzIYLmZsb3RpbGxhLnYxLkNvbmZpZ0VudHJ5EjAKCnBhcnRpdGlvbnMYBCADKAsyHC5mbG90aWxsYS52MS5QbGFjZWRQYXJ0aXRpb24idQoPUGxhY2VQYXJ0aXRpb25zEg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgMEg8KB3ByZXNlbnQYAyABKA0SMAoKcGFydGl0aW9ucxgEIAMoCzIcLmZsb3RpbGxhLnYxLlBsYWNlZFBhcnRpdGlvbiIiCg9QbGFjZWRQYXJ0aXRpb24SDwoHYnJva2VycxgBIAMoDSJJChRTZXRSZXBsaWNhdGlvbkZhY3RvchINCgV0b3BpYxgBIAEoCRIQCghyZXBsaWNhcxgCIAEoDRIQCgh0b3BpY19pZBgDIAEoDCKyAQoQUmVjb3ZlclBhcnRpdGlvbhINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoDBIRCglwYXJ0aXRpb24YAyABKA0SEgoKZ2VuZXJhdGlvbhgEIAEoDRISCgpyZXBsaWNhX2lkGAUgASgDEhIKCmVuZF9vZmZzZXQYBiABKAMSDAoEdGVybRgHIAEoAxINCgVmb3JjZRgIIAEoCBIRCglsYXN0X3Rlcm0YCSABKAMiIgoRUmFpc2VGZWF0dXJlTGV2ZWwSDQoFbGV2ZWwYASABKA0iXgoRQ2hhbmdlQnJva2VyU3RhdGUSEQoJYnJva2VyX2lkGAEgASgNEicKBXN0YXRlGAIgASgOMhguZmxvdGlsbGEudjEuQnJva2VyU3RhdGUSDQoFZm9yY2UYAyABKAgiigEKEkFsdGVyQnJva2VyQ29uZmlncxIRCglicm9rZXJfaWQYASABKA0SJQoDc2V0GAIgAygLMhguZmxvdGlsbGEudjEuQ29uZmlnRW50cnkSDgoGcmVtb3ZlGAMgAygJEioKBmJlZm9yZRgEIAEoCzIaLmZsb3RpbGxhLnYxLkNvbmZpZ3NCZWZvcmUiawoWRGVzY3JpYmVDb25maWdzUmVxdWVzdBIPCgV0b3BpYxgBIAEoCUgAEhMKCWJyb2tlcl9pZBgCIAEoDUgAEhEKB2NsdXN0ZXIYAyABKAhIABISCgp0aW1lb3V0X21zGAQgASgNQgQKAm9mIn4KF0Rlc2NyaWJlQ29uZmlnc1Jlc3BvbnNlEi0KB2NvbmZpZ3MYASADKAsyHC5mbG90aWxsYS52MS5EZXNjcmliZWRDb25maWcSEQoJYnJva2VyX2lkGAIgASgNEiEKBWVycm9yGAMgASgLMhIuZmxvdGlsbGEudjEuRXJyb3IivQEKD0Rlc2NyaWJlZENvbmZpZxILCgNrZXkYASABKAkSEgoFdmFsdWUYAiABKAlIAIgBARIpCgZzb3VyY2UYAyABKA4yGS5mbG90aWxsYS52MS5Db25maWdTb3VyY2USEgoKc291cmNlX2tleRgEIAEoCRIPCgdkeW5hbWljGAUgASgIEgsKA2RvYxgGIAEoCRIPCgdwcm9ibGVtGAcgASgJEhEKCW5vX2VmZmVjdBgIIAEoCUIICgZfdmFsdWUiUQoZQWxsb2NhdGVQcm9kdWNlcklkUmVxdWVzdBINCgVjb3VudBgBIAEoDRIRCglmb3J3YXJkZWQYAiABKAgSEgoKdGltZW91dF9tcxgDIAEoDSJpChpBbGxvY2F0ZVByb2R1Y2VySWRSZXNwb25zZRIZChFmaXJzdF9wcm9kdWNlcl9pZBgBIAEoAxINCgVjb3VudBgCIAEoDRIhCgVlcnJvchgDIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yKu0BCgxDb25maWdTb3VyY2USHQoZQ09ORklHX1NPVVJDRV9VTlNQRUNJRklFRBAAEhkKFUNPTkZJR19TT1VSQ0VfREVGQVVMVBABEhYKEkNPTkZJR19TT1VSQ0VfRklMRRACEh0KGUNPTkZJR19TT1VSQ0VfRU5WSVJPTk1FTlQQAxIeChpDT05GSUdfU09VUkNFX0NPTU1BTkRfTElORRAEEhkKFUNPTkZJR19TT1VSQ0VfQ0xVU1RFUhAFEhgKFENPTkZJR19TT1VSQ0VfQlJPS0VSEAYSFwoTQ09ORklHX1NPVVJDRV9UT1BJQxAHMvsKCgVBZG1pbhJHCghNZXRhZGF0YRIcLmZsb3RpbGxhLnYxLk1ldGFkYXRhUmVxdWVzdBodLmZsb3RpbGxhLnYxLk1ldGFkYXRhUmVzcG9uc2USUAoLQ3JlYXRlVG9waWMSHy5mbG90aWxsYS52MS5DcmVhdGVUb3BpY1JlcXVlc3QaIC5mbG90aWxsYS52MS5DcmVhdGVUb3BpY1Jlc3BvbnNlElAKC0RlbGV0ZVRvcGljEh8uZmxvdGlsbGEudjEuRGVsZXRlVG9waWNSZXF1ZXN0GiAuZmxvdGlsbGEudjEuRGVsZXRlVG9waWNSZXNwb25zZRJWCg1EZXNjcmliZVRvcGljEiEuZmxvdGlsbGEudjEuRGVzY3JpYmVUb3BpY1JlcXVlc3QaIi5mbG90aWxsYS52MS5EZXNjcmliZVRvcGljUmVzcG9uc2USXAoPRGVzY3JpYmVDbHVzdGVyEiMuZmxvdGlsbGEudjEuRGVzY3JpYmVDbHVzdGVyUmVxdWVzdBokLmZsb3RpbGxhLnYxLkRlc2NyaWJlQ2x1c3RlclJlc3BvbnNlEmIKEUFsdGVyVG9waWNDb25maWdzEiUuZmxvdGlsbGEudjEuQWx0ZXJUb3BpY0NvbmZpZ3NSZXF1ZXN0GiYuZmxvdGlsbGEudjEuQWx0ZXJUb3BpY0NvbmZpZ3NSZXNwb25zZRJWCg1EZWxldGVSZWNvcmRzEiEuZmxvdGlsbGEudjEuRGVsZXRlUmVjb3Jkc1JlcXVlc3QaIi5mbG90aWxsYS52MS5EZWxldGVSZWNvcmRzUmVzcG9uc2USWQoOVHJhbnNmZXJMZWFkZXISIi5mbG90aWxsYS52MS5UcmFuc2ZlckxlYWRlclJlcXVlc3QaIy5mbG90aWxsYS52MS5UcmFuc2ZlckxlYWRlclJlc3BvbnNlEmUKElJlYXNzaWduUGFydGl0aW9ucxImLmZsb3RpbGxhLnYxLlJlYXNzaWduUGFydGl0aW9uc1JlcXVlc3QaJy5mbG90aWxsYS52MS5SZWFzc2lnblBhcnRpdGlvbnNSZXNwb25zZRJiChFMaXN0UmVhc3NpZ25tZW50cxIlLmZsb3RpbGxhLnYxLkxpc3RSZWFzc2lnbm1lbnRzUmVxdWVzdBomLmZsb3RpbGxhLnYxLkxpc3RSZWFzc2lnbm1lbnRzUmVzcG9uc2USRAoHT3BlcmF0ZRIbLmZsb3RpbGxhLnYxLk9wZXJhdGVSZXF1ZXN0GhwuZmxvdGlsbGEudjEuT3BlcmF0ZVJlc3BvbnNlElwKD0Rlc2NyaWJlQ29uZmlncxIjLmZsb3RpbGxhLnYxLkRlc2NyaWJlQ29uZmlnc1JlcXVlc3QaJC5mbG90aWxsYS52MS5EZXNjcmliZUNvbmZpZ3NSZXNwb25zZRJlChJBbGxvY2F0ZVByb2R1Y2VySWQSJi5mbG90aWxsYS52MS5BbGxvY2F0ZVByb2R1Y2VySWRSZXF1ZXN0GicuZmxvdGlsbGEudjEuQWxsb2NhdGVQcm9kdWNlcklkUmVzcG9uc2USXwoQRGVzY3JpYmVSZXBsaWNhcxIkLmZsb3RpbGxhLnYxLkRlc2NyaWJlUmVwbGljYXNSZXF1ZXN0GiUuZmxvdGlsbGEudjEuRGVzY3JpYmVSZXBsaWNhc1Jlc3BvbnNlEj4KBVNjcnViEhkuZmxvdGlsbGEudjEuU2NydWJSZXF1ZXN0GhouZmxvdGlsbGEudjEuU2NydWJSZXNwb25zZRJBCgZIZWFsdGgSGi5mbG90aWxsYS52MS5IZWFsdGhSZXF1ZXN0GhsuZmxvdGlsbGEudjEuSGVhbHRoUmVzcG9uc2ViBnByb3RvMw", [file_flotilla_v1_common, file_flotilla_v1_health, file_flotilla_v1_load, file_flotilla_v1_raft_groups]);
+  fileDesc("ChdmbG90aWxsYS92MS9hZG1pbi5wcm90bxILZmxvdGlsbGEudjEiIQoPTWV0YWRhdGFSZXF1ZXN0Eg4KBnRvcGljcxgBIAMoCSLAAQoQTWV0YWRhdGFSZXNwb25zZRISCgpjbHVzdGVyX2lkGAEgASgJEigKB2Jyb2tlcnMYAiADKAsyFy5mbG90aWxsYS52MS5Ccm9rZXJOb2RlEioKBnRvcGljcxgDIAMoCzIaLmZsb3RpbGxhLnYxLlRvcGljTWV0YWRhdGESFQoNY29udHJvbGxlcl9pZBgEIAEoDRITCgthcGlfdmVyc2lvbhgFIAEoDRIWCg5tZXRhZGF0YV9pbmRleBgGIAEoAyKxAQoNVG9waWNNZXRhZGF0YRIMCgRuYW1lGAEgASgJEhAKCHRvcGljX2lkGAIgASgMEjIKCnBhcnRpdGlvbnMYAyADKAsyHi5mbG90aWxsYS52MS5QYXJ0aXRpb25NZXRhZGF0YRIhCgVlcnJvchgEIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEikKB2NvbmZpZ3MYBSADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeSKSAQoRUGFydGl0aW9uTWV0YWRhdGESEQoJcGFydGl0aW9uGAEgASgNEg4KBmxlYWRlchgCIAEoDRIUCgxsZWFkZXJfZXBvY2gYAyABKAUSEAoIcmVwbGljYXMYBCADKA0SMgoKcmVjb3ZlcmllcxgFIAMoCzIeLmZsb3RpbGxhLnYxLlBhcnRpdGlvblJlY292ZXJ5Il0KEVBhcnRpdGlvblJlY292ZXJ5EhIKCmdlbmVyYXRpb24YASABKA0SEQoJYnJva2VyX2lkGAIgASgNEhIKCmVuZF9vZmZzZXQYAyABKAMSDQoFYXRfbXMYBCABKAMiywEKEkNyZWF0ZVRvcGljUmVxdWVzdBIMCgRuYW1lGAEgASgJEhIKCnBhcnRpdGlvbnMYAiABKA0SEAoIcmVwbGljYXMYAyABKA0SKQoHY29uZmlncxgEIAMoCzIYLmZsb3RpbGxhLnYxLkNvbmZpZ0VudHJ5EhUKDXZhbGlkYXRlX29ubHkYBSABKAgSEgoKdGltZW91dF9tcxgGIAEoDRIRCglmb3J3YXJkZWQYByABKAgSGAoQcmVmdXNlX2NvbGxpZGluZxgIIAEoCCJ7ChNDcmVhdGVUb3BpY1Jlc3BvbnNlEikKBXRvcGljGAEgASgLMhouZmxvdGlsbGEudjEuVG9waWNNZXRhZGF0YRIhCgVlcnJvchgCIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEhYKDm1ldGFkYXRhX2luZGV4GAMgASgDIlsKEkRlbGV0ZVRvcGljUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCHRvcGljX2lkGAIgASgMEhIKCnRpbWVvdXRfbXMYAyABKA0SEQoJZm9yd2FyZGVkGAQgASgIImIKE0RlbGV0ZVRvcGljUmVzcG9uc2USIQoFZXJyb3IYASABKAsyEi5mbG90aWxsYS52MS5FcnJvchIQCgh0b3BpY19pZBgCIAEoDBIWCg5tZXRhZGF0YV9pbmRleBgDIAEoAyLJAQoYQWx0ZXJUb3BpY0NvbmZpZ3NSZXF1ZXN0EgwKBG5hbWUYASABKAkSJQoDc2V0GAIgAygLMhguZmxvdGlsbGEudjEuQ29uZmlnRW50cnkSDgoGcmVtb3ZlGAMgAygJEhUKDXZhbGlkYXRlX29ubHkYBCABKAgSEgoKdGltZW91dF9tcxgFIAEoDRIRCglmb3J3YXJkZWQYBiABKAgSKgoGYmVmb3JlGAcgASgLMhouZmxvdGlsbGEudjEuQ29uZmlnc0JlZm9yZSI6Cg1Db25maWdzQmVmb3JlEikKB2NvbmZpZ3MYASADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeSKBAQoZQWx0ZXJUb3BpY0NvbmZpZ3NSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEikKB2NvbmZpZ3MYAiADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeRIWCg5tZXRhZGF0YV9pbmRleBgDIAEoAyJjChREZWxldGVSZWNvcmRzUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SFQoNYmVmb3JlX29mZnNldBgDIAEoAxISCgp0aW1lb3V0X21zGAQgASgNIlQKFURlbGV0ZVJlY29yZHNSZXNwb25zZRIYChBsb2dfc3RhcnRfb2Zmc2V0GAEgASgDEiEKBWVycm9yGAIgASgLMhIuZmxvdGlsbGEudjEuRXJyb3IiUgoURGVzY3JpYmVUb3BpY1JlcXVlc3QSDAoEbmFtZRgBIAEoCRISCgp0aW1lb3V0X21zGAIgASgNEhgKEGluY2x1ZGVfc2VnbWVudHMYAyABKAgivAEKFURlc2NyaWJlVG9waWNSZXNwb25zZRIMCgRuYW1lGAEgASgJEhAKCHRvcGljX2lkGAIgASgMEjUKCnBhcnRpdGlvbnMYAyADKAsyIS5mbG90aWxsYS52MS5QYXJ0aXRpb25EZXNjcmlwdGlvbhIpCgdjb25maWdzGAQgAygLMhguZmxvdGlsbGEudjEuQ29uZmlnRW50cnkSIQoFZXJyb3IYBSABKAsyEi5mbG90aWxsYS52MS5FcnJvciLdAwoUUGFydGl0aW9uRGVzY3JpcHRpb24SEQoJcGFydGl0aW9uGAEgASgNEg4KBmxlYWRlchgCIAEoDRIUCgxsZWFkZXJfZXBvY2gYAyABKAUSEAoIcmVwbGljYXMYBCADKA0SGAoQbG9nX3N0YXJ0X29mZnNldBgFIAEoAxIWCg5oaWdoX3dhdGVybWFyaxgGIAEoAxISCgpzaXplX2J5dGVzGAcgASgDEg8KB2luX3N5bmMYCCADKA0SIQoFZXJyb3IYCSABKAsyEi5mbG90aWxsYS52MS5FcnJvchIxCghzZWdtZW50cxgKIAMoCzIfLmZsb3RpbGxhLnYxLlNlZ21lbnREZXNjcmlwdGlvbhIoCgRsb2FkGAwgASgLMhouZmxvdGlsbGEudjEuUGFydGl0aW9uTG9hZBIyCgpyZWNvdmVyaWVzGAsgAygLMh4uZmxvdGlsbGEudjEuUGFydGl0aW9uUmVjb3ZlcnkSHwoSbGFzdF9zdGFibGVfb2Zmc2V0GA0gASgDSACIAQESNwoRb3Blbl90cmFuc2FjdGlvbnMYDiADKAsyHC5mbG90aWxsYS52MS5PcGVuVHJhbnNhY3Rpb25CFQoTX2xhc3Rfc3RhYmxlX29mZnNldCJbCg9PcGVuVHJhbnNhY3Rpb24SEwoLcHJvZHVjZXJfaWQYASABKAMSDQoFZXBvY2gYAiABKAUSFAoMZmlyc3Rfb2Zmc2V0GAMgASgDEg4KBmFnZV9tcxgEIAEoAyJXChJTZWdtZW50RGVzY3JpcHRpb24SEwoLbmV4dF9vZmZzZXQYASABKAMSEgoKc2l6ZV9ieXRlcxgCIAEoAxIYChBtYXhfdGltZXN0YW1wX21zGAMgASgDIiwKFkRlc2NyaWJlQ2x1c3RlclJlcXVlc3QSEgoKdGltZW91dF9tcxgBIAEoDSK5AgoXRGVzY3JpYmVDbHVzdGVyUmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIVCg1jb250cm9sbGVyX2lkGAIgASgNEhgKEGNvbnRyb2xsZXJfZXBvY2gYAyABKAMSKAoHYnJva2VycxgEIAMoCzIXLmZsb3RpbGxhLnYxLkJyb2tlck5vZGUSKgoGdG9waWNzGAUgAygLMhouZmxvdGlsbGEudjEuVG9waWNNZXRhZGF0YRIOCgZ2b3RlcnMYBiADKA0SIQoFZXJyb3IYByABKAsyEi5mbG90aWxsYS52MS5FcnJvchIaChJ3YW50ZWRfY29udHJvbGxlcnMYCCADKA0SNAoPcXVvcnVtX3JlY292ZXJ5GAkgASgLMhsuZmxvdGlsbGEudjEuUXVvcnVtUmVjb3ZlcnkibQoOUXVvcnVtUmVjb3ZlcnkSEgoKZ2VuZXJhdGlvbhgBIAEoDRIRCglicm9rZXJfaWQYAiABKA0SEgoKbGFzdF9pbmRleBgDIAEoAxIRCglsYXN0X3Rlcm0YBCABKAMSDQoFYXRfbXMYBSABKAMiYAoVVHJhbnNmZXJMZWFkZXJSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIRCgl0b19icm9rZXIYAyABKA0SEgoKdGltZW91dF9tcxgEIAEoDSI7ChZUcmFuc2ZlckxlYWRlclJlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3IikQEKGVJlYXNzaWduUGFydGl0aW9uc1JlcXVlc3QSNgoKcGFydGl0aW9ucxgBIAMoCzIiLmZsb3RpbGxhLnYxLlBhcnRpdGlvblJlYXNzaWdubWVudBISCgp0aW1lb3V0X21zGAIgASgNEhEKCWZvcndhcmRlZBgDIAEoCBIVCg12YWxpZGF0ZV9vbmx5GAQgASgIImwKFVBhcnRpdGlvblJlYXNzaWdubWVudBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SDwoHYnJva2VycxgDIAMoDRIOCgZjYW5jZWwYBCABKAgSEAoIdG9waWNfaWQYBSABKAwiVwoaUmVhc3NpZ25QYXJ0aXRpb25zUmVzcG9uc2USIQoFZXJyb3IYASABKAsyEi5mbG90aWxsYS52MS5FcnJvchIWCg5tZXRhZGF0YV9pbmRleBgCIAEoAyIqChhMaXN0UmVhc3NpZ25tZW50c1JlcXVlc3QSDgoGdG9waWNzGAEgAygJInQKGUxpc3RSZWFzc2lnbm1lbnRzUmVzcG9uc2USNAoKcGFydGl0aW9ucxgBIAMoCzIgLmZsb3RpbGxhLnYxLk9uZ29pbmdSZWFzc2lnbm1lbnQSIQoFZXJyb3IYAiABKAsyEi5mbG90aWxsYS52MS5FcnJvciJrChNPbmdvaW5nUmVhc3NpZ25tZW50Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIQCghyZXBsaWNhcxgDIAMoDRIOCgZ0YXJnZXQYBCADKA0SEAoIdG9waWNfaWQYBSABKAwiqQUKDk9wZXJhdGVSZXF1ZXN0EiwKCmdyb3dfdG9waWMYASABKAsyFi5mbG90aWxsYS52MS5Hcm93VG9waWNIABI9ChNyYWlzZV9mZWF0dXJlX2xldmVsGAIgASgLMh4uZmxvdGlsbGEudjEuUmFpc2VGZWF0dXJlTGV2ZWxIABI/ChRhbHRlcl9icm9rZXJfY29uZmlncxgDIAEoCzIfLmZsb3RpbGxhLnYxLkFsdGVyQnJva2VyQ29uZmlnc0gAEkMKFnNldF9yZXBsaWNhdGlvbl9mYWN0b3IYBCABKAsyIS5mbG90aWxsYS52MS5TZXRSZXBsaWNhdGlvbkZhY3RvckgAEj0KE2NoYW5nZV9icm9rZXJfc3RhdGUYBSABKAsyHi5mbG90aWxsYS52MS5DaGFuZ2VCcm9rZXJTdGF0ZUgAEjwKEmNoYW5nZV9jb250cm9sbGVycxgGIAEoCzIeLmZsb3RpbGxhLnYxLkNoYW5nZUNvbnRyb2xsZXJzSAASOgoRcmVjb3Zlcl9wYXJ0aXRpb24YByABKAsyHS5mbG90aWxsYS52MS5SZWNvdmVyUGFydGl0aW9uSAASLgoLcGxhY2VfdG9waWMYCCABKAsyFy5mbG90aWxsYS52MS5QbGFjZVRvcGljSAASOAoQcGxhY2VfcGFydGl0aW9ucxgJIAEoCzIcLmZsb3RpbGxhLnYxLlBsYWNlUGFydGl0aW9uc0gAEjYKD2NoYW5nZV9zZWN1cml0eRgKIAEoCzIbLmZsb3RpbGxhLnYxLkNoYW5nZVNlY3VyaXR5SAASFQoNdmFsaWRhdGVfb25seRgNIAEoCBISCgp0aW1lb3V0X21zGA4gASgNEhEKCWZvcndhcmRlZBgPIAEoCEILCglvcGVyYXRpb24iTAoPT3BlcmF0ZVJlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISFgoObWV0YWRhdGFfaW5kZXgYAiABKAMiVgoOQ2hhbmdlU2VjdXJpdHkSDwoHY2hhbmdlcxgBIAEoDBIbChNvbmx5X2FzX2ZpcnN0X3VzZXJzGAIgASgIEhYKDnJlcXVpcmVkX3VzZXJzGAMgAygJIjAKEUNoYW5nZUNvbnRyb2xsZXJzEgsKA2FkZBgBIAMoDRIOCgZyZW1vdmUYAiADKA0iQAoJR3Jvd1RvcGljEg0KBXRvcGljGAEgASgJEhIKCnBhcnRpdGlvbnMYAiABKA0SEAoIdG9waWNfaWQYAyABKAwiiQEKClBsYWNlVG9waWMSEAoIdG9waWNfaWQYASABKAwSDAoEbmFtZRgCIAEoCRIpCgdjb25maWdzGAMgAygLMhguZmxvdGlsbGEudjEuQ29uZmlnRW50cnkSMAoKcGFydGl0aW9ucxgEIAMoCzIcLmZsb3RpbGxhLnYxLlBsYWNlZFBhcnRpdGlvbiJ1Cg9QbGFjZVBhcnRpdGlvbnMSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAwSDwoHcHJlc2VudBgDIAEoDRIwCgpwYXJ0aXRpb25zGAQgAygLMhwuZmxvdGlsbGEudjEuUGxhY2VkUGFydGl0aW9uIiIKD1BsYWNlZFBhcnRpdGlvbhIPCgdicm9rZXJzGAEgAygNIkkKFFNldFJlcGxpY2F0aW9uRmFjdG9yEg0KBXRvcGljGAEgASgJEhAKCHJlcGxpY2FzGAIgASgNEhAKCHRvcGljX2lkGAMgASgMIrIBChBSZWNvdmVyUGFydGl0aW9uEg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgMEhEKCXBhcnRpdGlvbhgDIAEoDRISCgpnZW5lcmF0aW9uGAQgASgNEhIKCnJlcGxpY2FfaWQYBSABKAMSEgoKZW5kX29mZnNldBgGIAEoAxIMCgR0ZXJtGAcgASgDEg0KBWZvcmNlGAggASgIEhEKCWxhc3RfdGVybRgJIAEoAyIiChFSYWlzZUZlYXR1cmVMZXZlbBINCgVsZXZlbBgBIAEoDSJeChFDaGFuZ2VCcm9rZXJTdGF0ZRIRCglicm9rZXJfaWQYASABKA0SJwoFc3RhdGUYAiABKA4yGC5mbG90aWxsYS52MS5Ccm9rZXJTdGF0ZRINCgVmb3JjZRgDIAEoCCKKAQoSQWx0ZXJCcm9rZXJDb25maWdzEhEKCWJyb2tlcl9pZBgBIAEoDRIlCgNzZXQYAiADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeRIOCgZyZW1vdmUYAyADKAkSKgoGYmVmb3JlGAQgASgLMhouZmxvdGlsbGEudjEuQ29uZmlnc0JlZm9yZSJrChZEZXNjcmliZUNvbmZpZ3NSZXF1ZXN0Eg8KBXRvcGljGAEgASgJSAASEwoJYnJva2VyX2lkGAIgASgNSAASEQoHY2x1c3RlchgDIAEoCEgAEhIKCnRpbWVvdXRfbXMYBCABKA1CBAoCb2YifgoXRGVzY3JpYmVDb25maWdzUmVzcG9uc2USLQoHY29uZmlncxgBIAMoCzIcLmZsb3RpbGxhLnYxLkRlc2NyaWJlZENvbmZpZxIRCglicm9rZXJfaWQYAiABKA0SIQoFZXJyb3IYAyABKAsyEi5mbG90aWxsYS52MS5FcnJvciK9AQoPRGVzY3JpYmVkQ29uZmlnEgsKA2tleRgBIAEoCRISCgV2YWx1ZRgCIAEoCUgAiAEBEikKBnNvdXJjZRgDIAEoDjIZLmZsb3RpbGxhLnYxLkNvbmZpZ1NvdXJjZRISCgpzb3VyY2Vfa2V5GAQgASgJEg8KB2R5bmFtaWMYBSABKAgSCwoDZG9jGAYgASgJEg8KB3Byb2JsZW0YByABKAkSEQoJbm9fZWZmZWN0GAggASgJQggKBl92YWx1ZSJRChlBbGxvY2F0ZVByb2R1Y2VySWRSZXF1ZXN0Eg0KBWNvdW50GAEgASgNEhEKCWZvcndhcmRlZBgCIAEoCBISCgp0aW1lb3V0X21zGAMgASgNImkKGkFsbG9jYXRlUHJvZHVjZXJJZFJlc3BvbnNlEhkKEWZpcnN0X3Byb2R1Y2VyX2lkGAEgASgDEg0KBWNvdW50GAIgASgNEiEKBWVycm9yGAMgASgLMhIuZmxvdGlsbGEudjEuRXJyb3Iq7QEKDENvbmZpZ1NvdXJjZRIdChlDT05GSUdfU09VUkNFX1VOU1BFQ0lGSUVEEAASGQoVQ09ORklHX1NPVVJDRV9ERUZBVUxUEAESFgoSQ09ORklHX1NPVVJDRV9GSUxFEAISHQoZQ09ORklHX1NPVVJDRV9FTlZJUk9OTUVOVBADEh4KGkNPTkZJR19TT1VSQ0VfQ09NTUFORF9MSU5FEAQSGQoVQ09ORklHX1NPVVJDRV9DTFVTVEVSEAUSGAoUQ09ORklHX1NPVVJDRV9CUk9LRVIQBhIXChNDT05GSUdfU09VUkNFX1RPUElDEAcy+woKBUFkbWluEkcKCE1ldGFkYXRhEhwuZmxvdGlsbGEudjEuTWV0YWRhdGFSZXF1ZXN0Gh0uZmxvdGlsbGEudjEuTWV0YWRhdGFSZXNwb25zZRJQCgtDcmVhdGVUb3BpYxIfLmZsb3RpbGxhLnYxLkNyZWF0ZVRvcGljUmVxdWVzdBogLmZsb3RpbGxhLnYxLkNyZWF0ZVRvcGljUmVzcG9uc2USUAoLRGVsZXRlVG9waWMSHy5mbG90aWxsYS52MS5EZWxldGVUb3BpY1JlcXVlc3QaIC5mbG90aWxsYS52MS5EZWxldGVUb3BpY1Jlc3BvbnNlElYKDURlc2NyaWJlVG9waWMSIS5mbG90aWxsYS52MS5EZXNjcmliZVRvcGljUmVxdWVzdBoiLmZsb3RpbGxhLnYxLkRlc2NyaWJlVG9waWNSZXNwb25zZRJcCg9EZXNjcmliZUNsdXN0ZXISIy5mbG90aWxsYS52MS5EZXNjcmliZUNsdXN0ZXJSZXF1ZXN0GiQuZmxvdGlsbGEudjEuRGVzY3JpYmVDbHVzdGVyUmVzcG9uc2USYgoRQWx0ZXJUb3BpY0NvbmZpZ3MSJS5mbG90aWxsYS52MS5BbHRlclRvcGljQ29uZmlnc1JlcXVlc3QaJi5mbG90aWxsYS52MS5BbHRlclRvcGljQ29uZmlnc1Jlc3BvbnNlElYKDURlbGV0ZVJlY29yZHMSIS5mbG90aWxsYS52MS5EZWxldGVSZWNvcmRzUmVxdWVzdBoiLmZsb3RpbGxhLnYxLkRlbGV0ZVJlY29yZHNSZXNwb25zZRJZCg5UcmFuc2ZlckxlYWRlchIiLmZsb3RpbGxhLnYxLlRyYW5zZmVyTGVhZGVyUmVxdWVzdBojLmZsb3RpbGxhLnYxLlRyYW5zZmVyTGVhZGVyUmVzcG9uc2USZQoSUmVhc3NpZ25QYXJ0aXRpb25zEiYuZmxvdGlsbGEudjEuUmVhc3NpZ25QYXJ0aXRpb25zUmVxdWVzdBonLmZsb3RpbGxhLnYxLlJlYXNzaWduUGFydGl0aW9uc1Jlc3BvbnNlEmIKEUxpc3RSZWFzc2lnbm1lbnRzEiUuZmxvdGlsbGEudjEuTGlzdFJlYXNzaWdubWVudHNSZXF1ZXN0GiYuZmxvdGlsbGEudjEuTGlzdFJlYXNzaWdubWVudHNSZXNwb25zZRJECgdPcGVyYXRlEhsuZmxvdGlsbGEudjEuT3BlcmF0ZVJlcXVlc3QaHC5mbG90aWxsYS52MS5PcGVyYXRlUmVzcG9uc2USXAoPRGVzY3JpYmVDb25maWdzEiMuZmxvdGlsbGEudjEuRGVzY3JpYmVDb25maWdzUmVxdWVzdBokLmZsb3RpbGxhLnYxLkRlc2NyaWJlQ29uZmlnc1Jlc3BvbnNlEmUKEkFsbG9jYXRlUHJvZHVjZXJJZBImLmZsb3RpbGxhLnYxLkFsbG9jYXRlUHJvZHVjZXJJZFJlcXVlc3QaJy5mbG90aWxsYS52MS5BbGxvY2F0ZVByb2R1Y2VySWRSZXNwb25zZRJfChBEZXNjcmliZVJlcGxpY2FzEiQuZmxvdGlsbGEudjEuRGVzY3JpYmVSZXBsaWNhc1JlcXVlc3QaJS5mbG90aWxsYS52MS5EZXNjcmliZVJlcGxpY2FzUmVzcG9uc2USPgoFU2NydWISGS5mbG90aWxsYS52MS5TY3J1YlJlcXVlc3QaGi5mbG90aWxsYS52MS5TY3J1YlJlc3BvbnNlEkEKBkhlYWx0aBIaLmZsb3RpbGxhLnYxLkhlYWx0aFJlcXVlc3QaGy5mbG90aWxsYS52MS5IZWFsdGhSZXNwb25zZWIGcHJvdG8z", [file_flotilla_v1_common, file_flotilla_v1_health, file_flotilla_v1_load, file_flotilla_v1_raft_groups]);
 
 /**
  * @generated from message flotilla.v1.MetadataRequest
@@ -661,6 +661,20 @@ export type PartitionDescription = Message<"flotilla.v1.PartitionDescription"> &
    * @generated from field: repeated flotilla.v1.PartitionRecovery recoveries = 11;
    */
   recoveries: PartitionRecovery[];
+
+  /**
+   * read_committed readers stop here. Unset: the leader could not be asked, or its release has no transactions.
+   *
+   * @generated from field: optional int64 last_stable_offset = 13;
+   */
+  lastStableOffset?: bigint | undefined;
+
+  /**
+   * Oldest first; 100 at most.
+   *
+   * @generated from field: repeated flotilla.v1.OpenTransaction open_transactions = 14;
+   */
+  openTransactions: OpenTransaction[];
 };
 
 /**
@@ -669,6 +683,42 @@ export type PartitionDescription = Message<"flotilla.v1.PartitionDescription"> &
  */
 export const PartitionDescriptionSchema: GenMessage<PartitionDescription> = /*@__PURE__*/
   messageDesc(file_flotilla_v1_admin, 16);
+
+/**
+ * A transaction that has records in a partition and no marker there.
+ *
+ * @generated from message flotilla.v1.OpenTransaction
+ */
+export type OpenTransaction = Message<"flotilla.v1.OpenTransaction"> & {
+  /**
+   * @generated from field: int64 producer_id = 1;
+   */
+  producerId: bigint;
+
+  /**
+   * @generated from field: int32 epoch = 2;
+   */
+  epoch: number;
+
+  /**
+   * @generated from field: int64 first_offset = 3;
+   */
+  firstOffset: bigint;
+
+  /**
+   * Since the leader's replica first saw it.
+   *
+   * @generated from field: int64 age_ms = 4;
+   */
+  ageMs: bigint;
+};
+
+/**
+ * Describes the message flotilla.v1.OpenTransaction.
+ * Use `create(OpenTransactionSchema)` to create a new message.
+ */
+export const OpenTransactionSchema: GenMessage<OpenTransaction> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_admin, 17);
 
 /**
  * @generated from message flotilla.v1.SegmentDescription
@@ -699,7 +749,7 @@ export type SegmentDescription = Message<"flotilla.v1.SegmentDescription"> & {
  * Use `create(SegmentDescriptionSchema)` to create a new message.
  */
 export const SegmentDescriptionSchema: GenMessage<SegmentDescription> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 17);
+  messageDesc(file_flotilla_v1_admin, 18);
 
 /**
  * @generated from message flotilla.v1.DescribeClusterRequest
@@ -716,7 +766,7 @@ export type DescribeClusterRequest = Message<"flotilla.v1.DescribeClusterRequest
  * Use `create(DescribeClusterRequestSchema)` to create a new message.
  */
 export const DescribeClusterRequestSchema: GenMessage<DescribeClusterRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 18);
+  messageDesc(file_flotilla_v1_admin, 19);
 
 /**
  * @generated from message flotilla.v1.DescribeClusterResponse
@@ -779,7 +829,7 @@ export type DescribeClusterResponse = Message<"flotilla.v1.DescribeClusterRespon
  * Use `create(DescribeClusterResponseSchema)` to create a new message.
  */
 export const DescribeClusterResponseSchema: GenMessage<DescribeClusterResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 19);
+  messageDesc(file_flotilla_v1_admin, 20);
 
 /**
  * The metadata quorum went on from one directory; what only the others knew is lost.
@@ -818,7 +868,7 @@ export type QuorumRecovery = Message<"flotilla.v1.QuorumRecovery"> & {
  * Use `create(QuorumRecoverySchema)` to create a new message.
  */
 export const QuorumRecoverySchema: GenMessage<QuorumRecovery> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 20);
+  messageDesc(file_flotilla_v1_admin, 21);
 
 /**
  * @generated from message flotilla.v1.TransferLeaderRequest
@@ -850,7 +900,7 @@ export type TransferLeaderRequest = Message<"flotilla.v1.TransferLeaderRequest">
  * Use `create(TransferLeaderRequestSchema)` to create a new message.
  */
 export const TransferLeaderRequestSchema: GenMessage<TransferLeaderRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 21);
+  messageDesc(file_flotilla_v1_admin, 22);
 
 /**
  * @generated from message flotilla.v1.TransferLeaderResponse
@@ -867,7 +917,7 @@ export type TransferLeaderResponse = Message<"flotilla.v1.TransferLeaderResponse
  * Use `create(TransferLeaderResponseSchema)` to create a new message.
  */
 export const TransferLeaderResponseSchema: GenMessage<TransferLeaderResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 22);
+  messageDesc(file_flotilla_v1_admin, 23);
 
 /**
  * @generated from message flotilla.v1.ReassignPartitionsRequest
@@ -903,7 +953,7 @@ export type ReassignPartitionsRequest = Message<"flotilla.v1.ReassignPartitionsR
  * Use `create(ReassignPartitionsRequestSchema)` to create a new message.
  */
 export const ReassignPartitionsRequestSchema: GenMessage<ReassignPartitionsRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 23);
+  messageDesc(file_flotilla_v1_admin, 24);
 
 /**
  * @generated from message flotilla.v1.PartitionReassignment
@@ -946,7 +996,7 @@ export type PartitionReassignment = Message<"flotilla.v1.PartitionReassignment">
  * Use `create(PartitionReassignmentSchema)` to create a new message.
  */
 export const PartitionReassignmentSchema: GenMessage<PartitionReassignment> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 24);
+  messageDesc(file_flotilla_v1_admin, 25);
 
 /**
  * @generated from message flotilla.v1.ReassignPartitionsResponse
@@ -970,7 +1020,7 @@ export type ReassignPartitionsResponse = Message<"flotilla.v1.ReassignPartitions
  * Use `create(ReassignPartitionsResponseSchema)` to create a new message.
  */
 export const ReassignPartitionsResponseSchema: GenMessage<ReassignPartitionsResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 25);
+  messageDesc(file_flotilla_v1_admin, 26);
 
 /**
  * @generated from message flotilla.v1.ListReassignmentsRequest
@@ -989,7 +1039,7 @@ export type ListReassignmentsRequest = Message<"flotilla.v1.ListReassignmentsReq
  * Use `create(ListReassignmentsRequestSchema)` to create a new message.
  */
 export const ListReassignmentsRequestSchema: GenMessage<ListReassignmentsRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 26);
+  messageDesc(file_flotilla_v1_admin, 27);
 
 /**
  * @generated from message flotilla.v1.ListReassignmentsResponse
@@ -1011,7 +1061,7 @@ export type ListReassignmentsResponse = Message<"flotilla.v1.ListReassignmentsRe
  * Use `create(ListReassignmentsResponseSchema)` to create a new message.
  */
 export const ListReassignmentsResponseSchema: GenMessage<ListReassignmentsResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 27);
+  messageDesc(file_flotilla_v1_admin, 28);
 
 /**
  * @generated from message flotilla.v1.OngoingReassignment
@@ -1052,7 +1102,7 @@ export type OngoingReassignment = Message<"flotilla.v1.OngoingReassignment"> & {
  * Use `create(OngoingReassignmentSchema)` to create a new message.
  */
 export const OngoingReassignmentSchema: GenMessage<OngoingReassignment> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 28);
+  messageDesc(file_flotilla_v1_admin, 29);
 
 /**
  * Checked against the newest metadata and decided by one entry of their log, all of it or nothing. What is so already is no error and changes nothing, so it
@@ -1151,7 +1201,7 @@ export type OperateRequest = Message<"flotilla.v1.OperateRequest"> & {
  * Use `create(OperateRequestSchema)` to create a new message.
  */
 export const OperateRequestSchema: GenMessage<OperateRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 29);
+  messageDesc(file_flotilla_v1_admin, 30);
 
 /**
  * @generated from message flotilla.v1.OperateResponse
@@ -1175,7 +1225,7 @@ export type OperateResponse = Message<"flotilla.v1.OperateResponse"> & {
  * Use `create(OperateResponseSchema)` to create a new message.
  */
 export const OperateResponseSchema: GenMessage<OperateResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 30);
+  messageDesc(file_flotilla_v1_admin, 31);
 
 /**
  * Changes users, ACLs, quotas and delegation tokens. Only brokers send it: clients use the Security service.
@@ -1210,7 +1260,7 @@ export type ChangeSecurity = Message<"flotilla.v1.ChangeSecurity"> & {
  * Use `create(ChangeSecuritySchema)` to create a new message.
  */
 export const ChangeSecuritySchema: GenMessage<ChangeSecurity> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 31);
+  messageDesc(file_flotilla_v1_admin, 32);
 
 /**
  * Who keeps the metadata log. Refused where those who would be left could not.
@@ -1234,7 +1284,7 @@ export type ChangeControllers = Message<"flotilla.v1.ChangeControllers"> & {
  * Use `create(ChangeControllersSchema)` to create a new message.
  */
 export const ChangeControllersSchema: GenMessage<ChangeControllers> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 32);
+  messageDesc(file_flotilla_v1_admin, 33);
 
 /**
  * Gives a topic more partitions. Keys may go to other partitions from then on.
@@ -1267,7 +1317,7 @@ export type GrowTopic = Message<"flotilla.v1.GrowTopic"> & {
  * Use `create(GrowTopicSchema)` to create a new message.
  */
 export const GrowTopicSchema: GenMessage<GrowTopic> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 33);
+  messageDesc(file_flotilla_v1_admin, 34);
 
 /**
  * Creates a topic whose replicas stand where the caller says. Refuses a name that differs from another topic's only by '.' for '_'.
@@ -1303,7 +1353,7 @@ export type PlaceTopic = Message<"flotilla.v1.PlaceTopic"> & {
  * Use `create(PlaceTopicSchema)` to create a new message.
  */
 export const PlaceTopicSchema: GenMessage<PlaceTopic> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 34);
+  messageDesc(file_flotilla_v1_admin, 35);
 
 /**
  * Gives a topic more partitions, whose replicas stand where the caller says.
@@ -1341,7 +1391,7 @@ export type PlacePartitions = Message<"flotilla.v1.PlacePartitions"> & {
  * Use `create(PlacePartitionsSchema)` to create a new message.
  */
 export const PlacePartitionsSchema: GenMessage<PlacePartitions> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 35);
+  messageDesc(file_flotilla_v1_admin, 36);
 
 /**
  * @generated from message flotilla.v1.PlacedPartition
@@ -1360,7 +1410,7 @@ export type PlacedPartition = Message<"flotilla.v1.PlacedPartition"> & {
  * Use `create(PlacedPartitionSchema)` to create a new message.
  */
 export const PlacedPartitionSchema: GenMessage<PlacedPartition> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 36);
+  messageDesc(file_flotilla_v1_admin, 37);
 
 /**
  * How many replicas each partition of a topic is to have. The cluster chooses where new ones go, and which are left out.
@@ -1391,7 +1441,7 @@ export type SetReplicationFactor = Message<"flotilla.v1.SetReplicationFactor"> &
  * Use `create(SetReplicationFactorSchema)` to create a new message.
  */
 export const SetReplicationFactorSchema: GenMessage<SetReplicationFactor> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 37);
+  messageDesc(file_flotilla_v1_admin, 38);
 
 /**
  * Gives up the majority of a partition's replicas, which is gone for good: it goes on from one that is there. What that one has not, is lost.
@@ -1464,7 +1514,7 @@ export type RecoverPartition = Message<"flotilla.v1.RecoverPartition"> & {
  * Use `create(RecoverPartitionSchema)` to create a new message.
  */
 export const RecoverPartitionSchema: GenMessage<RecoverPartition> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 38);
+  messageDesc(file_flotilla_v1_admin, 39);
 
 /**
  * From then on records are written that older releases don't read: there is no way back.
@@ -1483,7 +1533,7 @@ export type RaiseFeatureLevel = Message<"flotilla.v1.RaiseFeatureLevel"> & {
  * Use `create(RaiseFeatureLevelSchema)` to create a new message.
  */
 export const RaiseFeatureLevelSchema: GenMessage<RaiseFeatureLevel> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 39);
+  messageDesc(file_flotilla_v1_admin, 40);
 
 /**
  * Drains a broker, has it leave the cluster, or takes either back.
@@ -1514,7 +1564,7 @@ export type ChangeBrokerState = Message<"flotilla.v1.ChangeBrokerState"> & {
  * Use `create(ChangeBrokerStateSchema)` to create a new message.
  */
 export const ChangeBrokerStateSchema: GenMessage<ChangeBrokerState> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 40);
+  messageDesc(file_flotilla_v1_admin, 41);
 
 /**
  * Sets and removes settings of a broker, or of the cluster, all or none. Brokers obey from then on, without a restart.
@@ -1554,7 +1604,7 @@ export type AlterBrokerConfigs = Message<"flotilla.v1.AlterBrokerConfigs"> & {
  * Use `create(AlterBrokerConfigsSchema)` to create a new message.
  */
 export const AlterBrokerConfigsSchema: GenMessage<AlterBrokerConfigs> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 41);
+  messageDesc(file_flotilla_v1_admin, 42);
 
 /**
  * @generated from message flotilla.v1.DescribeConfigsRequest
@@ -1598,7 +1648,7 @@ export type DescribeConfigsRequest = Message<"flotilla.v1.DescribeConfigsRequest
  * Use `create(DescribeConfigsRequestSchema)` to create a new message.
  */
 export const DescribeConfigsRequestSchema: GenMessage<DescribeConfigsRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 42);
+  messageDesc(file_flotilla_v1_admin, 43);
 
 /**
  * @generated from message flotilla.v1.DescribeConfigsResponse
@@ -1627,7 +1677,7 @@ export type DescribeConfigsResponse = Message<"flotilla.v1.DescribeConfigsRespon
  * Use `create(DescribeConfigsResponseSchema)` to create a new message.
  */
 export const DescribeConfigsResponseSchema: GenMessage<DescribeConfigsResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 43);
+  messageDesc(file_flotilla_v1_admin, 44);
 
 /**
  * @generated from message flotilla.v1.DescribedConfig
@@ -1689,7 +1739,7 @@ export type DescribedConfig = Message<"flotilla.v1.DescribedConfig"> & {
  * Use `create(DescribedConfigSchema)` to create a new message.
  */
 export const DescribedConfigSchema: GenMessage<DescribedConfig> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 44);
+  messageDesc(file_flotilla_v1_admin, 45);
 
 /**
  * @generated from message flotilla.v1.AllocateProducerIdRequest
@@ -1716,7 +1766,7 @@ export type AllocateProducerIdRequest = Message<"flotilla.v1.AllocateProducerIdR
  * Use `create(AllocateProducerIdRequestSchema)` to create a new message.
  */
 export const AllocateProducerIdRequestSchema: GenMessage<AllocateProducerIdRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 45);
+  messageDesc(file_flotilla_v1_admin, 46);
 
 /**
  * @generated from message flotilla.v1.AllocateProducerIdResponse
@@ -1743,7 +1793,7 @@ export type AllocateProducerIdResponse = Message<"flotilla.v1.AllocateProducerId
  * Use `create(AllocateProducerIdResponseSchema)` to create a new message.
  */
 export const AllocateProducerIdResponseSchema: GenMessage<AllocateProducerIdResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 46);
+  messageDesc(file_flotilla_v1_admin, 47);
 
 /**
  * Each source comes over those before it.

@@ -16,7 +16,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/health.proto.
  */
 export const file_flotilla_v1_health: GenFile = /*@__PURE__*/
-  fileDesc("ChhmbG90aWxsYS92MS9oZWFsdGgucHJvdG8SC2Zsb3RpbGxhLnYxIikKDUhlYWx0aFJlcXVlc3QSGAoQaW5jbHVkZV9yZXBsaWNhcxgBIAEoCCKrBQoOSGVhbHRoUmVzcG9uc2USEQoJYnJva2VyX2lkGAEgASgNEhMKC2luY2FybmF0aW9uGAIgASgDEg8KB3JlbGVhc2UYAyABKAkSGQoRbWluX2ZlYXR1cmVfbGV2ZWwYBCABKA0SGQoRbWF4X2ZlYXR1cmVfbGV2ZWwYBSABKA0SFQoNZmVhdHVyZV9sZXZlbBgGIAEoDRIWCg5tZXRhZGF0YV9pbmRleBgHIAEoAxIVCg1jb250cm9sbGVyX2lkGAggASgNEhMKC2NvbnRyb2xsZXJzGAkgAygNEi4KB2Jyb2tlcnMYCiADKAsyHS5mbG90aWxsYS52MS5SZWdpc3RlcmVkQnJva2VyEhEKCW5vdF9yZWFkeRgLIAMoCRIlCgRkaXNrGAwgASgLMhcuZmxvdGlsbGEudjEuRGlza0hlYWx0aBIpCgVzY3J1YhgNIAEoCzIaLmZsb3RpbGxhLnYxLlNjcnViUHJvZ3Jlc3MSKgoGdG9waWNzGA4gAygLMhouZmxvdGlsbGEudjEuVG9waWNSZXBsaWNhcxItCgh0cm91YmxlcxgPIAMoCzIbLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlEhUKDXRyb3VibGVfY291bnQYECABKA0SIQoFZXJyb3IYESABKAsyEi5mbG90aWxsYS52MS5FcnJvchIbChNxdW9ydW1fcmVjb3ZlcmVkX29uGBIgASgNEiUKBWxvYWRzGBMgAygLMhYuZmxvdGlsbGEudjEuVG9waWNMb2FkEhAKCGNsb2NrX21zGBQgASgDEhkKEWV4cG9zZWRfbGlzdGVuZXJzGBUgAygJEjQKDGNlcnRpZmljYXRlcxgWIAMoCzIeLmZsb3RpbGxhLnYxLkNlcnRpZmljYXRlSGVhbHRoInMKEUNlcnRpZmljYXRlSGVhbHRoEhAKCGxpc3RlbmVyGAEgASgJEg8KB3N1YmplY3QYAiABKAkSFAoMbm90X2FmdGVyX21zGAMgASgDEhQKDGlzX2F1dGhvcml0eRgEIAEoCBIPCgdwcm9ibGVtGAUgASgJIkMKEFJlZ2lzdGVyZWRCcm9rZXISEQoJYnJva2VyX2lkGAEgASgNEg0KBWFsaXZlGAIgASgIEg0KBXN0YXRlGAMgASgJInMKCkRpc2tIZWFsdGgSEgoKZnJlZV9ieXRlcxgBIAEoAxITCgt0b3RhbF9ieXRlcxgCIAEoAxIXCg93YXRlcm1hcmtfYnl0ZXMYAyABKAMSIwoEcm9vbRgEIAEoDjIVLmZsb3RpbGxhLnYxLkRpc2tSb29tIkkKDVNjcnViUHJvZ3Jlc3MSDwoHcnVubmluZxgBIAEoCBIQCghzZWdtZW50cxgCIAEoDRIVCg1zZWdtZW50c19kb25lGAMgASgNInMKDVRvcGljUmVwbGljYXMSEAoIdG9waWNfaWQYASABKAwSEgoKcGFydGl0aW9ucxgCIAMoDRIPCgdsZWFkZXJzGAMgAygNEisKB2xhZ2dpbmcYBCADKAsyGi5mbG90aWxsYS52MS5MYWdnaW5nVm90ZXJzImwKDUxhZ2dpbmdWb3RlcnMSEQoJcGFydGl0aW9uGAEgASgNEg8KB2Jyb2tlcnMYAiADKA0SFwoPcmVmdXNlc19yZWNvcmRzGAMgASgIEh4KFnVucmVhY2hhYmxlX21pbl9pbnN5bmMYBCABKA0iXgoOUmVwbGljYVRyb3VibGUSDQoFZ3JvdXAYASABKAkSLQoEa2luZBgCIAEoDjIfLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlS2luZBIOCgZkZXRhaWwYAyABKAkqYQoIRGlza1Jvb20SGQoVRElTS19ST09NX1VOU1BFQ0lGSUVEEAASEwoPRElTS19ST09NX0FNUExFEAESEQoNRElTS19ST09NX0xPVxACEhIKDkRJU0tfUk9PTV9OT05FEAMq7AEKElJlcGxpY2FUcm91YmxlS2luZBIkCiBSRVBMSUNBX1RST1VCTEVfS0lORF9VTlNQRUNJRklFRBAAEiAKHFJFUExJQ0FfVFJPVUJMRV9LSU5EX09QRU5JTkcQARIfChtSRVBMSUNBX1RST1VCTEVfS0lORF9GQUlMRUQQAhIkCiBSRVBMSUNBX1RST1VCTEVfS0lORF9RVUFSQU5USU5FRBADEiAKHFJFUExJQ0FfVFJPVUJMRV9LSU5EX0RBTUFHRUQQBBIlCiFSRVBMSUNBX1RST1VCTEVfS0lORF9PTl9QUk9CQVRJT04QBWIGcHJvdG8z", [file_flotilla_v1_common, file_flotilla_v1_load]);
+  fileDesc("ChhmbG90aWxsYS92MS9oZWFsdGgucHJvdG8SC2Zsb3RpbGxhLnYxIikKDUhlYWx0aFJlcXVlc3QSGAoQaW5jbHVkZV9yZXBsaWNhcxgBIAEoCCLgBQoOSGVhbHRoUmVzcG9uc2USEQoJYnJva2VyX2lkGAEgASgNEhMKC2luY2FybmF0aW9uGAIgASgDEg8KB3JlbGVhc2UYAyABKAkSGQoRbWluX2ZlYXR1cmVfbGV2ZWwYBCABKA0SGQoRbWF4X2ZlYXR1cmVfbGV2ZWwYBSABKA0SFQoNZmVhdHVyZV9sZXZlbBgGIAEoDRIWCg5tZXRhZGF0YV9pbmRleBgHIAEoAxIVCg1jb250cm9sbGVyX2lkGAggASgNEhMKC2NvbnRyb2xsZXJzGAkgAygNEi4KB2Jyb2tlcnMYCiADKAsyHS5mbG90aWxsYS52MS5SZWdpc3RlcmVkQnJva2VyEhEKCW5vdF9yZWFkeRgLIAMoCRIlCgRkaXNrGAwgASgLMhcuZmxvdGlsbGEudjEuRGlza0hlYWx0aBIpCgVzY3J1YhgNIAEoCzIaLmZsb3RpbGxhLnYxLlNjcnViUHJvZ3Jlc3MSKgoGdG9waWNzGA4gAygLMhouZmxvdGlsbGEudjEuVG9waWNSZXBsaWNhcxItCgh0cm91YmxlcxgPIAMoCzIbLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlEhUKDXRyb3VibGVfY291bnQYECABKA0SIQoFZXJyb3IYESABKAsyEi5mbG90aWxsYS52MS5FcnJvchIbChNxdW9ydW1fcmVjb3ZlcmVkX29uGBIgASgNEiUKBWxvYWRzGBMgAygLMhYuZmxvdGlsbGEudjEuVG9waWNMb2FkEhAKCGNsb2NrX21zGBQgASgDEhkKEWV4cG9zZWRfbGlzdGVuZXJzGBUgAygJEjQKDGNlcnRpZmljYXRlcxgWIAMoCzIeLmZsb3RpbGxhLnYxLkNlcnRpZmljYXRlSGVhbHRoEjMKD2hlbGRfcGFydGl0aW9ucxgXIAMoCzIaLmZsb3RpbGxhLnYxLkhlbGRQYXJ0aXRpb24iWwoNSGVsZFBhcnRpdGlvbhINCgVncm91cBgBIAEoCRITCgtwcm9kdWNlcl9pZBgCIAEoAxIOCgZhZ2VfbXMYAyABKAMSFgoOcmVjb3Jkc19iZWhpbmQYBCABKAMicwoRQ2VydGlmaWNhdGVIZWFsdGgSEAoIbGlzdGVuZXIYASABKAkSDwoHc3ViamVjdBgCIAEoCRIUCgxub3RfYWZ0ZXJfbXMYAyABKAMSFAoMaXNfYXV0aG9yaXR5GAQgASgIEg8KB3Byb2JsZW0YBSABKAkiQwoQUmVnaXN0ZXJlZEJyb2tlchIRCglicm9rZXJfaWQYASABKA0SDQoFYWxpdmUYAiABKAgSDQoFc3RhdGUYAyABKAkicwoKRGlza0hlYWx0aBISCgpmcmVlX2J5dGVzGAEgASgDEhMKC3RvdGFsX2J5dGVzGAIgASgDEhcKD3dhdGVybWFya19ieXRlcxgDIAEoAxIjCgRyb29tGAQgASgOMhUuZmxvdGlsbGEudjEuRGlza1Jvb20iSQoNU2NydWJQcm9ncmVzcxIPCgdydW5uaW5nGAEgASgIEhAKCHNlZ21lbnRzGAIgASgNEhUKDXNlZ21lbnRzX2RvbmUYAyABKA0icwoNVG9waWNSZXBsaWNhcxIQCgh0b3BpY19pZBgBIAEoDBISCgpwYXJ0aXRpb25zGAIgAygNEg8KB2xlYWRlcnMYAyADKA0SKwoHbGFnZ2luZxgEIAMoCzIaLmZsb3RpbGxhLnYxLkxhZ2dpbmdWb3RlcnMibAoNTGFnZ2luZ1ZvdGVycxIRCglwYXJ0aXRpb24YASABKA0SDwoHYnJva2VycxgCIAMoDRIXCg9yZWZ1c2VzX3JlY29yZHMYAyABKAgSHgoWdW5yZWFjaGFibGVfbWluX2luc3luYxgEIAEoDSJeCg5SZXBsaWNhVHJvdWJsZRINCgVncm91cBgBIAEoCRItCgRraW5kGAIgASgOMh8uZmxvdGlsbGEudjEuUmVwbGljYVRyb3VibGVLaW5kEg4KBmRldGFpbBgDIAEoCSphCghEaXNrUm9vbRIZChVESVNLX1JPT01fVU5TUEVDSUZJRUQQABITCg9ESVNLX1JPT01fQU1QTEUQARIRCg1ESVNLX1JPT01fTE9XEAISEgoORElTS19ST09NX05PTkUQAyrsAQoSUmVwbGljYVRyb3VibGVLaW5kEiQKIFJFUExJQ0FfVFJPVUJMRV9LSU5EX1VOU1BFQ0lGSUVEEAASIAocUkVQTElDQV9UUk9VQkxFX0tJTkRfT1BFTklORxABEh8KG1JFUExJQ0FfVFJPVUJMRV9LSU5EX0ZBSUxFRBACEiQKIFJFUExJQ0FfVFJPVUJMRV9LSU5EX1FVQVJBTlRJTkVEEAMSIAocUkVQTElDQV9UUk9VQkxFX0tJTkRfREFNQUdFRBAEEiUKIVJFUExJQ0FfVFJPVUJMRV9LSU5EX09OX1BST0JBVElPThAFYgZwcm90bzM", [file_flotilla_v1_common, file_flotilla_v1_load]);
 
 /**
  * @generated from message flotilla.v1.HealthRequest
@@ -180,6 +180,13 @@ export type HealthResponse = Message<"flotilla.v1.HealthResponse"> & {
    * @generated from field: repeated flotilla.v1.CertificateHealth certificates = 22;
    */
   certificates: CertificateHealth[];
+
+  /**
+   * With the replicas: the partitions led here that have an open transaction. Oldest first; 1,000 at most.
+   *
+   * @generated from field: repeated flotilla.v1.HeldPartition held_partitions = 23;
+   */
+  heldPartitions: HeldPartition[];
 };
 
 /**
@@ -188,6 +195,44 @@ export type HealthResponse = Message<"flotilla.v1.HealthResponse"> & {
  */
 export const HealthResponseSchema: GenMessage<HealthResponse> = /*@__PURE__*/
   messageDesc(file_flotilla_v1_health, 1);
+
+/**
+ * @generated from message flotilla.v1.HeldPartition
+ */
+export type HeldPartition = Message<"flotilla.v1.HeldPartition"> & {
+  /**
+   * TOPIC/PARTITION
+   *
+   * @generated from field: string group = 1;
+   */
+  group: string;
+
+  /**
+   * Of its oldest open transaction.
+   *
+   * @generated from field: int64 producer_id = 2;
+   */
+  producerId: bigint;
+
+  /**
+   * @generated from field: int64 age_ms = 3;
+   */
+  ageMs: bigint;
+
+  /**
+   * Offsets from the last stable offset to the high watermark.
+   *
+   * @generated from field: int64 records_behind = 4;
+   */
+  recordsBehind: bigint;
+};
+
+/**
+ * Describes the message flotilla.v1.HeldPartition.
+ * Use `create(HeldPartitionSchema)` to create a new message.
+ */
+export const HeldPartitionSchema: GenMessage<HeldPartition> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_health, 2);
 
 /**
  * @generated from message flotilla.v1.CertificateHealth
@@ -230,7 +275,7 @@ export type CertificateHealth = Message<"flotilla.v1.CertificateHealth"> & {
  * Use `create(CertificateHealthSchema)` to create a new message.
  */
 export const CertificateHealthSchema: GenMessage<CertificateHealth> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 2);
+  messageDesc(file_flotilla_v1_health, 3);
 
 /**
  * @generated from message flotilla.v1.RegisteredBroker
@@ -261,7 +306,7 @@ export type RegisteredBroker = Message<"flotilla.v1.RegisteredBroker"> & {
  * Use `create(RegisteredBrokerSchema)` to create a new message.
  */
 export const RegisteredBrokerSchema: GenMessage<RegisteredBroker> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 3);
+  messageDesc(file_flotilla_v1_health, 4);
 
 /**
  * @generated from message flotilla.v1.DiskHealth
@@ -295,7 +340,7 @@ export type DiskHealth = Message<"flotilla.v1.DiskHealth"> & {
  * Use `create(DiskHealthSchema)` to create a new message.
  */
 export const DiskHealthSchema: GenMessage<DiskHealth> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 4);
+  messageDesc(file_flotilla_v1_health, 5);
 
 /**
  * @generated from message flotilla.v1.ScrubProgress
@@ -322,7 +367,7 @@ export type ScrubProgress = Message<"flotilla.v1.ScrubProgress"> & {
  * Use `create(ScrubProgressSchema)` to create a new message.
  */
 export const ScrubProgressSchema: GenMessage<ScrubProgress> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 5);
+  messageDesc(file_flotilla_v1_health, 6);
 
 /**
  * @generated from message flotilla.v1.TopicReplicas
@@ -360,7 +405,7 @@ export type TopicReplicas = Message<"flotilla.v1.TopicReplicas"> & {
  * Use `create(TopicReplicasSchema)` to create a new message.
  */
 export const TopicReplicasSchema: GenMessage<TopicReplicas> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 6);
+  messageDesc(file_flotilla_v1_health, 7);
 
 /**
  * @generated from message flotilla.v1.LaggingVoters
@@ -396,7 +441,7 @@ export type LaggingVoters = Message<"flotilla.v1.LaggingVoters"> & {
  * Use `create(LaggingVotersSchema)` to create a new message.
  */
 export const LaggingVotersSchema: GenMessage<LaggingVoters> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 7);
+  messageDesc(file_flotilla_v1_health, 8);
 
 /**
  * @generated from message flotilla.v1.ReplicaTrouble
@@ -425,7 +470,7 @@ export type ReplicaTrouble = Message<"flotilla.v1.ReplicaTrouble"> & {
  * Use `create(ReplicaTroubleSchema)` to create a new message.
  */
 export const ReplicaTroubleSchema: GenMessage<ReplicaTrouble> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 8);
+  messageDesc(file_flotilla_v1_health, 9);
 
 /**
  * @generated from enum flotilla.v1.DiskRoom

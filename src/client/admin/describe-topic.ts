@@ -1,0 +1,25 @@
+/** A topic as the leaders of its partitions describe it, with the transactional ids that only the coordinators know. */
+import { create } from '@bufbuild/protobuf';
+import { Admin, DescribeTopicRequestSchema } from '../../gen/flotilla/v1/admin_pb.ts';
+import { type CallOptions, callAny } from '../cluster/calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { askMetadata, whileWanted } from '../cluster/each-broker.ts';
+import { NO_TOPIC } from '../cluster/metadata-cache.ts';
+import { finalAnswer } from './final-answer.ts';
+import { type TopicDescription, topicDescription } from './topic-info.ts';
+import { openTransactionsAt } from './transactions.ts';
+
+export async function describeTopic(cluster: Cluster, name: string, options: CallOptions): Promise<TopicDescription> {
+  const request = (timeoutMs: number) => create(DescribeTopicRequestSchema, { name, timeoutMs });
+  const answer = await callAny(cluster, Admin.method.describeTopic, request, ({ error }) => finalAnswer(error), options);
+  const hasOpen = answer.partitions.some(({ openTransactions }) => openTransactions.length > 0);
+  return topicDescription(answer, hasOpen ? await transactionalIds(cluster, options) : new Map());
+}
+
+/** Of the open transactions, by producer id. */
+async function transactionalIds(cluster: Cluster, options: CallOptions): Promise<ReadonlyMap<number, string>> {
+  const { brokers } = await askMetadata(cluster, [NO_TOPIC], options);
+  const live = brokers.flatMap(({ alive, address }) => (alive && address !== '' ? [address] : []));
+  const open = await whileWanted(cluster, options, (signal) => openTransactionsAt(cluster, live, signal));
+  return new Map(open.map(({ producerId, transactionalId }) => [producerId, transactionalId]));
+}

@@ -1,0 +1,116 @@
+/** Transactions that have been open for long: which readers wait for them, and what would end them. */
+import { formatGroupName } from '../../base/group-name.ts';
+import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
+import { printable, shellArgument } from '../../base/shown.ts';
+import type { TransactionDescription } from '../admin/transactions.ts';
+import { type HealthFinding, isOrAre, MAX_NAMED, many, type Severity } from './findings.ts';
+import type { HeldPartition } from './reports.ts';
+import type { HealthView } from './view.ts';
+
+/** Shorter transactions are no finding. It is also how long a coordinator may take to end one that has timed out. */
+export const LONG_TRANSACTION_MS = 10_000;
+
+interface LongTransaction {
+  readonly producerId: number;
+  readonly ageMs: number;
+  /** Undefined: no coordinator named it. */
+  readonly described: TransactionDescription | undefined;
+  /** Where it is the oldest open transaction, as the leaders say. */
+  readonly holds: HeldPartition[];
+}
+
+interface Verdict {
+  /** It will not end by itself in its time. */
+  readonly isStuck: boolean;
+  readonly mend: string;
+}
+
+type Judged = LongTransaction & Verdict;
+
+/** A transaction within its timeout is the application's right, so it is only a notice: `cluster roll` must not wait for it. */
+export function transactionFindings(view: HealthView): HealthFinding[] {
+  const judged = longTransactions(view).map((transaction) => ({ ...transaction, ...verdictOn(transaction, view.leaderless) }));
+  const stuck = judged.filter(({ isStuck }) => isStuck);
+  const open = judged.filter(({ isStuck }) => !isStuck);
+  const long = `${open.length === 1 ? 'has' : 'have'} been open for ${span(LONG_TRANSACTION_MS)} or more`;
+  return [
+    ...findingOf('transaction-stuck', 'degraded', stuck, `${isOrAre(stuck.length)} stuck`),
+    ...findingOf('transaction-open', 'notice', open, long),
+  ];
+}
+
+/** The advice is for the oldest. */
+function findingOf(kind: string, severity: Severity, transactions: readonly Judged[], what: string): HealthFinding[] {
+  const [oldest] = transactions;
+  if (oldest === undefined) return [];
+  const { length: count } = transactions;
+  const message = `${many(count, 'transaction')} ${what}: read_committed readers wait for ${count === 1 ? 'it' : 'them'}`;
+  const mend = count === 1 ? oldest.mend : `${nameOf(oldest)}, the oldest: ${oldest.mend}`;
+  return [{ kind, severity, message, mend, count, named: transactions.slice(0, MAX_NAMED).map(summaryOf) }];
+}
+
+/** Oldest first. Partitions know only the producer id, so that joins what leaders and coordinators say. */
+function longTransactions({ report, reports }: HealthView): LongTransaction[] {
+  const byProducer = new Map<number, LongTransaction>();
+  for (const described of report.transactions ?? []) {
+    const { producerId, ageMs = 0 } = described;
+    if (ageMs >= LONG_TRANSACTION_MS) byProducer.set(producerId, { producerId, ageMs, described, holds: [] });
+  }
+  for (const held of [...reports.values()].flatMap(({ heldPartitions = [] }) => heldPartitions)) {
+    const { producerId, ageMs } = held;
+    const known = byProducer.get(producerId);
+    if (known !== undefined) known.holds.push(held);
+    else if (ageMs >= LONG_TRANSACTION_MS) byProducer.set(producerId, { producerId, ageMs, described: undefined, holds: [held] });
+  }
+  return [...byProducer.values()].sort((a, b) => b.ageMs - a.ageMs);
+}
+
+function verdictOn({ described, ageMs }: LongTransaction, leaderless: ReadonlySet<string>): Verdict {
+  if (described === undefined) return verdictWithoutCoordinator(leaderless);
+  const { transactionalId, state, timeoutMs, partitions, coordinator } = described;
+  const id = shellArgument(transactionalId);
+  const blocked = partitions.find((partition) => partition.awaitsMarker && leaderless.has(formatGroupName(partition)));
+  if (blocked !== undefined) {
+    return {
+      isStuck: true,
+      mend: `its marker can't be written while ${formatGroupName(blocked)} has no leader: start that partition's brokers`,
+    };
+  }
+  const isStuck = ageMs >= timeoutMs + LONG_TRANSACTION_MS;
+  if (state !== 'ongoing')
+    return { isStuck, mend: `it is ${state}; \`flotilla txn describe ${id}\` shows which partitions still need a marker` };
+  const abort = `\`flotilla txn abort ${id}\``;
+  if (isStuck)
+    return { isStuck, mend: `broker ${coordinator} should have aborted it after ${span(timeoutMs)}: ${abort}, and read that broker's log` };
+  const left = span(Math.max(1_000, timeoutMs - ageMs));
+  return { isStuck, mend: `wait for its producer, or ${left} for its timeout; if the producer is gone, ${abort} ends it now` };
+}
+
+function verdictWithoutCoordinator(leaderless: ReadonlySet<string>): Verdict {
+  const down = [...leaderless].find((group) => group.startsWith(`${TRANSACTIONS_TOPIC}/`));
+  if (down !== undefined)
+    return { isStuck: true, mend: `its coordinator may be ${down}, which has no leader: start that partition's brokers` };
+  const mend =
+    "no coordinator names it: you may lack the right to describe its id. Its timeout ends it, or the partition's leader if no coordinator has it";
+  return { isStuck: false, mend };
+}
+
+function nameOf({ described, producerId }: LongTransaction): string {
+  return described === undefined ? `producer ${producerId}` : `'${printable(described.transactionalId)}'`;
+}
+
+/** `'billing-1' (open for 3 min; 1200 records behind it in orders/0 and 2 more partitions)` */
+function summaryOf(transaction: LongTransaction): string {
+  const { ageMs, holds, described } = transaction;
+  const [worst] = [...holds].sort((a, b) => b.recordsBehind - a.recordsBehind);
+  const groups = worst === undefined ? (described?.partitions.map(formatGroupName) ?? []) : holds.map(({ group }) => group);
+  const records = holds.reduce((sum, { recordsBehind }) => sum + recordsBehind, 0);
+  const behind = worst === undefined ? '' : `; ${many(records, 'record')} behind it`;
+  const more = groups.length > 1 ? ` and ${many(groups.length - 1, 'more partition')}` : '';
+  const where = groups.length === 0 ? '' : ` in ${worst?.group ?? groups[0]}${more}`;
+  return `${nameOf(transaction)} (open for ${span(ageMs)}${behind}${where})`;
+}
+
+function span(ms: number): string {
+  return ms < 120_000 ? `${Math.round(ms / 1_000)} s` : `${Math.round(ms / 60_000)} min`;
+}
