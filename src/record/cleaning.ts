@@ -1,11 +1,12 @@
 /**
  * The two passes of compaction over runs of batches (docs/adr/0007): first the newest offset of each key is noted, then what has a newer one is left out. What
- * stays is a function of the records alone.
+ * stays is a function of the records alone. Aborted records replace nothing and go; markers are neither keys nor tombstones.
  */
 
 import { concat } from '../base/bytes.ts';
 import type { Cleaning, CleaningOptions, Compute, Noted } from '../base/compute.ts';
 import { FlotillaError } from '../base/errors.ts';
+import { AbortedRanges } from './aborted-ranges.ts';
 import { checkCrc, decodeBatch, readBatchHeader, splitBatches } from './batch.ts';
 import { cleanBatch } from './clean.ts';
 import type { CompressionTable } from './compression.ts';
@@ -24,11 +25,17 @@ export class BatchCleaning {
   readonly #codecs: CleaningCodecs;
   readonly #tombstoneFloor: number;
   readonly #newest: OffsetMap;
+  readonly #aborted: AbortedRanges;
+  readonly #markerFloor: number;
+  /** Producers of whose transaction a batch was kept, and whose marker is still to come. */
+  readonly #awaitingMarker = new Set<number>();
 
-  constructor(codecs: CleaningCodecs, { mapBytes, tombstoneFloor }: CleaningOptions) {
+  constructor(codecs: CleaningCodecs, { mapBytes, tombstoneFloor, transactions }: CleaningOptions) {
     this.#codecs = codecs;
     this.#tombstoneFloor = tombstoneFloor;
     this.#newest = new OffsetMap(mapBytes);
+    this.#aborted = new AbortedRanges(transactions?.aborted ?? new Float64Array(0));
+    this.#markerFloor = transactions?.markerFloor ?? 0;
   }
 
   /** See {@link Cleaning.note}. */
@@ -36,7 +43,7 @@ export class BatchCleaning {
     let unreadable = 0;
     for (const batch of splitBatches(batches)) {
       const header = this.#headerOf(batch);
-      if (header.isControl) continue;
+      if (header.isControl || this.#isAborted(header)) continue;
       const records = readable(() => decodeBatch(batch, this.#options, header));
       if (records === undefined) unreadable++;
       for (const { key, offset } of records ?? []) {
@@ -59,11 +66,20 @@ export class BatchCleaning {
   }
 
   #cleaned(batch: Uint8Array): Uint8Array | undefined {
-    const { isControl } = this.#headerOf(batch);
-    // Markers stay until there is an index of aborted transactions.
-    if (isControl) return batch;
+    const header = this.#headerOf(batch);
+    if (header.isControl) {
+      const hasRecords = this.#awaitingMarker.delete(header.producerId);
+      return hasRecords || header.baseOffset >= this.#markerFloor ? batch : undefined;
+    }
+    if (this.#isAborted(header)) return undefined;
     const cleaned = readable(() => ({ batch: cleanBatch(batch, this.#isKept, this.#options) }));
-    return cleaned === undefined ? batch : cleaned.batch;
+    const left = cleaned === undefined ? batch : cleaned.batch;
+    if (left !== undefined && header.isTransactional) this.#awaitingMarker.add(header.producerId);
+    return left;
+  }
+
+  #isAborted({ isTransactional, producerId, baseOffset }: BatchHeader): boolean {
+    return isTransactional && this.#aborted.has(producerId, baseOffset);
   }
 
   /** A record without a key, of a time before the topic was compacted, is nobody's newest: it goes, as in Kafka. */

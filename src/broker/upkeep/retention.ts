@@ -117,7 +117,9 @@ export class Retention {
     }
   }
 
-  #startAt(partition: Partition, start: number): void {
+  #startAt(partition: Partition, wanted: number): void {
+    // read_committed readers have not been able to read past an open transaction yet, and its timeout bounds the wait.
+    const start = Math.min(wanted, partition.lastStableOffset);
     if (start <= partition.logStartOffset) return;
     const { topic, partition: number } = partition;
     const deadlineMs = this.#options.environment.monotonicMs() + this.#options.requestTimeoutMs;

@@ -12,8 +12,10 @@ import { nativeCrc32c } from '../../platform/crc32c.ts';
 import { ReadOnlyDisk } from '../../platform/disk.ts';
 import { decodeBatch, readBatchHeader } from '../../record/batch.ts';
 import { CompressionTable } from '../../record/compression.ts';
+import { isRecordBatch } from '../../storage/payload.ts';
 import { type Access, readStored, type StoredDirectory, type StoredReplica } from '../../storage/stored-directory.ts';
 import { type Damage, kindName, type StoredEntry, storedEntries } from '../../storage/stored-log.ts';
+import { StoredTransactions, storedMarker, type TransactionCounts } from '../../storage/stored-transactions.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { byteSize, count, integerText } from '../output/format.ts';
 import { Progress } from '../output/progress.ts';
@@ -174,24 +176,35 @@ export async function verifyLogs(session: Session, directory: string): Promise<v
     for (const wrong of damage) await report(wrong);
     let entries = 0;
     let bytes = 0;
+    const transactions: PartitionTransactions[] = [];
     const total = replicas.reduce((sum, { segments }) => sum + segments.reduce((part, segment) => part + segment.bytes, 0), 0);
     const progress = new Progress(session.streams, 'bytes verified', () => bytes, total);
     try {
       for (const replica of replicas) {
         const pending: Damage[] = [];
-        for await (const { row } of entriesOf(access, replica, (wrong) => pending.push(wrong))) {
+        const stored = new StoredTransactions();
+        const take = (entry: StoredEntry | WalEntry): void => {
+          const batch = batchOf(entry);
+          if (batch !== undefined && !stored.add(batch)) pending.push(invalidMarker(replica, entry));
+        };
+        for await (const entry of entriesOf(access, replica, (wrong) => pending.push(wrong))) {
           entries++;
-          bytes += row.length + row.header.length;
+          bytes += entry.row.length + entry.row.header.length;
           if (session.signal.aborted) throw new Failure('It was interrupted before all was verified.');
+          if (isSynced(replica, entry)) take(entry);
           for (const wrong of pending.splice(0)) await report({ ...wrong, what: `${nameOf(replica)}: ${wrong.what}` });
         }
+        walEntriesOf(replica).forEach(take);
         for (const wrong of pending) await report({ ...wrong, what: `${nameOf(replica)}: ${wrong.what}` });
+        const { counts } = stored;
+        if (counts !== undefined) transactions.push({ name: nameOf(replica), ...counts });
       }
     } finally {
       progress.end();
     }
     const frames = wal.files.reduce((sum, file) => sum + file.frames, 0);
-    const summary = { replicas: replicas.length, entries, bytes, walFrames: frames, damage: found };
+    const summary = { replicas: replicas.length, entries, bytes, walFrames: frames, damage: found, transactions };
+    for (const line of transactions.flatMap(transactionLines)) session.note(line);
     if (session.json) await session.out.json(summary);
     const what = `${count(replicas.length, 'replica')}, ${integerText(entries)} entries in segments, ${count(frames, 'flush frame')}`;
     if (found.length > 0) {
@@ -202,6 +215,22 @@ export async function verifyLogs(session: Session, directory: string): Promise<v
     }
     session.note(`${what}: all as it was written`);
   });
+}
+
+interface PartitionTransactions extends TransactionCounts {
+  readonly name: string;
+}
+
+function transactionLines({ name, committed, aborted, open }: PartitionTransactions): string[] {
+  return [
+    `${name}: transactions: ${integerText(committed)} committed, ${integerText(aborted)} aborted, ${integerText(open.length)} open`,
+    ...open.map(({ producerId, epoch, firstOffset }) => `${name}: producer ${producerId}/${epoch} is open from offset ${firstOffset}`),
+  ];
+}
+
+function invalidMarker({ directory }: StoredReplica, { row }: StoredEntry | WalEntry): Damage {
+  const what = `entry ${row.index}, at offset ${row.nextOffset - row.recordCount}, is a control batch and not a transaction marker`;
+  return { file: directory, position: 0, what, entries: [row.index, row.index] };
 }
 
 export async function dumpLog(session: Session, directory: string, options: DumpOptions): Promise<void> {
@@ -230,15 +259,13 @@ export async function dumpLog(session: Session, directory: string, options: Dump
         await session.out.line(toLine({ ...record, topic: nameOf(replica), partition: decodeGroupKey(replica.group).partition }));
       }
     };
-    const synced = replica.wal?.synced ?? Number.POSITIVE_INFINITY;
     for await (const entry of entriesOf(access, replica, (wrong) => damage.push(wrong))) {
-      // Above that, the write-ahead log has them.
-      if (entry.row.index > synced || left <= 0 || session.signal.aborted) break;
+      if (!isSynced(replica, entry) || left <= 0 || session.signal.aborted) break;
       await take(entry);
     }
-    for (const entry of replica.wal?.entries ?? []) {
+    for (const entry of walEntriesOf(replica)) {
       if (left <= 0 || session.signal.aborted) break;
-      await take({ row: { ...entry, length: entry.payload.length }, payload: entry.payload, inWal: true });
+      await take(entry);
     }
     if (damage.length > 0) throw new Failure(`${count(damage.length, 'damaged place')}: \`flotilla log verify\` names them.`);
   });
@@ -265,6 +292,20 @@ interface WalEntry {
   readonly inWal: true;
 }
 
+/** What the segments hold above that counts only as the write-ahead log has it. */
+function isSynced({ wal }: StoredReplica, { row }: StoredEntry): boolean {
+  return wal === undefined || row.index <= wal.synced;
+}
+
+function walEntriesOf({ wal }: StoredReplica): WalEntry[] {
+  return (wal?.entries ?? []).map((entry) => ({ row: { ...entry, length: entry.payload.length }, payload: entry.payload, inWal: true }));
+}
+
+/** Undefined: the entry is not a record batch, is damaged, or was compacted away. */
+function batchOf({ row, payload }: StoredEntry | WalEntry): Uint8Array | undefined {
+  return isRecordBatch(row) && payload !== undefined && payload.length > 0 ? payload : undefined;
+}
+
 function chosen(replicas: readonly StoredReplica[], nameOf: Opened['nameOf'], name: string | undefined): StoredReplica {
   const names = replicas.map((replica) => nameOf(replica)).sort();
   const found = replicas.filter((replica) => name === undefined || nameOf(replica) === name || formatGroupKey(replica.group) === name);
@@ -289,8 +330,12 @@ function entryJson({ row, payload, ...rest }: StoredEntry | WalEntry) {
     baseSequence,
     leaderEpoch,
     recordCount: records,
+    isTransactional: transactional,
+    isControl: control,
   } = readBatchHeader(payload);
-  return { ...base, ...offsets, records, leaderEpoch, compression, maxTimestamp, producerId, producerEpoch, baseSequence };
+  const batch = { ...base, ...offsets, records, leaderEpoch, compression, maxTimestamp, producerId, producerEpoch, baseSequence };
+  const marker = control ? storedMarker(payload) : undefined;
+  return { ...batch, transactional, control, marker: marker && { outcome: marker.outcome, serial: marker.serial } };
 }
 
 function entryLine(entry: StoredEntry | WalEntry): string {
@@ -300,8 +345,12 @@ function entryLine(entry: StoredEntry | WalEntry): string {
   if (!('baseOffset' in json)) return `${place} ${json.kind} ${json.bytes} bytes${state}`;
   const offsets = `${place} offsets ${json.baseOffset} to ${json.lastOffset} ${json.bytes} bytes`;
   if (!('producerId' in json)) return `${offsets}${state}`;
-  const producer = json.producerId === -1 ? '' : ` producer ${json.producerId}/${json.producerEpoch} from ${json.baseSequence}`;
   const time = json.maxTimestamp === -1 ? '' : ` ${new Date(json.maxTimestamp).toISOString()}`;
+  const { producerId, producerEpoch, marker } = json;
+  const who = `producer ${producerId}/${producerEpoch}`;
+  if (marker !== undefined) return `${offsets} ${marker.outcome} marker${time} ${who} serial ${marker.serial}${state}`;
+  if (json.control) return `${offsets} INVALID marker${time} ${who}${state}`;
+  const producer = producerId === -1 ? '' : ` ${who} from ${json.baseSequence}${json.transactional ? ' transactional' : ''}`;
   return `${offsets} ${json.compression}${time}${producer}${state}`;
 }
 
@@ -310,6 +359,8 @@ function metadataLine(index: number, record: MetadataRecord): string {
   return JSON.stringify({ index, ...shown }, (_key, value: unknown) => (value instanceof Map ? Object.fromEntries(value) : value));
 }
 
+/** A marker holds a record too, but no producer sent it. */
 function recordsOf(payload: Uint8Array) {
+  if (readBatchHeader(payload).isControl) return [];
   return decodeBatch(payload, { compression: new CompressionTable(nodeCompressions), maxBytes: MAX_BATCH_BYTES });
 }

@@ -121,6 +121,8 @@ describe('a check', () => {
   let leadership: { role: string; ready: boolean };
   let bounds: RetentionBounds & { retentionTopicBytes: number };
   let segmentsOf: RetentionOptions['segmentsOf'];
+  /** The first offset of the oldest open transaction. */
+  let openFrom: number;
   let starts: number[];
   /** Until then no start commits. */
   let majority: Promise<void>;
@@ -141,6 +143,7 @@ describe('a check', () => {
     bounds = { retentionMs: 600_000, retentionBytes: -1, retentionTopicBytes: -1 };
     segmentsOf = async () => new Map();
     starts = [];
+    openFrom = Number.POSITIVE_INFINITY;
     majority = Promise.resolve();
     errors = [];
     const partition = {
@@ -148,6 +151,9 @@ describe('a check', () => {
       partition: 0,
       get logStartOffset() {
         return log.logStartOffset;
+      },
+      get lastStableOffset() {
+        return Math.min(openFrom, log.nextOffset);
       },
       get retention() {
         return bounds;
@@ -179,6 +185,18 @@ describe('a check', () => {
     environment.advance(ms);
     await settled();
   }
+
+  it('stops at an open transaction, and goes on when it has ended', async () => {
+    openFrom = 0;
+    await pass(INTERVAL_MS);
+    expect(starts).toEqual([]);
+    openFrom = 4;
+    await pass(INTERVAL_MS);
+    expect(starts).toEqual([4]);
+    openFrom = Number.POSITIVE_INFINITY;
+    await pass(INTERVAL_MS);
+    expect(starts).toEqual([4, 10]);
+  });
 
   it('comes each interval, and moves the start where this broker leads', async () => {
     await pass(INTERVAL_MS - 1);

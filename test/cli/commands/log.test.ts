@@ -6,8 +6,13 @@ import { silentLogger } from '../../../src/base/environment.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
 import { NodeDisk } from '../../../src/platform/disk.ts';
 import { nodeEnvironment } from '../../../src/platform/environment.ts';
+import { LOG_ORIGIN } from '../../../src/raft/core/chain.ts';
+import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { makeEntry } from '../../../src/raft/core/entry-codec.ts';
+import { BatchAttribute, BatchField, readBatchHeader, stampMaxTimestamp, statedCrc } from '../../../src/record/batch.ts';
 import { initDirectory } from '../../../src/storage/directory.ts';
 import { openStorage } from '../../../src/storage/storage.ts';
+import { TransactionalLog } from '../../record/transactional-log.ts';
 import { A, chainOf, checksums, cleanBy, groupKey, REPLICA, write } from '../../storage/fixture.ts';
 import { flotilla } from '../fake.ts';
 
@@ -186,5 +191,64 @@ describe('log dump', () => {
     expect(code).toBe(1);
     expect(out.split('\n').filter((line) => line.endsWith('DAMAGED'))).toHaveLength(1);
     expect(out.trim().split('\n')).toHaveLength(30);
+  });
+});
+
+describe('a log with transactions', () => {
+  const name = `${topicId}-2`;
+  const writes = [{ key: 'a', deletes: false }];
+
+  /** The first three batches stand in segments, the others in the write-ahead log alone. */
+  async function store(batches: readonly Uint8Array[]): Promise<void> {
+    const entries: Entry[] = [];
+    for (const payload of batches) {
+      const previous = entries.at(-1) ?? LOG_ORIGIN;
+      const { recordCount } = readBatchHeader(payload);
+      const place = { index: previous.index + 1, term: 1, nextOffset: previous.nextOffset + recordCount, previous };
+      entries.push(makeEntry({ ...place, kind: EntryKind.batch, recordCount, payload, payloadChecksum: statedCrc(payload) }));
+    }
+    const access = { disk: new NodeDisk(), path: directory, ...checksums, environment: nodeEnvironment, log: silentLogger };
+    const storage = await openStorage({ ...access, failed: (error) => expect.fail(error.message) });
+    const { log } = await storage.openLog(groupKey(2), { segmentBytes: 20_000 }, REPLICA);
+    await storage.wal.append([write(entries, { group: groupKey(2), hardState: { term: 1, vote: 0, commit: 3 } })]);
+    log.append(entries.slice(0, 3));
+    await storage.close();
+  }
+
+  it('is dumped with its markers, which are no records, and verified with what is open', async () => {
+    const log = new TransactionalLog();
+    for (const producerId of [1, 2]) log.add({ producerId, writes });
+    log.add({ producerId: 1, outcome: 'commit' });
+    log.add({ producerId: 2, outcome: 'abort' });
+    for (const producerId of [1, 1]) log.add({ producerId, writes });
+    await store(log.batches);
+    const dump = ['log', 'dump', directory, '--partition', name];
+    expect((await flotilla([...dump, '--from', '1', '--max', '3'])).out.split('\n')).toEqual([
+      'index 2 term 1 offsets 1 to 1 70 bytes none 1970-01-01T00:00:01.000Z producer 2/0 from 0 transactional',
+      'index 3 term 1 offsets 2 to 2 78 bytes commit marker 1970-01-01T00:00:01.000Z producer 1/0 serial 2',
+      'index 4 term 1 offsets 3 to 3 78 bytes abort marker 1970-01-01T00:00:01.000Z producer 2/0 serial 3 (in the write-ahead log)',
+      '',
+    ]);
+    const marker = { transactional: true, control: true, producerId: 2, producerEpoch: 0, marker: { outcome: 'abort', serial: 3 } };
+    expect((await flotilla([...dump, '--from', '3', '--max', '1', '--json'])).json).toMatchObject(marker);
+    expect((await flotilla([...dump, '--records'])).out).toMatch(/^a\W0\na\W1\na\W4\na\W5\n$/);
+
+    const { err, code } = await flotilla(['log', 'verify', directory]);
+    expect(code).toBe(0);
+    expect(err).toContain(`${name}: transactions: 1 committed, 1 aborted, 1 open\n${name}: producer 1/0 is open from offset 4\n`);
+    expect((await flotilla(['log', 'verify', directory, '--json'])).json).toMatchObject({
+      transactions: [{ name, committed: 1, aborted: 1, open: [{ producerId: 1, epoch: 0, firstOffset: 4 }] }],
+    });
+  });
+
+  it('is damaged where a control batch is not a marker', async () => {
+    const batch = new TransactionalLog().add({ producerId: 1, writes });
+    batch[BatchField.attributes + 1] = BatchAttribute.transactional | BatchAttribute.control;
+    stampMaxTimestamp(batch, 1_000, checksums.crc32c);
+    await store([batch]);
+    const { out, code } = await flotilla(['log', 'verify', directory]);
+    expect(code).toBe(1);
+    expect(out).toContain(`${name}: entry 1, at offset 0, is a control batch and not a transaction marker`);
+    expect((await flotilla(['log', 'dump', directory, '--partition', name])).out).toContain('INVALID marker');
   });
 });
