@@ -28,6 +28,7 @@ export function entry(index: number, term: number, proposal: Proposal, nextOffse
 export class FakeLog {
   entries: Entry[] = [];
   logStartOffset = 0;
+  cleanedTo = 0;
   snapshot: { nextOffset: number; state: Uint8Array } | undefined;
   snapshotSource: ((nextOffset: number) => Uint8Array | undefined) | undefined;
   failure: Error | undefined;

@@ -5,8 +5,10 @@ import { FlotillaError } from '../../src/base/errors.ts';
 import { WorkerCompute } from '../../src/platform/compute.ts';
 import { transferable } from '../../src/platform/compute-messages.ts';
 import { nativeCrc32c as crc32c } from '../../src/platform/crc32c.ts';
+import { packAborted } from '../../src/record/aborted-ranges.ts';
 import { splitBatches, stampBatch } from '../../src/record/batch.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
+import { TransactionalLog } from '../record/transactional-log.ts';
 
 let compute: Compute | undefined;
 afterEach(() => compute?.close());
@@ -35,6 +37,12 @@ describe('compute in a worker thread', () => {
     // What was noted has gone with it.
     const next = compute.beginCleaning(options);
     expect(await next.clean(run.slice())).toEqual(run);
+    next.end();
+    const log = new TransactionalLog();
+    log.add({ producerId: 1, writes: [{ key: 'a', deletes: false }] });
+    const marker = log.add({ producerId: 1, outcome: 'abort' });
+    const transactions = { aborted: packAborted(log.aborted), markerFloor: 1 };
+    expect(await compute.beginCleaning({ ...options, transactions }).clean(concat(log.batches))).toEqual(marker);
   });
 
   it('passes errors on as what they are, and goes on', async () => {

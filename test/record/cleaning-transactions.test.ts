@@ -13,7 +13,7 @@ const steps = fc.array(anyStep, { minLength: 5, maxLength: 30, size: 'max' });
 function endedLog(written: readonly Step[]): TransactionalLog {
   const log = new TransactionalLog();
   for (const step of written) log.add(step);
-  log.endAll('abort');
+  log.abortAll();
   return log;
 }
 

@@ -21,7 +21,7 @@ const end = fc.record({ producerId: fc.constantFrom(...PRODUCERS), outcome: fc.c
 export const anyStep: fc.Arbitrary<Step> = fc.oneof(writes, end);
 
 /** A record's value is the text of its offset. */
-export function batchOfStep(step: Step, offset: number): Uint8Array {
+function batchOfStep(step: Step, offset: number): Uint8Array {
   const batch = 'outcome' in step ? new MarkerBuilder(crc32c).build({ ...step, epoch: 0, serial: offset }, 1_000) : recordsOf(step, offset);
   stampBatch(batch, offset, 1);
   return batch;
@@ -62,8 +62,8 @@ export class TransactionalLog {
     return batch;
   }
 
-  endAll(outcome: TransactionOutcome): Uint8Array[] {
-    return [...this.#open.keys()].map((producerId) => this.add({ producerId, outcome }));
+  abortAll(): void {
+    for (const producerId of [...this.#open.keys()]) this.add({ producerId, outcome: 'abort' });
   }
 }
 

@@ -128,7 +128,8 @@ export class PartitionState implements ReplicaOwner {
     const unrecorded = this.#unrecorded;
     this.#unrecorded = [];
     this.appended(unrecorded);
-    this.#producers.transactions?.startAt(log.logStartOffset);
+    // The snapshot may be older than a cleaning that removed aborted transactions with their markers (docs/adr/0007).
+    this.#producers.transactions?.startAt(Math.max(log.logStartOffset, log.cleanedTo));
     // Readers of committed records got nothing until now.
     this.notify();
   }

@@ -292,7 +292,7 @@ export class Partition implements Participant {
 
   /**
    * The aborted transactions that overlap the offsets from `fromOffset` up to, but not including, `toOffset`, sorted by first offset. The list is complete
-   * below {@link readableTo} of read_committed. After a restart it may again have entries that {@link forgetAborted} removed.
+   * below {@link readableTo} of read_committed.
    */
   abortedBetween(fromOffset: number, toOffset: number): readonly AbortedTransaction[] {
     return this.state.producers?.transactions?.aborted.between(fromOffset, toOffset) ?? [];

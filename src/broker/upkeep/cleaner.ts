@@ -3,9 +3,10 @@
  * at a time, the dirtiest first, in a worker, and no faster than cleaner-throttle.ts lets it; what stays is a function of the records, so that replicas may
  * differ only in how far they are (docs/adr/0007).
  */
-import type { Cleaning, Compute } from '../../base/compute.ts';
+import type { CleanedTransactions, Cleaning, Compute } from '../../base/compute.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
+import { packAborted } from '../../record/aborted-ranges.ts';
 import { readBatchHeader } from '../../record/batch.ts';
 import { mapBytesFor } from '../../record/offset-map.ts';
 import { CLEAN_BYTES, type CleanableSegment, type PartitionLog } from '../../storage/types.ts';
@@ -30,13 +31,22 @@ export interface Dirt {
   readonly ratio: number;
 }
 
-/** Undefined: nothing is due. `nowMs`: by the wall clock; undefined: nobody knows how old a record is. */
-export async function dirtOf(log: CleanedLog, bounds: CompactionBounds, nowMs: number | undefined): Promise<Dirt | undefined> {
+/**
+ * Undefined: nothing is due. `nowMs`: by the wall clock; undefined: nobody knows how old a record is. `stableTo`: the offset below which the outcome of
+ * every transaction is known.
+ */
+export async function dirtOf(
+  log: CleanedLog,
+  bounds: CompactionBounds,
+  nowMs: number | undefined,
+  stableTo: number,
+): Promise<Dirt | undefined> {
   const { minCleanableRatio, minCompactionLagMs, maxCompactionLagMs } = bounds;
   const segments: CleanableSegment[] = [];
   let clean = 0;
   let dirty = 0;
   for (const segment of log.cleanable()) {
+    if (segment.nextOffset > stableTo) break;
     if (segment.cleaned && segments.length === 0) clean += await segment.payloadBytes();
     else if (minCompactionLagMs > 0 && (nowMs === undefined || (await segment.maxTimestamp()) > nowMs - minCompactionLagMs)) break;
     else {
@@ -59,6 +69,24 @@ async function oldest(log: CleanedLog, [first, ...others]: readonly CleanableSeg
   const time = chunks[0] === undefined ? Number.POSITIVE_INFINITY : readBatchHeader(chunks[0]).baseTimestamp;
   release?.();
   return time;
+}
+
+/** It stays at the log's start while producer state is being restored. */
+function stableOffsetOf(partition: Partition): number {
+  return partition.readableTo('read_committed');
+}
+
+/** Forgets the aborted transactions whose records are gone. It asks for the log anew, since a snapshot may have replaced the one that was cleaned. */
+function forgetCleaned(partition: Partition): void {
+  const { cleanedTo } = partition.replica.log;
+  partition.forgetAborted(({ lastOffset }) => lastOffset < cleanedTo);
+}
+
+/** What a cleaning up to `endOffset` must know. */
+function transactionsOf(partition: Partition, endOffset: number): CleanedTransactions {
+  const { tombstoneFloor, cleanedTo } = partition.replica.log;
+  // A reader that is told of an aborted transaction skips its producer's records until the marker, so only markers of forgotten ones may go.
+  return { aborted: packAborted(partition.abortedBetween(0, endOffset)), markerFloor: Math.min(tombstoneFloor, cleanedTo) };
 }
 
 export interface CleanerOptions {
@@ -155,7 +183,9 @@ export class Cleaner {
 
   #dirtOf(partition: Partition): Promise<Dirt | undefined> {
     const { log } = partition.replica;
-    return dirtOf(log, partition.compaction, this.#options.clock.nowMs()).catch((error: unknown) => this.#failed(partition, log, error));
+    const nowMs = this.#options.clock.nowMs();
+    const dirt = dirtOf(log, partition.compaction, nowMs, stableOffsetOf(partition));
+    return dirt.catch((error: unknown) => this.#failed(partition, log, error));
   }
 
   async #cleanLog(partition: Partition, dirt: Dirt): Promise<void> {
@@ -163,15 +193,20 @@ export class Cleaner {
     const { log } = partition.replica;
     const { tombstoneFloor, cleanedTo } = log;
     const records = dirt.segments.reduce((sum, { base, nextOffset }) => sum + nextOffset - base.offset, 0);
+    const endOffset = dirt.segments.at(-1)?.nextOffset ?? 0;
+    // A snapshot may have replaced the log, and producer state with it, while the dirt was measured.
+    if (endOffset > stableOffsetOf(partition)) return;
+    const mapBytes = Math.min(config.dedupeBufferBytes, mapBytesFor(records));
     let cleaning: Cleaning | undefined;
     try {
-      cleaning = compute.beginCleaning({ mapBytes: Math.min(config.dedupeBufferBytes, mapBytesFor(records)), tombstoneFloor });
+      cleaning = compute.beginCleaning({ mapBytes, tombstoneFloor, transactions: transactionsOf(partition, endOffset) });
       await this.#pass({ partition, dirt, cleaning }, log);
       if (log.cleanedTo <= cleanedTo) this.#notBefore.set(log, this.#options.environment.monotonicMs() + RETRY_MS);
     } catch (error) {
       this.#failed(partition, log, error);
     } finally {
       cleaning?.end();
+      forgetCleaned(partition);
     }
   }
 

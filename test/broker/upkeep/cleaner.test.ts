@@ -123,13 +123,20 @@ describe('what is dirty of a log', () => {
     ['too little, and not too old yet', bounds({ minCleanableRatio: 1, maxCompactionLagMs: 800 }), 1_000, undefined],
     ['too little, and nobody knows how old', bounds({ minCleanableRatio: 1, maxCompactionLagMs: 1 }), undefined, undefined],
   ] as const)('%s', async (_what, given, nowMs, segments) => {
-    expect((await dirtOf(log, given, nowMs))?.segments.length).toBe(segments);
+    expect((await dirtOf(log, given, nowMs, 4))?.segments.length).toBe(segments);
   });
 
   it('nothing, where all was cleaned', async () => {
     const clean = new FakeCleanedLog().add(at(100));
     for (const segment of clean.segments) segment.cleaned = true;
-    expect(await dirtOf(clean, bounds({ minCleanableRatio: 0 }), 1_000)).toBeUndefined();
+    expect(await dirtOf(clean, bounds({ minCleanableRatio: 0 }), 1_000, 1)).toBeUndefined();
+  });
+
+  it('only segments that end at or below the last stable offset', async () => {
+    const counts = [1, 2, 3, 4].map(
+      async (stableTo) => (await dirtOf(log, bounds({ minCleanableRatio: 0 }), 1_000, stableTo))?.segments.length,
+    );
+    expect(await Promise.all(counts)).toEqual([undefined, undefined, 1, 2]);
   });
 });
 
@@ -145,7 +152,15 @@ describe('the cleaner', () => {
   let held: number;
 
   function start(config: { dedupeBufferBytes?: number; ioBytesPerSecond?: number } = {}): void {
-    const partitions = logs.map((log, partition) => ({ topic: 'orders', partition, compaction, replica: { log, quarantined: undefined } }));
+    const partitions = logs.map((log, partition) => ({
+      topic: 'orders',
+      partition,
+      compaction,
+      replica: { log, quarantined: undefined },
+      readableTo: () => Number.POSITIVE_INFINITY,
+      abortedBetween: () => [],
+      forgetAborted: () => {},
+    }));
     const note = (event: string, fields: LogFields = {}) => void events.push([event, fields]);
     const log: Logger = { ...silentLogger, info: note, warn: note, error: note };
     const compute = inlineCompute(codecs);
