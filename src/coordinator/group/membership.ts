@@ -161,7 +161,7 @@ export function newGroup(groupId: string): Group {
 
 /** The group, but for its members and offsets, with changes. */
 export function groupRecord(group: Group, change: Partial<GroupDetails> = {}): GroupRecord {
-  const { members: _members, classic: _classic, offsets: _offsets, ...said } = group;
+  const { members: _members, classic: _classic, offsets: _offsets, pending: _pending, ...said } = group;
   return { type: 'group', ...said, ...change };
 }
 

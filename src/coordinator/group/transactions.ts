@@ -7,9 +7,9 @@ import type { GroupRecord } from './records.ts';
 /** A marker is remembered for writes that were enlisted before it and reach the log after it. No request waits this long. */
 export const MARKER_RETENTION_MS = 3_600_000;
 /** Last markers of one partition of __consumer_offsets. One more makes it forget the oldest. */
-export const MAX_MARKERS = 50_000;
+export const MAX_MARKERS = 20_000;
 /** Markers that one record removes. */
-const MAX_REMOVED = 10_000;
+const MAX_REMOVED = 5_000;
 
 /** The records that must come before a write of the transaction. Errors: INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE. */
 export function admitTransaction(image: GroupsImage, transaction: TransactionIdentity, nowMs: number): GroupRecord[] {

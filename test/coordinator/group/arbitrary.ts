@@ -9,11 +9,12 @@ import type { ClientAssignments } from '../../../src/coordinator/group/client-as
 import type { Group, GroupsImage } from '../../../src/coordinator/group/image.ts';
 import { joinAnyRecords, toClassic } from '../../../src/coordinator/group/kind.ts';
 import { joinRecords, releaseRecords, removeRecords, subscribeRecords } from '../../../src/coordinator/group/membership.ts';
-import { commitOffsets, deleteGroup, deleteOffsets, resetOffsets } from '../../../src/coordinator/group/offsets.ts';
+import { type Commit, commitOffsets, deleteGroup, deleteOffsets, resetOffsets } from '../../../src/coordinator/group/offsets.ts';
 import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/partition-key.ts';
 import { reconcile } from '../../../src/coordinator/group/reconciliation.ts';
 import type { GroupRecord } from '../../../src/coordinator/group/records.ts';
 import { PatternMatches } from '../../../src/coordinator/group/topic-pattern.ts';
+import { expireMarkers, MARKER_RETENTION_MS, markerRecords } from '../../../src/coordinator/group/transactions.ts';
 import { consumerAssignment, consumerSubscription } from './consumer-bytes.ts';
 import { details, subscription, Topics } from './fixtures.ts';
 
@@ -39,6 +40,7 @@ const kinds = [
     'delete',
   ] as const),
   ...(['generation', 'generation', 'assignment', 'departure', 'alone'] as const),
+  ...(['pending', 'pending', 'marker', 'expire-markers'] as const),
 ] as const;
 
 interface Choice {
@@ -120,7 +122,16 @@ function entryOf(image: GroupsImage, choice: Choice): readonly GroupRecord[] {
   if (kind === 'delete') return deleteGroup(image, groupId);
   const offsets = new Map(chosen.map((key) => [key, committed(choice)]));
   if (kind === 'reset') return resetOffsets(image, { groupId, offsets, evict: b % 2 === 0 }, a);
-  return commitOffsets(image, { groupId, memberId: held.size > 0 ? memberId : '', memberEpoch: epoch, offsets }, a).records;
+  const commit = { groupId, memberId: held.size > 0 ? memberId : '', memberEpoch: epoch, offsets };
+  return kind === 'commit' ? commitOffsets(image, commit, a).records : transactionEntry(image, choice, commit);
+}
+
+function transactionEntry(image: GroupsImage, { kind, a, b }: Choice, commit: Commit): readonly GroupRecord[] {
+  const producerId = 9 + (b % 3);
+  const transaction = { producerId, epoch: 0, serial: (image.markers.get(`${producerId}`)?.serial ?? 0) + 1 };
+  if (kind === 'pending') return commitOffsets(image, { ...commit, transaction }, a).records;
+  if (kind === 'marker') return markerRecords(image, { ...transaction, outcome: a % 3 === 0 ? 'abort' : 'commit' }, a);
+  return expireMarkers(image, MARKER_RETENTION_MS + a);
 }
 
 /** Entries, none of them empty. */

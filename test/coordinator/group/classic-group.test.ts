@@ -143,6 +143,10 @@ describe('a rebalance', () => {
     expect(third.value).toMatchObject({ generation: 2 });
     expect(check(a)).toThrow(/is at generation 2, and not at 1/);
     expect(check(members[0] as ClassicJoined)).toThrow(/assigns anew/);
+    const inTransaction = (member: ClassicJoined) => () =>
+      world.coordinator.classic.checkCommit(GROUP, { ...member, instanceId: '', isTransactional: true });
+    expect(inTransaction(members[0] as ClassicJoined)).not.toThrow();
+    expect(inTransaction(a)).toThrow(/is at generation 2, and not at 1/);
     expect(await codeOf(world.heartbeat(members[0] as ClassicJoined))).toBe('none');
     expect(await codeOf(world.sync(a))).toBe('ILLEGAL_GENERATION');
   });

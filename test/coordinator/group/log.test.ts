@@ -17,13 +17,14 @@ const RUNS = { numRuns: 40, seed: 1 };
 const apply = (image: GroupsImage, records: readonly GroupRecord[]) => groupsMachine.apply(image, 1, records);
 
 /** An image that can be compared: maps in the order of their keys. */
-function plain({ groups }: GroupsImage): unknown {
+function plain({ groups, transactions, markers }: GroupsImage): unknown {
   const sorted = <V>(map: ReadonlyMap<string, V>) => [...map].sort(([a], [b]) => (a < b ? -1 : 1));
-  return sorted<Group>(groups).map(([groupId, group]) => [
+  const plainGroups = sorted<Group>(groups).map(([groupId, group]) => [
     groupId,
     {
       ...group,
       offsets: sorted(group.offsets),
+      pending: sorted(group.pending),
       classic: group.classic && { ...group.classic, members: sorted(group.classic.members) },
       members: sorted(group.members).map(([memberId, member]) => [
         memberId,
@@ -31,6 +32,7 @@ function plain({ groups }: GroupsImage): unknown {
       ]),
     },
   ]);
+  return [...plainGroups, ...sorted(transactions), ...sorted(markers)];
 }
 
 const [p0, p12] = [partitionKey(uuid(1), 0), partitionKey(uuid(2), 12)];
@@ -165,6 +167,8 @@ test('an entry names each member that it changed or removed, and no other', () =
           const [before, after] = [image, state].map(({ groups }) => groups.get(groupId)?.members.get(memberId));
           if (before !== after) expect(named).toContain(id);
         }
+        // A member may come and go within one entry.
+        for (const record of records) if (record.type === 'member') ids.add(`${record.groupId}/${record.member.memberId}`);
         for (const id of named) expect(ids).toContain(id);
         image = state;
       }
