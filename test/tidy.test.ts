@@ -214,7 +214,7 @@ describe('the house is in order', () => {
 
   test('the wall clock stamps records, tells their age, is compared with others for a person, ends tokens, and decides nothing else (hazard B20)', () => {
     const broker = ['broker/partition/partition.ts', 'broker/operations/plain-records.ts', 'broker/time/trusted-clock.ts'];
-    const client = ['client/health/ask-health.ts', 'client/login/credentials.ts', 'client/producer/producer.ts'];
+    const client = ['client/health/ask-health.ts', 'client/login/credentials.ts', 'client/producer/sender.ts'];
     const allowed = [
       'base/environment.ts',
       'broker/access/rights/audit.ts',

@@ -115,6 +115,8 @@ export const ErrorCodes = {
   NOT_A_BROKER: { code: 1007, retriable: true },
   /** The transaction timed out, or an operator aborted it. The producer may begin another one. */
   TRANSACTION_ABORTED: { code: 1008, retriable: false },
+  /** A client asked to commit a transaction and got no answer that tells whether it did. */
+  TRANSACTION_OUTCOME_UNKNOWN: { code: 1009, retriable: false },
 } as const satisfies Record<string, { code: number; retriable: boolean }>;
 
 export type ErrorCode = keyof typeof ErrorCodes;

@@ -74,6 +74,7 @@ export type { ProducerOptions } from './producer/options.ts';
 export type { Partitioner } from './producer/partitioner.ts';
 export type { Producer } from './producer/producer.ts';
 export type { SendOptions } from './producer/send-options.ts';
+export type { Sender } from './producer/sender.ts';
 export type { RaftGroupFilter } from './raft/groups.ts';
 export type {
   RaftConfiguration,
@@ -96,3 +97,7 @@ export type { Data, HeadersToSend, ProducerRecord, RecordToSend } from './topics
 export { bytes, json, nullable, protobuf, type Serde, string } from './topics/serdes.ts';
 export type { SchemaIssue, SchemaResult, StandardSchema } from './topics/standard-schema.ts';
 export { defineTopic, RecordTypeError, type SendableTopic, type Topic, type TypedRecord } from './topics/topic.ts';
+export { TransactionOutcomeUnknownError } from './transaction/errors.ts';
+export type { Consumed, TransactionOffsets } from './transaction/offsets.ts';
+export type { TransactionOptions } from './transaction/runner.ts';
+export type { Transaction } from './transaction/transaction.ts';

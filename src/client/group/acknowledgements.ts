@@ -44,6 +44,13 @@ export class Acknowledgements {
     return this.#open.delete(first);
   }
 
+  /** A copy in which these are done too. */
+  after(firsts: ReadonlySet<number>): Acknowledgements {
+    const copy = new Acknowledgements(this.#earlier);
+    for (const [first, last] of this.#open) if (!firsts.has(first)) copy.handOut(first, last);
+    return copy;
+  }
+
   /** The offset to commit: all below it are done. @param position the next offset to hand out */
   committable(position: number): number {
     for (const first of this.#open.keys()) return first;

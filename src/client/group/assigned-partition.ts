@@ -1,6 +1,7 @@
 import type { TopicState } from '../cluster/metadata-cache.ts';
 import { FetchedPartition } from '../consumer/fetched-partition.ts';
 import type { Topic } from '../topics/topic.ts';
+import type { OffsetSource } from '../transaction/offsets.ts';
 import { Deferred } from '../wait.ts';
 import { Acknowledgements, type OffsetRange } from './acknowledgements.ts';
 
@@ -20,6 +21,10 @@ export class AssignedPartition extends FetchedPartition {
   owned = true;
   /** It is another's: what is still done with its records is done again there. */
   isGone = false;
+  /** Its subscription, for transactions. */
+  offsetSource: OffsetSource | undefined;
+  /** Set while a transaction has its offsets. Resolves when that has ended. */
+  inTransaction: Promise<void> | undefined;
   /** Of those who work on its records now. One each, since Node 20 warns of more than ten listeners on one signal. */
   readonly workers = new Set<AbortController>();
   readonly #onAcknowledged: () => void;
@@ -43,7 +48,7 @@ export class AssignedPartition extends FetchedPartition {
   }
 
   get needsCommit(): boolean {
-    return this.position >= 0 && (this.touched || this.rewind || this.committable > this.committed);
+    return this.position >= 0 && !this.inTransaction && (this.touched || this.rewind || this.committable > this.committed);
   }
 
   acknowledge(acknowledgements: Acknowledgements, offset: number): void {

@@ -42,11 +42,16 @@ export class Commits {
   /** Resolves when all that was acknowledged before is committed. Throws what the coordinator says against it. */
   async commit(options?: CallOptions): Promise<void> {
     // What is under way may have begun before the newest acknowledgement.
-    await this.#underWay?.catch(() => {});
+    await this.idle();
     this.#underWay ??= this.#commit(options).finally(() => {
       this.#underWay = undefined;
     });
     await this.#underWay;
+  }
+
+  /** Resolves when the commit that is under way has ended. */
+  async idle(): Promise<void> {
+    await this.#underWay?.catch(() => {});
   }
 
   close(): void {

@@ -16,6 +16,7 @@ import type { Where } from '../options/place.ts';
 import { LongWaits } from '../telemetry/long-waits.ts';
 import type { ClientLogger } from '../telemetry/observer.ts';
 import type { Topic } from '../topics/topic.ts';
+import type { OffsetSource } from '../transaction/offsets.ts';
 import { abortable, retryDelayMs, sleep, withDeadline } from '../wait.ts';
 import { AssignedPartition } from './assigned-partition.ts';
 
@@ -42,6 +43,7 @@ export interface OwnershipOptions {
   readonly onAcknowledged: () => void;
   /** Commits what is done. */
   readonly commit: (timeoutMs: number) => Promise<void>;
+  readonly offsetSource: OffsetSource;
   readonly log: ClientLogger;
   /** The newest assignment is carried out. */
   readonly hold: (revision: number, partitions: TopicPartitions[]) => void;
@@ -126,6 +128,7 @@ export class Ownership {
     for (const [key, { partition, ...topic }] of this.#wanted) {
       if (this.#held.has(key)) continue;
       const taken = new AssignedPartition(topic, partition, ++this.#handles, typed(topic.name), onAcknowledged);
+      taken.offsetSource = this.#options.offsetSource;
       this.#held.set(key, taken);
       added.push(taken);
     }

@@ -2,6 +2,7 @@ import type { BatchHeader, Record } from '../../record/types.ts';
 import type { ConsumedBatch } from '../consumer/fetch-buffer.ts';
 import { DecodedRecord } from '../topics/decoded-record.ts';
 import type { Topic } from '../topics/topic.ts';
+import type { OffsetSource } from '../transaction/offsets.ts';
 import type { Acknowledgements } from './acknowledgements.ts';
 import type { AssignedPartition } from './assigned-partition.ts';
 
@@ -15,6 +16,13 @@ export type RecordOf<Subscribed extends SubscribedTopic> =
     : Subscribed extends string
       ? ReceivedRecord<Uint8Array | null, Uint8Array | null, Subscribed>
       : ReceivedRecord;
+
+/** @internal What acknowledges a record or a batch. */
+export interface Receipt {
+  readonly partition: AssignedPartition;
+  readonly acknowledgements: Acknowledgements;
+  readonly first: number;
+}
 
 /** A record of a subscription, decoded as its topic's types say. */
 export class ReceivedRecord<Key = Uint8Array | null, Value = Uint8Array | null, Name extends string = string> extends DecodedRecord<
@@ -43,6 +51,16 @@ export class ReceivedRecord<Key = Uint8Array | null, Value = Uint8Array | null, 
   /** @internal */
   get source(): AssignedPartition {
     return this.#partition;
+  }
+
+  /** @internal */
+  get offsetSource(): OffsetSource | undefined {
+    return this.#partition.offsetSource;
+  }
+
+  /** @internal */
+  get receipt(): Receipt {
+    return { partition: this.#partition, acknowledgements: this.#acknowledgements, first: this.offset };
   }
 
   /** @internal nobody works on it for now */
@@ -88,6 +106,16 @@ export class ReceivedBatch implements ConsumedBatch {
   /** Its records from the position on, decoded anew at each read. */
   get records(): readonly Record[] {
     return this.#batch.records;
+  }
+
+  /** @internal */
+  get offsetSource(): OffsetSource | undefined {
+    return this.#source.offsetSource;
+  }
+
+  /** @internal */
+  get receipt(): Receipt {
+    return { partition: this.#source, acknowledgements: this.#acknowledgements, first: this.#first };
   }
 
   /** All of it is done; see {@link ReceivedRecord.ack}. */

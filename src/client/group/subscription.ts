@@ -22,6 +22,7 @@ import { Membership } from './membership.ts';
 import { Ownership, type RebalanceEvent } from './ownership.ts';
 import type { ReceivedBatch, ReceivedRecord, SubscribedTopic } from './received.ts';
 import { checkSubscribe, type SubscribeOptions, type SubscribeSettings } from './subscribe-options.ts';
+import { TransactionCommits } from './transaction-commits.ts';
 
 /** Of the time to close, what handlers may take. */
 const HANDLERS_SHARE = 0.8;
@@ -93,6 +94,11 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
       log: cluster.observer.log,
       onAcknowledged: () => this.#deliveries.acknowledged(),
       commit: (timeoutMs) => this.#commits.commit({ timeoutMs }),
+      offsetSource: new TransactionCommits({
+        group: settings.group,
+        identity: () => this.#membership,
+        committed: () => this.#commits.idle(),
+      }),
       hold: (revision, partitions) => this.#membership.hold(revision, partitions),
     });
     this.#deliveries = new Deliveries(cluster.environment, this.#fetcher, () => this.#ownership.partitions);

@@ -3,7 +3,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import { Acks } from '../../gen/flotilla/v1/data_pb.ts';
 import { CompressionCodec, type CompressionName } from '../../record/types.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { callback, flag, listOf, type Read, type Reads, readOptions, refused, whole } from '../options/values.ts';
+import { callback, filledText, flag, listOf, type Read, type Reads, readOptions, refused, whole } from '../options/values.ts';
 import type { Observer } from '../telemetry/observer.ts';
 import type { SendInterceptor } from './interceptors.ts';
 import { MAX_IN_FLIGHT, type QueueSettings } from './partition-queue.ts';
@@ -34,10 +34,18 @@ export interface ProducerOptions {
   readonly maxInFlight?: number | undefined;
   /** Code around each record that is sent, the first one outermost. */
   readonly interceptors?: readonly SendInterceptor[] | undefined;
+  /**
+   * The name under which {@link Producer.transaction} runs. A producer that starts with it fences the former one with that name, and aborts its open
+   * transaction. Default: `flotilla-` and 32 random hex digits, which fences nobody.
+   */
+  readonly transactionalId?: string | undefined;
+  /** Milliseconds that a transaction may take before it is aborted: at most the brokers' transaction.max.timeout.ms. Default 60,000. */
+  readonly transactionTimeoutMs?: number | undefined;
 }
 
 export const DEFAULT_DELIVERY_TIMEOUT_MS = 120_000;
 export const DEFAULT_REQUEST_TIMEOUT_MS = 30_000;
+export const DEFAULT_TRANSACTION_TIMEOUT_MS = 60_000;
 export const DEFAULT_MAX_BUFFERED_BYTES = 64 << 20;
 /** Half of Kafka's default max.message.bytes: larger batches are no faster, and take memory in every broker. */
 export const DEFAULT_MAX_BATCH_BYTES = 1 << 19;
@@ -55,6 +63,8 @@ export interface ProducerSettings {
   readonly maxBufferedBytes: number;
   readonly partitioner: Partitioner | undefined;
   readonly interceptors: readonly SendInterceptor[];
+  readonly transactionalId: string | undefined;
+  readonly transactionTimeoutMs: number;
 }
 
 /** @throws FlotillaError INVALID_REQUIRED_ACKS, INVALID_REQUEST, UNSUPPORTED_COMPRESSION_TYPE */
@@ -70,7 +80,9 @@ export function checkOptions(
   if (idempotent && acks !== 'quorum') {
     throw new FlotillaError('INVALID_REQUIRED_ACKS', `idempotent needs acks 'quorum', not '${acks}': leave out one of the two`);
   }
-  for (const [name, value] of Object.entries({ deliveryTimeoutMs, requestTimeoutMs })) {
+  const { transactionalId, transactionTimeoutMs = DEFAULT_TRANSACTION_TIMEOUT_MS, maxBufferedBytes = DEFAULT_MAX_BUFFERED_BYTES } = read;
+  if (transactionalId !== undefined && !idempotent) throw notIdempotent();
+  for (const [name, value] of Object.entries({ deliveryTimeoutMs, requestTimeoutMs, transactionTimeoutMs })) {
     if (value <= LIKE_SECONDS) observer.warnOnce(`${name} is ${value} milliseconds: if seconds are meant, give ${value * 1_000}`);
   }
   const queues: QueueSettings = {
@@ -83,7 +95,11 @@ export function checkOptions(
     builders: [],
   };
   const streams = { acks: onWire[acks], requestTimeoutMs: Math.ceil(Math.min(requestTimeoutMs, MAX_REQUEST_TIMEOUT_MS)) };
-  return { queues, streams, maxBufferedBytes: read.maxBufferedBytes ?? DEFAULT_MAX_BUFFERED_BYTES, partitioner, interceptors };
+  return { queues, streams, maxBufferedBytes, partitioner, interceptors, transactionalId, transactionTimeoutMs };
+}
+
+export function notIdempotent(): FlotillaError {
+  return new FlotillaError('INVALID_REQUIRED_ACKS', "transactions need acks 'quorum' and idempotence: leave out acks and idempotent");
 }
 
 const onWire = { quorum: Acks.QUORUM, leader: Acks.LEADER, none: Acks.NONE };
@@ -125,4 +141,6 @@ const reads: Reads<ProducerOptions> = {
   maxBatchBytes: positive,
   maxInFlight: whole(1, MAX_IN_FLIGHT),
   interceptors: listOf<SendInterceptor>(callback, 'functions'),
+  transactionalId: filledText,
+  transactionTimeoutMs: whole(1, MAX_REQUEST_TIMEOUT_MS, ' of milliseconds'),
 };

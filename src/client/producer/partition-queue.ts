@@ -6,6 +6,7 @@
  * unresolved is sent again in order. Sequences break only when a batch that may have been sent is given up (its delivery time is over, or
  * the broker refused it for good), or when the broker has lost the producer's state. Then the partition goes on under a new producer
  * id, and only when no batch is left that an earlier attempt may have appended: a duplicate is never made silently.
+ * A transaction has queues of its own, and fails as a whole where a producer would take a new id.
  */
 import type { Environment, Timer } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
@@ -49,6 +50,8 @@ export interface QueueSettings {
   readonly crc32c: Crc32c;
   /** Buffers to build in, shared by the producer's partitions. */
   readonly builders: BatchBuilder[];
+  /** Set for the queues of a transaction. */
+  readonly transactionalId?: string | undefined;
 }
 
 const sequenceErrors = new Set(['OUT_OF_ORDER_SEQUENCE_NUMBER', 'UNKNOWN_PRODUCER_ID', 'INVALID_PRODUCER_EPOCH']);
@@ -56,6 +59,7 @@ const sequenceErrors = new Set(['OUT_OF_ORDER_SEQUENCE_NUMBER', 'UNKNOWN_PRODUCE
 export class PartitionQueue implements StreamedQueue {
   readonly topic: string;
   readonly partition: number;
+  readonly transactionalId: string;
   topicId: Uint8Array;
   listed = false;
   readonly #owner: QueueOwner;
@@ -67,6 +71,7 @@ export class PartitionQueue implements StreamedQueue {
   readonly #batches: ProducerBatch[] = [];
   #inFlight = 0;
   #producerId: number;
+  readonly #epoch: number;
   #nextSequence = 0;
   #nextOrdinal = 0;
   /** Less than the setting once the broker refused a batch as too large. */
@@ -87,7 +92,7 @@ export class PartitionQueue implements StreamedQueue {
   #allocating = false;
   #closed = false;
 
-  constructor(owner: QueueOwner, topic: TopicState, partition: number, producerId: number) {
+  constructor(owner: QueueOwner, topic: TopicState, partition: number, producerId: number, epoch = 0) {
     this.#owner = owner;
     this.#environment = owner.environment;
     this.#settings = owner.settings;
@@ -97,6 +102,8 @@ export class PartitionQueue implements StreamedQueue {
     this.#id = topic.id;
     this.partition = partition;
     this.#producerId = producerId;
+    this.#epoch = epoch;
+    this.transactionalId = owner.settings.transactionalId ?? '';
     void this.#route();
   }
 
@@ -268,7 +275,7 @@ export class PartitionQueue implements StreamedQueue {
     if (builder === undefined) return batch;
     this.#open = undefined;
     const numbered = sent && this.#settings.idempotent;
-    if (numbered) builder.setProducer(this.#producerId, 0, this.#nextSequence);
+    if (numbered) builder.setProducer(this.#producerId, this.#epoch, this.#nextSequence);
     try {
       batch.bytes = builder.build();
     } catch (error) {
@@ -287,7 +294,7 @@ export class PartitionQueue implements StreamedQueue {
 
   #builder(): BatchBuilder {
     const { compression, crc32c, builders } = this.#settings;
-    return builders.pop() ?? new BatchBuilder({ compression, crc32c });
+    return builders.pop() ?? new BatchBuilder({ compression, crc32c, isTransactional: this.transactionalId !== '' });
   }
 
   /**
@@ -307,7 +314,7 @@ export class PartitionQueue implements StreamedQueue {
       part.maybeAppended = batch.maybeAppended;
       if (sequence >= 0) {
         part.baseSequence = sequence;
-        builder.setProducer(this.#producerId, 0, sequence);
+        builder.setProducer(this.#producerId, this.#epoch, sequence);
         sequence = (sequence + part.count) % SEQUENCE_LIMIT;
       }
       part.bytes = builder.build();
@@ -333,7 +340,7 @@ export class PartitionQueue implements StreamedQueue {
   /** Gives a built batch the next sequence, under the producer id of now. */
   #number(batch: ProducerBatch): void {
     this.#takeSequence(batch);
-    if (batch.bytes) stampProducer(batch.bytes, this.#producerId, 0, batch.baseSequence, this.#settings.crc32c);
+    if (batch.bytes) stampProducer(batch.bytes, this.#producerId, this.#epoch, batch.baseSequence, this.#settings.crc32c);
   }
 
   #remove(batch: ProducerBatch): void {
@@ -378,6 +385,10 @@ export class PartitionQueue implements StreamedQueue {
     this.#rewinding = true;
     // While an earlier batch is still to come, this one is refused only because of that.
     if (this.#batches.find(({ baseSequence }) => baseSequence >= 0) !== batch) return;
+    if (this.transactionalId !== '') {
+      this.#giveUp(batch, error);
+      return;
+    }
     this.#resetting = true;
     if (!batch.maybeAppended) {
       batch.baseSequence = -1;
@@ -533,7 +544,7 @@ export class PartitionQueue implements StreamedQueue {
     }
     this.#nextSequence = 0;
     this.#maxBatchBytes = this.#settings.maxBatchBytes;
-    if (this.#settings.idempotent) this.#resetting = true;
+    if (this.transactionalId === '' ? this.#settings.idempotent : this.#worked) this.#resetting = true;
   }
 
   #routeFailed(error: unknown): void {

@@ -19,6 +19,8 @@ export interface ProduceStreamOptions {
 export interface StreamedQueue {
   readonly topicId: Uint8Array;
   readonly partition: number;
+  /** Empty: its batches belong to no transaction. */
+  readonly transactionalId: string;
   /** Kept by the stream: in its list of queues to look at. */
   listed: boolean;
   /** Whether `next` may have something, now or when the broker is idle. */
@@ -165,7 +167,7 @@ export class ProduceStream {
       recordBatch: bytes,
       records: [],
       topic: '',
-      transactionalId: '',
+      transactionalId: queue.transactionalId,
     });
     return bytes.length;
   }

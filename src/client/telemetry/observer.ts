@@ -24,6 +24,13 @@ export interface ClientEvents {
     readonly durationMs: number;
     readonly error?: Error | undefined;
   };
+  /** A transaction has ended. */
+  readonly 'flotilla:transaction': {
+    readonly transactionalId: string;
+    readonly outcome: 'committed' | 'aborted' | 'unknown';
+    readonly durationMs: number;
+    readonly error?: unknown;
+  };
   readonly 'flotilla:rebalance': {
     readonly group: string;
     readonly kind: 'assigned' | 'revoking' | 'lost';

@@ -1,0 +1,66 @@
+/**
+ * Gives a transaction the offsets for records of a subscription.
+ *
+ * At the coordinator the later commit of a partition wins. So while a transaction has a partition's offsets, nobody else commits that partition:
+ * such a commit would lack the transaction's records, and they would come again.
+ */
+import { create } from '@bufbuild/protobuf';
+import { FlotillaError } from '../../base/errors.ts';
+import { type CommittedOffset, CommittedOffsetSchema } from '../../gen/flotilla/v1/group_pb.ts';
+import type { Consumed, OffsetSource } from '../transaction/offsets.ts';
+import { abortable, Deferred } from '../wait.ts';
+import type { AssignedPartition } from './assigned-partition.ts';
+import type { Receipt, ReceivedBatch } from './received.ts';
+
+export interface CommittingMember {
+  readonly group: string;
+  identity(): { readonly memberId: string; readonly epoch: number };
+  /** Resolves when the subscription's own commit that is under way has ended. */
+  committed(): Promise<void>;
+}
+
+export class TransactionCommits implements OffsetSource {
+  readonly #member: CommittingMember;
+
+  constructor(member: CommittingMember) {
+    this.#member = member;
+  }
+
+  async reserve(done: readonly Consumed[], signal: AbortSignal): ReturnType<OffsetSource['reserve']> {
+    const receipts = done.map((each) => (each as ReceivedBatch).receipt);
+    const partitions = [...new Set(receipts.map(({ partition }) => partition))];
+    const held = () => partitions.find(({ inTransaction }) => inTransaction)?.inTransaction;
+    for (let other = held(); other; other = held()) await abortable(other, signal);
+    const ended = new Deferred<void>();
+    for (const partition of partitions) partition.inTransaction = ended.promise;
+    const release = () => {
+      for (const partition of partitions) partition.inTransaction = undefined;
+      ended.resolve();
+    };
+    try {
+      await abortable(this.#member.committed(), signal);
+      const { memberId, epoch: memberEpoch } = this.#member.identity();
+      return { commit: { group: this.#member.group, memberId, memberEpoch, offsets: offsetsAfter(receipts) }, release };
+    } catch (error) {
+      release();
+      throw error;
+    }
+  }
+}
+
+function offsetsAfter(receipts: readonly Receipt[]): CommittedOffset[] {
+  const done = new Map<AssignedPartition, Set<number>>();
+  for (const { partition, acknowledgements, first } of receipts) {
+    if (partition.isGone || partition.acknowledgements !== acknowledgements) {
+      const why = partition.isGone ? 'this member no longer holds the partition' : 'the subscription has moved elsewhere since';
+      throw new FlotillaError('STALE_MEMBER_EPOCH', `${partition.topic}-${partition.partition} at ${first} can't be committed: ${why}`);
+    }
+    done.set(partition, (done.get(partition) ?? new Set<number>()).add(first));
+  }
+  return [...done].map(([{ topicId, partition, position, rewind, acknowledgements }, firsts]) => {
+    const after = acknowledgements.after(firsts);
+    const acknowledged = after.ranges(position).map(({ first, last }) => ({ first: BigInt(first), last: BigInt(last) }));
+    const offset = BigInt(after.committable(position));
+    return create(CommittedOffsetSchema, { topicId, partition, offset, leaderEpoch: -1, acknowledged, rewind });
+  });
+}

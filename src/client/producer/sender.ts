@@ -1,0 +1,487 @@
+import type { Timer } from '../../base/environment.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { isTopicName } from '../../base/group-name.ts';
+import { shown } from '../../base/shown.ts';
+import { recordSizeBound } from '../../record/builder.ts';
+import type { ProducerIdentity } from '../../record/marker.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { type MetadataCache, noSuchPartition, type TopicState } from '../cluster/metadata-cache.ts';
+import type { Reach } from '../cluster/reach.ts';
+import { type EncodedRecord, encoded, plainRecord, type RecordToSend } from '../topics/records.ts';
+import { encodeRecord, type SendableTopic, type TypedRecord, wrongTopic } from '../topics/topic.ts';
+import { abortable, abortError, sleep, throwIfAborted } from '../wait.ts';
+import type { ProducerBatch, RecordMetadata, Waiting } from './batch.ts';
+import { intercepted, type Send, traced } from './interceptors.ts';
+import type { ProducerSettings } from './options.ts';
+import { PartitionQueue, type QueueOwner, type QueueSettings } from './partition-queue.ts';
+import type { DefaultPartitioner, Partitioner } from './partitioner.ts';
+import type { ProduceStream } from './produce-stream.ts';
+import type { ProduceStreams } from './produce-streams.ts';
+import { type Held, SendBuffer } from './send-buffer.ts';
+import { checkCall, type SendOptions } from './send-options.ts';
+import { Undelivered } from './undelivered.ts';
+
+const SWEEP_MS = 250;
+
+/** @internal What a producer shares with its transactions. */
+export interface SenderParts {
+  readonly cluster: Cluster;
+  readonly settings: ProducerSettings;
+  readonly streams: ProduceStreams;
+  readonly defaultPartitioner: DefaultPartitioner;
+}
+
+interface TopicQueues {
+  state: TopicState;
+  readonly identity: ProducerIdentity;
+  /** By partition number. A transaction has queues only for the partitions that it writes to. */
+  readonly queues: (PartitionQueue | undefined)[];
+}
+
+/** An enqueued record that interceptors are at. */
+interface Followed {
+  /** Gives back the room that it had while interceptors were at it: from here on it has its own. */
+  readonly leave: () => void;
+  /** What is known of its last way to the cluster. */
+  outcome: 'delivered' | FlotillaError | undefined;
+}
+
+interface FollowedOptions extends SendOptions {
+  readonly followed?: Followed;
+}
+
+interface UnresolvedTopic {
+  readonly held: Held[];
+  readonly resolved: Promise<void>;
+  /** Why the last try failed. */
+  failure?: FlotillaError;
+}
+
+// The ends of the promise made last: one executor for all, so that a record costs no closure.
+let madeResolve: (metadata: RecordMetadata) => void;
+let madeReject: (error: unknown) => void;
+function keepEnds(resolve: (metadata: RecordMetadata) => void, reject: (error: unknown) => void): void {
+  madeResolve = resolve;
+  madeReject = reject;
+}
+
+/** The ways to send records, which a {@link Producer} and a {@link Transaction} both have. Records of one partition keep the order of their calls. */
+export abstract class Sender implements QueueOwner {
+  /** @internal */
+  readonly settings: QueueSettings;
+  readonly #cluster: Cluster;
+  readonly #partitioner: Partitioner | undefined;
+  readonly #defaultPartitioner: DefaultPartitioner;
+  readonly #buffer: SendBuffer;
+  readonly #topics = new Map<string, TopicQueues>();
+  readonly #queues: PartitionQueue[] = [];
+  readonly #unresolved = new Map<string, UnresolvedTopic>();
+  readonly #streams: ProduceStreams;
+  readonly #unsubscribe: () => void;
+  readonly #send: Send;
+  /** Undefined: there are no interceptors. */
+  readonly #intercepted: Send | undefined;
+  readonly #followed = new Map<Promise<void>, Followed>();
+  #sweepTimer: Timer | undefined;
+  readonly #undelivered = new Undelivered();
+  readonly #closing = new AbortController();
+
+  /** @internal */
+  constructor({ cluster, settings, streams, defaultPartitioner }: SenderParts, queues: QueueSettings) {
+    const { maxBufferedBytes, partitioner, interceptors } = settings;
+    this.#cluster = cluster;
+    this.settings = queues;
+    this.#streams = streams;
+    this.#partitioner = partitioner;
+    this.#defaultPartitioner = defaultPartitioner;
+    this.#buffer = new SendBuffer(maxBufferedBytes, ({ topic, record, size, waiting, sinceMs }) =>
+      this.#accept(topic, record, size, waiting, sinceMs),
+    );
+    const deliver: Send = (topic, record, sendOptions) => this.#deliver(topic, record, sendOptions);
+    this.#intercepted = intercepted([...interceptors, ...(cluster.tracing ? [traced(cluster.tracing)] : [])], deliver);
+    this.#send = this.#intercepted ?? deliver;
+    this.#unsubscribe = cluster.metadata.subscribe(() => {
+      for (const queue of this.#queues) queue.metadataChanged();
+    });
+  }
+
+  /** Bytes of records that are not yet acknowledged. */
+  get bufferedBytes(): number {
+    return this.#buffer.bytes;
+  }
+
+  /**
+   * Sends a record; resolves when it is acknowledged as `acks` asks. Need not be awaited one by one: what is sent meanwhile shares batches.
+   * Waits for space first when `maxBufferedBytes` is reached. The topic is a name, or has its types with it ({@link defineTopic}).
+   * @throws FlotillaError UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION, MESSAGE_TOO_LARGE, INVALID_RECORD ({@link RecordTypeError} with a typed topic), INVALID_TIMESTAMP,
+   *   REQUEST_TIMED_OUT (deliveryTimeoutMs; the message says whether it may have been appended),
+   *   NETWORK_EXCEPTION (the leader tells an address that can't be reached from here), OUT_OF_ORDER_SEQUENCE_NUMBER (the same doubt, see its message),
+   *   TOPIC_AUTHORIZATION_FAILED, SASL_AUTHENTICATION_FAILED, SSL_HANDSHAKE_FAILED,
+   *   THROTTLING_QUOTA_EXCEEDED (100,000 calls wait already), CLOSED, ABORTED
+   */
+  send(topic: string, record: RecordToSend, options?: SendOptions): Promise<RecordMetadata>;
+  send<Key, Value>(topic: SendableTopic<Key, Value>, record: TypedRecord<Key, Value>, options?: SendOptions): Promise<RecordMetadata>;
+  send(topic: string | SendableTopic, record: RecordToSend | TypedRecord, options?: SendOptions): Promise<RecordMetadata> {
+    if (typeof topic === 'string' && options === undefined) return this.#send(topic, record as RecordToSend);
+    try {
+      const checked = options && checkCall(this.#cluster.observer, 'send', options);
+      if (typeof topic === 'string') return this.#send(topic, record as RecordToSend, checked);
+      const plain = encodeRecord(topic, record);
+      return this.#send(topic.name, plain, checked);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  /**
+   * Sends records and waits for all of them. One result a record, in their order, as of Promise.allSettled: a record that failed says so
+   * in its own place (`reason` is a FlotillaError as in {@link send}).
+   */
+  sendBatch(topic: string, records: readonly RecordToSend[], options?: SendOptions): Promise<PromiseSettledResult<RecordMetadata>[]>;
+  sendBatch<Key, Value>(
+    topic: SendableTopic<Key, Value>,
+    records: readonly TypedRecord<Key, Value>[],
+    options?: SendOptions,
+  ): Promise<PromiseSettledResult<RecordMetadata>[]>;
+  async sendBatch(topic: string | SendableTopic, records: readonly TypedRecord[], options?: SendOptions) {
+    if (!Array.isArray(records)) throw new FlotillaError('INVALID_RECORD', `sendBatch takes an array of records, not ${shown(records)}`);
+    return Promise.allSettled(Array.from(records, (record) => this.send(topic as SendableTopic, record, options)));
+  }
+
+  /**
+   * Fire and forget: takes the record if there is space. False: it was not taken, as `maxBufferedBytes` is reached; `await ready()` and
+   * enqueue it again. What fails later is thrown by {@link flush} or {@link close}, whichever comes first.
+   * @throws FlotillaError MESSAGE_TOO_LARGE, INVALID_RECORD, INVALID_TIMESTAMP, CLOSED
+   */
+  enqueue(topic: string, record: RecordToSend): boolean;
+  enqueue<Key, Value>(topic: SendableTopic<Key, Value>, record: TypedRecord<Key, Value>): boolean;
+  enqueue(topic: string | SendableTopic, record: RecordToSend | TypedRecord): boolean {
+    this.assertOpen();
+    let plain = typeof topic === 'string' ? (record as RecordToSend) : encodeRecord(topic, record);
+    const name = typeof topic === 'string' ? topic : topic.name;
+    // Its headers may be something that can be read once, and interceptors read them as well.
+    if (this.#intercepted !== undefined) plain = plainRecord(plain);
+    const made = encoded(plain);
+    const size = recordSizeBound(made.key, made.value, made.headers);
+    this.#buffer.assertFits(size);
+    if (!this.#buffer.hasSpace(size)) return false;
+    if (this.#intercepted === undefined) this.#accept(name, made, size, undefined);
+    else this.#follow(this.#intercepted, name, plain, size);
+    return true;
+  }
+
+  /** Resolves when at least half of `maxBufferedBytes` is free. */
+  async ready(options?: SendOptions): Promise<void> {
+    const { signal } = checkCall(this.#cluster.observer, 'ready', options);
+    await this.#buffer.ready(signal, () => this.assertOpen());
+  }
+
+  /**
+   * Resolves when every record given before is acknowledged or has failed.
+   * @throws the first failure of an enqueued record since the last flush; ABORTED
+   */
+  async flush(options?: SendOptions): Promise<void> {
+    const { signal } = checkCall(this.#cluster.observer, 'flush', options);
+    throwIfAborted(signal);
+    await abortable(this.settledNow(), signal);
+    const failure = this.#undelivered.tell();
+    if (failure) throw failure;
+  }
+
+  // What a producer and a transaction do differently
+
+  /** @internal Throws if it takes no more records. */
+  protected abstract assertOpen(): void;
+
+  /** @internal What the batches of a topic are sent under. */
+  protected abstract identify(): Promise<ProducerIdentity>;
+
+  /** @internal The same, if the first records of a topic need not wait for it. */
+  protected abstract identifyAtOnce(): ProducerIdentity | undefined;
+
+  /** @internal A record that it had taken has failed. */
+  protected abstract lost(error: FlotillaError): void;
+
+  /** @internal */
+  abstract newProducerId(): Promise<number>;
+
+  // What its queues ask of it
+
+  /** @internal */
+  get environment(): Cluster['environment'] {
+    return this.#cluster.environment;
+  }
+
+  /** @internal */
+  get metadata(): MetadataCache {
+    return this.#cluster.metadata;
+  }
+
+  /** @internal */
+  get reach(): Reach {
+    return this.#cluster.reach;
+  }
+
+  /** @internal */
+  streamTo(address: string): ProduceStream {
+    return this.#streams.to(address);
+  }
+
+  /** @internal */
+  settled(batch: ProducerBatch, error: FlotillaError | undefined, { topic, partition }: PartitionQueue): void {
+    this.#cluster.observer.produced(batch, topic, partition, error, this.environment.monotonicMs());
+    if (error && batch.unawaited > 0) this.#undelivered.add(error, batch.unawaited);
+    if (error) this.lost(error);
+    this.#buffer.release(batch.bufferedBytes);
+  }
+
+  // Taking records in
+
+  #deliver(topic: string, record: RecordToSend, options: FollowedOptions | undefined): Promise<RecordMetadata> {
+    let promise: Promise<RecordMetadata>;
+    try {
+      throwIfAborted(options?.signal);
+      this.assertOpen();
+      const made = encoded(record);
+      const size = recordSizeBound(made.key, made.value, made.headers);
+      this.#buffer.assertFits(size);
+      promise = new Promise<RecordMetadata>(keepEnds);
+      const waiting: Waiting = { resolve: madeResolve, reject: madeReject, index: 0, timestamp: 0 };
+      if (options?.followed) this.#watch(options.followed, promise);
+      if (this.#buffer.hasSpace(size)) this.#accept(topic, made, size, waiting);
+      else {
+        this.#buffer.block({ topic, record: made, size, waiting, promise, sinceMs: this.environment.monotonicMs() }, options?.signal);
+        this.#sweep();
+      }
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    return options?.signal ? abortable(promise, options.signal) : promise;
+  }
+
+  /** An enqueued record that interceptors look after: it has its room from now on, and `flush` waits for it, too. */
+  #follow(send: Send, topic: string, record: RecordToSend, size: number): void {
+    let held = size;
+    const leave = () => {
+      const bytes = held;
+      held = 0;
+      this.#buffer.release(bytes);
+    };
+    this.#buffer.add(size);
+    const followed: Followed = { leave, outcome: undefined };
+    const options: FollowedOptions = { followed };
+    const delivery = send(topic, record, options).finally(leave);
+    const done = delivery.then(
+      () => void this.#followed.delete(done),
+      (error: unknown) => {
+        if (this.#followed.delete(done)) this.#undelivered.add(asFailure(error));
+        this.lost(asFailure(error));
+      },
+    );
+    this.#followed.set(done, followed);
+  }
+
+  #watch(followed: Followed, promise: Promise<RecordMetadata>): void {
+    followed.leave();
+    promise.then(
+      () => {
+        followed.outcome = 'delivered';
+      },
+      (error: unknown) => {
+        followed.outcome = asFailure(error);
+      },
+    );
+  }
+
+  /** `sinceMs`: of a record that waited for space; the others come straight from their `send`. */
+  #accept(name: string, record: EncodedRecord, size: number, waiting: Waiting | undefined, sinceMs?: number): void {
+    this.#buffer.add(size);
+    const topic = this.#topics.get(name) ?? this.#openAtOnce(name);
+    if (topic) {
+      this.#append(topic, record, size, waiting, sinceMs);
+      return;
+    }
+    if (!isTopicName(name)) {
+      this.#refuse(size, waiting, wrongTopic(name));
+      return;
+    }
+    let unresolved = this.#unresolved.get(name);
+    if (unresolved === undefined) {
+      const held: Held[] = [];
+      unresolved = { held, resolved: this.#resolve(name, held) };
+      this.#unresolved.set(name, unresolved);
+    }
+    unresolved.held.push({ record, size, waiting, sinceMs: sinceMs ?? this.environment.monotonicMs() });
+    this.#sweep();
+  }
+
+  #append(topic: TopicQueues, record: EncodedRecord, size: number, waiting: Waiting | undefined, sinceMs?: number): void {
+    const { name } = topic.state;
+    const newest = this.metadata.cached(name);
+    if (newest && newest !== topic.state) {
+      topic.state = newest;
+      this.#openQueues(topic);
+    }
+    const count = topic.state.partitions.length;
+    let partition: number;
+    try {
+      const chosen = record.partition ?? this.#partitioner?.(name, record.key, count);
+      partition = chosen ?? this.#defaultPartitioner.partition(name, record.key, size, count);
+      if (typeof partition !== 'number') throw new TypeError(`it gives a number, not ${shown(partition)}`);
+      if (!(Number.isInteger(partition) && partition >= 0 && partition < count)) throw noSuchPartition(topic.state, partition);
+    } catch (error) {
+      // A partitioner is the application's own code: it must fail no more than its record.
+      const failed = () => new FlotillaError('INVALID_RECORD', `the partitioner failed: ${messageOf(error)}`, { cause: error });
+      this.#refuse(size, waiting, error instanceof FlotillaError ? error : failed());
+      return;
+    }
+    const queue = topic.queues[partition] ?? this.#openQueue(topic, partition);
+    queue.append(record.key, record.value, record.headers, record.timestamp ?? this.environment.wallMs(), size, waiting, sinceMs);
+    this.#sweep();
+  }
+
+  /** Fails a record that was taken and is in no batch. */
+  #refuse(size: number, waiting: Waiting | undefined, error: FlotillaError): void {
+    if (waiting) waiting.reject(error);
+    else this.#undelivered.add(error);
+    this.lost(error);
+    this.#buffer.release(size);
+  }
+
+  #openAtOnce(name: string): TopicQueues | undefined {
+    const state = this.#unresolved.has(name) ? undefined : this.metadata.cached(name);
+    const identity = state && this.identifyAtOnce();
+    return state && identity && this.#openTopic(state, identity);
+  }
+
+  #openTopic(state: TopicState, identity: ProducerIdentity): TopicQueues {
+    const topic: TopicQueues = { state, identity, queues: [] };
+    this.#openQueues(topic);
+    this.#topics.set(state.name, topic);
+    return topic;
+  }
+
+  /** A producer lives long, so it finds all leaders ahead of their first records. */
+  #openQueues(topic: TopicQueues): void {
+    if (this.settings.transactionalId !== undefined) return;
+    for (let partition = topic.queues.length; partition < topic.state.partitions.length; partition++) this.#openQueue(topic, partition);
+  }
+
+  #openQueue({ state, identity, queues }: TopicQueues, partition: number): PartitionQueue {
+    const queue = new PartitionQueue(this, state, partition, identity.producerId, identity.epoch);
+    queues[partition] = queue;
+    this.#queues.push(queue);
+    return queue;
+  }
+
+  /** Finds the topic and a producer id, then appends what was held meanwhile. */
+  async #resolve(name: string, held: Held[]): Promise<void> {
+    const { signal } = this.#closing;
+    for (;;) {
+      try {
+        const state = await abortable(this.metadata.topic(name), signal);
+        const topic = this.#openTopic(state, await abortable(this.identify(), signal));
+        this.#unresolved.delete(name);
+        for (const { record, size, waiting, sinceMs } of held) {
+          // One record that fails ends a transaction.
+          if (signal.aborted) this.#refuse(size, waiting, abortError(signal));
+          else this.#append(topic, record, size, waiting, sinceMs);
+        }
+        return;
+      } catch (error) {
+        const retriable = error instanceof FlotillaError && error.retriable && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION';
+        const failure = error instanceof FlotillaError ? error : new FlotillaError('UNKNOWN_SERVER_ERROR', String(error), { cause: error });
+        // Retriable, it is tried again for as long as anything waits for it.
+        if (!retriable || signal.aborted || held.length === 0) return this.#dropHeld(name, held, failure);
+        const unresolved = this.#unresolved.get(name);
+        if (unresolved) unresolved.failure = failure;
+        await sleep(this.environment, SWEEP_MS, signal).catch(() => {});
+      }
+    }
+  }
+
+  #dropHeld(name: string, held: Held[], error: FlotillaError): void {
+    this.#unresolved.delete(name);
+    for (const { size, waiting } of held.splice(0)) this.#refuse(size, waiting, error);
+  }
+
+  // Time
+
+  /** Looks after deadlines and silent brokers for as long as anything is unacknowledged. */
+  #sweep(): void {
+    this.#sweepTimer ??= this.environment.after(SWEEP_MS, () => {
+      this.#sweepTimer = undefined;
+      this.#cluster.metadata.keepFresh();
+      if (this.#buffer.bytes === 0) return;
+      const nowMs = this.environment.monotonicMs();
+      this.#expireWaiting(nowMs);
+      for (const queue of this.#queues) queue.expire(nowMs);
+      this.#streams.check(nowMs);
+      this.#sweep();
+    });
+  }
+
+  /** Gives up what has waited for space, or for its topic to be found, as long as a delivery may take. */
+  #expireWaiting(nowMs: number): void {
+    const { deliveryTimeoutMs } = this.settings;
+    const before = nowMs - deliveryTimeoutMs;
+    const late = (why: string) =>
+      new FlotillaError(
+        'REQUEST_TIMED_OUT',
+        `not acknowledged within deliveryTimeoutMs (${deliveryTimeoutMs} ms): ${why}; it was not appended`,
+      );
+    this.#buffer.expire(before, () => late('it waited for space, since the records before it are not acknowledged either'));
+    for (const [name, { held, failure }] of this.#unresolved) {
+      const fresh = held.findIndex(({ sinceMs }) => sinceMs > before);
+      const error = late(failure?.message ?? `no broker has told where '${name}' is, or given a producer id`);
+      for (const { size, waiting } of held.splice(0, fresh < 0 ? held.length : fresh)) this.#refuse(size, waiting, error);
+    }
+  }
+
+  // The end
+
+  /** @internal Resolves when every record given before is acknowledged or has failed. */
+  settledNow(): Promise<unknown> {
+    const waits = this.#buffer.waits();
+    const batches = (queues: TopicQueues['queues']) => queues.flatMap((queue) => queue?.unsettled().map((batch) => batch.done()) ?? []);
+    for (const [name, { resolved }] of this.#unresolved) {
+      waits.push(resolved.then(() => Promise.all(batches(this.#topics.get(name)?.queues ?? []))));
+    }
+    return Promise.all([...waits, ...batches(this.#queues), ...this.#followed.keys()]);
+  }
+
+  /** @internal Fires at {@link stop}. */
+  protected get stopping(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  /** @internal Fails all that is not acknowledged, and sends nothing more. `unsent`: the error of records that were never sent. */
+  protected stop(error: FlotillaError, unsent: FlotillaError): void {
+    this.#closing.abort(error);
+    this.#unsubscribe();
+    this.#sweepTimer?.cancel();
+    this.#buffer.fail(unsent);
+    for (const [name, { held }] of this.#unresolved) this.#dropHeld(name, held, unsent);
+    for (const queue of this.#queues) queue.close(error, unsent);
+    this.#buffer.close(error);
+  }
+
+  /** @internal After {@link stop}: throws if enqueued records have failed and nobody was told. */
+  protected async throwUndelivered(): Promise<void> {
+    if (this.#followed.size > 0) await this.#leaveInterceptors();
+    const undelivered = this.#undelivered.tellAll();
+    if (undelivered) throw undelivered;
+  }
+
+  /** What has just failed passes through the interceptors. Those that take longer are not waited for. */
+  async #leaveInterceptors(): Promise<void> {
+    await new Promise<void>((resolve) => this.environment.nextTurn(resolve));
+    const kept = () => new FlotillaError('CLOSED', 'the producer was closed while an interceptor had the record');
+    for (const { outcome } of this.#followed.values()) if (outcome !== 'delivered') this.#undelivered.add(outcome ?? kept());
+    this.#followed.clear();
+  }
+}
+
+export function asFailure(error: unknown): FlotillaError {
+  return error instanceof FlotillaError ? error : new FlotillaError('INVALID_RECORD', messageOf(error), { cause: error });
+}

@@ -1,0 +1,152 @@
+/** The progress of consumer groups as part of a transaction (KIP-447). */
+import { create } from '@bufbuild/protobuf';
+import { CommitOffsetsRequestSchema, type CommittedOffset, CommittedOffsetSchema, Groups } from '../../gen/flotilla/v1/group_pb.ts';
+import type { ProducerIdentity } from '../../record/marker.ts';
+import { fromWire } from '../cluster/calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { GroupCoordinator } from '../cluster/coordinator.ts';
+import { filledText, listOf, partitionNumber, type Read, type Reads, readOptions, refused, topicName, whole } from '../options/values.ts';
+
+/** Where a group without members goes on. A group that has members refuses them with UNKNOWN_MEMBER_ID. */
+export interface TransactionOffsets {
+  readonly group: string;
+  /** `offset` is that of the next record to read: one more than that of the last one handled. */
+  readonly offsets: readonly { readonly topic: string; readonly partition: number; readonly offset: number }[];
+}
+
+/** A record or a batch of a subscription. */
+export interface Consumed {
+  ack(): void;
+  /** @internal */
+  readonly offsetSource: OffsetSource | undefined;
+}
+
+/** @internal The offsets of one group. A group without members has the member id '' and the epoch 0. */
+export interface GroupCommit {
+  readonly group: string;
+  readonly memberId: string;
+  readonly memberEpoch: number;
+  readonly offsets: CommittedOffset[];
+}
+
+/** @internal A subscription, as a transaction sees it. */
+export interface OffsetSource {
+  /** The offsets that hold once these records are done. It commits none of their partitions itself until `release` is called. */
+  reserve(done: readonly Consumed[], signal: AbortSignal): Promise<{ readonly commit: GroupCommit; release(): void }>;
+}
+
+type Position = TransactionOffsets['offsets'][number];
+
+/** @internal What `commitOffsets` was given in one transaction. */
+export class PendingOffsets {
+  readonly #cluster: Cluster;
+  readonly #consumed = new Map<OffsetSource, Consumed[]>();
+  /** By group, then by topic and partition. The last one given counts. */
+  readonly #positions = new Map<string, Map<string, Position>>();
+  readonly #reserved: { release(): void }[] = [];
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  get isEmpty(): boolean {
+    return this.#consumed.size === 0 && this.#positions.size === 0;
+  }
+
+  /** Takes all of it, or throws and takes nothing. */
+  add(done: unknown): void {
+    if (Array.isArray(done)) this.#addConsumed(listOf(consumed, 'records')(done, 'what commitOffsets takes'));
+    else if (isObject(done) && ('offsets' in done || 'group' in done)) this.#addPositions(done);
+    else this.#addConsumed([consumed(done, 'what commitOffsets takes')]);
+  }
+
+  async commits(signal: AbortSignal): Promise<GroupCommit[]> {
+    const commits: GroupCommit[] = [];
+    for (const [group, positions] of this.#positions) {
+      const offsets = await Promise.all([...positions.values()].map((position) => this.#offsetOf(position, signal)));
+      commits.push({ group, memberId: '', memberEpoch: 0, offsets });
+    }
+    for (const [source, done] of this.#consumed) {
+      const reserved = await source.reserve(done, signal);
+      this.#reserved.push(reserved);
+      commits.push(reserved.commit);
+    }
+    return commits;
+  }
+
+  /** The transaction is over for good. */
+  settle(hasCommitted: boolean): void {
+    if (hasCommitted) for (const done of this.#consumed.values()) for (const each of done) each.ack();
+    for (const reserved of this.#reserved.splice(0)) reserved.release();
+  }
+
+  #addConsumed(done: readonly Consumed[]): void {
+    for (const each of done) {
+      const source = each.offsetSource as OffsetSource;
+      const known = this.#consumed.get(source);
+      if (known) known.push(each);
+      else this.#consumed.set(source, [each]);
+    }
+  }
+
+  #addPositions(given: object): void {
+    const { observer } = this.#cluster;
+    const position: Read<Position> = (value, name) => {
+      const about = { required: ['topic', 'partition', 'offset'], within: `${name}.` } as const;
+      return readOptions<Position, keyof Position>(observer, 'an offset of commitOffsets', value, positionReads, about);
+    };
+    const reads: Reads<TransactionOffsets> = { group: filledText, offsets: listOf(position, 'offsets') };
+    const about = { required: ['group', 'offsets'] } as const;
+    const { group, offsets } = readOptions<TransactionOffsets, keyof TransactionOffsets>(observer, 'commitOffsets', given, reads, about);
+    for (const each of offsets) {
+      const positions = this.#positions.get(group) ?? new Map<string, Position>();
+      this.#positions.set(group, positions.set(`${each.topic}-${each.partition}`, each));
+    }
+  }
+
+  async #offsetOf({ topic, partition, offset }: Position, signal: AbortSignal): Promise<CommittedOffset> {
+    const { topicId } = await this.#cluster.metadata.topic(topic, signal);
+    return create(CommittedOffsetSchema, { topicId, partition, offset: BigInt(offset), leaderEpoch: -1, rewind: true });
+  }
+}
+
+const positionReads: Reads<Position> = { topic: topicName, partition: partitionNumber, offset: whole(0, Number.MAX_SAFE_INTEGER) };
+
+const consumed: Read<Consumed> = (value, name) => {
+  if (isObject(value) && (value as Partial<Consumed>).offsetSource !== undefined) return value as Consumed;
+  throw refused(name, 'a record or a batch of a subscription (not a copy), or { group, offsets }', value);
+};
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null;
+}
+
+/** Coordinators of groups that one producer remembers. */
+const MAX_GROUPS = 100;
+
+/** @internal Sends offsets to their groups' coordinators, where they wait for the transaction's end. */
+export class OffsetCommitter {
+  readonly #cluster: Cluster;
+  readonly #transactionalId: string;
+  readonly #coordinators = new Map<string, GroupCoordinator>();
+
+  constructor(cluster: Cluster, transactionalId: string) {
+    this.#cluster = cluster;
+    this.#transactionalId = transactionalId;
+  }
+
+  /** Throws if any offset is refused. */
+  async send({ producerId, epoch }: ProducerIdentity, { group, ...commit }: GroupCommit, signal: AbortSignal): Promise<void> {
+    const transaction = { transactionalId: this.#transactionalId, producerId: BigInt(producerId), epoch };
+    const request = create(CommitOffsetsRequestSchema, { groupId: group, ...commit, transaction });
+    const { results } = await this.#coordinatorOf(group).call(Groups.method.commitOffsets, request, ({ error }) => error, { signal });
+    for (const { error } of results) if (error) throw fromWire(error);
+  }
+
+  #coordinatorOf(group: string): GroupCoordinator {
+    const coordinator = this.#coordinators.get(group) ?? new GroupCoordinator(this.#cluster, group);
+    if (this.#coordinators.size >= MAX_GROUPS) this.#coordinators.clear();
+    this.#coordinators.set(group, coordinator);
+    return coordinator;
+  }
+}

@@ -1,0 +1,138 @@
+/** Runs the functions of `producer.transaction`, one after the other, each within its timeout. */
+import type { Environment } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { SenderParts } from '../producer/sender.ts';
+import { abortable, abortError, Deferred, linkSignals, onAbort, throwIfAborted, withDeadline } from '../wait.ts';
+import { aborted } from './errors.ts';
+import type { Transaction } from './transaction.ts';
+import type { Transactor } from './transactor.ts';
+
+export interface TransactionOptions {
+  /** Aborts the transaction, or its wait for its turn, with ABORTED. It has no effect once the commit is asked for. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Calls of `transaction` that may wait for their turn. */
+export const MAX_WAITING_TRANSACTIONS = 10_000;
+/** Of the time to close, what transactions may take. The rest is for the abort, which spares readers the wait for the timeout. */
+const WORK_SHARE = 0.8;
+
+const USE_TX = 'a transaction waits for the one before, so it must not be nested in it: pass tx on, or use another producer';
+
+type Work<Result> = (tx: Transaction) => Result | PromiseLike<Result>;
+
+export class TransactionRunner {
+  readonly transactor: Transactor;
+  readonly #environment: Environment;
+  readonly #timeoutMs: number;
+  readonly #closing = new AbortController();
+  /** In the order of their calls. */
+  readonly #waiting = new Set<Deferred<void>>();
+  /** Set while any call has its turn. */
+  #busy: Deferred<void> | undefined;
+  /** A function is on the call stack. */
+  #isInWork = false;
+
+  constructor({ cluster, settings }: SenderParts, transactor: Transactor) {
+    this.transactor = transactor;
+    this.#environment = cluster.environment;
+    this.#timeoutMs = settings.transactionTimeoutMs;
+  }
+
+  async run<Result>(work: Work<Result>, given: AbortSignal | undefined): Promise<Result> {
+    if (this.#isInWork) throw new FlotillaError('INVALID_TXN_STATE', USE_TX);
+    throwIfAborted(given);
+    await this.#takeTurn(given);
+    const { signal, release } = given ? linkSignals(given, this.#closing.signal) : { signal: this.#closing.signal, release() {} };
+    try {
+      await abortable(this.transactor.settle(), signal);
+      throwIfAborted(signal);
+      return await this.#transact(work, signal);
+    } finally {
+      release();
+      this.#passTurn();
+    }
+  }
+
+  /** Lets the calls that it has finish, and aborts what is left shortly before the deadline. */
+  async close(deadlineMs: number): Promise<void> {
+    const error = new FlotillaError('CLOSED', 'the producer was closed before the transaction could commit');
+    const deadline = this.#environment.monotonicMs() + deadlineMs;
+    const within = (ms: number, wait: Promise<void>) => withDeadline(this.#environment, ms, wait, () => error).catch(() => {});
+    if (this.#busy) await within(deadlineMs * WORK_SHARE, this.#busy.promise);
+    this.#refuseWaiting(error);
+    this.#closing.abort(error);
+    await within(Math.max(0, deadline - this.#environment.monotonicMs()), this.transactor.settle());
+    this.transactor.close();
+  }
+
+  async #transact<Result>(work: Work<Result>, signal: AbortSignal): Promise<Result> {
+    const transaction = this.transactor.begin();
+    // The function is left behind when this rejects, so that one that hangs holds up nothing.
+    const worked = new Deferred<Result>();
+    let isWorking = true;
+    const interrupt = (error: FlotillaError) => {
+      transaction.fail(error);
+      worked.reject(signal.aborted ? error : transaction.failure);
+    };
+    const release = onAbort(signal, () => interrupt(abortError(signal)));
+    const timer = this.#environment.after(this.#timeoutMs, () => interrupt(this.#timedOut(isWorking)));
+    try {
+      this.#call(work, transaction).then(worked.resolve, worked.reject);
+      const result = await worked.promise.catch(async (error: unknown) => {
+        isWorking = false;
+        throw await abortable(this.transactor.abort(transaction, error), signal).catch(() => error);
+      });
+      isWorking = false;
+      await this.transactor.commit(transaction, { awaitsMarkers: true });
+      return result;
+    } finally {
+      release();
+      timer.cancel();
+    }
+  }
+
+  async #call<Result>(work: Work<Result>, transaction: Transaction): Promise<Result> {
+    this.#isInWork = true;
+    try {
+      return work(transaction);
+    } finally {
+      this.#isInWork = false;
+    }
+  }
+
+  /** A function that hangs may be waiting for a nested call. That call must not commit after the outer one was aborted. */
+  #timedOut(isWorking: boolean): FlotillaError {
+    const late = `took longer than transactionTimeoutMs (${this.#timeoutMs} ms)`;
+    if (!isWorking || this.#waiting.size === 0) return aborted(`it ${late}`);
+    this.#refuseWaiting(aborted(`it did not begin, because the transaction before ${late}; ${USE_TX}`));
+    return aborted(`it ${late} while others waited; ${USE_TX}`);
+  }
+
+  async #takeTurn(signal: AbortSignal | undefined): Promise<void> {
+    if (this.#busy === undefined) {
+      this.#busy = new Deferred();
+      return;
+    }
+    if (this.#waiting.size >= MAX_WAITING_TRANSACTIONS) {
+      const message = `${MAX_WAITING_TRANSACTIONS} transactions wait for their turn: await them, or put more records into each`;
+      throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', message);
+    }
+    const turn = new Deferred<void>();
+    this.#waiting.add(turn);
+    const release = signal && onAbort(signal, () => this.#waiting.delete(turn) && turn.reject(abortError(signal)));
+    await turn.promise.finally(release);
+  }
+
+  #passTurn(): void {
+    const [next] = this.#waiting;
+    if (next) this.#waiting.delete(next);
+    (next ?? this.#busy)?.resolve();
+    if (next === undefined) this.#busy = undefined;
+  }
+
+  #refuseWaiting(error: FlotillaError): void {
+    for (const turn of this.#waiting) turn.reject(error);
+    this.#waiting.clear();
+  }
+}

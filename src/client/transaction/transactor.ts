@@ -1,0 +1,186 @@
+/**
+ * Begins and ends the transactions of one producer.
+ *
+ * A transaction may begin while the one before is still ending. It keeps its records until that one has committed, and fails if it has not.
+ * So a caller that reads, handles and writes need not stand still during a commit.
+ */
+import { assert } from '../../base/assert.ts';
+import type { Random } from '../../base/environment.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { QueueSettings } from '../producer/partition-queue.ts';
+import { asFailure, type SenderParts } from '../producer/sender.ts';
+import { abortable, Deferred } from '../wait.ts';
+import { aborted, abortedBy, TransactionOutcomeUnknownError } from './errors.ts';
+import { type GroupCommit, OffsetCommitter } from './offsets.ts';
+import { ProducerSession } from './session.ts';
+import { Transaction } from './transaction.ts';
+
+/** ACLs name this prefix for producers without a `transactionalId`. */
+export const MADE_UP_ID_PREFIX = 'flotilla-';
+
+export interface CommitOptions {
+  /** Resolve only when readers can see the result. */
+  readonly awaitsMarkers: boolean;
+  /** Offsets besides those of `commitOffsets`. */
+  readonly offsets?: readonly GroupCommit[];
+}
+
+interface Open {
+  readonly sinceMs: number;
+  /** The end of the transaction before, while that is open. */
+  before: Promise<void> | undefined;
+  readonly ended: Deferred<void>;
+}
+
+export class Transactor {
+  readonly #parts: SenderParts;
+  readonly #cluster: Cluster;
+  readonly #queues: QueueSettings;
+  readonly #session: ProducerSession;
+  readonly #committer: OffsetCommitter;
+  /** The oldest first. */
+  readonly #open = new Map<Transaction, Open>();
+
+  constructor(parts: SenderParts) {
+    const { cluster, settings } = parts;
+    const transactionalId = settings.transactionalId ?? madeUpId(cluster.environment);
+    this.#parts = parts;
+    this.#cluster = cluster;
+    this.#queues = { ...settings.queues, builders: [], transactionalId };
+    this.#session = new ProducerSession(cluster, settings, transactionalId);
+    this.#committer = new OffsetCommitter(cluster, transactionalId);
+  }
+
+  get bufferedBytes(): number {
+    let bytes = 0;
+    for (const transaction of this.#open.keys()) bytes += transaction.bufferedBytes;
+    return bytes;
+  }
+
+  /** Resolves when the records that open transactions have now are acknowledged or have failed. */
+  settledNow(): Promise<unknown> {
+    return Promise.all([...this.#open.keys()].map((transaction) => transaction.settledNow()));
+  }
+
+  /** Takes the transactional id, unless a transaction has done so. */
+  async init(signal?: AbortSignal): Promise<void> {
+    // Renewing the id would abort a transaction that has written.
+    if ([...this.#open.keys()].some(({ identity }) => identity !== undefined)) return;
+    await abortable(this.#session.identify(), signal);
+  }
+
+  /** Resolves when all transactions have ended, and the coordinator has confirmed it. Errors: PRODUCER_FENCED, TRANSACTION_ABORTED (no answer). */
+  async settle(): Promise<void> {
+    await this.#lastEnd();
+    try {
+      await this.#session.settle();
+    } catch (error) {
+      if (!asFailure(error).retriable) throw error;
+      throw aborted(`it did not begin, because the end of the transaction before is not confirmed: ${messageOf(error)}`, error);
+    }
+    if (this.#session.fenced) throw this.#session.fenced;
+  }
+
+  /** Makes no call. Each transaction must get one {@link commit} or one {@link abort}. */
+  begin(): Transaction {
+    const session = this.#session;
+    const open: Open = { sinceMs: this.#cluster.environment.monotonicMs(), before: this.#lastEnd(), ended: new Deferred() };
+    const transaction: Transaction = new Transaction(this.#parts, this.#queues, {
+      ready: () => (open.before ? undefined : session.ready),
+      identify: async () => {
+        await open.before;
+        if (transaction.failure) throw transaction.failure;
+        return session.identify();
+      },
+    });
+    this.#open.set(transaction, open);
+    return transaction;
+  }
+
+  /** Waits for the transaction's writes and commits it. If it can't, it aborts, and throws as {@link Producer.transaction}. */
+  async commit(transaction: Transaction, { awaitsMarkers, offsets = [] }: CommitOptions): Promise<void> {
+    const written = transaction.seal();
+    await this.#openOf(transaction).before;
+    await Promise.all([written, this.#sendOffsets(transaction, offsets)]);
+    if (transaction.failure) throw await this.abort(transaction, transaction.failure);
+    transaction.finish();
+    try {
+      const { identity } = transaction;
+      if (identity) await this.#session.commit(identity, awaitsMarkers, (hasCommitted) => transaction.offsets.settle(hasCommitted));
+    } catch (error) {
+      const isUnknown = error instanceof TransactionOutcomeUnknownError;
+      const told = isUnknown ? error : this.#explain(asFailure(error));
+      this.#ended(transaction, isUnknown ? 'unknown' : 'aborted', told);
+      throw told;
+    }
+    this.#ended(transaction, 'committed');
+  }
+
+  /** Never throws. Resolves with the error for the caller: `reason`, or what it means if it is the transaction's own failure. */
+  async abort(transaction: Transaction, reason: unknown): Promise<unknown> {
+    const { before } = this.#openOf(transaction);
+    const isOwnFailure = reason !== undefined && reason === transaction.failure;
+    transaction.fail(aborted(messageOf(reason), reason));
+    await Promise.all([transaction.seal(), before]);
+    if (transaction.identity) await this.#session.abort(transaction.identity);
+    transaction.offsets.settle(false);
+    const told = isOwnFailure ? this.#explain(asFailure(reason)) : reason;
+    this.#ended(transaction, 'aborted', told);
+    return told;
+  }
+
+  /** Fails the open transactions, and ends the calls that are under way. */
+  close(): void {
+    for (const transaction of this.#open.keys()) transaction.fail(new FlotillaError('CLOSED', 'the producer is closed'));
+    this.#session.close();
+  }
+
+  async #sendOffsets(transaction: Transaction, more: readonly GroupCommit[]): Promise<void> {
+    if (transaction.failure || (more.length === 0 && transaction.offsets.isEmpty)) return;
+    const { signal } = transaction;
+    try {
+      const identity = await abortable(transaction.identify(), signal);
+      const commits = [...more, ...(await transaction.offsets.commits(signal))];
+      await Promise.all(commits.map((commit) => this.#committer.send(identity, commit, signal)));
+    } catch (error) {
+      transaction.fail(asFailure(error));
+    }
+  }
+
+  /** A partition gives the same refusal after a timeout and after a fencing. The coordinator's answer to the abort has told which it was. */
+  #explain(failure: FlotillaError): FlotillaError {
+    return this.#session.fenced ?? abortedBy(failure);
+  }
+
+  #ended(transaction: Transaction, outcome: 'committed' | 'aborted' | 'unknown', error?: unknown): void {
+    const { sinceMs, ended } = this.#openOf(transaction);
+    this.#open.delete(transaction);
+    const [next] = this.#open;
+    if (next) {
+      next[1].before = undefined;
+      if (outcome !== 'committed') next[0].fail(aborted('the transaction before it did not commit', error));
+    }
+    ended.resolve();
+    const { observer, environment, metadata } = this.#cluster;
+    // A producer does this while records wait, and a short transaction ends before that.
+    if (transaction.identity) metadata.keepFresh();
+    if (!observer.hears('flotilla:transaction')) return;
+    const { transactionalId } = this.#session;
+    observer.publish('flotilla:transaction', { transactionalId, outcome, durationMs: environment.monotonicMs() - sinceMs, error });
+  }
+
+  #lastEnd(): Promise<void> | undefined {
+    return [...this.#open.values()].at(-1)?.ended.promise;
+  }
+
+  #openOf(transaction: Transaction): Open {
+    const open = this.#open.get(transaction);
+    assert(open !== undefined, 'a transaction ends once');
+    return open;
+  }
+}
+
+function madeUpId(random: Random): string {
+  return MADE_UP_ID_PREFIX + Array.from({ length: 4 }, () => random.uint32().toString(16).padStart(8, '0')).join('');
+}
