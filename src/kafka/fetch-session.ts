@@ -39,6 +39,7 @@ export interface SessionRequest<P extends SessionPosition> {
 export interface Told {
   readonly errorCode: number;
   readonly highWatermark: number;
+  readonly lastStableOffset: number;
   readonly logStartOffset: number;
   /** There is something that it must learn whatever it was told before: records, or another place to read. */
   readonly isNews: boolean;
@@ -134,6 +135,7 @@ export class FetchSessions<P extends SessionPosition> {
       before === undefined ||
       before.errorCode !== 0 ||
       before.highWatermark !== told.highWatermark ||
+      before.lastStableOffset !== told.lastStableOffset ||
       before.logStartOffset !== told.logStartOffset
     );
   }

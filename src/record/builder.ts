@@ -7,6 +7,8 @@ import { varintSize, varlongSize, writeVarint, writeVarlong } from './varint.ts'
 
 /** Where the buffer starts; it doubles from here. */
 const INITIAL_BYTES = 16 * 1024;
+/** Enough for a marker. Every partition with transactions keeps such a builder. */
+const INITIAL_CONTROL_BYTES = 128;
 /** A batch's length is an int32, and its buffer a single one: records beyond this belong in a store for large objects. */
 export const MAX_BUILDER_BYTES = 1024 * 1024 * 1024;
 /** A record's length, attributes, deltas, lengths and header count at their longest. */
@@ -36,7 +38,7 @@ export class BatchBuilder {
   private readonly crc32c: Crc32c;
   private readonly compression: Compression | undefined;
   private readonly kind: number;
-  private buffer = new Uint8Array(INITIAL_BYTES);
+  private buffer: Uint8Array;
   private position = BATCH_HEADER_BYTES;
   private records = 0;
   private baseTimestamp = 0;
@@ -47,6 +49,7 @@ export class BatchBuilder {
 
   constructor(options: BatchBuilderOptions) {
     this.crc32c = options.crc32c;
+    this.buffer = new Uint8Array(options.isControl ? INITIAL_CONTROL_BYTES : INITIAL_BYTES);
     this.compression = options.compression;
     this.kind = (options.isTransactional ? BatchAttribute.transactional : 0) | (options.isControl ? BatchAttribute.control : 0);
   }

@@ -4,6 +4,7 @@
  * returns undefined when it meets one. The tests hold both to the same bytes' meaning.
  */
 import type {
+  AbortedTransaction,
   Acks,
   FetchResponse,
   FetchResult,
@@ -13,7 +14,7 @@ import type {
   ProduceResult,
 } from '../gen/flotilla/v1/data_pb.ts';
 import { MessageParts } from './message-parts.ts';
-import { END, FieldReader, ItemWriter, LENGTH_DELIMITED, VARINT } from './wire.ts';
+import { END, FieldReader, ItemWriter, isShortAscii, LENGTH_DELIMITED, VARINT } from './wire.ts';
 
 const ITEM_TAG = (1 << 3) | LENGTH_DELIMITED;
 /** Six numbers of at most 11 bytes, a topic id and the payload's prefix. */
@@ -21,14 +22,22 @@ const PRODUCE_BATCH_BYTES = 96;
 const PRODUCE_RESULT_BYTES = 56;
 const FETCH_RESULT_BYTES = 88;
 const TOPIC_ID_BYTES = 16;
+/** A tag, a length and two numbers. */
+const ABORTED_BYTES = 24;
+const STRING_PREFIX_BYTES = 3;
 
 const empty = new Uint8Array();
 
 export function writeProduceRequest(message: ProduceRequest): MessageParts | undefined {
-  const writer = new ItemWriter(message.batches.length, PRODUCE_BATCH_BYTES);
+  let idBytes = 0;
+  for (const { transactionalId } of message.batches) {
+    if (transactionalId === '') continue;
+    if (!isShortAscii(transactionalId)) return undefined;
+    idBytes += STRING_PREFIX_BYTES + transactionalId.length;
+  }
+  const writer = new ItemWriter(message.batches.length, PRODUCE_BATCH_BYTES, idBytes);
   for (const batch of message.batches) {
-    if (batch.records.length > 0 || batch.topic !== '' || batch.transactionalId !== '' || batch.topicId.length > TOPIC_ID_BYTES)
-      return undefined;
+    if (batch.records.length > 0 || batch.topic !== '' || batch.topicId.length > TOPIC_ID_BYTES) return undefined;
     writer.begin();
     writer.uint32(1, batch.correlation);
     writer.bytesField(2, batch.topicId);
@@ -36,6 +45,7 @@ export function writeProduceRequest(message: ProduceRequest): MessageParts | und
     writer.int32(4, batch.currentLeaderEpoch);
     writer.int32(5, batch.acks);
     writer.uint32(6, batch.timeoutMs);
+    writer.shortAscii(10, batch.transactionalId);
     writer.end(7, batch.recordBatch);
   }
   return new MessageParts(writer.parts);
@@ -77,6 +87,7 @@ function readProduceBatch(reader: FieldReader): ProduceBatch | undefined {
     else if (tag === varintTag(5)) batch.acks = reader.smallInt32() as Acks;
     else if (tag === varintTag(6)) batch.timeoutMs = reader.uint32();
     else if (tag === bytesTag(7)) batch.recordBatch = reader.bytesField();
+    else if (tag === bytesTag(10)) batch.transactionalId = reader.shortAscii();
     else return undefined;
   }
   return batch;
@@ -134,9 +145,11 @@ function readProduceResult(reader: FieldReader): ProduceResult | undefined {
 
 export function writeFetchResponse(message: FetchResponse): MessageParts | undefined {
   if (message.throttleTimeMs > 0) return undefined;
-  const writer = new ItemWriter(message.results.length, FETCH_RESULT_BYTES);
+  let aborted = 0;
+  for (const result of message.results) aborted += result.aborted.length;
+  const writer = new ItemWriter(message.results.length, FETCH_RESULT_BYTES, aborted * ABORTED_BYTES);
   for (const result of message.results) {
-    if (result.aborted.length > 0 || result.error !== undefined || result.preferredReadReplica !== 0) return undefined;
+    if (result.error !== undefined || result.preferredReadReplica !== 0) return undefined;
     writer.begin();
     writer.uint32(1, result.partitionHandle);
     writer.uint32(2, result.generation);
@@ -145,6 +158,7 @@ export function writeFetchResponse(message: FetchResponse): MessageParts | undef
     writer.int64(6, result.lastStableOffset);
     writer.int64(7, result.logStartOffset);
     writer.int32(8, result.leaderEpoch);
+    for (const { producerId, firstOffset } of result.aborted) writer.int64Pair(9, producerId, firstOffset);
     writer.end(3, result.recordBatches);
   }
   return new MessageParts(writer.parts);
@@ -187,9 +201,22 @@ function readFetchResult(reader: FieldReader): FetchResult | undefined {
     else if (tag === varintTag(6)) result.lastStableOffset = reader.int64();
     else if (tag === varintTag(7)) result.logStartOffset = reader.int64();
     else if (tag === varintTag(8)) result.leaderEpoch = reader.smallInt32();
+    else if (tag === bytesTag(9)) result.aborted.push(readAborted(reader));
     else return undefined;
   }
   return result;
+}
+
+function readAborted(reader: FieldReader): AbortedTransaction {
+  const aborted: AbortedTransaction = { $typeName: 'flotilla.v1.AbortedTransaction', producerId: 0n, firstOffset: 0n };
+  const outer = reader.enter();
+  for (let tag = reader.tag(); tag !== END && !reader.isUnsure; tag = reader.tag()) {
+    if (tag === varintTag(1)) aborted.producerId = reader.int64();
+    else if (tag === varintTag(2)) aborted.firstOffset = reader.int64();
+    else reader.isUnsure = true;
+  }
+  reader.leave(outer);
+  return aborted;
 }
 
 function varintTag(field: number): number {

@@ -11,6 +11,14 @@ const ITEM_PREFIX_BYTES = 6;
 const TWO_TO_THE_32 = 2 ** 32;
 const MAX_SAFE = BigInt(Number.MAX_SAFE_INTEGER);
 
+const MAX_ASCII_LENGTH = 1024;
+const PRINTABLE_ASCII = /^[ -~]*$/;
+
+/** Other strings are left to protobuf-es, which knows what to do with bad UTF-8. */
+export function isShortAscii(value: string): boolean {
+  return value.length <= MAX_ASCII_LENGTH && PRINTABLE_ASCII.test(value);
+}
+
 /**
  * Writes messages whose one repeated field, number 1, holds items of small fields and at most one payload. The small fields of all items
  * stand in one buffer; payloads stay where they are.
@@ -21,9 +29,9 @@ export class ItemWriter {
   private position = 0;
   private fieldsAt = 0;
 
-  /** `itemBytes` bounds the small fields of one item. */
-  constructor(items: number, itemBytes: number) {
-    this.bytes = transientBytes(items * (itemBytes + ITEM_PREFIX_BYTES));
+  /** `itemBytes` bounds the small fields of one item, and `moreBytes` the strings and lists of all items. */
+  constructor(items: number, itemBytes: number, moreBytes = 0) {
+    this.bytes = transientBytes(items * (itemBytes + ITEM_PREFIX_BYTES) + moreBytes);
   }
 
   begin(): void {
@@ -59,6 +67,23 @@ export class ItemWriter {
     this.varint(value.length);
     this.bytes.set(value, this.position);
     this.position += value.length;
+  }
+
+  /** A string for which {@link isShortAscii} holds. */
+  shortAscii(field: number, value: string): void {
+    if (value === '') return;
+    this.bytes[this.position++] = (field << 3) | LENGTH_DELIMITED;
+    this.varint(value.length);
+    for (let at = 0; at < value.length; at++) this.bytes[this.position++] = value.charCodeAt(at);
+  }
+
+  /** A message whose fields 1 and 2 are numbers. */
+  int64Pair(field: number, first: bigint, second: bigint): void {
+    this.bytes[this.position++] = (field << 3) | LENGTH_DELIMITED;
+    const lengthAt = this.position++;
+    this.int64(1, first);
+    this.int64(2, second);
+    this.bytes[lengthAt] = this.position - lengthAt - 1;
   }
 
   /** Ends the item. The payload, when it has one, is its last field. */
@@ -177,6 +202,14 @@ export class FieldReader {
     }
     this.position += length;
     return new Uint8Array(this.bytes.buffer, this.bytes.byteOffset + start, length);
+  }
+
+  /** Unsure of any string but one for which {@link isShortAscii} holds. */
+  shortAscii(): string {
+    const bytes = this.bytesField();
+    const value = String.fromCharCode(...bytes.subarray(0, MAX_ASCII_LENGTH + 1));
+    if (!isShortAscii(value)) this.isUnsure = true;
+    return value;
   }
 
   /** Rounded above 2^53. */

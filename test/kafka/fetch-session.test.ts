@@ -5,7 +5,7 @@ import { ManualEnvironment } from '../broker/manual-environment.ts';
 const at = (partition: number, offset = 0) => ({ name: 'orders', topicId: '', partition, offset });
 type Position = ReturnType<typeof at>;
 
-const told = { errorCode: 0, highWatermark: 1, logStartOffset: 0, isNews: false };
+const told = { errorCode: 0, lastStableOffset: 0, highWatermark: 1, logStartOffset: 0, isNews: false };
 
 function request(sessionId: number, sessionEpoch: number, positions: readonly Position[], forgotten: readonly SessionPosition[] = []) {
   return { sessionId, sessionEpoch, positions, forgotten, byId: false } satisfies SessionRequest<Position>;
@@ -36,6 +36,7 @@ it('tells all at first, and then only what is new; what had records goes behind 
   const fourth = sessions.open(request(first.sessionId, 3, []));
   expect(fourth.tells(at(0), told)).toBe(true);
   expect(fourth.tells(at(0), { ...told, logStartOffset: 1 })).toBe(true);
+  expect(fourth.tells(at(0), { ...told, logStartOffset: 1, lastStableOffset: 1 })).toBe(true);
 });
 
 it('refuses another session, another epoch, and topics by id where they had names', () => {

@@ -30,6 +30,8 @@ export interface AppendRequest {
   readonly timeoutMs: number;
   /** Empty: it belongs to no transaction. */
   readonly transactionalId: string;
+  /** Of a transactional batch. True: its partition is added to the transaction (KIP-890). Default false: the producer must have added it. */
+  readonly addsPartition?: boolean;
 }
 
 /** What one connection appends. */

@@ -5,11 +5,12 @@
 
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId, TopicId } from '../../base/ids.ts';
-import type { BatchRun } from '../../storage/types.ts';
 import type { Caller } from '../access/caller.ts';
 import { readableBytes, Throttle } from '../access/quotas/throttle.ts';
 import { topicTarget } from '../access/rights/rights.ts';
+import type { AbortedTransaction } from '../partition/aborted-index.ts';
 import type { Isolation, Partition } from '../partition/partition.ts';
+import { abortedInBoth, type TransactionalRun } from '../partition/transactional-run.ts';
 import type { BrokerContext } from './context.ts';
 import type { FetchesInHand } from './fetch-load.ts';
 import { checkLosses } from './losses.ts';
@@ -58,10 +59,14 @@ export interface Fetched<P extends FetchPosition = FetchPosition> {
   readonly bytes: number;
   /** The offset after what was read. */
   readonly nextOffset: number;
+  /** For read_committed: the aborted transactions among the batches, sorted by first offset. */
+  readonly aborted: readonly AbortedTransaction[];
   /** The partition is to be read at that broker from now on. */
   readonly readElsewhere: BrokerId | undefined;
   readonly error: unknown;
 }
+
+const NONE_ABORTED: readonly AbortedTransaction[] = [];
 
 /** One partition while it is read. */
 class Fetching<P extends FetchPosition> implements Fetched<P> {
@@ -69,6 +74,7 @@ class Fetching<P extends FetchPosition> implements Fetched<P> {
   readonly chunks: Uint8Array[] = [];
   partition: Partition | undefined;
   bytes = 0;
+  aborted = NONE_ABORTED;
   nextOffset: number;
   readElsewhere: BrokerId | undefined;
   error: unknown;
@@ -84,7 +90,8 @@ class Fetching<P extends FetchPosition> implements Fetched<P> {
     return this.isFull ? 0 : Math.min(Math.max(1, this.position.maxBytes), MAX_PARTITION_BYTES) - this.bytes;
   }
 
-  take({ chunks, bytes, nextOffset }: BatchRun): void {
+  take({ chunks, bytes, nextOffset, aborted }: TransactionalRun): void {
+    if (aborted !== undefined) this.aborted = abortedInBoth(this.aborted, aborted);
     this.chunks.push(...chunks);
     this.bytes += bytes;
     this.nextOffset = nextOffset;
@@ -289,7 +296,7 @@ class Pull<P extends FetchPosition> implements FetchesInHand {
     return this.pendingBytes + bytes <= this.#maxBytes && (one.bytes === 0 || bytes <= one.left);
   }
 
-  #take(one: Fetching<P>, run: BatchRun): void {
+  #take(one: Fetching<P>, run: TransactionalRun): void {
     if (run.release !== undefined) this.#releases.push(run.release);
     one.take(run);
     this.pendingBytes += run.bytes;

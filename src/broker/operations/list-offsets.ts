@@ -1,6 +1,7 @@
 /** The first offset of a partition, its last, or the one for a time, asked of the leader. */
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
+import type { Isolation } from '../partition/partition.ts';
 import { type Call, inTime } from './call.ts';
 import type { BrokerContext } from './context.ts';
 
@@ -12,6 +13,8 @@ export interface OffsetQuery {
   readonly partition: number;
   /** Milliseconds since the epoch, or one of Kafka's constants (partition.ts). */
   readonly timestamp: number;
+  /** With read_committed the partition ends at its last stable offset. Default: read_uncommitted. */
+  readonly isolation?: Isolation | undefined;
 }
 
 export interface ListedOffset {
@@ -31,12 +34,12 @@ export function checkOffsetQueries(partitions: number): void {
 /** Within `timeoutMs` (0: request.timeout.ms). Errors: TOPIC_AUTHORIZATION_FAILED, those of Partition.listOffsets, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID. */
 export async function listOffset(
   broker: BrokerContext,
-  { topicId, partition: number, timestamp }: OffsetQuery,
+  { topicId, partition: number, timestamp, isolation }: OffsetQuery,
   call: Pick<Call, 'caller' | 'signal' | 'timeoutMs'>,
 ): Promise<ListedOffset> {
   broker.rights.require(call.caller, 'list-offsets', { topicId });
   const partition = broker.partitions.find(topicId, number);
   return inTime(broker, call, `the offsets of ${partition.topic}-${partition.partition}`, ({ signal, timeoutMs }) =>
-    partition.listOffsets(timestamp, broker.environment.monotonicMs() + timeoutMs, signal),
+    partition.listOffsets(timestamp, broker.environment.monotonicMs() + timeoutMs, signal, isolation),
   );
 }

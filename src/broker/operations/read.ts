@@ -4,10 +4,10 @@
  */
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
-import type { BatchRun } from '../../storage/types.ts';
 import type { Caller } from '../access/caller.ts';
 import { readableBytes, Throttle } from '../access/quotas/throttle.ts';
 import type { Isolation } from '../partition/partition.ts';
+import type { TransactionalRun } from '../partition/transactional-run.ts';
 import type { BrokerContext } from './context.ts';
 import type { FetchesInHand } from './fetch-load.ts';
 import { checkLosses } from './losses.ts';
@@ -32,7 +32,7 @@ export interface ReadReceiver {
   /** False: it takes nothing more just now. {@link ReadSession.resume} follows. */
   readonly writable: boolean;
   /** Committed batches from the reader's offset on; none: only how far the partition is. `run.release` is to be called when its bytes are not looked at any more. */
-  read(reader: Reader, run: BatchRun): void;
+  read(reader: Reader, run: TransactionalRun): void;
   /** From now on the partition is to be read at that broker. It gets nothing here until it is set again. */
   readElsewhere(reader: Reader, broker: BrokerId): void;
   /** The partition is not read any more. A RecordsLostError (losses.ts) says what is left of what was read. */
@@ -265,6 +265,6 @@ export class ReadSession implements FetchesInHand {
   }
 }
 
-function nothingAt(offset: number): BatchRun {
+function nothingAt(offset: number): TransactionalRun {
   return { chunks: [], bytes: 0, nextOffset: offset };
 }

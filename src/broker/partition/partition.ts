@@ -7,36 +7,27 @@ import type { OpenTransaction, Participant } from '../../coordinator/transaction
 import { crc32 } from '../../raft/core/crc32.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
 import type { Replica } from '../../raft/types.ts';
-import {
-  decodeBatch,
-  logAppendTimeOf,
-  stampBatch,
-  stampLogAppendTime,
-  stampMaxTimestamp,
-  statedCrc,
-  validateBatch,
-} from '../../record/batch.ts';
-import { MAX_LOOKED_INTO_BYTES } from '../../record/cleaning.ts';
+import { logAppendTimeOf, stampBatch, stampLogAppendTime, statedCrc, validateBatch } from '../../record/batch.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import { type Marker, MarkerBuilder } from '../../record/marker.ts';
 import type { BatchHeader, Crc32c } from '../../record/types.ts';
 import { encodeLogStart } from '../../storage/log-start.ts';
 import { encodeTombstoneFloor } from '../../storage/tombstone-floor.ts';
-import type { BatchRun } from '../../storage/types.ts';
 import { logSettingsOf, type TopicConfig } from '../config/config.ts';
 import type { AbortedTransaction } from './aborted-index.ts';
+import { type Acks, checkKeys, checkKind, checkTimestamps, withNewestTime } from './batch-checks.ts';
 import { CleanedPoints } from './cleaned-points.ts';
+import { type Enlist, HeldBatches } from './held-batches.ts';
 import type { HotKeys } from './hot-keys.ts';
 import { PartitionLoad } from './partition-load.ts';
 import { PartitionState, type PartitionSubscriber, type ProduceResult } from './partition-state.ts';
 import type { ProducerBatch, ProducerState } from './producer-state.ts';
 import { newestRecord, recordAt } from './record-times.ts';
-import { RefusedRecordsError } from './refused-records.ts';
 import type { TopicTotals } from './topic-totals.ts';
-import { markersToEnd, orphanMarker } from './transaction-rules.ts';
+import { checkNoTransaction, markersToBegin, markersToEnd, orphanMarker } from './transaction-rules.ts';
+import { abortedIn, markersIn, type TransactionalRun } from './transactional-run.ts';
 
-/** quorum: durable on a majority (and min.insync.replicas). leader: durable here. none: answered at once. */
-export type Acks = 'quorum' | 'leader' | 'none';
+export type { Acks };
 
 export type Isolation = 'read_uncommitted' | 'read_committed';
 
@@ -54,6 +45,8 @@ export interface ProduceOptions {
   readonly leaderEpoch: number;
   /** Monotonic milliseconds. */
   readonly deadlineMs: number;
+  /** Given if the request has a transactional id. */
+  readonly enlist?: Enlist | undefined;
 }
 
 /** What the leader tells of a partition. */
@@ -105,6 +98,9 @@ export class Partition implements Participant {
   readonly #cleaned = new CleanedPoints();
   readonly #holdsRecords: boolean;
   #config: TopicConfig;
+  /** Both are made for the first transaction. */
+  #held: HeldBatches | undefined;
+  #markerBuilder: MarkerBuilder | undefined;
 
   /** Made by the raft host when it opens the replica: {@link state} is the replica's owner. */
   constructor(replica: Replica, options: PartitionOptions) {
@@ -126,6 +122,7 @@ export class Partition implements Participant {
       leadershipChanged: () => {
         if (led !== this.isLeader) this.load.restart();
         if (!led && this.isLeader) options.elected?.();
+        if (led && !this.isLeader) this.#held?.rejectAll(this.state.notLeader('the leader changed before the batch was appended'));
         led = this.isLeader;
         options.leadershipChanged?.(this);
       },
@@ -194,11 +191,12 @@ export class Partition implements Participant {
   /**
    * Appends one record batch, whose bytes pass into the partition's hands: it is stamped in place and kept. Everything up to the proposal
    * happens before this returns, so batches are appended in the order of the calls. The promise resolves as `acks` says.
+   * Only the first batch of a transaction waits, for its coordinator, and the later batches of its producer wait behind it.
    *
    * Errors: NOT_LEADER_OR_FOLLOWER (also when leadership was lost meanwhile: the outcome is unknown, send it again with the same sequence),
    * FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_RECORD, INVALID_TIMESTAMP, NOT_ENOUGH_REPLICAS,
    * INVALID_REQUIRED_ACKS, OUT_OF_ORDER_SEQUENCE_NUMBER, DUPLICATE_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, THROTTLING_QUOTA_EXCEEDED,
-   * REQUEST_TIMED_OUT.
+   * REQUEST_TIMED_OUT; for transactions INVALID_TXN_STATE, INVALID_REQUEST, TRANSACTIONAL_ID_AUTHORIZATION_FAILED and those of `enlist`.
    */
   produce(batch: Uint8Array, options: ProduceOptions): Promise<ProduceResult> {
     try {
@@ -210,24 +208,73 @@ export class Partition implements Participant {
 
   #append(batch: Uint8Array, options: ProduceOptions): Promise<ProduceResult> {
     this.#checkRecords();
-    const { acks, deadlineMs } = options;
-    const leaderEpoch = this.#checkLeader(options.leaderEpoch);
+    const { acks, deadlineMs, enlist } = options;
+    this.#checkLeader(options.leaderEpoch);
     const header = validateBatch(batch, { maxBytes: this.#config.maxMessageBytes, crc32c: this.#crc32c });
-    checkKind(header, acks);
-    if (header.producerId >= 0) {
-      const original = this.#producers.check(header.producerId, header.producerEpoch, header.baseSequence, header.recordCount);
-      // What is appended is not refused for what has changed since.
-      if (original !== undefined) return this.#answerAgain(original, leaderEpoch, deadlineMs);
+    checkKind(header, acks, enlist !== undefined);
+    if (enlist !== undefined) {
+      const append = (serial: number | undefined) => this.#appendToTransaction(batch, header, options, serial);
+      return this.#heldBatches().take({ header, deadlineMs, enlist, append });
     }
+    if (header.producerId >= 0) {
+      const again = this.#answerIfDuplicate(header, deadlineMs);
+      if (again !== undefined) return again;
+      checkNoTransaction(this.#producers, header.producerId);
+    }
+    this.#checkContent(batch, header);
+    this.#checkCapacity(acks);
+    return this.#appendChecked(batch, header, options);
+  }
 
-    const now = this.#environment.wallMs();
-    const appendTime = this.#config.timestampType === 'LogAppendTime';
-    if (!appendTime) this.#checkTimestamps(this.#withNewestTime(batch, header), now);
-    const logAppendTimeMs = appendTime ? now : -1;
+  /** `serial`: the coordinator's answer, if it was asked about this batch. Undefined is returned if it must be asked. */
+  #appendToTransaction(
+    batch: Uint8Array,
+    header: BatchHeader,
+    options: ProduceOptions,
+    serial: number | undefined,
+  ): Promise<ProduceResult> | undefined {
+    const { producerId, producerEpoch: epoch } = header;
+    this.#checkLeader(options.leaderEpoch);
+    const again = this.#answerIfDuplicate(header, options.deadlineMs);
+    if (again !== undefined) return again;
+    if (serial === undefined) this.#checkContent(batch, header);
+    this.#checkCapacity(options.acks);
+    if (serial !== undefined) this.#proposeMarkers(markersToBegin(this.#producers, { producerId, epoch, serial }));
+    else if (this.#producers.transactions?.openOf(producerId)?.epoch !== epoch) return undefined;
+    return this.#appendChecked(batch, header, options);
+  }
+
+  #heldBatches(): HeldBatches {
+    if (this.#held !== undefined) return this.#held;
+    const held = new HeldBatches(this.#environment);
+    this.#held = held;
+    this.state.onClosed = (error) => held.rejectAll(error);
+    return held;
+  }
+
+  /** What is appended is not refused for what has changed since. Errors: those of ProducerState.check. */
+  #answerIfDuplicate(header: BatchHeader, deadlineMs: number): Promise<ProduceResult> | undefined {
+    const original = this.#producers.check(header.producerId, header.producerEpoch, header.baseSequence, header.recordCount);
+    return original && this.#answerAgain(original, this.leaderEpoch, deadlineMs);
+  }
+
+  #checkContent(batch: Uint8Array, header: BatchHeader): void {
+    const config = this.#config;
+    if (config.timestampType !== 'LogAppendTime')
+      checkTimestamps(withNewestTime(batch, header, this.compression, this.#crc32c), this.#environment.wallMs(), config);
+    if (config.compacts) checkKeys(batch, header, this.compression, this.topic);
+  }
+
+  #checkCapacity(acks: Acks): void {
     if (acks === 'quorum') this.#checkInSync();
-    if (this.#config.compacts) this.#checkKeys(batch, header);
     this.#checkRoom?.();
-    if (appendTime) stampLogAppendTime(batch, now, this.#crc32c);
+  }
+
+  #appendChecked(batch: Uint8Array, header: BatchHeader, { acks, deadlineMs }: ProduceOptions): Promise<ProduceResult> {
+    const { leaderEpoch } = this;
+    const appendTime = this.#config.timestampType === 'LogAppendTime';
+    const logAppendTimeMs = appendTime ? this.#environment.wallMs() : -1;
+    if (appendTime) stampLogAppendTime(batch, logAppendTimeMs, this.#crc32c);
     const baseOffset = this.replica.nextOffset;
     const index = this.#propose(batch, header.recordCount);
     this.load.produced(batch.length, header.recordCount);
@@ -287,7 +334,8 @@ export class Partition implements Participant {
   }
 
   #proposeMarkers(markers: readonly Marker[]): void {
-    for (const marker of markers) this.#propose(new MarkerBuilder(this.#crc32c).build(marker, this.#environment.wallMs()), 1);
+    this.#markerBuilder ??= new MarkerBuilder(this.#crc32c);
+    for (const marker of markers) this.#propose(this.#markerBuilder.build(marker, this.#environment.wallMs()), 1);
   }
 
   /**
@@ -332,15 +380,18 @@ export class Partition implements Participant {
    * Errors: OFFSET_OUT_OF_RANGE below the log's start, and past the leader's log end. Past what is committed a reader waits instead
    * ({@link subscribe}): on a follower, or just after an election, that is where it may well stand.
    */
-  async read(from: number, maxBytes: number, isolation: Isolation): Promise<BatchRun> {
+  async read(from: number, maxBytes: number, isolation: Isolation): Promise<TransactionalRun> {
     this.checkReadable(from);
     const until = this.readableTo(isolation);
     if (from >= until) return { chunks: [], bytes: 0, nextOffset: from };
     const { log } = this.replica;
+    // Taken before the read, because the cleaner or a new log start may prune it meanwhile.
+    const aborted = this.state.producers?.transactions?.aborted;
     const run = await log.read(from, until, maxBytes);
-    if (run.bytes > 0) this.load.fetched(run.bytes, run.nextOffset - from);
     // Nothing is left in between: all of it was compacted away.
-    return run.bytes > 0 ? run : { ...run, nextOffset: Math.max(from, Math.min(until, log.nextOffset)) };
+    if (run.bytes === 0) return { ...run, nextOffset: Math.max(from, Math.min(until, log.nextOffset)) };
+    this.load.fetched(run.bytes, run.nextOffset - from - (aborted === undefined ? 0 : markersIn(run)));
+    return aborted === undefined || isolation === 'read_uncommitted' ? run : { ...run, aborted: abortedIn(aborted, from, run) };
   }
 
   /** The offset that readers come to, and wait at. */
@@ -380,30 +431,32 @@ export class Partition implements Participant {
    * The offset for a time (milliseconds since the epoch): of the first record at or after it, or undefined. Also
    * {@link LATEST_TIMESTAMP}, {@link EARLIEST_TIMESTAMP} and {@link MAX_TIMESTAMP}. With the record's own time where one was looked for. Linearizable: leadership is confirmed with a majority first. Only the start is
    * told by followers too, as they know it, so that what is committed can be read from its beginning with a majority gone: it may be a former one.
+   * With read_committed the partition ends at its last stable offset.
    * Errors: NOT_LEADER_OR_FOLLOWER, OFFSET_NOT_AVAILABLE (just elected), REQUEST_TIMED_OUT.
    */
   async listOffsets(
     timestamp: number,
     deadlineMs: number,
     signal: AbortSignal,
+    isolation: Isolation = 'read_uncommitted',
   ): Promise<{ offset: number | undefined; timestamp?: number; leaderEpoch: number }> {
     if (timestamp === EARLIEST_TIMESTAMP && !this.isLeader) return { offset: this.logStartOffset, leaderEpoch: this.leaderEpoch };
     const leaderEpoch = this.#checkLeader(0);
     this.checkReady();
     const index = await this.replica.readIndex(signal);
     await this.state.untilApplied(index, deadlineMs);
-    return { ...(await this.#offsetFor(timestamp)), leaderEpoch };
+    return { ...(await this.#offsetFor(timestamp, this.readableTo(isolation))), leaderEpoch };
   }
 
-  async #offsetFor(timestamp: number): Promise<{ readonly offset: number | undefined; readonly timestamp?: number }> {
-    if (timestamp === LATEST_TIMESTAMP) return { offset: this.highWatermark };
+  async #offsetFor(timestamp: number, end: number): Promise<{ readonly offset: number | undefined; readonly timestamp?: number }> {
+    if (timestamp === LATEST_TIMESTAMP) return { offset: end };
     if (timestamp === EARLIEST_TIMESTAMP) return { offset: this.logStartOffset };
     if (timestamp < 0 && timestamp !== MAX_TIMESTAMP)
       throw new FlotillaError(
         'INVALID_REQUEST',
         `Timestamp ${timestamp} is not known. Use a time, -1 (latest), -2 (earliest) or -3 (of the newest time).`,
       );
-    const found = timestamp === MAX_TIMESTAMP ? await newestRecord(this) : await recordAt(this, timestamp);
+    const found = timestamp === MAX_TIMESTAMP ? await newestRecord(this, end) : await recordAt(this, timestamp, end);
     return found === undefined ? { offset: undefined } : { offset: found.offset, timestamp: found.timestamp };
   }
 
@@ -491,37 +544,6 @@ export class Partition implements Participant {
     );
   }
 
-  /** Some producers leave the newest time unset (older releases of Sarama). Kafka's brokers fill it in, and retention and reads by time go by it. */
-  #withNewestTime(batch: Uint8Array, header: BatchHeader): BatchHeader {
-    if (header.maxTimestamp >= header.baseTimestamp) return header;
-    const records = decodeBatch(batch, { compression: this.compression, maxBytes: MAX_LOOKED_INTO_BYTES }, header);
-    const maxTimestamp = records.reduce((newest, { timestamp }) => Math.max(newest, timestamp), header.baseTimestamp);
-    stampMaxTimestamp(batch, maxTimestamp, this.#crc32c);
-    return { ...header, maxTimestamp };
-  }
-
-  #checkTimestamps(header: BatchHeader, now: number): void {
-    const { timestampBeforeMaxMs, timestampAfterMaxMs } = this.#config;
-    // The records are not walked, so the first one's time stands for the earliest.
-    const tooOld = now - header.baseTimestamp > timestampBeforeMaxMs;
-    if (!tooOld && header.maxTimestamp - now <= timestampAfterMaxMs) return;
-    const [time, key, bound] = tooOld
-      ? [header.baseTimestamp, 'message.timestamp.before.max.ms', timestampBeforeMaxMs]
-      : [header.maxTimestamp, 'message.timestamp.after.max.ms', timestampAfterMaxMs];
-    throw new FlotillaError('INVALID_TIMESTAMP', `Timestamp ${time} is more than ${key}=${bound} from the broker's clock, ${now}.`);
-  }
-
-  /** The only batches that are looked into before they are taken. What can't be looked into could never be compacted. */
-  #checkKeys(batch: Uint8Array, header: BatchHeader): void {
-    const records = decodeBatch(batch, { compression: this.compression, maxBytes: MAX_LOOKED_INTO_BYTES }, header);
-    const keyless = records.flatMap(({ key }, at) => (key === null ? [at] : []));
-    if (keyless.length === 0) return;
-    throw new RefusedRecordsError(
-      `Topic ${this.topic} is compacted (cleanup.policy), which keeps the newest record of each key: give every record a key, or alter cleanup.policy.`,
-      keyless,
-    );
-  }
-
   #checkInSync(): void {
     const { minInsyncReplicas } = this.#config;
     if (minInsyncReplicas <= 1) return;
@@ -534,23 +556,5 @@ export class Partition implements Participant {
         `${this.topic}-${this.partition} has ${inSync} replicas in sync of ${voters}, and min.insync.replicas=${minInsyncReplicas}.`,
       );
     }
-  }
-}
-
-function checkKind(header: BatchHeader, acks: Acks): void {
-  if (header.isControl) throw new FlotillaError('INVALID_RECORD', 'Control batches are written by brokers only.');
-  if (header.timestampType === 'LogAppendTime') {
-    throw new FlotillaError(
-      'INVALID_TIMESTAMP',
-      'The record batch claims LogAppendTime, which only a broker may write: leave attribute bit 3 unset, and set message.timestamp.type of the topic.',
-    );
-  }
-  if (header.isTransactional)
-    throw new FlotillaError('INVALID_REQUEST', 'Transactions are not supported yet. Produce without a transactional id.');
-  if (header.producerId >= 0 && acks !== 'quorum') {
-    throw new FlotillaError(
-      'INVALID_REQUIRED_ACKS',
-      `An idempotent producer needs acks=quorum, not acks=${acks}: the others may lose what they acknowledged.`,
-    );
   }
 }

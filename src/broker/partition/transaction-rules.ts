@@ -32,13 +32,14 @@ export function markersToBegin(producers: ProducerState, transaction: Transactio
       `The transaction of producer ${producerId} (epoch ${epoch}) ended before this batch could join it. Send the records in a new transaction.`,
     );
   }
+  const open = transactions?.openOf(producerId);
+  if (open?.epoch === epoch) return [];
   if (transactions?.hasRoom === false) {
     throw new FlotillaError(
       'THROTTLING_QUOTA_EXCEEDED',
       `This partition has ${MAX_OPEN_TRANSACTIONS} open transactions, which is its limit. Try again when some have ended.`,
     );
   }
-  const open = transactions?.openOf(producerId);
   return open === undefined ? [] : [orphanMarker(producers, open)];
 }
 

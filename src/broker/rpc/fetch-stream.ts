@@ -4,6 +4,7 @@ import { concat } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { type BrokerId, topicIdFromBytes } from '../../base/ids.ts';
 import {
+  type AbortedTransaction as AbortedOnWire,
   Data,
   type FetchPartition,
   type FetchRequest,
@@ -11,17 +12,17 @@ import {
   FetchResponseSchema,
   type FetchResult,
   FetchResultSchema,
-  IsolationLevel,
 } from '../../gen/flotilla/v1/data_pb.ts';
 import { type CallContext, type RpcStream, type StreamHandler, type StreamReceiver, streamHandler } from '../../rpc/types.ts';
-import type { BatchRun } from '../../storage/types.ts';
 import { REQUEST_MS } from '../access/quotas/throttle.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { RecordsLostError } from '../operations/losses.ts';
 import { MAX_READ_PARTITIONS, type ReadReceiver, ReadSession } from '../operations/read.ts';
 import type { Reader, ReadPosition } from '../operations/reader.ts';
 import type { MethodCounts } from '../operations/request-counts.ts';
-import type { Isolation } from '../partition/partition.ts';
+import type { AbortedTransaction } from '../partition/aborted-index.ts';
+import type { TransactionalRun } from '../partition/transactional-run.ts';
+import { isolations } from './isolation.ts';
 import { answerError, callerOf } from './wire.ts';
 
 /** Results that wait for the client to read; beyond, what it asks is answered by the end of the stream. */
@@ -87,7 +88,7 @@ class FetchStream implements StreamReceiver<FetchRequest>, ReadReceiver {
     this.#session.resume();
   }
 
-  read(reader: Reader, run: BatchRun): void {
+  read(reader: Reader, run: TransactionalRun): void {
     this.#push(resultOf(reader, run), run.bytes, run.bytes > 0 ? run.release : undefined);
   }
 
@@ -155,13 +156,7 @@ class FetchStream implements StreamReceiver<FetchRequest>, ReadReceiver {
   }
 }
 
-const isolations: Readonly<Record<IsolationLevel, Isolation | undefined>> = {
-  [IsolationLevel.UNSPECIFIED]: undefined,
-  [IsolationLevel.READ_COMMITTED]: 'read_committed',
-  [IsolationLevel.READ_UNCOMMITTED]: 'read_uncommitted',
-};
-
-function resultOf({ position, partition }: Reader, run: BatchRun): FetchResult {
+function resultOf({ position, partition }: Reader, run: TransactionalRun): FetchResult {
   const result = create(FetchResultSchema);
   result.partitionHandle = position.handle;
   result.generation = position.generation;
@@ -172,5 +167,10 @@ function resultOf({ position, partition }: Reader, run: BatchRun): FetchResult {
   result.lastStableOffset = BigInt(partition.lastStableOffset);
   result.logStartOffset = BigInt(partition.logStartOffset);
   result.leaderEpoch = partition.leaderEpoch;
+  if (run.aborted !== undefined) result.aborted = run.aborted.map(abortedOnWire);
   return result;
+}
+
+function abortedOnWire({ producerId, firstOffset }: AbortedTransaction): AbortedOnWire {
+  return { $typeName: 'flotilla.v1.AbortedTransaction', producerId: BigInt(producerId), firstOffset: BigInt(firstOffset) };
 }

@@ -15,7 +15,9 @@ import { type CallContext, type UnaryHandler, unaryHandler } from '../../rpc/typ
 import type { Call } from '../operations/call.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { checkOffsetQueries, listOffset } from '../operations/list-offsets.ts';
+import type { Isolation } from '../partition/partition.ts';
 import { callOf } from './call.ts';
+import { isolations } from './isolation.ts';
 import { answerError } from './wire.ts';
 
 export function listOffsetsHandler(context: BrokerContext): [string, UnaryHandler] {
@@ -25,18 +27,20 @@ export function listOffsetsHandler(context: BrokerContext): [string, UnaryHandle
 async function listOffsets(context: BrokerContext, request: ListOffsetsRequest, call: CallContext): Promise<ListOffsetsResponse> {
   checkOffsetQueries(request.partitions.length);
   const asked = callOf(call, request);
-  const results = await Promise.all(request.partitions.map((partition) => listOne(context, partition, asked)));
+  const isolation = isolations[request.isolationLevel];
+  const results = await Promise.all(request.partitions.map((partition) => listOne(context, partition, isolation, asked)));
   return create(ListOffsetsResponseSchema, { results });
 }
 
 async function listOne(
   context: BrokerContext,
   { topicId, partition, timestamp }: ListOffsetsPartition,
+  isolation: Isolation | undefined,
   call: Call,
 ): Promise<ListOffsetsResult> {
   const result = create(ListOffsetsResultSchema, { topicId, partition, offset: -1n });
   try {
-    const query = { topicId: topicIdFromBytes(topicId), partition, timestamp: Number(timestamp) };
+    const query = { topicId: topicIdFromBytes(topicId), partition, timestamp: Number(timestamp), isolation };
     const { offset, leaderEpoch } = await listOffset(context, query, call);
     result.offset = BigInt(offset ?? -1);
     result.leaderEpoch = leaderEpoch;

@@ -163,6 +163,7 @@ function requestOf(batch: ProduceBatch): AppendRequest {
     leaderEpoch: batch.currentLeaderEpoch,
     timeoutMs: batch.timeoutMs,
     transactionalId: batch.transactionalId,
+    addsPartition: true,
   };
 }
 

@@ -21,9 +21,6 @@ const partition = struct({
   activeProducers: array(producer),
 });
 
-/** No coordinator of transactions has written to the partition for it. */
-const NO_COORDINATOR = -1;
-
 export const describeProducers = defineApi({
   key: 61,
   name: 'DescribeProducers',
@@ -38,10 +35,13 @@ export const describeProducers = defineApi({
         const outcomes = await activeProducers(operations.broker, caller, asked);
         const partitions = outcomes.map(({ partition: partitionIndex, error, producers = [] }) => ({
           ...{ partitionIndex, ...outcomeOf(error) },
-          activeProducers: producers.map(({ producerId, epoch, lastSequence, lastTimestampMs, currentTransactionStartOffset }) => ({
-            ...{ producerId, producerEpoch: epoch, lastSequence, lastTimestamp: lastTimestampMs },
-            ...{ coordinatorEpoch: NO_COORDINATOR, currentTxnStartOffset: currentTransactionStartOffset },
-          })),
+          activeProducers: producers.map(
+            ({ producerId, epoch, lastSequence, lastTimestampMs, currentTransactionStartOffset, lastSerial }) => ({
+              ...{ producerId, producerEpoch: epoch, lastSequence, lastTimestamp: lastTimestampMs },
+              // A marker has the serial where Kafka's has the coordinator's epoch.
+              ...{ coordinatorEpoch: lastSerial, currentTxnStartOffset: currentTransactionStartOffset },
+            }),
+          ),
         }));
         return { name, partitions };
       }),

@@ -3,17 +3,18 @@ import type { ErrorCode } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { type Fetched, Fetches, type FetchPosition } from '../../broker/operations/fetch.ts';
 import { RecordsLostError } from '../../broker/operations/losses.ts';
+import type { Isolation } from '../../broker/partition/partition.ts';
 import { emptyBatch } from '../../record/batch.ts';
 import type { Crc32c } from '../../record/types.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { type KafkaError, kafkaError, NO_ERROR } from '../errors.ts';
 import { FetchSessions, type SessionPosition, type SessionRequest, type Told } from '../fetch-session.ts';
+import { isolationOf } from '../isolation.ts';
 import { leaderIdAndEpoch, NamedLeaders, nodeEndpoints } from '../leaders.ts';
 import type { Read, Written } from '../wire/codec.ts';
 import { int8, int16, int32, int64, NO_UUID, records, string, uuid } from '../wire/primitives.ts';
 import { array, from, nullable, struct, tagged, until } from '../wire/schema.ts';
 
-const READ_COMMITTED = 1;
 /** Since then a consumer may read from followers (KIP-392). */
 const FOLLOWERS_SINCE = 11;
 const IDS_SINCE = 13;
@@ -96,9 +97,10 @@ export const fetch = defineApi({
     const { errorCode, sessionId, positions, tells } = sessions.open(sessionRequestOf(asked, version));
     if (errorCode !== NO_ERROR) return { errorCode, responses: [] };
     const fetches = session.kept(Fetches, () => new Fetches(operations.broker, session.throttle));
+    const isolation = isolationOf(asked.isolationLevel);
     const { partitions, release } = await fetches.fetch(positions, {
       ...asked,
-      isolation: asked.isolationLevel === READ_COMMITTED ? 'read_committed' : 'read_uncommitted',
+      isolation,
       rack: asked.rackId,
       caller: call.caller,
       leaderOnly: version < FOLLOWERS_SINCE,
@@ -106,7 +108,7 @@ export const fetch = defineApi({
     });
     call.afterAnswer(release);
     const leaders = new NamedLeaders(call);
-    const views = partitions.map((fetched) => ({ position: fetched.position, view: partitionView(fetched, leaders, call) }));
+    const views = partitions.map((fetched) => ({ position: fetched.position, view: partitionView(fetched, isolation, leaders, call) }));
     const responses = byTopic(views.filter(({ position, view }) => tells(position, toldOf(view))));
     return { sessionId, responses, nodeEndpoints: leaders.endpoints };
   },
@@ -141,9 +143,18 @@ function positionsOf({ topics }: Read<typeof request>): readonly Position[] {
 
 type View = Written<typeof partitionResponse>;
 
-function toldOf({ errorCode, highWatermark, logStartOffset = -1, preferredReadReplica = -1, records: chunks, divergingEpoch }: View): Told {
+function toldOf(view: View): Told {
+  const {
+    errorCode,
+    highWatermark,
+    lastStableOffset,
+    logStartOffset = -1,
+    preferredReadReplica = -1,
+    records: chunks,
+    divergingEpoch,
+  } = view;
   const isNews = (chunks ?? []).length > 0 || preferredReadReplica !== -1 || divergingEpoch !== undefined;
-  return { errorCode, highWatermark, logStartOffset, isNews };
+  return { errorCode, highWatermark, lastStableOffset, logStartOffset, isNews };
 }
 
 /** In the order of the partitions: clients go by it. */
@@ -161,7 +172,7 @@ function byTopic(partitions: readonly { readonly position: Position; readonly vi
   return topics;
 }
 
-function partitionView(fetched: Fetched, leaders: NamedLeaders, { operations }: KafkaCall): View {
+function partitionView(fetched: Fetched, isolation: Isolation, leaders: NamedLeaders, { operations }: KafkaCall): View {
   const { position, partition, readElsewhere, error } = fetched;
   if (error instanceof RecordsLostError)
     return { ...failed(position.partition, NO_ERROR), divergingEpoch: { epoch: error.lastEpoch, endOffset: error.endOffset } };
@@ -170,9 +181,10 @@ function partitionView(fetched: Fetched, leaders: NamedLeaders, { operations }: 
     return { ...failed(position.partition, fetchErrorOf(known)), currentLeader: leaders.of(known) };
   }
   const { highWatermark, lastStableOffset, logStartOffset } = partition;
+  const abortedTransactions = isolation === 'read_committed' ? fetched.aborted : null;
   return {
     ...{ partitionIndex: position.partition, errorCode: NO_ERROR, highWatermark, lastStableOffset, logStartOffset },
-    ...{ abortedTransactions: null, preferredReadReplica: readElsewhere ?? -1, records: recordsOf(fetched, operations.broker.crc32c) },
+    ...{ abortedTransactions, preferredReadReplica: readElsewhere ?? -1, records: recordsOf(fetched, operations.broker.crc32c) },
   };
 }
 

@@ -3,6 +3,7 @@ import { listOffset } from '../../broker/operations/list-offsets.ts';
 import { EARLIEST_TIMESTAMP } from '../../broker/partition/partition.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { kafkaError, NO_ERROR } from '../errors.ts';
+import { isolationOf } from '../isolation.ts';
 import type { Read, Written } from '../wire/codec.ts';
 import { int8, int16, int32, int64, string } from '../wire/primitives.ts';
 import { array, from, struct } from '../wire/schema.ts';
@@ -41,10 +42,10 @@ export const listOffsets = defineApi({
     throttleTimeMs: from(2, int32),
     topics: array(struct({ name: string, partitions: array(partitionResponse) })),
   }),
-  answer: async ({ topics, timeoutMs }, call) => {
+  answer: async ({ topics, timeoutMs, isolationLevel }, call) => {
     const answers = topics.map(async ({ name, partitions }) => ({
       name,
-      partitions: await Promise.all(partitions.map((partition) => listed(name, partition, timeoutMs, call))),
+      partitions: await Promise.all(partitions.map((partition) => listed(name, partition, { timeoutMs, isolationLevel }, call))),
     }));
     return { topics: await Promise.all(answers) };
   },
@@ -59,7 +60,7 @@ export const listOffsets = defineApi({
 async function listed(
   topic: string,
   { partitionIndex, timestamp, currentLeaderEpoch }: Read<typeof partitionRequest>,
-  timeoutMs: number,
+  { timeoutMs, isolationLevel }: { readonly timeoutMs: number; readonly isolationLevel: number },
   { operations: { broker }, caller, signal, version }: KafkaCall,
 ): Promise<Written<typeof partitionResponse>> {
   try {
@@ -70,7 +71,11 @@ async function listed(
     if (ofTieredStorage.has(timestamp)) return failed(partitionIndex, NO_ERROR);
     const query = { topicId, partition: partitionIndex, timestamp: timestamp === EARLIEST_LOCAL ? EARLIEST_TIMESTAMP : timestamp };
     const terms = { caller, timeoutMs: Math.max(0, timeoutMs), signal: signal as AbortSignal };
-    const { offset = -1, timestamp: found = -1, leaderEpoch } = await listOffset(broker, query, terms);
+    const {
+      offset = -1,
+      timestamp: found = -1,
+      leaderEpoch,
+    } = await listOffset(broker, { ...query, isolation: isolationOf(isolationLevel) }, terms);
     return { partitionIndex, errorCode: NO_ERROR, timestamp: found, offset, leaderEpoch: offset === -1 ? -1 : leaderEpoch };
   } catch (error) {
     const { errorCode, cause } = kafkaError(broker, error);

@@ -108,7 +108,14 @@ it('a partition tells its producers, with their last sequence and time', async (
   const outcomes = await activeProducers(broker, call.caller, [written, { ...written, partition: 4 }]);
   expect(outcomes.map(codeOf)).toEqual([undefined, 'UNKNOWN_TOPIC_OR_PARTITION']);
   expect(outcomes[0]?.producers).toEqual([
-    { producerId: expect.any(Number), epoch: 0, lastSequence: 2, lastTimestampMs: expect.any(Number), currentTransactionStartOffset: -1 },
+    {
+      producerId: expect.any(Number),
+      epoch: 0,
+      lastSequence: 2,
+      lastSerial: -1,
+      lastTimestampMs: expect.any(Number),
+      currentTransactionStartOffset: -1,
+    },
   ]);
   expect(outcomes[0]?.producers?.[0]?.lastTimestampMs).toBeGreaterThan(0);
 });

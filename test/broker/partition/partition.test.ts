@@ -96,11 +96,11 @@ describe('produce', () => {
     expect(fake.entries).toHaveLength(0);
   });
 
-  it('refuses idempotence without a quorum, control and transactional batches', async () => {
+  it('refuses idempotence without a quorum, control batches, and transactional ones without an id', async () => {
     expect(await outcome(send(batch(1, { producer: [1, 0, 0] }), options('leader')))).toBe('INVALID_REQUIRED_ACKS');
     for (const [bit, code] of [
       [0x08, 'INVALID_TIMESTAMP'],
-      [0x10, 'INVALID_REQUEST'],
+      [0x10, 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED'],
       [0x20, 'INVALID_RECORD'],
     ] as const) {
       const special = batch(1, { producer: [1, 0, 0] });

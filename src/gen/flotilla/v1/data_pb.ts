@@ -93,6 +93,9 @@ export type ProduceBatch = Message<"flotilla.v1.ProduceBatch"> & {
   topic: string;
 
   /**
+   * Set for a batch of a transaction, and only then. `record_batch` must have the transactional bit, and `acks` must be quorum. The broker adds the
+   * partition to the producer's transaction, and begins one if none is open.
+   *
    * @generated from field: string transactional_id = 10;
    */
   transactionalId: string;
@@ -396,6 +399,8 @@ export type FetchResult = Message<"flotilla.v1.FetchResult"> & {
   highWatermark: bigint;
 
   /**
+   * Every transaction with records below this offset has ended.
+   *
    * @generated from field: int64 last_stable_offset = 6;
    */
   lastStableOffset: bigint;
@@ -411,6 +416,9 @@ export type FetchResult = Message<"flotilla.v1.FetchResult"> & {
   leaderEpoch: number;
 
   /**
+   * With READ_COMMITTED: the aborted transactions that have a batch in this result, sorted by first offset. The reader drops the transactional
+   * batches of such a producer from `first_offset` up to its abort marker. Markers (control batches) hold no records for readers at any level.
+   *
    * @generated from field: repeated flotilla.v1.AbortedTransaction aborted = 9;
    */
   aborted: AbortedTransaction[];
@@ -470,6 +478,8 @@ export type ListOffsetsRequest = Message<"flotilla.v1.ListOffsetsRequest"> & {
   partitions: ListOffsetsPartition[];
 
   /**
+   * With READ_COMMITTED the latest offset is the last stable offset, and a search by time finds nothing at or beyond it.
+   *
    * @generated from field: flotilla.v1.IsolationLevel isolation_level = 2;
    */
   isolationLevel: IsolationLevel;
@@ -633,6 +643,8 @@ export const IsolationLevel = {
   READ_UNCOMMITTED: 1,
 
   /**
+   * up to the last stable offset
+   *
    * @generated from enum value: ISOLATION_LEVEL_READ_COMMITTED = 2;
    */
   READ_COMMITTED: 2,

@@ -1,0 +1,49 @@
+/** What a run of stored batches holds of transactions. Only the headers of the batches are read. */
+import { readInt64 } from '../../base/big-endian.ts';
+import { BatchField, batchSize, isControlBatch } from '../../record/batch.ts';
+import type { BatchRun } from '../../storage/types.ts';
+import type { AbortedIndex, AbortedTransaction } from './aborted-index.ts';
+
+export interface TransactionalRun extends BatchRun {
+  /** For read_committed: the aborted transactions that have a batch or their marker in the run, sorted by first offset. Absent: none. */
+  readonly aborted?: readonly AbortedTransaction[];
+}
+
+/**
+ * The aborted transactions of a run that was read from `fromOffset`. Those without a batch in it are left out, because a snapshot may bring back one
+ * whose records and marker compaction has removed. A reader would wait for that marker in vain, and drop the producer's next transaction.
+ */
+export function abortedIn(index: AbortedIndex, fromOffset: number, run: BatchRun): readonly AbortedTransaction[] {
+  const overlapping = index.between(fromOffset, run.nextOffset);
+  if (overlapping.length === 0) return overlapping;
+  const newestFirst = Map.groupBy(overlapping.toReversed(), ({ producerId }) => producerId);
+  const seen = new Set<AbortedTransaction>();
+  visitBatches(run, (chunk, at) => {
+    const own = newestFirst.get(readInt64(chunk, at + BatchField.producerId));
+    if (own === undefined) return;
+    const offset = readInt64(chunk, at + BatchField.baseOffset);
+    while ((own.at(-1)?.lastOffset ?? offset) < offset) own.pop();
+    const oldest = own.at(-1);
+    if (oldest !== undefined && oldest.firstOffset <= offset) seen.add(oldest);
+  });
+  return overlapping.filter((aborted) => seen.has(aborted));
+}
+
+/** The aborted transactions of two runs of one partition together. */
+export function abortedInBoth(first: readonly AbortedTransaction[], second: readonly AbortedTransaction[]): readonly AbortedTransaction[] {
+  if (first.length === 0) return second;
+  const byFirstOffset = new Map([...first, ...second].map((aborted) => [aborted.firstOffset, aborted]));
+  return [...byFirstOffset.values()].sort((a, b) => a.firstOffset - b.firstOffset);
+}
+
+export function markersIn(run: BatchRun): number {
+  let markers = 0;
+  visitBatches(run, (chunk, at) => {
+    if (isControlBatch(chunk, at)) markers++;
+  });
+  return markers;
+}
+
+function visitBatches({ chunks }: BatchRun, visit: (chunk: Uint8Array, at: number) => void): void {
+  for (const chunk of chunks) for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) visit(chunk, at);
+}
