@@ -12,9 +12,9 @@ export const defaults: TopicConfig = loadConfig({ set: ['node.id=1'] }).topicDef
 /** A batch of `count` records, as a producer builds it. */
 export function batch(
   count: number,
-  options: { producer?: [id: number, epoch: number, sequence: number]; timestamp?: number; value?: string } = {},
+  options: { producer?: [id: number, epoch: number, sequence: number]; timestamp?: number; value?: string; isTransactional?: boolean } = {},
 ): Uint8Array {
-  const builder = new BatchBuilder({ crc32c });
+  const builder = new BatchBuilder({ crc32c, isTransactional: options.isTransactional });
   for (let i = 0; i < count; i++) builder.append(null, new TextEncoder().encode(options.value ?? 'v'), [], options.timestamp ?? 1_000_000);
   if (options.producer !== undefined) builder.setProducer(...options.producer);
   return builder.build();

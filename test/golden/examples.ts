@@ -268,6 +268,20 @@ export const offsetTransactionRecords: readonly GroupRecord[] = [
 ];
 export const groupsWithTransactions = groupsMachine.apply(groupsOfBothKinds, 11, offsetTransactionRecords).state;
 
+/** At offset 15: one transaction has aborted, one has committed, and one is open, as its marker has not committed. */
+export function transactionalProducers(): ProducerState {
+  const state = producers();
+  for (const [at, producerId] of [2 ** 40, 4713, 4714].entries()) {
+    const baseOffset = 10 + at;
+    state.append({ producerId, epoch: 300, firstSequence: 0, lastSequence: 0, baseOffset, nextOffset: baseOffset + 1, index: 0 }, true);
+  }
+  state.appendMarker({ producerId: 2 ** 40, epoch: 301, serial: 70_000, outcome: 'abort' }, 14);
+  state.appendMarker({ producerId: 4713, epoch: 300, serial: 1, outcome: 'commit' }, 15);
+  state.appendMarker({ producerId: 4714, epoch: 300, serial: 2, outcome: 'abort' }, 16);
+  state.committed(15);
+  return state;
+}
+
 export function producers(): ProducerState {
   const state = new ProducerState(0);
   for (const [producerId, sequence] of [

@@ -56,6 +56,7 @@ import {
   rows,
   snapshot,
   snapshotMessages,
+  transactionalProducers,
 } from './examples.ts';
 
 const { crc32, crc32c } = checksums;
@@ -334,6 +335,13 @@ export const formats: readonly Format[] = [
     write: () => producers().encode(9),
     read: (bytes) => Buffer.from(ProducerState.decode(bytes, 9).encode(9)).toString('hex'),
     says: Buffer.from(producers().encode(9)).toString('hex'),
+    uncovered: 'all',
+  },
+  {
+    name: 'producer-state-v2',
+    write: () => transactionalProducers().encode(15),
+    read: (bytes) => Buffer.from(ProducerState.decode(bytes, 15).encode(15)).toString('hex'),
+    says: Buffer.from(transactionalProducers().encode(15)).toString('hex'),
     uncovered: 'all',
   },
   {

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { FetchResponseSchema, ProduceRequestSchema, ProduceResponseSchema } from '../../src/gen/flotilla/v1/data_pb.ts';
 import { PeerFrameSchema } from '../../src/gen/flotilla/v1/raft_pb.ts';
+import { readFetchResponse, readProduceRequest, writeFetchResponse, writeProduceRequest } from '../../src/rpc/data-codec.ts';
 import { codecFor } from '../../src/rpc/grpc-codec.ts';
 
 const uint32 = fc.integer({ min: 0, max: 2 ** 32 - 1 });
@@ -29,7 +30,7 @@ const produceRequest = fc.record({
       recordBatch: payload,
       records: rarely(fc.array(fc.record({ key: payload, value: payload })), []),
       topic: rarely(fc.string(), ''),
-      transactionalId: rarely(fc.string(), ''),
+      transactionalId: fc.oneof(fc.constant(''), fc.string({ maxLength: 200, size: 'max' }), rarely(fc.string({ unit: 'grapheme' }), '')),
     }),
     { maxLength: 5 },
   ),
@@ -53,7 +54,7 @@ const fetchResponse = fc.record({
       lastStableOffset: int64,
       logStartOffset: int64,
       leaderEpoch: int32,
-      aborted: rarely(fc.array(fc.record({ producerId: int64, firstOffset: int64 })), []),
+      aborted: fc.array(fc.record({ producerId: int64, firstOffset: int64 }), { maxLength: 6 }),
       preferredReadReplica: rarely(uint32, 0),
       error,
     }),
@@ -78,6 +79,15 @@ function wired(schema: DescMessage, message: Message): Uint8Array {
   serialized.copy(bytes, 5);
   return new Uint8Array(bytes.buffer, bytes.byteOffset + 5, serialized.length);
 }
+
+test('transactions stay on the fast path', () => {
+  const request = create(ProduceRequestSchema, { batches: [{ transactionalId: 'payments-7', recordBatch: Uint8Array.of(1) }] });
+  expect(writeProduceRequest(request)).toBeDefined();
+  expect(readProduceRequest(toBinary(ProduceRequestSchema, request))).toEqual(request);
+  const response = create(FetchResponseSchema, { results: [{ aborted: [{ producerId: 7n, firstOffset: 0n }] }] });
+  expect(writeFetchResponse(response)).toBeDefined();
+  expect(readFetchResponse(toBinary(FetchResponseSchema, response))).toEqual(response);
+});
 
 describe.each(messages)('%s by hand', (_name, schema, arbitrary) => {
   test('writes and reads what protobuf-es does', () => {
