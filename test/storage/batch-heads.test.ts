@@ -1,6 +1,9 @@
 /** The headers of stored batches, which are read without their records to restore the state of producers: a row vouches for all of one. */
 import { describe, expect, it } from 'vitest';
 import { readUint32, writeInt32 } from '../../src/base/big-endian.ts';
+import { makeEntry } from '../../src/raft/core/entry-codec.ts';
+import { stampBatch, statedCrc } from '../../src/record/batch.ts';
+import { MARKER_BYTES, MarkerBuilder } from '../../src/record/marker.ts';
 import type { SegmentedLog } from '../../src/storage/partition-log.ts';
 import { type IndexRow, isHeadOf, readIndexRow } from '../../src/storage/segment-index.ts';
 import type { LogRepair } from '../../src/storage/types.ts';
@@ -42,6 +45,26 @@ async function makeOther(disk: SimDisk, path: string, release: 'before' | 'to co
   await file.sync();
   await file.close();
 }
+
+it('a scan gives all of a marker, from memory and from a segment, and finds rot behind its header', async () => {
+  const { fixture, storage, log } = await filled(undefined, 0);
+  const payload = new MarkerBuilder(checksums.crc32c).build({ producerId: 7, epoch: 1, serial: 9, outcome: 'commit' }, 1_000);
+  stampBatch(payload, 1, 1);
+  const records = nextEntry(undefined, { bytes: MARKER_BYTES });
+  const fields = { index: 2, term: 1, kind: records.kind, nextOffset: 2, recordCount: 1, payloadChecksum: statedCrc(payload) };
+  const entries = [records, makeEntry({ ...fields, payload, previous: records })];
+  await storage.wal.append([write(entries, { hardState: { term: 1, vote: 0, commit: 2 } })]);
+  log.append(entries);
+  for (const settle of [async () => {}, () => log.flush()]) {
+    await settle();
+    const scanned: Uint8Array[] = [];
+    await log.scanBatchHeaders(0, (header) => void scanned.push(Uint8Array.from(header)));
+    expect(scanned).toEqual([records.payload.subarray(0, 61), payload]);
+  }
+  // The bit that tells a commit from an abort.
+  fixture.disk.corrupt(filesOf(fixture, /\.log$/)[0] ?? '', MARKER_BYTES + 69, 1);
+  expect(await headersUntilDamage(log)).toBe(1);
+});
 
 describe('the header of a stored batch', () => {
   it.each(['as it came', 'as compaction left it'])(
