@@ -1,7 +1,9 @@
+import type { AbortedTransaction } from '../../gen/flotilla/v1/data_pb.ts';
 import { type DecodeOptions, decodeBatch, readBatchHeader, splitBatches } from '../../record/batch.ts';
 import type { BatchHeader, Record, RecordHeader } from '../../record/types.ts';
 import type { Codecs } from '../cluster/cluster.ts';
 import type { Counts } from '../telemetry/statistics.ts';
+import { AbortedFilter } from './aborted-filter.ts';
 import type { FetchStream } from './fetch-stream.ts';
 import type { FetchedPartition } from './fetched-partition.ts';
 
@@ -37,6 +39,8 @@ interface Chunk {
   readonly bytes: Uint8Array;
   readonly nextOffset: number;
   readonly stream: FetchStream;
+  /** Undefined: no batch of it is aborted. */
+  readonly aborted: AbortedFilter | undefined;
 }
 
 interface OpenChunk extends Chunk {
@@ -112,12 +116,19 @@ export class FetchBuffer {
     this.#options = { compression, maxBytes: MAX_DECOMPRESSED_BYTES, crc32c: checkCrcs ? crc32c : undefined };
   }
 
-  add(partition: FetchedPartition, bytes: Uint8Array, nextOffset: number, stream: FetchStream): void {
+  add(
+    partition: FetchedPartition,
+    bytes: Uint8Array,
+    nextOffset: number,
+    stream: FetchStream,
+    aborted: readonly AbortedTransaction[] = [],
+  ): void {
     if (bytes.length === 0 && this.#isEmpty()) {
       partition.position = Math.max(partition.position, nextOffset);
       return;
     }
-    this.#chunks.push({ partition, life: partition.life, bytes, nextOffset, stream });
+    const filter = aborted.length === 0 ? undefined : new AbortedFilter(aborted);
+    this.#chunks.push({ partition, life: partition.life, bytes, nextOffset, stream, aborted: filter });
   }
 
   /** @param make what is to be handed out: an object for each record is all that it costs */
@@ -187,7 +198,7 @@ export class FetchBuffer {
         continue;
       }
       const header = readBatchHeader(bytes);
-      const dropped = partition.aborted.drops(header);
+      const dropped = chunk.aborted?.isAborted(header) || header.isControl;
       if (!dropped && header.baseOffset + header.lastOffsetDelta >= partition.position) return { chunk, bytes, header };
       chunk.next++;
     }

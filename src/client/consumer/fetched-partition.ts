@@ -1,6 +1,4 @@
 import type { Timer } from '../../base/environment.ts';
-import type { AbortedTransaction } from '../../gen/flotilla/v1/data_pb.ts';
-import type { BatchHeader } from '../../record/types.ts';
 import type { TopicState } from '../cluster/metadata-cache.ts';
 import { ReadEpochs } from './read-epochs.ts';
 
@@ -43,7 +41,6 @@ export class FetchedPartition {
   attempt = 0;
   /** The highest high watermark seen; undefined: none yet. */
   highWatermark: number | undefined;
-  readonly aborted = new AbortedFilter();
 
   constructor(topic: Pick<TopicState, 'name' | 'topicId' | 'id'>, partition: number, handle: number) {
     this.topic = topic.name;
@@ -66,7 +63,6 @@ export class FetchedPartition {
     this.epochs.clear();
     this.generation++;
     this.life++;
-    this.aborted.clear();
   }
 
   /** Goes to an offset. */
@@ -82,39 +78,5 @@ export class FetchedPartition {
     this.epochs.cutAt(this.position);
     this.generation++;
     this.life++;
-    this.aborted.clear();
-  }
-}
-
-/** Filters the batches of aborted transactions, as Kafka's consumer does: by the broker's list, up to each transaction's marker. */
-export class AbortedFilter {
-  readonly #ongoing = new Set<bigint>();
-  #ahead: AbortedTransaction[] = [];
-
-  add(transactions: readonly AbortedTransaction[]): void {
-    if (transactions.length === 0) return;
-    this.#ahead.push(...transactions);
-    this.#ahead.sort((a, b) => Number(a.firstOffset - b.firstOffset));
-  }
-
-  /** Whether the batch is no data: a marker, or part of an aborted transaction. Called for each batch in order. */
-  drops(header: BatchHeader): boolean {
-    if (this.#ahead.length === 0 && !header.isControl && !header.isTransactional) return false;
-    const lastOffset = BigInt(header.baseOffset + header.lastOffsetDelta);
-    while (this.#ahead[0] && this.#ahead[0].firstOffset <= lastOffset) {
-      this.#ongoing.add(this.#ahead[0].producerId);
-      this.#ahead.shift();
-    }
-    const producerId = BigInt(header.producerId);
-    if (header.isControl) {
-      this.#ongoing.delete(producerId);
-      return true;
-    }
-    return header.isTransactional && this.#ongoing.has(producerId);
-  }
-
-  clear(): void {
-    this.#ongoing.clear();
-    this.#ahead = [];
   }
 }

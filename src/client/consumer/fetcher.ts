@@ -16,7 +16,10 @@ import { Positions } from './positions.ts';
 
 /** What all that reads partitions may be told. */
 export interface FetchOptions {
-  /** Default: read_uncommitted (all that is replicated; records of transactions before they end). */
+  /**
+   * `read_committed` leaves out the records of aborted transactions, and waits at the first record of an open one. Default: `read_uncommitted`, which
+   * reads all that is replicated.
+   */
   readonly isolation?: Isolation | undefined;
   /**
    * Where this consumer runs, as brokers call it in `broker.rack`: it reads from a replica there while one is in sync, else from the leader (Kafka: client.rack,
@@ -286,7 +289,6 @@ export class Fetcher implements FetchStreamOwner {
     }
     partition.attempt = 0;
     partition.highWatermark = Math.max(partition.highWatermark ?? 0, Number(result.highWatermark));
-    partition.aborted.add(result.aborted);
     const nextOffset = Number(result.nextOffset);
     if (nextOffset < partition.fetchOffset) {
       stream.consumed(result.recordBatches.length);
@@ -295,7 +297,7 @@ export class Fetcher implements FetchStreamOwner {
     partition.epochs.add(result.recordBatches, partition.fetchOffset, nextOffset, result.leaderEpoch);
     partition.fetchOffset = nextOffset;
     this.#cluster.observer.fetched(partition, result.recordBatches.length, stream.address);
-    this.buffer.add(partition, result.recordBatches, nextOffset, stream);
+    this.buffer.add(partition, result.recordBatches, nextOffset, stream, result.aborted);
     this.wake();
   }
 
@@ -350,10 +352,11 @@ export class Fetcher implements FetchStreamOwner {
     try {
       const [start] = await this.positions.findPersistently([partition], 'beginning');
       const [end] = await this.positions.findPersistently([partition], 'end');
+      const highWatermark = await this.positions.highWatermark(partition, end ?? 0);
       if (this.closed || partition.life !== life || start === undefined || end === undefined) return;
       partition.end = Math.min(partition.end, end);
       // The end that an older answer did not know yet: no reason to lose the place.
-      const inRange = partition.fetchOffset >= start && partition.fetchOffset <= end;
+      const inRange = partition.fetchOffset >= start && partition.fetchOffset <= highWatermark;
       if (inRange && !recreated && lostFrom === undefined) return this.#retryLater(partition);
       if (onOutOfRange === undefined) return this.fail(new OffsetOutOfRangeError(partition, start, end, how));
       this.moveTo(partition, onOutOfRange === 'beginning' ? start : end);

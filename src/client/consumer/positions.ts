@@ -72,6 +72,14 @@ export class Positions {
     return this.#persist(`looking for the offsets of ${first?.topic}`, () => this.find(partitions, where));
   }
 
+  /** `end`: what 'end' stands for. For `read_committed` that is the last stable offset, and a position may well lie beyond it. */
+  async highWatermark({ topic, partition }: FetchedPartition, end: number): Promise<number> {
+    if (this.#isolation !== 'read_committed') return end;
+    const find = () => findOffsets(this.#cluster, [{ topic, partition, where: 'end' }], { signal: this.#signal });
+    const [offset = end] = await this.#persist(`looking for the offsets of ${topic}`, find);
+    return offset;
+  }
+
   /** Until it succeeds, or the error is not to be retried. */
   async #persist<T>(what: string, attempt: () => Promise<T>): Promise<T> {
     const { environment, observer } = this.#cluster;

@@ -52,7 +52,8 @@ function partitionAt(position: number, number = 0): FetchedPartition {
   partition.moveTo(position);
   return partition;
 }
-const add = (partition: FetchedPartition, bytes: Uint8Array, nextOffset: number) => buffer.add(partition, bytes, nextOffset, stream);
+const add = (partition: FetchedPartition, bytes: Uint8Array, nextOffset: number, aborted: AbortedTransaction[] = []) =>
+  buffer.add(partition, bytes, nextOffset, stream, aborted);
 const next = () => buffer.nextRecord((_partition, { offset }) => offset);
 function rest(): number[] {
   const offsets: number[] = [];
@@ -215,18 +216,16 @@ describe('transactions', () => {
 
   it('that were aborted are left out, up to their markers; so are all markers', () => {
     const partition = partitionAt(0);
-    partition.aborted.add(aborted(7, 3));
     const other = { producerId: 8, isTransactional: true };
     const log = [batch(0, 1, transactional), batch(1, 1, marker), batch(2, 1, other), batch(3, 1, transactional), batch(4, 1, other)];
     log.push(batch(5, 1, { producerId: 7 }), batch(6, 1, marker), batch(7, 1, transactional), batch(8, 1, marker));
-    add(partition, joined(...log), 9);
+    add(partition, joined(...log), 9, aborted(7, 3));
     expect(rest()).toEqual([0, 2, 4, 5, 7]);
     expect(partition.position).toBe(9);
   });
 
   it('are told apart in the order of their first offsets, however they were told of, and told again after a seek', () => {
     const partition = partitionAt(0);
-    partition.aborted.add([...aborted(7, 4), ...aborted(7, 0)]);
     const log = [
       batch(0, 1, transactional),
       batch(1, 1, marker),
@@ -234,11 +233,53 @@ describe('transactions', () => {
       batch(3, 1, marker),
       batch(4, 2, transactional),
     ];
-    add(partition, joined(...log), 6);
+    add(partition, joined(...log), 6, [...aborted(7, 4), ...aborted(7, 0)]);
     expect(rest()).toEqual([2]);
     partition.moveTo(4);
     add(partition, batch(4, 2, transactional), 6);
     expect(rest()).toEqual([4, 5]);
+  });
+
+  it("whose marker was compacted away between two results do not hide the producer's next one", () => {
+    const partition = partitionAt(0);
+    add(partition, batch(0, 2, transactional), 2, aborted(7, 0));
+    add(partition, joined(batch(3, 1, transactional), batch(4, 1, marker)), 5);
+    expect(rest()).toEqual([3]);
+  });
+
+  it('are read alike wherever results begin and end, and all credit comes back', () => {
+    const step = fc.record({ producerId: fc.nat(2), does: fc.constantFrom('write', 'write', 'commit', 'abort'), cuts: fc.boolean() });
+    fc.assert(
+      fc.property(fc.array(step, { maxLength: 30 }), fc.nat(30), fc.boolean(), (drawn, from, byBatch) => {
+        const steps = [...drawn, ...[0, 1, 2].map((producerId) => ({ producerId, does: 'abort', cuts: true }))];
+        const markerOf = (at: number) =>
+          steps.findIndex((each, i) => i >= at && each.producerId === steps[at]!.producerId && each.does !== 'write');
+        const isAborted = (at: number) => steps[at]!.does === 'write' && steps[markerOf(at)]!.does === 'abort';
+        const partition = partitionAt(from);
+        credit = 0;
+        let [sent, first] = [0, from];
+        for (let at = from; at < steps.length; at++) {
+          if (!steps[at]!.cuts) continue;
+          const offsets = [...steps.keys()].slice(first, at + 1);
+          const bytes = joined(
+            ...offsets.map((i) => batch(i, 1, { ...steps[i]!, isTransactional: true, isControl: steps[i]!.does !== 'write' })),
+          );
+          const firsts = new Set(offsets.filter(isAborted).map((i) => steps.findIndex((_, j) => markerOf(j) === markerOf(i))));
+          add(
+            partition,
+            bytes,
+            at + 1,
+            [...firsts].flatMap((i) => aborted(steps[i]!.producerId, i)),
+          );
+          [sent, first] = [sent + bytes.length, at + 1];
+        }
+        const read = byBatch ? [] : rest();
+        for (let each = buffer.nextBatch(); each; each = buffer.nextBatch()) read.push(each.header.baseOffset);
+        expect(read).toEqual([...steps.keys()].filter((at) => at >= from && steps[at]!.does === 'write' && !isAborted(at)));
+        expect([partition.position, credit]).toEqual([Math.max(from, steps.length), sent]);
+      }),
+      { numRuns: 40 },
+    );
   });
 });
 
