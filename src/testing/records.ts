@@ -2,6 +2,7 @@ import type { Environment } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
 import type { Client } from '../client/client.ts';
 import type { ConsumerRecord } from '../client/consumer/fetch-buffer.ts';
+import type { Isolation } from '../client/consumer/offsets.ts';
 import { whenLate } from './patience.ts';
 
 /** A record as a test compares it. */
@@ -18,6 +19,7 @@ export interface ReadOptions {
   /** Undefined: those that are there. */
   readonly count: number | undefined;
   readonly withinMs: number;
+  readonly isolation: Isolation;
 }
 
 /** Of an error that says what has come. */
@@ -29,7 +31,7 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 export async function readRecords(
   client: Client,
   environment: Environment,
-  { topic, count, withinMs }: ReadOptions,
+  { topic, count, withinMs, isolation }: ReadOptions,
 ): Promise<TextRecord[]> {
   const late = new AbortController();
   const timer = whenLate(environment, withinMs, () => late.abort());
@@ -38,6 +40,7 @@ export async function readRecords(
     topics: [topic],
     from: 'beginning',
     until: count === undefined ? 'end' : undefined,
+    isolation,
     signal: late.signal,
   });
   try {

@@ -3,6 +3,7 @@ import { FlotillaError } from '../base/errors.ts';
 import type { TopicSpec } from '../client/admin/create-topic.ts';
 import { Client } from '../client/client.ts';
 import type { ClientOptions } from '../client/connect-options.ts';
+import type { Isolation } from '../client/consumer/offsets.ts';
 import { abortable, sleep, withDeadline } from '../client/wait.ts';
 import { nodeCompressions } from '../platform/compression.ts';
 import { nativeCrc32c } from '../platform/crc32c.ts';
@@ -35,6 +36,8 @@ export interface RecordsOptions {
   readonly count?: number | undefined;
   /** How long. Default 30 s, of the cluster's time. */
   readonly within?: Duration | undefined;
+  /** `read_uncommitted` also shows the records of aborted and open transactions. Default: `read_committed`. */
+  readonly isolation?: Isolation | undefined;
 }
 
 const MAX_BROKERS = 9;
@@ -230,16 +233,16 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * The records of a topic from its beginning, by partition and offset, their bytes as text.
+   * The records of a topic from its beginning, by partition and offset, their bytes as text. It leaves out aborted transactions, and stops at an open one.
    * @throws FlotillaError REQUEST_TIMED_OUT, which says what has come; UNKNOWN_TOPIC_OR_PARTITION
    */
   async records(topic: string, options: RecordsOptions = {}): Promise<TextRecord[]> {
     this.#assertOpen();
-    const { count, within = DEADLINE } = options;
+    const { count, within = DEADLINE, isolation = 'read_committed' } = options;
     const read = async () => {
       const client = await this.#connect();
       try {
-        return await readRecords(client, this.#environment, { topic, count, withinMs: millisecondsOf(within) });
+        return await readRecords(client, this.#environment, { topic, count, isolation, withinMs: millisecondsOf(within) });
       } finally {
         await this.#disconnect(client);
       }

@@ -5,24 +5,52 @@
 import type { Admin } from '../client/admin/admin.ts';
 import type { Client } from '../client/client.ts';
 import type { Consumer } from '../client/consumer/consumer.ts';
-import type { Producer } from '../client/producer/producer.ts';
+import { Producer } from '../client/producer/producer.ts';
+import type { TransactionOptions } from '../client/transaction/runner.ts';
+import type { Transaction } from '../client/transaction/transaction.ts';
 import type { Clock } from './clock.ts';
 
-type Handle = Client | Admin | Producer | Consumer | AsyncIterator<unknown>;
+type Handle = Client | Admin | Producer | Transaction | Consumer | AsyncIterator<unknown>;
 
 export function telling<T extends Handle>(handle: T, clock: Clock): T {
   const told = (value: unknown): unknown => {
-    if (value instanceof Promise) return clock.waitedFor(value);
+    if (value instanceof Promise) {
+      const waited = clock.waitedFor(value);
+      // The sends of a transaction need not be awaited.
+      if ('commitOffsets' in handle) waited.catch(() => {});
+      return waited;
+    }
     return isHandle(value) ? telling(value, clock) : value;
   };
   return new Proxy(handle, {
     get(target, key) {
+      if (key === 'transaction' && target instanceof Producer) return transacting(target, clock);
       const value: unknown = Reflect.get(target, key, target);
       // Private fields are only on the handle itself.
       if (typeof value === 'function') return (...args: unknown[]) => told(Reflect.apply(value, target, args));
       return told(value);
     },
   });
+}
+
+/** Time does not run ahead just because a transaction's function is at work. Otherwise a call of a real database would use up its timeout. */
+function transacting(producer: Producer, clock: Clock) {
+  return (work: (tx: Transaction) => unknown, options?: TransactionOptions): Promise<unknown> => {
+    if (typeof work !== 'function') return producer.transaction(work, options);
+    const began = Promise.withResolvers<void>();
+    const worked = Promise.withResolvers<void>();
+    const watched = async (tx: Transaction) => {
+      began.resolve();
+      try {
+        return await work(telling(tx, clock));
+      } finally {
+        worked.resolve();
+      }
+    };
+    void clock.waitedFor(began.promise);
+    const ended = producer.transaction(watched, options).finally(began.resolve);
+    return Promise.race([worked.promise, ended]).then(() => clock.waitedFor(ended));
+  };
 }
 
 /** It has methods of its own class, or is iterated over. Node's streams and events see to themselves. */
