@@ -150,7 +150,7 @@ export abstract class Sender implements QueueOwner {
 
   /**
    * Fire and forget: takes the record if there is space. False: it was not taken, as `maxBufferedBytes` is reached; `await ready()` and
-   * enqueue it again. What fails later is thrown by {@link flush} or {@link close}, whichever comes first.
+   * enqueue it again. What fails later is thrown by {@link flush} or {@link Producer.close}, whichever comes first.
    * @throws FlotillaError MESSAGE_TOO_LARGE, INVALID_RECORD, INVALID_TIMESTAMP, CLOSED
    */
   enqueue(topic: string, record: RecordToSend): boolean;

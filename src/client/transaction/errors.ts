@@ -32,10 +32,11 @@ const OF_ONE_TRANSACTION: ReadonlySet<ErrorCode> = new Set([
   'INVALID_PRODUCER_ID_MAPPING',
   'INVALID_TXN_STATE',
   'OUT_OF_ORDER_SEQUENCE_NUMBER',
+  'PRODUCER_FENCED',
   'UNKNOWN_PRODUCER_ID',
 ]);
 
-/** The error of a transaction that `failure` has aborted: TRANSACTION_ABORTED if another run may succeed. */
+/** The error of a transaction that `failure` has aborted, if its producer is not fenced: TRANSACTION_ABORTED if another run may succeed. */
 export function abortedBy(failure: FlotillaError): FlotillaError {
   const mayPass = failure.retriable ? failure.code !== 'UNKNOWN_TOPIC_OR_PARTITION' : OF_ONE_TRANSACTION.has(failure.code);
   return mayPass ? aborted(failure.message, failure) : failure;

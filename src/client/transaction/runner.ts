@@ -68,24 +68,33 @@ export class TransactionRunner {
 
   async #transact<Result>(work: Work<Result>, signal: AbortSignal): Promise<Result> {
     const transaction = this.transactor.begin();
-    // The function is left behind when this rejects, so that one that hangs holds up nothing.
+    // The function is left behind at an interruption, so that one that hangs holds up nothing.
     const worked = new Deferred<Result>();
+    const ended = new Deferred<Result>();
     let isWorking = true;
     const interrupt = (error: FlotillaError) => {
       transaction.fail(error);
-      worked.reject(signal.aborted ? error : transaction.failure);
+      worked.reject(transaction.failure);
     };
-    const release = onAbort(signal, () => interrupt(abortError(signal)));
     const timer = this.#environment.after(this.#timeoutMs, () => interrupt(this.#timedOut(isWorking)));
-    try {
-      this.#call(work, transaction).then(worked.resolve, worked.reject);
-      const result = await worked.promise.catch(async (error: unknown) => {
-        isWorking = false;
-        throw await abortable(this.transactor.abort(transaction, error), signal).catch(() => error);
-      });
+    const release = onAbort(signal, () => {
+      interrupt(abortError(signal));
+      // The caller need not wait for the abort. Without a failure it is too late: the commit was asked for.
+      if (transaction.failure) ended.reject(abortError(signal));
+    });
+    const commit = async (result: Result) => {
       isWorking = false;
       await this.transactor.commit(transaction, { awaitsMarkers: true });
       return result;
+    };
+    const abort = async (error: unknown) => {
+      isWorking = false;
+      throw await this.transactor.abort(transaction, error);
+    };
+    this.#call(work, transaction).then(worked.resolve, worked.reject);
+    worked.promise.then(commit, abort).then(ended.resolve, ended.reject);
+    try {
+      return await ended.promise;
     } finally {
       release();
       timer.cancel();

@@ -18,7 +18,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { TransactionCoordinator } from '../cluster/coordinator.ts';
 import { isDenied } from '../cluster/refusals.ts';
 import type { ProducerSettings } from '../producer/options.ts';
-import { TransactionOutcomeUnknownError } from './errors.ts';
+import { aborted, TransactionOutcomeUnknownError } from './errors.ts';
 
 /** After so long without a transaction the id may have expired. One call renews it, where otherwise a transaction would fail. */
 export const IDLE_MS = 60_000;
@@ -197,6 +197,11 @@ export class ProducerSession {
   }
 
   #fence(cause: FlotillaError): FlotillaError {
+    if (this.#settings.transactionalId === undefined) {
+      // Nobody else knows a made-up id, so it was a delayed copy of this producer's own first call.
+      this.#identity = undefined;
+      return aborted('the producer had to take its transactional id again', cause);
+    }
     const message = `another producer has taken the transactional id '${this.transactionalId}': close this one, or give each its own id`;
     this.#fenced ??= new FlotillaError('PRODUCER_FENCED', message, { cause });
     return this.#fenced;

@@ -60,7 +60,7 @@ export class Transaction extends Sender {
     options?: SendOptions,
   ): Promise<RecordMetadata>;
   override send(topic: string | SendableTopic, record: RecordToSend | TypedRecord, options?: SendOptions): Promise<RecordMetadata> {
-    if (this.#isSealed) return Promise.reject(this.#tooLate());
+    if (this.#isSealed) return this.#refused();
     const sent = super.send(topic as string, record as RecordToSend, options);
     this.#sends++;
     sent.then(this.#sendSettled, this.#sendFailed);
@@ -79,7 +79,7 @@ export class Transaction extends Sender {
     options?: SendOptions,
   ): Promise<PromiseSettledResult<RecordMetadata>[]>;
   override sendBatch(topic: string | SendableTopic, records: readonly TypedRecord[], options?: SendOptions) {
-    if (this.#isSealed) return Promise.reject(this.#tooLate());
+    if (this.#isSealed) return this.#refused();
     const sent = super.sendBatch(topic as SendableTopic, records, options);
     this.#sends++;
     sent.then(this.#sendSettled, this.#sendFailed);
@@ -183,6 +183,13 @@ export class Transaction extends Sender {
   /** Enqueued records may still be on their way. */
   #sendsSettled(): void {
     void this.settledNow().then(() => this.#idle?.resolve());
+  }
+
+  /** A function may run on after a timeout has ended its transaction. Its caller knows of that, so a send that it does not await may fail in silence. */
+  #refused(): Promise<never> {
+    const refusal = Promise.reject(this.#tooLate());
+    if (this.#failure) refusal.catch(() => {});
+    return refusal;
   }
 
   #tooLate(): FlotillaError {
