@@ -80,6 +80,7 @@ const inBroker = [
   'upkeep',
   'coordinators',
   'groups',
+  'transactions',
   'membership',
   'operations',
   'metrics',

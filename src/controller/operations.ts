@@ -6,8 +6,9 @@
 import { unreachable } from '../base/assert.ts';
 import { FlotillaError } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
+import { TRANSACTIONS_TOPIC } from '../base/internal-topics.ts';
 import type { MetadataImage } from '../metadata/image.ts';
-import { FEATURE_LEVEL, type MetadataRecord, OPERATIONS_LEVEL, SECURITY_LEVEL } from '../metadata/records.ts';
+import { FEATURE_LEVEL, type MetadataRecord, OPERATIONS_LEVEL, SECURITY_LEVEL, TRANSACTIONS_LEVEL } from '../metadata/records.ts';
 import type { Configuration } from '../raft/core/types.ts';
 import { brokerConfigRecords, type ValidateBrokerConfigs } from './broker-configs.ts';
 import { brokerStateRecords } from './broker-state.ts';
@@ -83,6 +84,10 @@ function raiseFeatureLevel(image: MetadataImage, level: number, { maxFeatureLeve
   if (level < image.featureLevel) refuse(`the cluster is at feature level ${image.featureLevel} and can't go back to ${level}`);
   if (level > FEATURE_LEVEL)
     refuse(`level ${level} is not known to this controller, which reads up to ${FEATURE_LEVEL}: upgrade all brokers first`);
+  if (image.featureLevel < TRANSACTIONS_LEVEL && level >= TRANSACTIONS_LEVEL && image.topicIds.has(TRANSACTIONS_TOPIC))
+    refuse(
+      `from level ${TRANSACTIONS_LEVEL} on the system needs the name ${TRANSACTIONS_TOPIC}: copy that topic's records to another, and delete it`,
+    );
   for (const { brokerId } of image.brokers.values()) {
     const reads = maxFeatureLevel(brokerId);
     if (reads === undefined) refuse(`broker ${brokerId} is down, and nobody knows what it reads: start it, or decommission it`);

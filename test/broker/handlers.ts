@@ -54,6 +54,7 @@ export function contextOf(
     audit,
     environment,
     quotas: new Quotas(metadata, environment),
+    transactions: { enlist: () => Promise.reject(new FlotillaError('COORDINATOR_NOT_AVAILABLE', 'There is no coordinator here.')) },
     produceLoad: new ProduceLoad(),
     fetchLoad: new FetchLoad(),
     requests: new RequestCounts(),

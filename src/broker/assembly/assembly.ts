@@ -51,6 +51,10 @@ function addParts({ ground, held, membership, upkeep, security }: Rooms): void {
   parts.add('scrubber', upkeep.scrubber);
   parts.add('groups', held.coordinators);
   parts.add("the groups' topic", membership.offsetsTopic);
+  parts.add('transaction coordinators', held.transactionCoordinators);
+  parts.add("the transactions' topic", membership.transactionsTopic);
+  parts.add('orphaned transactions', held.orphans);
+  parts.add('calls to transaction coordinators', held.router);
   parts.add('retention', upkeep.retention);
   parts.add('initial users', security.initialUsers);
   parts.add('expired tokens', security.tokenSweeper);

@@ -1,9 +1,11 @@
 /** This broker as a member of its cluster: what it reports, moves and leads, and how it leaves. */
+import type { CoordinatorTopic } from '../coordinators/topic.ts';
 import { OffsetsTopic } from '../groups/offsets-topic.ts';
 import { Drain, takesLeaderships } from '../membership/drain.ts';
 import { type HandOverOptions, handOverAll } from '../membership/hand-over.ts';
 import { Reassignments } from '../membership/reassignments.ts';
 import { Registration } from '../membership/registration.ts';
+import { topicOfTransactions } from '../transactions/coordinators.ts';
 import type { Ground } from './ground.ts';
 import type { Held } from './partitions.ts';
 import type { Part } from './parts.ts';
@@ -16,12 +18,13 @@ export interface Membership {
   readonly registration: Registration;
   readonly reassignments: Reassignments;
   readonly offsetsTopic: OffsetsTopic;
+  readonly transactionsTopic: CoordinatorTopic;
   /** At a stop they go to others. */
   readonly leaderships: Part;
   readonly drain: Drain;
 }
 
-export function takePart(ground: Ground, { broker, coordinators }: Held, { controller }: Quorum): Membership {
+export function takePart(ground: Ground, { broker, coordinators, transactionCoordinators }: Held, { controller }: Quorum): Membership {
   const { options, storage, metadata, dynamic, news } = ground;
   const { config, environment, log } = options;
   const { partitions, assignedReplicas } = broker;
@@ -44,15 +47,12 @@ export function takePart(ground: Ground, { broker, coordinators }: Held, { contr
     reassignments.changed();
   };
   news.failedChanged = () => reassignments.changed();
-  const offsetsTopic = new OffsetsTopic({
-    controller,
-    metadata,
-    environment,
-    log,
-    voters: config.voters.map((voter) => voter.brokerId),
-    config: () => dynamic.now.groups,
-    requestTimeoutMs: () => dynamic.now.requestTimeoutMs,
-    isKeeper: () => coordinators.leads(0),
+  const voters = config.voters.map((voter) => voter.brokerId);
+  const rooms = { controller, metadata, environment, log, voters, requestTimeoutMs: () => dynamic.now.requestTimeoutMs };
+  const offsetsTopic = new OffsetsTopic({ ...rooms, config: () => dynamic.now.groups, isKeeper: () => coordinators.leads(0) });
+  const transactionsTopic = topicOfTransactions(() => dynamic.now.transactions, {
+    ...rooms,
+    isKeeper: () => transactionCoordinators.leads(0),
   });
   const handOver = handOverOptions(ground);
   const leaderships = {
@@ -61,7 +61,7 @@ export function takePart(ground: Ground, { broker, coordinators }: Held, { contr
       log.info('broker.handed-over', { left: await handOverAll(handOver, leftMs * HAND_OVER_SHARE) });
     },
   };
-  return { registration, reassignments, offsetsTopic, leaderships, drain: new Drain({ ...handOver, metadata }) };
+  return { registration, reassignments, offsetsTopic, transactionsTopic, leaderships, drain: new Drain({ ...handOver, metadata }) };
 }
 
 export function handOverOptions({ options, host, metadata }: Ground): HandOverOptions {

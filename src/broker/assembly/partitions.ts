@@ -1,4 +1,5 @@
 /** The partitions that this broker holds, and what the operations on them share. */
+import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { Rights } from '../access/rights/rights.ts';
 import { GroupCoordinators } from '../groups/coordinators.ts';
 import { addressOf } from '../membership/controllers.ts';
@@ -13,8 +14,9 @@ import { BrokerChannels } from '../rpc/other-brokers.ts';
 import { TrustedClock } from '../time/trusted-clock.ts';
 import { DiskRoom } from '../upkeep/disk-room.ts';
 import type { Ground } from './ground.ts';
+import { hostTransactions, type TransactionRooms } from './transactions.ts';
 
-export interface Held extends ClusterContext {
+export interface Held extends ClusterContext, TransactionRooms {
   readonly others: BrokerChannels;
   readonly clock: TrustedClock;
   readonly coordinators: GroupCoordinators;
@@ -41,13 +43,16 @@ export function holdPartitions(ground: Ground): Held {
     hidesTopics: config.security.hasAuthorizer,
   });
   const partitions = new Partitions(brokerId, metadata);
-  const assignedReplicas = assignReplicas(ground, { partitions, hotKeys, coordinators, diskRoom });
+  const others = new BrokerChannels({ brokerId, connect, environment, addressOf: (id) => addressOf(metadata.image, here, id) });
+  const transactions = hostTransactions(ground, { partitions, groups: coordinators, others, clock });
+  const assignedReplicas = assignReplicas(ground, { partitions, hotKeys, coordinators, diskRoom, ...transactions });
   const broker: BrokerContext = {
     get config() {
       return dynamic.now;
     },
     partitions,
     assignedReplicas,
+    transactions: transactions.router,
     metadata,
     rights: new Rights({ security: config.security, metadata, environment, audit }),
     audit,
@@ -66,8 +71,7 @@ export function holdPartitions(ground: Ground): Held {
   };
   audit.follow(() => dynamic.now);
   news.quarantined = (group, replicaId) => assignedReplicas.quarantined(group, replicaId);
-  const others = new BrokerChannels({ brokerId, connect, addressOf: (id) => addressOf(metadata.image, here, id) });
-  return { broker, others, clock, coordinators, diskRoom };
+  return { broker, others, clock, coordinators, diskRoom, ...transactions };
 }
 
 function watchDisk({ options, dynamic, storage, host, news }: Ground): DiskRoom {
@@ -92,14 +96,14 @@ function watchDisk({ options, dynamic, storage, host, news }: Ground): DiskRoom 
 
 function assignReplicas(
   { options, home, metadata, dynamic, storage, outdated, host, news }: Ground,
-  rooms: {
+  rooms: Pick<TransactionRooms, 'transactionCoordinators'> & {
     readonly partitions: Partitions;
     readonly hotKeys: HotKeys;
     readonly coordinators: GroupCoordinators;
     readonly diskRoom: DiskRoom;
   },
 ): AssignedReplicas {
-  const { partitions, hotKeys, coordinators, diskRoom } = rooms;
+  const { partitions, hotKeys, coordinators, transactionCoordinators, diskRoom } = rooms;
   const { config, environment, compression, crc32c, log } = options;
   return new AssignedReplicas({
     partitions,
@@ -120,7 +124,7 @@ function assignReplicas(
     hotKeys,
     outdated,
     log,
-    machineOf: (topic, partition) => coordinators.machineOf(topic, partition),
+    machineOf: (topic, partition) => (topic === TRANSACTIONS_TOPIC ? transactionCoordinators : coordinators).machineOf(topic, partition),
     leadershipChanged: (partition) => news.leadershipChanged(partition),
     failedChanged: () => news.failedChanged(),
   });

@@ -11,6 +11,7 @@ import { ProducerIds } from '../operations/producer-ids.ts';
 import { DelegationTokens } from '../operations/security/delegation-tokens.ts';
 import { awaitsInitialUsers } from '../operations/security/initial-users.ts';
 import type { ServedOperations } from '../operations/served.ts';
+import { TransactionOperations } from '../operations/transactions.ts';
 import { adminHandlers } from '../rpc/admin.ts';
 import { describeConfigsHandler } from '../rpc/describe-configs.ts';
 import { fetchHandler } from '../rpc/fetch-stream.ts';
@@ -20,6 +21,8 @@ import { listOffsetsHandler } from '../rpc/list-offsets.ts';
 import { produceHandler } from '../rpc/produce-stream.ts';
 import { scrubHandler } from '../rpc/scrub.ts';
 import { securityHandlers } from '../rpc/security.ts';
+import { transactionPeersHandler } from '../rpc/transaction-peers.ts';
+import { transactionHandlers } from '../rpc/transactions.ts';
 import type { Ground } from './ground.ts';
 import type { Membership } from './membership.ts';
 import type { Held } from './partitions.ts';
@@ -68,7 +71,18 @@ export function serveClients({ ground, held, quorum, membership, upkeep, securit
   const rooms = { context, coordinators, topic: membership.offsetsTopic };
   const groups = new GroupOperations(rooms);
   const ofGroups = groupHandlers(context, groups);
-  switchboard.addStreams(produceHandler(context), fetchHandler(context), ...ofGroups.streams);
+  const { controller, local, hint } = quorum;
+  const producerIds = new ProducerIds({ broker: context, controller, local, hint });
+  const transactions = new TransactionOperations({
+    ...{ context, coordinators: held.transactionCoordinators, producerIds, orphans: held.orphans },
+    ...{ topic: membership.transactionsTopic, offsetsTopic: membership.offsetsTopic },
+  });
+  switchboard.addStreams(
+    produceHandler(context),
+    fetchHandler(context),
+    transactionPeersHandler(context, held.localPeer),
+    ...ofGroups.streams,
+  );
   switchboard.addUnary(
     listOffsetsHandler(context),
     scrubHandler(context, upkeep.scrubber, host),
@@ -76,8 +90,8 @@ export function serveClients({ ground, held, quorum, membership, upkeep, securit
     ...adminHandlers({ ...held, ...quorum, host }),
     ...securityHandlers(security.context),
     ...ofGroups.unary,
+    ...transactionHandlers(context, transactions),
   );
-  const { controller, local, hint } = quorum;
   return {
     broker: context,
     others: held.others,
@@ -92,7 +106,8 @@ export function serveClients({ ground, held, quorum, membership, upkeep, securit
     disk: held.diskRoom,
     cryptography: ground.options.cryptography,
     delegationTokens: new DelegationTokens(security.context, held.clock),
-    producerIds: new ProducerIds({ broker: context, controller, local, hint }),
+    producerIds,
+    transactions,
   };
 }
 

@@ -13,12 +13,14 @@ export interface Coordinator extends HostedMachine {
   /** It leads, and knows all that was committed before (hazard B21). */
   readonly active: boolean;
   /** Told of each change of the metadata, whether it is active or not. */
-  follow(delta: MetadataDelta): void;
+  follow?(delta: MetadataDelta): void;
 }
 
 export interface CoordinatorHostOptions<C extends Coordinator> {
   /** Its partitions' logs are those of the coordinators. */
   readonly topic: string;
+  /** Below this feature level a topic of that name is an ordinary one. Default: 0. */
+  readonly since?: number;
   /** What has a coordinator, as messages call it: `group`. */
   readonly coordinated: string;
   readonly metadata: MetadataView;
@@ -37,7 +39,7 @@ export class CoordinatorHost<C extends Coordinator> {
   /** From now on the coordinators follow the metadata. */
   start(): void {
     this.#unsubscribe = this.#options.metadata.subscribe((delta) => {
-      for (const { coordinator } of this.#open.values()) coordinator.follow(delta);
+      for (const { coordinator } of this.#open.values()) coordinator.follow?.(delta);
     });
   }
 
@@ -48,7 +50,8 @@ export class CoordinatorHost<C extends Coordinator> {
 
   /** The state machine that a replica of a topic is opened for; undefined: the topic is another one. */
   async machineOf(topic: string, partition: number): Promise<HostedMachine | undefined> {
-    if (topic !== this.#options.topic) return undefined;
+    const { since = 0, metadata } = this.#options;
+    if (topic !== this.#options.topic || metadata.image.featureLevel < since) return undefined;
     const coordinator = await this.#options.open(partition);
     return {
       attach: (replica) => {
@@ -87,15 +90,32 @@ export class CoordinatorHost<C extends Coordinator> {
     const { topic, coordinated, metadata } = this.#options;
     const partitions = imageOfTopic(metadata.image, topic)?.partitions.length;
     const partition = partitions === undefined ? -1 : coordinatingPartition(key, partitions);
+    return this.activeAt(partition) ?? this.#refuse(partition, `${coordinated} ${key}`);
+  }
+
+  /** The coordinator of a partition of the topic. Errors: NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS. */
+  at(partition: number): C {
+    return this.activeAt(partition) ?? this.#refuse(partition, `${this.#options.topic}-${partition}`);
+  }
+
+  activeAt(partition: number): C | undefined {
     const coordinator = this.#open.get(partition)?.coordinator;
-    if (coordinator?.active) return coordinator;
-    if (this.leads(partition)) {
-      throw new FlotillaError('COORDINATOR_LOAD_IN_PROGRESS', `This broker is about to coordinate ${coordinated} ${key}. Try again.`);
-    }
-    throw new FlotillaError(
-      'NOT_COORDINATOR',
-      `This broker does not coordinate ${coordinated} ${key}. Find its coordinator and try again.`,
-    );
+    return coordinator?.active ? coordinator : undefined;
+  }
+
+  #refuse(partition: number, what: string): never {
+    if (this.leads(partition))
+      throw new FlotillaError('COORDINATOR_LOAD_IN_PROGRESS', `This broker is about to coordinate ${what}. Try again.`);
+    throw new FlotillaError('NOT_COORDINATOR', `This broker does not coordinate ${what}. Find its coordinator and try again.`);
+  }
+
+  /** Who coordinates a key, with its address on a listener; empty if it has none there. Errors: COORDINATOR_NOT_AVAILABLE. */
+  found(key: string, listener: string): KnownLeader & { readonly address: string } {
+    const { coordinated, metadata } = this.#options;
+    const coordinator = this.whoCoordinates(key);
+    if (coordinator === undefined)
+      throw new FlotillaError('COORDINATOR_NOT_AVAILABLE', `Nobody coordinates ${coordinated} ${key} just now. Try again.`);
+    return { ...coordinator, address: metadata.image.brokers.get(coordinator.brokerId)?.listeners.get(listener) ?? '' };
   }
 
   /** Who coordinates a key, as this broker knows; undefined: nobody leads just now, or there is no topic yet. */

@@ -14,13 +14,18 @@ import { Rounds } from '../time/rounds.ts';
 /** How often it is looked whether there could be more replicas. */
 const WIDEN_INTERVAL_MS = 10_000;
 
+/** What is in a coordinator's log goes when a checkpoint stands for it, and not by age. */
+const TOPIC_CONFIGS = new Map([
+  ['cleanup.policy', 'delete'],
+  ['retention.ms', '-1'],
+  ['segment.bytes', '33554432'],
+]);
+
 /** What one such topic has of its own. */
 export interface CoordinatorTopicSettings {
   readonly name: string;
   /** What is coordinated, as messages call it: `groups`. */
   readonly coordinated: string;
-  /** Of the topic, as it is made. */
-  readonly configs: ReadonlyMap<string, string>;
   /** As configured, read at use: there are fewer replicas as long as there are fewer brokers. */
   readonly size: () => { readonly partitions: number; readonly replicas: number };
   /** @throws UNSUPPORTED_VERSION some broker would not know what the topic's log is */
@@ -84,7 +89,7 @@ export class CoordinatorTopic {
 
   async #create(): Promise<void> {
     const { controller, metadata, environment, requestTimeoutMs, log } = this.#rooms;
-    const { name, coordinated, configs, size, checkLevel } = this.#settings;
+    const { name, coordinated, size, checkLevel } = this.#settings;
     const { image } = metadata;
     checkLevel(image.featureLevel);
     const live = liveBrokers(image);
@@ -96,7 +101,7 @@ export class CoordinatorTopic {
     log.info(`the topic of the ${coordinated} is made`, { topic: name, partitions, replicas });
     try {
       await within(environment, requestTimeoutMs(), this.#widening.signal, `creating ${name}`, async (signal) => {
-        await controller.createTopic({ name, partitions, replicas, configs, validateOnly: false }, signal).catch(isThere);
+        await controller.createTopic({ name, partitions, replicas, configs: TOPIC_CONFIGS, validateOnly: false }, signal).catch(isThere);
         await until(
           metadata,
           (newest) => imageOfTopic(newest, name)?.partitions.every(({ leader }) => leader !== undefined) === true,

@@ -5,13 +5,6 @@ import { OPERATIONS_LEVEL } from '../../metadata/records.ts';
 import type { GroupConfig } from '../config/groups.ts';
 import { CoordinatorTopic, type CoordinatorTopicRooms } from '../coordinators/topic.ts';
 
-/** What is in a coordinator's log goes when a checkpoint stands for it, and not by age. */
-const TOPIC_CONFIGS = new Map([
-  ['cleanup.policy', 'delete'],
-  ['retention.ms', '-1'],
-  ['segment.bytes', '33554432'],
-]);
-
 export interface OffsetsTopicOptions extends CoordinatorTopicRooms {
   /** Read at use. */
   readonly config: () => GroupConfig;
@@ -20,7 +13,7 @@ export interface OffsetsTopicOptions extends CoordinatorTopicRooms {
 export class OffsetsTopic extends CoordinatorTopic {
   constructor({ config, ...rooms }: OffsetsTopicOptions) {
     const size = () => ({ partitions: config().topicPartitions, replicas: config().topicReplicas });
-    super({ name: OFFSETS_TOPIC, coordinated: 'groups', configs: TOPIC_CONFIGS, size, checkLevel }, rooms);
+    super({ name: OFFSETS_TOPIC, coordinated: 'groups', size, checkLevel }, rooms);
   }
 }
 

@@ -10,7 +10,7 @@ import { controllerIds } from '../membership/controllers.ts';
 import { type Call, inTime } from './call.ts';
 import type { BrokerContext } from './context.ts';
 import { type ControllerContext, controllerFor, decide } from './decisions.ts';
-import { checkNotOffsets, hasLeaders, nameOf, partitionCount, refuseHiddenCollision, targetOf } from './topics.ts';
+import { checkNotCoordinators, hasLeaders, nameOf, partitionCount, refuseHiddenCollision, targetOf } from './topics.ts';
 
 export interface ClusterDescription {
   /** Undefined: this broker has not learnt it yet. */
@@ -121,7 +121,7 @@ export async function operate(
   context.broker.rights.require(call.caller, actionOf[operation.type], resourceOf(operation));
   if (operation.type === 'placeTopic') refuseHiddenCollision(context.broker, call.caller, operation.name);
   if ((operation.type === 'growTopic' || operation.type === 'placePartitions') && !call.forwarded)
-    checkNotOffsets(nameOf(context.broker, { name: operation.topic, topicId: operation.topicId }));
+    checkNotCoordinators(context.broker, nameOf(context.broker, { name: operation.topic, topicId: operation.topicId }));
   return decide(context, call, {
     what: `deciding ${operation.type}`,
     validateOnly: options.validateOnly,

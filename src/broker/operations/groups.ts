@@ -89,11 +89,7 @@ export class GroupOperations {
     this.#context.rights.require(caller, 'find-coordinator', groupId);
     checkGroupId(groupId);
     await this.#topic.ready();
-    const coordinator = this.#coordinators.whoCoordinates(groupId);
-    if (coordinator === undefined)
-      throw new FlotillaError('COORDINATOR_NOT_AVAILABLE', `Nobody coordinates group ${groupId} just now. Try again.`);
-    const address = this.#context.metadata.image.brokers.get(coordinator.brokerId)?.listeners.get(caller.listener) ?? '';
-    return { ...coordinator, address };
+    return this.#coordinators.found(groupId, caller.listener);
   }
 
   /** A member that is about to join. `host`: where it connects from, for people. */

@@ -9,12 +9,14 @@ import type { ClusterContext } from './other-brokers.ts';
 import type { ProducerIds } from './producer-ids.ts';
 import type { SecurityContext } from './security/change.ts';
 import type { DelegationTokens } from './security/delegation-tokens.ts';
+import type { TransactionOperations } from './transactions.ts';
 
 /** What the operations in this folder take: `createTopic(served, call, …)`, `served.groups.findCoordinator(…)`. */
 export interface ServedOperations extends ClusterContext, SecurityContext {
   readonly dynamic: DynamicConfig;
   readonly logins: Logins;
   readonly groups: GroupOperations;
+  readonly transactions: TransactionOperations;
   readonly producerIds: ProducerIds;
   readonly classicGroups: ClassicGroupOperations;
   readonly heartbeatMembers: HeartbeatMembers;

@@ -2,10 +2,11 @@
 
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
-import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
+import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { collidingTopic } from '../../controller/policy.ts';
 import type { AlterTopicConfigs, CreateTopic } from '../../controller/types.ts';
 import type { MetadataImage, TopicImage } from '../../metadata/image.ts';
+import { TRANSACTIONS_LEVEL } from '../../metadata/records.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Target } from '../access/rights/rights.ts';
 import { validateTopicConfig } from '../config/config.ts';
@@ -26,7 +27,7 @@ export async function createTopic(context: ControllerContext, call: Call, topic:
   const { name, configs, validateOnly } = topic;
   context.broker.rights.require(call.caller, 'create-topic', name);
   if (topic.refuseColliding) refuseHiddenCollision(context.broker, call.caller, name);
-  if (!call.forwarded) checkNotOffsets(name);
+  if (!call.forwarded) checkNotCoordinators(context.broker, name);
   validateTopicConfig(configs, context.broker.config.topicDefaults);
   const created = await decide(context, call, {
     what: `creating topic ${name}`,
@@ -46,7 +47,7 @@ export async function deleteTopic(
 ): Promise<{ readonly topicId: TopicId; readonly index: number }> {
   context.broker.rights.require(call.caller, 'delete-topic', targetOf(topic));
   if (topic.name !== '') context.broker.rights.check(call.caller, 'name-topic-to-delete', topic.name);
-  if (!call.forwarded) checkNotOffsets(nameOf(context.broker, topic));
+  if (!call.forwarded) checkNotCoordinators(context.broker, nameOf(context.broker, topic));
   return decide(context, call, {
     what: `deleting topic ${nameOf(context.broker, topic)}`,
     partitions: partitionCount(context.broker, topic),
@@ -96,12 +97,14 @@ export function partitionCount(broker: Pick<BrokerContext, 'metadata'>, topic: P
   return (topicId && topics.get(topicId)?.partitions.length) ?? 0;
 }
 
-/** Which partition has a group's offsets follows from how many there are, and without it there are none. Errors: INVALID_TOPIC_EXCEPTION. */
-export function checkNotOffsets(topic: string): void {
-  if (topic !== OFFSETS_TOPIC) return;
+/** The number of partitions decides which one coordinates a group or a transactional id. Errors: INVALID_TOPIC_EXCEPTION. */
+export function checkNotCoordinators({ metadata }: Pick<BrokerContext, 'metadata'>, topic: string): void {
+  const isOfTransactions = topic === TRANSACTIONS_TOPIC && metadata.image.featureLevel >= TRANSACTIONS_LEVEL;
+  if (topic !== OFFSETS_TOPIC && !isOfTransactions) return;
+  const user = isOfTransactions ? 'transactional producer' : 'consumer group';
   throw new FlotillaError(
     'INVALID_TOPIC_EXCEPTION',
-    `${topic} is the system's own: it is made when the first consumer group needs it, and keeps its partitions.`,
+    `${topic} is the system's own: it is made when the first ${user} needs it, and keeps its partitions.`,
   );
 }
 

@@ -1,13 +1,11 @@
 /** The Groups service: consumer groups for clients and people. */
-import { create, type DescMethod, type MessageInitShape, type MessageShape } from '@bufbuild/protobuf';
 import { Groups } from '../../gen/flotilla/v1/group_pb.ts';
-import { type StreamHandler, streamHandler, type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
+import { type StreamHandler, streamHandler, type UnaryHandler } from '../../rpc/types.ts';
 import type { Caller } from '../access/caller.ts';
-import type { Call } from '../operations/call.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import type { MemberProtocol } from '../operations/group-member.ts';
 import type { GroupOperations } from '../operations/groups.ts';
-import { callOf } from './call.ts';
+import { answering } from './answering.ts';
 import { keysFromWire, listingToWire, memberToWire, offsetsFromWire, offsetToWire } from './group-wire.ts';
 import { MemberStream } from './member-stream.ts';
 import { answerError, callerOf } from './wire.ts';
@@ -84,19 +82,4 @@ function handlersOfOffsets(context: BrokerContext, groups: GroupOperations): [st
       return {};
     }),
   ];
-}
-
-/** Each answer of the service has what was asked for, or an error. The call may take as long as is configured, unless `work` says otherwise. */
-function answering<M extends DescMethod>(
-  context: BrokerContext,
-  asked: M,
-  work: (request: MessageShape<M['input']>, call: Call) => Promise<MessageInitShape<M['output']>>,
-): [string, UnaryHandler] {
-  return unaryHandler(asked, async (request, call) => {
-    try {
-      return create<M['output']>(asked.output, await work(request, callOf(call, { timeoutMs: 0 })));
-    } catch (error) {
-      return Object.assign(create<M['output']>(asked.output), { error: answerError(context, call.listener, error) });
-    }
-  });
 }

@@ -1,11 +1,10 @@
 /**
  * Every gRPC call and stream passes here before its handler. The gate finds out who calls, and puts that into `CallContext.login`.
- * Only brokers get through to Raft and Controller.
+ * Only brokers get through to the services between brokers.
  */
 import { create, type DescMethod } from '@bufbuild/protobuf';
 import type { Environment } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { Controller } from '../../gen/flotilla/v1/controller_pb.ts';
 import { Logins as LoginService, RenewResponseSchema } from '../../gen/flotilla/v1/login_pb.ts';
 import { ProveResponseSchema, Raft } from '../../gen/flotilla/v1/raft_pb.ts';
 import {
@@ -26,6 +25,7 @@ import type { RefusalLog } from '../access/brokers/refusals.ts';
 import type { Login, Logins } from '../access/logins/logins.ts';
 import type { SecurityConfig } from '../config/security.ts';
 import { LoginStreams, originOf, withLogin } from './login-streams.ts';
+import { isBetweenBrokers } from './switchboard.ts';
 import { hostOf } from './wire.ts';
 
 export interface LoginGateOptions {
@@ -42,8 +42,6 @@ export interface LoginGateOptions {
 const AS_BROKER = { principal: BROKER, byDelegationToken: false };
 
 const ignored: StreamReceiver<unknown> = { message() {}, closed() {}, drained() {} };
-
-const isOfBrokers = ({ parent }: DescMethod) => parent === Raft || parent === Controller;
 
 export class LoginGate implements RpcService {
   readonly unary = new Map<string, UnaryHandler>();
@@ -90,7 +88,7 @@ export class LoginGate implements RpcService {
     const admitted = this.#withoutUser(handler.method, context);
     if (admitted === undefined) return this.#loggedIn.open(handler, responder, context, this.#logIn(context));
     const isStranger =
-      isOfBrokers(handler.method) && admitted.login === undefined && !this.#options.brokers.trustsNetwork(context.listener);
+      isBetweenBrokers(handler.method) && admitted.login === undefined && !this.#options.brokers.trustsNetwork(context.listener);
     return handler.open(isStranger ? this.#whileNothingIsSecret(responder, context) : responder, admitted);
   }
 
@@ -99,7 +97,7 @@ export class LoginGate implements RpcService {
     const { brokers } = this.#options;
     try {
       if (brokers.isBroker(context)) return withLogin(context, AS_BROKER);
-      const refusal = isOfBrokers(method) ? brokers.refusalOn(context.listener) : undefined;
+      const refusal = isBetweenBrokers(method) ? brokers.refusalOn(context.listener) : undefined;
       if (refusal !== undefined) throw refusal;
     } catch (error) {
       // A proof that was made for this broker's former process is routine, and its caller asks for a new one.

@@ -1,5 +1,6 @@
 /** The other brokers, over a channel to each that was asked. */
 import { create } from '@bufbuild/protobuf';
+import type { Environment } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { formatGroupName } from '../../base/group-name.ts';
 import type { BrokerId } from '../../base/ids.ts';
@@ -18,12 +19,14 @@ import type { OtherBrokers } from '../operations/other-brokers.ts';
 import { FORWARDED_HEADER } from './call.ts';
 import { settingFromWire } from './describe-configs.ts';
 import { partitionFromWire } from './describe-topic.ts';
+import { TransactionLink } from './transaction-link.ts';
 import { fromWireError } from './wire.ts';
 
 export interface BrokerChannelsOptions {
   /** This broker: the others are told who passes a call on. */
   readonly brokerId: BrokerId;
   readonly connect: Connect;
+  readonly environment: Environment;
   /** Where brokers reach it; undefined: not known. */
   readonly addressOf: (broker: BrokerId) => string | undefined;
 }
@@ -31,12 +34,24 @@ export interface BrokerChannelsOptions {
 export class BrokerChannels implements OtherBrokers {
   readonly #options: BrokerChannelsOptions;
   readonly #channels = new Map<string, RpcChannel>();
+  readonly #links = new Map<BrokerId, TransactionLink>();
 
   constructor(options: BrokerChannelsOptions) {
     this.#options = options;
   }
 
+  /** The stream for the calls of transactions. */
+  transactionPeer(broker: BrokerId): TransactionLink {
+    let link = this.#links.get(broker);
+    if (link === undefined) {
+      link = new TransactionLink(this.#options.environment, () => this.#channel(broker));
+      this.#links.set(broker, link);
+    }
+    return link;
+  }
+
   close(): void {
+    for (const link of this.#links.values()) link.close();
     for (const channel of this.#channels.values()) channel.close();
     this.#channels.clear();
   }

@@ -13,15 +13,20 @@ import { Data } from '../../gen/flotilla/v1/data_pb.ts';
 import { Groups } from '../../gen/flotilla/v1/group_pb.ts';
 import { Raft } from '../../gen/flotilla/v1/raft_pb.ts';
 import { Security } from '../../gen/flotilla/v1/security_pb.ts';
+import { Transactions } from '../../gen/flotilla/v1/transaction_pb.ts';
+import { TransactionPeers } from '../../gen/flotilla/v1/transaction_peers_pb.ts';
 import { type CallContext, methodKey, type RpcService, type StreamHandler, type UnaryHandler } from '../../rpc/types.ts';
 import { BROKER } from '../../security/principal.ts';
 import { toFlotillaError } from '../operations/failures.ts';
 import { RequestCounts } from '../operations/request-counts.ts';
 
-const services: readonly DescService[] = [Data, Groups, Admin, Security, Controller, Raft];
+const services: readonly DescService[] = [Data, Groups, Transactions, Admin, Security, Controller, Raft, TransactionPeers];
+
+/** Only brokers may call its service. */
+export const isBetweenBrokers = ({ parent }: DescMethod) => parent === Raft || parent === Controller || parent === TransactionPeers;
 
 /** Brokers ask who somebody is wherever a configuration sends them, before they know which listener is for them. */
-const isOfBrokers = (method: DescMethod) => (method.parent === Raft || method.parent === Controller) && method !== Raft.method.identify;
+const isOfBrokers = (method: DescMethod) => isBetweenBrokers(method) && method !== Raft.method.identify;
 
 export class Switchboard implements RpcService {
   readonly unary = new Map<string, UnaryHandler>();

@@ -58,7 +58,7 @@ class Speaker implements Coordinator {
     return this.#runtime.attach(replica);
   }
 
-  follow({ createdTopics }: Parameters<Coordinator['follow']>[0]): void {
+  follow({ createdTopics }: Parameters<Required<Coordinator>['follow']>[0]): void {
     this.topics.push(...createdTopics.map(({ name }) => name));
   }
 

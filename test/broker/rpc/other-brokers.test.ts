@@ -11,6 +11,7 @@ import {
   type DescribeTopicResponse,
 } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import type { CallContext, CallOptions, RpcChannel } from '../../../src/rpc/types.ts';
+import { ManualEnvironment } from '../manual-environment.ts';
 import { id, type LedHere, oneOfThree } from '../operations/one-of-three.ts';
 
 const allowance = { timeoutMs: 100, signal: new AbortController().signal };
@@ -52,7 +53,12 @@ const describe = async (cluster: Parameters<typeof describeTopicHandler>[0], hea
 it("a partition is described alike by its leader and by way of another, with a hint to the caller's own listener", async () => {
   const far = leader();
   const unary = (_method: DescMethod, _request: unknown, { headers = {} }: CallOptions) => describe(far, headers, 'internal');
-  const others = new BrokerChannels({ brokerId: id(1), connect: () => ({ unary }) as unknown as RpcChannel, addressOf: String });
+  const others = new BrokerChannels({
+    brokerId: id(1),
+    environment: new ManualEnvironment(),
+    connect: () => ({ unary }) as unknown as RpcChannel,
+    addressOf: String,
+  });
   const near = { ...oneOfThree([2, 2]), others };
   const [direct, passedOn] = [await describe(far, {}, 'external'), await describe(near, {}, 'external')];
   expect(direct.partitions).toMatchObject([
@@ -79,7 +85,12 @@ it('each broker has one channel, and is told who passes a call on; one without a
     };
     return { unary, close: () => closed.push(address) } as unknown as RpcChannel;
   };
-  const others = new BrokerChannels({ brokerId: id(1), connect, addressOf: (broker) => (broker === 2 ? 'there' : undefined) });
+  const others = new BrokerChannels({
+    brokerId: id(1),
+    environment: new ManualEnvironment(),
+    connect,
+    addressOf: (broker) => (broker === 2 ? 'there' : undefined),
+  });
   expect(await others.deleteRecords(id(2), { topic: 'orders', partition: 0, beforeOffset: 3 }, allowance)).toBe(3);
   const transfer = { topic: 'orders', partition: 0, to: id(1) };
   await expect(others.transferLeadership(id(2), transfer, allowance)).rejects.toMatchObject({ code: 'INVALID_REQUEST', message: 'no' });

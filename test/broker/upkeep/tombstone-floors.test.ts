@@ -66,7 +66,7 @@ beforeEach(() => {
   asked = [];
   raised = [];
   partition = fakePartition();
-  const others = new BrokerChannels({ brokerId: 1 as BrokerId, connect: channelTo, addressOf: String });
+  const others = new BrokerChannels({ brokerId: 1 as BrokerId, environment, connect: channelTo, addressOf: String });
   floors = new TombstoneFloors({
     partitions: { all: () => [partition as unknown as Partition] },
     settledTo: others.settledTo,

@@ -1,0 +1,42 @@
+/** This broker's part in transactions: its coordinators, and the way between coordinators and partitions. */
+import type { BrokerId } from '../../base/ids.ts';
+import type { GroupCoordinators } from '../groups/coordinators.ts';
+import type { Partitions } from '../partition/partitions.ts';
+import type { BrokerChannels } from '../rpc/other-brokers.ts';
+import type { TrustedClock } from '../time/trusted-clock.ts';
+import { TransactionCoordinators } from '../transactions/coordinators.ts';
+import { Orphans } from '../transactions/orphans.ts';
+import { LocalPeer } from '../transactions/peer.ts';
+import { TransactionRouter } from '../transactions/router.ts';
+import type { Ground } from './ground.ts';
+
+export interface TransactionRooms {
+  readonly transactionCoordinators: TransactionCoordinators;
+  readonly localPeer: LocalPeer;
+  readonly router: TransactionRouter;
+  readonly orphans: Orphans;
+}
+
+export function hostTransactions(
+  { options, metadata, dynamic, fatal }: Ground,
+  rooms: {
+    readonly partitions: Partitions;
+    readonly groups: GroupCoordinators;
+    readonly others: BrokerChannels;
+    readonly clock: TrustedClock;
+  },
+): TransactionRooms {
+  const { partitions, groups, others, clock } = rooms;
+  const { config, environment, crc32, log } = options;
+  const peerAt = (broker: BrokerId) => (broker === config.nodeId ? localPeer : others.transactionPeer(broker));
+  const router: TransactionRouter = new TransactionRouter({ metadata, environment, log, partitions, peerAt });
+  const coordinators = new TransactionCoordinators({
+    ...{ metadata, environment, log, clock, failed: fatal },
+    checksum: (payload) => crc32(payload),
+    config: () => dynamic.now.transactions,
+    writeMarker: (...marker) => router.writeMarker(...marker),
+  });
+  const localPeer = new LocalPeer({ clock: environment, partitions, groups, coordinators });
+  const orphans = new Orphans({ metadata, environment, log, local: localPeer, router });
+  return { transactionCoordinators: coordinators, localPeer, router, orphans };
+}

@@ -1,0 +1,244 @@
+/** Transactions for producers and operators. Only an id's coordinator answers for it; every other broker says who that is. */
+import { FlotillaError } from '../../base/errors.ts';
+import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
+import { comparePartitions, numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
+import {
+  notFound,
+  type ObservedTransaction,
+  type RequestTerms,
+  type TransactionCoordinator,
+} from '../../coordinator/transaction/coordinator.ts';
+import { type InitRequest, MAX_PARTITIONS } from '../../coordinator/transaction/decisions.ts';
+import { isOpen, type TransactionState } from '../../coordinator/transaction/image.ts';
+import type { TransactionalProducer } from '../../coordinator/transaction/participant.ts';
+import type { ProducerIdentity, TransactionOutcome } from '../../record/marker.ts';
+import { BROKER } from '../../security/principal.ts';
+import type { Caller } from '../access/caller.ts';
+import type { Action } from '../access/rights/actions.ts';
+import { coordinatingPartition } from '../coordinators/host.ts';
+import type { CoordinatorTopic } from '../coordinators/topic.ts';
+import { imageOfTopic } from '../coordinators/topic.ts';
+import type { TransactionCoordinators } from '../transactions/coordinators.ts';
+import type { Orphans } from '../transactions/orphans.ts';
+import { type Call, inTime, timeoutOf } from './call.ts';
+import type { BrokerContext } from './context.ts';
+import { checkGroupId } from './group-input.ts';
+import type { FoundCoordinator } from './groups.ts';
+import type { PartitionName } from './outcomes.ts';
+import type { ProducerIds } from './producer-ids.ts';
+
+export type { TransactionalProducer, TransactionState };
+
+/** Kafka Connect joins the names of its group, a connector and a task to one id. */
+export const MAX_TRANSACTIONAL_ID_LENGTH = 1_000;
+
+export interface TransactionOperationsOptions {
+  readonly context: BrokerContext;
+  readonly coordinators: TransactionCoordinators;
+  readonly topic: CoordinatorTopic;
+  readonly offsetsTopic: CoordinatorTopic;
+  readonly producerIds: ProducerIds;
+  readonly orphans: Orphans;
+}
+
+export interface EndOptions {
+  readonly outcome: TransactionOutcome;
+  /** The producer takes a new epoch from the answer (KIP-890). */
+  readonly raisesEpoch: boolean;
+  /** The answer also waits, for about a second at most, until readers can see the outcome. */
+  readonly awaitsMarkers: boolean;
+}
+
+/** A transactional id with its newest transaction. Times in milliseconds. */
+export interface DescribedTransaction extends TransactionalProducer {
+  readonly state: TransactionState;
+  readonly timeoutMs: number;
+  /** Since the epoch. Undefined: the producer has not begun a transaction. */
+  readonly startedAtMs: number | undefined;
+  /** Undefined: it is not open. */
+  readonly ageMs: number | undefined;
+  /** Of an open transaction, in order, without the topics that the caller may not describe. */
+  readonly partitions: readonly (PartitionName & { readonly awaitsMarker: boolean })[];
+}
+
+/**
+ * Errors of each: REQUEST_TIMED_OUT, ABORTED. Of those for one id also TRANSACTIONAL_ID_AUTHORIZATION_FAILED, INVALID_REQUEST (the id is empty or too
+ * long), NOT_COORDINATOR (a NotLeaderError), COORDINATOR_LOAD_IN_PROGRESS, CONCURRENT_TRANSACTIONS, and those in coordinator/transaction/decisions.ts.
+ */
+export class TransactionOperations {
+  readonly #options: TransactionOperationsOptions;
+  readonly #context: BrokerContext;
+
+  constructor(options: TransactionOperationsOptions) {
+    this.#options = options;
+    this.#context = options.context;
+  }
+
+  /** Any broker answers; the first one makes __transaction_state. Errors: COORDINATOR_NOT_AVAILABLE, UNSUPPORTED_VERSION. */
+  async findCoordinator(transactionalId: string, { caller }: Call): Promise<FoundCoordinator> {
+    this.#admit(caller, 'find-transaction-coordinator', transactionalId);
+    await this.#options.topic.ready();
+    return this.#options.coordinators.found(transactionalId, caller.listener);
+  }
+
+  /** Fences the former owner of the id, and resolves when its transaction has ended. Errors: INVALID_TRANSACTION_TIMEOUT. */
+  async initProducer(request: InitRequest, call: Call): Promise<ProducerIdentity> {
+    const { transactionalId, timeoutMs, current } = request;
+    this.#admit(call.caller, 'transact', transactionalId);
+    const { maxTimeoutMs } = this.#context.config.transactions;
+    if (!(timeoutMs >= 1 && timeoutMs <= maxTimeoutMs))
+      throw new FlotillaError(
+        'INVALID_TRANSACTION_TIMEOUT',
+        `The transaction timeout is ${timeoutMs} ms. Set it between 1 and transaction.max.timeout.ms=${maxTimeoutMs}.`,
+      );
+    if (current !== undefined && !(Number.isSafeInteger(current.producerId) && current.producerId >= 0 && current.epoch >= 0))
+      throw new FlotillaError(
+        'INVALID_REQUEST',
+        `There is no producer ${current.producerId} with epoch ${current.epoch}. Give both, or neither.`,
+      );
+    return this.#atCoordinator(transactionalId, call, (coordinator, terms) => coordinator.initProducer(request, terms));
+  }
+
+  /**
+   * Adds all of them or none. Resolves with undefined for each if they were added. Otherwise with the error of each: TOPIC_AUTHORIZATION_FAILED,
+   * UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION, or OPERATION_NOT_ATTEMPTED.
+   */
+  async addPartitions(
+    producer: TransactionalProducer,
+    partitions: readonly PartitionName[],
+    call: Call,
+  ): Promise<readonly (FlotillaError | undefined)[]> {
+    this.#admit(call.caller, 'transact', producer.transactionalId);
+    const checked = partitions.map((name) => this.#writable(name, call.caller));
+    const keys = new Set(checked.filter((key) => typeof key === 'string'));
+    if (checked.some((key) => typeof key !== 'string')) {
+      const skipped = new FlotillaError('OPERATION_NOT_ATTEMPTED', 'Another partition of the request was refused.');
+      return checked.map((key) => (typeof key === 'string' ? skipped : key));
+    }
+    await this.#add(producer, [...keys].slice(0, MAX_PARTITIONS + 1), call);
+    return checked.map(() => undefined);
+  }
+
+  /** Lets the transaction commit offsets of the group. Errors: GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID, COORDINATOR_NOT_AVAILABLE. */
+  async addGroup(producer: TransactionalProducer, groupId: string, call: Call): Promise<void> {
+    this.#admit(call.caller, 'transact', producer.transactionalId);
+    this.#context.rights.require(call.caller, 'commit-offsets', groupId);
+    checkGroupId(groupId);
+    const { topicId, partitions } = await this.#options.offsetsTopic.ready();
+    await this.#add(producer, [partitionKey(topicId, coordinatingPartition(groupId, partitions.length))], call);
+  }
+
+  /** Resolves, once the outcome is durable, with the identity for the next transaction. */
+  async end(producer: TransactionalProducer, { outcome, raisesEpoch, awaitsMarkers }: EndOptions, call: Call): Promise<ProducerIdentity> {
+    const { transactionalId } = producer;
+    this.#admit(call.caller, 'transact', transactionalId);
+    return this.#atCoordinator(transactionalId, call, async (coordinator, terms) => {
+      const next = await coordinator.end({ ...producer, outcome, raisesEpoch }, terms);
+      if (awaitsMarkers) await coordinator.untilVisible(transactionalId);
+      return next;
+    });
+  }
+
+  /** The ids that this broker coordinates and the caller may describe. Errors: COORDINATOR_LOAD_IN_PROGRESS (some would be missing). */
+  async list(call: Call, { openOnly = false } = {}): Promise<readonly DescribedTransaction[]> {
+    const read = async (coordinator: TransactionCoordinator) =>
+      [...(await coordinator.read((image) => image.values()).catch(deposed))].map((stored) => coordinator.observe(stored));
+    const all = await inTime(this.#context, call, 'listing transactions', async () =>
+      Promise.all(this.#options.coordinators.led().map(read)),
+    );
+    return all
+      .flat()
+      .filter(({ transaction }) => !openOnly || isOpen(transaction))
+      .filter(({ transaction }) => this.#context.rights.allows(call.caller, 'describe-transaction', transaction.transactionalId))
+      .map((observed) => this.#described(observed, call.caller));
+  }
+
+  /** Errors: TRANSACTIONAL_ID_NOT_FOUND. */
+  async describe(transactionalId: string, call: Call): Promise<DescribedTransaction> {
+    this.#admit(call.caller, 'describe-transaction', transactionalId);
+    return this.#atCoordinator(transactionalId, call, async (coordinator) => {
+      const stored = await coordinator.read((image) => image.get(transactionalId));
+      if (stored === undefined) throw notFound(transactionalId);
+      return this.#described(coordinator.observe(stored), call.caller);
+    });
+  }
+
+  /** Aborts the id's transaction as its timeout would. Resolves with whether one was ongoing. Errors: TRANSACTIONAL_ID_NOT_FOUND, INVALID_TXN_STATE. */
+  async abort(transactionalId: string, call: Call): Promise<boolean> {
+    this.#admit(call.caller, 'abort-transaction', transactionalId);
+    return this.#atCoordinator(transactionalId, call, async (coordinator, terms) => {
+      const wasOngoing = await coordinator.abort(transactionalId, terms);
+      await coordinator.untilVisible(transactionalId);
+      return wasOngoing;
+    });
+  }
+
+  /** Aborts the whole transaction that a producer has open in a partition which this broker leads. Errors: those of Orphans.abortAt. */
+  async abortByPartition({ topic, partition, producerId, epoch }: PartitionName & ProducerIdentity, call: Call): Promise<void> {
+    const { rights, partitions } = this.#context;
+    rights.require(call.caller, 'abort-by-partition');
+    const topicId = partitions.topicIdOf(topic);
+    partitions.find(topicId, partition).checkReader(0, true);
+    await inTime(this.#context, call, 'aborting a transaction', ({ signal }) =>
+      this.#options.orphans.abortAt(partitionKey(topicId, partition), producerId, epoch, signal),
+    );
+  }
+
+  #admit(caller: Caller, action: Action, transactionalId: string): void {
+    this.#context.rights.require(caller, action, transactionalId);
+    const { length } = transactionalId;
+    if (length === 0 || length > MAX_TRANSACTIONAL_ID_LENGTH)
+      throw new FlotillaError('INVALID_REQUEST', `A transactional id has 1 to ${MAX_TRANSACTIONAL_ID_LENGTH} characters, not ${length}.`);
+  }
+
+  #writable({ topic, partition }: PartitionName, caller: Caller): PartitionKey | FlotillaError {
+    const refusal = this.#context.rights.refusal(caller, 'produce', topic);
+    if (refusal !== undefined) return refusal;
+    if (topic === OFFSETS_TOPIC || topic === TRANSACTIONS_TOPIC)
+      return new FlotillaError('INVALID_TOPIC_EXCEPTION', `${topic} is the system's own, and takes no records.`);
+    const known = imageOfTopic(this.#context.metadata.image, topic);
+    if (known?.partitions[partition] !== undefined) return partitionKey(known.topicId, partition);
+    return new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `This broker knows no partition ${partition} of topic ${topic}.`);
+  }
+
+  async #add(producer: TransactionalProducer, partitions: readonly PartitionKey[], call: Call): Promise<void> {
+    const request = { ...producer, partitions, adds: true, metadataIndex: this.#context.metadata.image.index };
+    await this.#atCoordinator(producer.transactionalId, call, (coordinator, terms) => coordinator.addPartitions(request, terms));
+  }
+
+  #described({ transaction, ageMs, awaited }: ObservedTransaction, caller: Caller): DescribedTransaction {
+    const { transactionalId, producerId, epoch, state, timeoutMs, startedAtMs } = transaction;
+    const { metadata, rights } = this.#context;
+    const partitions = [...transaction.partitions.keys()].sort(comparePartitions).flatMap((key) => {
+      const topic = metadata.image.topics.get(topicOf(key))?.name;
+      if (topic === undefined || !rights.allows(caller, 'describe-topic', topic)) return [];
+      return { topic, partition: numberOf(key), awaitsMarker: awaited?.has(key) === true };
+    });
+    return { transactionalId, producerId, epoch, state, timeoutMs, startedAtMs: startedAtMs || undefined, ageMs, partitions };
+  }
+
+  async #atCoordinator<T>(
+    id: string,
+    call: Call,
+    work: (coordinator: TransactionCoordinator, terms: RequestTerms) => Promise<T>,
+  ): Promise<T> {
+    const { coordinators, producerIds } = this.#options;
+    const terms = {
+      // Half of the call's time, so that the client hears why it has to try again.
+      deadlineMs: this.#context.environment.monotonicMs() + timeoutOf(this.#context, call) / 2,
+      // The right on the transactional id is all that its producer needs.
+      newProducerId: () => producerIds.next({ ...call, caller: { ...call.caller, principal: BROKER } }),
+    };
+    try {
+      return await inTime(this.#context, call, 'a request to the transaction coordinator', () => work(coordinators.of(id), terms));
+    } catch (error) {
+      throw coordinators.redirected(id, error);
+    }
+  }
+}
+
+/** Its ids are listed by whoever coordinates them now. */
+function deposed(error: unknown): readonly never[] {
+  if (error instanceof FlotillaError && error.code === 'NOT_COORDINATOR') return [];
+  throw error;
+}

@@ -1,0 +1,22 @@
+/** A unary method whose answer has either what was asked for, or an error. */
+import { create, type DescMethod, type MessageInitShape, type MessageShape } from '@bufbuild/protobuf';
+import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
+import type { Call } from '../operations/call.ts';
+import type { BrokerContext } from '../operations/context.ts';
+import { callOf } from './call.ts';
+import { answerError } from './wire.ts';
+
+/** The call may take as long as is configured, unless `work` says otherwise. */
+export function answering<M extends DescMethod>(
+  context: BrokerContext,
+  asked: M,
+  work: (request: MessageShape<M['input']>, call: Call) => Promise<MessageInitShape<M['output']>>,
+): [string, UnaryHandler] {
+  return unaryHandler(asked, async (request, call) => {
+    try {
+      return create<M['output']>(asked.output, await work(request, callOf(call, { timeoutMs: 0 })));
+    } catch (error) {
+      return Object.assign(create<M['output']>(asked.output), { error: answerError(context, call.listener, error) });
+    }
+  });
+}

@@ -1,0 +1,150 @@
+/** The calling side of TransactionPeers: one stream to another broker, opened at the first call. */
+import { create, type MessageInitShape } from '@bufbuild/protobuf';
+import type { Environment, Timer } from '../../base/environment.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { topicIdToBytes } from '../../base/ids.ts';
+import { numberOf, type PartitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
+import type { Enlistment } from '../../coordinator/transaction/participant.ts';
+import {
+  type ExchangeRequest,
+  ExchangeRequestSchema,
+  type PeerAnswer,
+  type PeerCallSchema,
+  TransactionPeers,
+} from '../../gen/flotilla/v1/transaction_peers_pb.ts';
+import type { Marker } from '../../record/marker.ts';
+import type { RpcChannel, RpcStream } from '../../rpc/types.ts';
+import { PEER_CALL_MS, type TransactionPeer, type Writer } from '../transactions/peer.ts';
+import { fromWireError } from './wire.ts';
+
+/** Calls to one broker that have no answer yet; more are refused with THROTTLING_QUOTA_EXCEEDED. */
+export const MAX_UNANSWERED = 50_000;
+const CALLS_PER_MESSAGE = 500;
+
+type WireCall = MessageInitShape<typeof PeerCallSchema>;
+
+interface Unanswered {
+  readonly sinceMs: number;
+  readonly resolve: (answer: PeerAnswer) => void;
+  readonly reject: (error: FlotillaError) => void;
+}
+
+/** Errors of each call: those of the other broker, and the retriable NETWORK_EXCEPTION, REQUEST_TIMED_OUT and THROTTLING_QUOTA_EXCEEDED. */
+export class TransactionLink implements TransactionPeer {
+  readonly #environment: Environment;
+  readonly #channel: () => RpcChannel;
+  /** Oldest first. */
+  readonly #unanswered = new Map<number, Unanswered>();
+  #unsent: WireCall[] = [];
+  #stream: RpcStream<ExchangeRequest> | undefined;
+  #correlation = 0;
+  #heardMs = 0;
+  #timer: Timer | undefined;
+
+  /** `channel` gives the way to the broker, wherever it is now. */
+  constructor(environment: Environment, channel: () => RpcChannel) {
+    this.#environment = environment;
+    this.#channel = channel;
+  }
+
+  async enlist({ transactionalId, producerId, epoch, partition, adds }: Enlistment, metadataIndex: number): Promise<number> {
+    const producer = { transactionalId, producerId: BigInt(producerId), epoch };
+    const value = { producer, partition: partitionToWire(partition), adds, metadataIndex: BigInt(metadataIndex) };
+    return (await this.#call({ case: 'enlist', value })).serial;
+  }
+
+  async writeMarker(partition: PartitionKey, { producerId, epoch, serial, outcome }: Marker): Promise<void> {
+    const value = { partition: partitionToWire(partition), producerId: BigInt(producerId), epoch, serial, commit: outcome === 'commit' };
+    await this.#call({ case: 'marker', value });
+  }
+
+  async findHolders(coordinator: number, asked: readonly Writer[]): Promise<readonly string[]> {
+    const writers = asked.map(({ partition, producerId }) => ({ partition: partitionToWire(partition), producerId: BigInt(producerId) }));
+    return (await this.#call({ case: 'findHolders', value: { coordinator, writers } })).holders;
+  }
+
+  async abort(transactionalId: string, epoch: number): Promise<void> {
+    await this.#call({ case: 'abort', value: { transactionalId, epoch } });
+  }
+
+  close(): void {
+    this.#drop('this broker stops');
+  }
+
+  #call(call: NonNullable<WireCall['call']>): Promise<PeerAnswer> {
+    if (this.#unanswered.size >= MAX_UNANSWERED)
+      throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `${MAX_UNANSWERED} calls wait for another broker. Try again.`);
+    this.#correlation = (this.#correlation + 1) >>> 0;
+    const correlation = this.#correlation;
+    if (this.#unsent.length === 0) this.#environment.nextTurn(() => this.#send());
+    this.#unsent.push({ correlation, call });
+    this.#timer ??= this.#environment.after(PEER_CALL_MS / 2, () => this.#expire());
+    const sinceMs = this.#environment.monotonicMs();
+    return new Promise((resolve, reject) => this.#unanswered.set(correlation, { sinceMs, resolve, reject }));
+  }
+
+  #send(): void {
+    const calls = this.#unsent;
+    this.#unsent = [];
+    try {
+      // The stream's queue needs no bound of its own: a stream that takes nothing answers nothing, and is dropped.
+      for (let at = 0; at < calls.length; at += CALLS_PER_MESSAGE)
+        (this.#stream ?? this.#open()).send(create(ExchangeRequestSchema, { calls: calls.slice(at, at + CALLS_PER_MESSAGE) }));
+    } catch (error) {
+      if (!(error instanceof FlotillaError)) throw error;
+      this.#drop(error.message);
+    }
+  }
+
+  #open(): RpcStream<ExchangeRequest> {
+    const receiver = {
+      message: ({ answers }: { readonly answers: readonly PeerAnswer[] }) => this.#answered(answers),
+      drained: () => {},
+      closed: (error: Error | undefined) => {
+        if (this.#stream === stream) this.#drop(error === undefined ? 'it ended the stream' : messageOf(error));
+      },
+    };
+    const stream: RpcStream<ExchangeRequest> = this.#channel().stream(TransactionPeers.method.exchange, receiver, {});
+    this.#stream = stream;
+    return stream;
+  }
+
+  #answered(answers: readonly PeerAnswer[]): void {
+    this.#heardMs = this.#environment.monotonicMs();
+    for (const answer of answers) {
+      const call = this.#unanswered.get(answer.correlation);
+      this.#unanswered.delete(answer.correlation);
+      if (answer.error === undefined) call?.resolve(answer);
+      else call?.reject(fromWireError(answer.error));
+    }
+  }
+
+  /** A broker that hangs leads nothing for long, so its callers must not wait for it. */
+  #expire(): void {
+    this.#timer = undefined;
+    const limitMs = this.#environment.monotonicMs() - 1.5 * PEER_CALL_MS;
+    for (const [correlation, { sinceMs, reject }] of this.#unanswered) {
+      if (sinceMs > limitMs) break;
+      if (this.#heardMs < sinceMs) return void this.#drop('it does not answer');
+      this.#unanswered.delete(correlation);
+      reject(new FlotillaError('REQUEST_TIMED_OUT', 'Another broker did not answer in time. Try again.'));
+    }
+    if (this.#unanswered.size > 0) this.#timer = this.#environment.after(PEER_CALL_MS / 2, () => this.#expire());
+  }
+
+  #drop(why: string): void {
+    const stream = this.#stream;
+    this.#stream = undefined;
+    stream?.cancel();
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#unsent = [];
+    const error = new FlotillaError('NETWORK_EXCEPTION', `The call to another broker failed: ${why}. Try again.`);
+    for (const { reject } of this.#unanswered.values()) reject(error);
+    this.#unanswered.clear();
+  }
+}
+
+function partitionToWire(key: PartitionKey) {
+  return { topicId: topicIdToBytes(topicOf(key)), partition: numberOf(key) };
+}

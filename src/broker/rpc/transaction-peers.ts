@@ -1,0 +1,75 @@
+/** The answering side of TransactionPeers. */
+import { create, type MessageInitShape } from '@bufbuild/protobuf';
+import { FlotillaError } from '../../base/errors.ts';
+import { topicIdFromBytes } from '../../base/ids.ts';
+import { type PartitionKey, partitionKey } from '../../coordinator/group/partition-key.ts';
+import type { TopicPartition } from '../../gen/flotilla/v1/common_pb.ts';
+import {
+  ExchangeResponseSchema,
+  type PeerAnswerSchema,
+  type PeerCall,
+  TransactionPeers,
+} from '../../gen/flotilla/v1/transaction_peers_pb.ts';
+import { type StreamHandler, streamHandler } from '../../rpc/types.ts';
+import type { BrokerContext } from '../operations/context.ts';
+import type { TransactionPeer } from '../transactions/peer.ts';
+import { producerFromWire } from './transactions.ts';
+import { answerError } from './wire.ts';
+
+type Answer = Omit<MessageInitShape<typeof PeerAnswerSchema>, '$typeName'>;
+
+/** The caller bounds what is unanswered, and so what waits here. */
+export function transactionPeersHandler(context: BrokerContext, local: TransactionPeer): [string, StreamHandler] {
+  return streamHandler(TransactionPeers.method.exchange, (responder, { listener }) => {
+    let answers: Answer[] = [];
+    const send = () => {
+      responder.send(create(ExchangeResponseSchema, { answers }));
+      answers = [];
+    };
+    const respond = (answer: Answer) => {
+      if (answers.push(answer) === 1) context.environment.soon(send);
+    };
+    return {
+      message({ calls }) {
+        for (const { correlation, call } of calls)
+          carryOut(local, call).then(
+            (answer) => respond({ ...answer, correlation }),
+            (error: unknown) => respond({ correlation, error: answerError(context, listener, error) }),
+          );
+      },
+      drained() {},
+      closed: () => responder.end(),
+    };
+  });
+}
+
+async function carryOut(local: TransactionPeer, call: PeerCall['call']): Promise<Answer> {
+  switch (call.case) {
+    case 'enlist': {
+      const { producer, partition, adds, metadataIndex } = call.value;
+      return { serial: await local.enlist({ ...producerFromWire(producer), partition: keyOf(partition), adds }, Number(metadataIndex)) };
+    }
+    case 'marker': {
+      const { partition, producerId, epoch, serial, commit } = call.value;
+      await local.writeMarker(keyOf(partition), { producerId: Number(producerId), epoch, serial, outcome: commit ? 'commit' : 'abort' });
+      return {};
+    }
+    case 'findHolders': {
+      const writers = call.value.writers.map(({ partition, producerId }) => ({
+        partition: keyOf(partition),
+        producerId: Number(producerId),
+      }));
+      return { holders: [...(await local.findHolders(call.value.coordinator, writers))] };
+    }
+    case 'abort':
+      await local.abort(call.value.transactionalId, call.value.epoch);
+      return {};
+    default:
+      throw new FlotillaError('UNSUPPORTED_VERSION', 'This broker does not know the call. Upgrade it.');
+  }
+}
+
+function keyOf(partition: TopicPartition | undefined): PartitionKey {
+  if (partition?.topicId.length !== 16) throw new FlotillaError('INVALID_REQUEST', 'The call names no partition.');
+  return partitionKey(topicIdFromBytes(partition.topicId), partition.partition);
+}

@@ -1,0 +1,71 @@
+/** The Transactions service: transactions for producers and operators. */
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import { FlotillaError } from '../../base/errors.ts';
+import type { TransactionalProducer } from '../../coordinator/transaction/participant.ts';
+import {
+  type TransactionDescriptionSchema,
+  TransactionState,
+  Transactions,
+  type TransactionalProducer as WireProducer,
+} from '../../gen/flotilla/v1/transaction_pb.ts';
+import type { ProducerIdentity } from '../../record/marker.ts';
+import type { UnaryHandler } from '../../rpc/types.ts';
+import type { BrokerContext } from '../operations/context.ts';
+import type { DescribedTransaction, TransactionOperations } from '../operations/transactions.ts';
+import { answering } from './answering.ts';
+
+const { method } = Transactions;
+
+const states = {
+  empty: TransactionState.EMPTY,
+  ongoing: TransactionState.ONGOING,
+  committing: TransactionState.COMMITTING,
+  aborting: TransactionState.ABORTING,
+  committed: TransactionState.COMMITTED,
+  aborted: TransactionState.ABORTED,
+} as const;
+
+export function transactionHandlers(context: BrokerContext, transactions: TransactionOperations): [string, UnaryHandler][] {
+  const toWire = (described: DescribedTransaction) => descriptionToWire(described, context.config.nodeId);
+  return [
+    answering(context, method.findTransactionCoordinator, async ({ transactionalId }, call) => ({
+      coordinator: await transactions.findCoordinator(transactionalId, call),
+    })),
+    answering(context, method.initProducer, async ({ transactionalId, transactionTimeoutMs: timeoutMs, current: given }, call) => {
+      const current = given && { producerId: Number(given.producerId), epoch: given.epoch };
+      return { producer: identityToWire(await transactions.initProducer({ transactionalId, timeoutMs, current }, call)) };
+    }),
+    answering(context, method.endTransaction, async ({ producer, commit, awaitMarkers }, call) => {
+      const how = { outcome: commit ? 'commit' : 'abort', raisesEpoch: true, awaitsMarkers: awaitMarkers } as const;
+      return { producer: identityToWire(await transactions.end(producerFromWire(producer), how, call)) };
+    }),
+    answering(context, method.listTransactions, async ({ openOnly }, call) => ({
+      transactions: (await transactions.list(call, { openOnly })).map(toWire),
+    })),
+    answering(context, method.describeTransaction, async ({ transactionalId }, call) => ({
+      transaction: toWire(await transactions.describe(transactionalId, call)),
+    })),
+    answering(context, method.abortTransaction, async ({ transactionalId }, call) => ({
+      aborted: await transactions.abort(transactionalId, call),
+    })),
+  ];
+}
+
+/** Errors: INVALID_REQUEST. */
+export function producerFromWire(producer: WireProducer | undefined): TransactionalProducer {
+  if (producer === undefined)
+    throw new FlotillaError('INVALID_REQUEST', 'The request names no producer. Set it to what InitProducer gave.');
+  return { transactionalId: producer.transactionalId, producerId: Number(producer.producerId), epoch: producer.epoch };
+}
+
+function identityToWire({ producerId, epoch }: ProducerIdentity) {
+  return { producerId: BigInt(producerId), epoch };
+}
+
+function descriptionToWire(described: DescribedTransaction, coordinator: number): MessageInitShape<typeof TransactionDescriptionSchema> {
+  const { transactionalId, state, timeoutMs, startedAtMs = -1, ageMs = -1, partitions } = described;
+  return {
+    ...{ transactionalId, ...identityToWire(described), state: states[state], timeoutMs },
+    ...{ startedAtMs: BigInt(startedAtMs), ageMs: BigInt(ageMs), partitions: [...partitions], coordinator },
+  };
+}

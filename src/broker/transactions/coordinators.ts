@@ -1,0 +1,110 @@
+/** The transaction coordinators on this broker, and the topic that holds their logs. */
+import type { Environment, Logger } from '../../base/environment.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
+import { TransactionCoordinator } from '../../coordinator/transaction/coordinator.ts';
+import type { AbortCause } from '../../coordinator/transaction/decisions.ts';
+import type { WriteMarker } from '../../coordinator/transaction/endings.ts';
+import type { MetadataView } from '../../metadata/image.ts';
+import { TRANSACTIONS_LEVEL } from '../../metadata/records.ts';
+import type { TransactionConfig } from '../config/transactions.ts';
+import { CoordinatorHost } from '../coordinators/host.ts';
+import { CoordinatorTopic, type CoordinatorTopicRooms } from '../coordinators/topic.ts';
+import { Rounds } from '../time/rounds.ts';
+import type { TrustedClock } from '../time/trusted-clock.ts';
+
+export interface TransactionCoordinatorsOptions {
+  readonly metadata: MetadataView;
+  readonly environment: Environment;
+  readonly log: Logger;
+  readonly clock: TrustedClock;
+  readonly checksum: (payload: Uint8Array) => number;
+  /** Read at use. */
+  readonly config: () => TransactionConfig;
+  readonly writeMarker: WriteMarker;
+  readonly failed: (error: Error) => void;
+}
+
+export interface TransactionCounts {
+  /** Transactions that this process has ended. */
+  readonly committed: number;
+  readonly aborted: Readonly<Record<AbortCause, number>>;
+  /** Of the coordinators that are active here. */
+  readonly open: number;
+  readonly ids: number;
+}
+
+export class TransactionCoordinators extends CoordinatorHost<TransactionCoordinator> {
+  readonly #options: TransactionCoordinatorsOptions;
+  readonly #ended: Record<'commit' | AbortCause, number>;
+  readonly #expiry: Rounds;
+
+  constructor(options: TransactionCoordinatorsOptions) {
+    const { metadata, environment, log, checksum, config, writeMarker, failed } = options;
+    const counts = { commit: 0, producer: 0, timeout: 0, fenced: 0, operator: 0 };
+    const ended = (how: keyof typeof counts) => void counts[how]++;
+    super({
+      topic: TRANSACTIONS_TOPIC,
+      since: TRANSACTIONS_LEVEL,
+      coordinated: 'transactional id',
+      metadata,
+      open: (partition) => TransactionCoordinator.open({ partition, environment, log, checksum, writeMarker, ended, failed }),
+    });
+    this.#options = options;
+    this.#ended = counts;
+    this.#expiry = new Rounds(
+      environment,
+      () => config().expirationIntervalMs,
+      () => this.#expire(),
+    );
+  }
+
+  override start(): void {
+    super.start();
+    this.#expiry.start();
+  }
+
+  /** The interval between rounds may have changed. */
+  retime(): void {
+    this.#expiry.retime();
+  }
+
+  override async stop(): Promise<void> {
+    await super.stop();
+    await this.#expiry.stop();
+  }
+
+  counts(): TransactionCounts {
+    const { commit: committed, ...aborted } = this.#ended;
+    const each = [...this.active()].map(({ counts }) => counts);
+    return { committed, aborted, open: each.reduce((sum, { open }) => sum + open, 0), ids: each.reduce((sum, { ids }) => sum + ids, 0) };
+  }
+
+  async #expire(): Promise<void> {
+    const { clock, config, log } = this.#options;
+    for (const coordinator of [...this.active()]) {
+      const nowMs = clock.nowMs();
+      if (nowMs === undefined || this.#expiry.signal.aborted) return;
+      try {
+        await coordinator.expire(nowMs - config().idExpirationMs);
+      } catch (error) {
+        log.info('transactional-ids.not-expired', { reason: messageOf(error) });
+      }
+    }
+  }
+}
+
+/** The topic __transaction_state. `config` is read at use. */
+export function topicOfTransactions(config: () => TransactionConfig, rooms: CoordinatorTopicRooms): CoordinatorTopic {
+  const size = () => ({ partitions: config().topicPartitions, replicas: config().topicReplicas });
+  return new CoordinatorTopic({ name: TRANSACTIONS_TOPIC, coordinated: 'transactions', size, checkLevel: checkTransactionsLevel }, rooms);
+}
+
+/** Errors: UNSUPPORTED_VERSION. */
+export function checkTransactionsLevel(featureLevel: number): void {
+  if (featureLevel >= TRANSACTIONS_LEVEL) return;
+  throw new FlotillaError(
+    'UNSUPPORTED_VERSION',
+    `Transactions need feature level ${TRANSACTIONS_LEVEL}, and the cluster is at ${featureLevel}. When all brokers are upgraded, raise it with flotilla feature upgrade.`,
+  );
+}

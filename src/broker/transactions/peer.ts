@@ -1,0 +1,91 @@
+/** What coordinators and participants ask of each other, and how this broker answers. Other brokers are asked through rpc/transaction-link.ts. */
+import type { Clock } from '../../base/environment.ts';
+import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
+import { numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
+import { isOpen } from '../../coordinator/transaction/image.ts';
+import type { Enlistment, Participant } from '../../coordinator/transaction/participant.ts';
+import type { Marker } from '../../record/marker.ts';
+import type { GroupCoordinators } from '../groups/coordinators.ts';
+import type { Partition } from '../partition/partition.ts';
+import type { Partitions } from '../partition/partitions.ts';
+import type { TransactionCoordinators } from './coordinators.ts';
+
+/** How long a broker works on one call, in milliseconds. Its caller then looks again at who leads. */
+export const PEER_CALL_MS = 1_000;
+
+/** A producer that has written to a partition. */
+export interface Writer {
+  readonly producerId: number;
+  readonly partition: PartitionKey;
+}
+
+/** The broker that is asked answers or refuses, and asks nobody else. Every call may be repeated. */
+export interface TransactionPeer {
+  /** Resolves with the transaction's serial. `metadataIndex`: of metadata that know the partition. */
+  enlist(enlistment: Enlistment, metadataIndex: number): Promise<number>;
+  writeMarker(partition: PartitionKey, marker: Marker): Promise<void>;
+  /** For each writer, the transactional id whose open transaction has it, or ''. Only one partition of __transaction_state is searched. */
+  findHolders(coordinator: number, writers: readonly Writer[]): Promise<readonly string[]>;
+  /** An operator's abort of the id's transaction with that epoch. */
+  abort(transactionalId: string, epoch: number): Promise<void>;
+}
+
+export interface LocalPeerOptions {
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly partitions: Partitions;
+  readonly groups: GroupCoordinators;
+  readonly coordinators: TransactionCoordinators;
+}
+
+export class LocalPeer implements TransactionPeer {
+  readonly #options: LocalPeerOptions;
+
+  constructor(options: LocalPeerOptions) {
+    this.#options = options;
+  }
+
+  async enlist({ partition, ...producer }: Enlistment, metadataIndex: number): Promise<number> {
+    const coordinator = this.#options.coordinators.of(producer.transactionalId);
+    return coordinator.addPartitions({ ...producer, partitions: [partition], metadataIndex }, { deadlineMs: this.#deadline() });
+  }
+
+  async writeMarker(partition: PartitionKey, marker: Marker): Promise<void> {
+    await this.participant(partition).writeMarker(marker, this.#deadline());
+  }
+
+  async findHolders(coordinator: number, writers: readonly Writer[]): Promise<readonly string[]> {
+    const image = await this.#options.coordinators.at(coordinator).read((newest) => newest);
+    const open = new Map([...image.values()].filter(isOpen).map((transaction) => [transaction.producerId, transaction]));
+    return writers.map(({ producerId, partition }) => {
+      const transaction = open.get(producerId);
+      return transaction?.partitions.has(partition) ? transaction.transactionalId : '';
+    });
+  }
+
+  async abort(transactionalId: string, epoch: number): Promise<void> {
+    await this.#options.coordinators.of(transactionalId).abort(transactionalId, { deadlineMs: this.#deadline() }, epoch);
+  }
+
+  /** Errors: those of Partitions.find, NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS. */
+  participant(key: PartitionKey): Participant {
+    const partition = this.#options.partitions.find(topicOf(key), numberOf(key));
+    return partition.topic === OFFSETS_TOPIC ? this.#options.groups.at(partition.partition) : partition;
+  }
+
+  /** Those that this broker leads, and that have open transactions. */
+  *busyParticipants(): Iterable<readonly [PartitionKey, Participant]> {
+    for (const partition of this.#options.partitions.all()) {
+      const participant = this.#led(partition);
+      if (participant?.openTransactions().length) yield [partitionKey(partition.topicId, partition.partition), participant];
+    }
+  }
+
+  #led(partition: Partition): Participant | undefined {
+    if (!partition.isLeader) return undefined;
+    return partition.topic === OFFSETS_TOPIC ? this.#options.groups.activeAt(partition.partition) : partition;
+  }
+
+  #deadline(): number {
+    return this.#options.clock.monotonicMs() + PEER_CALL_MS;
+  }
+}

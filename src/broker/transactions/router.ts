@@ -1,0 +1,131 @@
+/** Takes each call between a coordinator and a participant to the broker that leads, and repeats it while leaders change. */
+import { InvariantError } from '../../base/assert.ts';
+import type { Environment, Logger } from '../../base/environment.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import type { BrokerId } from '../../base/ids.ts';
+import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
+import { pause } from '../../base/pause.ts';
+import { numberOf, type PartitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
+import type { Enlistment } from '../../coordinator/transaction/participant.ts';
+import type { MetadataView, TopicImage } from '../../metadata/image.ts';
+import type { Marker } from '../../record/marker.ts';
+import { coordinatingPartition } from '../coordinators/host.ts';
+import { imageOfTopic } from '../coordinators/topic.ts';
+import type { Partitions } from '../partition/partitions.ts';
+import { checkTransactionsLevel } from './coordinators.ts';
+import type { TransactionPeer, Writer } from './peer.ts';
+
+/** How long a participant looks for a coordinator, in milliseconds. Its client tries again after that. */
+const FIND_COORDINATOR_MS = 5_000;
+const FIRST_RETRY_MS = 5;
+/** Readers wait for what is retried here, so the pauses stay short. */
+const MAX_RETRY_MS = 200;
+/** A marker that is still not written after this many tries is logged. */
+const TRIES_BEFORE_WARNING = 50;
+
+export interface TransactionRouterOptions {
+  readonly metadata: MetadataView;
+  readonly environment: Environment;
+  readonly log: Logger;
+  readonly partitions: Partitions;
+  readonly peerAt: (broker: BrokerId) => TransactionPeer;
+}
+
+export class TransactionRouter {
+  readonly #options: TransactionRouterOptions;
+  readonly #stopping = new AbortController();
+
+  constructor(options: TransactionRouterOptions) {
+    this.#options = options;
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+  }
+
+  /**
+   * Asks the coordinator whether the partition is in the producer's transaction, and resolves with its serial.
+   * Errors: PRODUCER_FENCED, TRANSACTION_ABORTED, INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_STATE, INVALID_REQUEST, UNSUPPORTED_VERSION;
+   * and COORDINATOR_NOT_AVAILABLE, which is retriable.
+   */
+  enlist(enlistment: Enlistment, signal?: AbortSignal): Promise<number> {
+    const { index } = this.#options.metadata.image;
+    const choose = (partitions: number) => coordinatingPartition(enlistment.transactionalId, partitions);
+    return this.#atCoordinator(choose, signal, (peer) => peer.enlist(enlistment, index));
+  }
+
+  /** For each writer, the transactional id whose open transaction has it. Undefined: no coordinator has it. Errors: COORDINATOR_NOT_AVAILABLE. */
+  async findHolders(writers: readonly Writer[], signal?: AbortSignal): Promise<readonly (string | undefined)[]> {
+    const { partitions } = this.#topic();
+    const ask = (coordinator: number) =>
+      this.#atCoordinator(
+        () => coordinator,
+        signal,
+        (peer) => peer.findHolders(coordinator, writers),
+      );
+    const answers = await Promise.all(partitions.map(({ partition }) => ask(partition)));
+    return writers.map((_, at) => answers.find((ids) => ids[at] !== '')?.[at]);
+  }
+
+  /** Errors: INVALID_TXN_STATE, TRANSACTIONAL_ID_NOT_FOUND, COORDINATOR_NOT_AVAILABLE. */
+  abort(transactionalId: string, epoch: number, signal?: AbortSignal): Promise<void> {
+    const choose = (partitions: number) => coordinatingPartition(transactionalId, partitions);
+    return this.#atCoordinator(choose, signal, (peer) => peer.abort(transactionalId, epoch));
+  }
+
+  /** Tries until the marker has committed, the topic is gone, or the signal fires. No error is a reason to leave a transaction half done. */
+  async writeMarker(partition: PartitionKey, marker: Marker, metadataIndex: number, signal: AbortSignal): Promise<void> {
+    const { metadata, log } = this.#options;
+    for (let tries = 0; !signal.aborted; tries++) {
+      const topic = metadata.image.topics.get(topicOf(partition));
+      // Older metadata may just not know the topic yet.
+      if (topic === undefined && metadata.image.index >= metadataIndex) return;
+      try {
+        return await this.#leaderOf(topic, numberOf(partition)).writeMarker(partition, marker);
+      } catch (error) {
+        if (error instanceof InvariantError) throw error;
+        if (tries === TRIES_BEFORE_WARNING)
+          log.warn('transaction.marker-delayed', { topic: topic?.name, partition: numberOf(partition), reason: messageOf(error) });
+      }
+      await this.#pause(tries, signal);
+    }
+  }
+
+  async #atCoordinator<T>(
+    choose: (partitions: number) => number,
+    signal: AbortSignal | undefined,
+    ask: (peer: TransactionPeer) => Promise<T>,
+  ): Promise<T> {
+    const { environment, metadata } = this.#options;
+    const deadlineMs = environment.monotonicMs() + FIND_COORDINATOR_MS;
+    for (let tries = 0; ; tries++) {
+      try {
+        const topic = this.#topic();
+        return await ask(this.#leaderOf(topic, choose(topic.partitions.length)));
+      } catch (error) {
+        if (!(error instanceof FlotillaError) || !error.retriable) throw error;
+        checkTransactionsLevel(metadata.image.featureLevel);
+        if (environment.monotonicMs() >= deadlineMs || signal?.aborted || this.#stopping.signal.aborted)
+          throw new FlotillaError('COORDINATOR_NOT_AVAILABLE', `The transaction's coordinator did not answer. Try again. ${error.message}`);
+      }
+      await this.#pause(tries, this.#stopping.signal);
+    }
+  }
+
+  #topic(): TopicImage {
+    const topic = imageOfTopic(this.#options.metadata.image, TRANSACTIONS_TOPIC);
+    if (topic !== undefined) return topic;
+    throw new FlotillaError('COORDINATOR_NOT_AVAILABLE', `This broker does not know ${TRANSACTIONS_TOPIC} yet.`);
+  }
+
+  #leaderOf(topic: TopicImage | undefined, partition: number): TransactionPeer {
+    const image = topic?.partitions[partition];
+    const leader = topic && image && (this.#options.partitions.newerLeader(topic.topicId, image) ?? image).leader;
+    if (leader !== undefined) return this.#options.peerAt(leader);
+    throw new FlotillaError('LEADER_NOT_AVAILABLE', 'The partition has no leader just now.');
+  }
+
+  #pause(tries: number, signal: AbortSignal): Promise<void> {
+    return pause(this.#options.environment, Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** Math.min(tries, 10)), signal);
+  }
+}

@@ -1,0 +1,283 @@
+/**
+ * The coordinator of the transactional ids of one partition of __transaction_state: the leader of that partition. Every decision is a record of the
+ * partition's log. Timers and markers follow from what is applied, so a new leader carries on where the old one stopped.
+ */
+import { must } from '../../base/assert.ts';
+import type { Environment, Logger, Timer } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { quoted } from '../../base/shown.ts';
+import type { ReplicaOwner } from '../../raft/types.ts';
+import type { ProducerIdentity } from '../../record/marker.ts';
+import { StateMachineRuntime } from '../../rsm/runtime.ts';
+import type { StateMachineReplica } from '../../rsm/types.ts';
+import type { PartitionKey } from '../group/partition-key.ts';
+import { DecisionQueue } from './decision-queue.ts';
+import {
+  type AbortCause,
+  type AddRequest,
+  abortOngoing,
+  addPartitions,
+  alreadyCommitted,
+  type Circumstances,
+  completion,
+  type Decision,
+  type EndRequest,
+  endTransaction,
+  type InitRequest,
+  idleIds,
+  initProducer,
+} from './decisions.ts';
+import { Endings, type WriteMarker } from './endings.ts';
+import { isEnding, isOpen, type Transaction, type TransactionsImage } from './image.ts';
+import { applyRecords, type TransactionRecord, transactionsMachine } from './machine.ts';
+
+/** Transactional ids of one coordinator. Beyond this, the ids that have been idle for longest expire early. */
+export const MAX_IDS = 20_000;
+/** Ids that one decision removes. */
+const EXPIRED_TOGETHER = 100;
+/** A completion waits this long to share the entry of the producer's next request. */
+const COMPLETION_DELAY_MS = 200;
+const RETRY_MS = 100;
+
+export interface TransactionCoordinatorOptions {
+  /** Of __transaction_state. */
+  readonly partition: number;
+  readonly environment: Environment;
+  readonly log: Logger;
+  readonly checksum: (payload: Uint8Array) => number;
+  readonly writeMarker: WriteMarker;
+  /** Told of each transaction that this coordinator ends. */
+  readonly ended: (how: 'commit' | AbortCause) => void;
+  /** The replica has stopped for good: the broker must end and say why. */
+  readonly failed: (error: Error) => void;
+}
+
+/** What a request may take. */
+export interface RequestTerms {
+  /** Monotonic. If the markers of the transaction before are not written by then: CONCURRENT_TRANSACTIONS. */
+  readonly deadlineMs: number;
+  /** Gives a producer id that nobody has had. */
+  readonly newProducerId?: () => Promise<number>;
+}
+
+/** A transaction as people see it. */
+export interface ObservedTransaction {
+  readonly transaction: Transaction;
+  /** Undefined: it is not open. */
+  readonly ageMs: number | undefined;
+  /** The partitions whose marker is being written. */
+  readonly awaited: ReadonlySet<PartitionKey> | undefined;
+}
+
+type Decide<Answer> = (known: Transaction | undefined, at: Circumstances, image: TransactionsImage) => Decision<Answer>;
+
+/** Errors of each request: NOT_COORDINATOR (it may have been carried out), THROTTLING_QUOTA_EXCEEDED, REQUEST_TIMED_OUT, and those of its decision. */
+export class TransactionCoordinator {
+  readonly #options: TransactionCoordinatorOptions;
+  readonly #queue: DecisionQueue;
+  readonly #endings: Endings;
+  /** For each open transaction: its timeout, or the delay of its completion. */
+  readonly #timers = new Map<string, Timer>();
+  /** The runtime rejects what is pending when it stops leading, so nothing here gives up earlier. */
+  readonly #signal = new AbortController().signal;
+  #loaded: StateMachineRuntime<TransactionsImage, TransactionRecord, readonly string[]> | undefined;
+
+  /** Open its replica with the owner that {@link attach} gives. */
+  static async open(options: TransactionCoordinatorOptions): Promise<TransactionCoordinator> {
+    const coordinator = new TransactionCoordinator(options);
+    const { environment, log, checksum, failed } = options;
+    coordinator.#loaded = await StateMachineRuntime.load({
+      ...{ name: `transactions-${options.partition}`, machine: transactionsMachine, store: undefined },
+      ...{ environment, logger: log, checksum, notLeader: 'NOT_COORDINATOR' },
+      observer: {
+        applied: ({ delta }) => coordinator.#follow(delta),
+        restored: () => {},
+        activeChanged: (active) => (active ? coordinator.#follow(coordinator.#runtime.state.keys()) : coordinator.#resign()),
+        failed,
+      },
+    });
+    return coordinator;
+  }
+
+  private constructor(options: TransactionCoordinatorOptions) {
+    this.#options = options;
+    this.#queue = new DecisionQueue({
+      scheduler: options.environment,
+      newest: () => (this.active ? this.#runtime.newest : undefined),
+      write: (records) => this.#runtime.run(() => ({ records, response: undefined }), this.#signal),
+    });
+    this.#endings = new Endings(options.environment, options.writeMarker, (id) =>
+      this.#later(id, COMPLETION_DELAY_MS, () => ({ records: [], answer: undefined })),
+    );
+  }
+
+  attach(replica: StateMachineReplica): ReplicaOwner {
+    return this.#runtime.attach(replica);
+  }
+
+  /** It leads, and knows all that was committed before (hazard B21). */
+  get active(): boolean {
+    return this.#runtime.active;
+  }
+
+  /** As applied here. */
+  get counts(): { readonly ids: number; readonly open: number } {
+    const { state } = this.#runtime;
+    return { ids: state.size, open: [...state.values()].filter(isOpen).length };
+  }
+
+  get #runtime(): StateMachineRuntime<TransactionsImage, TransactionRecord, readonly string[]> {
+    return must(this.#loaded, 'open() has loaded the runtime');
+  }
+
+  initProducer(request: InitRequest, terms: RequestTerms): Promise<ProducerIdentity> {
+    return this.#ask(request.transactionalId, terms, (known, at, image) => {
+      const decision = initProducer(known, request, at);
+      if (known !== undefined || image.size < MAX_IDS || 'needs' in decision) return decision;
+      const removed = removals(idleIds(image));
+      if (removed.length > 0) return { ...decision, records: [...removed, ...decision.records] };
+      throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `This coordinator has ${MAX_IDS} open transactions. Try again.`);
+    });
+  }
+
+  /** Resolves with the transaction's serial. */
+  addPartitions(request: AddRequest, terms: RequestTerms): Promise<number> {
+    return this.#ask(request.transactionalId, terms, (known, at) => addPartitions(known, request, at));
+  }
+
+  /** Resolves once the outcome has committed. */
+  end(request: EndRequest, terms: RequestTerms): Promise<ProducerIdentity> {
+    return this.#ask(request.transactionalId, terms, (known, at) => endTransaction(known, request, at));
+  }
+
+  /** An operator's abort. With `epoch`, only of a transaction of that epoch. Errors: TRANSACTIONAL_ID_NOT_FOUND, INVALID_TXN_STATE. */
+  abort(transactionalId: string, terms: RequestTerms, epoch?: number): Promise<boolean> {
+    return this.#ask(transactionalId, terms, (known, at) => {
+      if (known === undefined) throw notFound(transactionalId);
+      if (known.state === 'committing') throw alreadyCommitted(transactionalId);
+      return abortOngoing(epoch === undefined || epoch === known.epoch ? known : undefined, 'operator', at);
+    });
+  }
+
+  /** Resolves when readers can see how the id's last transaction ended, or after about a second. */
+  async untilVisible(transactionalId: string): Promise<void> {
+    const known = this.#runtime.newest.get(transactionalId);
+    if (this.active && known !== undefined && isEnding(known) && !this.#hasAllMarkers(known)) await this.#endings.wait(transactionalId);
+  }
+
+  /** Linearizable. */
+  async read<Answer>(query: (image: TransactionsImage) => Answer): Promise<Answer> {
+    return (await this.#runtime.run((image) => ({ records: [], response: query(image) }), this.#signal)).response;
+  }
+
+  observe(stored: Transaction): ObservedTransaction {
+    const transaction = this.#completed(stored);
+    const ageMs = isOpen(transaction) ? Math.max(0, this.#nowMs() - transaction.startedAtMs) : undefined;
+    return { transaction, ageMs, awaited: this.#endings.awaited(transaction) };
+  }
+
+  /** Removes the ids that nobody has used since `beforeMs`. */
+  async expire(beforeMs: number): Promise<void> {
+    const isDue = (known: Transaction | undefined) => known !== undefined && !isOpen(known) && known.updatedAtMs <= beforeMs;
+    const due = [...this.#runtime.state.values()].filter(isDue);
+    const remove = ({ transactionalId }: Transaction) =>
+      this.#queue.decide((image) => ({
+        records: isDue(image.get(transactionalId)) ? [{ type: 'removed', transactionalId }] : [],
+        answer: 0,
+      }));
+    await Promise.all(due.map(remove));
+  }
+
+  async close(): Promise<void> {
+    this.#resign();
+    await this.#runtime.close();
+  }
+
+  /** Decides again until nothing is needed any more. */
+  async #ask<Answer>(id: string, terms: RequestTerms, decide: Decide<Answer>): Promise<Answer> {
+    let newProducerId: number | undefined;
+    for (;;) {
+      const decision = await this.#queue.decide((image) => this.#decide(image, id, decide, newProducerId));
+      if (decision.ends !== undefined) this.#ended(id, decision.ends);
+      if ('answer' in decision) return decision.answer;
+      if (decision.needs === 'producer-id') newProducerId = await must(terms.newProducerId, 'a source of producer ids')();
+      else if (this.#options.environment.monotonicMs() < terms.deadlineMs) await this.untilVisible(id);
+      else throw new FlotillaError('CONCURRENT_TRANSACTIONS', `The last transaction of ${quoted(id)} is still being ended. Try again.`);
+    }
+  }
+
+  /** A transaction whose markers are written is completed in the same entry. */
+  #decide<Answer>(image: TransactionsImage, id: string, decide: Decide<Answer>, newProducerId: number | undefined): Decision<Answer> {
+    const at = { nowMs: this.#nowMs(), newProducerId };
+    const known = image.get(id);
+    if (known === undefined || !this.#hasAllMarkers(known)) return decide(known, at, image);
+    const record = completion(known, at.nowMs);
+    const decision = decide(applyRecords(image, [record]).get(id), at, image);
+    return { ...decision, records: [record, ...decision.records] };
+  }
+
+  #completed(transaction: Transaction): Transaction {
+    if (!this.#hasAllMarkers(transaction)) return transaction;
+    const completed = applyRecords(transactionsMachine.empty, [completion(transaction, this.#nowMs())]);
+    return must(completed.get(transaction.transactionalId), 'a completion keeps its id');
+  }
+
+  #hasAllMarkers(transaction: Transaction): boolean {
+    return isEnding(transaction) && this.#endings.awaited(transaction)?.size === 0;
+  }
+
+  #ended(transactionalId: string, how: 'commit' | AbortCause): void {
+    this.#options.ended(how);
+    if (how !== 'commit' && how !== 'producer') this.#options.log.info('transaction.aborted', { transactionalId, cause: how });
+  }
+
+  /** Does what the applied state of these ids calls for. */
+  #follow(ids: Iterable<string>): void {
+    if (!this.active) return;
+    for (const id of ids) {
+      const known = this.#runtime.state.get(id);
+      this.#timers.get(id)?.cancel();
+      this.#timers.delete(id);
+      if (known !== undefined && isEnding(known)) this.#endings.begin(known);
+      else this.#endings.forget(id);
+      if (known?.state === 'ongoing') this.#watch(known);
+    }
+  }
+
+  /** A wrong wall clock can shorten the timeout, which is safe. It can restart the timeout only when the coordinator changes. */
+  #watch({ transactionalId, serial, startedAtMs, timeoutMs }: Transaction): void {
+    const leftMs = timeoutMs - Math.max(0, this.#nowMs() - startedAtMs);
+    this.#later(transactionalId, Math.max(0, leftMs), (known, at) =>
+      abortOngoing(known?.serial === serial ? known : undefined, 'timeout', at),
+    );
+  }
+
+  /** The coordinator's own decision. It is repeated until the id's status changes or another broker coordinates. */
+  #later(id: string, delayMs: number, decide: Decide<unknown>): void {
+    const timer = this.#options.environment.after(delayMs, () =>
+      this.#ask(id, { deadlineMs: 0 }, decide).catch((error: unknown) => {
+        if (!(error instanceof FlotillaError)) throw error;
+        if (this.#timers.get(id) === timer) this.#later(id, RETRY_MS, decide);
+      }),
+    );
+    this.#timers.set(id, timer);
+  }
+
+  #resign(): void {
+    for (const timer of this.#timers.values()) timer.cancel();
+    this.#timers.clear();
+    this.#endings.clear();
+  }
+
+  #nowMs(): number {
+    return Math.max(0, Math.floor(this.#options.environment.wallMs()));
+  }
+}
+
+function removals(idle: readonly Transaction[]): TransactionRecord[] {
+  return idle.slice(0, EXPIRED_TOGETHER).map(({ transactionalId }) => ({ type: 'removed', transactionalId }));
+}
+
+export function notFound(transactionalId: string): FlotillaError {
+  return new FlotillaError('TRANSACTIONAL_ID_NOT_FOUND', `There is no transactional id ${quoted(transactionalId)}.`);
+}

@@ -1,0 +1,92 @@
+/** The decisions of one turn share an entry of the log. Each sees what the ones before it leave. */
+import type { Scheduler } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Decision } from './decisions.ts';
+import type { TransactionsImage } from './image.ts';
+import { applyRecords, type TransactionRecord } from './machine.ts';
+
+/** Requests that wait for a turn; more are refused with THROTTLING_QUOTA_EXCEEDED. */
+export const MAX_WAITING = 50_000;
+/** An entry takes no further decision from about this size on. With the largest decision it stays below MAX_OPERATION_BYTES. */
+const FULL_BYTES = 256 * 1024;
+
+interface Waiting {
+  readonly decide: (image: TransactionsImage) => Decision<unknown>;
+  readonly resolve: (decision: Decision<unknown>) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export interface DecisionQueueOptions {
+  readonly scheduler: Scheduler;
+  /** With all pending records. Undefined: this replica does not coordinate, and `write` says so. */
+  readonly newest: () => TransactionsImage | undefined;
+  /** Resolves once the records have committed. Without records: once a majority has confirmed this coordinator. */
+  readonly write: (records: readonly TransactionRecord[]) => Promise<unknown>;
+}
+
+export class DecisionQueue {
+  readonly #options: DecisionQueueOptions;
+  #waiting: Waiting[] = [];
+
+  constructor(options: DecisionQueueOptions) {
+    this.#options = options;
+  }
+
+  /** An answer or a refusal comes only when all that it rests on has committed (hazard B34). Errors: those of `decide` and `write`. */
+  decide<Answer>(decide: (image: TransactionsImage) => Decision<Answer>): Promise<Decision<Answer>> {
+    if (this.#waiting.length >= MAX_WAITING)
+      return Promise.reject(new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `${MAX_WAITING} requests wait for the coordinator. Try again.`));
+    if (this.#waiting.length === 0) this.#options.scheduler.nextTurn(() => this.#flush());
+    return new Promise((resolve, reject) => this.#waiting.push({ decide, resolve: resolve as Waiting['resolve'], reject }));
+  }
+
+  #flush(): void {
+    const waiting = this.#waiting.values();
+    this.#waiting = [];
+    while (this.#writeEntry(waiting));
+  }
+
+  /** Returns whether the entry was full. */
+  #writeEntry(waiting: Iterator<Waiting>): boolean {
+    let image = this.#options.newest();
+    const records: TransactionRecord[] = [];
+    const parked: { readonly settle: () => void; readonly reject: Waiting['reject'] }[] = [];
+    let bytes = 0;
+    while (bytes < FULL_BYTES) {
+      const next = waiting.next();
+      if (next.done) break;
+      const { decide, resolve, reject } = next.value;
+      try {
+        if (image === undefined) throw new FlotillaError('NOT_COORDINATOR', 'This broker is not the coordinator any more. Try again.');
+        const decision = decide(image);
+        // It tells the client nothing, so it needs no majority.
+        if ('needs' in decision && decision.records.length === 0) {
+          resolve(decision);
+          continue;
+        }
+        image = applyRecords(image, decision.records);
+        for (const record of decision.records) bytes += sizeBound(record);
+        records.push(...decision.records);
+        parked.push({ settle: () => resolve(decision), reject });
+      } catch (error) {
+        if (!(error instanceof FlotillaError)) throw error;
+        parked.push({ settle: () => reject(error), reject });
+      }
+    }
+    if (parked.length === 0) return false;
+    this.#options.write(records).then(
+      () => {
+        for (const { settle } of parked) settle();
+      },
+      (error: unknown) => {
+        for (const { reject } of parked) reject(error);
+      },
+    );
+    return bytes >= FULL_BYTES;
+  }
+}
+
+function sizeBound(record: TransactionRecord): number {
+  const { transactionalId } = record.type === 'status' ? record.status : record;
+  return 80 + 3 * transactionalId.length + (record.type === 'added' ? 24 * record.partitions.length : 0);
+}

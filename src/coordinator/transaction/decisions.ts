@@ -1,0 +1,198 @@
+/**
+ * What a coordinator decides: pure functions from a transactional id's newest state to records and an answer, or a refusal. Every request may
+ * come twice or late. The rules are those of KIP-98, KIP-360, KIP-588 and KIP-890.
+ */
+import { FlotillaError } from '../../base/errors.ts';
+import { quoted } from '../../base/shown.ts';
+import { nextSerial, type ProducerIdentity, type TransactionOutcome } from '../../record/marker.ts';
+import type { PartitionKey } from '../group/partition-key.ts';
+import { isEnding, isOpen, LAST_EPOCH, type Transaction, type TransactionStatus, type TransactionsImage } from './image.ts';
+import type { TransactionRecord } from './machine.ts';
+import type { TransactionalProducer } from './participant.ts';
+
+/** Partitions of one transaction. */
+export const MAX_PARTITIONS = 20_000;
+
+/** Why a transaction was aborted. */
+export type AbortCause = 'producer' | 'timeout' | 'fenced' | 'operator';
+
+/** What has to happen before a request can be answered: its id's markers are written, or the coordinator gets a new producer id. */
+export type Need = 'markers' | 'producer-id';
+
+export type Decision<Answer> = {
+  readonly records: readonly TransactionRecord[];
+  /** Set if the records end a transaction. */
+  readonly ends?: 'commit' | AbortCause;
+} & ({ readonly answer: Answer } | { readonly needs: Need });
+
+export interface Circumstances {
+  /** Milliseconds since the epoch. */
+  readonly nowMs: number;
+  /** One that nobody has had. Undefined until a decision needs one. */
+  readonly newProducerId: number | undefined;
+}
+
+export interface InitRequest {
+  readonly transactionalId: string;
+  readonly timeoutMs: number;
+  /** Of a producer that starts over. Undefined: a new owner. */
+  readonly current?: ProducerIdentity | undefined;
+}
+
+export interface AddRequest extends TransactionalProducer {
+  readonly partitions: readonly PartitionKey[];
+  /** False: only checks that they are in the transaction. */
+  readonly adds: boolean;
+  /** Of metadata that know these partitions. */
+  readonly metadataIndex: number;
+}
+
+export interface EndRequest extends TransactionalProducer {
+  readonly outcome: TransactionOutcome;
+  /** The producer takes a new epoch from the answer. */
+  readonly raisesEpoch: boolean;
+}
+
+const NEEDS_MARKERS = { records: [], needs: 'markers' } as const;
+const NEEDS_PRODUCER_ID = { records: [], needs: 'producer-id' } as const;
+
+/** Gives the id to a producer, once the transaction of the one before has ended in all partitions. Errors: PRODUCER_FENCED. */
+export function initProducer(known: Transaction | undefined, request: InitRequest, at: Circumstances): Decision<ProducerIdentity> {
+  const { transactionalId, timeoutMs, current: previous } = request;
+  const fresh = { transactionalId, timeoutMs, previous, state: 'empty', startedAtMs: 0, updatedAtMs: at.nowMs } as const;
+  if (known === undefined) return handOut({ ...fresh, producerId: 0, epoch: LAST_EPOCH, serial: 0 }, at);
+  const isRepeated = previous !== undefined && isSame(previous, known.previous);
+  if (previous !== undefined && !isRepeated && !owns(previous, known)) throw fenced(transactionalId);
+  if (isEnding(known)) return NEEDS_MARKERS;
+  if (known.state === 'ongoing') {
+    const records = [statusRecord(known, at, { state: 'aborting', epoch: known.epoch + 1, previous })];
+    return { records, ends: previous === undefined ? 'fenced' : 'producer', needs: 'markers' };
+  }
+  return handOut({ ...known, ...fresh, epoch: isRepeated ? known.epoch : known.epoch + 1 }, at);
+}
+
+/**
+ * Answers with the transaction's serial. The first partition begins the transaction.
+ * Errors: those of {@link ownedBy}, INVALID_TXN_STATE, INVALID_REQUEST.
+ */
+export function addPartitions(known: Transaction | undefined, request: AddRequest, at: Circumstances): Decision<number> {
+  const transaction = ownedBy(known, request);
+  const { transactionalId, metadataIndex } = request;
+  const isOngoing = transaction.state === 'ongoing';
+  const partitions = request.partitions.filter((key) => !isOngoing || !transaction.partitions.has(key));
+  if (partitions.length === 0) return { records: [], answer: transaction.serial };
+  if (!request.adds) throw invalidState(transactionalId, 'does not include this partition. Add the partition before you write to it');
+  if (isEnding(transaction)) return NEEDS_MARKERS;
+  if (transaction.partitions.size + partitions.length > MAX_PARTITIONS)
+    throw new FlotillaError('INVALID_REQUEST', `A transaction has at most ${MAX_PARTITIONS} partitions. Use smaller transactions.`);
+  const added: TransactionRecord = { type: 'added', transactionalId, metadataIndex, partitions };
+  if (isOngoing) return { records: [added], answer: transaction.serial };
+  const serial = nextSerial(transaction.serial);
+  const begun = statusRecord(transaction, at, { state: 'ongoing', serial, startedAtMs: at.nowMs, previous: undefined });
+  return { records: [begun, added], answer: serial };
+}
+
+/** Answers with what the producer goes on with. Errors: those of {@link ownedBy}, INVALID_TXN_STATE. */
+export function endTransaction(known: Transaction | undefined, request: EndRequest, at: Circumstances): Decision<ProducerIdentity> {
+  const { transactionalId, outcome, raisesEpoch, producerId, epoch } = request;
+  if (known !== undefined && isSame(request, known.previous) && outcomeOf(known) === outcome)
+    return raisesEpoch ? carryOn(known, [], at) : { records: [], answer: { producerId, epoch } };
+  if (known !== undefined && isSame(request, known.previous) && outcomeOf(known) === 'commit') throw alreadyCommitted(transactionalId);
+  const transaction = ownedBy(known, request);
+  const raised = raisesEpoch ? { epoch: epoch + 1, previous: { producerId, epoch } } : {};
+  if (transaction.state === 'ongoing') {
+    const record = statusRecord(transaction, at, { state: outcome === 'commit' ? 'committing' : 'aborting', ...raised });
+    return { ...carryOn(record.status, [record], at), ends: outcome === 'commit' ? 'commit' : 'producer' };
+  }
+  if (raisesEpoch && outcome === 'abort') {
+    if (isEnding(transaction)) return NEEDS_MARKERS;
+    // The transaction's first write may still be on its way, and the new epoch refuses it.
+    const record = statusRecord(transaction, at, { state: 'aborted', ...raised });
+    return carryOn(record.status, [record], at);
+  }
+  // A producer that keeps its epoch repeats its request with that epoch.
+  const before = raisesEpoch ? undefined : outcomeOf(transaction);
+  if ((before ?? 'abort') === outcome) return { records: [], answer: { producerId, epoch } };
+  throw before === 'commit'
+    ? alreadyCommitted(transactionalId)
+    : invalidState(transactionalId, 'is not open, so there is nothing to commit');
+}
+
+/** The coordinator's own abort. The owner may go on afterwards. Answers with whether a transaction was ongoing. */
+export function abortOngoing(known: Transaction | undefined, cause: AbortCause, at: Circumstances): Decision<boolean> {
+  if (known?.state !== 'ongoing') return { records: [], answer: false };
+  const { producerId, epoch } = known;
+  const record = statusRecord(known, at, { state: 'aborting', epoch: epoch + 1, previous: { producerId, epoch } });
+  return { records: [record], ends: cause, answer: true };
+}
+
+/** Every partition has the marker of a transaction that {@link isEnding}. */
+export function completion(transaction: Transaction, nowMs: number): TransactionRecord {
+  return statusRecord(transaction, { nowMs }, { state: transaction.state === 'committing' ? 'committed' : 'aborted' });
+}
+
+/** The ids without an open transaction, the one that has been idle for longest first. */
+export function idleIds(image: TransactionsImage): Transaction[] {
+  return [...image.values()].filter((each) => !isOpen(each)).sort((a, b) => a.updatedAtMs - b.updatedAtMs);
+}
+
+export function alreadyCommitted(transactionalId: string): FlotillaError {
+  return invalidState(transactionalId, "is committed, and can't be aborted");
+}
+
+/** Errors: INVALID_PRODUCER_ID_MAPPING, TRANSACTION_ABORTED, PRODUCER_FENCED. */
+function ownedBy(known: Transaction | undefined, producer: TransactionalProducer): Transaction {
+  const id = producer.transactionalId;
+  if (known === undefined)
+    throw new FlotillaError(
+      'INVALID_PRODUCER_ID_MAPPING',
+      `Transactional id ${quoted(id)} is unknown or has expired. Initialize the producer again.`,
+    );
+  if (owns(producer, known)) return known;
+  if (!isSame(producer, known.previous) || outcomeOf(known) !== 'abort') throw fenced(id);
+  throw new FlotillaError(
+    'TRANSACTION_ABORTED',
+    `The transaction of ${quoted(id)} was aborted: it took longer than its timeout of ${known.timeoutMs} ms, or an operator aborted it. Abort it, and begin again.`,
+  );
+}
+
+/** Answers with the identity of `status`, which `records` lead to. */
+function carryOn(status: TransactionStatus, records: readonly TransactionRecord[], at: Circumstances): Decision<ProducerIdentity> {
+  if (status.epoch < LAST_EPOCH) return { records, answer: { producerId: status.producerId, epoch: status.epoch } };
+  // The markers still need the old producer id.
+  return isEnding(status) ? { records, needs: 'markers' } : handOut(status, at);
+}
+
+/** A producer whose epochs are used up gets a new id. */
+function handOut(status: TransactionStatus, { newProducerId }: Circumstances): Decision<ProducerIdentity> {
+  const isUsedUp = status.epoch >= LAST_EPOCH;
+  const producerId = isUsedUp ? newProducerId : status.producerId;
+  if (producerId === undefined) return NEEDS_PRODUCER_ID;
+  const answer = { producerId, epoch: isUsedUp ? 0 : status.epoch };
+  return { records: [{ type: 'status', status: { ...status, ...answer } }], answer };
+}
+
+function statusRecord(before: TransactionStatus, { nowMs }: Pick<Circumstances, 'nowMs'>, change: Partial<TransactionStatus>) {
+  return { type: 'status', status: { ...before, ...change, updatedAtMs: nowMs } } as const;
+}
+
+function outcomeOf({ state }: TransactionStatus): TransactionOutcome | undefined {
+  if (state === 'committing' || state === 'committed') return 'commit';
+  return state === 'aborting' || state === 'aborted' ? 'abort' : undefined;
+}
+
+function owns(producer: ProducerIdentity, known: TransactionStatus): boolean {
+  return isSame(producer, known) && known.epoch < LAST_EPOCH;
+}
+
+function isSame(one: ProducerIdentity, other: ProducerIdentity | undefined): boolean {
+  return one.producerId === other?.producerId && one.epoch === other.epoch;
+}
+
+function fenced(transactionalId: string): FlotillaError {
+  return new FlotillaError('PRODUCER_FENCED', `Another producer has taken transactional id ${quoted(transactionalId)}. Close this one.`);
+}
+
+function invalidState(transactionalId: string, problem: string): FlotillaError {
+  return new FlotillaError('INVALID_TXN_STATE', `The transaction of ${quoted(transactionalId)} ${problem}.`);
+}
