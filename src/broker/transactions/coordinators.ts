@@ -40,15 +40,16 @@ export class TransactionCoordinators extends CoordinatorHost<TransactionCoordina
   readonly #expiry: Rounds;
 
   constructor(options: TransactionCoordinatorsOptions) {
-    const { metadata, environment, log, checksum, config, writeMarker, failed } = options;
+    const { metadata, environment, log, clock, checksum, config, writeMarker, failed } = options;
     const counts = { commit: 0, producer: 0, timeout: 0, fenced: 0, operator: 0 };
     const ended = (how: keyof typeof counts) => void counts[how]++;
+    const wallClockMs = () => clock.stampMs();
     super({
       topic: TRANSACTIONS_TOPIC,
       since: TRANSACTIONS_LEVEL,
       coordinated: 'transactional id',
       metadata,
-      open: (partition) => TransactionCoordinator.open({ partition, environment, log, checksum, writeMarker, ended, failed }),
+      open: (partition) => TransactionCoordinator.open({ partition, environment, log, checksum, wallClockMs, writeMarker, ended, failed }),
     });
     this.#options = options;
     this.#ended = counts;

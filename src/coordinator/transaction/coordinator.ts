@@ -45,6 +45,8 @@ export interface TransactionCoordinatorOptions {
   readonly environment: Environment;
   readonly log: Logger;
   readonly checksum: (payload: Uint8Array) => number;
+  /** Milliseconds since the epoch: for what people read, and for how much of a timeout is left when the coordinator changes. */
+  readonly wallClockMs: () => number;
   readonly writeMarker: WriteMarker;
   /** Told of each transaction that this coordinator ends. */
   readonly ended: (how: 'commit' | AbortCause) => void;
@@ -270,7 +272,7 @@ export class TransactionCoordinator {
   }
 
   #nowMs(): number {
-    return Math.max(0, Math.floor(this.#options.environment.wallMs()));
+    return Math.max(0, Math.floor(this.#options.wallClockMs()));
   }
 }
 
