@@ -177,7 +177,7 @@ describe('a batch', () => {
     ['for a partition that is not there', 'UNKNOWN_TOPIC_OR_PARTITION', /partitions 0 to 0, not 9/, { partition: 9 }],
     ['with acknowledgements of an unknown kind', 'INVALID_REQUIRED_ACKS', /acks=17/, { acks: 17 as Acks }],
     ['for an older leader', 'UNKNOWN_LEADER_EPOCH', /try again/, { currentLeaderEpoch: 1_000_000 }],
-    ['of a transaction', 'INVALID_REQUEST', /not supported yet/, { transactionalId: 't' }],
+    ['with a transactional id alone', 'INVALID_REQUEST', /is not transactional/, { transactionalId: 't' }],
     ['as bytes and as records', 'INVALID_REQUEST', /not both/, { records: [{ value: new Uint8Array(1) }] }],
   ];
   it.each(addressed)('%s is refused alone', async (_what, code, message, change) => {

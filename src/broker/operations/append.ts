@@ -2,9 +2,11 @@
 
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
+import { partitionKey } from '../../coordinator/group/partition-key.ts';
 import type { Caller } from '../access/caller.ts';
 import { Throttle } from '../access/quotas/throttle.ts';
 import { topicTarget } from '../access/rights/rights.ts';
+import type { Enlist } from '../partition/held-batches.ts';
 import type { Acks } from '../partition/partition.ts';
 import type { ProduceResult } from '../partition/partition-state.ts';
 import { timeoutOf } from './call.ts';
@@ -73,8 +75,9 @@ export class Appends {
 
   /**
    * Appends a batch; resolves as its acks say. Up to the proposal all is done before this returns, so batches are appended in the order of the calls. Only one for a
-   * partition that is about to be led here waits for that: telling the producer to try again would cost both more.
-   * Errors: TOPIC_AUTHORIZATION_FAILED, those of Partition.produce, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REQUEST, THROTTLING_QUOTA_EXCEEDED; ABORTED after {@link close}.
+   * partition that is about to be led here waits for that: telling the producer to try again would cost both more. A batch that begins a transaction
+   * waits in its partition for the coordinator, and counts as in flight meanwhile.
+   * Errors: TOPIC_AUTHORIZATION_FAILED, TRANSACTIONAL_ID_AUTHORIZATION_FAILED, those of Partition.produce, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REQUEST, THROTTLING_QUOTA_EXCEEDED; ABORTED after {@link close}.
    */
   append(request: AppendRequest): Promise<ProduceResult> {
     const bytes = request.records instanceof Uint8Array ? request.records.length : 0;
@@ -83,6 +86,7 @@ export class Appends {
     this.#context.produceLoad.began(bytes);
     try {
       const { rights } = this.#context;
+      if (request.transactionalId !== '') this.#checkTransactional(request);
       if (rights.isEnforced) rights.require(this.caller, 'produce', topicTarget(request.topic));
       this.#checkRoom();
       const topicId = this.#topicIdOf(request);
@@ -110,7 +114,8 @@ export class Appends {
       const deadlineMs = sinceMs + timeoutOf(this.#context, request);
       const batch = records instanceof Uint8Array ? records : this.#plain.build(records, partition.maxMessageBytes);
       this.throttle.take(this.caller, 'producer_byte_rate', batch.length);
-      produced = partition.produce(batch, { acks, leaderEpoch, deadlineMs });
+      const enlist = request.transactionalId === '' ? undefined : this.#enlistOf(request, topicId);
+      produced = partition.produce(batch, { acks, leaderEpoch, deadlineMs, enlist });
     } catch (error) {
       return this.#refused(bytes, error);
     }
@@ -147,10 +152,21 @@ export class Appends {
     );
   }
 
-  #topicIdOf({ topic, transactionalId }: AppendRequest): TopicId {
-    if (transactionalId !== '') {
-      throw new FlotillaError('INVALID_REQUEST', 'Transactions are not supported yet. Produce without a transactional id.');
-    }
+  #checkTransactional({ transactionalId, records }: AppendRequest): void {
+    this.#context.rights.require(this.caller, 'transact', transactionalId);
+    if (records instanceof Uint8Array) return;
+    throw new FlotillaError(
+      'INVALID_REQUEST',
+      'Plain records have no producer id, so they cannot be part of a transaction. Send a transactional record batch, or no transactional id.',
+    );
+  }
+
+  #enlistOf({ transactionalId, partition, addsPartition: adds = false }: AppendRequest, topicId: TopicId): Enlist {
+    return (producer, signal) =>
+      this.#context.transactions.enlist({ ...producer, transactionalId, partition: partitionKey(topicId, partition), adds }, signal);
+  }
+
+  #topicIdOf({ topic }: AppendRequest): TopicId {
     return typeof topic === 'string' ? topic : this.#context.partitions.topicIdOf(topic.name);
   }
 }

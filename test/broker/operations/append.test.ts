@@ -1,7 +1,8 @@
 /** What one connection has in flight: all that came is counted out again, however it ended. */
 import { beforeEach, expect, it } from 'vitest';
-import { Appends } from '../../../src/broker/operations/append.ts';
+import { type AppendRequest, Appends } from '../../../src/broker/operations/append.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
+import type { Enlistment } from '../../../src/coordinator/transaction/participant.ts';
 import { ANONYMOUS } from '../../../src/security/principal.ts';
 import { batch, openPartition } from '../batches.ts';
 import { FakeReplica, topicId } from '../fake-replica.ts';
@@ -54,6 +55,34 @@ it('counts nothing more of what was refused, at once or by its partition', async
     'INVALID_REQUEST',
     'UNKNOWN_LEADER_EPOCH',
   ]);
+  expect(context.produceLoad).toMatchObject({ batches: 0, pendingBytes: 0 });
+});
+
+it('asks the coordinator about a transactional batch, and counts the batch while it is held', async () => {
+  const context = contextOf([partition], environment, ['queued.max.request.bytes=1MiB']);
+  const asked: Enlistment[] = [];
+  const answer = Promise.withResolvers<number>();
+  const enlist = (enlistment: Enlistment) => {
+    asked.push(enlistment);
+    return answer.promise;
+  };
+  const appends = new Appends({ ...context, transactions: { ...context.transactions, enlist } }, caller, () => 0);
+  const send = (producerId: number, more: Partial<AppendRequest> = {}) => {
+    const records = batch(1, { producer: [producerId, 3, 0], isTransactional: true, value: '.'.repeat(400_000) });
+    return codeOf(appends.append({ ...request, transactionalId: `payments-${producerId}`, records, ...more }));
+  };
+  const plain = [{ key: null, value: null, headers: [], timestampMs: undefined }];
+  expect(await send(1, { records: plain })).toBe('INVALID_REQUEST');
+  const held = [send(1), send(2, { addsPartition: true })];
+  expect(await send(3)).toBe('THROTTLING_QUOTA_EXCEEDED');
+  expect(asked).toEqual([
+    { transactionalId: 'payments-1', producerId: 1, epoch: 3, partition: `${topicId}0`, adds: false },
+    { transactionalId: 'payments-2', producerId: 2, epoch: 3, partition: `${topicId}0`, adds: true },
+  ]);
+  answer.resolve(1);
+  await settled();
+  fake.commitTo(2);
+  expect(await Promise.all(held)).toEqual(['appended', 'appended']);
   expect(context.produceLoad).toMatchObject({ batches: 0, pendingBytes: 0 });
 });
 
