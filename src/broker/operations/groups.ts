@@ -3,6 +3,7 @@
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
+import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
 import type { ClassicDescription } from '../../coordinator/group/classic-calls.ts';
 import type { GroupCoordinator } from '../../coordinator/group/coordinator.ts';
 import {
@@ -24,8 +25,10 @@ import {
   type OffsetReader,
   resetOffsets,
 } from '../../coordinator/group/offsets.ts';
-import { type PartitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
+import { type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
 import type { GroupRecord } from '../../coordinator/group/records.ts';
+import type { TransactionalProducer } from '../../coordinator/transaction/participant.ts';
+import type { TransactionIdentity } from '../../record/marker.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Action } from '../access/rights/actions.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
@@ -62,6 +65,12 @@ export interface ListedGroup {
 }
 
 export interface DescribedGroup extends ListedGroup, VisibleGroup {}
+
+export interface GivenCommit extends Omit<Commit, 'offsets' | 'transaction'> {
+  readonly offsets: Iterable<GivenOffset>;
+  /** The offsets count once this producer's transaction commits. `adds`: see `Enlistment`. */
+  readonly transaction?: (TransactionalProducer & { readonly adds: boolean }) | undefined;
+}
 
 export interface FetchedOffsets {
   readonly committed: readonly (readonly [PartitionKey, CommittedOffset])[];
@@ -100,14 +109,13 @@ export class GroupOperations {
 
   /**
    * What became of each offset, in their order. Without a member id: of a consumer without membership. Errors of one: TOPIC_AUTHORIZATION_FAILED, and the coordinator's.
-   * Errors, of all of them: INVALID_REQUEST, OFFSET_METADATA_TOO_LARGE, UNKNOWN_MEMBER_ID, THROTTLING_QUOTA_EXCEEDED.
+   * Errors, of all of them: INVALID_REQUEST, OFFSET_METADATA_TOO_LARGE, UNKNOWN_MEMBER_ID, THROTTLING_QUOTA_EXCEEDED. In a transaction also
+   * TRANSACTIONAL_ID_AUTHORIZATION_FAILED, those of `enlist`, and INVALID_PRODUCER_EPOCH or INVALID_TXN_STATE if the transaction ended meanwhile.
    */
-  async commitOffsets(
-    commit: Omit<Commit, 'offsets'> & { readonly offsets: Iterable<GivenOffset> },
-    call: Call,
-  ): Promise<readonly CommitOutcome[]> {
+  async commitOffsets({ transaction: producer, ...commit }: GivenCommit, call: Call): Promise<readonly CommitOutcome[]> {
     const { groupId } = commit;
     const { rights, config } = this.#context;
+    if (producer !== undefined) rights.require(call.caller, 'transact', producer.transactionalId);
     rights.require(call.caller, 'commit-offsets', groupId);
     checkGroupId(groupId);
     const offsets = checkedOffsets(commit.offsets, config.groups);
@@ -116,9 +124,10 @@ export class GroupOperations {
     const outcomes =
       allowed.size === 0 && offsets.length > 0
         ? undefined
-        : await this.#atCoordinator(groupId, call, `committing offsets of group ${groupId}`, (coordinator) =>
-            coordinator.commit({ ...commit, offsets: allowed }),
-          );
+        : await this.#atCoordinator(groupId, call, `committing offsets of group ${groupId}`, async (coordinator, signal) => {
+            const transaction = producer && (await this.#enlisted(coordinator, producer, signal));
+            return coordinator.commit({ ...commit, offsets: allowed, transaction });
+          });
     return offsets.map(([key], at) => {
       const error = refusals[at];
       return error === undefined ? must(outcomes?.get(key), 'a commit has an outcome for each partition', { groupId, key }) : { error };
@@ -155,6 +164,23 @@ export class GroupOperations {
       'UNSTABLE_OFFSET_COMMIT',
       `An open transaction has written offsets of group ${groupId}. Try again: it ends within its timeout.`,
     );
+  }
+
+  /** The transaction that a write of this producer belongs to. Only its first write to this log asks the transaction's coordinator. */
+  async #enlisted(
+    coordinator: GroupCoordinator,
+    producer: NonNullable<GivenCommit['transaction']>,
+    signal: AbortSignal,
+  ): Promise<TransactionIdentity> {
+    const { metadata, transactions } = this.#context;
+    const { producerId, epoch } = producer;
+    const topicId = must(metadata.image.topicIds.get(OFFSETS_TOPIC), 'a coordinator has its topic');
+    const partition = partitionKey(topicId, coordinator.partition);
+    return {
+      producerId,
+      epoch,
+      serial: coordinator.openSerial(producer) ?? (await transactions.enlist({ ...producer, partition }, signal)),
+    };
   }
 
   /** Checks the rights, and returns a function that picks the wanted offsets from an image. */
@@ -251,9 +277,14 @@ export class GroupOperations {
     });
   }
 
-  async #atCoordinator<T>(groupId: string, call: Call, what: string, work: (coordinator: GroupCoordinator) => Promise<T>): Promise<T> {
+  async #atCoordinator<T>(
+    groupId: string,
+    call: Call,
+    what: string,
+    work: (coordinator: GroupCoordinator, signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
     try {
-      return await inTime(this.#context, call, what, () => work(this.#coordinators.of(groupId)));
+      return await inTime(this.#context, call, what, ({ signal }) => work(this.#coordinators.of(groupId), signal));
     } catch (error) {
       throw this.#coordinators.redirected(groupId, error);
     }

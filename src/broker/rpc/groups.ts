@@ -8,6 +8,7 @@ import type { GroupOperations } from '../operations/groups.ts';
 import { answering } from './answering.ts';
 import { keysFromWire, listingToWire, memberToWire, offsetsFromWire, offsetToWire } from './group-wire.ts';
 import { MemberStream } from './member-stream.ts';
+import { producerFromWire } from './transactions.ts';
 import { answerError, callerOf } from './wire.ts';
 
 const { method } = Groups;
@@ -58,16 +59,21 @@ function handlersOfGroups(context: BrokerContext, groups: GroupOperations): [str
 
 function handlersOfOffsets(context: BrokerContext, groups: GroupOperations): [string, UnaryHandler][] {
   return [
-    answering(context, method.commitOffsets, async ({ groupId, memberId, memberEpoch, offsets, timeoutMs }, call) => {
-      const commit = { groupId, memberId, memberEpoch, offsets: offsetsFromWire(offsets) };
-      const outcomes = await groups.commitOffsets(commit, { ...call, timeoutMs });
-      const results = outcomes.map((outcome) =>
-        'error' in outcome
-          ? { offset: -1n, error: answerError(context, call.caller.listener, outcome.error) }
-          : { offset: BigInt(outcome.offset) },
-      );
-      return { results };
-    }),
+    answering(
+      context,
+      method.commitOffsets,
+      async ({ groupId, memberId, memberEpoch, offsets, timeoutMs, transaction: producer }, call) => {
+        const transaction = producer && { ...producerFromWire(producer), adds: true };
+        const commit = { groupId, memberId, memberEpoch, offsets: offsetsFromWire(offsets), transaction };
+        const outcomes = await groups.commitOffsets(commit, { ...call, timeoutMs });
+        const results = outcomes.map((outcome) =>
+          'error' in outcome
+            ? { offset: -1n, error: answerError(context, call.caller.listener, outcome.error) }
+            : { offset: BigInt(outcome.offset) },
+        );
+        return { results };
+      },
+    ),
     answering(context, method.fetchOffsets, async ({ groupId, partitions, timeoutMs, requireStable }, call) => {
       const asked = [groupId, keysFromWire(partitions), { ...call, timeoutMs }] as const;
       const offsets = requireStable ? await groups.fetchStableOffsets(...asked) : (await groups.fetchOffsets(...asked)).committed;
