@@ -17,11 +17,15 @@ import type { RecordOf, SubscribedTopic } from './group/received.ts';
 import type { SubscribeOptions } from './group/subscribe-options.ts';
 import { Subscription } from './group/subscription.ts';
 import { withIdentity } from './login/identity.ts';
+import { callback } from './options/values.ts';
+import { checkProcess, type ProcessHandler, type ProcessOptions } from './processing/process-options.ts';
+import { Processor, type UntypedHandler } from './processing/processor.ts';
 import type { ProducerOptions } from './producer/options.ts';
 import { DEFAULT_CLOSE_DEADLINE_MS, Producer } from './producer/producer.ts';
 import { type ClientLogger, Observer, type OpenChannel } from './telemetry/observer.ts';
 import { Tracing } from './telemetry/open-telemetry.ts';
 import type { ClientStatistics } from './telemetry/statistics.ts';
+import type { SendableTopic } from './topics/topic.ts';
 import { abortable, retryDelayMs, sleep, throwIfAborted } from './wait.ts';
 
 /** What a client stands on: production's is in connect.ts, a simulation brings its own. */
@@ -125,9 +129,7 @@ export class Client implements AsyncDisposable {
   /** A producer. @throws FlotillaError for options that exclude each other (INVALID_REQUIRED_ACKS, INVALID_REQUEST), CLOSED */
   producer(options: ProducerOptions = {}): Producer {
     this.#assertOpen();
-    const producer = new Producer(this.#cluster, options, (closed) => this.#handles.delete(closed));
-    this.#handles.add(producer);
-    return producer;
+    return this.#newProducer(options);
   }
 
   /** A consumer without a group, which starts at once. @throws FlotillaError INVALID_REQUEST (no topic), CLOSED */
@@ -155,7 +157,7 @@ export class Client implements AsyncDisposable {
       this.#deadLetters ??= this.producer();
       return this.#deadLetters;
     };
-    const subscription = new Subscription<RecordOf<Subscribed>>(this.#cluster, topics, options, deadLetters, () => {
+    const subscription = new Subscription<RecordOf<Subscribed>>(this.#cluster, topics, options, { deadLetters }, () => {
       this.#subscriptions.delete(subscription);
     });
     this.#subscriptions.add(subscription);
@@ -163,7 +165,37 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Closes its subscriptions (whose handlers may finish, and which commit and leave their groups), its consumers, its producers (which first deliver what they hold, for at most `deadlineMs`: default 10,000) and its
+   * Reads `from` as a member of `group`, and writes what the handler returns to `to`, exactly once: the outputs and the group's offsets commit in one
+   * transaction. Readers of the outputs need `isolation: 'read_committed'`. Handlers run side by side, in order for each key, with retries, as in
+   * {@link Subscription.run}. After a failure a handler may run again for a record, so what else it does is not exactly once.
+   *
+   * ```ts
+   * await client.process({ from: orders, to: invoices, group: 'billing' }, (order) => ({ key: order.key, value: bill(order.value) }));
+   * ```
+   * It outlasts failures of brokers. It resolves after `signal` or {@link close}, when it has committed what was done and left the group.
+   * @throws {@link RecordFailedError}; FlotillaError INVALID_REQUEST, INVALID_GROUP_ID, UNKNOWN_TOPIC_OR_PARTITION (of an output), MESSAGE_TOO_LARGE or INVALID_RECORD (a
+   *   broker refuses an output), UNSUPPORTED_VERSION (the cluster has no transactions), INVALID_TRANSACTION_TIMEOUT, TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+   *   CLOSED (the client was closed before), and as the iteration of a subscription
+   */
+  async process<const From extends SubscribedTopic, To extends string | SendableTopic | undefined = undefined>(
+    options: ProcessOptions<From, To>,
+    handler: NoInfer<ProcessHandler<From, To>>,
+  ): Promise<void> {
+    this.#assertOpen();
+    const settings = checkProcess(this.#cluster.observer, options);
+    const handle = callback<UntypedHandler>(handler, 'what process takes second');
+    if (settings.signal?.aborted) return;
+    const processor = new Processor(this.#cluster, settings, (producerOptions) => this.#newProducer(producerOptions));
+    this.#subscriptions.add(processor.subscription);
+    try {
+      await processor.run(handle);
+    } finally {
+      this.#subscriptions.delete(processor.subscription);
+    }
+  }
+
+  /**
+   * Closes its subscriptions and each `process` (whose handlers may finish, and which commit and leave their groups), its consumers, its producers (which first deliver what they hold, for at most `deadlineMs`: default 10,000) and its
    * connections. Never takes longer than the deadline, even with the whole cluster gone.
    * @throws once all of it is closed: what its producers could not deliver of the records that nobody awaits ({@link Producer.close})
    */
@@ -193,6 +225,13 @@ export class Client implements AsyncDisposable {
     if (first === undefined) return;
     if (failures.length === 1) throw first;
     throw new FlotillaError(first.code, `${first.message}; producers with such records: ${failures.length}`, { cause: first });
+  }
+
+  /** Also while the client closes: the last commit of a `process` may be its first. */
+  #newProducer(options: ProducerOptions): Producer {
+    const producer = new Producer(this.#cluster, options, (closed) => this.#handles.delete(closed));
+    this.#handles.add(producer);
+    return producer;
   }
 
   #assertOpen(): void {

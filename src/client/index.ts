@@ -68,6 +68,7 @@ export type { Place, Where } from './options/place.ts';
 export type { PasswordLogin, ProviderLogin, SaslOptions, SecretSource, TokenLogin } from './options/sasl.ts';
 export type { TlsOptions } from './options/tls.ts';
 export { type HandlerContext, RecordFailedError, type RetryOptions, type RunOptions } from './processing/options.ts';
+export type { OutputOf, ProcessContext, ProcessHandler, ProcessOptions, ProcessResult } from './processing/process-options.ts';
 export type { RecordMetadata } from './producer/batch.ts';
 export type { SendInterceptor } from './producer/interceptors.ts';
 export type { ProducerOptions } from './producer/options.ts';

@@ -11,6 +11,10 @@ export class AssignedPartition extends FetchedPartition {
   acknowledgements = new Acknowledgements();
   /** What the coordinator has; -1: nothing yet. */
   committed = -1;
+  /** Where this member began, if the group had no offset; -1 otherwise. */
+  startedAt = -1;
+  /** Only the outbox of `process` acknowledges its records. */
+  isProcessed = false;
   /** Something was acknowledged since the last commit began. */
   touched = false;
   /** The next commit may go below the last one, since the application went back. */

@@ -1,7 +1,13 @@
 import { create } from '@bufbuild/protobuf';
 import type { Timer } from '../../base/environment.ts';
 import type { FlotillaError } from '../../base/errors.ts';
-import { CommitOffsetsRequestSchema, type CommitResult, CommittedOffsetSchema, Groups } from '../../gen/flotilla/v1/group_pb.ts';
+import {
+  CommitOffsetsRequestSchema,
+  type CommitResult,
+  type CommittedOffset,
+  CommittedOffsetSchema,
+  Groups,
+} from '../../gen/flotilla/v1/group_pb.ts';
 import { type CallOptions, fromWire } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { GroupCoordinator } from '../cluster/coordinator.ts';
@@ -9,6 +15,20 @@ import { isDenied } from '../cluster/refusals.ts';
 import type { Acknowledgements } from './acknowledgements.ts';
 import type { AssignedPartition } from './assigned-partition.ts';
 import type { Membership } from './membership.ts';
+
+/** What the group is to know of a partition with these acknowledgements. */
+export function offsetToCommit(source: AssignedPartition, done = source.acknowledgements): CommittedOffset {
+  const { topicId, partition, position, rewind } = source;
+  const acknowledged = done.ranges(position).map(({ first, last }) => ({ first: BigInt(first), last: BigInt(last) }));
+  return create(CommittedOffsetSchema, {
+    topicId,
+    partition,
+    offset: BigInt(done.committable(position)),
+    leaderEpoch: -1,
+    acknowledged,
+    rewind,
+  });
+}
 
 /** Tells the coordinator what is done: every so often, and when it is asked to. One commit is under way at a time, and has all that there is to say. */
 export class Commits {
@@ -77,12 +97,9 @@ export class Commits {
     const needy = [...this.#ownership.partitions].filter((partition) => partition.needsCommit);
     const told = needy.map((partition) => ({ partition, acknowledgements: partition.acknowledgements }));
     if (told.length === 0) return;
-    const offsets = told.map(({ partition, acknowledgements }) => {
-      const { topicId, committable, position, rewind } = partition;
+    const offsets = told.map(({ partition }) => {
       partition.touched = false;
-      const acknowledged = acknowledgements.ranges(position).map(({ first, last }) => ({ first: BigInt(first), last: BigInt(last) }));
-      const offset = { topicId, partition: partition.partition, offset: BigInt(committable), leaderEpoch: -1, acknowledged, rewind };
-      return create(CommittedOffsetSchema, offset);
+      return offsetToCommit(partition);
     });
     const request = create(CommitOffsetsRequestSchema, {
       groupId: this.#coordinator.group,

@@ -24,7 +24,7 @@ import { AssignedPartition } from './assigned-partition.ts';
 export interface RebalanceEvent {
   /**
    * `assigned`: read as soon as the listener is done, which may seek. `revoking`: no more records of theirs are handed out; what is in hand may be finished and acknowledged, for `graceMs`. `lost`: they are
-   * others' already, since this member was silent for too long: what is in hand is done again elsewhere.
+   * others' already, since this member was silent for too long: what is in hand is done again elsewhere. In `process` also after a failed transaction, and `assigned` follows.
    */
   readonly kind: 'assigned' | 'revoking' | 'lost';
   readonly partitions: readonly { readonly topic: string; readonly partition: number }[];
@@ -43,7 +43,10 @@ export interface OwnershipOptions {
   readonly onAcknowledged: () => void;
   /** Commits what is done. */
   readonly commit: (timeoutMs: number) => Promise<void>;
-  readonly offsetSource: OffsetSource;
+  /** Resolves when no transaction of this member can still change the group's offsets unseen. */
+  readonly settled: () => Promise<void> | undefined;
+  /** Undefined: the subscription is that of `process`. */
+  readonly offsetSource: OffsetSource | undefined;
   readonly log: ClientLogger;
   /** The newest assignment is carried out. */
   readonly hold: (revision: number, partitions: TopicPartitions[]) => void;
@@ -114,6 +117,18 @@ export class Ownership {
     void this.#tell('lost', lost);
   }
 
+  /** Forgets all that was done since the group's offsets, and goes on from them. */
+  restart(): void {
+    const before = new Map(this.#held);
+    const wanted = new Map(this.#wanted);
+    this.removed();
+    this.#wanted = wanted;
+    this.#answered = 0;
+    this.#settle();
+    // The end of a partition is elsewhere by now, and the records in between would be lost.
+    for (const [key, partition] of this.#held) partition.startedAt = before.get(key)?.startedAt ?? -1;
+  }
+
   /** The subscription ends: who still works on a record is told. */
   close(): void {
     for (const partition of this.#held.values()) partition.lose();
@@ -129,6 +144,7 @@ export class Ownership {
       if (this.#held.has(key)) continue;
       const taken = new AssignedPartition(topic, partition, ++this.#handles, typed(topic.name), onAcknowledged);
       taken.offsetSource = this.#options.offsetSource;
+      taken.isProcessed = taken.offsetSource === undefined;
       this.#held.set(key, taken);
       added.push(taken);
     }
@@ -143,6 +159,8 @@ export class Ownership {
     const { closing } = this.#fetcher;
     const waits = new LongWaits(this.#environment, this.#options.log, (group) => `finding where the group '${group}' goes on`);
     try {
+      const settled = this.#options.settled();
+      if (settled) await settled;
       for (let round = 1; ; round++) {
         const open = partitions.filter(({ owned }) => owned);
         if (open.length === 0) break;
@@ -168,10 +186,10 @@ export class Ownership {
   async #start(partitions: readonly AssignedPartition[]): Promise<void> {
     const { closing } = this.#fetcher;
     const asked = partitions.map(({ topicId, partition }) => create(TopicPartitionsSchema, { topicId, partitions: [partition] }));
-    const request = create(FetchOffsetsRequestSchema, { groupId: this.#coordinator.group, partitions: asked });
+    const request = create(FetchOffsetsRequestSchema, { groupId: this.#coordinator.group, partitions: asked, requireStable: true });
     const { offsets } = await this.#coordinator.call(Groups.method.fetchOffsets, request, ({ error }) => error, { signal: closing });
     const committed = new Map(offsets.map((offset) => [`${hex(offset.topicId)}-${offset.partition}`, offset]));
-    const fresh = partitions.filter(({ id, partition }) => !committed.has(`${id}-${partition}`));
+    const fresh = partitions.filter(({ id, partition, startedAt }) => startedAt < 0 && !committed.has(`${id}-${partition}`));
     const starts = fresh.length === 0 ? [] : await this.#startsOf(fresh);
     for (const partition of partitions) {
       if (!partition.owned || closing.aborted) continue;
@@ -181,7 +199,11 @@ export class Ownership {
       if (offset) {
         const earlier = offset.acknowledged.map(({ first, last }) => ({ first: Number(first), last: Number(last) }));
         partition.begin(Number(offset.offset), earlier);
-      } else partition.moveTo(must(starts[fresh.indexOf(partition)], 'a start for each partition without an offset'));
+      } else {
+        if (partition.startedAt < 0)
+          partition.startedAt = must(starts[fresh.indexOf(partition)], 'a start for each partition without an offset');
+        partition.moveTo(partition.startedAt);
+      }
       if (sought >= 0) partition.moveTo(sought);
     }
   }
@@ -235,6 +257,8 @@ export class Ownership {
   #drop(partition: AssignedPartition): void {
     partition.lose();
     this.#fetcher.remove(partition);
+    // A run may be waiting for room in it.
+    this.#fetcher.wake();
   }
 
   async #tell(kind: RebalanceEvent['kind'], partitions: readonly AssignedPartition[]): Promise<void> {

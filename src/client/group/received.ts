@@ -42,10 +42,10 @@ export class ReceivedRecord<Key = Uint8Array | null, Value = Uint8Array | null, 
 
   /**
    * The record is done: the next commit tells of it, and it does not come again. In any order; what is committed as the group's offset is what has no gap before it.
-   * Without effect when it was done already, or when its partition is another's by now.
+   * Without effect when it was done already, or when its partition is another's by now, and in a handler of `process`.
    */
   ack(): void {
-    this.#partition.acknowledge(this.#acknowledgements, this.offset);
+    if (!this.#partition.isProcessed) this.#partition.acknowledge(this.#acknowledgements, this.offset);
   }
 
   /** @internal */

@@ -70,7 +70,7 @@ export interface SubscribeSettings {
 
 /** @throws FlotillaError INVALID_REQUEST, INVALID_GROUP_ID */
 export function checkSubscribe(observer: Pick<Observer, 'warnOnce'>, subscribed: unknown, options: unknown): SubscribeSettings {
-  const read = readOptions<SubscribeOptions, 'group'>(observer, 'subscribe', options, reads, { required: ['group'] });
+  const read = readOptions<SubscribeOptions, 'group'>(observer, 'subscribe', options, subscribeReads, { required: ['group'] });
   const { group, from = 'beginning', ack = 'auto', graceMs = 30_000, commitIntervalMs = 1_000, onRebalance = () => {} } = read;
   const { topics, patterns } = readSubscribed(subscribed);
   if (read.pattern !== undefined) patterns.push(read.pattern as string);
@@ -107,9 +107,12 @@ export function checkSubscribe(observer: Pick<Observer, 'warnOnce'>, subscribed:
 const SUBSCRIBED = `${A_TOPIC}, a RegExp for several, or what defineTopic made`;
 
 /** Topics, by name or with types, and patterns of names in RE2's syntax. */
-function readSubscribed(subscribed: unknown): { readonly topics: readonly (string | Topic)[]; readonly patterns: string[] } {
+export function readSubscribed(
+  subscribed: unknown,
+  called = 'topics',
+): { readonly topics: readonly (string | Topic)[]; readonly patterns: string[] } {
   const list: readonly unknown[] = Array.isArray(subscribed) ? subscribed : [subscribed];
-  const name = (at: number) => (Array.isArray(subscribed) ? `topics[${at}]` : 'topics');
+  const name = (at: number) => (Array.isArray(subscribed) ? `${called}[${at}]` : called);
   return {
     topics: list.flatMap((each, at) => (each instanceof RegExp ? [] : readTopic(each, name(at), SUBSCRIBED))),
     patterns: list.flatMap((each) => (each instanceof RegExp ? patternOf(each) : [])),
@@ -138,7 +141,7 @@ const LIKE_SECONDS = 60;
 
 const { onOutOfRange: _, ...fetch } = fetchReads;
 
-const reads: Reads<SubscribeOptions> = {
+export const subscribeReads: Reads<SubscribeOptions> = {
   group: readGroup,
   from: readPlace,
   pattern: (value, name) => (value instanceof RegExp ? patternOf(value) : text(value, name)),

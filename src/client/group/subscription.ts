@@ -7,11 +7,12 @@ import { readPartitions } from '../consumer/options.ts';
 import { type Place, readSeek } from '../options/place.ts';
 import { callback, readOptions } from '../options/values.ts';
 import { deadLetter } from '../processing/dead-letter.ts';
-import { type HandlerContext, policyOf, type RunOptions } from '../processing/options.ts';
-import { Run } from '../processing/run.ts';
+import { type HandlerContext, type Policy, policyOf, type RunOptions } from '../processing/options.ts';
+import type { Outbox, OutboxMember } from '../processing/outbox.ts';
+import { outputOf } from '../processing/outputs.ts';
+import { Run, type RunSource } from '../processing/run.ts';
 import type { Producer } from '../producer/producer.ts';
 import { LONG_MS } from '../telemetry/long-waits.ts';
-import type { ClientEvents } from '../telemetry/observer.ts';
 import { defineTopic } from '../topics/topic.ts';
 import { abortError, onAbort, withDeadline } from '../wait.ts';
 import type { AssignedPartition } from './assigned-partition.ts';
@@ -26,6 +27,9 @@ import { TransactionCommits } from './transaction-commits.ts';
 
 /** Of the time to close, what handlers may take. */
 const HANDLERS_SHARE = 0.8;
+
+/** @internal What a subscription writes through: a producer for dead letters, or the outbox of `process`, which also commits. */
+export type SubscriptionWriter = { readonly deadLetters: () => Producer } | { readonly outbox: (member: OutboxMember) => Outbox };
 
 /** A partition that a subscription holds. */
 export interface HeldPartition {
@@ -46,6 +50,8 @@ export interface HeldPartition {
  * What was acknowledged is committed every `commitIntervalMs`, and does not come again; what was not comes again, here or elsewhere, when this member ends.
  */
 export class Subscription<Received extends ReceivedRecord<unknown, unknown>> implements AsyncIterable<Received>, AsyncDisposable {
+  /** @internal */
+  readonly outbox: Outbox | undefined;
   readonly #cluster: Cluster;
   readonly #settings: SubscribeSettings;
   readonly #fetcher: Fetcher;
@@ -53,8 +59,8 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
   readonly #deliveries: Deliveries;
   readonly #membership: Membership;
   readonly #idleMember: IdleMember;
-  readonly #commits: Commits;
-  readonly #producer: () => Producer;
+  readonly #commits: Commits | Outbox;
+  readonly #writer: SubscriptionWriter;
   readonly #onClosed: () => void;
   /** Lets go of the application's signal. */
   readonly #release: () => void;
@@ -67,14 +73,14 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
     cluster: Cluster,
     subscribed: SubscribedTopic | readonly SubscribedTopic[],
     options: SubscribeOptions,
-    producer: () => Producer,
+    writer: SubscriptionWriter,
     onClosed: () => void,
   ) {
     const settings = checkSubscribe(cluster.observer, subscribed, options);
     const { topics, signal } = settings;
     this.#cluster = cluster;
     this.#settings = settings;
-    this.#producer = producer;
+    this.#writer = writer;
     this.#onClosed = onClosed;
     this.#fetcher = new Fetcher(cluster, settings.fetch, () => this.close());
     const coordinator = new GroupCoordinator(cluster, settings.group);
@@ -94,11 +100,15 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
       log: cluster.observer.log,
       onAcknowledged: () => this.#deliveries.acknowledged(),
       commit: (timeoutMs) => this.#commits.commit({ timeoutMs }),
-      offsetSource: new TransactionCommits({
-        group: settings.group,
-        identity: () => this.#membership,
-        committed: () => this.#commits.idle(),
-      }),
+      settled: () => this.outbox?.idle(),
+      offsetSource:
+        'outbox' in writer
+          ? undefined
+          : new TransactionCommits({
+              group: settings.group,
+              identity: () => this.#membership,
+              committed: () => this.#commits.idle(),
+            }),
       hold: (revision, partitions) => this.#membership.hold(revision, partitions),
     });
     this.#deliveries = new Deliveries(cluster.environment, this.#fetcher, () => this.#ownership.partitions);
@@ -115,9 +125,11 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
       removed: () => this.#ownership.removed(),
       failed: (error) => this.#fetcher.fail(error),
     });
-    this.#commits = new Commits(cluster, coordinator, this.#membership, this.#ownership, settings.commitIntervalMs, (error) =>
-      this.#fetcher.fail(error),
-    );
+    const parts = { group, membership: this.#membership, ownership: this.#ownership, fetcher: this.#fetcher };
+    this.outbox = 'outbox' in writer ? writer.outbox(parts) : undefined;
+    this.#commits =
+      this.outbox ??
+      new Commits(cluster, coordinator, this.#membership, this.#ownership, settings.commitIntervalMs, (error) => this.#fetcher.fail(error));
     this.#release = signal ? onAbort(signal, () => this.#fetcher.fail(abortError(signal))) : () => {};
     if (signal?.aborted) this.#fetcher.fail(abortError(signal));
     else {
@@ -173,32 +185,12 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
     if (policy.deadLetter !== undefined) await this.#cluster.metadata.topic(policy.deadLetter, this.#fetcher.closing);
     if (this.#running) throw new FlotillaError('INVALID_REQUEST', 'a run is under way already: await it, or give it more concurrency');
     this.#fetcher.assertOpen();
-    const isStopping = () => this.#stopping || this.#fetcher.failure !== undefined;
-    const { environment, observer, tracing } = this.#cluster;
+    const { environment, tracing } = this.#cluster;
     const { group } = this.#settings;
-    const source = {
-      take: () => this.#deliveries.next() as Received | undefined,
-      changed: () => this.#fetcher.changed(),
-      get stopping() {
-        return isStopping();
-      },
-      bury: async (record: Received, attempts: number, error: unknown) => {
-        await this.#producer().send(policy.deadLetter ?? '', deadLetter(record, group, attempts, error));
-      },
-      failed: (record: Received, attempt: number, error: unknown, outcome: ClientEvents['flotilla:failure']['outcome']) => {
-        const { topic, partition, offset } = record;
-        const { log } = observer;
-        log[outcome === 'retry' ? 'info' : 'warn']('record failed', { group, topic, partition, offset, attempt, outcome, error });
-        observer.publish('flotilla:failure', { group, topic, partition, offset, attempt, outcome, error });
-      },
-      stalled: (handlers: number) => {
-        observer.warnOnce(`no handler of the group '${group}' ended for a minute: does each of them resolve?`, { group, handlers });
-      },
-    };
     const traced = tracing
       ? (record: Received, context: HandlerContext) => tracing.process(record, group, () => handler(record, context))
       : handler;
-    const running = new Run<Received>(environment, source, traced, policy).done();
+    const running = new Run<Received>(environment, this.#runSource(policy), traced, policy).done();
     this.#running = running;
     try {
       await running;
@@ -295,6 +287,39 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
     this.#deliveries.close();
     this.#fetcher.close();
     this.#onClosed();
+  }
+
+  #runSource({ deadLetter: topic = '' }: Policy): RunSource<Received> {
+    const { outbox } = this;
+    const writer = this.#writer;
+    const { observer } = this.#cluster;
+    const { group } = this.#settings;
+    const isStopping = () => this.#stopping || this.#fetcher.failure !== undefined;
+    const next = () => this.#deliveries.next();
+    return {
+      take: () => (outbox ? outbox.admit(next) : next()) as Received | undefined,
+      changed: () => this.#fetcher.changed(),
+      get stopping() {
+        return isStopping();
+      },
+      get isFull() {
+        return outbox?.isFull === true;
+      },
+      bury: async (record, attempts, error) => {
+        const letter = deadLetter(record, group, attempts, error);
+        if ('deadLetters' in writer) await writer.deadLetters().send(topic, letter);
+        else outbox?.add(record, [outputOf(topic, letter)]);
+      },
+      failed: (record, attempt, error, outcome) => {
+        const failure = { group, topic: record.topic, partition: record.partition, offset: record.offset, attempt, outcome, error };
+        observer.log[outcome === 'retry' ? 'info' : 'warn']('record failed', failure);
+        observer.publish('flotilla:failure', failure);
+        if (outcome === 'skip') outbox?.add(record, []);
+      },
+      stalled: (handlers) => {
+        observer.warnOnce(`no handler of the group '${group}' ended for a minute: does each of them resolve?`, { group, handlers });
+      },
+    };
   }
 
   /** The application's listener. Partitions that come are read once it is done with them. */

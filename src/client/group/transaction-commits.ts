@@ -4,12 +4,12 @@
  * At the coordinator the later commit of a partition wins. So while a transaction has a partition's offsets, nobody else commits that partition:
  * such a commit would lack the transaction's records, and they would come again.
  */
-import { create } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
-import { type CommittedOffset, CommittedOffsetSchema } from '../../gen/flotilla/v1/group_pb.ts';
+import type { CommittedOffset } from '../../gen/flotilla/v1/group_pb.ts';
 import type { Consumed, OffsetSource } from '../transaction/offsets.ts';
 import { abortable, Deferred } from '../wait.ts';
 import type { AssignedPartition } from './assigned-partition.ts';
+import { offsetToCommit } from './commits.ts';
 import type { Receipt, ReceivedBatch } from './received.ts';
 
 export interface CommittingMember {
@@ -57,10 +57,5 @@ function offsetsAfter(receipts: readonly Receipt[]): CommittedOffset[] {
     }
     done.set(partition, (done.get(partition) ?? new Set<number>()).add(first));
   }
-  return [...done].map(([{ topicId, partition, position, rewind, acknowledgements }, firsts]) => {
-    const after = acknowledgements.after(firsts);
-    const acknowledged = after.ranges(position).map(({ first, last }) => ({ first: BigInt(first), last: BigInt(last) }));
-    const offset = BigInt(after.committable(position));
-    return create(CommittedOffsetSchema, { topicId, partition, offset, leaderEpoch: -1, acknowledged, rewind });
-  });
+  return [...done].map(([partition, firsts]) => offsetToCommit(partition, partition.acknowledgements.after(firsts)));
 }

@@ -74,16 +74,19 @@ const retryReads: Reads<RetryOptions> = {
   when: callback,
 };
 
-/** @throws FlotillaError INVALID_REQUEST */
-export function policyOf(observer: Pick<Observer, 'warnOnce'>, options: unknown): Policy {
-  const reads: Reads<RunOptions> = {
+export function runReads(observer: Pick<Observer, 'warnOnce'>): Reads<RunOptions> {
+  return {
     concurrency: whole(1),
     order: oneOf('key', 'partition', 'none'),
     retry: (value, name) => readOptions(observer, 'retry', value, retryReads, { within: `${name}.` }),
     deadLetter: text,
     onFailure: oneOf('stop', 'skip'),
   };
-  const { concurrency = 16, order = 'key', retry = {}, deadLetter, onFailure } = readOptions(observer, 'run', options, reads);
+}
+
+/** @throws FlotillaError INVALID_REQUEST */
+export function policyOf(observer: Pick<Observer, 'warnOnce'>, options: unknown): Policy {
+  const { concurrency = 16, order = 'key', retry = {}, deadLetter, onFailure } = readOptions(observer, 'run', options, runReads(observer));
   const { attempts = 5, backoffMs = 100, maxBackoffMs = 30_000, when = () => true } = retry;
   if (deadLetter !== undefined && onFailure !== undefined)
     throw new FlotillaError('INVALID_REQUEST', 'deadLetter and onFailure exclude each other: leave out one of the two');

@@ -16,6 +16,8 @@ export interface RunSource<Received> {
   changed(): Promise<void>;
   /** No new record is to be begun. */
   readonly stopping: boolean;
+  /** No record is to be begun until something has changed. */
+  readonly isFull?: boolean;
   /** Resolves when the record is safe in the dead-letter topic. */
   bury(record: Received, attempts: number, error: unknown): Promise<void>;
   /** Is told of each record that fails for good, or is tried again. */
@@ -154,7 +156,7 @@ export class Run<Received extends Handled> {
     } catch (error) {
       this.#fail(error);
     }
-    while (!this.#ending) {
+    while (!this.#ending && !this.#source.isFull) {
       const task = this.#schedule.begin();
       if (task === undefined) return;
       if (task.item.source.owned) void this.#handle(task);
@@ -177,7 +179,8 @@ export class Run<Received extends Handled> {
     const attempt = new Attempt(task.attempts, source);
     try {
       await this.#handler(record, attempt);
-      record.ack();
+      // A handler that ends after its signal has fired may have given up.
+      if (!source.isGone) record.ack();
     } catch (error) {
       waitMs = await this.#failed(task, error);
     }

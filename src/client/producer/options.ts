@@ -73,7 +73,7 @@ export function checkOptions(
   options: unknown,
   { compression, crc32c }: Cluster['codecs'],
 ): ProducerSettings {
-  const read = readOptions<ProducerOptions>(observer, 'producer', options, reads);
+  const read = readOptions<ProducerOptions>(observer, 'producer', options, producerReads);
   const acks = (read.acks ?? 'quorum') as keyof typeof onWire;
   const { idempotent = acks === 'quorum', compression: codec = 'none', partitioner, interceptors = [] } = read;
   const { deliveryTimeoutMs = DEFAULT_DELIVERY_TIMEOUT_MS, requestTimeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = read;
@@ -130,7 +130,7 @@ const positive: Read<number> = (value, name) => {
   throw refused(name, 'a number above 0', value);
 };
 
-const reads: Reads<ProducerOptions> = {
+export const producerReads: Reads<ProducerOptions> = {
   acks,
   idempotent: flag,
   compression,

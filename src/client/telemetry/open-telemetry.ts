@@ -55,6 +55,9 @@ export interface TracedRecord {
   readonly headers: readonly RecordHeader[];
 }
 
+/** Runs a task in the context that was active when this was made. */
+export type InContext = <T>(task: () => T) => T;
+
 export class Tracing {
   readonly #api: OpenTelemetryApi;
   readonly #tracer: Tracer;
@@ -116,6 +119,13 @@ export class Tracing {
     } finally {
       span.end();
     }
+  }
+
+  /** For work that is done later on behalf of the span that is active now. */
+  capture(): InContext {
+    const { context } = this.#api;
+    const active = context.active();
+    return (task) => context.with(active, task);
   }
 
   /** A span for a record that a loop got, linked to the context that came with it: what the loop does with it is the application's to trace. */

@@ -1,0 +1,101 @@
+/** What `client.process` takes. */
+
+import { readTopic } from '../consumer/options.ts';
+import type { RecordOf, SubscribedTopic } from '../group/received.ts';
+import { readSubscribed, type SubscribeOptions, subscribeReads } from '../group/subscribe-options.ts';
+import type { Place } from '../options/place.ts';
+import { type Reads, readOptions } from '../options/values.ts';
+import { type ProducerOptions, producerReads } from '../producer/options.ts';
+import type { Observer } from '../telemetry/observer.ts';
+import type { RecordToSend } from '../topics/records.ts';
+import type { SendableTopic, TypedRecord } from '../topics/topic.ts';
+import { type HandlerContext, type RunOptions, runReads } from './options.ts';
+
+/** The options that it shares with `subscribe`, `run` and `producer` mean what they mean there. */
+export interface ProcessOptions<
+  From extends SubscribedTopic = SubscribedTopic,
+  To extends string | SendableTopic | undefined = string | SendableTopic | undefined,
+> extends RunOptions,
+    Omit<SubscribeOptions, 'from' | 'pattern' | 'ack' | 'isolation' | 'commitIntervalMs' | 'signal'>,
+    Pick<ProducerOptions, 'compression' | 'partitioner' | 'interceptors'> {
+  /** The topics to read: by name, with their types ({@link defineTopic}) or by a RegExp. Only committed records are read. */
+  readonly from: From | readonly From[];
+  /** The topic for what the handler returns. It has to exist. Without it, the handler writes only through {@link ProcessContext.send}. */
+  readonly to?: To;
+  /** Where the group begins in a partition in which it has committed nothing. Default: 'beginning'. */
+  readonly start?: Place | undefined;
+  /** Milliseconds from the start of one transaction to that of the next. A record that comes after a longer pause commits at once. Default 100. */
+  readonly commitIntervalMs?: number | undefined;
+  /** Milliseconds that writing and committing may take, and so the longest that a killed process holds up readers. Handlers don't count. Default 10,000. */
+  readonly transactionTimeoutMs?: number | undefined;
+  /** Stops it: the handlers at work finish, their outputs commit, and the call resolves. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** What a handler of {@link Client.process} gets beside its record. Its `signal` also fires when a failed transaction makes the record come again. */
+export interface ProcessContext extends HandlerContext {
+  /**
+   * Writes a record to any topic, in the transaction of the record being handled, and only if this attempt succeeds. There is nothing to await.
+   * @throws FlotillaError INVALID_RECORD ({@link RecordTypeError} with a typed topic), INVALID_TIMESTAMP, INVALID_TOPIC_EXCEPTION, INVALID_TXN_STATE (the handler has ended)
+   */
+  readonly send: {
+    (topic: string, record: RecordToSend): void;
+    <Key, Value>(topic: SendableTopic<Key, Value>, record: TypedRecord<Key, Value>): void;
+  };
+}
+
+/** A record for this topic. */
+export type OutputOf<To> =
+  To extends SendableTopic<infer Key, infer Value> ? TypedRecord<Key, Value> : To extends string ? RecordToSend : never;
+
+/** What a handler returns: one record, several, or nothing. */
+// biome-ignore lint/suspicious/noConfusingVoidType: a handler may end without a return, or with a call of `send`
+export type ProcessResult<To> = OutputOf<To> | readonly OutputOf<To>[] | null | undefined | void;
+
+export type ProcessHandler<From extends SubscribedTopic, To> = (
+  record: RecordOf<From>,
+  context: ProcessContext,
+) => ProcessResult<To> | PromiseLike<ProcessResult<To>>;
+
+export interface ProcessSettings {
+  readonly from: SubscribedTopic | readonly SubscribedTopic[];
+  readonly to: string | SendableTopic | undefined;
+  readonly commitIntervalMs: number;
+  readonly signal: AbortSignal | undefined;
+  readonly subscribe: SubscribeOptions;
+  readonly run: RunOptions;
+  readonly producer: ProducerOptions;
+}
+
+const { from: start, pattern: _pattern, ack: _ack, isolation: _isolation, commitIntervalMs, signal, ...memberReads } = subscribeReads;
+const { compression, partitioner, interceptors, transactionTimeoutMs } = producerReads;
+const writeReads = { compression, partitioner, interceptors };
+
+/** @throws FlotillaError INVALID_REQUEST, INVALID_GROUP_ID, UNSUPPORTED_COMPRESSION_TYPE */
+export function checkProcess(observer: Pick<Observer, 'warnOnce'>, options: ProcessOptions): ProcessSettings {
+  const runs = runReads(observer);
+  const reads: Reads<ProcessOptions> = {
+    from: (value, name) => {
+      readSubscribed(value, name);
+      return value as SubscribedTopic;
+    },
+    to: readTopic,
+    ...{ ...memberReads, ...runs, ...writeReads, start, commitIntervalMs, transactionTimeoutMs, signal },
+  };
+  const read = readOptions<ProcessOptions, 'from' | 'group'>(observer, 'process', options, reads, { required: ['from', 'group'] });
+  // The subscription, the run and the producer read their own options, so they get them as they were given.
+  const given = (own: object) => Object.fromEntries(Object.keys(own).map((name) => [name, options[name as keyof ProcessOptions]]));
+  const timeoutMs = read.transactionTimeoutMs ?? 10_000;
+  return {
+    ...{ from: read.from, to: read.to, commitIntervalMs: read.commitIntervalMs ?? 100, signal: read.signal },
+    subscribe: { ...given(memberReads), group: read.group, from: options.start, isolation: 'read_committed' },
+    run: given(runs),
+    // The outbox bounds what a transaction holds, and a record that comes after the timeout is of no use.
+    producer: {
+      ...given(writeReads),
+      transactionTimeoutMs: timeoutMs,
+      deliveryTimeoutMs: timeoutMs,
+      maxBufferedBytes: Number.MAX_SAFE_INTEGER,
+    },
+  };
+}

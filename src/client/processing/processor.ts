@@ -1,0 +1,84 @@
+/** `client.process`: a subscription whose run writes and commits through an outbox. */
+import { must } from '../../base/assert.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { ReceivedRecord } from '../group/received.ts';
+import { Subscription } from '../group/subscription.ts';
+import { checkOptions, type ProducerOptions } from '../producer/options.ts';
+import type { Producer } from '../producer/producer.ts';
+import { Deferred, onAbort, retryDelayMs, sleep } from '../wait.ts';
+import { type HandlerContext, policyOf } from './options.ts';
+import { Outbox, type OutboxMember } from './outbox.ts';
+import { Outputs } from './outputs.ts';
+import type { ProcessContext, ProcessSettings } from './process-options.ts';
+
+type Received = ReceivedRecord<unknown, unknown>;
+
+export type UntypedHandler = (record: Received, context: ProcessContext) => unknown;
+
+export class Processor {
+  readonly subscription: Subscription<Received>;
+  readonly #cluster: Cluster;
+  readonly #settings: ProcessSettings;
+  readonly #outbox: Outbox;
+  readonly #fetcher: OutboxMember['fetcher'];
+  readonly #closed = new Deferred<void>();
+
+  /** Joins the group. @throws FlotillaError for options that exclude each other */
+  constructor(cluster: Cluster, settings: ProcessSettings, producer: (options: ProducerOptions) => Producer) {
+    policyOf(cluster.observer, settings.run);
+    checkOptions(cluster.observer, settings.producer, cluster.codecs);
+    this.#cluster = cluster;
+    this.#settings = settings;
+    const openProducer = (transactionalId: string) => producer({ ...settings.producer, transactionalId });
+    const outbox = (member: OutboxMember) => new Outbox(cluster, member, { intervalMs: settings.commitIntervalMs, openProducer });
+    this.subscription = new Subscription(cluster, settings.from, settings.subscribe, { outbox }, () => this.#closed.resolve());
+    this.#outbox = must(this.subscription.outbox, 'a subscription makes the outbox that it is given');
+    this.#fetcher = this.#outbox.fetcher;
+  }
+
+  /** Resolves when the subscription is closed. A handler that outlasts the close deadline is left behind. */
+  async run(handler: UntypedHandler): Promise<void> {
+    const { signal } = this.#settings;
+    const release = signal && onAbort(signal, () => void this.subscription.close());
+    try {
+      await Promise.race([this.#handleAll(handler), this.#closed.promise]);
+    } finally {
+      release?.();
+      await this.subscription.close();
+      await this.#outbox.closeProducer();
+    }
+    if (this.#fetcher.failure) throw this.#fetcher.failure;
+  }
+
+  async #handleAll(handler: UntypedHandler): Promise<void> {
+    const { to, run } = this.#settings;
+    for (const topic of [typeof to === 'object' ? to.name : to, run.deadLetter]) if (typeof topic === 'string') await this.#find(topic);
+    if (this.#fetcher.closing.aborted) return;
+    const handle = async (record: Received, context: HandlerContext) => {
+      const outputs = new Outputs(context);
+      try {
+        this.#outbox.add(record, outputs.with(to, await handler(record, outputs)));
+      } finally {
+        outputs.end();
+      }
+    };
+    await this.subscription.run(handle, run);
+  }
+
+  /** A misspelt topic is reported before any handler runs. A cluster that does not answer is waited for. */
+  async #find(topic: string): Promise<void> {
+    const { metadata, environment } = this.#cluster;
+    const { closing } = this.#fetcher;
+    for (let round = 1; !closing.aborted; round++) {
+      try {
+        await metadata.topic(topic, closing);
+        return;
+      } catch (error) {
+        const mayPass = error instanceof FlotillaError && error.retriable && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION';
+        if (!mayPass && !closing.aborted) throw error;
+      }
+      await sleep(environment, retryDelayMs(round, environment), closing).catch(() => {});
+    }
+  }
+}
