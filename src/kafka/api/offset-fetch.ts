@@ -1,7 +1,6 @@
 /** OffsetFetch: how far groups have come. */
 import type { GroupOperations } from '../../broker/operations/groups.ts';
 import { byNamedTopic } from '../../broker/operations/named-partitions.ts';
-import type { PartitionKey } from '../../coordinator/group/partition-key.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { groupError, ofGroup } from '../groups/errors.ts';
 import { askedPartition, refusedTopics, UNKNOWN_TOPIC_ID, unknownPartition } from '../groups/partitions.ts';
@@ -96,7 +95,7 @@ async function topicsOf(
     call,
     memberId === null ? undefined : { memberId, epoch: memberEpoch },
   );
-  const isUnstable = (key: PartitionKey | undefined) => requireStable && key !== undefined && pending.has(key);
+  const isUnstable = (key: ReturnType<typeof askedPartition>) => requireStable && key !== undefined && pending.has(key);
   if (topics === null)
     return byNamedTopic(
       broker.metadata.image,
