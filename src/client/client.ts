@@ -179,7 +179,7 @@ export class Client implements AsyncDisposable {
    */
   async process<const From extends SubscribedTopic, To extends string | SendableTopic | undefined = undefined>(
     options: ProcessOptions<From, To>,
-    handler: NoInfer<ProcessHandler<From, To>>,
+    handler: ProcessHandler<From, To>,
   ): Promise<void> {
     this.#assertOpen();
     const settings = checkProcess(this.#cluster.observer, options);

@@ -32,8 +32,8 @@ const MIN_WAITING_BYTES = 64 << 10;
 const OUTPUT_OVERHEAD_BYTES = 256;
 /** How often an idle member looks for offsets that moved without a record: past markers and aborted records. */
 const IDLE_MS = 1_000;
-/** Time to abort a transaction that is still open after the last commit has had its time. */
-const ABORT_MS = 1_000;
+/** Time for a transaction that is still under way when the member has left. After that, its timeout aborts it. */
+const LAST_END_MS = 1_000;
 
 /** Another try would meet the same answer. */
 const FINAL: ReadonlySet<ErrorCode> = new Set([
@@ -151,7 +151,7 @@ export class Outbox {
 
   /** Call it after {@link close}. */
   async closeProducer(): Promise<void> {
-    await this.#producer?.close({ deadlineMs: ABORT_MS });
+    await this.#producer?.close({ deadlineMs: LAST_END_MS });
   }
 
   #schedule(): void {
