@@ -1,5 +1,7 @@
 /** All APIs that are served. Clients are told of them, with their versions, by ApiVersions. */
 
+import { addOffsetsToTxn } from './api/add-offsets-to-txn.ts';
+import { addPartitionsToTxn } from './api/add-partitions-to-txn.ts';
 import { alterClientQuotas } from './api/alter-client-quotas.ts';
 import { alterConfigs } from './api/alter-configs.ts';
 import { alterPartitionReassignments } from './api/alter-partition-reassignments.ts';
@@ -26,8 +28,10 @@ import { describeLogDirs } from './api/describe-log-dirs.ts';
 import { describeProducers } from './api/describe-producers.ts';
 import { describeQuorum } from './api/describe-quorum.ts';
 import { describeTopicPartitions } from './api/describe-topic-partitions.ts';
+import { describeTransactions } from './api/describe-transactions.ts';
 import { describeUserScramCredentials } from './api/describe-user-scram-credentials.ts';
 import { electLeaders } from './api/elect-leaders.ts';
+import { endTxn } from './api/end-txn.ts';
 import { expireDelegationToken } from './api/expire-delegation-token.ts';
 import { fetch } from './api/fetch.ts';
 import { findCoordinator } from './api/find-coordinator.ts';
@@ -40,6 +44,7 @@ import { listConfigResources } from './api/list-config-resources.ts';
 import { listGroups } from './api/list-groups.ts';
 import { listOffsets } from './api/list-offsets.ts';
 import { listPartitionReassignments } from './api/list-partition-reassignments.ts';
+import { listTransactions } from './api/list-transactions.ts';
 import { metadata } from './api/metadata.ts';
 import { offsetCommit } from './api/offset-commit.ts';
 import { offsetDelete } from './api/offset-delete.ts';
@@ -50,11 +55,15 @@ import { renewDelegationToken } from './api/renew-delegation-token.ts';
 import { saslAuthenticate } from './api/sasl-authenticate.ts';
 import { saslHandshake } from './api/sasl-handshake.ts';
 import { syncGroup } from './api/sync-group.ts';
+import { txnOffsetCommit } from './api/txn-offset-commit.ts';
 import { unregisterBroker } from './api/unregister-broker.ts';
 import { updateFeatures } from './api/update-features.ts';
+import { writeTxnMarkers } from './api/write-txn-markers.ts';
 import type { Api } from './api.ts';
 
 const served: readonly Api[] = [
+  addOffsetsToTxn,
+  addPartitionsToTxn,
   alterClientQuotas,
   alterConfigs,
   alterPartitionReassignments,
@@ -81,8 +90,10 @@ const served: readonly Api[] = [
   describeProducers,
   describeQuorum,
   describeTopicPartitions,
+  describeTransactions,
   describeUserScramCredentials,
   electLeaders,
+  endTxn,
   expireDelegationToken,
   fetch,
   findCoordinator,
@@ -95,6 +106,7 @@ const served: readonly Api[] = [
   listGroups,
   listOffsets,
   listPartitionReassignments,
+  listTransactions,
   metadata,
   offsetCommit,
   offsetDelete,
@@ -105,8 +117,10 @@ const served: readonly Api[] = [
   saslAuthenticate,
   saslHandshake,
   syncGroup,
+  txnOffsetCommit,
   unregisterBroker,
   updateFeatures,
+  writeTxnMarkers,
 ];
 
 export const apis: ReadonlyMap<number, Api> = new Map(served.map((api) => [api.key, api]));

@@ -1,12 +1,15 @@
 /** Features that a cluster has at some level, as Kafka's clients and tools know them. */
 import type { MetadataImage } from '../metadata/image.ts';
-import { FEATURE_LEVEL, LEAST_FEATURE_LEVEL } from '../metadata/records.ts';
+import { FEATURE_LEVEL, LEAST_FEATURE_LEVEL, TRANSACTIONS_LEVEL } from '../metadata/records.ts';
 
 /** What records and requests brokers write: raised when all brokers are upgraded. */
 export const CLUSTER_FEATURE = 'flotilla.version';
 
 /** Kafka's name for groups whose members the coordinator assigns (KIP-848). */
 const GROUPS = 'group.version';
+
+/** At 2, clients that know KIP-890 let each write add its partition, and get a new epoch after each transaction. */
+export const TRANSACTIONS_FEATURE = 'transaction.version';
 
 export interface Feature {
   readonly name: string;
@@ -21,5 +24,6 @@ export function featuresOf({ featureLevel }: Pick<MetadataImage, 'featureLevel'>
   return [
     { name: CLUSTER_FEATURE, least: LEAST_FEATURE_LEVEL, highest: FEATURE_LEVEL, now: featureLevel },
     { name: GROUPS, least: 0, highest: 1, now: 1 },
+    { name: TRANSACTIONS_FEATURE, least: 0, highest: 2, now: featureLevel >= TRANSACTIONS_LEVEL ? 2 : 0 },
   ];
 }

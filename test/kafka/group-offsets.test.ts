@@ -33,13 +33,6 @@ describe('FindCoordinator', () => {
       ]);
     }
   });
-
-  test('transactions are refused for good, and clients can say why', async () => {
-    const { errorCode, errorMessage } = await caller.ask(findCoordinator, 3, { key: 'payments', keyType: 1 });
-    // After any other code librdkafka asks again until its time is over.
-    expect(errorCode).toBe(53);
-    expect(errorMessage).toMatch(/without transactional.id/);
-  });
 });
 
 describe('offsets', () => {

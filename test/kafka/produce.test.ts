@@ -137,11 +137,4 @@ describe('An idempotent producer', () => {
     expect(second.producerId).not.toBe(producerId);
     expect(await caller.ask(initProducerId, 4, { ...ask, producerId })).toMatchObject({ errorCode: code('INVALID_REQUEST') });
   });
-
-  test('with a transactional id is told to stop', async () => {
-    const topic = await TopicCaller.open(world, 'transactional');
-    const refused = { errorCode: code('TRANSACTIONAL_ID_AUTHORIZATION_FAILED') };
-    expect(await topic.caller.ask(initProducerId, 4, { transactionalId: 'tx', transactionTimeoutMs: 0 })).toMatchObject(refused);
-    expect(await topic.produce(9, batch(1), { transactionalId: 'tx' })).toMatchObject(refused);
-  });
 });

@@ -18,7 +18,7 @@ import { KAFKA_CLIENTS_LEVEL } from '../../metadata/records.ts';
 import { type Call, inTime } from './call.ts';
 import { checkedAssignments, checkedJoin } from './classic-input.ts';
 import { checkGroupId, type GivenOffset } from './group-input.ts';
-import { GroupOperations, type GroupOperationsOptions } from './groups.ts';
+import { type GivenCommit, GroupOperations, type GroupOperationsOptions } from './groups.ts';
 
 export { MemberIdRequiredError } from '../../coordinator/group/classic-calls.ts';
 
@@ -34,6 +34,7 @@ export interface GivenClassicCommit extends ClassicHeartbeat {
   /** Below 0, and no member id: of a consumer without membership. */
   readonly generation: number;
   readonly offsets: Iterable<GivenOffset>;
+  readonly transaction?: GivenCommit['transaction'];
 }
 
 /** Of each: GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID, NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE, ABORTED, and unless it says otherwise COORDINATOR_LOAD_IN_PROGRESS. */
@@ -102,10 +103,10 @@ export class ClassicGroupOperations {
    * OffsetCommit below version 9 has ILLEGAL_GENERATION.
    */
   async commitOffsets(
-    { groupId, memberId, instanceId, generation, offsets }: GivenClassicCommit,
+    { groupId, memberId, instanceId, generation, offsets, transaction }: GivenClassicCommit,
     call: Call,
   ): Promise<readonly CommitOutcome[]> {
-    const commit = { groupId, memberId, memberEpoch: generation, kafkaInstanceId: instanceId, offsets };
+    const commit = { groupId, memberId, memberEpoch: generation, kafkaInstanceId: instanceId, offsets, transaction };
     return this.#groups.commitOffsets(commit, call).catch(expected);
   }
 

@@ -47,8 +47,11 @@ export const apiVersions = defineApi({
       errorCode: 0,
       apiKeys: servedVersions(call),
       supportedFeatures: supported.map(({ name, least, highest }) => ({ name, minVersion: least, maxVersion: highest })),
+      // Clients keep the features with the highest epoch, so a broker that is behind cannot take them back.
       finalizedFeaturesEpoch: image.index,
-      finalizedFeatures: features.map(({ name, now }) => ({ name, minVersionLevel: now, maxVersionLevel: now })),
+      finalizedFeatures: features
+        .filter(({ now }) => now > 0)
+        .map(({ name, now }) => ({ name, minVersionLevel: now, maxVersionLevel: now })),
     };
   },
   refuse: ({ errorCode }) => ({ errorCode, apiKeys: [] }),

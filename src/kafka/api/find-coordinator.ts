@@ -1,10 +1,10 @@
-/** FindCoordinator: which broker has the groups that a client asks for. */
+/** FindCoordinator: which broker coordinates a group or a transactional id. */
 import { FlotillaError } from '../../base/errors.ts';
 import { inTime } from '../../broker/operations/call.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { brokerNode } from '../brokers.ts';
 import { kafkaError } from '../errors.ts';
-import { noTransactions } from '../transactions.ts';
+import { coordinatorCode } from '../transactions/errors.ts';
 import type { Written } from '../wire/codec.ts';
 import { int8, int16, int32, string } from '../wire/primitives.ts';
 import { array, between, from, nullable, struct, until } from '../wire/schema.ts';
@@ -15,7 +15,8 @@ const PATIENCE_MS = 5_000;
 const REQUEST_TIMED_OUT = 7;
 const COORDINATOR_NOT_AVAILABLE = 15;
 
-const KeyType = { group: 0, transaction: 1 } as const;
+/** By key type. */
+const KINDS = ['group', 'transactional id'] as const;
 
 const NOBODY = { nodeId: -1, host: '', port: -1 } as const;
 
@@ -54,24 +55,25 @@ export const findCoordinator = defineApi({
 });
 
 async function found(keyType: number, key: string, call: KafkaCall): Promise<Written<typeof coordinator>> {
-  const { broker, groups } = call.operations;
+  const { broker, groups, transactions } = call.operations;
+  const kind = KINDS[keyType];
   try {
-    if (keyType !== KeyType.group) throw unsupported(keyType);
+    if (kind === undefined)
+      throw new FlotillaError('INVALID_REQUEST', `Key type ${keyType} is not known. Use 0 (group) or 1 (transaction).`);
+    const coordinators = kind === 'group' ? groups : transactions;
     const terms = { signal: call.signal, timeoutMs: PATIENCE_MS };
-    const { brokerId } = await inTime(broker, terms, `finding the coordinator of group ${key}`, () => groups.findCoordinator(key, call));
+    const { brokerId } = await inTime(broker, terms, `finding the coordinator of ${kind} ${key}`, () =>
+      coordinators.findCoordinator(key, call),
+    );
     const node = brokerNode(broker.metadata.image, call.caller.listener, brokerId);
     if (node === undefined)
-      throw new FlotillaError('COORDINATOR_NOT_AVAILABLE', `Broker ${brokerId}, which coordinates group ${key}, is down.`);
+      throw new FlotillaError('COORDINATOR_NOT_AVAILABLE', `Broker ${brokerId}, which coordinates ${kind} ${key}, is down.`);
     return { key, nodeId: node.nodeId, host: node.host, port: node.port, errorCode: 0, errorMessage: call.version < 4 ? 'NONE' : '' };
   } catch (error) {
-    const { errorCode, errorMessage, cause } = kafkaError(broker, error);
+    const known = kafkaError(broker, error);
     // Clients look for it until there is one.
-    const isPassing = errorCode === REQUEST_TIMED_OUT || cause.retriable;
-    return { key, ...NOBODY, errorCode: isPassing ? COORDINATOR_NOT_AVAILABLE : errorCode, errorMessage };
+    const isPassing = known.errorCode === REQUEST_TIMED_OUT || known.cause.retriable;
+    const errorCode = kind === 'group' ? known.errorCode : coordinatorCode(known);
+    return { key, ...NOBODY, errorCode: isPassing ? COORDINATOR_NOT_AVAILABLE : errorCode, errorMessage: known.errorMessage };
   }
-}
-
-function unsupported(keyType: number): FlotillaError {
-  if (keyType === KeyType.transaction) return noTransactions();
-  return new FlotillaError('INVALID_REQUEST', `There are coordinators of groups (key type 0), and none of key type ${keyType}.`);
 }

@@ -1,10 +1,13 @@
-/** InitProducerId: an identity for an idempotent producer, by which its batches are told apart from those that it sends again. */
+/** InitProducerId: an identity for an idempotent producer. With a transactional id, it also fences the former owner of that id. */
 import { FlotillaError } from '../../base/errors.ts';
 import { defineApi } from '../api.ts';
 import { NO_ERROR } from '../errors.ts';
-import { noTransactions } from '../transactions.ts';
+import { coordinatorCall } from '../transactions/coordinator-call.ts';
+import { coordinatorCode } from '../transactions/errors.ts';
 import { int16, int32, int64, string } from '../wire/primitives.ts';
 import { from, nullable, struct } from '../wire/schema.ts';
+
+const FENCED_SINCE = 4;
 
 export const initProducerId = defineApi({
   key: 22,
@@ -18,12 +21,19 @@ export const initProducerId = defineApi({
     producerEpoch: from(3, int16, -1),
   }),
   response: struct({ throttleTimeMs: from(0, int32), errorCode: int16, producerId: int64, producerEpoch: int16 }),
-  answer: async ({ transactionalId, producerId, producerEpoch }, call) => {
-    if (transactionalId !== null) throw noTransactions();
+  answer: async ({ transactionalId, transactionTimeoutMs: timeoutMs, producerId, producerEpoch }, call) => {
     if (producerId < 0 !== producerEpoch < 0)
       throw new FlotillaError('INVALID_REQUEST', `Producer id ${producerId} comes with epoch ${producerEpoch}: give both, or neither.`);
+    if (transactionalId !== null) {
+      const wanted = { transactionalId, timeoutMs, ...(producerId >= 0 && { current: { producerId, epoch: producerEpoch } }) };
+      const given = await call.operations.transactions.initProducer(wanted, coordinatorCall(call));
+      return { errorCode: NO_ERROR, producerId: given.producerId, producerEpoch: given.epoch };
+    }
     // A producer that asks for a new epoch gets a new id with epoch 0: all that it sent before is told apart as well.
     return { errorCode: NO_ERROR, producerId: await call.operations.producerIds.next(call), producerEpoch: 0 };
   },
-  refuse: ({ errorCode }) => ({ errorCode, producerId: -1, producerEpoch: -1 }),
+  refuse: (error, { transactionalId }, { version }) => {
+    const errorCode = transactionalId === null ? error.errorCode : coordinatorCode(error, version >= FENCED_SINCE);
+    return { errorCode, producerId: -1, producerEpoch: -1 };
+  },
 });

@@ -11,7 +11,7 @@ import { defineApi, type KafkaCall, UnansweredRequestError } from '../api.ts';
 import { type KafkaError, kafkaError, NO_ERROR } from '../errors.ts';
 import { leaderIdAndEpoch, NamedLeaders, nodeEndpoints } from '../leaders.ts';
 import { batchOf } from '../produced-records.ts';
-import { noTransactions } from '../transactions.ts';
+import { produceCode } from '../transactions/errors.ts';
 import type { Read, Written } from '../wire/codec.ts';
 import { int16, int32, int64, NO_UUID, records, string, uuid } from '../wire/primitives.ts';
 import { array, from, nullable, struct, tagged, until } from '../wire/schema.ts';
@@ -41,6 +41,9 @@ const acksByNumber = new Map<number, Acks>([
   [0, 'none'],
   [1, 'leader'],
 ]);
+
+/** From this version on a producer sends no AddPartitionsToTxn first (KIP-890). */
+const ADDS_SINCE = 12;
 
 /** Each has the message, which is long. */
 const MAX_RECORD_ERRORS = 100;
@@ -88,18 +91,30 @@ async function appended(
 ): Promise<Written<typeof partitionResponse>> {
   try {
     const { topic, timeoutMs } = terms;
+    const transactionalId = terms.transactionalId ?? '';
     const { rights } = operations.broker;
     const acks = acksOf(terms);
+    if (rights.isEnforced && transactionalId !== '') rights.check(caller, 'transact', transactionalId);
     // Records of an old format are unpacked before they are appended.
     if (rights.isEnforced) rights.check(caller, 'produce', topicTarget(topic));
     const batch = batchOf(chunks, version, operations.broker);
-    const request = { topic, partition: index, records: batch, acks, leaderEpoch: 0, timeoutMs, transactionalId: '' };
+    const request = {
+      topic,
+      partition: index,
+      records: batch,
+      acks,
+      leaderEpoch: 0,
+      timeoutMs,
+      transactionalId,
+      addsPartition: version >= ADDS_SINCE,
+    };
     const { baseOffset, logAppendTimeMs, logStartOffset } = await session.appends.append(request);
     return { index, errorCode: NO_ERROR, baseOffset, logAppendTimeMs, logStartOffset };
   } catch (error) {
     const known = kafkaError(operations.broker, error);
     const logStartOffset = known.cause.code === 'UNKNOWN_PRODUCER_ID' ? startOf(terms.topic, index, operations.broker) : -1;
-    return { ...failed(index, known), logStartOffset, currentLeader: leaders.of(known) };
+    const told = terms.transactionalId === null ? known : { ...known, errorCode: produceCode(known, version) };
+    return { ...failed(index, told), logStartOffset, currentLeader: leaders.of(known) };
   }
 }
 
@@ -109,9 +124,8 @@ function startOf(topic: Terms['topic'], index: number, { partitions, metadata }:
   return (topicId && partitions.get(topicId, index)?.logStartOffset) ?? -1;
 }
 
-/** Errors: INVALID_REQUIRED_ACKS, those of transactions. */
-function acksOf({ acks: number, transactionalId }: Terms): Acks {
-  if (transactionalId !== null) throw noTransactions();
+/** Errors: INVALID_REQUIRED_ACKS. */
+function acksOf({ acks: number }: Terms): Acks {
   const acks = acksByNumber.get(number);
   if (acks !== undefined) return acks;
   throw new FlotillaError('INVALID_REQUIRED_ACKS', `acks=${number} is not known. Use -1 (all), 1 (the leader) or 0 (none).`);

@@ -1,9 +1,10 @@
-/** UpdateFeatures: raises the cluster's feature level. Others are where they have to be. */
+/** UpdateFeatures: raises the cluster's feature level. The other features follow it. */
 import { FlotillaError } from '../../base/errors.ts';
 import { operate } from '../../broker/operations/cluster.ts';
+import { TRANSACTIONS_LEVEL } from '../../metadata/records.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { outcomeOf } from '../errors.ts';
-import { CLUSTER_FEATURE, featuresOf } from '../features.ts';
+import { CLUSTER_FEATURE, featuresOf, TRANSACTIONS_FEATURE } from '../features.ts';
 import type { Read } from '../wire/codec.ts';
 import { boolean, int8, int16, int32, string } from '../wire/primitives.ts';
 import { array, from, nullable, struct, until } from '../wire/schema.ts';
@@ -31,8 +32,8 @@ export const updateFeatures = defineApi({
   }),
   answer: async ({ timeoutMs, featureUpdates, validateOnly }, call) => {
     call.operations.broker.rights.check(call.caller, 'raise-feature-level');
-    for (const each of featureUpdates) check(each, call);
     const raised = featureUpdates.find(({ feature }) => feature === CLUSTER_FEATURE);
+    for (const each of featureUpdates) check(each, raised?.maxVersionLevel ?? 0, call);
     if (raised !== undefined) {
       const operation = { type: 'raiseFeatureLevel', level: raised.maxVersionLevel } as const;
       await operate(call.operations, { ...call, timeoutMs: Math.max(timeoutMs, 0) }, operation, { validateOnly });
@@ -43,11 +44,13 @@ export const updateFeatures = defineApi({
 });
 
 /** Errors: INVALID_UPDATE_VERSION. */
-function check({ feature, maxVersionLevel: level }: Read<typeof update>, { operations }: KafkaCall): void {
+function check({ feature, maxVersionLevel: level }: Read<typeof update>, raisedTo: number, { operations }: KafkaCall): void {
   const known = featuresOf(operations.broker.metadata.image);
   const found = known.find(({ name }) => name === feature);
   const refuse = (why: string) => new FlotillaError('INVALID_UPDATE_VERSION', `${feature} can't get to level ${level}: ${why}`);
-  if (found === undefined) throw refuse(`there is no such feature here, only ${known.map(({ name }) => name).join(' and ')}.`);
+  if (found === undefined) throw refuse(`there is no such feature here, only ${known.map(({ name }) => name).join(', ')}.`);
   if (level < found.now) throw refuse(`it is at ${found.now}, and only rises.`);
   if (level > found.highest) throw refuse(`this release knows it up to ${found.highest}.`);
+  if (feature === TRANSACTIONS_FEATURE && level > found.now && raisedTo < TRANSACTIONS_LEVEL)
+    throw refuse(`it follows ${CLUSTER_FEATURE}. Raise that to ${TRANSACTIONS_LEVEL}.`);
 }

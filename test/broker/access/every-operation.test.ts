@@ -22,13 +22,14 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 const refusals: Readonly<Record<string, ErrorCode>> = {
   topic: 'TOPIC_AUTHORIZATION_FAILED',
   group: 'GROUP_AUTHORIZATION_FAILED',
+  'transactional-id': 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
   cluster: 'CLUSTER_AUTHORIZATION_FAILED',
   user: 'DELEGATION_TOKEN_AUTHORIZATION_FAILED',
 };
 
 /** All errors anywhere in an answer. */
 function codesOf(answer: unknown): readonly ErrorCode[] {
-  const numbers = Array.from(textOfAnswer(answer).matchAll(/"(?:errorCode|code)":(-?[1-9]\d*)/g), ([, number]) => Number(number));
+  const numbers = Array.from(textOfAnswer(answer).matchAll(/"(?:errorCode|partitionErrorCode|code)":(-?[1-9]\d*)/g), ([, number]) => Number(number));
   return [...new Set(numbers)].map((number) => FlotillaError.fromNumber(number, '').code);
 }
 
@@ -40,7 +41,8 @@ function ends(): string {
 
 function absent(number: number): Subject {
   const topicId = String(number + 100).padStart(32, 'a') as TopicId;
-  return { name: `absent-${number}`, topicId, bytes: topicIdToBytes(topicId), groupId: `absent-${number}` };
+  const name = `absent-${number}`;
+  return { name, topicId, bytes: topicIdToBytes(topicId), groupId: name, transactionalId: name, producerId: 0 };
 }
 
 async function subjectOf({ creates, needs }: RightsCase, number: number): Promise<Subject> {
@@ -48,11 +50,13 @@ async function subjectOf({ creates, needs }: RightsCase, number: number): Promis
   const topic = await cluster.topic(needs.includes('alter topic') ? `growing-${number}` : 'orders');
   const groupId = `billing-${number}.`;
   if (needs.some((right) => right.endsWith('group')) || cases[number]?.lists === 'groupId') await cluster.commit(groupId, topic);
-  return { ...topic, groupId };
+  const transactionalId = `payments-${number}.`;
+  const producerId = needs.some((right) => right.endsWith('transactional-id')) ? await cluster.initProducer(transactionalId) : 0;
+  return { ...topic, groupId, transactionalId, producerId };
 }
 
-function grant(needs: readonly string[], { name, groupId }: Subject): Promise<void> {
-  const names: Readonly<Record<string, string>> = { topic: name, group: groupId, user: 'User:carol' };
+function grant(needs: readonly string[], { name, groupId, transactionalId }: Subject): Promise<void> {
+  const names: Readonly<Record<string, string>> = { topic: name, group: groupId, 'transactional-id': transactionalId, user: 'User:carol' };
   return cluster.grant(...needs.map((right) => `${right} ${names[right.split(' ')[1] ?? ''] ?? ''}`.trim()));
 }
 

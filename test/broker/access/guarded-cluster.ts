@@ -27,6 +27,7 @@ const GUARDED: Settings = {
   'delegation.token.secret.key': 'the key of the tokens',
   'auto.create.topics.enable': 'true',
   'group.initial.rebalance.delay.ms': 0,
+  'transaction.state.log.num.partitions': 1,
 };
 
 /** An ACL of Alice's: `read topic orders`, `describe cluster`, `deny write topic ord*` (prefixed). */
@@ -95,6 +96,13 @@ export class GuardedCluster extends ClosedCluster {
     await this.settle(this.served.groups.findCoordinator(groupId, asBob));
     await this.cluster.time.run(10);
     await this.settle(this.served.groups.resetOffsets({ groupId, offsets, evict: false }, asBob));
+  }
+
+  /** Makes the transactional id, and resolves with its producer id. */
+  async initProducer(transactionalId: string): Promise<number> {
+    await this.settle(this.served.transactions.findCoordinator(transactionalId, asBob));
+    await this.cluster.time.run(10);
+    return (await this.settle(this.served.transactions.initProducer({ transactionalId, timeoutMs: 900_000 }, asBob))).producerId;
   }
 
   /** Sends one message, and keeps the stream open. A stream that fails has its error as the last answer. */

@@ -9,6 +9,7 @@ import { Groups } from '../../../src/gen/flotilla/v1/group_pb.ts';
 import { Security } from '../../../src/gen/flotilla/v1/security_pb.ts';
 import { apis } from '../../../src/kafka/apis.ts';
 import { FEATURE_LEVEL } from '../../../src/metadata/records.ts';
+import { transactionalBatch } from '../../kafka/transaction-caller.ts';
 import { batch } from '../batches.ts';
 import type { GuardedCluster } from './guarded-cluster.ts';
 
@@ -18,6 +19,9 @@ export interface Subject {
   readonly topicId: TopicId;
   readonly bytes: Uint8Array;
   readonly groupId: string;
+  readonly transactionalId: string;
+  /** Of the owner of the transactional id, whose epoch is 0. */
+  readonly producerId: number;
 }
 
 export interface RightsCase {
@@ -34,7 +38,7 @@ export interface RightsCase {
   /** Its topic is not there yet. */
   readonly creates?: boolean;
   /** It is a list: without the right it lacks this, and is no error. */
-  readonly lists?: keyof Pick<Subject, 'name' | 'groupId'>;
+  readonly lists?: keyof Pick<Subject, 'name' | 'groupId' | 'transactionalId'>;
 }
 
 type More = Pick<RightsCase, 'gets' | 'byId' | 'creates' | 'lists'> & { readonly version?: number };
@@ -165,6 +169,41 @@ const ofKafkaGroups = [
   kafka('DescribeGroups', 'describe group', ({ groupId }) => ({ groups: [groupId] })),
   kafka('ConsumerGroupDescribe', 'describe group', ({ groupId }) => ({ groupIds: [groupId] }), { gets: 'GROUP_ID_NOT_FOUND' }),
   kafka('DeleteGroups', 'delete group', ({ groupId }) => ({ groupsNames: [groupId] })),
+];
+
+const ownerOf = ({ transactionalId, producerId }: Subject) => ({ transactionalId, producerId, producerEpoch: 0 });
+
+const ofKafkaTransactions = [
+  kafka('FindCoordinator', 'describe transactional-id', ({ transactionalId }) => ({ keyType: 1, coordinatorKeys: [transactionalId] })),
+  kafka('InitProducerId', 'write transactional-id', ({ transactionalId }) => ({ transactionalId, transactionTimeoutMs: 900_000 })),
+  kafka('AddPartitionsToTxn', 'write transactional-id, write topic', ({ transactionalId, producerId, name }) => ({
+    ...{ v3AndBelowTransactionalId: transactionalId, v3AndBelowProducerId: producerId, v3AndBelowProducerEpoch: 0 },
+    v3AndBelowTopics: [{ name, partitions: [0] }],
+  })),
+  kafka('AddOffsetsToTxn', 'write transactional-id, read group', (subject) => ({ ...ownerOf(subject), groupId: subject.groupId })),
+  kafka(
+    'Produce',
+    'write transactional-id, write topic',
+    ({ transactionalId, producerId, name }) => ({
+      ...{ transactionalId, acks: -1, timeoutMs },
+      topicData: [{ name, partitionData: [{ index: 0, records: [transactionalBatch(producerId, 0, 0)] }] }],
+    }),
+    { version: 12 },
+  ),
+  ...[{ version: 5 }, { byId }].map((more) =>
+    kafka(
+      'TxnOffsetCommit',
+      'write transactional-id, read group, read topic',
+      (subject) => ({ ...ownerOf(subject), ...commit(subject) }),
+      more,
+    ),
+  ),
+  kafka('EndTxn', 'write transactional-id', (subject) => ({ ...ownerOf(subject), committed: false })),
+  kafka('DescribeTransactions', 'describe transactional-id', ({ transactionalId }) => ({ transactionalIds: [transactionalId] })),
+  kafka('ListTransactions', 'describe transactional-id', none, { lists: 'transactionalId' }),
+  kafka('WriteTxnMarkers', 'alter cluster', ({ name }) => ({
+    markers: [{ producerId: 1_000_000, topics: [{ name, partitionIndexes: [0] }] }],
+  })),
 ];
 
 const ofKafkaCluster = [
@@ -306,6 +345,7 @@ const operations: Readonly<Record<NonNullable<Operation['case']>, RightsCase>> =
 export const cases: readonly RightsCase[] = [
   ...ofKafkaTopics,
   ...ofKafkaGroups,
+  ...ofKafkaTransactions,
   ...ofKafkaCluster,
   ...ofData,
   ...ofAdmin,

@@ -1,6 +1,7 @@
 /** Quotas in whole brokers, on a virtual clock: what arrives, and what clients are told. */
 import { describe, expect, it } from 'vitest';
 import { createTopics } from '../../../src/kafka/api/create-topics.ts';
+import { endTxn } from '../../../src/kafka/api/end-txn.ts';
 import { fetch } from '../../../src/kafka/api/fetch.ts';
 import { metadata } from '../../../src/kafka/api/metadata.ts';
 import { produce } from '../../../src/kafka/api/produce.ts';
@@ -114,6 +115,14 @@ describe("Kafka's clients", () => {
     const caller = await KafkaCaller.connect(world, 1);
     const ask = () => world.settle(Promise.all(Array.from({ length: 60 }, () => caller.send(metadata, 9, { topics: [] }))));
     expect(await secondsOf(world, ask)).toBeCloseTo(5, 0);
+  });
+
+  it('are told how long to wait in the answers of transactions too', async () => {
+    await using world = await limited({ request_percentage: 0.1 });
+    const caller = await KafkaCaller.connect(world, 1);
+    const request = { transactionalId: 'payments', producerId: 1, producerEpoch: 0, committed: true };
+    const answers = await world.settle(Promise.all(Array.from({ length: 60 }, () => caller.send(endTxn, 5, request))));
+    expect(answers.at(-1)?.throttleTimeMs).toBeGreaterThan(0);
   });
 
   it('get THROTTLING_QUOTA_EXCEEDED for topic changes, unless they are too old for it', async () => {

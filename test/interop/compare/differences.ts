@@ -132,13 +132,6 @@ export const differences: readonly Difference[] = [
     reason: 'Half a batch is a damaged one, which a producer sends again. Kafka calls it invalid.',
   },
   {
-    api: 'Fetch',
-    path: '*.abortedTransactions',
-    kafka: 'none',
-    flotilla: 'null',
-    reason: 'Without transactions there are no aborted ones, told by null as to consumers that read everything.',
-  },
-  {
     api: 'ListOffsets',
     path: 'topics[a-topic-4].partitions[0].*',
     kafka: '35',

@@ -4,13 +4,17 @@
  */
 import { describe, expect, it } from 'vitest';
 import { until } from '../../processes.ts';
-import { brokers, fresh, isFlotilla } from '../cluster.ts';
+import { brokers, fresh } from '../cluster.ts';
 
 const PACKAGE = '@confluentinc/kafka-javascript';
 
 interface Connection {
   connect(): Promise<void>;
   disconnect(): Promise<void>;
+}
+
+interface Sender {
+  send(record: { topic: string; messages: { key?: string; value: string | null }[] }): Promise<unknown>;
 }
 
 /** What is used of the library: it has the calls of kafkajs, and takes their options with the client. */
@@ -20,9 +24,10 @@ interface Kafka {
     listTopics(): Promise<string[]>;
     deleteTopics(options: { topics: string[] }): Promise<void>;
   };
-  producer(options: { kafkaJS: object }): Connection & {
-    send(record: { topic: string; messages: { key?: string; value: string | null }[] }): Promise<unknown>;
-  };
+  producer(options: { kafkaJS: object }): Connection &
+    Sender & {
+      transaction(): Promise<Sender & { commit(): Promise<void>; abort(): Promise<void> }>;
+    };
   consumer(options: { kafkaJS: object }): Connection & {
     subscribe(options: { topics: string[] }): Promise<void>;
     run(options: { eachMessage(payload: { message: { value: Buffer | null } }): Promise<void> }): Promise<void>;
@@ -55,6 +60,16 @@ export async function confluentTests(): Promise<void> {
     }
   }
 
+  async function read(topic: string, count: number): Promise<string[]> {
+    const received: string[] = [];
+    await connected(kafka().consumer({ kafkaJS: { groupId: fresh('group'), fromBeginning: true } }), async (consumer) => {
+      await consumer.subscribe({ topics: [topic] });
+      await consumer.run({ eachMessage: async ({ message }) => void received.push(String(message.value)) });
+      await until(() => received.length >= count);
+    });
+    return received;
+  }
+
   describe.concurrent(PACKAGE, () => {
     it.each(['none', 'gzip', 'snappy', 'lz4', 'zstd'])(
       'produces with compression %s, idempotent, and consumes by a group',
@@ -66,22 +81,23 @@ export async function confluentTests(): Promise<void> {
           await connected(kafka().producer({ kafkaJS: { compression, idempotent: true } }), (producer) =>
             producer.send({ topic, messages: values.map((value) => ({ value })) }),
           );
-          const received: string[] = [];
-          await connected(kafka().consumer({ kafkaJS: { groupId: fresh('group'), fromBeginning: true } }), async (consumer) => {
-            await consumer.subscribe({ topics: [topic] });
-            await consumer.run({ eachMessage: async ({ message }) => void received.push(String(message.value)) });
-            await until(() => received.length >= values.length);
-          });
-          expect(received).toEqual(values);
+          expect(await read(topic, values.length)).toEqual(values);
           await admin.deleteTopics({ topics: [topic] });
           await until(async () => !(await admin.listTopics()).includes(topic));
         });
       },
     );
 
-    it.runIf(isFlotilla)('is refused transactions, at once', async () => {
-      const producer = kafka().producer({ kafkaJS: { transactionalId: fresh('transaction') } });
-      await expect(producer.connect()).rejects.toThrow();
+    it('aborts a transaction, and commits the next', async () => {
+      const topic = fresh('confluent');
+      await connected(kafka().producer({ kafkaJS: { transactionalId: topic } }), async (producer) => {
+        for (const end of ['abort', 'commit'] as const) {
+          const transaction = await producer.transaction();
+          await transaction.send({ topic, messages: [{ key: 'k', value: end }] });
+          await transaction[end]();
+        }
+      });
+      expect(await read(topic, 1)).toEqual(['commit']);
     });
   });
 }

@@ -1,7 +1,7 @@
 import kafkajs from 'kafkajs';
 import { describe, expect, it } from 'vitest';
 import { until } from '../../processes.ts';
-import { fresh, isFlotilla } from '../cluster.ts';
+import { fresh } from '../cluster.ts';
 import { connect, connected, create, createTopic, errorType, Reader } from './client.ts';
 
 const { CompressionTypes } = kafkajs;
@@ -99,10 +99,21 @@ export function produceTests(): void {
       expect(await reader.values(1)).toEqual(['new']);
     });
 
-    it.runIf(isFlotilla)('in a transaction is refused, at once and clearly', async () => {
-      const producer = connect().producer({ transactionalId: fresh('transaction'), idempotent: true, maxInFlightRequests: 1 });
-      const refused = connected(producer, (producer) => producer.transaction());
-      await expect(refused).rejects.toThrow('Failed to find group coordinator');
+    it('in transactions, with the offsets of a group', async () => {
+      const [topic, groupId] = [await createTopic(), fresh('group')];
+      await connected(connect().producer({ transactionalId: fresh('transaction') }), async (producer) => {
+        for (const [end, offset] of Object.entries({ abort: '1', commit: '2' })) {
+          const transaction = await producer.transaction();
+          await transaction.send({ topic, messages: [{ value: end }] });
+          await transaction.sendOffsets({ consumerGroupId: groupId, topics: [{ topic, partitions: [{ partition: 0, offset }] }] });
+          await (end === 'commit' ? transaction.commit() : transaction.abort());
+        }
+      });
+      await using reader = await new Reader().start([topic]);
+      expect(await reader.values(1)).toEqual(['commit']);
+      await connected(connect().admin(), (admin) =>
+        until(async () => (await admin.fetchOffsets({ groupId, topics: [topic] }))[0]?.partitions[0]?.offset === '2'),
+      );
     });
   });
 }

@@ -1,7 +1,7 @@
 import { CompressionAlgorithms } from '@platformatic/kafka';
 import { describe, expect, it } from 'vitest';
 import { until } from '../../processes.ts';
-import { fresh, isFlotilla } from '../cluster.ts';
+import { fresh } from '../cluster.ts';
 import { admin, create, createTopic, errorId, producer, Reader, using } from './client.ts';
 
 /** Kafka's default `max.message.bytes`: of a whole batch. */
@@ -92,11 +92,17 @@ export function produceTests(): void {
       expect(await reader.values(1)).toEqual(['new']);
     });
 
-    it.runIf(isFlotilla)('in a transaction is refused, at once and clearly', async () => {
-      const refused = using(producer({ idempotent: true, transactionalId: fresh('transaction') }), (producer) =>
-        producer.beginTransaction(),
-      );
-      expect(await errorId(refused)).toBe('TRANSACTIONAL_ID_AUTHORIZATION_FAILED');
+    it('in transactions', async () => {
+      const topic = await createTopic();
+      await using(producer({ idempotent: true, transactionalId: fresh('transaction') }), async (producer) => {
+        for (const end of ['abort', 'commit'] as const) {
+          const transaction = await producer.beginTransaction();
+          await transaction.send({ messages: [{ topic, value: end }] });
+          await transaction[end]();
+        }
+      });
+      await using reader = await new Reader().start([topic]);
+      expect(await reader.values(1)).toEqual(['commit']);
     });
   });
 }

@@ -1,0 +1,44 @@
+/** ListTransactions: the transactional ids that this broker coordinates. */
+import { ErrorCodes } from '../../base/errors.ts';
+import { transactionFilter } from '../../broker/operations/transaction-filter.ts';
+import { defineApi } from '../api.ts';
+import { NO_ERROR } from '../errors.ts';
+import { coordinatorCall } from '../transactions/coordinator-call.ts';
+import { coordinatorCode } from '../transactions/errors.ts';
+import { knownStateNames, stateNames } from '../transactions/states.ts';
+import { int16, int32, int64, string } from '../wire/primitives.ts';
+import { array, from, nullable, struct } from '../wire/schema.ts';
+
+export const listTransactions = defineApi({
+  key: 66,
+  name: 'ListTransactions',
+  versions: [0, 2],
+  flexibleSince: 0,
+  request: struct({
+    stateFilters: array(string),
+    producerIdFilters: array(int64),
+    durationFilter: from(1, int64, -1),
+    transactionalIdPattern: from(2, nullable(string)),
+  }),
+  response: struct({
+    throttleTimeMs: from(0, int32),
+    errorCode: int16,
+    unknownStateFilters: array(string),
+    transactionStates: array(struct({ transactionalId: string, producerId: int64, transactionState: string })),
+  }),
+  answer: async ({ stateFilters, producerIdFilters, durationFilter, transactionalIdPattern: pattern }, call) => {
+    const isWanted = transactionFilter({ producerIds: producerIdFilters, openForMs: durationFilter, pattern: pattern ?? '' });
+    const states = new Set(stateFilters);
+    const listed = await call.operations.transactions.list(coordinatorCall(call));
+    const transactionStates = listed
+      .filter((transaction) => (states.size === 0 || states.has(stateNames[transaction.state])) && isWanted(transaction))
+      .map(({ transactionalId, producerId, state }) => ({ transactionalId, producerId, transactionState: stateNames[state] }));
+    return { errorCode: NO_ERROR, unknownStateFilters: stateFilters.filter((name) => !knownStateNames.has(name)), transactionStates };
+  },
+  refuse: (error) => {
+    const code = coordinatorCode(error);
+    // Java's admin client asks again only after COORDINATOR_LOAD_IN_PROGRESS.
+    const errorCode = code === ErrorCodes.NOT_COORDINATOR.code ? ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS.code : code;
+    return { errorCode, unknownStateFilters: [], transactionStates: [] };
+  },
+});

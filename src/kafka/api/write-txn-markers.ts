@@ -1,0 +1,72 @@
+/** WriteTxnMarkers: how `kafka-transactions abort` ends a transaction. Kafka's brokers also use it among themselves, and ours do not. */
+import { ErrorCodes, FlotillaError } from '../../base/errors.ts';
+import type { PartitionName } from '../../broker/operations/outcomes.ts';
+import { defineApi, type KafkaCall } from '../api.ts';
+import { type KafkaError, kafkaError, NO_ERROR } from '../errors.ts';
+import { coordinatorCall } from '../transactions/coordinator-call.ts';
+import { coordinatorCode } from '../transactions/errors.ts';
+import type { Read } from '../wire/codec.ts';
+import { boolean, int8, int16, int32, int64, string } from '../wire/primitives.ts';
+import { array, from, struct } from '../wire/schema.ts';
+
+const marker = struct({
+  producerId: int64,
+  producerEpoch: int16,
+  transactionResult: boolean,
+  topics: array(struct({ name: string, partitionIndexes: array(int32) })),
+  coordinatorEpoch: int32,
+  transactionVersion: from(2, int8),
+});
+
+const topicResult = struct({ name: string, partitions: array(struct({ partitionIndex: int32, errorCode: int16 })) });
+
+export const writeTxnMarkers = defineApi({
+  key: 27,
+  name: 'WriteTxnMarkers',
+  versions: [1, 2],
+  flexibleSince: 1,
+  request: struct({ markers: array(marker) }),
+  response: struct({ markers: array(struct({ producerId: int64, topics: array(topicResult) })) }),
+  answer: async ({ markers }, call) => {
+    call.operations.broker.rights.check(call.caller, 'abort-by-partition');
+    const answers = markers.map(async (asked) => {
+      const topics = asked.topics.map(async ({ name, partitionIndexes }) => {
+        const partitions = partitionIndexes.map(async (partition) => ({
+          partitionIndex: partition,
+          errorCode: await aborted(asked, { topic: name, partition }, call),
+        }));
+        return { name, partitions: await Promise.all(partitions) };
+      });
+      return { producerId: asked.producerId, topics: await Promise.all(topics) };
+    });
+    return { markers: await Promise.all(answers) };
+  },
+  refuse: (error, { markers }) => ({
+    markers: markers.map(({ producerId, topics }) => ({
+      producerId,
+      topics: topics.map(({ name, partitionIndexes }) => ({
+        name,
+        partitions: partitionIndexes.map((partitionIndex) => ({ partitionIndex, errorCode: codeOf(error) })),
+      })),
+    })),
+  }),
+});
+
+async function aborted(asked: Read<typeof marker>, where: PartitionName, call: KafkaCall): Promise<number> {
+  const { transactions, broker } = call.operations;
+  try {
+    if (asked.transactionResult) throw new FlotillaError('INVALID_REQUEST', 'Only its producer can commit a transaction.');
+    await transactions.abortByPartition({ ...where, producerId: asked.producerId, epoch: asked.producerEpoch }, coordinatorCall(call));
+    return NO_ERROR;
+  } catch (error) {
+    return codeOf(kafkaError(broker, error));
+  }
+}
+
+/** Java's admin client asks the partition's leader, and asks again only when it is told to look for that leader. */
+function codeOf(error: KafkaError): number {
+  const code = coordinatorCode(error, false);
+  const isPassing =
+    code === ErrorCodes.NOT_COORDINATOR.code || (error.cause.retriable && error.cause.code !== 'UNKNOWN_TOPIC_OR_PARTITION');
+  return isPassing ? ErrorCodes.NOT_LEADER_OR_FOLLOWER.code : code;
+}

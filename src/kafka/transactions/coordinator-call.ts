@@ -1,0 +1,9 @@
+/** How long a request waits for the coordinator of a transactional id. */
+import type { KafkaCall } from '../api.ts';
+
+/** A request holds up all others on its connection. So it gives up well before the client's own timeout, and the client asks again. */
+const PATIENCE_MS = 5_000;
+
+export function coordinatorCall(call: KafkaCall): KafkaCall {
+  return { ...call, timeoutMs: PATIENCE_MS };
+}

@@ -1,0 +1,66 @@
+/** What clients are told when a request of a transaction fails. The code depends on the API and on its version. */
+import { type ErrorCode, ErrorCodes } from '../../base/errors.ts';
+import type { KafkaError } from '../errors.ts';
+import { ofGroup } from '../groups/errors.ts';
+
+/** KIP-890: the producer has to abort, and may go on. */
+const TRANSACTION_ABORTABLE = 120;
+
+/** The first versions that know TRANSACTION_ABORTABLE. */
+const ABORTABLE_SINCE = { produce: 11, txnOffsetCommit: 4 } as const;
+
+const codeOf = (name: ErrorCode): number => ErrorCodes[name].code;
+
+/** Codes that are the same in every API. */
+const everywhere: Partial<Record<ErrorCode, number>> = {
+  // The cluster's feature level is too low. Only this code stops every client at once: after others librdkafka asks again until its time is over.
+  UNSUPPORTED_VERSION: codeOf('TRANSACTIONAL_ID_AUTHORIZATION_FAILED'),
+  // Kafka Streams recovers from this code, and ends at TRANSACTION_ABORTABLE.
+  TRANSACTION_ABORTED: codeOf('INVALID_PRODUCER_EPOCH'),
+};
+
+/** A producer gives up a batch at these codes, or has done so in some release. Every producer sends it again after NOT_ENOUGH_REPLICAS. */
+const busyCoordinator: ReadonlySet<ErrorCode> = new Set([
+  'COORDINATOR_LOAD_IN_PROGRESS',
+  'COORDINATOR_NOT_AVAILABLE',
+  'NOT_COORDINATOR',
+  'CONCURRENT_TRANSACTIONS',
+]);
+
+/** Java's producer aborts and goes on after ILLEGAL_GENERATION, and ends for good at these. */
+const staleMember: ReadonlySet<ErrorCode> = new Set([
+  'GROUP_ID_NOT_FOUND',
+  'STALE_MEMBER_EPOCH',
+  'FENCED_MEMBER_EPOCH',
+  'REBALANCE_IN_PROGRESS',
+]);
+
+/**
+ * For a request to the coordinator of a transactional id. Passing trouble becomes NOT_COORDINATOR, as for groups: librdkafka and kafkajs give up at
+ * REQUEST_TIMED_OUT, though the transaction may have committed.
+ */
+export function coordinatorCode(error: KafkaError, knowsFenced = true): number {
+  const { code } = error.cause;
+  if (code === 'PRODUCER_FENCED' && !knowsFenced) return codeOf('INVALID_PRODUCER_EPOCH');
+  return everywhere[code] ?? ofGroup(error).errorCode;
+}
+
+/** For a batch of a transaction. */
+export function produceCode({ cause: { code }, errorCode }: KafkaError, version: number): number {
+  if (busyCoordinator.has(code)) return codeOf('NOT_ENOUGH_REPLICAS');
+  return writeCode(code, version >= ABORTABLE_SINCE.produce) ?? errorCode;
+}
+
+/** For the offsets of a transaction. */
+export function offsetsCode(error: KafkaError, version: number): number {
+  const { code } = error.cause;
+  if (busyCoordinator.has(code)) return codeOf('NOT_COORDINATOR');
+  if (staleMember.has(code)) return codeOf('ILLEGAL_GENERATION');
+  return writeCode(code, version >= ABORTABLE_SINCE.txnOffsetCommit) ?? ofGroup(error).errorCode;
+}
+
+/** No version of Produce or TxnOffsetCommit has PRODUCER_FENCED. A producer learns that from its coordinator when it aborts. */
+function writeCode(code: ErrorCode, knowsAbortable: boolean): number | undefined {
+  if (code === 'PRODUCER_FENCED') return codeOf('INVALID_PRODUCER_EPOCH');
+  return code === 'INVALID_TXN_STATE' && knowsAbortable ? TRANSACTION_ABORTABLE : everywhere[code];
+}

@@ -1,0 +1,14 @@
+/** Kafka's names for the states of a transaction. */
+import type { TransactionState } from '../../broker/operations/transactions.ts';
+
+export const stateNames: Readonly<Record<TransactionState, string>> = {
+  empty: 'Empty',
+  ongoing: 'Ongoing',
+  committing: 'PrepareCommit',
+  aborting: 'PrepareAbort',
+  committed: 'CompleteCommit',
+  aborted: 'CompleteAbort',
+};
+
+/** Kafka has two more states, which no transaction is in here. */
+export const knownStateNames: ReadonlySet<string> = new Set([...Object.values(stateNames), 'PrepareEpochFence', 'Dead']);
