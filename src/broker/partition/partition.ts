@@ -212,10 +212,7 @@ export class Partition implements Participant {
     this.#checkLeader(options.leaderEpoch);
     const header = validateBatch(batch, { maxBytes: this.#config.maxMessageBytes, crc32c: this.#crc32c });
     checkKind(header, acks, enlist !== undefined);
-    if (enlist !== undefined) {
-      const append = (serial: number | undefined) => this.#appendToTransaction(batch, header, options, serial);
-      return this.#heldBatches().take({ header, deadlineMs, enlist, append });
-    }
+    if (enlist !== undefined) return this.#takeTransactional(batch, header, options, enlist);
     if (header.producerId >= 0) {
       const again = this.#answerIfDuplicate(header, deadlineMs);
       if (again !== undefined) return again;
@@ -224,6 +221,15 @@ export class Partition implements Participant {
     this.#checkContent(batch, header);
     this.#checkCapacity(acks);
     return this.#appendChecked(batch, header, options);
+  }
+
+  #takeTransactional(batch: Uint8Array, header: BatchHeader, options: ProduceOptions, enlist: Enlist): Promise<ProduceResult> {
+    if (this.#held === undefined) {
+      this.#held = new HeldBatches(this.#environment);
+      this.state.onClosed = (error) => this.#held?.rejectAll(error);
+    }
+    const append = (serial: number | undefined) => this.#appendToTransaction(batch, header, options, serial);
+    return this.#held.take({ header, deadlineMs: options.deadlineMs, enlist, append });
   }
 
   /** `serial`: the coordinator's answer, if it was asked about this batch. Undefined is returned if it must be asked. */
@@ -242,14 +248,6 @@ export class Partition implements Participant {
     if (serial !== undefined) this.#proposeMarkers(markersToBegin(this.#producers, { producerId, epoch, serial }));
     else if (this.#producers.transactions?.openOf(producerId)?.epoch !== epoch) return undefined;
     return this.#appendChecked(batch, header, options);
-  }
-
-  #heldBatches(): HeldBatches {
-    if (this.#held !== undefined) return this.#held;
-    const held = new HeldBatches(this.#environment);
-    this.#held = held;
-    this.state.onClosed = (error) => held.rejectAll(error);
-    return held;
   }
 
   /** What is appended is not refused for what has changed since. Errors: those of ProducerState.check. */

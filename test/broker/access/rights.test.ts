@@ -65,6 +65,16 @@ describe('in a request about several things', () => {
   });
 });
 
+it('a transactional batch needs the right to its transactional id beside that to its topic', async () => {
+  const recordBatch = batch(1, { producer: [7, 0, 1], isTransactional: true });
+  const batches = ['mine', 'theirs', ''].map((transactionalId) => ({ topic: orders.name, recordBatch, transactionalId }));
+  await cluster.grant('write topic pay-orders', 'write transactional-id mine');
+  const codes: (number | undefined)[] = [];
+  for (const one of batches) codes.push((await cluster.call(Data.method.produce, { batches: [one] })).results[0]?.error?.code);
+  const refused = ErrorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED.code;
+  expect(codes).toEqual([ErrorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER.code, refused, refused]);
+});
+
 it('a topic that the caller may not describe is deleted by its id, or with the right on the cluster, and not by its name', async () => {
   const [first, second] = [await cluster.topic('unseen-1'), await cluster.topic('unseen-2')];
   const deleted = async (topic: object) => (await cluster.call(Admin.method.deleteTopic, topic)).error?.code;

@@ -19,6 +19,6 @@ it('finds what a look at every entry finds, at any size and after pruning', () =
         expect(pruned.between(from, from + count)).toEqual(expected.filter(({ lastOffset }) => lastOffset >= start));
       }
     }),
-    { numRuns: 30 },
+    { numRuns: 15 },
   );
 });

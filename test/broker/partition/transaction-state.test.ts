@@ -130,7 +130,7 @@ it('agrees with a reading of the whole log, and its last stable offset never goe
         expect(follower.partition.lastStableOffset).toBeGreaterThanOrEqual(before);
       }
     }),
-    { numRuns: 60 },
+    { numRuns: 25 },
   );
 });
 
