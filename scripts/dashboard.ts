@@ -175,6 +175,28 @@ const rows: readonly (readonly [title: string, height: number, panels: readonly 
     ],
   ],
   [
+    'Do transactions end?',
+    8,
+    [
+      {
+        title: 'Transactions',
+        what: 'Commits a second, and aborts by their cause.',
+        targets: [
+          [`sum(rate(flotilla_transactions_committed_total{${BROKER}}${RATE}))`, 'committed'],
+          [`sum by (cause) (rate(flotilla_transactions_aborted_total{${BROKER}}${RATE}))`, 'aborted: {{cause}}'],
+        ],
+        width: 12,
+      },
+      {
+        title: 'Oldest open transaction',
+        what: 'How long read_committed readers have been waiting for it.',
+        targets: [[`flotilla_oldest_open_transaction_seconds{${BROKER}}`, '{{instance}}']],
+        unit: 's',
+        width: 12,
+      },
+    ],
+  ],
+  [
     'Replicas',
     8,
     [

@@ -95,6 +95,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Group {{ $labels.group }} is {{ $value | humanize }} records behind, and more every minute'
+      - alert: FlotillaTransactionHoldsReaders
+        expr: flotilla_oldest_open_transaction_seconds > 300
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A transaction has held up read_committed readers on {{ $labels.instance }} for {{ $value | humanizeDuration }}'
 
   - name: flotilla-process
     rules:

@@ -136,10 +136,10 @@ export function readinessOfRooms({ ground, held }: Rooms): () => Readiness {
 
 export function observeRooms({ ground, held, quorum, upkeep }: Rooms): Promise<ObservedRooms> {
   const { host, transport, storage, metadata, options } = ground;
-  const { broker: context, others, diskRoom: disk, coordinators } = held;
+  const { broker: context, others, diskRoom: disk, coordinators, transactionCoordinators, orphans } = held;
   const { retention, cleaner } = upkeep;
   return observe({
-    ...{ context, others, host, transport, disk, retention, cleaner, coordinators },
+    ...{ context, others, host, transport, disk, retention, cleaner, coordinators, transactionCoordinators, orphans },
     wal: storage.wal,
     controllerId: () => controllerIdOf(quorum),
     controllerIds: () => controllerIds(metadata.image, options.config),

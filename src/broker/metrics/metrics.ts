@@ -412,9 +412,56 @@ export const metrics: readonly Metric[] = [
   {
     name: 'flotilla_group_lag_records',
     type: 'gauge',
-    help: `Committed records that the group is not done with, in the partitions that it has offsets of. ${groupBound}`,
+    help: `Committed offsets that the group is not done with, markers and aborted records included, in the partitions that it has offsets of. ${groupBound}`,
     labels: ['group'],
     read: byGroup(({ lag }) => lag),
+  },
+
+  {
+    name: 'flotilla_transactional_ids',
+    type: 'gauge',
+    help: 'Transactional ids that this broker coordinates.',
+    labels: [],
+    read: room(({ transactions }) => transactions.ids),
+  },
+  {
+    name: 'flotilla_transactions_open',
+    type: 'gauge',
+    help: 'Of these, the ids whose transaction is ongoing, committing or aborting.',
+    labels: [],
+    read: room(({ transactions }) => transactions.open),
+  },
+  {
+    name: 'flotilla_transactions_committed_total',
+    type: 'counter',
+    help: 'Transactions that this broker committed as their coordinator.',
+    labels: [],
+    read: room(({ transactions }) => transactions.committed),
+  },
+  {
+    name: 'flotilla_transactions_aborted_total',
+    type: 'counter',
+    help: 'Transactions that this broker aborted, by cause: `producer`, `timeout`, `fenced` (a new producer took the id), `operator`, `orphan` (no coordinator had it; counted once for each partition).',
+    labels: ['cause'],
+    read: ({ rooms }) => {
+      if (rooms === undefined) return [];
+      const aborted = { ...rooms.transactions.aborted, orphan: rooms.orphans.aborted };
+      return Object.entries(aborted).map(([cause, value]) => ({ labels: { cause }, value }));
+    },
+  },
+  {
+    name: 'flotilla_oldest_open_transaction_seconds',
+    type: 'gauge',
+    help: 'The age of the oldest open transaction in the partitions led here, since their replicas first saw it. 0: none is open.',
+    labels: [],
+    read: room(({ held }) => (held[0]?.ageMs ?? 0) / 1000),
+  },
+  {
+    name: 'flotilla_last_stable_offset_lag_records',
+    type: 'gauge',
+    help: 'Offsets that open transactions hide from read_committed readers, in the partition led here where they are most.',
+    labels: [],
+    read: room(({ held }) => held.reduce((most, { recordsBehind }) => Math.max(most, recordsBehind), 0)),
   },
 
   {

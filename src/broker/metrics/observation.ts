@@ -7,9 +7,12 @@ import type { Logins } from '../access/logins/logins.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { highWatermarks } from '../operations/describe-topic.ts';
+import { type HeldPartition, heldPartitions } from '../operations/held-partitions.ts';
 import type { OtherBrokers } from '../operations/other-brokers.ts';
 import type { RequestCounts } from '../operations/request-counts.ts';
 import { within } from '../time/deadline.ts';
+import type { TransactionCoordinators, TransactionCounts } from '../transactions/coordinators.ts';
+import type { Orphans } from '../transactions/orphans.ts';
 import type { Cleaner } from '../upkeep/cleaner.ts';
 import type { DiskRoom } from '../upkeep/disk-room.ts';
 import type { Retention } from '../upkeep/retention.ts';
@@ -39,6 +42,8 @@ export interface Rooms {
   readonly retention: Retention;
   readonly cleaner: Cleaner;
   readonly coordinators: GroupCoordinators;
+  readonly transactionCoordinators: TransactionCoordinators;
+  readonly orphans: Pick<Orphans, 'aborted'>;
   readonly controllerIds: () => readonly number[];
   /** 0: none known. */
   readonly controllerId: () => number;
@@ -53,6 +58,10 @@ export interface ObservedRooms extends Rooms {
   readonly groups: readonly GroupProgress[];
   /** Partitions that fetch streams read here, once for each stream. */
   readonly fetchedPartitions: number;
+  /** Of the transactional ids that are coordinated here. */
+  readonly transactions: TransactionCounts;
+  /** Oldest first. */
+  readonly held: readonly HeldPartition[];
 }
 
 export async function observe(rooms: Rooms): Promise<ObservedRooms> {
@@ -71,7 +80,9 @@ export async function observe(rooms: Rooms): Promise<ObservedRooms> {
     logBytes.set(topic, (logBytes.get(topic) ?? 0) + replica.log.sizeBytes);
   }
   const replication = replicationOf(context.assignedReplicas, host);
-  return { ...rooms, replication, logBytes, groupCount: groups.length, groups: progress, fetchedPartitions };
+  const transactions = rooms.transactionCoordinators.counts();
+  const held = heldPartitions(partitions.all());
+  return { ...rooms, replication, logBytes, groupCount: groups.length, groups: progress, fetchedPartitions, transactions, held };
 }
 
 async function endsElsewhere({ context, others }: Rooms, topicId: TopicId): Promise<ReadonlyMap<number, number>> {

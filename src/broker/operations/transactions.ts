@@ -156,6 +156,7 @@ export class TransactionOperations {
   /** Errors: TRANSACTIONAL_ID_NOT_FOUND. */
   async describe(transactionalId: string, call: Call): Promise<DescribedTransaction> {
     this.#admit(call.caller, 'describe-transaction', transactionalId);
+    this.#requireTopic(transactionalId);
     return this.#atCoordinator(transactionalId, call, async (coordinator) => {
       const stored = await coordinator.read((image) => image.get(transactionalId));
       if (stored === undefined) throw notFound(transactionalId);
@@ -166,6 +167,7 @@ export class TransactionOperations {
   /** Aborts the id's transaction as its timeout would. Resolves with whether one was ongoing. Errors: TRANSACTIONAL_ID_NOT_FOUND, INVALID_TXN_STATE. */
   async abort(transactionalId: string, call: Call): Promise<boolean> {
     this.#admit(call.caller, 'abort-transaction', transactionalId);
+    this.#requireTopic(transactionalId);
     return this.#atCoordinator(transactionalId, call, async (coordinator, terms) => {
       const wasOngoing = await coordinator.abort(transactionalId, terms);
       await coordinator.untilVisible(transactionalId);
@@ -182,6 +184,11 @@ export class TransactionOperations {
     await inTime(this.#context, call, 'aborting a transaction', ({ signal }) =>
       this.#options.orphans.abortAt(partitionKey(topicId, partition), producerId, epoch, signal),
     );
+  }
+
+  /** Without the topic no id exists. NOT_COORDINATOR would send the caller to look the coordinator up, which creates the topic. */
+  #requireTopic(transactionalId: string): void {
+    if (!this.#context.metadata.image.topicIds.has(TRANSACTIONS_TOPIC)) throw notFound(transactionalId);
   }
 
   #admit(caller: Caller, action: Action, transactionalId: string): void {

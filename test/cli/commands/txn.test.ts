@@ -1,0 +1,157 @@
+/** What operators see of transactions, through the commands, the SDK and the metrics, against simulated brokers with an authorizer. */
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { metrics } from '../../../src/broker/metrics/metrics.ts';
+import { Client } from '../../../src/client/client.ts';
+import { ALICE, CLOSED, ClosedCluster } from '../../broker/access/closed-cluster.ts';
+import { flotilla, ordersWith, type Setting } from '../fake.ts';
+
+const BOB = { FLOTILLA_USER: 'bob', FLOTILLA_PASSWORD: 'builder' };
+let world: ClosedCluster;
+let client: Client;
+
+beforeAll(async () => {
+  const authorizer = { 'authorizer.class.name': 'StandardAuthorizer', 'super.users': 'User:alice' };
+  world = await new ClosedCluster(3, () => ({ ...CLOSED, ...authorizer, 'transaction.state.log.num.partitions': 3 })).start();
+  client = await world.client();
+  for (const name of ['orders', 'bills']) await world.settle(client.admin.createTopic({ name, partitions: 1, replicas: 3 }));
+  // Loading a module takes real time, in which virtual time would run out.
+  await Promise.all(['txn', 'topic', 'consume', 'health', 'group'].map((name) => import(`../../../src/cli/commands/${name}.ts`)));
+});
+afterAll(() => world[Symbol.asyncDispose]());
+
+/** Time passes only from the moment the command connects. */
+async function run(line: string | readonly string[], env = { FLOTILLA_USER: ALICE.username, FLOTILLA_PASSWORD: ALICE.password }) {
+  const connecting = Promise.withResolvers<void>();
+  const connect: Setting['connect'] = (_bootstrap, signal, { sasl }) => {
+    connecting.resolve();
+    return Client.open(world.cluster.client('cli'), { bootstrap: world.cluster.bootstrap, signal, sasl });
+  };
+  const outcome = flotilla(typeof line === 'string' ? line.split(' ') : line, { env, connect });
+  await Promise.race([connecting.promise, outcome]);
+  const { code, out, err } = await world.settle(outcome);
+  return { code, out, err, json: line.includes('--json') ? JSON.parse(out) : undefined };
+}
+
+const pass = (ms: number) => world.cluster.time.runUntil(() => false, ms);
+
+/** Leaves a transaction open with one record. What it resolves with ends it, and resolves with `committed` or the code of the error. */
+async function begin(transactionalId: string, topic: string, value: string): Promise<() => Promise<string>> {
+  const producer = client.producer({ transactionalId, transactionTimeoutMs: 60_000 });
+  const [sent, done] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const transaction = producer.transaction(async (tx) => {
+    await tx.send(topic, { value });
+    sent.resolve();
+    await done.promise;
+  });
+  await world.settle(Promise.race([sent.promise, transaction]));
+  return () => {
+    done.resolve();
+    return world.settle(transaction.then(() => 'committed').catch(({ code }) => code));
+  };
+}
+
+/** Summed over the brokers. */
+async function metric(name: string, cause?: string): Promise<number> {
+  const observed = await world.settle(Promise.all(world.cluster.machines.map(({ broker }) => broker!.observe())));
+  const samples = observed.flatMap(metrics.find((each) => each.name === name)!.read);
+  return samples.filter(({ labels }) => labels.cause === cause).reduce((sum, { value }) => sum + Number(value), 0);
+}
+
+it('looking at a cluster that never had a transaction creates nothing', async () => {
+  expect(await run('txn list')).toMatchObject({ code: 0, out: '', err: expect.stringContaining('No transaction is open') });
+  expect((await run('txn list --all --json')).json).toEqual([]);
+  for (const verb of ['describe', 'abort'])
+    expect(await run(`txn ${verb} nobody`)).toMatchObject({ code: 1, err: expect.stringContaining("no transactional id 'nobody'.\n") });
+  expect((await run('topic list --internal')).out).toBe('bills\norders\n');
+});
+
+describe('a transaction that stays open', () => {
+  let end: () => Promise<string>;
+  beforeAll(async () => {
+    await (await begin('done', 'orders', 'committed'))();
+    end = await begin('billing-1', 'orders', 'open');
+    await world.settle(client.producer().send('orders', { value: 'later' }));
+  });
+
+  it('is listed and described', async () => {
+    expect((await run('txn list')).out).toMatch(/^ID .*\nbilling-1 +ongoing +\d+ m?s +60 s +1 +\d+ +[123]\n$/);
+    expect((await run('txn list --all --json')).json).toMatchObject([{ transactionalId: 'billing-1' }, { state: 'committed' }]);
+    expect((await run('txn describe billing-1')).out).toMatch(
+      /^billing-1: ongoing, .*\nbegan at .*timeout 60 s\n\nTOPIC.*\norders +0 +-\n$/,
+    );
+    expect((await run('txn describe Biling-1')).err).toContain("Did you mean 'billing-1'?");
+  });
+
+  it('shows in its topic, with its id only to those who may see that', async () => {
+    expect((await run('topic describe orders')).out).toMatch(/ 2\n\nPARTITION +OPEN TRANSACTION .*\n0 +billing-1 +\d+ +2 +\d+ m?s\n/);
+    await world.settle(
+      client.admin.acls.create({ principal: 'bob', operation: 'describe', resourceType: 'topic', resourceName: 'orders' }),
+    );
+    const { json, out } = await run('topic describe orders --json', BOB);
+    expect(json).toMatchObject({ partitions: [{ highWatermark: 4, lastStableOffset: 2, openTransactions: [{ firstOffset: 2 }] }] });
+    expect(out).not.toContain('billing-1');
+    expect(await run('txn abort billing-1', BOB)).toMatchObject({ code: 1, err: expect.stringContaining('flotilla acl add') });
+  });
+
+  it('hides later records from read_committed, which says so', async () => {
+    const err = expect.stringContaining("an open transaction of 'billing-1' hides the records of orders/0 from offset 2 on");
+    const argv = 'consume orders --until-end --isolation read_committed';
+    expect(await run(argv)).toMatchObject({ code: 0, out: 'committed\n', err });
+    expect(await run(`${argv} --from @2000-01-01`)).toMatchObject({ code: 0, out: 'committed\n', err });
+    expect(await run(`${argv} --from 3`)).toMatchObject({ code: 0, out: '', err });
+    expect(await run('consume orders --until-end')).toMatchObject({ code: 0, out: 'committed\nopen\nlater\n', err: '' });
+    expect((await run('group reset g --topic orders --to end --dry-run')).err).toContain('open transaction from offset 2 on');
+  });
+
+  it('is a notice of health after ten seconds, and shows in the metrics', async () => {
+    expect((await run('cluster health')).out).not.toContain('billing-1');
+    await pass(10_000);
+    const { code, out } = await run('cluster health');
+    expect(code).toBe(0);
+    expect(out).toMatch(/'billing-1' \(open for \d+ s; 2 records behind it in orders\/0\)\n.*`flotilla txn abort billing-1`/);
+    expect(await metric('flotilla_oldest_open_transaction_seconds')).toBeGreaterThan(10);
+    expect(await metric('flotilla_last_stable_offset_lag_records')).toBe(2);
+    expect([await metric('flotilla_transactions_open'), await metric('flotilla_transactional_ids')]).toEqual([1, 2]);
+  });
+
+  it('is aborted once, and its producer is told', async () => {
+    expect(await run('txn abort billing-1')).toMatchObject({ code: 0, out: 'aborted the transaction of billing-1\n' });
+    await pass(500);
+    expect((await run('txn abort billing-1 --json')).json).toEqual({ transactionalId: 'billing-1', aborted: false });
+    expect(await end()).toBe('TRANSACTION_ABORTED');
+    expect(await run('consume orders --until-end --isolation committed')).toMatchObject({ code: 0, out: 'committed\nlater\n', err: '' });
+    expect(await metric('flotilla_transactions_aborted_total', 'operator')).toBe(1);
+    expect(await metric('flotilla_transactions_committed_total')).toBe(1);
+    expect(await metric('flotilla_oldest_open_transaction_seconds')).toBe(0);
+  });
+});
+
+it('no control character of an id reaches the terminal', async () => {
+  const id = 'a\x1b[2J\u009b\nb';
+  const end = await begin(id, 'bills', 'x');
+  const lines = ['txn list', 'txn list --json', 'topic describe bills', 'consume bills --until-end --isolation committed'];
+  for (const line of [...lines, ['txn', 'describe', id], ['txn', 'describe', `${id}c`], ['txn', 'abort', id]]) {
+    const { out, err } = await run(line);
+    expect(out + err).toMatch(/a\\u\{?0*1b/);
+    expect((out + err).replaceAll('\n', '')).not.toMatch(/\p{Cc}/u);
+  }
+  await end();
+});
+
+describe('--isolation', () => {
+  it.each(['read_committed', 'READ_COMMITTED', 'read-committed', 'ReadCommitted', 'committed', '"read_committed"'])(
+    'takes %s',
+    async (word) => {
+      const cluster = ordersWith('a');
+      await flotilla(['consume', 'orders', '--until-end', '--isolation', word], { cluster });
+      expect(cluster.consumers).toMatchObject([{ isolation: 'read_committed' }]);
+    },
+  );
+
+  it.each([
+    ['--isolation', 'Give read_committed or read_uncommitted'],
+    ['--isolation-level', "Kafka's --isolation-level is --isolation here"],
+  ])('%s serializable is wrong usage', async (option, advice) => {
+    expect(await flotilla(['consume', 'orders', option, 'serializable'])).toMatchObject({ code: 2, err: expect.stringContaining(advice) });
+  });
+});
