@@ -3,12 +3,14 @@
  * appear; `info` sends may; `fail` sends must not. It takes one line after the other and keeps a few bytes of each record.
  */
 import { Bounds } from './checker/bounds.ts';
-import { type Allowed, Cycles } from './checker/cycles.ts';
+import type { Allowed } from './checker/cycles.ts';
 import { ANOMALIES, type Anomaly, type Evidence, Findings } from './checker/findings.ts';
 import { Groups } from './checker/groups.ts';
 import { Keys } from './checker/keys.ts';
+import { Outputs } from './checker/outputs.ts';
 import { type Exceptions, Records } from './checker/records.ts';
 import { Topics } from './checker/topics.ts';
+import { Transactions } from './checker/transactions.ts';
 import type { Line, Operation } from './history.ts';
 
 export { ANOMALIES, type Anomaly } from './checker/findings.ts';
@@ -46,7 +48,8 @@ export class Checker {
   readonly #groups = new Groups(this.#findings);
   readonly #keys = new Keys(this.#findings);
   readonly #topics = new Topics(this.#findings);
-  readonly #cycles = new Cycles(this.#findings, this.#records);
+  readonly #transactions = new Transactions(this.#findings, this.#records);
+  readonly #outputs = new Outputs(this.#findings, this.#records);
 
   /** Different values that were read by now. */
   get read(): number {
@@ -98,15 +101,25 @@ export class Checker {
         this.#topics.call(line);
         break;
       case 'transaction':
-        this.#cycles.add(line);
+        this.#transactions.add(line);
+        break;
+      case 'settled':
+        this.#bounds.settled(line);
+        break;
+      case 'output':
+        this.#outputs.output(line);
+        break;
+      case 'drained':
+        this.#outputs.drained(line);
         break;
     }
   }
 
   /** To be called once, after the last line. */
   finish(exceptions: Exceptions = {}): Verdict {
-    this.#cycles.finish();
+    this.#transactions.inferCommits();
     this.#records.finish({ ...exceptions, mayBeGone: exceptions.mayBeGone ?? this.#keys.mayBeGone });
+    const allowed = this.#transactions.finish();
     this.#keys.finish();
     this.#topics.finish();
     const { counts, evidence } = this.#findings;
@@ -119,7 +132,7 @@ export class Checker {
       counts,
       evidence,
       anomalies: Object.fromEntries(ANOMALIES.map((name) => [name, textsOf(name)])) as Record<Anomaly, string[]>,
-      allowed: this.#cycles.allowed,
+      allowed,
     };
   }
 }

@@ -68,11 +68,11 @@ export interface ReadBack {
   readonly at?: number;
 }
 
-/** An answer to ListOffsets: where the partition's log starts, or ends. */
+/** An answer to ListOffsets: where the partition's log starts, or ends, or its last stable offset. */
 export interface Bound extends Span {
   readonly type: 'bound';
   readonly partition: number;
-  readonly of: 'start' | 'end';
+  readonly of: 'start' | 'end' | 'stable';
   readonly offset: number;
 }
 
@@ -111,7 +111,34 @@ export interface Transaction extends Span {
   readonly outcome: 'ok' | 'info' | 'fail';
   /** Offset -1: not known to the client. */
   readonly sends: readonly { readonly partition: number; readonly value: string; readonly offset: number }[];
-  readonly polls: readonly Pick<Poll, 'partition' | 'records'>[];
+  readonly polls: readonly Pick<Poll, 'partition' | 'records' | 'at'>[];
+  /** When the client asked to commit. Nobody may read its writes before that. */
+  readonly committing?: number;
+  /** Another producer had taken its transactional id before it asked to commit. */
+  readonly fenced?: boolean;
+}
+
+/** A partition after all producers have gone and their transactions have had time to time out. */
+export interface Settled {
+  readonly type: 'settled';
+  readonly partition: number;
+  /** The last stable offset. */
+  readonly stable: number;
+  /** The high watermark. */
+  readonly end: number;
+  readonly at?: number;
+}
+
+/** A poll of the topic to which a processor copies each record that was sent. Values are `key.count`. */
+export interface Output extends Omit<Poll, 'type'> {
+  readonly type: 'output';
+}
+
+/** The processor has had time for all its input, and this consumer has read all its output. */
+export interface Drained {
+  readonly type: 'drained';
+  readonly consumer: number;
+  readonly at?: number;
 }
 
 /** What a partition of a compacted topic holds in the end. */
@@ -138,7 +165,21 @@ export interface TopicCall {
   readonly ended: number;
 }
 
-export type Operation = Send | Poll | Assign | ReadBack | Bound | Commit | Committed | Owns | Transaction | Survivors | TopicCall;
+export type Operation =
+  | Send
+  | Poll
+  | Assign
+  | ReadBack
+  | Bound
+  | Commit
+  | Committed
+  | Owns
+  | Transaction
+  | Settled
+  | Output
+  | Drained
+  | Survivors
+  | TopicCall;
 
 /** Something was broken; written when it is whole again. */
 export interface FaultLine {

@@ -2,12 +2,13 @@
  * Where logs start and end, as clients were told: neither goes back, and no log ends before what was in it when somebody asked. Only what is known to have
  * ended before a call began counts against its answer.
  */
-import type { Bound, LeaderLine } from '../history.ts';
+import type { Bound, LeaderLine, Settled } from '../history.ts';
 import type { Findings } from './findings.ts';
 
 /** How much is remembered of what was known at each moment; a call that takes longer is held against less. */
 const LONGEST_CALL_MS = 300_000;
 const FORGET_FROM = 100_000;
+const VERBS: Readonly<Record<Bound['of'], string>> = { start: 'start', end: 'end', stable: 'be stable' };
 
 /** The highest number that was known, by time: one step a millisecond at most. */
 class Known {
@@ -46,8 +47,7 @@ class Known {
 
 export class Bounds {
   readonly #findings: Findings;
-  readonly #starts = new Map<number, Known>();
-  readonly #ends = new Map<number, Known>();
+  readonly #known: Readonly<Record<Bound['of'], Map<number, Known>>> = { start: new Map(), end: new Map(), stable: new Map() };
   /** By partition and epoch. */
   readonly #leaders = new Map<string, number>();
 
@@ -57,18 +57,24 @@ export class Bounds {
 
   /** A client knows since then that the log has the offset. */
   holds(partition: number, offset: number, at: number | undefined): void {
-    if (at !== undefined) knownOf(this.#ends, partition).add(at, offset + 1);
+    if (at !== undefined) knownOf(this.#known.end, partition).add(at, offset + 1);
   }
 
   bound({ partition, of, offset, begun, ended }: Bound): void {
     if (begun === undefined || ended === undefined) return;
-    const known = knownOf(of === 'start' ? this.#starts : this.#ends, partition);
+    const known = knownOf(this.#known[of], partition);
     const before = known.before(begun);
     if (offset < before) {
-      const text = `partition ${partition} was said to ${of} at ${offset} by a call that began at ${begun} ms, when ${before} was known`;
+      const text = `partition ${partition} was said to ${VERBS[of]} at ${offset} by a call that began at ${begun} ms, when ${before} was known`;
       this.#findings.found(`${of}-regressed`, text, { partition, offset });
     }
     known.add(ended, offset);
+  }
+
+  settled({ partition, stable, end }: Settled): void {
+    if (stable >= end) return;
+    const text = `partition ${partition} ends at ${end}, and its last stable offset stays at ${stable}`;
+    this.#findings.found('hanging-transaction', text, { partition, offset: stable });
   }
 
   leader({ partition, leader, epoch }: LeaderLine): void {

@@ -59,13 +59,6 @@ describe('transactions', () => {
     expect(judge(early, { wrote: ['x0'], during: [3, 4] }).anomalies.G1c[0]).toMatch(/^by real time/);
     expect(judge(early, { wrote: ['x0'], during: [1.5, 4] }).valid).toBe(true);
   });
-
-  test('that were seen in part must be there as a whole', () => {
-    const half: Shape = { outcome: 'info', wrote: ['x0', 'y0'] };
-    expect(judge(half).valid).toBe(true);
-    expect(judge(half, { read: ['x0', 'y0'] }).valid).toBe(true);
-    expect(judge(half, { read: ['x0'] }).counts['lost-write']).toBe(1);
-  });
 });
 
 test('circles are found as by trying all ways', () => {

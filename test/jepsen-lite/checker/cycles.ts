@@ -5,7 +5,6 @@
 import type { Transaction } from '../history.ts';
 import type { Findings } from './findings.ts';
 import { circles, shortestCircle } from './graph.ts';
-import type { Records } from './records.ts';
 
 /** Circles that Kafka's model allows: of writes alone, and of writes and reads. */
 export interface Allowed {
@@ -18,52 +17,21 @@ type Edges = number[][];
 const ORDERS = ['dependencies', 'process', 'real time'] as const;
 
 export class Cycles {
-  allowed: Allowed = { G0: 0, G1c: 0 };
-  readonly #findings: Findings;
-  readonly #records: Records;
-  readonly #transactions: Transaction[] = [];
+  readonly #transactions: readonly Transaction[];
 
-  constructor(findings: Findings, records: Records) {
-    this.#findings = findings;
-    this.#records = records;
+  /** `transactions`: those of each process in the order in which it did them. */
+  constructor(transactions: readonly Transaction[]) {
+    this.#transactions = transactions;
   }
 
-  add(transaction: Transaction): void {
-    const { process, outcome, sends, polls, ended } = transaction;
-    this.#transactions.push(transaction);
-    const own = new Set(sends.map(({ value }) => value));
-    const highest = new Map<number, number>();
-    for (const { partition, value, offset } of sends) {
-      const sent = { type: 'send', partition, value, producer: process, ...(ended !== undefined && { ended }) } as const;
-      this.#records.send(outcome === 'ok' ? { ...sent, outcome, offset } : { ...sent, outcome });
-      if (offset < 0) continue;
-      const before = highest.get(partition) ?? -1;
-      if (offset <= before)
-        this.#findings.found('int-nonmonotonic-send', `${value} got ${partition}@${offset} after ${before}`, { partition, offset, value });
-      highest.set(partition, Math.max(before, offset));
-    }
-    for (const { partition, records } of polls) {
-      this.#records.poll({ type: 'poll', consumer: process, partition, records });
-      for (const { offset, value } of records) {
-        if (own.has(value))
-          this.#findings.found('precommitted-read', `${value} was read by its own transaction`, { partition, offset, value });
-      }
-    }
-  }
-
-  finish(): void {
-    // One of its writes that was read proves that all were committed.
-    for (const { outcome, sends } of this.#transactions) {
-      if (outcome === 'info' && sends.some(({ value }) => this.#records.wasRead(value))) {
-        for (const { value } of sends) this.#records.mustBeThere(value);
-      }
-    }
+  /** Reports the forbidden circles, and counts the others. */
+  judge(findings: Findings): Allowed {
     const reads = this.#reads();
     const writes = this.#writes();
     const all = reads.map((edges, at) => [...edges, ...(writes[at] as number[])]);
     const known = new Set<number>();
-    for (const text of this.#circles(reads, known)) this.#findings.found('G1c', text);
-    this.allowed = { G0: this.#circles(writes, known).length, G1c: this.#circles(all, known).length };
+    for (const text of this.#circles(reads, known)) findings.found('G1c', text);
+    return { G0: this.#circles(writes, known).length, G1c: this.#circles(all, known).length };
   }
 
   /** Each in words, without those that share a transaction with one that is known. */
@@ -151,9 +119,20 @@ export class Cycles {
     });
     this.#transactions.forEach(({ begun }, at) => {
       if (begun === undefined) return;
-      const before = ended.findLastIndex((moment) => moment.ended < begun);
+      const before = lastBefore(ended, begun);
       if (before >= 0) edges[moment(before)]?.push(at);
     });
     return edges;
   }
+}
+
+/** The index of the last of the sorted moments that is before `time`; -1: none. */
+function lastBefore(moments: readonly { readonly ended: number }[], time: number): number {
+  let [low, high] = [0, moments.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((moments[middle]?.ended ?? time) < time) low = middle + 1;
+    else high = middle;
+  }
+  return low - 1;
 }

@@ -44,6 +44,13 @@ const called = (call: TopicCall['call'], begun: number, ended: number): Line => 
   begun,
   ended,
 });
+/** A processor's input, and what is in its output. */
+const processed = (history: Line[], change: (values: string[]) => string[]): Line[] => {
+  const values = history.filter(isPoll).flatMap(({ records }) => records.map(({ value }) => value));
+  const records = change([...new Set(values)].sort((a, b) => countOf(a) - countOf(b))).map((value, offset) => ({ value, offset }));
+  return [...history, { type: 'output', consumer: 1, partition: 0, records }, { type: 'drained', consumer: 1 }];
+};
+const countOf = (value: string) => Number(value.split('.')[1]);
 const end = Number.MAX_SAFE_INTEGER;
 
 const plants: Readonly<Record<Anomaly, Plant>> = {
@@ -102,6 +109,28 @@ const plants: Readonly<Record<Anomaly, Plant>> = {
     return [...history, { type: 'transaction', process: 1, outcome: 'ok', sends, polls: [] }];
   },
   G1c: (history) => [...history, ...transaction(400, '600.1', '400.1', 1), ...transaction(600, '400.1', '600.1', 2)],
+  'torn-transaction': (history) => {
+    const sends = [500, 501].map((partition) => ({ partition, value: `500.${partition}`, offset: -1 }));
+    const records = [{ offset: 0, value: '500.500' }];
+    return [
+      ...history,
+      { type: 'transaction', process: 1, outcome: 'info', sends, polls: [] },
+      { type: 'poll', consumer: 9, partition: 500, records },
+    ];
+  },
+  'fenced-commit': (history) => {
+    const sends = [{ partition: 500, value: '500.0', offset: 0 }];
+    return [...history, { type: 'transaction', process: 1, outcome: 'ok', sends, polls: [], fenced: true }];
+  },
+  'hanging-transaction': (history) => [...history, { type: 'settled', partition: 0, stable: 4, end: 5 }],
+  unprocessed: (history, random) => processed(history, (values) => values.toSpliced(random.below(values.length), 1)),
+  'processed-twice': (history, random) => processed(history, (values) => [...values, random.pick(values)]),
+  'key-order': (history) => processed(history, (values) => values.toReversed()),
+  'stable-regressed': (history) => [
+    ...history,
+    { type: 'bound', partition: 0, of: 'stable', offset: 5, begun: end - 4, ended: end - 3 },
+    { type: 'bound', partition: 0, of: 'stable', offset: 4, begun: end - 2, ended: end - 1 },
+  ],
   'never-sent': (history, random) => replaced(history, random.pick(acknowledged(history))),
   'start-regressed': (history) => [
     ...history,

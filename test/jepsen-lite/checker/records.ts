@@ -13,6 +13,8 @@ const SENT = 4;
 const READ = 8;
 /** Read again after the last send. */
 const LEFT = 16;
+/** Reported as lost or unseen. */
+const MISSING = 32;
 /** Offsets in the number of a place, which is the partition's as well. */
 const OFFSETS = 2 ** 37;
 /** Second places of values that are remembered, so that each counts once. */
@@ -120,8 +122,30 @@ export class Records {
 
   /** Whether a value that was sent as part of something was read. */
   wasRead(value: string): boolean {
+    return this.#has(this.#values.idOf(value), READ);
+  }
+
+  /** Whether {@link finish} has reported the value as lost or unseen. */
+  isMissing(value: string): boolean {
+    return this.#has(this.#values.idOf(value), MISSING);
+  }
+
+  /** Whether somebody sent the value, and the send may have succeeded. */
+  mayExist(value: string): boolean {
     const id = this.#values.idOf(value);
-    return ((this.#sent.get(producerOf(id))?.flags.get(countOf(id)) ?? 0) & READ) !== 0;
+    return this.#has(id, SENT) && !this.#has(id, FAIL);
+  }
+
+  /** The values that were acknowledged or read. */
+  *existing(): Generator<string> {
+    for (const [producer, { flags }] of this.#sent) {
+      for (const count of flags.indexes()) if ((flags.get(count) & (OK | READ)) !== 0) yield this.#values.nameOf(idOf(producer, count));
+    }
+  }
+
+  /** A write of a transaction keeps the offset that it was told, even if the transaction aborts. */
+  occupies(partition: number, offset: number, value: string): void {
+    this.#place(partition, offset, this.#values.idOf(value), 'as acknowledged');
   }
 
   /** It is known by now that it was written, whatever the client was told. */
@@ -136,7 +160,7 @@ export class Records {
     const rules: Rules = { startOf, isGone, wereDeleted: starts.size > 0, torn };
     for (const { consumer, partition, before, offset, inside } of this.#skips) {
       const from = Math.max(before + 1, startOf(partition));
-      const passed = this.#logOf(partition).values.find(from, offset, (value) => !isGone(value - 1));
+      const passed = this.#logOf(partition).values.find(from, offset, (value) => this.#has(value - 1, OK | READ) && !isGone(value - 1));
       if (passed < 0) continue;
       const text = `consumer ${consumer} read ${partition}@${offset} after ${before}, and passed over ${passed}`;
       this.#findings.found(inside ? 'int-poll-skip' : 'poll-skip', text, { partition, offset: passed });
@@ -171,12 +195,15 @@ export class Records {
     // Acknowledged without an offset, it is a duplicate of long ago, and may have been deleted.
     if (offset < 0 ? wereDeleted : offset < startOf(partition)) return;
     if (isGone(id)) return;
+    const isPassed = offset >= 0 && offset <= this.#logOf(partition).highestRead;
+    if (torn && !wasRead && !isPassed) return;
+    this.#mark(id, MISSING);
     const place = { partition, offset };
     const where = `was acknowledged at ${partition}@${offset}`;
     if (wasRead) this.#found('lost-write', id, `${where}, was read, and is gone again`, place);
-    else if (offset < 0) this.#found('lost-write', id, 'was acknowledged as a duplicate, and never read');
-    else if (offset <= this.#logOf(partition).highestRead) this.#found('lost-write', id, `${where}, and passed over by all readers`, place);
-    else if (!torn) this.#found('unseen', id, `${where}, and never read`, place);
+    else if (offset < 0) this.#found('lost-write', id, 'was written at an offset that nobody was told, and never read');
+    else if (isPassed) this.#found('lost-write', id, `${where}, and passed over by all readers`, place);
+    else this.#found('unseen', id, `${where}, and never read`, place);
   }
 
   #found(anomaly: Anomaly, id: number, text: string, place: Place = {}): void {
@@ -217,6 +244,11 @@ export class Records {
       partition,
       offset,
     });
+  }
+
+  /** Whether any of the flags is set. */
+  #has(id: number, flags: number): boolean {
+    return ((this.#sent.get(producerOf(id))?.flags.get(countOf(id)) ?? 0) & flags) !== 0;
   }
 
   /** Returns whether all of it was known. */

@@ -2,7 +2,7 @@
 
 import type { Evidence } from '../checker/findings.ts';
 import { Checker, type Verdict } from '../checker.ts';
-import { type End, type Head, type Line, readHistory, readPieces } from '../history.ts';
+import { type End, type Head, type Line, type Poll, readHistory, readPieces } from '../history.ts';
 import { Timeline } from './timeline.ts';
 
 /** `unproven`: nothing is wrong, but nothing was confirmed, or the run did not come to its end. */
@@ -61,13 +61,14 @@ async function operationsAround(file: string, evidence: readonly Evidence[]): Pr
 /** The line, as far as it has to do with the evidence. */
 function nearby(line: Line, { anomaly, partition, offset, value }: Evidence): Line | undefined {
   const isNear = (place: number) => offset !== undefined && Math.abs(place - offset) <= NEAR;
+  const among = ({ partition: polled, records }: Pick<Poll, 'partition' | 'records'>) =>
+    records.filter((record) => record.value === value || (polled === partition && isNear(record.offset)));
   switch (line.type) {
     case 'send':
       return line.value === value || (line.partition === partition && line.outcome === 'ok' && isNear(line.offset)) ? line : undefined;
-    case 'poll': {
-      const isOf = (record: { offset: number; value: string }) =>
-        record.value === value || (line.partition === partition && isNear(record.offset));
-      const records = line.records.filter(isOf);
+    case 'poll':
+    case 'output': {
+      const records = among(line);
       return records.length === 0 ? undefined : { ...line, records };
     }
     case 'bound':
@@ -79,8 +80,11 @@ function nearby(line: Line, { anomaly, partition, offset, value }: Evidence): Li
       return anomaly === 'two-owners' && partition !== undefined && line.partitions.includes(partition) ? line : undefined;
     case 'leader':
       return anomaly === 'two-leaders' && line.partition === partition ? line : undefined;
-    case 'transaction':
-      return line.sends.some((sent) => sent.value === value) ? line : undefined;
+    case 'transaction': {
+      const polls = line.polls.map((poll) => ({ ...poll, records: among(poll) })).filter(({ records }) => records.length > 0);
+      const wrote = line.sends.some((sent) => sent.value === value || (sent.partition === partition && sent.offset === offset));
+      return wrote || polls.length > 0 ? { ...line, polls } : undefined;
+    }
     case 'topic-call':
       return line.topic === value ? line : undefined;
     default:

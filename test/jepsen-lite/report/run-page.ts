@@ -193,12 +193,16 @@ function operationOf(line: Line): [who: string, what: string] {
       return [`producer ${line.producer}`, `send of ${line.value}${place}: ${outcome}`];
     }
     case 'poll':
+    case 'output':
       return [
         `consumer ${line.consumer}`,
         `read ${line.records.map(({ offset, value }) => `${value} at ${line.partition}@${offset}`).join(', ')}`,
       ];
     case 'bound':
-      return ['a client', `was told that partition ${line.partition} ${line.of}s at ${line.offset}`];
+      return [
+        'a client',
+        `was told that partition ${line.partition} ${line.of === 'stable' ? 'is stable' : `${line.of}s`} at ${line.offset}`,
+      ];
     case 'commit':
       return [`group ${line.group}`, `commit of ${line.offset} in partition ${line.partition}: ${line.outcome}`];
     case 'committed':
@@ -207,8 +211,11 @@ function operationOf(line: Line): [who: string, what: string] {
       return [`member ${line.member}`, `owns ${line.partitions.join(', ')} in epoch ${line.epoch}`];
     case 'leader':
       return [`broker ${line.leader}`, `leads partition ${line.partition} in epoch ${line.epoch}`];
-    case 'transaction':
-      return [`process ${line.process}`, `transaction that wrote ${line.sends.map(({ value }) => value).join(', ')}: ${line.outcome}`];
+    case 'transaction': {
+      const wrote = line.sends.map(({ value }) => value).join(', ') || 'nothing';
+      const read = line.polls.flatMap(({ records }) => records.map(({ value }) => value)).join(', ');
+      return [`process ${line.process}`, `transaction that wrote ${wrote}${read === '' ? '' : ` and read ${read}`}: ${line.outcome}`];
+    }
     default:
       return ['', line.type];
   }

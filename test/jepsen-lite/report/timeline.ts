@@ -1,6 +1,6 @@
 /** A run over time, in a bounded number of steps however long it was: what a page can show. */
 import type { Checker } from '../checker.ts';
-import type { FaultLine, LeaderLine, Line } from '../history.ts';
+import type { FaultLine, LeaderLine, Line, Poll } from '../history.ts';
 
 const FIRST_STEP_MS = 250;
 /** When there are more, two become one. */
@@ -80,22 +80,26 @@ export class Timeline {
         step.latencies[index] = (step.latencies[index] as number) + 1;
       }
     }
-    if (line.type === 'send' && line.outcome === 'ok') {
-      step.acknowledged++;
-      this.#acknowledged(line.partition, line.offset, at);
-    }
-    if (line.type === 'poll') {
-      step.read += read - this.#read;
-      this.#read = read;
-      const partition = this.#partition(line.partition);
-      partition.readTo = Math.max(partition.readTo, line.records.at(-1)?.offset ?? -1);
+    if (line.type === 'send' && line.outcome === 'ok') this.#acknowledged(step, line, at);
+    if (line.type === 'poll') this.#polled(step, line, read);
+    if (line.type === 'transaction') {
+      if (line.outcome === 'ok') for (const sent of line.sends) this.#acknowledged(step, sent, at);
+      for (const poll of line.polls) this.#polled(step, poll, read);
     }
     if (at < this.#lookedAt + LOOK_EVERY_MS) return;
     this.#lookedAt = at;
     for (const partition of this.#partitions.values()) step.lagMs = Math.max(step.lagMs, lagOf(partition, at));
   }
 
-  #acknowledged(number: number, offset: number, at: number): void {
+  #polled(step: Step, { partition: number, records }: Pick<Poll, 'partition' | 'records'>, read: number): void {
+    step.read += read - this.#read;
+    this.#read = read;
+    const partition = this.#partition(number);
+    partition.readTo = Math.max(partition.readTo, records.at(-1)?.offset ?? -1);
+  }
+
+  #acknowledged(step: Step, { partition: number, offset }: { readonly partition: number; readonly offset: number }, at: number): void {
+    step.acknowledged++;
     const partition = this.#partition(number);
     const before = partition.acknowledgedAt ?? at;
     partition.acknowledgedAt = Math.max(at, before);
