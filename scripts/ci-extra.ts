@@ -14,6 +14,9 @@ const npm = (name: string, run: string, file: string, ...args: string[]): Step =
 
 /** Differs with each commit; those of 1 are always the same. */
 const seed = String(SEED);
+/** There is time for one run of jepsen-lite, so commits take turns. */
+const workload = ['log', 'txn', 'process'][SEED % 3] ?? 'log';
+const storm = ['--nemesis', 'kill,pause,power,partition', '--seconds', workload === 'log' ? '45' : '35', '--seed', seed];
 
 const steps: readonly Step[] = [
   { name: 'format and lint', command: [...tool('@biomejs/biome', 'biome'), 'check', '.'], alone: 'npm run lint' },
@@ -35,7 +38,7 @@ const steps: readonly Step[] = [
     '--without',
     'older-disk,clone',
   ),
-  npm('jepsen-lite', 'jepsen', 'test/jepsen-lite/main.ts', '--nemesis', 'kill,pause,power,partition', '--seconds', '45', '--seed', seed),
+  npm('jepsen-lite', 'jepsen', 'test/jepsen-lite/main.ts', '--workload', workload, ...storm),
   npm('kill -9 of all brokers, a few', 'kill-all', 'test/jepsen-lite/kill-all.ts', '--kills', '3', '--seed', seed),
   npm('upgrade from the release before, and back', 'test:upgrade', 'test/upgrade/main.ts', '--short'),
   npm('disks that fail, hang and fill up', 'test:faults', 'scripts/faults-test.ts'),

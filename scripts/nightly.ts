@@ -1,5 +1,5 @@
 /**
- * `npm run nightly [-- HOURS]`: campaigns of the simulators for hours (default 8), which add up in test/sim/ledger.ndjson. Ctrl-C ends the one that runs
+ * `npm run nightly [-- HOURS]`: campaigns of the simulators and of jepsen-lite for hours (default 8), which add up in their ledgers. Ctrl-C ends the one that runs
  * with the seeds that are under way, and all; what was run is written down, and the next night goes on there.
  */
 import { spawn } from 'node:child_process';
@@ -11,10 +11,15 @@ if (!(hours > 0)) {
   process.exit(2);
 }
 
-/** Parts of the night. The core is fast: it needs the smaller one. */
+const SIM = ['test/sim/main.ts', '--campaign', '--keep-going'];
+const JEPSEN = ['test/jepsen-lite/main.ts', '--nemesis', 'alone', '--workload'];
+
+/** Parts of the night. The core is fast: it needs a small one. */
 const campaigns: readonly { readonly name: string; readonly share: number; readonly args: readonly string[] }[] = [
-  { name: 'the Raft core', share: 0.2, args: ['--core'] },
-  { name: 'the broker', share: 0.8, args: [] },
+  { name: 'the Raft core', share: 0.15, args: [...SIM, '--core'] },
+  { name: 'the broker', share: 0.65, args: SIM },
+  { name: 'transactions on real processes', share: 0.1, args: [...JEPSEN, 'txn'] },
+  { name: 'client.process on real processes', share: 0.1, args: [...JEPSEN, 'process'] },
 ];
 
 let stopped = false;
@@ -28,8 +33,8 @@ for (const { name, share, args } of campaigns) {
   if (stopped) break;
   const minutes = Math.max(1, Math.round(hours * share * 60));
   console.log(`\n${name}: ${minutes} min`);
-  const sim = ['test/sim/main.ts', '--campaign', '--keep-going', '--minutes', String(minutes), ...args];
-  const code = await new Promise((resolve) => spawn(process.execPath, sim, { cwd: root, stdio: 'inherit' }).on('exit', resolve));
+  const command = [...args, '--minutes', String(minutes)];
+  const code = await new Promise((resolve) => spawn(process.execPath, command, { cwd: root, stdio: 'inherit' }).on('exit', resolve));
   if (code !== 0) failed++;
 }
 console.log('');

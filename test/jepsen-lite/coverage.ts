@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { leastCovered, totalsOf, validRuns } from './ledger.ts';
+import { byWorkload, leastCovered, totalsOf, validRuns } from './ledger.ts';
 import { EXCLUDED, meansWith, possibleFaults, possiblePairs } from './pairs.ts';
 import { argumentsOf } from './run.ts';
 
@@ -37,7 +37,7 @@ export interface CoverOptions {
   readonly clusters: number;
 }
 
-/** Runs of what was covered least, in processes and clusters of their own. True: all were valid. */
+/** Runs of what the workload has met least, in processes and clusters of their own. True: all were valid. */
 export async function cover(goal: Goal, options: CoverOptions): Promise<boolean> {
   const { of, seconds, atATime } = GOALS[goal];
   const { trace, clusters } = options;
@@ -49,7 +49,7 @@ export async function cover(goal: Goal, options: CoverOptions): Promise<boolean>
   const oneByOne = async (cluster: number) => {
     while (performance.now() < deadline) {
       const free = names.filter((name) => !underWay.has(name));
-      const taken = leastCovered(free, atATime, validRuns());
+      const taken = leastCovered(free, atATime, byWorkload(validRuns()).get(options.workload) ?? []);
       for (const name of taken) underWay.add(name);
       const seed = next++;
       const secure = options.secure || seed % SECURE_EVERY === 0;
@@ -83,6 +83,11 @@ export function printLedger(brokers: number): void {
     const names = of(means);
     const covered = names.filter((name) => (totals.get(name)?.seconds ?? 0) >= seconds);
     console.log(`${goal}: ${covered.length} of ${names.length} covered, each for ${seconds} s or more`);
+  }
+  const all = possibleFaults(means);
+  for (const [workload, own] of byWorkload(runs)) {
+    const met = [...totalsOf(own).keys()].flatMap((name) => name.split(/[+,]/));
+    console.log(`${workload}: ${own.length} runs, with ${all.filter((name) => met.includes(name)).length} of ${all.length} nemeses`);
   }
   for (const { pair, why } of EXCLUDED) console.log(`  never together: ${pair.join(' and ')} (${why})`);
   for (const [name, amount] of [...totals].sort())

@@ -40,6 +40,11 @@ export function validRuns(path = LEDGER): Run[] {
   return runs.filter((run) => run.code === code);
 }
 
+/** The runs of each workload, by its name. */
+export function byWorkload(runs: readonly Run[]): Map<string, Run[]> {
+  return Map.groupBy(runs, ({ command }) => /--workload (\S+)/.exec(command)?.[1] ?? 'log');
+}
+
 /** All that was covered, added up. */
 export function totalsOf(runs: readonly Run[]): Map<string, Amount> {
   const totals = new Map<string, Amount>();

@@ -9,6 +9,7 @@ import { cover, isGoal, printLedger } from './coverage.ts';
 import { nemesisNames } from './nemesis.ts';
 import { checkHistory, summarizeHistories } from './report/commands.ts';
 import { run } from './run.ts';
+import { isolationOf } from './workers/reading.ts';
 import { workloadNames } from './workloads/index.ts';
 
 const { values, positionals } = parseArgs({
@@ -23,6 +24,7 @@ const { values, positionals } = parseArgs({
     port: { type: 'string' },
     burst: { type: 'string' },
     rest: { type: 'string' },
+    isolation: { type: 'string' },
     set: { type: 'string', multiple: true, default: [] },
     history: { type: 'string' },
     report: { type: 'string' },
@@ -36,6 +38,7 @@ const { values, positionals } = parseArgs({
 /** Of a storm, or of each pair in a row. */
 const usualSeconds = values.nemesis.includes('+') ? 20 : 60;
 const [burst, restMs, port] = [values.burst, values.rest, values.port].map((text) => (text === undefined ? undefined : Number(text)));
+const isolation = values.isolation === undefined ? undefined : isolationOf(values.isolation);
 const seconds = Number(values.seconds ?? (values.minutes === undefined ? usualSeconds : Number(values.minutes) * 60));
 
 if (values.help) {
@@ -44,6 +47,7 @@ npm run jepsen -- --nemesis A+B,C+D    each pair for 20 s, or --seconds
 npm run jepsen -- --nemesis pairs      the pairs that were covered least, for --minutes; alone: each nemesis alone; with --clusters N, N runs side by side;
                                        --burst N --rest N: N records in a row, then N ms without (3 and 4), so that more clusters share a processor;
                                        every fourth seed is secure, or with --secure all
+npm run jepsen -- --workload txn --isolation read_uncommitted   must fail: its readers see aborted records
 npm run jepsen -- ledger               what was covered by these, and by runs with --ledger
 npm run jepsen -- check FILE           judges a kept history again; --report FILE writes a page about it
 npm run jepsen -- summary DIRECTORY    a page for each history in it, and one about all
@@ -68,6 +72,7 @@ else if (isGoal(values.nemesis)) {
     port,
     burst,
     restMs,
+    isolation,
     set,
     secure,
     history,

@@ -16,6 +16,7 @@ import { type Means, meansWith, nameOf, whyNot } from './pairs.ts';
 import { writeRunPage } from './report/commands.ts';
 import { report } from './report.ts';
 import { BrokerTrace } from './trace.ts';
+import type { Isolation } from './workers/reading.ts';
 import { startWorkload } from './workloads/index.ts';
 
 /** Between two steps of a row: what comes next is to meet a cluster that works. */
@@ -33,6 +34,8 @@ export interface RunOptions {
   /** Both: see Setting. */
   readonly burst: number | undefined;
   readonly restMs: number | undefined;
+  /** See Setting. */
+  readonly isolation?: Isolation | undefined;
   /** `key=value` of broker settings. */
   readonly set: readonly string[];
   /** With TLS, SCRAM, a secret between brokers and the authorizer. */
@@ -88,6 +91,7 @@ export async function run(options: RunOptions): Promise<boolean> {
     random: random.fork(),
     burst: options.burst,
     restMs: options.restMs,
+    isolation: options.isolation,
   });
   await using client = await connect({ bootstrap: cluster.bootstrap, ...cluster.login });
   const ended = new AbortController();
@@ -116,11 +120,14 @@ export async function run(options: RunOptions): Promise<boolean> {
   return valid;
 }
 
-type Replayed = Pick<RunOptions, 'seed' | 'workload' | 'nemesis' | 'seconds' | 'brokers' | 'burst' | 'restMs' | 'set' | 'secure'>;
+type Replayed = Pick<
+  RunOptions,
+  'seed' | 'workload' | 'nemesis' | 'seconds' | 'brokers' | 'burst' | 'restMs' | 'isolation' | 'set' | 'secure'
+>;
 
 /** What the command needs to do the run again. */
-export function argumentsOf({ seed, workload, nemesis, seconds, brokers, burst, restMs, set, secure }: Replayed): string[] {
-  const given = { seed, workload, nemesis, seconds, brokers, burst, rest: restMs };
+export function argumentsOf({ seed, workload, nemesis, seconds, brokers, burst, restMs, isolation, set, secure }: Replayed): string[] {
+  const given = { seed, workload, nemesis, seconds, brokers, burst, rest: restMs, isolation };
   const single = Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, String(value)]));
   return [...single, ...(secure ? ['--secure'] : []), ...set.flatMap((each) => ['--set', each])];
 }

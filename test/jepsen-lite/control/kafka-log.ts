@@ -1,7 +1,7 @@
 /** The log workload's client for Apache Kafka: acks=all, idempotent, and no consumer group between the log and the checker. */
 import { setTimeout } from 'node:timers/promises';
 import { Admin, Consumer, findErrorBy, Producer } from '@platformatic/kafka';
-import type { LogClient, LogProducer, ReadBatch } from '../workloads/log-client.ts';
+import type { LogClient, LogProducer, LogRecord, ReadBatch } from '../workloads/log-client.ts';
 
 const CLIENT = { clientId: 'control', timeout: 5_000, retries: 100, retryDelay: 200 } as const;
 const REPLICAS = 3;
@@ -119,6 +119,7 @@ export class KafkaLog implements LogClient {
 interface Waiting {
   readonly topic: string;
   readonly partition: number;
+  readonly key?: Buffer;
   readonly value: Buffer;
   readonly resolve: (answer: { readonly offset: number }) => void;
   readonly reject: (error: unknown) => void;
@@ -134,9 +135,16 @@ class KafkaProducer implements LogProducer {
     this.#producer = new Producer({ ...CLIENT, bootstrapBrokers, idempotent: true });
   }
 
-  send(topic: string, { value, partition }: { readonly value: string; readonly partition: number }): Promise<{ readonly offset: number }> {
+  send(topic: string, { key, value, partition }: LogRecord): Promise<{ readonly offset: number }> {
     const { promise, resolve, reject } = Promise.withResolvers<{ readonly offset: number }>();
-    this.#waiting.push({ topic, partition, value: Buffer.from(value), resolve, reject });
+    this.#waiting.push({
+      topic,
+      partition,
+      ...(key !== undefined && { key: Buffer.from(key) }),
+      value: Buffer.from(value),
+      resolve,
+      reject,
+    });
     this.#sending ??= this.#sendAll().finally(() => {
       this.#sending = undefined;
     });
@@ -156,7 +164,7 @@ class KafkaProducer implements LogProducer {
     while (this.#waiting.length > 0) {
       const batch = this.#waiting.splice(0, MOST_RECORDS);
       try {
-        const messages = batch.map(({ topic, partition, value }) => ({ topic, partition, value }));
+        const messages = batch.map(({ resolve: _, reject: __, ...message }) => message);
         const { offsets = [] } = await this.#producer.send({ messages });
         const next = new Map(offsets.map(({ partition, offset }) => [partition, Number(offset)]));
         for (const { partition, resolve } of batch) {

@@ -1,7 +1,7 @@
 /**
- * `npm run jepsen:control -- --peers DIR [--nemesis kill-all|power-cut] [--seconds N] [--seed N] [--history DIR]`: jepsen-lite's workload `log` and its checker against Apache
- * Kafka, while all its brokers are killed at once again and again, or lose their power: then all that was not synced is gone. Twice at the same time: on a topic with
- * Kafka's defaults, and on one that is synced before each acknowledgement. `--peers`, or $FLOTILLA_PEERS: as `npm run bench:peers` has it. Exit 1 on any anomaly.
+ * `npm run jepsen:control -- --peers DIR [--workload log|txn|process] [--nemesis kill-all|power-cut] [--isolation I] [--seconds N] [--seed N] [--history DIR]`: a workload of
+ * jepsen-lite and its checker against Apache Kafka, while all its brokers are killed at once again and again, or lose their power: then all that was not synced is gone.
+ * `log` runs twice at the same time: on a topic with Kafka's defaults, and on one that is synced before each acknowledgement. `--peers`, or $FLOTILLA_PEERS: as `npm run bench:peers` has it. Exit 1 on any anomaly.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { release, tmpdir } from 'node:os';
@@ -16,14 +16,27 @@ import { commitName } from '../../sim/ledger.ts';
 import { Gaps } from '../gaps.ts';
 import { HistoryWriter } from '../history.ts';
 import { report } from '../report.ts';
+import { javaProgram } from '../workers/programs.ts';
+import { isolationOf } from '../workers/reading.ts';
 import { LogWorkload } from '../workloads/log.ts';
+import { ProcessWorkload } from '../workloads/process.ts';
+import { TxnWorkload } from '../workloads/txn.ts';
+import type { ControlledWorkload } from '../workloads/workload.ts';
 import { KafkaLog } from './kafka-log.ts';
 import { Processes } from './processes.ts';
 
+type Configs = Readonly<Record<string, string>>;
+
 const BOOTSTRAP = '127.0.0.1:39092,127.0.0.1:39093,127.0.0.1:39094';
 const BROKERS = 3;
-/** By topic: its settings. */
-const TOPICS = { 'page-cache': {}, flushed: { 'flush.messages': '1' } } as const;
+/** By workload, what runs at the same time: the name of each, and the settings of its topics. */
+const LOADS: Readonly<Record<string, Readonly<Record<string, Configs>>>> = {
+  log: { 'page-cache': {}, flushed: { 'flush.messages': '1' } },
+  txn: { txn: {} },
+  process: { process: {} },
+};
+/** By default Kafka looks for transactions that have timed out only every 10 s. */
+const BROKER_SETTINGS = ['transaction.abort.timed.out.transaction.cleanup.interval.ms=1000'];
 const UNDISTURBED_MS = 5_000;
 /** A JVM takes its time to come back, and recovery reads all logs. */
 const BACK_WITHIN_MS = 180_000;
@@ -31,6 +44,8 @@ const BACK_WITHIN_MS = 180_000;
 const { values } = parseArgs({
   options: {
     peers: { type: 'string', default: process.env['FLOTILLA_PEERS'] ?? '' },
+    workload: { type: 'string', default: 'log' },
+    isolation: { type: 'string', default: 'read_committed' },
     nemesis: { type: 'string', default: 'kill-all' },
     seconds: { type: 'string', default: '60' },
     seed: { type: 'string', default: String(Date.now() % 1e6) },
@@ -39,10 +54,12 @@ const { values } = parseArgs({
 });
 const { nemesis } = values;
 if (nemesis !== 'kill-all' && nemesis !== 'power-cut') throw new Error(`there is no nemesis ${nemesis}: kill-all, power-cut`);
+if (!(values.workload in LOADS)) throw new Error(`there is no workload ${values.workload}: ${Object.keys(LOADS).join(', ')}`);
+const isolation = isolationOf(values.isolation);
 const peer = new Peer(values.peers, 'kafka', 'data/pids');
 if (!peer.isThere)
   throw new Error('name the directory of the peers with --peers or $FLOTILLA_PEERS: npm run bench:peers says what is expected there');
-const command = `npm run jepsen:control -- --nemesis ${nemesis} --seconds ${values.seconds} --seed ${values.seed}`;
+const command = `npm run jepsen:control -- --workload ${values.workload} --nemesis ${nemesis} --seconds ${values.seconds} --seed ${values.seed}${isolation === 'read_committed' ? '' : ` --isolation ${isolation}`}`;
 console.log(command);
 const started = performance.now();
 const say = (text: string) => console.log(`${((performance.now() - started) / 1000).toFixed(1).padStart(6)} s  ${text}`);
@@ -51,7 +68,7 @@ const scratch = mkdtempSync(join(tmpdir(), 'flotilla-control-'));
 let valid = false;
 try {
   await peer.install();
-  await peer.run('up', String(BROKERS));
+  await peer.run('up', String(BROKERS), ...BROKER_SETTINGS);
   valid = await run();
 } finally {
   await peer.stop();
@@ -82,7 +99,7 @@ async function run(): Promise<boolean> {
     await kill();
     start();
   }
-  const loads = await Promise.all(Object.entries(TOPICS).map(([topic, configs]) => begin(topic, configs)));
+  const loads = await Promise.all(Object.entries(LOADS[values.workload] ?? {}).map(([name, configs]) => begin(name, configs)));
   const acknowledge = () => Promise.all(loads.map(({ workload }) => workload.acknowledges(AbortSignal.timeout(BACK_WITHIN_MS), 'all')));
   await acknowledge();
   await setTimeout(UNDISTURBED_MS);
@@ -102,10 +119,10 @@ async function run(): Promise<boolean> {
   }
   say('waiting for the cluster, then reading everything back');
   const judged: boolean[] = [];
-  for (const { topic, workload, gaps, history } of loads) {
+  for (const { name, configs, workload, gaps, history } of loads) {
     const findings = await workload.finish();
     history.close(findings.failures);
-    console.log(`\n${topic} (${JSON.stringify(TOPICS[topic as keyof typeof TOPICS])})`);
+    console.log(`\n${name} (${JSON.stringify(configs)})`);
     judged.push(report(findings, gaps));
   }
   await kill();
@@ -113,17 +130,22 @@ async function run(): Promise<boolean> {
   return judged.every(Boolean);
 }
 
-async function begin(topic: string, configs: Readonly<Record<string, string>>) {
+async function begin(name: string, configs: Configs) {
   const gaps = new Gaps();
-  const history = new HistoryWriter(join(values.history ?? scratch, `${topic}.ndjson`), {
+  const history = new HistoryWriter(join(values.history ?? scratch, `${name}.ndjson`), {
     command,
-    workload: 'log',
+    workload: values.workload,
     seed: Number(values.seed),
     brokers: BROKERS,
     commit: commitName(),
-    versions: { node: process.version, system: `Apache Kafka, topic ${topic}` },
+    versions: { node: process.version, system: `Apache Kafka, ${name}` },
     host: `${process.platform} ${release()}`,
   });
   const open = async (bootstrap: string) => new KafkaLog(bootstrap, { configs });
-  return { topic, gaps, history, workload: await LogWorkload.start({ bootstrap: BOOTSTRAP, gaps, history }, { topic, open }) };
+  const setting = { bootstrap: BOOTSTRAP, gaps, history, isolation, random: random.fork() };
+  const workload: ControlledWorkload =
+    values.workload === 'log'
+      ? await LogWorkload.start(setting, { topic: name, open })
+      : await (values.workload === 'txn' ? TxnWorkload : ProcessWorkload).start(setting, { open, program: await javaProgram() });
+  return { name, configs, gaps, history, workload };
 }

@@ -8,7 +8,7 @@ import type { Workload } from '../workloads/workload.ts';
 export interface World {
   readonly cluster: Cluster;
   readonly random: SeededRandom;
-  readonly workload: Pick<Workload, 'topic' | 'group' | 'leader'>;
+  readonly workload: Pick<Workload, 'topic' | 'group' | 'hasTransactions' | 'leader'>;
   /** For what is done by way of the cluster itself. */
   readonly client: Client;
   /** The one broker that loses or garbles what it had synced. Always the same: two of them could be a majority, whose loss is no defect. */

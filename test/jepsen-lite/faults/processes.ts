@@ -79,7 +79,11 @@ async function livingLeader({ cluster, workload }: World): Promise<number> {
   return leader;
 }
 
-async function coordinator({ client, workload }: World): Promise<number> {
+async function coordinator({ client, workload, random }: World): Promise<number> {
+  if (workload.hasTransactions === true && (workload.group === undefined || random.chance(0.5))) {
+    const open = await client.admin.listTransactions({ openOnly: true, timeoutMs: CALL_MS });
+    if (open.length > 0) return random.pick(open).coordinator;
+  }
   const { groups } = client.admin;
   if (workload.group === undefined) {
     await groups.resetOffsets(GROUP, [{ topic: workload.topic, partition: 0, offset: 0 }], { timeoutMs: CALL_MS });

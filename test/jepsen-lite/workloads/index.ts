@@ -1,11 +1,14 @@
 /** The workloads by name. */
 import { setTimeout } from 'node:timers/promises';
+import { javaProgram, sdkProgram } from '../workers/programs.ts';
 import { CompactionWorkload } from './compaction.ts';
 import { GroupsWorkload } from './groups.ts';
 import { kafkajsLog } from './kafkajs-log.ts';
 import { LogWorkload } from './log.ts';
 import { flotillaLog } from './log-client.ts';
 import { MetadataWorkload } from './metadata.ts';
+import { ProcessWorkload } from './process.ts';
+import { TxnWorkload } from './txn.ts';
 import type { Setting, StartWorkload, Workload } from './workload.ts';
 
 /** Before anything is broken: what the throughput afterwards is held against. */
@@ -28,6 +31,10 @@ const workloads: Readonly<Record<string, StartWorkload>> = {
       provokesRetries: true,
     }),
   kafkajs: (setting) => LogWorkload.start(setting, { open: kafkajsLog, burst: setting.burst ?? BURST, restMs: setting.restMs }),
+  txn: (setting) => TxnWorkload.start(setting, { open: flotillaLog, program: sdkProgram }),
+  process: (setting) => ProcessWorkload.start(setting, { open: flotillaLog, program: sdkProgram }),
+  'txn-java': async (setting) => TxnWorkload.start(setting, { open: flotillaLog, program: await javaProgram() }),
+  'process-java': async (setting) => ProcessWorkload.start(setting, { open: flotillaLog, program: await javaProgram() }),
 };
 
 export const workloadNames: readonly string[] = Object.keys(workloads);

@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Client } from '../../../src/client/index.ts';
+import type { LogClient } from './log-client.ts';
 
 const LOOK_EVERY_MS = 50;
 
@@ -9,6 +10,15 @@ export async function leaderOf({ admin }: Client, topic: string): Promise<number
     const { partitions } = await admin.describeTopic(topic);
     const leader = partitions[0]?.leader;
     if (leader !== undefined) return leader;
+    await setTimeout(LOOK_EVERY_MS);
+  }
+}
+
+/** The same by a client of any system. */
+export async function leaderBy(client: LogClient, topic: string): Promise<number> {
+  for (;;) {
+    const leader = await client.leader(topic);
+    if (leader !== 0) return leader;
     await setTimeout(LOOK_EVERY_MS);
   }
 }

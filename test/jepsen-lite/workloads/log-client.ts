@@ -20,9 +20,15 @@ export interface LogClient {
   close(): Promise<void>;
 }
 
+export interface LogRecord {
+  readonly key?: string;
+  readonly value: string;
+  readonly partition: number;
+}
+
 export interface LogProducer {
   /** Rejects when nobody knows whether it was written. */
-  send(topic: string, record: { readonly value: string; readonly partition: number }): Promise<{ readonly offset: number }>;
+  send(topic: string, record: LogRecord): Promise<{ readonly offset: number }>;
   close(options: { readonly deadlineMs: number }): Promise<void>;
 }
 

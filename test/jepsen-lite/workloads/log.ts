@@ -8,6 +8,7 @@ import { messageOf } from '../../../src/base/errors.ts';
 import type { Verdict } from '../checker.ts';
 import type { Gaps } from '../gaps.ts';
 import type { ClientLogin } from '../security.ts';
+import { leaderBy } from './leader.ts';
 import { flotillaLog, type LogClient, type LogProducer } from './log-client.ts';
 import { Recorder } from './recorder.ts';
 import { RECOVER_WITHIN_MS, recovers, throughputRecovers } from './recovery.ts';
@@ -79,12 +80,8 @@ export class LogWorkload implements Workload {
     return workload;
   }
 
-  async leader(): Promise<number> {
-    for (;;) {
-      const leader = await this.#client.leader(this.topic);
-      if (leader !== 0) return leader;
-      await setTimeout(LOOK_EVERY_MS);
-    }
+  leader(): Promise<number> {
+    return leaderBy(this.#client, this.topic);
   }
 
   /** What is sent from now on is acknowledged in some partition, or in all of them, or the signal comes. */

@@ -4,6 +4,9 @@ import type { SeededRandom } from '../../../src/testing/world/random.ts';
 import type { Gaps } from '../gaps.ts';
 import type { HistoryWriter } from '../history.ts';
 import type { ClientLogin } from '../security.ts';
+import type { Isolation } from '../workers/reading.ts';
+import type { Program } from '../workers/worker.ts';
+import type { LogClient } from './log-client.ts';
 
 /** Where a workload runs. */
 export interface Setting {
@@ -19,6 +22,15 @@ export interface Setting {
   /** Of the workload `log`: records that each producer sends in a row, and how long it rests then. Default 3 and 4. */
   readonly burst?: number | undefined;
   readonly restMs?: number | undefined;
+  /** Of the readers in `txn` and `process`. Default: read_committed; the other makes the checker fail. */
+  readonly isolation?: Isolation | undefined;
+}
+
+/** What `txn` and `process` need of a system. */
+export interface Clients {
+  /** Creates topics, and sends records outside transactions. */
+  readonly open: (bootstrap: string, options: { readonly login: ClientLogin | undefined }) => Promise<LogClient>;
+  readonly program: Program;
 }
 
 export interface Workload {
@@ -26,10 +38,18 @@ export interface Workload {
   readonly topic: string;
   /** The consumer group whose coordinator they aim at, if there is one. */
   readonly group?: string;
+  /** Whether they aim at the coordinators of transactions, too. */
+  readonly hasTransactions?: boolean;
   /** Broker id of the leader of partition 0 of {@link topic}. Waits until there is one. */
   leader(): Promise<number>;
   /** With everything healed: waits until the cluster works again, at most for a bounded time; stops, reads back, and judges. To be called once. */
   finish(): Promise<Findings>;
+}
+
+/** A workload that also runs against Kafka. */
+export interface ControlledWorkload extends Workload {
+  /** Resolves when the cluster has confirmed new work, or the signal comes. */
+  acknowledges(signal: AbortSignal, where: 'all'): Promise<void>;
 }
 
 /** What a workload has found, for main.ts to print in one way for all. */

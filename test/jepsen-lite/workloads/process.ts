@@ -1,0 +1,205 @@
+/**
+ * The process workload: the members of a group copy each record of one topic to another, in transactions, while they come, leave, are paused and are killed. Each
+ * input is in the output exactly once, and those of a key in their order.
+ */
+import { setTimeout } from 'node:timers/promises';
+import type { Polled } from '../workers/reading.ts';
+import { DIED, Worker, type WorkerError } from '../workers/worker.ts';
+import { leaderBy } from './leader.ts';
+import type { LogClient, LogProducer } from './log-client.ts';
+import { type Observed, Observer } from './observer.ts';
+import { Recorder } from './recorder.ts';
+import { RECOVER_WITHIN_MS, recovers } from './recovery.ts';
+import { Tally } from './tally.ts';
+import type { Clients, ControlledWorkload, Findings, Setting } from './workload.ts';
+
+const INPUT: Observed = { topic: 'jepsen-input', partitions: 4 };
+/** Another number of partitions, so that several members write to each. */
+const OUTPUT: Observed = { topic: 'jepsen-output', partitions: 3 };
+const KEYS = 16;
+const SEND_EVERY_MS = 10;
+const MOST_UNANSWERED = 2_000;
+const LEAST_MEMBERS = 2;
+const MOST_MEMBERS = 3;
+const SESSION_MS = 6_000;
+const TIMEOUT_MS = 10_000;
+const CHANGE_EVERY_MS = [1_000, 5_000] as const;
+/** Some pauses outlast the session, and some the transaction's timeout as well. */
+const PAUSE_MS = [1_000, 13_000] as const;
+const CHANGES = ['killed', 'paused', 'killed', 'paused', 'left'] as const;
+/** The next change waits so long at most for a group that is at work. */
+const AT_WORK_WITHIN_MS = 20_000;
+const LOOK_EVERY_MS = 100;
+/** Consumers, as the history names them. */
+const FOLLOWS = 1;
+const READS_BACK = 2;
+/** The only session of a member's worker. */
+const MEMBER = 1;
+
+export class ProcessWorkload implements ControlledWorkload {
+  /** Nemeses aim at the topic that transactions write to. */
+  readonly topic = OUTPUT.topic;
+  readonly group = 'jepsen-process';
+  readonly hasTransactions = true;
+  readonly #client: LogClient;
+  readonly #clients: Clients;
+  readonly #setting: Setting;
+  readonly #recorder: Recorder;
+  readonly #observer: Observer;
+  readonly #failures: string[] = [];
+  readonly #stopChanges = new AbortController();
+  readonly #stopFollowing = new AbortController();
+  /** Those that are alive, and of them those that are neither paused nor leaving. */
+  readonly #members = new Set<Worker>();
+  readonly #atWork = new Set<Worker>();
+  readonly #changes = new Tally();
+  /** In the output. */
+  readonly #seen = new Set<string>();
+  #changing: Promise<unknown> = Promise.resolve();
+  #following: Promise<unknown> = Promise.resolve();
+
+  private constructor(client: LogClient, setting: Setting, clients: Clients) {
+    this.#client = client;
+    this.#setting = setting;
+    this.#clients = clients;
+    this.#recorder = new Recorder(setting.history);
+    this.#observer = new Observer(this.#spawn(), this.#recorder, this.#failures);
+  }
+
+  static async start(setting: Setting, clients: Clients): Promise<ProcessWorkload> {
+    const client = await clients.open(setting.bootstrap, { login: setting.login });
+    for (const { topic, partitions } of [INPUT, OUTPUT]) await client.createTopic(topic, partitions);
+    const workload = new ProcessWorkload(client, setting, clients);
+    workload.#changing = Promise.all([workload.#produce(), workload.#change()]);
+    workload.#following = workload.#follow();
+    // Nemeses aim at the coordinators, so there have to be some.
+    await workload.acknowledges(AbortSignal.timeout(RECOVER_WITHIN_MS));
+    return workload;
+  }
+
+  leader(): Promise<number> {
+    return leaderBy(this.#client, this.topic);
+  }
+
+  async acknowledges(signal: AbortSignal): Promise<void> {
+    for (const before = this.#seen.size; this.#seen.size === before && !signal.aborted; ) await setTimeout(LOOK_EVERY_MS);
+  }
+
+  async finish(): Promise<Findings> {
+    const recorder = this.#recorder;
+    const isolation = this.#setting.isolation ?? 'read_committed';
+    this.#stopChanges.abort();
+    await this.#changing;
+    // A send without an answer may have been written, so only the log says what the members have to process.
+    const inputs: string[] = [];
+    await this.#observer.readBack(INPUT, isolation, READS_BACK, ({ records }) => inputs.push(...records.map(({ value }) => value)));
+    const late = await recovers('a group that has not processed everything', () => {
+      const { length } = inputs.filter((value) => !this.#seen.has(value));
+      return length === 0 ? [] : [`${length} inputs are not in the output`];
+    });
+    this.#failures.push(...late);
+    await Promise.all([...this.#members].map((member) => member.kill()));
+    const settled = await this.#observer.settle(OUTPUT, TIMEOUT_MS);
+    this.#stopFollowing.abort();
+    await this.#following;
+    if (await this.#observer.readAll(OUTPUT, isolation, (polled) => this.#read(READS_BACK, polled))) {
+      recorder.record({ type: 'drained', consumer: READS_BACK, at: recorder.now() });
+    }
+    await Promise.all([this.#observer.close(), this.#client.close()]);
+    const judged = recorder.judge();
+    const summary = [...judged.summary, `${this.#seen.size} different values in the output; members: ${this.#changes}`, settled];
+    return { ...judged, summary, failures: this.#failures };
+  }
+
+  async #produce(): Promise<void> {
+    const producer = this.#client.producer();
+    const unanswered = new Set<Promise<unknown>>();
+    for (let count = 0; !this.#stopChanges.signal.aborted; await setTimeout(SEND_EVERY_MS)) {
+      if (unanswered.size >= MOST_UNANSWERED) continue;
+      const sending: Promise<unknown> = this.#send(producer, count++).then(() => unanswered.delete(sending));
+      unanswered.add(sending);
+    }
+    await producer.close({ deadlineMs: RECOVER_WITHIN_MS });
+  }
+
+  /** To the checker each key is a producer, whose values count up. */
+  async #send(producer: LogProducer, count: number): Promise<void> {
+    const key = count % KEYS;
+    const value = `${key}.${Math.floor(count / KEYS)}`;
+    const partition = key % INPUT.partitions;
+    const sent = { type: 'send', partition, value, producer: key, begun: this.#recorder.now() } as const;
+    try {
+      const { offset } = await producer.send(INPUT.topic, { key: String(key), value, partition });
+      this.#recorder.record({ ...sent, outcome: 'ok', offset, ended: this.#recorder.now() });
+    } catch {
+      this.#recorder.record({ ...sent, outcome: 'info', ended: this.#recorder.now() });
+    }
+  }
+
+  #follow(): Promise<void> {
+    return this.#observer.follow(OUTPUT, this.#setting.isolation ?? 'read_committed', this.#stopFollowing.signal, (polled) => {
+      this.#read(FOLLOWS, polled);
+      for (const { value } of polled.records) {
+        this.#seen.add(value);
+        this.#setting.gaps.acknowledged(polled.partition);
+      }
+    });
+  }
+
+  #read(consumer: number, polled: Polled): void {
+    this.#recorder.record({ type: 'output', consumer, ...polled, at: this.#recorder.now() });
+  }
+
+  async #change(): Promise<void> {
+    const { random } = this.#setting;
+    const { signal } = this.#stopChanges;
+    const underWay: Promise<void>[] = [];
+    for (let turn = random.below(CHANGES.length); ; turn++) {
+      while (this.#atWork.size < LEAST_MEMBERS && this.#members.size < MOST_MEMBERS) this.#add();
+      await this.acknowledges(AbortSignal.any([signal, AbortSignal.timeout(AT_WORK_WITHIN_MS)]));
+      await setTimeout(random.between(...CHANGE_EVERY_MS), undefined, { signal }).catch(() => {});
+      if (signal.aborted) break;
+      if (this.#atWork.size === 0) continue;
+      const member = random.pick([...this.#atWork]);
+      const change = CHANGES[turn % CHANGES.length] ?? 'killed';
+      this.#changes.add(change);
+      this.#atWork.delete(member);
+      if (change === 'killed') underWay.push(this.#kill(member));
+      else if (change === 'paused') underWay.push(this.#pause(member, random.between(...PAUSE_MS)));
+      // Its call of `process` ends when it has left.
+      else member.call('close', MEMBER).catch(() => {});
+    }
+    await Promise.all(underWay);
+    if (this.#atWork.size === 0) this.#add();
+  }
+
+  #add(): void {
+    const member = this.#spawn();
+    this.#changes.add('came');
+    this.#members.add(member);
+    this.#atWork.add(member);
+    void member
+      .call('process', MEMBER, INPUT.topic, OUTPUT.topic, this.group, SESSION_MS, TIMEOUT_MS)
+      .catch(({ code, message }: WorkerError) => {
+        if (code !== DIED) this.#failures.push(`a member gave up with ${message}`);
+      })
+      .then(() => this.#kill(member));
+  }
+
+  #kill(member: Worker): Promise<void> {
+    this.#members.delete(member);
+    this.#atWork.delete(member);
+    return member.kill();
+  }
+
+  async #pause(member: Worker, ms: number): Promise<void> {
+    member.signal('SIGSTOP');
+    await setTimeout(ms, undefined, { signal: this.#stopChanges.signal }).catch(() => {});
+    member.signal('SIGCONT');
+    if (!member.isDead) this.#atWork.add(member);
+  }
+
+  #spawn(): Worker {
+    return new Worker(this.#clients.program, this.#setting, (text) => this.#failures.push(text));
+  }
+}
