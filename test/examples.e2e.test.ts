@@ -165,6 +165,10 @@ test('key-value-store comes back from its topic', async () => {
   expect(await printed('key-value-store.ts')).toBe(`9 keys from before\n${end}`);
 });
 
+test('transfers shows both halves of a transfer, or none', async () => {
+  expect(await printed('transfers.ts')).toBe('not booked: there is no account of eve\ncredits: bob 10, ann 5\ndebits: ann 10, bob 5\n');
+});
+
 test('kafka-client mails each customer, and goes on where it stopped', async () => {
   const mailed = ['ada', 'bob', 'cyd'].map((customer, at) => `${customer}: 10 mails, the last about order ${27 + at}\n`).join('');
   expect(await printed('kafka-client.ts')).toBe(mailed);
