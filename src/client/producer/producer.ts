@@ -44,7 +44,7 @@ export class Producer extends Sender implements AsyncDisposable {
 
   /** Bytes of records that are not yet acknowledged, those of an open transaction included. */
   override get bufferedBytes(): number {
-    return super.bufferedBytes + (this.#runner?.transactor.bufferedBytes ?? 0);
+    return super.bufferedBytes + (this.#runner?.transactor.open?.bufferedBytes ?? 0);
   }
 
   /**
@@ -101,7 +101,8 @@ export class Producer extends Sender implements AsyncDisposable {
 
   /** @internal It waits for the records of an open transaction and not for its end, so a transaction's function may call `flush`. */
   override settledNow(): Promise<unknown> {
-    return this.#runner ? Promise.all([super.settledNow(), this.#runner.transactor.settledNow()]) : super.settledNow();
+    const open = this.#runner?.transactor.open;
+    return open ? Promise.all([super.settledNow(), open.settledNow()]) : super.settledNow();
   }
 
   /** @internal A producer id that no other producer ever gets. */

@@ -417,7 +417,7 @@ export abstract class Sender implements QueueOwner {
       this.#expireWaiting(nowMs);
       for (const queue of this.#queues) queue.expire(nowMs);
       this.#streams.check(nowMs);
-      this.#sweep();
+      if (!this.#closing.signal.aborted) this.#sweep();
     });
   }
 

@@ -5,6 +5,7 @@ import type { ProducerIdentity } from '../../record/marker.ts';
 import { fromWire } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { GroupCoordinator } from '../cluster/coordinator.ts';
+import { noSuchPartition } from '../cluster/metadata-cache.ts';
 import { filledText, listOf, partitionNumber, type Read, type Reads, readOptions, refused, topicName, whole } from '../options/values.ts';
 
 /** Where a group without members goes on. A group that has members refuses them with UNKNOWN_MEMBER_ID. */
@@ -105,8 +106,9 @@ export class PendingOffsets {
   }
 
   async #offsetOf({ topic, partition, offset }: Position, signal: AbortSignal): Promise<CommittedOffset> {
-    const { topicId } = await this.#cluster.metadata.topic(topic, signal);
-    return create(CommittedOffsetSchema, { topicId, partition, offset: BigInt(offset), leaderEpoch: -1, rewind: true });
+    const state = await this.#cluster.metadata.topic(topic, signal);
+    if (state.partitions[partition] === undefined) throw noSuchPartition(state, partition);
+    return create(CommittedOffsetSchema, { topicId: state.topicId, partition, offset: BigInt(offset), leaderEpoch: -1, rewind: true });
   }
 }
 

@@ -9,15 +9,9 @@ import type { SendableTopic, TypedRecord } from '../topics/topic.ts';
 import { Deferred } from '../wait.ts';
 import { aborted } from './errors.ts';
 import { type Consumed, PendingOffsets, type TransactionOffsets } from './offsets.ts';
+import type { ProducerSession } from './session.ts';
 
-/** @internal Where a transaction gets its producer id and epoch. */
-export interface IdentitySource {
-  /** Undefined: it takes a wait. */
-  ready(): ProducerIdentity | undefined;
-  identify(): Promise<ProducerIdentity>;
-}
-
-/** Its queues have nothing left to fail with this. */
+/** One for all commits, because an error costs a stack trace. Nothing is left to fail with it. */
 const ENDED = new FlotillaError('INVALID_TXN_STATE', 'the transaction has ended');
 
 /**
@@ -28,7 +22,7 @@ const ENDED = new FlotillaError('INVALID_TXN_STATE', 'the transaction has ended'
 export class Transaction extends Sender {
   /** @internal */
   readonly offsets: PendingOffsets;
-  readonly #source: IdentitySource;
+  readonly #session: ProducerSession;
   #identity: ProducerIdentity | undefined;
   #failure: FlotillaError | undefined;
   #failed: AbortController | undefined;
@@ -39,9 +33,9 @@ export class Transaction extends Sender {
   #idle: Deferred<void> | undefined;
 
   /** @internal use {@link Producer.transaction} */
-  constructor(parts: SenderParts, queues: QueueSettings, source: IdentitySource) {
+  constructor(parts: SenderParts, queues: QueueSettings, session: ProducerSession) {
     super(parts, queues);
-    this.#source = source;
+    this.#session = session;
     this.offsets = new PendingOffsets(parts.cluster);
   }
 
@@ -142,7 +136,7 @@ export class Transaction extends Sender {
 
   /** @internal */
   async identify(): Promise<ProducerIdentity> {
-    const identity = this.#identity ?? (await this.#source.identify());
+    const identity = this.#identity ?? (await this.#session.identify());
     this.assertOpen();
     this.#identity = identity;
     return identity;
@@ -157,7 +151,7 @@ export class Transaction extends Sender {
 
   /** @internal */
   protected identifyAtOnce(): ProducerIdentity | undefined {
-    this.#identity ??= this.#source.ready();
+    this.#identity ??= this.#session.ready;
     return this.#identity;
   }
 

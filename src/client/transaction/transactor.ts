@@ -1,9 +1,4 @@
-/**
- * Begins and ends the transactions of one producer.
- *
- * A transaction may begin while the one before is still ending. It keeps its records until that one has committed, and fails if it has not.
- * So a caller that reads, handles and writes need not stand still during a commit.
- */
+/** Begins and ends the transactions of one producer. One is open at a time. */
 import { assert } from '../../base/assert.ts';
 import type { Random } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
@@ -17,7 +12,7 @@ import { ProducerSession } from './session.ts';
 import { Transaction } from './transaction.ts';
 
 /** ACLs name this prefix for producers without a `transactionalId`. */
-export const MADE_UP_ID_PREFIX = 'flotilla-';
+const MADE_UP_ID_PREFIX = 'flotilla-';
 
 export interface CommitOptions {
   /** Resolve only when readers can see the result. */
@@ -27,9 +22,8 @@ export interface CommitOptions {
 }
 
 interface Open {
+  readonly transaction: Transaction;
   readonly sinceMs: number;
-  /** The end of the transaction before, while that is open. */
-  before: Promise<void> | undefined;
   readonly ended: Deferred<void>;
 }
 
@@ -39,8 +33,7 @@ export class Transactor {
   readonly #queues: QueueSettings;
   readonly #session: ProducerSession;
   readonly #committer: OffsetCommitter;
-  /** The oldest first. */
-  readonly #open = new Map<Transaction, Open>();
+  #open: Open | undefined;
 
   constructor(parts: SenderParts) {
     const { cluster, settings } = parts;
@@ -52,27 +45,21 @@ export class Transactor {
     this.#committer = new OffsetCommitter(cluster, transactionalId);
   }
 
-  get bufferedBytes(): number {
-    let bytes = 0;
-    for (const transaction of this.#open.keys()) bytes += transaction.bufferedBytes;
-    return bytes;
-  }
-
-  /** Resolves when the records that open transactions have now are acknowledged or have failed. */
-  settledNow(): Promise<unknown> {
-    return Promise.all([...this.#open.keys()].map((transaction) => transaction.settledNow()));
+  /** The transaction that has begun and not ended. */
+  get open(): Transaction | undefined {
+    return this.#open?.transaction;
   }
 
   /** Takes the transactional id, unless a transaction has done so. */
   async init(signal?: AbortSignal): Promise<void> {
     // Renewing the id would abort a transaction that has written.
-    if ([...this.#open.keys()].some(({ identity }) => identity !== undefined)) return;
+    if (this.open?.identity) return;
     await abortable(this.#session.identify(), signal);
   }
 
-  /** Resolves when all transactions have ended, and the coordinator has confirmed it. Errors: PRODUCER_FENCED, TRANSACTION_ABORTED (no answer). */
+  /** Resolves when the last transaction has ended, and the coordinator has confirmed it. Errors: PRODUCER_FENCED, TRANSACTION_ABORTED (no answer). */
   async settle(): Promise<void> {
-    await this.#lastEnd();
+    await this.#open?.ended.promise;
     try {
       await this.#session.settle();
     } catch (error) {
@@ -84,25 +71,15 @@ export class Transactor {
 
   /** Makes no call. Each transaction must get one {@link commit} or one {@link abort}. */
   begin(): Transaction {
-    const session = this.#session;
-    const open: Open = { sinceMs: this.#cluster.environment.monotonicMs(), before: this.#lastEnd(), ended: new Deferred() };
-    const transaction: Transaction = new Transaction(this.#parts, this.#queues, {
-      ready: () => (open.before ? undefined : session.ready),
-      identify: async () => {
-        await open.before;
-        if (transaction.failure) throw transaction.failure;
-        return session.identify();
-      },
-    });
-    this.#open.set(transaction, open);
+    assert(this.#open === undefined, 'a transaction begins when the one before has ended');
+    const transaction = new Transaction(this.#parts, this.#queues, this.#session);
+    this.#open = { transaction, sinceMs: this.#cluster.environment.monotonicMs(), ended: new Deferred() };
     return transaction;
   }
 
   /** Waits for the transaction's writes and commits it. If it can't, it aborts, and throws as {@link Producer.transaction}. */
   async commit(transaction: Transaction, { awaitsMarkers, offsets = [] }: CommitOptions): Promise<void> {
-    const written = transaction.seal();
-    await this.#openOf(transaction).before;
-    await Promise.all([written, this.#sendOffsets(transaction, offsets)]);
+    await Promise.all([transaction.seal(), this.#sendOffsets(transaction, offsets)]);
     if (transaction.failure) throw await this.abort(transaction, transaction.failure);
     transaction.finish();
     try {
@@ -119,10 +96,9 @@ export class Transactor {
 
   /** Never throws. Resolves with the error for the caller: `reason`, or what it means if it is the transaction's own failure. */
   async abort(transaction: Transaction, reason: unknown): Promise<unknown> {
-    const { before } = this.#openOf(transaction);
     const isOwnFailure = reason !== undefined && reason === transaction.failure;
     transaction.fail(aborted(messageOf(reason), reason));
-    await Promise.all([transaction.seal(), before]);
+    await transaction.seal();
     if (transaction.identity) await this.#session.abort(transaction.identity);
     transaction.offsets.settle(false);
     const told = isOwnFailure ? this.#explain(asFailure(reason)) : reason;
@@ -130,9 +106,9 @@ export class Transactor {
     return told;
   }
 
-  /** Fails the open transactions, and ends the calls that are under way. */
+  /** Fails the open transaction, and ends the calls that are under way. */
   close(): void {
-    for (const transaction of this.#open.keys()) transaction.fail(new FlotillaError('CLOSED', 'the producer is closed'));
+    this.open?.fail(new FlotillaError('CLOSED', 'the producer is closed'));
     this.#session.close();
   }
 
@@ -154,13 +130,9 @@ export class Transactor {
   }
 
   #ended(transaction: Transaction, outcome: 'committed' | 'aborted' | 'unknown', error?: unknown): void {
-    const { sinceMs, ended } = this.#openOf(transaction);
-    this.#open.delete(transaction);
-    const [next] = this.#open;
-    if (next) {
-      next[1].before = undefined;
-      if (outcome !== 'committed') next[0].fail(aborted('the transaction before it did not commit', error));
-    }
+    assert(this.#open?.transaction === transaction, 'a transaction ends once');
+    const { sinceMs, ended } = this.#open;
+    this.#open = undefined;
     ended.resolve();
     const { observer, environment, metadata } = this.#cluster;
     // A producer does this while records wait, and a short transaction ends before that.
@@ -168,16 +140,6 @@ export class Transactor {
     if (!observer.hears('flotilla:transaction')) return;
     const { transactionalId } = this.#session;
     observer.publish('flotilla:transaction', { transactionalId, outcome, durationMs: environment.monotonicMs() - sinceMs, error });
-  }
-
-  #lastEnd(): Promise<void> | undefined {
-    return [...this.#open.values()].at(-1)?.ended.promise;
-  }
-
-  #openOf(transaction: Transaction): Open {
-    const open = this.#open.get(transaction);
-    assert(open !== undefined, 'a transaction ends once');
-    return open;
   }
 }
 

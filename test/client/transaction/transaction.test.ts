@@ -1,7 +1,7 @@
 /** What `producer.transaction` asks of brokers, and what it makes of their answers: the brokers are the test. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type ErrorCode, ErrorCodes, FlotillaError } from '../../../src/base/errors.ts';
-import type { Client } from '../../../src/client/client.ts';
+import { Client } from '../../../src/client/client.ts';
 import type { Producer } from '../../../src/client/producer/producer.ts';
 import { TransactionOutcomeUnknownError } from '../../../src/client/transaction/errors.ts';
 import { MAX_WAITING_TRANSACTIONS } from '../../../src/client/transaction/runner.ts';
@@ -95,6 +95,24 @@ describe('a transaction', () => {
     expect(brokers.calls('EndTransaction')[0]?.request).toMatchObject({ awaitMarkers: true, producer: { transactionalId: 'job' } });
   });
 
+  it('tells listeners how it ended', async () => {
+    const told: unknown[] = [];
+    const openChannel = (name: string) => ({
+      hasSubscribers: name === 'flotilla:transaction',
+      publish: (event: unknown) => told.push(event),
+    });
+    const { environment, connect } = brokers;
+    producer = (await brokers.settle(Client.open({ environment, connect, openChannel }, { bootstrap: 'b1:9400' }))).producer({
+      transactionalId: 'job',
+    });
+    await run(one);
+    await run(() => Promise.reject('mine'));
+    expect(told).toMatchObject([
+      { transactionalId: 'job', outcome: 'committed' },
+      { outcome: 'aborted', error: 'mine' },
+    ]);
+  });
+
   it('makes no call if it writes nothing', async () => {
     const before = brokers.asked.length;
     expect([await run(() => 1), await run(() => Promise.reject('no'))]).toEqual([1, 'no']);
@@ -174,7 +192,9 @@ describe('a transaction', () => {
     ]);
     brokers.answer(Groups.method.commitOffsets, { results: [{ error: wire('UNKNOWN_MEMBER_ID') }] });
     expect(await run((tx) => tx.commitOffsets(at(4)))).toEqual(failure('UNKNOWN_MEMBER_ID'));
-    expect(heard).toEqual(['init', 'commit 7/0', 'abort 7/1']);
+    const missing = { group: 'g', offsets: [{ topic: 't', partition: 9, offset: 0 }] };
+    expect(await run((tx) => tx.commitOffsets(missing))).toEqual(failure('UNKNOWN_TOPIC_OR_PARTITION'));
+    expect(heard).toEqual(['init', 'commit 7/0', 'abort 7/1', 'abort 7/2']);
   });
 
   it.each([
@@ -360,19 +380,4 @@ describe('calls on one producer', () => {
     ]);
     expect(call).toEqual(failure('TRANSACTION_OUTCOME_UNKNOWN'));
   });
-});
-
-it.each<[Fate, unknown, string[]]>([
-  [undefined, undefined, ['0 7/1#0', 'commit 7/1']],
-  ['TRANSACTION_ABORTED', failure('TRANSACTION_ABORTED', 'before it'), ['abort 7/0']],
-])('a transaction that begins while the one before ends keeps its records until that has committed (%s)', async (fate, result, then) => {
-  const { transactor } = producer;
-  fates.end.push(fate);
-  const ends = [0, 1].map(() => {
-    const tx = transactor.begin();
-    tx.enqueue('t', { value: 'v', partition: 0 });
-    return transactor.commit(tx, { awaitsMarkers: false }).catch((error: unknown) => error);
-  });
-  expect(await outcome(ends[1]!)).toEqual(result);
-  expect(heard).toEqual(['init', '0 7/0#0', 'commit 7/0', ...then]);
 });
