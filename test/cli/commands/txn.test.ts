@@ -1,4 +1,5 @@
 /** What operators see of transactions, through the commands, the SDK and the metrics, against simulated brokers with an authorizer. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { metrics } from '../../../src/broker/metrics/metrics.ts';
 import { Client } from '../../../src/client/client.ts';
@@ -28,7 +29,13 @@ async function run(line: string | readonly string[], env = { FLOTILLA_USER: ALIC
   };
   const outcome = flotilla(typeof line === 'string' ? line.split(' ') : line, { env, connect });
   await Promise.race([connecting.promise, outcome]);
-  const { code, out, err } = await world.settle(outcome);
+  let hasEnded = false;
+  const ended = outcome.finally(() => {
+    hasEnded = true;
+  });
+  // `consume --group` pauses in real time between two looks at the offsets, so virtual time must not run away.
+  for (let step = 0; step < 100 && !(await world.cluster.time.runUntil(() => hasEnded, 500)); step++) await sleep(100);
+  const { code, out, err } = await world.settle(ended);
   return { code, out, err, json: line.includes('--json') ? JSON.parse(out) : undefined };
 }
 
@@ -136,6 +143,15 @@ it('no control character of an id reaches the terminal', async () => {
     expect((out + err).replaceAll('\n', '')).not.toMatch(/\p{Cc}/u);
   }
   await end();
+});
+
+it('a group reads to an end that is an aborted record and its marker, and has no lag then', async () => {
+  await (await begin('last', 'bills', 'kept'))();
+  const end = await begin('last', 'bills', 'aborted');
+  await run('txn abort last');
+  await end();
+  expect(await run('consume bills --until-end --isolation committed --group g')).toMatchObject({ code: 0, out: 'kept\n', err: '' });
+  expect((await run('group describe g --json')).json).toMatchObject({ partitions: [{ lag: 0 }] });
 });
 
 describe('--isolation', () => {
