@@ -294,8 +294,8 @@ export class Admin {
   }
 
   /**
-   * The transactional ids that the caller may describe, sorted, each with its newest transaction. It asks every live broker. `openOnly`: only those whose
-   * transaction is ongoing, committing or aborting. Default: false. Kafka: ListTransactions (KIP-664).
+   * The transactional ids that the caller may describe, sorted, each with its newest transaction. It asks every live broker, so ids that have no
+   * coordinator just now are missing. `openOnly`: only those whose transaction is ongoing, committing or aborting. Default: false. Kafka: ListTransactions (KIP-664).
    * @throws UNSUPPORTED_VERSION (a broker's release has no transactions)
    */
   async listTransactions(options?: CallOptions & { readonly openOnly?: boolean | undefined }): Promise<TransactionDescription[]> {

@@ -8,7 +8,7 @@ import type { HeldPartition } from './reports.ts';
 import type { HealthView } from './view.ts';
 
 /** Shorter transactions are no finding. It is also how long a coordinator may take to end one that has timed out. */
-export const LONG_TRANSACTION_MS = 10_000;
+const LONG_TRANSACTION_MS = 10_000;
 
 interface LongTransaction {
   readonly producerId: number;

@@ -1,0 +1,44 @@
+/** Whom the admin asks about transactions, and what it makes of brokers that don't tell. */
+import { expect, it } from 'vitest';
+import { FlotillaError } from '../../../src/base/errors.ts';
+import { Admin } from '../../../src/gen/flotilla/v1/admin_pb.ts';
+import { Transactions } from '../../../src/gen/flotilla/v1/transaction_pb.ts';
+import { ScriptedBrokers } from '../scripted-brokers.ts';
+
+function withoutTheCall(): ScriptedBrokers {
+  const brokers = new ScriptedBrokers(1);
+  brokers.answer(Admin.method.listReassignments, {});
+  brokers.answer(Transactions.method.listTransactions, () => {
+    throw new FlotillaError('UNSUPPORTED_VERSION', 'no such method');
+  });
+  return brokers;
+}
+
+it('health and topics cost no more calls where there are no transactions', async () => {
+  const brokers = withoutTheCall();
+  brokers.answer(Admin.method.health, { brokerId: 1 });
+  brokers.answer(Admin.method.describeTopic, { partitions: [{ highWatermark: 3n }] });
+  const { admin } = await brokers.client();
+  await brokers.settle(Promise.all([admin.clusterHealth(), admin.describeTopic('orders')]));
+  expect(brokers.calls('ListTransactions')).toEqual([]);
+});
+
+it('health and topics go without ids where the coordinators fail', async () => {
+  const brokers = withoutTheCall();
+  brokers.answer(Admin.method.health, { brokerId: 1, heldPartitions: [{ group: 'orders/0', producerId: 7n, ageMs: 20_000n }] });
+  brokers.answer(Admin.method.describeTopic, {
+    partitions: [{ lastStableOffset: 0n, highWatermark: 3n, openTransactions: [{ producerId: 7n }] }],
+  });
+  const { admin } = await brokers.client();
+  expect((await brokers.settle(admin.clusterHealth())).findings).toMatchObject([{ named: [expect.stringContaining('producer 7')] }]);
+  expect((await brokers.settle(admin.describeTopic('orders'))).partitions).toMatchObject([
+    { lastStableOffset: 0, openTransactions: [{ producerId: 7, transactionalId: undefined }] },
+  ]);
+});
+
+it('a list fails at once where a release has no transactions', async () => {
+  const brokers = withoutTheCall();
+  const { admin } = await brokers.client();
+  await expect(brokers.settle(admin.listTransactions())).rejects.toMatchObject({ code: 'UNSUPPORTED_VERSION' });
+  expect(brokers.calls('ListTransactions')).toHaveLength(1);
+});
