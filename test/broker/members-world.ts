@@ -46,7 +46,7 @@ export class MembersWorld {
   }
 
   async partition(topic: string) {
-    const topics = await this.settle(this.client.admin.listTopics());
+    const topics = await this.settle(this.client.admin.listTopics({ internal: true }));
     return topics.find(({ name }) => name === topic)?.partitions[0];
   }
 

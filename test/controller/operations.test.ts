@@ -85,6 +85,12 @@ describe('the feature level', () => {
     expect(operationRecords(before, raise(2), allRead(2))).toEqual([]);
   });
 
+  test('waits with transactions while a topic has the name of theirs', () => {
+    const taken = { ...before, topicIds: new Map([['__transaction_state', topicId]]) };
+    expect(refusalOf(() => operationRecords(taken, raise(6), allRead(6)))).toMatch(/needs the name __transaction_state/);
+    expect(refusalOf(() => operationRecords(taken, raise(5), allRead(6)))).toBe('none');
+  });
+
   test('never falls, and not above what a broker reads, one that is down included', () => {
     const one = (level: number | undefined): OperationInput => ({
       ...allRead(3),
@@ -92,8 +98,8 @@ describe('the feature level', () => {
     });
     const refused = (level: number, input: OperationInput) => refusalOf(() => operationRecords(before, raise(level), input));
     expect(refused(1, allRead(3))).toBe("FEATURE_UPDATE_FAILED: the cluster is at feature level 2 and can't go back to 1");
-    expect(refused(6, allRead(9))).toBe(
-      'FEATURE_UPDATE_FAILED: level 6 is not known to this controller, which reads up to 5: upgrade all brokers first',
+    expect(refused(7, allRead(9))).toBe(
+      'FEATURE_UPDATE_FAILED: level 7 is not known to this controller, which reads up to 6: upgrade all brokers first',
     );
     expect(refused(3, one(2))).toBe('FEATURE_UPDATE_FAILED: broker 4 reads up to level 2: upgrade it first');
     expect(refused(3, one(undefined))).toBe(

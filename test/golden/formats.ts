@@ -58,6 +58,7 @@ import {
   snapshotMessages,
   transactionalProducers,
 } from './examples.ts';
+import { transactionFormats } from './transactions.ts';
 
 const { crc32, crc32c } = checksums;
 
@@ -145,6 +146,7 @@ async function readDirectoryFile(bytes: Uint8Array): Promise<unknown> {
 }
 
 export const formats: readonly Format[] = [
+  ...transactionFormats,
   {
     name: 'record-batch-v2',
     write: batch,

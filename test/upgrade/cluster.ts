@@ -3,8 +3,6 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { formatCredential } from '../../src/security/credential.ts';
-import { credential } from '../metadata/security-examples.ts';
 import { BrokerUnderTest, type Ended, freePorts, RestartCommand, run } from '../processes.ts';
 import { checkOut } from './base.ts';
 
@@ -18,9 +16,6 @@ const SETTINGS = {
   'flotilla.wal.file.bytes': '1MiB',
   'log.segment.bytes': '100KiB',
 };
-
-/** The user must wait for the feature level, and the broker must serve meanwhile. */
-const NEWER_SETTINGS = { 'flotilla.initial.users': `admin=${formatCredential(credential())}` };
 
 export class MixedCluster implements AsyncDisposable {
   readonly directory: string;
@@ -45,8 +40,7 @@ export class MixedCluster implements AsyncDisposable {
         'controller.quorum.voters': addresses.map((address, at) => `${at + 1}@${address}`),
         'log.dirs': this.dataOf(id),
       };
-      writeFileSync(this.#configOf(id, 'older'), JSON.stringify(settings)); // JSON is YAML.
-      writeFileSync(this.#configOf(id, 'newer'), JSON.stringify({ ...settings, ...NEWER_SETTINGS }));
+      writeFileSync(this.#configOf(id), JSON.stringify(settings)); // JSON is YAML.
     }
   }
 
@@ -68,7 +62,7 @@ export class MixedCluster implements AsyncDisposable {
 
   /** Without waiting for it. */
   launch(id: number, release: Release): BrokerUnderTest {
-    const broker = new BrokerUnderTest(['--config', this.#configOf(id, release)], { main: this.#mains[release] });
+    const broker = new BrokerUnderTest(['--config', this.#configOf(id)], { main: this.#mains[release] });
     this.#brokers.set(id, broker);
     return broker;
   }
@@ -114,7 +108,7 @@ export class MixedCluster implements AsyncDisposable {
     if (!this.keep) rmSync(this.directory, { recursive: true, force: true, maxRetries: 3 });
   }
 
-  #configOf(id: number, release: Release): string {
-    return join(this.directory, `broker-${id}-${release}.yaml`);
+  #configOf(id: number): string {
+    return join(this.directory, `broker-${id}.yaml`);
   }
 }

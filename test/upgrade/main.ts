@@ -7,16 +7,12 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import { create } from '@bufbuild/protobuf';
 import { connect, FlotillaError } from '../../src/client/index.ts';
-import { CreateAclsRequestSchema, ListUsersRequestSchema, Security } from '../../src/gen/flotilla/v1/security_pb.ts';
 import { FEATURE_LEVEL } from '../../src/metadata/records.ts';
-import { grpcConnect } from '../../src/rpc/grpc-channel.ts';
 import { Gaps } from '../jepsen-lite/gaps.ts';
 import { report } from '../jepsen-lite/report.ts';
 import { LogWorkload } from '../jepsen-lite/workloads/log.ts';
 import { flotillaLog } from '../jepsen-lite/workloads/log-client.ts';
-import { acl } from '../metadata/security-examples.ts';
 import { BASE, BASE_LEVEL } from './base.ts';
 import { IDS, MixedCluster } from './cluster.ts';
 
@@ -102,7 +98,7 @@ async function upgrade(): Promise<void> {
   await phase(`broker ${first} runs the new release beside two older ones`, async () => {
     await cluster.roll('newer', [first]);
     await operate('one-newer');
-    await securityWaits(first);
+    await transactionsWait();
     await refused(
       'a level that not all read',
       client.admin.raiseFeatureLevel(FEATURE_LEVEL),
@@ -120,7 +116,7 @@ async function upgrade(): Promise<void> {
     await cluster.roll('newer', [first, controller]);
     assert.deepEqual(await features(), { finalized: BASE_LEVEL, available: FEATURE_LEVEL });
     await operate('all-newer');
-    await securityWaits(first);
+    await transactionsWait();
   });
   await phase(`feature level ${FEATURE_LEVEL} is finalized, and used`, finalize);
   if (!values.short) await phase(`a broker of the older release refuses to start at level ${FEATURE_LEVEL}`, () => noWayBack(second));
@@ -141,27 +137,32 @@ async function finalize(): Promise<void> {
   assert.equal(code, 0, err);
   assert.deepEqual(await features(), { finalized: FEATURE_LEVEL, available: FEATURE_LEVEL });
   await operate('finalized');
-  for (const id of IDS) assert.deepEqual(await askSecurity(id), { error: undefined, users: ['admin'] });
+  await transact('gone-back');
   await cluster.whole();
 }
 
-/** Whichever release the controller runs. */
-async function securityWaits(id: number): Promise<void> {
-  const { error, users } = await askSecurity(id);
-  assert.match(error ?? '', /needs feature level 5.*flotilla feature upgrade/);
-  assert.deepEqual(users, []);
+/** Whichever release the client reaches. */
+async function transactionsWait(): Promise<void> {
+  await using producer = client.producer({ transactionalId: 'too-early' });
+  const attempt = producer.transaction((tx) => tx.send('one-newer', { value: 'refused' }));
+  await refused('a transaction before its level', attempt, 'UNSUPPORTED_VERSION');
 }
 
-/** Has one broker create an ACL and list the users. */
-async function askSecurity(id: number): Promise<{ error: string | undefined; users: string[] }> {
-  const channel = grpcConnect(cluster.bootstrap.split(',')[id - 1] ?? '');
-  const options = { timeoutMs: PASS_MS };
-  try {
-    const { error } = await channel.unary(Security.method.createAcls, create(CreateAclsRequestSchema, { acls: [acl()] }), options);
-    const { users } = await channel.unary(Security.method.listUsers, create(ListUsersRequestSchema), options);
-    return { error: error?.message, users: users.map(({ name }) => name) };
-  } finally {
-    channel.close();
+/** In a topic from before the upgrade, for readers of both releases. */
+async function transact(topic: string): Promise<void> {
+  await using producer = client.producer({ transactionalId: 'after-the-upgrade' });
+  const aborted = producer.transaction(async (tx) => {
+    await tx.send(topic, { value: 'aborted', partition: 0 });
+    throw new Error('changed my mind');
+  });
+  await assert.rejects(aborted, /changed my mind/);
+  await producer.transaction((tx) => tx.send(topic, { value: 'committed', partition: 0 }));
+  for (const open of [connect, olderConnect]) {
+    await using reader = await open({ bootstrap: cluster.bootstrap });
+    for await (const { value } of reader.consumer({ topics: [topic], from: 'beginning', isolation: 'read_committed' })) {
+      assert.equal(new TextDecoder().decode(value ?? undefined), 'committed');
+      break;
+    }
   }
 }
 

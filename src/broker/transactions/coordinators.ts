@@ -13,6 +13,9 @@ import { CoordinatorTopic, type CoordinatorTopicRooms } from '../coordinators/to
 import { Rounds } from '../time/rounds.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 
+/** Transactional ids of one coordinator. Its checkpoint holds them all. */
+const MAX_IDS = 20_000;
+
 export interface TransactionCoordinatorsOptions {
   readonly metadata: MetadataView;
   readonly environment: Environment;
@@ -49,7 +52,8 @@ export class TransactionCoordinators extends CoordinatorHost<TransactionCoordina
       since: TRANSACTIONS_LEVEL,
       coordinated: 'transactional id',
       metadata,
-      open: (partition) => TransactionCoordinator.open({ partition, environment, log, checksum, wallClockMs, writeMarker, ended, failed }),
+      open: (partition) =>
+        TransactionCoordinator.open({ partition, environment, log, checksum, wallClockMs, maxIds: MAX_IDS, writeMarker, ended, failed }),
     });
     this.#options = options;
     this.#ended = counts;

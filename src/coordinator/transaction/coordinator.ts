@@ -31,8 +31,6 @@ import { Endings, type WriteMarker } from './endings.ts';
 import { isEnding, isOpen, type Transaction, type TransactionsImage } from './image.ts';
 import { applyRecords, type TransactionRecord, transactionsMachine } from './machine.ts';
 
-/** Transactional ids of one coordinator. Beyond this, the ids that have been idle for longest expire early. */
-export const MAX_IDS = 20_000;
 /** Ids that one decision removes. */
 const EXPIRED_TOGETHER = 100;
 /** A completion waits this long to share the entry of the producer's next request. */
@@ -47,6 +45,8 @@ export interface TransactionCoordinatorOptions {
   readonly checksum: (payload: Uint8Array) => number;
   /** Milliseconds since the epoch: for what people read, and for how much of a timeout is left when the coordinator changes. */
   readonly wallClockMs: () => number;
+  /** Beyond this many transactional ids, those that have been idle for longest expire early. */
+  readonly maxIds: number;
   readonly writeMarker: WriteMarker;
   /** Told of each transaction that this coordinator ends. */
   readonly ended: (how: 'commit' | AbortCause) => void;
@@ -133,12 +133,13 @@ export class TransactionCoordinator {
   }
 
   initProducer(request: InitRequest, terms: RequestTerms): Promise<ProducerIdentity> {
+    const { maxIds } = this.#options;
     return this.#ask(request.transactionalId, terms, (known, at, image) => {
       const decision = initProducer(known, request, at);
-      if (known !== undefined || image.size < MAX_IDS || 'needs' in decision) return decision;
+      if (known !== undefined || image.size < maxIds || 'needs' in decision) return decision;
       const removed = removals(idleIds(image));
       if (removed.length > 0) return { ...decision, records: [...removed, ...decision.records] };
-      throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `This coordinator has ${MAX_IDS} open transactions. Try again.`);
+      throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `This coordinator has ${maxIds} open transactions. Try again.`);
     });
   }
 
