@@ -91,6 +91,7 @@ const further: readonly Step[] = [
     ),
     alone: 'node bench/cost.ts --beside . --pairs 1',
   },
+  npm('bench of transactions, short', 'bench:transactions', 'bench/transactions.ts', '--smoke', '--only', 'share,latency,kill'),
   npm('bench of a cluster that runs itself, short', 'bench', 'bench/main.ts', '--smoke', '--only', 'timeline,planned,partitions,replace'),
 ];
 

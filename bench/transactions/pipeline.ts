@@ -1,0 +1,154 @@
+/** A pipeline that copies one topic to another: its rate with and without transactions, and how long a record takes through `client.process`. */
+import { type Client, connect } from '../../src/client/index.ts';
+import { DevCluster } from '../dev-cluster.ts';
+import { type Figures, median, percentile } from '../figures.ts';
+import { makeTopic, RECORD_BYTES } from '../measures.ts';
+import { pause } from '../peers/system.ts';
+
+const INPUT = 'input';
+const KEYS = 10_000;
+/** With the default of 16, the pipeline without transactions would only wait for its sends, and be easy to beat. */
+const CONCURRENCY = 1024;
+const SHARE_INTERVAL_MS = 100;
+/** Transactions of so many milliseconds, and the median that a record may take with them. */
+const LATENCY_GOALS = [
+  { commitIntervalMs: 100, atMost: 150 },
+  { commitIntervalMs: 10, atMost: 20 },
+];
+/** Between two records whose latency is measured. */
+const PACE_MS = 2;
+/** Of the measured time, run before it. */
+const WARM_UP_SHARE = 0.5;
+const WITHIN_MS = 120_000;
+
+/** Copies the input to `to`, as a group of that name. It calls `handled` for each record, and resolves when all is committed after `signal`. */
+type Pipeline = (client: Client, to: string, handled: () => void, signal: AbortSignal) => Promise<void>;
+
+const withTransactions: Pipeline = (client, to, handled, signal) =>
+  client.process(
+    { from: INPUT, to, group: to, commitIntervalMs: SHARE_INTERVAL_MS, concurrency: CONCURRENCY, signal },
+    ({ key, value }) => {
+      handled();
+      return { key, value };
+    },
+  );
+
+const withoutTransactions: Pipeline = async (client, to, handled, signal) => {
+  await using producer = client.producer();
+  await using subscription = client.subscribe(INPUT, { group: to, commitIntervalMs: SHARE_INTERVAL_MS });
+  signal.addEventListener('abort', () => subscription.stop());
+  await subscription.run(
+    async ({ key, value }) => {
+      await producer.send(to, { key, value });
+      handled();
+    },
+    { concurrency: CONCURRENCY },
+  );
+};
+
+export async function noteShare(figures: Figures, records: number, rounds: number): Promise<void> {
+  await using cluster = await DevCluster.start({ quiet: true });
+  await using client = await connect({ bootstrap: cluster.bootstrap });
+  await fillInput(client, records);
+  const pairs: { readonly plain: number; readonly transactional: number }[] = [];
+  // Round 0 warms up.
+  for (let round = 0; round <= rounds; round++) {
+    const plain = await rateOf(withoutTransactions, client, `plain-${round}`, records);
+    const transactional = await rateOf(withTransactions, client, `transactional-${round}`, records);
+    if (round === 0) continue;
+    figures.say(`round ${round}: ${Math.round(transactional)} records a second with transactions, ${Math.round(plain)} without`);
+    pairs.push({ plain, transactional });
+  }
+  figures.note('run and send, records a second', median(pairs.map(({ plain }) => plain)));
+  figures.note('process, records a second', median(pairs.map(({ transactional }) => transactional)));
+  const share = median(pairs.map(({ plain, transactional }) => transactional / plain));
+  figures.note('process, share of the rate without transactions', share, { atLeast: 0.8 });
+}
+
+async function fillInput(client: Client, records: number): Promise<void> {
+  await makeTopic(client, INPUT);
+  await using producer = client.producer();
+  const value = new Uint8Array(RECORD_BYTES);
+  for (let n = 0; n < records; n++) if (!producer.enqueue(INPUT, { key: String(n % KEYS), value })) await producer.ready();
+  await producer.flush();
+}
+
+/** Records a second, from when the group has its first record until it has committed the last. */
+async function rateOf(pipeline: Pipeline, client: Client, to: string, records: number): Promise<number> {
+  await makeTopic(client, to);
+  const done = new AbortController();
+  let count = 0;
+  let startedAt = 0;
+  const handled = () => {
+    if (count === 0) startedAt = performance.now();
+    if (++count === records) done.abort();
+  };
+  await pipeline(client, to, handled, done.signal);
+  const seconds = (performance.now() - startedAt) / 1000;
+  const written = await countCommitted(client, to);
+  if (written !== records) throw new Error(`${to} has ${written} committed records of ${records}`);
+  await client.admin.deleteTopic(to);
+  return records / seconds;
+}
+
+async function countCommitted(client: Client, topic: string): Promise<number> {
+  await using consumer = client.consumer({ topics: [topic], from: 'beginning', until: 'end', isolation: 'read_committed' });
+  let count = 0;
+  for await (const { header } of consumer.batches()) count += header.recordCount;
+  return count;
+}
+
+export async function noteLatency(figures: Figures, seconds: number): Promise<void> {
+  await using cluster = await DevCluster.start({ quiet: true });
+  await using client = await connect({ bootstrap: cluster.bootstrap });
+  for (const { commitIntervalMs, atMost } of LATENCY_GOALS) {
+    const times = await latencies(client, commitIntervalMs, seconds);
+    figures.note(`through process at ${commitIntervalMs} ms, p50 ms`, median(times), { atMost });
+    figures.note(`through process at ${commitIntervalMs} ms, p99 ms`, percentile(times, 0.99));
+  }
+}
+
+/** Milliseconds from when each record was due to be sent until a read_committed reader of the output had it. */
+async function latencies(client: Client, commitIntervalMs: number, seconds: number): Promise<number[]> {
+  const [from, to] = [`from-${commitIntervalMs}`, `to-${commitIntervalMs}`];
+  for (const topic of [from, to]) await makeTopic(client, topic);
+  const measured = Math.ceil((seconds * 1000) / PACE_MS);
+  const total = Math.ceil(measured * (1 + WARM_UP_SHARE));
+  const done = new AbortController();
+  const signal = AbortSignal.timeout(total * PACE_MS + WITHIN_MS);
+  await using reader = client.consumer({ topics: [to], from: 'beginning', isolation: 'read_committed', signal });
+  const times: number[] = [];
+  const flowing = Promise.withResolvers<void>();
+  const read = async () => {
+    for await (const { key } of reader) {
+      flowing.resolve();
+      if (key === null) continue;
+      if (times.push(performance.now() - Number(new TextDecoder().decode(key))) === total) break;
+    }
+    done.abort();
+  };
+  await Promise.all([
+    client.process({ from, to, group: to, commitIntervalMs, signal: done.signal }, ({ key, value }) => ({ key, value })),
+    sendPaced(client, from, total, flowing.promise),
+    read(),
+  ]);
+  return times.slice(-measured);
+}
+
+/**
+ * A first record without a key waits for the group to form, and `flowing` says that it has arrived. The key of each other record is the time at which it was
+ * due, so a pause of the sender counts for each record that it held up.
+ */
+async function sendPaced(client: Client, topic: string, records: number, flowing: Promise<void>): Promise<void> {
+  await using producer = client.producer();
+  const value = new Uint8Array(RECORD_BYTES);
+  await producer.send(topic, { value });
+  await flowing;
+  const startedAt = performance.now();
+  for (let n = 0; n < records; n++) {
+    const dueAt = startedAt + n * PACE_MS;
+    while (performance.now() < dueAt) await pause(1);
+    producer.enqueue(topic, { key: String(dueAt), value });
+  }
+  await producer.flush();
+}

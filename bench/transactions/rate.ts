@@ -1,0 +1,64 @@
+/** Transactions of one record a second, by Kafka's Java client, against Flotilla and against Apache Kafka in turn. */
+import { DevCluster, usageOf } from '../dev-cluster.ts';
+import { type Figures, median } from '../figures.ts';
+import { BOOTSTRAP } from '../peers/kafka.ts';
+import { type Peer, PeerError } from '../peers/system.ts';
+import { JavaProducers, type Round } from './java-producers.ts';
+
+const BROKERS = [1, 2, 3];
+
+export interface RatePlan {
+  readonly producers: number;
+  readonly rounds: number;
+  readonly seconds: number;
+  readonly warmUpSeconds: number;
+}
+
+interface System {
+  readonly name: string;
+  readonly producers: JavaProducers;
+  readonly rounds: Round[];
+}
+
+/** Both clusters stay up, so that each is warmed up once; one rests while the other works. `kafka` undefined: Flotilla alone. */
+export async function noteRate(figures: Figures, plan: RatePlan, kafka: Peer | undefined): Promise<void> {
+  await using opened = new AsyncDisposableStack();
+  const systems: System[] = [];
+  const add = async (name: string, bootstrap: string, pids: readonly number[]) => {
+    systems.push({ name, producers: opened.use(await JavaProducers.start(bootstrap, plan.producers, pids)), rounds: [] });
+  };
+  const cluster = opened.use(await DevCluster.start({ quiet: true }));
+  await add(
+    'Flotilla',
+    cluster.bootstrap,
+    BROKERS.map((broker) => cluster.pid(broker)),
+  );
+  if (kafka !== undefined) {
+    await kafka.install();
+    opened.defer(() => kafka.stop());
+    await kafka.run('up', String(BROKERS.length));
+    // Its ports are fixed, so another Kafka may be the one that answers.
+    if (kafka.pids().some((pid) => usageOf(pid) === undefined))
+      throw new PeerError(`A broker of Kafka has ended. Does another program listen at ${BOOTSTRAP}?`);
+    await add('Kafka', BOOTSTRAP, kafka.pids());
+  }
+  for (const { producers } of systems) await producers.run(plan.warmUpSeconds);
+  for (let round = 1; round <= plan.rounds; round++) {
+    for (const { name, producers, rounds } of systems) {
+      const measured = await producers.run(plan.seconds);
+      rounds.push(measured);
+      figures.say(`round ${round}, ${name}: ${Math.round(measured.perSecond)} transactions a second`);
+    }
+  }
+  const [ours, theirs] = systems.map((system) => noteMedians(figures, system));
+  if (ours !== undefined && theirs !== undefined) figures.note('transactions a second, ratio to Kafka', ours / theirs, { atLeast: 2 });
+}
+
+/** Returns the rate. */
+function noteMedians(figures: Figures, { name, rounds }: System): number {
+  const medianOf = (figure: keyof Round) => median(rounds.map((round) => round[figure]));
+  figures.note(`${name}, transactions a second`, medianOf('perSecond'));
+  figures.note(`${name}, brokers' CPU ms per transaction`, medianOf('brokersMs'));
+  figures.note(`${name}, client's CPU ms per transaction`, medianOf('clientMs'));
+  return medianOf('perSecond');
+}
