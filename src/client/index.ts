@@ -58,6 +58,7 @@ export type {
   BrokerReport,
   CertificateReport,
   DiskReport,
+  HeldPartitionReport,
   ReplicaReport,
   ReplicaTrouble,
   ReplicaTroubleKind,

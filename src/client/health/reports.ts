@@ -44,11 +44,11 @@ export interface BrokerReport {
   /** Those that its listeners use now, and the authorities that they trust. Absent: an older release. */
   readonly certificates?: readonly CertificateReport[] | undefined;
   /** The partitions that it leads and that have an open transaction; oldest first, 1,000 at most. Absent: an older release. */
-  readonly heldPartitions?: readonly HeldPartition[] | undefined;
+  readonly heldPartitions?: readonly HeldPartitionReport[] | undefined;
 }
 
 /** A partition in which an open transaction holds up `read_committed` readers. */
-export interface HeldPartition {
+export interface HeldPartitionReport {
   /** TOPIC/PARTITION */
   readonly group: string;
   /** Of its oldest open transaction. */

@@ -4,7 +4,7 @@ import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { printable, shellArgument } from '../../base/shown.ts';
 import type { TransactionDescription } from '../admin/transactions.ts';
 import { type HealthFinding, isOrAre, MAX_NAMED, many, type Severity } from './findings.ts';
-import type { HeldPartition } from './reports.ts';
+import type { HeldPartitionReport } from './reports.ts';
 import type { HealthView } from './view.ts';
 
 /** Shorter transactions are no finding. It is also how long a coordinator may take to end one that has timed out. */
@@ -16,7 +16,7 @@ interface LongTransaction {
   /** Undefined: no coordinator named it. */
   readonly described: TransactionDescription | undefined;
   /** Where it is the oldest open transaction, as the leaders say. */
-  readonly holds: HeldPartition[];
+  readonly holds: HeldPartitionReport[];
 }
 
 interface Verdict {

@@ -2,10 +2,10 @@
 import { expect, it } from 'vitest';
 import type { TransactionDescription } from '../../../src/client/admin/transactions.ts';
 import { assessHealth } from '../../../src/client/health/health.ts';
-import type { HeldPartition } from '../../../src/client/health/reports.ts';
+import type { HeldPartitionReport } from '../../../src/client/health/reports.ts';
 import { cluster, orders, topicOf } from './fixtures.ts';
 
-const held = (ageMs: number, more: Partial<HeldPartition> = {}) => ({
+const held = (ageMs: number, more: Partial<HeldPartitionReport> = {}) => ({
   group: 'orders/0',
   producerId: 7,
   ageMs,
@@ -18,7 +18,7 @@ const open = (ageMs: number, more: Partial<TransactionDescription> = {}): Transa
   ...more,
 });
 
-function assess(heldPartitions: readonly HeldPartition[], transactions: readonly TransactionDescription[], leaderless = '') {
+function assess(heldPartitions: readonly HeldPartitionReport[], transactions: readonly TransactionDescription[], leaderless = '') {
   const report = cluster({
     topics: [orders, topicOf('__transaction_state', [[1, 2, 3]])],
     report: (id) => (id === 1 ? { heldPartitions } : {}),
