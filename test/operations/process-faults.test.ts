@@ -1,7 +1,9 @@
 /** `client.process` writes each input once and in the order of its key, whatever fails. It takes too long for `npm test`. `SEEDS=100` runs more seeds. */
 import { expect, test } from 'vitest';
+import { MAX_WAITING_BYTES } from '../../src/client/processing/outbox.ts';
+import type { SendInterceptor } from '../../src/client/producer/interceptors.ts';
 import { sleep } from '../../src/client/wait.ts';
-import { type SeededRandom, simulate, type TestCluster } from '../../src/testing/index.ts';
+import { type SeededRandom, simulate, TestCluster } from '../../src/testing/index.ts';
 import { openWorker } from '../client/processing/worker.ts';
 import { seeds } from '../seeds.ts';
 
@@ -51,4 +53,49 @@ test.each(seeds([], Number(SEEDS)))('with killed, paused and stopped processes, 
       Array.from({ length: KEYS }, (_, key) => records.filter((record) => record.key === `k${key}`).map(({ value }) => value));
     expect(byKey(await cluster.records('out'))).toEqual(byKey(sent));
   });
+});
+
+test('it outlasts a cluster that is gone for longer than all its timeouts, and closes in time without one', async () => {
+  await using cluster = await TestCluster.start({ time: 'virtual', topics, settings });
+  const client = await cluster.client();
+  const options = { from: 'in', to: 'out', group: 'g' };
+  let kills = 1;
+  const done = client.process(options, ({ value }) => {
+    if (kills-- > 0) cluster.kill(1);
+    return { value };
+  });
+  void client.producer().send('in', { value: 'once' });
+  await cluster.until(() => kills === 0);
+  const late = client.process({ ...options, deadLetter: 'in' }, ({ value }) => ({ value }));
+  await cluster.clock.advance('70s');
+  await cluster.restart(1);
+  await cluster.records('out', { count: 1 });
+  await cluster.clock.advance('3s');
+  expect(await cluster.records('out')).toMatchObject([{ value: 'once' }]);
+  cluster.kill(1);
+  await Promise.all([client.close({ deadlineMs: 500 }), done, late]);
+});
+
+test('handlers pause while outputs fill the outbox, and the transaction starts early', async () => {
+  await using cluster = await TestCluster.start({ time: 'virtual', topics, settings });
+  const client = await cluster.client();
+  await client.producer().sendBatch(
+    'in',
+    Array.from({ length: 30 }, () => ({ value: '', partition: 0 })),
+  );
+  const value = new Uint8Array(1_000_000);
+  const sent = new Set<number>();
+  let handled = 0;
+  const options = { from: 'in', to: 'out', group: 'g', concurrency: 1, commitIntervalMs: 3_600_000, compression: 'gzip' } as const;
+  const counted: SendInterceptor = (_topic, record, next) => {
+    sent.add(handled);
+    return next(record);
+  };
+  const done = client.process({ ...options, interceptors: [counted] }, () => {
+    handled++;
+    return { value };
+  });
+  await cluster.until(() => handled === 30);
+  await Promise.all([client.close(), done]);
+  expect([...sent]).toEqual([Math.ceil(MAX_WAITING_BYTES / value.length), 30]);
 });

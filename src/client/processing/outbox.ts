@@ -169,7 +169,7 @@ export class Outbox {
     const waiting = this.#waiting;
     this.#empty();
     const { memberId, epoch: memberEpoch } = membership;
-    if (this.#isClosed || memberEpoch === 0 || partitions.size === 0) return;
+    if (this.#isClosed || partitions.size === 0) return;
     this.#beganMs = this.#cluster.environment.monotonicMs();
     // The offsets must be those of these outputs, so the coordinator may not keep a higher one.
     const offsets = new Map([...partitions].map((partition) => [partition, { ...offsetToCommit(partition), rewind: true }]));

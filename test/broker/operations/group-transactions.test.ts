@@ -57,6 +57,14 @@ test('a write is refused if the coordinator refuses it, or if the marker overtak
   expect(here.coordinators.of('g').openTransactions()).toEqual([]);
 });
 
+test('a write needs the right to the transactional id, also when it joins an open transaction', async () => {
+  await commit(3n);
+  const required = vi.spyOn(here.context.rights, 'require');
+  await commit(4n);
+  expect(required).toHaveBeenCalledWith(caller, 'transact', 't');
+  required.mockRestore();
+});
+
 test('a fetch of stable offsets waits a second for the marker, and only for its own partitions (B35)', async () => {
   await commit(3n);
   expect(await groups.fetchStableOffsets('g', [second], call)).toEqual([]);

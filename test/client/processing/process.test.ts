@@ -1,9 +1,11 @@
 /** `client.process` on a simulated cluster. Under random faults: test/operations/process-faults.test.ts. */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from 'vitest';
 import {
   type Client,
   defineTopic,
   json,
+  type OpenTelemetryApi,
   type ProcessContext,
   type ProcessOptions,
   type ReceivedRecord,
@@ -223,6 +225,26 @@ test('offsets pass markers and aborted records at the end of a partition, also f
   await cluster.until(async () => (await offset()) === 4 && plain.partitions[0]?.committed === 4);
   expect([plain.lag, await values()]).toEqual([0, ['kept']]);
   await Promise.all([running.stop(), plain.close()]);
+});
+
+test('the span of an output is a child of the span of its handler', async () => {
+  const { from, to, group, values } = await pipeline('a:1');
+  const active = new AsyncLocalStorage<{ readonly name?: string }>();
+  const parents = new Map<string, unknown>();
+  const startSpan = (name: string, _options: unknown, parent: { readonly name?: string }) => {
+    parents.set(name, parent.name);
+    return { name, setAttributes() {}, end() {} };
+  };
+  const api = {
+    trace: { getTracer: () => ({ startSpan }), setSpan: (_context: unknown, span: unknown) => span, getSpanContext() {} },
+    context: { active: () => active.getStore() ?? {}, with: (context: object, task: () => unknown) => active.run(context, task) },
+    propagation: { inject() {}, extract: (context: unknown) => context },
+  };
+  const traced = await cluster.client({ openTelemetry: api as unknown as OpenTelemetryApi });
+  const done = traced.process({ from, to, group }, ({ value }) => ({ value }));
+  await values(to, 1);
+  await Promise.all([traced.close(), done]);
+  expect(parents.get(`send ${to}`)).toBe(`process ${from}`);
 });
 
 describe('it rejects, and commits nothing,', () => {
