@@ -48,7 +48,8 @@ class Coordinator {
         const call = { timeoutMs: ATTEMPT_TIMEOUT_MS, signal };
         const { coordinator, error } = await this.#lookup(channels.get(address), call);
         if (error) throw fromWire(error);
-        if (coordinator === undefined) throw this.#unknown();
+        // A broker whose metadata are behind can know the coordinator's id before its address.
+        if (coordinator === undefined || coordinator.address === '') throw this.#unknown();
         this.#address = coordinator.address;
         return coordinator.address;
       } catch (error) {

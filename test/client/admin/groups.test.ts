@@ -213,6 +213,17 @@ describe('the coordinator of a group', () => {
     expect(brokers.calls('FindCoordinator').at(-1)?.broker).toBe(3);
   });
 
+  it('is looked for at the next broker when one knows its id and not yet its address', async () => {
+    const { brokers, groups } = await open();
+    brokers.answer(method.deleteGroup, {});
+    brokers.answer(method.findCoordinator, (_request, broker) => ({
+      coordinator: { brokerId: 3, address: broker === 1 ? '' : 'b3:9400' },
+    }));
+    await brokers.settle(groups.delete('g'));
+    expect(brokers.calls('FindCoordinator').map(({ broker }) => broker)).toEqual([1, 2]);
+    expect(brokers.calls('DeleteGroup').map(({ broker }) => broker)).toEqual([3]);
+  });
+
   it.each<[string, object, string]>([
     ['nobody knows it', {}, "the coordinator of the group 'g' did not answer in time: nobody says who coordinates the group 'g'"],
     [
