@@ -27,6 +27,8 @@ if (files.length > 0) {
     args.push('--exclude', 'test/interop/java/mirror.long.ts');
     console.log(`${SKIPPED}Kafka's tools for users, ACLs, quotas and tokens: npm run test:interop -- java/security-tools`);
     args.push('--exclude', 'test/interop/java/security-tools.long.ts');
+    console.log(`${SKIPPED}Transactions while brokers are killed: npm run test:interop -- java/transactions`);
+    args.push('--exclude', 'test/interop/java/transactions.long.ts');
   }
   const env = { ...process.env, ...(values.quick && { INTEROP_QUICK: '1' }) };
   process.exitCode = spawnSync(node as string, args, { cwd: root, stdio: 'inherit', env }).status ?? 1;

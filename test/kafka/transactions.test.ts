@@ -1,13 +1,18 @@
 /** Kafka's APIs of transactions, as clients of each generation use them. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type ErrorCode, ErrorCodes, FlotillaError } from '../../src/base/errors.ts';
+import type { ServedOperations } from '../../src/broker/operations/served.ts';
+import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import { describeTransactions } from '../../src/kafka/api/describe-transactions.ts';
+import { findCoordinator } from '../../src/kafka/api/find-coordinator.ts';
 import { listTransactions } from '../../src/kafka/api/list-transactions.ts';
 import { offsetFetch } from '../../src/kafka/api/offset-fetch.ts';
+import { updateFeatures } from '../../src/kafka/api/update-features.ts';
 import { writeTxnMarkers } from '../../src/kafka/api/write-txn-markers.ts';
 import { kafkaError } from '../../src/kafka/errors.ts';
 import { coordinatorCode, offsetsCode, produceCode } from '../../src/kafka/transactions/errors.ts';
 import { SimWorld } from '../broker/sim-world.ts';
+import { KafkaCaller } from './caller.ts';
 import { TopicCaller } from './data.ts';
 import { TransactionCaller } from './transaction-caller.ts';
 
@@ -16,11 +21,18 @@ const [OLD_EPOCH, FENCED, ABORTABLE] = [code('INVALID_PRODUCER_EPOCH'), code('PR
 
 let world: SimWorld;
 beforeAll(async () => {
-  world = await SimWorld.start({ settings: { 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' } });
+  world = await SimWorld.start({
+    brokers: 1,
+    settings: { 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' },
+  });
 });
 afterAll(() => world[Symbol.asyncDispose]());
 
-const open = async (name: string, timeoutMs?: number) => TransactionCaller.open(await TopicCaller.open(world, name), timeoutMs);
+async function open(name: string, timeoutMs?: number): Promise<TransactionCaller> {
+  const { topicId } = await world.settle(world.client.admin.createTopic({ name, partitions: 1, replicas: 1 }));
+  const topic = new TopicCaller(world, { name, topicId: Buffer.from(topicId, 'hex') }, await KafkaCaller.connect(world, 1));
+  return TransactionCaller.open(topic, timeoutMs);
+}
 
 /** What a reader of committed records learns, once markers have had time to arrive. */
 async function committed({ topic }: TransactionCaller) {
@@ -161,4 +173,35 @@ describe('trouble that passes', () => {
       expect(produceCode(errorOf(name), 7)).toBe(code('NOT_ENOUGH_REPLICAS'));
     },
   );
+});
+
+describe('the feature transaction.version', () => {
+  /** A connection to a broker that sees the cluster at this level. */
+  async function atLevel(featureLevel: number, changed: Partial<ServedOperations> = {}): Promise<KafkaCaller> {
+    const { broker } = (await world.cluster.machine(1).operations) as ServedOperations;
+    const metadata = { image: { ...broker.metadata.image, featureLevel } } as never;
+    return KafkaCaller.open(world, 1, 'test', { broker: { ...broker, metadata }, ...changed });
+  }
+
+  test('is 2 from feature level 6 on, and follows that level alone', async () => {
+    const finalized = async (featureLevel: number) => {
+      const answer = await (await atLevel(featureLevel)).ask(apiVersions, 4, { clientSoftwareName: 'test', clientSoftwareVersion: '1' });
+      return answer.finalizedFeatures.find(({ name }) => name === 'transaction.version')?.maxVersionLevel;
+    };
+    expect([await finalized(5), await finalized(6)]).toEqual([undefined, 2]);
+    const raise = { timeoutMs: 1_000, featureUpdates: [{ feature: 'transaction.version', maxVersionLevel: 2 }] };
+    expect(await (await atLevel(5)).ask(updateFeatures, 2, raise)).toMatchObject({
+      errorCode: code('INVALID_UPDATE_VERSION'),
+      errorMessage: expect.stringContaining('flotilla.version'),
+    });
+    expect(await (await atLevel(6)).ask(updateFeatures, 2, raise)).toMatchObject({ errorCode: 0 });
+  });
+
+  test('is missing: a producer gets the code at which librdkafka stops asking, and the reason', async () => {
+    const transactions = { findCoordinator: () => Promise.reject(new FlotillaError('UNSUPPORTED_VERSION', 'raise the level')) } as never;
+    expect(await (await atLevel(5, { transactions })).ask(findCoordinator, 3, { key: 'payments', keyType: 1 })).toMatchObject({
+      errorCode: code('TRANSACTIONAL_ID_AUTHORIZATION_FAILED'),
+      errorMessage: 'raise the level',
+    });
+  });
 });

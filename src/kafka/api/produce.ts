@@ -94,7 +94,6 @@ async function appended(
     const transactionalId = terms.transactionalId ?? '';
     const { rights } = operations.broker;
     const acks = acksOf(terms);
-    if (rights.isEnforced && transactionalId !== '') rights.check(caller, 'transact', transactionalId);
     // Records of an old format are unpacked before they are appended.
     if (rights.isEnforced) rights.check(caller, 'produce', topicTarget(topic));
     const batch = batchOf(chunks, version, operations.broker);

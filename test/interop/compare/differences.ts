@@ -132,6 +132,20 @@ export const differences: readonly Difference[] = [
     reason: 'Half a batch is a damaged one, which a producer sends again. Kafka calls it invalid.',
   },
   {
+    api: 'Fetch',
+    path: '*.abortedTransactions',
+    kafka: 'none',
+    flotilla: 'null',
+    reason: 'A partition with an error has null for its aborted transactions, where Kafka sends an empty list.',
+  },
+  ...['AddPartitionsToTxn', 'AddOffsetsToTxn', 'TxnOffsetCommit', 'EndTxn'].map((api) => ({
+    api,
+    what: 'another producer id',
+    path: '*rrorCode',
+    kafka: '49',
+    reason: 'A producer whose transactional id belongs to another producer id is fenced. Kafka answers INVALID_PRODUCER_ID_MAPPING.',
+  })),
+  {
     api: 'ListOffsets',
     path: 'topics[a-topic-4].partitions[0].*',
     kafka: '35',

@@ -61,7 +61,8 @@ async function warmUp(socket: KafkaSocket): Promise<void> {
   for (const until = Date.now() + PATIENCE_MS; Date.now() < until; await setTimeout(200)) {
     const producer = await socket.ask(initProducerId, 0, { transactionalId: null, transactionTimeoutMs: 60_000 });
     const coordinator = await socket.ask(findCoordinator, 0, { key: prefix });
-    if (producer.errorCode === 0 && coordinator.errorCode === 0) return;
+    const ofTransactions = await socket.ask(findCoordinator, 1, { key: prefix, keyType: 1 });
+    if ([producer, coordinator, ofTransactions].every(({ errorCode }) => errorCode === 0)) return;
   }
 }
 

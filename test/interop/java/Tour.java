@@ -66,6 +66,7 @@ public class Tour {
     Tour tour = new Tour(args[0], args[1], more);
     tour.createTopic();
     tour.produceAndConsume();
+    tour.transactions();
     tour.group();
     tour.offsets();
     tour.admin.close(Duration.ofSeconds(5));
@@ -130,6 +131,31 @@ public class Tour {
       check("offsets of the time when it began", 0L, since.values().stream().filter(each -> each != null).mapToLong(OffsetAndTimestamp::offset).sum());
     }
     System.out.println("produced and consumed with " + String.join(", ", CODECS));
+  }
+
+  /** Aborts a transaction, and commits the next. Transactions.java does more. */
+  void transactions() throws Exception {
+    String name = topic + "-transactions";
+    admin.createTopics(List.of(new NewTopic(name, 1, (short) -1))).all().get();
+    try (KafkaProducer<String, String> producer = producer(Map.of("transactional.id", name))) {
+      producer.initTransactions();
+      producer.beginTransaction();
+      producer.send(new ProducerRecord<>(name, "aborted")).get();
+      producer.abortTransaction();
+      producer.beginTransaction();
+      producer.send(new ProducerRecord<>(name, "committed"));
+      producer.commitTransaction();
+    }
+    try (KafkaConsumer<String, String> consumer = consumer(Map.of("isolation.level", "read_committed", "auto.offset.reset", "earliest", "fetch.max.wait.ms", "50"))) {
+      consumer.assign(List.of(new TopicPartition(name, 0)));
+      List<String> read = new ArrayList<>();
+      until("a committed record", () -> {
+        consumer.poll(POLL).forEach(record -> read.add(record.value()));
+        return !read.isEmpty();
+      });
+      check("committed records", List.of("committed"), read);
+    }
+    System.out.println("aborted and committed a transaction");
   }
 
   /** Two members share the partitions, lose a broker, and then one of them; nothing that was acknowledged is missed, nothing is written twice. */

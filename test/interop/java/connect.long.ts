@@ -1,9 +1,11 @@
 /** Kafka Connect: a distributed worker that takes a file into a topic, and a topic into a file. */
-import { appendFile, readFile, writeFile } from 'node:fs/promises';
+import { appendFile, readFile, stat, writeFile } from 'node:fs/promises';
+import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePorts, TemporaryDirectory, until } from '../../processes.ts';
 import { brokers, endCluster, fresh, kill, start, startCluster } from '../cluster.ts';
-import { isQuick } from '../quick.ts';
+import { Reader } from '../kafkajs/client.ts';
+import { isQuick, testAtLength } from '../quick.ts';
 import { Running } from '../running.ts';
 import { javaCommand, KAFKA_VERSION } from './jvm.ts';
 
@@ -14,10 +16,8 @@ afterAll(async () => {
   await endCluster();
 });
 
-const name = fresh('connect');
-
 /** The settings of Kafka's own example, and short times, so that a group without one of its workers goes on at once. */
-async function startWorker(port: number): Promise<Running> {
+async function startWorker(name: string, port: number, ...more: string[]): Promise<Running> {
   const converter = 'org.apache.kafka.connect.storage.StringConverter';
   const storage = ['config', 'offset', 'status'].flatMap((each) => [
     `${each}.storage.topic=${name}-${each}`,
@@ -30,6 +30,7 @@ async function startWorker(port: number): Promise<Running> {
     `listeners=http://127.0.0.1:${port}`,
     ...storage,
     ...times,
+    ...more,
   ];
   await writeFile(files.join('worker.properties'), [...settings, `key.converter=${converter}`, `value.converter=${converter}`].join('\n'));
   const [file = '', ...args] = await javaCommand(KAFKA_VERSION, 'tools', 'org.apache.kafka.connect.cli.ConnectDistributed');
@@ -81,7 +82,7 @@ function isRefused(error: unknown): false {
 
 test('a distributed worker copies a file to a topic and that to a file, also after a restart and without a broker', async () => {
   const [port, topic, from, to] = [await freePorts(1), fresh('lines'), files.join('from.txt'), files.join('to.txt')];
-  const worker = new Worker(port);
+  const [name, worker] = [fresh('connect'), new Worker(port)];
   const written: string[] = [];
   const write = async (what: string) => {
     const lines = Array.from({ length: 20 }, (_, at) => `${what} ${at}`);
@@ -92,7 +93,7 @@ test('a distributed worker copies a file to a topic and that to a file, also aft
   const arrived = async () => [...new Set((await readFile(to, 'utf8').catch(() => '')).trim().split('\n'))];
   const allArrived = () => until(async () => (await arrived()).length >= written.length);
 
-  const first = await startWorker(port);
+  const first = await startWorker(name, port);
   await write('first');
   const source = { 'connector.class': 'org.apache.kafka.connect.file.FileStreamSourceConnector', 'tasks.max': '1', file: from, topic };
   await worker.put('source', source);
@@ -113,11 +114,54 @@ test('a distributed worker copies a file to a topic and that to a file, also aft
   }
   await first.end();
   await write('between');
-  await using _ = await startWorker(port);
+  await using _ = await startWorker(name, port);
   await worker.runs('sink');
   await allArrived();
   expect(await arrived()).toEqual(written);
   const { offsets } = (await worker.ask<{ offsets: { offset: { kafka_offset: number } }[] }>('GET', '/sink/offsets')) ?? { offsets: [] };
   expect(offsets.length).toBeGreaterThan(0);
   for (const connector of ['source', 'sink']) await worker.ask('DELETE', `/${connector}`);
+});
+
+testAtLength('a source with exactly-once support writes each line once, while brokers and its worker are killed', async () => {
+  const [name, port, topic, file] = [fresh('connect'), await freePorts(1), fresh('lines'), files.join('once.txt')];
+  const worker = new Worker(port);
+  const launch = () =>
+    startWorker(name, port, 'exactly.once.source.support=enabled', 'session.timeout.ms=6000', 'heartbeat.interval.ms=1000');
+  let written = 0;
+  const write = () => appendFile(file, Array.from({ length: 100 }, () => `${written++}\n`).join(''));
+  // The connector holds back the lines behind a full batch until the file grows, so the test keeps writing.
+  const writeUntilCommitted = async () => {
+    await write();
+    const { size } = await stat(file);
+    await until(async () => {
+      await Promise.all([write(), setTimeout(100), worker.runs('once')]);
+      const answer = await worker.ask<{ offsets: { offset: { position: number } }[] }>('GET', '/once/offsets');
+      return (answer?.offsets[0]?.offset.position ?? 0) >= size;
+    });
+  };
+
+  const first = await launch();
+  await write();
+  await worker.put('once', {
+    ...{ 'connector.class': 'org.apache.kafka.connect.file.FileStreamSourceConnector', 'batch.size': '200', file, topic },
+    'exactly.once.support': 'required',
+    'topic.creation.default.partitions': '1',
+    'topic.creation.default.replication.factor': '-1',
+  });
+  await writeUntilCommitted();
+  for (const broker of [1, 2, 3]) {
+    await kill(broker);
+    await writeUntilCommitted();
+    await start(broker);
+  }
+  await writeUntilCommitted();
+  await first.end('SIGKILL');
+  await using _ = await launch();
+  const beforeRestart = written;
+  await writeUntilCommitted();
+
+  await using reader = await new Reader().start([topic]);
+  const values = await reader.values(beforeRestart + 100);
+  expect(values.find((value, at) => value !== String(at))).toBeUndefined();
 });

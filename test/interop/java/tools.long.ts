@@ -146,7 +146,9 @@ function atLength(): void {
     expect(await run('BrokerApiVersionsCommand', [])).toMatch(/Produce\(0\): 0 to 13 \[usable: 13\]/);
     expect(await run('ClusterTool', ['cluster-id'])).toMatch(/^Cluster ID: \S{22,}$/m);
     expect(await run('ClusterTool', ['list-endpoints'])).toMatch(/^1 +127\.0\.0\.1 +\d+ +\S+ +unfenced +broker/m);
-    expect(await run('FeatureCommand', ['describe'])).toMatch(/^Feature: group\.version.*FinalizedVersionLevel: 1\s/m);
+    const features = await run('FeatureCommand', ['describe']);
+    expect(features).toMatch(/^Feature: group\.version.*FinalizedVersionLevel: 1\s/m);
+    expect(features).toMatch(/^Feature: transaction\.version.*FinalizedVersionLevel: 2\s/m);
   });
 
   it('kafka-producer-perf-test and kafka-consumer-perf-test', async () => {

@@ -31,6 +31,12 @@ test('kcat makes a topic by its first record, produces with every codec and cons
   expect(await kcat(['-Q', '-t', `${topic}:0:1`])).toBe(`${topic} [0] offset 0\n`);
 });
 
+testAtLength('kcat sends its input in one transaction', async () => {
+  const topic = fresh('kcat');
+  await kcat(['-P', '-t', topic, '-p', '0', '-X', `transactional.id=${topic}`], 'a\nb\n');
+  expect(lines(await kcat(['-C', '-t', topic, '-p', '0', '-o', 'beginning', '-c', '2']))).toEqual(['a', 'b']);
+});
+
 testAtLength('a group of two kcats loses its coordinator, and then a member', async () => {
   const [topic, group] = [fresh('kcat'), fresh('group')];
   // Without -E, kcat exits once it has lost each broker: it reconnects only to those that it needs, and counts the others as down.

@@ -26,3 +26,8 @@ testAtLength('confluent-kafka, cooperative rebalances', () =>
   tourWith('with_confluent_kafka.py', 'partition.assignment.strategy=cooperative-sticky'),
 );
 testAtLength('kafka-python, cooperative rebalances', () => tourWith('with_kafka_python.py', 'cooperative-sticky'));
+
+testAtLength('confluent-kafka, transactions while brokers are killed', async () => {
+  const command = ['python3', join(import.meta.dirname, 'transactions.py')];
+  expect(await tour({ command, environment })).toContain('all transactions were as they should be');
+});

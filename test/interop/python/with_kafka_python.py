@@ -102,6 +102,23 @@ def produce_and_consume():
     print(f"produced and consumed with {', '.join(CODECS)}", flush=True)
 
 
+def transactions():
+    """Aborts a transaction, and commits the next."""
+    name = f"{TOPIC}-transactions"
+    producer = KafkaProducer(bootstrap_servers=BOOTSTRAP, transactional_id=name)
+    producer.init_transactions()
+    for value, end in [(b"aborted", producer.abort_transaction), (b"committed", producer.commit_transaction)]:
+        producer.begin_transaction()
+        producer.send(name, value, partition=0).get(30)
+        end()
+    producer.close()
+    consumer = KafkaConsumer(bootstrap_servers=BOOTSTRAP, isolation_level="read_committed", auto_offset_reset="earliest", consumer_timeout_ms=60_000)
+    consumer.assign([TopicPartition(name, 0)])
+    check("the first committed record", b"committed", next(consumer).value)
+    consumer.close()
+    print("aborted and committed a transaction", flush=True)
+
+
 class Member(threading.Thread, ConsumerRebalanceListener):
     def __init__(self, name, read):
         super().__init__(name=name, daemon=True)
@@ -215,6 +232,7 @@ def offsets():
 
 create_topic()
 produce_and_consume()
+transactions()
 group()
 admin.renew()
 offsets()

@@ -8,6 +8,7 @@ import { replicas } from './replicas.ts';
 import { security } from './security.ts';
 import { settings } from './settings.ts';
 import { deletions, topics } from './topics.ts';
+import { transactions } from './transactions.ts';
 
 export const cases: readonly Case[] = [
   ...topics,
@@ -18,5 +19,6 @@ export const cases: readonly Case[] = [
   ...records,
   ...groups,
   ...consumerGroups,
+  ...transactions,
   ...deletions,
 ];

@@ -235,6 +235,7 @@ func offsets() {
 func main() {
 	createTopic()
 	produceAndConsume()
+	transactions()
 	group()
 	offsets()
 	admin.Close()

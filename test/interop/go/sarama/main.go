@@ -268,6 +268,7 @@ func offsets() {
 func main() {
 	createTopic()
 	produceAndConsume()
+	transactions()
 	group()
 	offsets()
 	steps.Must("close", admin.Close())
