@@ -4,7 +4,9 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { root, tool } from '../../scripts/steps.ts';
 
-export type HunterName = 'tests' | 'core' | 'broker' | 'jepsen';
+/** `transactions` is the broker simulator with transactions in every world, and `broker` is the same without them. */
+export type Simulator = 'core' | 'broker' | 'transactions';
+export type HunterName = 'tests' | Simulator | 'jepsen';
 
 /** What one hunter found. */
 export interface Hunt {
@@ -23,6 +25,7 @@ export interface Bounds {
   readonly related?: readonly string[];
   readonly core: number;
   readonly broker: number;
+  readonly transactions: number;
   /** Nemeses. */
   readonly jepsen: readonly string[];
   readonly seconds: number;
@@ -50,7 +53,11 @@ export async function compile(path: string): Promise<string | undefined> {
 
 export async function hunt(hunter: HunterName, path: string, bounds: Bounds): Promise<Hunt> {
   const started = performance.now();
-  const found = await { tests: runTests, core: runCore, broker: runBroker, jepsen: runJepsen }[hunter](path, bounds);
+  const found = await (hunter === 'tests'
+    ? runTests(path, bounds)
+    : hunter === 'jepsen'
+      ? runJepsen(path, bounds)
+      : runSeeds(hunter, path, bounds));
   if (found.what !== undefined && NO_CODE.test(found.what)) throw new Error(`the patch leaves no program: ${found.what}`);
   return { hunter, ...found, seconds: Math.round((performance.now() - started) / 100) / 10 };
 }
@@ -107,10 +114,7 @@ function checkFailure(message: string): void {
   if (NO_CODE.test(first)) throw new Error(`the patch leaves no program: ${first}`);
 }
 
-const runCore = (path: string, bounds: Bounds) => runSeeds('core', path, bounds);
-const runBroker = (path: string, bounds: Bounds) => runSeeds('broker', path, bounds);
-
-async function runSeeds(world: 'core' | 'broker', path: string, bounds: Bounds): Promise<Pick<Hunt, 'killed' | 'what' | 'seeds'>> {
+async function runSeeds(world: Simulator, path: string, bounds: Bounds): Promise<Pick<Hunt, 'killed' | 'what' | 'seeds'>> {
   const args = ['test/mutants/seeds.ts', world, '1', String(bounds[world]), String(bounds.seconds)];
   const { output, status, hung } = await run(path, [process.execPath, ...NODE_FLAGS, ...args], bounds.seconds + GRACE_SECONDS);
   const lines = output.split('\n').filter((line) => line.startsWith('{'));

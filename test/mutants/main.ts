@@ -1,7 +1,7 @@
 /** `npm run mutants`: plants bugs in a copy of the sources, one at a time, and says what finds them. USAGE is its manual. */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { type Bounds, compile, endAll, type Hunt, type HunterName, hunt } from './hunters.ts';
+import { type Bounds, compile, endAll, type Hunt, type HunterName, hunt, type Simulator } from './hunters.ts';
 import { type Mutant, readMutants } from './mutant.ts';
 import { count, killOf, type Result, readResults, summary, writeResults } from './results.ts';
 import { Tree, treeHash } from './tree.ts';
@@ -15,7 +15,7 @@ const USAGE = `npm run mutants: plants known bugs one at a time, and says which 
   npm run mutants -- --resume            only those that have no result of these sources and tests
   npm run mutants -- --list              what is planted, and what waits
 
-  --hunters a,b  these alone, of tests, core, broker; and jepsen, real brokers, which hunts only what says so in its patch, and is not written down
+  --hunters a,b  these alone, of tests, core, broker, transactions; and jepsen, real brokers, which hunts only what says so in its patch, and is not written down
   --seeds N      at most so many seeds of a simulator for each, whatever its patch says
   --seconds N    at most so long for each hunter (default 90)
   --minutes N    begin no further mutant after so many minutes
@@ -43,7 +43,7 @@ const OPTIONS = {
 /** Quick to kill, each by another net. */
 const SMOKE: readonly string[] = ['B02-vote', 'B05-commit', 'B06-empty', 'B24-orphans', 'B30-duplicate', 'B34-answer-before'];
 /** From the cheapest on. */
-const HUNTERS: readonly HunterName[] = ['tests', 'core', 'broker', 'jepsen'];
+const HUNTERS: readonly HunterName[] = ['tests', 'core', 'broker', 'transactions', 'jepsen'];
 
 const values = parsed();
 const say = (line: string) => (values.json ? console.error(line) : console.log(line));
@@ -74,15 +74,22 @@ function chosen(): readonly Mutant[] {
 
 function boundsOf(mutants: readonly Mutant[]): Bounds {
   const most = Number(values.seeds ?? Number.POSITIVE_INFINITY);
-  const seeds = (of: 'core' | 'broker') => Math.min(most, Math.max(0, ...mutants.map((mutant) => mutant[of])));
+  const seeds = (of: Simulator) => Math.min(most, Math.max(0, ...mutants.map((mutant) => mutant[of])));
   const tests = [...new Set(mutants.flatMap((mutant) => mutant.tests))];
   const jepsen = [...new Set(mutants.flatMap((mutant) => mutant.jepsen))];
-  return { tests, core: seeds('core'), broker: seeds('broker'), jepsen, seconds: Number(values.seconds) };
+  return {
+    tests,
+    core: seeds('core'),
+    broker: seeds('broker'),
+    transactions: seeds('transactions'),
+    jepsen,
+    seconds: Number(values.seconds),
+  };
 }
 
 const wanted = values.hunters?.split(',') ?? HUNTERS.filter((name) => name !== 'jepsen');
-const huntersFor = ({ tests, core, broker, jepsen }: Bounds): readonly HunterName[] => {
-  const amounts = { tests: tests.length, core, broker, jepsen: jepsen.length };
+const huntersFor = ({ tests, core, broker, transactions, jepsen }: Bounds): readonly HunterName[] => {
+  const amounts = { tests: tests.length, core, broker, transactions, jepsen: jepsen.length };
   return HUNTERS.filter((name) => wanted.includes(name) && amounts[name] > 0);
 };
 

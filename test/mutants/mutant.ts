@@ -6,7 +6,8 @@
  *   harm: loss                what it costs: loss, doubles, stale, stall (see HARMS)
  *   tests: a.test.ts, b.test.ts   unit tests that should notice, run first
  *   core: 300                 seeds of the core simulator, then; absent: the mutant is none of its business
- *   broker: 20                seeds of the broker simulator, then; absent: likewise
+ *   broker: 20                seeds of the broker simulator, then; absent: likewise. These worlds have no transactions
+ *   transactions: 20          seeds of the broker simulator with transactions in every world, then
  *   jepsen: kill-all,power    nemeses of test/jepsen-lite, last and only with --hunters jepsen: for what the simulators need minutes for, or don't find
  *
  *   --- src/raft/core/leader.ts
@@ -45,13 +46,14 @@ export interface Mutant {
   /** Seeds, 0: not hunted there. */
   readonly core: number;
   readonly broker: number;
+  readonly transactions: number;
   /** Nemeses. */
   readonly jepsen: readonly string[];
   readonly edits: readonly Edit[];
 }
 
 const PATCHES = join(import.meta.dirname, 'patches');
-const FIELDS = ['why', 'harm', 'tests', 'core', 'broker', 'jepsen'];
+const FIELDS = ['why', 'harm', 'tests', 'core', 'broker', 'transactions', 'jepsen'];
 
 /** All mutants of a folder, by name. */
 export function readMutants(folder = PATCHES): readonly Mutant[] {
@@ -86,6 +88,7 @@ export function parseMutant(name: string, text: string): Mutant {
     tests: list('tests'),
     core: seeds('core'),
     broker: seeds('broker'),
+    transactions: seeds('transactions'),
     jepsen: list('jepsen'),
     edits: parseEdits(name, lines.slice(body)),
   };

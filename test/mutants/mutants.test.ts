@@ -11,7 +11,7 @@ const read = (file: string) => readFileSync(join(root, file), 'utf8');
 describe('the mutants', () => {
   test.each(mutants)('$name applies', (mutant) => {
     expect(mutate(mutant, read).size).toBeGreaterThan(0);
-    expect(mutant.tests.length + mutant.core + mutant.broker, 'something hunts it').toBeGreaterThan(0);
+    expect(mutant.tests.length + mutant.core + mutant.broker + mutant.transactions, 'something hunts it').toBeGreaterThan(0);
     for (const file of mutant.tests) expect(existsSync(join(root, file)), file).toBe(true);
   });
 

@@ -85,9 +85,7 @@ export function mutantTable(): string {
     `${summary(count(mutants, results))} Sources and tests: ${[...trees].map((tree) => `\`${tree}\``).join(', ') || 'none'}.`,
     '',
     table(['mutant', 'planted', 'file', 'why it breaks the rule', 'harm', 'killed by', 'after'], rows),
-    'Waiting:',
-    '',
-    table(['hazard', 'waits for'], waiting),
+    ...(waiting.length === 0 ? [] : ['Waiting:', '', table(['hazard', 'waits for'], waiting)]),
   ].join('\n');
 }
 

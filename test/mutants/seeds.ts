@@ -1,12 +1,21 @@
 /**
- * `node test/mutants/seeds.ts core|broker FROM SEEDS SECONDS`, in the tree that it belongs to: runs seeds until one fails. A line of JSON before each
+ * `node test/mutants/seeds.ts core|broker|transactions FROM SEEDS SECONDS`, in the tree that it belongs to: runs seeds until one fails. A line of JSON before each
  * seed ({ seed }), and at the end { failed, message }, or { passed }.
  */
 import { simulateCore } from '../sim/core/simulate.ts';
+import { stepFaults } from '../sim/faults/steps.ts';
 import { simulate } from '../sim/run.ts';
+import { LIGHT_WORKLOAD } from '../sim/workload-shape.ts';
 
 /** Shorter worlds than those that are counted: more of them. */
 const SAFETY_MS = 20_000;
+/** Three brokers, and every fault aims at a transaction. */
+const OF_TRANSACTIONS = {
+  transactions: true,
+  swarm: false,
+  workload: { ...LIGHT_WORKLOAD, replicas: 3 },
+  faults: stepFaults.map(({ name }) => name),
+};
 
 const [world = '', from = '1', seeds = '1', seconds = '60'] = process.argv.slice(2);
 const until = performance.now() + Number(seconds) * 1000;
@@ -15,7 +24,13 @@ for (let seed = Number(from); passed < Number(seeds) && performance.now() < unti
   process.stdout.write(`${JSON.stringify({ seed })}\n`);
   try {
     if (world === 'core') simulateCore(seed);
-    else await simulate({ seed, safetyMs: SAFETY_MS, untilItCounts: false });
+    else
+      await simulate({
+        seed,
+        safetyMs: SAFETY_MS,
+        untilItCounts: false,
+        ...(world === 'transactions' ? OF_TRANSACTIONS : { transactions: false }),
+      });
     passed++;
   } catch (error) {
     const { name, message, cause } = error instanceof Error ? error : new Error(String(error));

@@ -26,7 +26,7 @@ async function noticed(tree: Tree, mutant: Mutant, seeds: number, seconds: numbe
   const errors = await compile(tree.path);
   if (errors !== undefined) throw new Error(`${mutant.name}: the patch leaves no program:\n${errors}`);
   const files = [...new Set(mutant.edits.map(({ file }) => file))];
-  const bounds = { core: CORE_SEEDS, broker: seeds, jepsen: [], seconds };
+  const bounds = { core: CORE_SEEDS, broker: seeds, transactions: 0, jepsen: [], seconds };
   const isCore = files.some((file) => file.startsWith('src/raft/core/'));
   const hunts: Hunt[] = [];
   const tries = [
@@ -45,7 +45,7 @@ async function noticed(tree: Tree, mutant: Mutant, seeds: number, seconds: numbe
 /** What is not planted must pass, or a fault that is noticed says nothing. */
 async function baseline(tree: Tree, mutants: readonly Mutant[]): Promise<void> {
   const tests = testsNear(mutants.flatMap(({ edits }) => edits.map(({ file }) => file)));
-  const { killed, what } = await hunt('tests', tree.path, { tests, core: 0, broker: 0, jepsen: [], seconds: 1_200 });
+  const { killed, what } = await hunt('tests', tree.path, { tests, core: 0, broker: 0, transactions: 0, jepsen: [], seconds: 1_200 });
   if (killed) throw new Error(`without any fault, the tests fail: ${what}`);
 }
 

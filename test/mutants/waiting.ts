@@ -3,6 +3,4 @@
 /** B01 to B43. */
 export const HAZARDS = 43;
 
-export const WAITING: Readonly<Record<string, string>> = {
-  B33: 'transactions',
-};
+export const WAITING: Readonly<Record<string, string>> = {};

@@ -19,7 +19,7 @@ afterAll(() => {
   vi.resetModules();
 });
 
-const short = { brokers: 3, untilItCounts: false };
+const short = { brokers: 3, untilItCounts: false, transactions: false };
 
 test('a process that takes part beside its original is found out', async () => {
   await expect(simulate({ seed: 1, safetyMs: 5_000, faults: ['clone'], ...short })).rejects.toThrow(

@@ -31,6 +31,7 @@ interface Committed {
 /** What must hold after every step, whatever breaks. A step changes the replicas of one machine, so only those are looked at. */
 export class Invariants {
   readonly #cluster: SimCluster;
+  readonly #alsoLook: ((machine: SimMachine) => void) | undefined;
   readonly #logs = new DurableLogs((message) => this.fail(new Violation(message)));
   readonly #leaders = new Map<string, SimMachine>();
   readonly #seen = new WeakMap<Replica, Seen>();
@@ -39,8 +40,10 @@ export class Invariants {
   readonly #segments = new Map<string, { readonly term: number; readonly nextOffset: number }>();
   #violation: Violation | undefined;
 
-  constructor(cluster: SimCluster) {
+  /** `alsoLook`: a further check of the machine that an event was of. */
+  constructor(cluster: SimCluster, alsoLook?: (machine: SimMachine) => void) {
     this.#cluster = cluster;
+    this.#alsoLook = alsoLook;
     cluster.time.afterEvent = (owner) => this.#step(owner);
     watchRivals(cluster, (message) => this.fail(new Violation(message)));
     for (const { id, disk } of cluster.machines) this.#logs.follow(id, disk);
@@ -68,6 +71,7 @@ export class Invariants {
     if (this.#violation !== undefined) return;
     try {
       for (const replica of machine.broker.replicas) this.#look(machine, replica);
+      this.#alsoLook?.(machine);
     } catch (error) {
       // Not thrown here, inside the clock: whoever runs it asks.
       this.fail(error instanceof Violation ? error : new Violation(String(error), { cause: error }));

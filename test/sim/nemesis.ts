@@ -10,6 +10,7 @@ import { allWhole } from './convergence.ts';
 import { canLose } from './faults/copies.ts';
 import type { Fault, Occurrence } from './faults/fault.ts';
 import { FAULTS } from './faults/faults.ts';
+import type { Steps } from './faults/steps.ts';
 import { Lineages } from './lineages.ts';
 import type { Weather } from './world.ts';
 
@@ -29,6 +30,7 @@ export interface NemesisOptions {
   readonly random: SeededRandom;
   /** The names of the machines that clients run on now. */
   readonly clients: () => readonly string[];
+  readonly steps?: Steps | undefined;
   readonly log: (text: string) => void;
   /** A process took part that must not have. */
   readonly failed: (message: string) => void;
@@ -46,6 +48,7 @@ export class Nemesis {
   readonly #weather: Weather;
   readonly #random: SeededRandom;
   readonly #clients: () => readonly string[];
+  readonly #steps: Steps | undefined;
   readonly #log: (text: string) => void;
   readonly #pending = new Set<Pending>();
   readonly #lineages: Lineages;
@@ -55,11 +58,12 @@ export class Nemesis {
   #occurrences = 0;
   #storming = false;
 
-  constructor({ cluster, weather, random, clients, log, failed }: NemesisOptions) {
+  constructor({ cluster, weather, random, clients, steps, log, failed }: NemesisOptions) {
     this.#cluster = cluster;
     this.#weather = weather;
     this.#random = random;
     this.#clients = clients;
+    this.#steps = steps;
     this.#log = log;
     this.#lineages = new Lineages(cluster);
     this.#claims = new Claims(cluster, this.#lineages, failed);
@@ -113,6 +117,11 @@ export class Nemesis {
     let sum = 0;
     for (const [name, count] of this.effects) if (FAULTS.has(name)) sum += count;
     return sum;
+  }
+
+  /** No fault is in force. */
+  get isCalm(): boolean {
+    return this.#pending.size === 0;
   }
 
   /** A broker may find out that its disk is the older copy only when all is healed. */
@@ -177,6 +186,7 @@ export class Nemesis {
       cluster: this.#cluster,
       random,
       clients: this.#clients(),
+      steps: this.#steps,
       ms,
       bite: () => {
         if (took) return;

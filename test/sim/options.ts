@@ -27,6 +27,7 @@ const USAGE = `npm run sim: the production broker and SDK under faults, on a vir
 of the world:
   --swarm off      one standard cluster under all faults, instead of what the seed draws
   --secure on|off  with or without logins, a secret between brokers and ACLs (default: a quarter of the seeds)
+  --transactions on|off  with or without transactions and the faults that aim at them (default: a quarter of the seeds)
   --brokers N      so many brokers
   --safety MS      simulated milliseconds under faults before all is healed (default ${DEFAULT_SAFETY_MS}; exactly so many, when it is given)
   --faults a,b     these instead of those that the seed draws
@@ -60,6 +61,7 @@ const OPTIONS = {
   muted: { type: 'string' },
   swarm: { type: 'string' },
   secure: { type: 'string' },
+  transactions: { type: 'string' },
   core: { type: 'boolean', default: false },
   campaign: { type: 'boolean', default: false },
   trace: { type: 'boolean', default: false },
@@ -106,6 +108,7 @@ export function parseOptions(args: readonly string[]): Options {
     muted: values.muted?.split(',').map((each) => numberOf('muted', each) ?? 0),
     swarm: switchOf('swarm', values.swarm),
     secure: switchOf('secure', values.secure),
+    transactions: switchOf('transactions', values.transactions),
   };
   if (values.campaign && Object.values(overrides).some((override) => override !== undefined)) {
     misunderstood('a campaign runs the worlds that the seeds draw: leave the options of the world out');
@@ -130,12 +133,13 @@ export function parseOptions(args: readonly string[]): Options {
 
 /** The command that runs this seed again, in this world. */
 export function replayCommand(kind: Kind, seed: number, overrides: Overrides, steps?: number): string {
-  const { brokers, safetyMs, faults, without, muted, swarm, secure } = overrides;
+  const { brokers, safetyMs, faults, without, muted, swarm, secure, transactions } = overrides;
   const flags = [
     kind === 'core' ? '--core' : '',
     steps === undefined ? '' : `--steps ${steps}`,
     swarm === false ? '--swarm off' : '',
     secure === undefined ? '' : `--secure ${secure ? 'on' : 'off'}`,
+    transactions === undefined ? '' : `--transactions ${transactions ? 'on' : 'off'}`,
     brokers === undefined ? '' : `--brokers ${brokers}`,
     safetyMs === undefined ? '' : `--safety ${safetyMs}`,
     faults === undefined ? '' : `--faults ${faults.join(',')}`,

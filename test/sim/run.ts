@@ -20,6 +20,7 @@ import { Invariants, Violation } from './invariants.ts';
 import { Nemesis } from './nemesis.ts';
 import { grantRights } from './security.ts';
 import { traceOf } from './trace.ts';
+import { TransactionLoad } from './transactions/load.ts';
 import { Workload } from './workload.ts';
 import { drawWorld, type Overrides, type World } from './world.ts';
 
@@ -55,6 +56,8 @@ export interface SimulationResult {
   readonly walks: number;
   /** Occurrences that took effect, by fault; the others changed nothing. */
   readonly effects: Readonly<Record<string, number>>;
+  /** How often each thing happened to transactions. Empty: the world has none. */
+  readonly transactions: Readonly<Record<string, number>>;
   readonly effective: number;
   readonly inflicted: number;
   readonly world: World;
@@ -96,6 +99,7 @@ class Simulation {
   readonly #options: SimulateOptions;
   readonly #world: World;
   readonly #workload: Workload;
+  readonly #transactions: TransactionLoad | undefined;
   readonly #nemesis: Nemesis;
   readonly #invariants: Invariants;
   #phase = 'forming';
@@ -127,15 +131,21 @@ class Simulation {
     const say = (text: string) => options.narrate?.(`${cluster.time.nowMs.toFixed(3)} ${text}`);
     if (options.trace) traceOf(cluster, say);
     this.#workload = new Workload(cluster, world.workload, new SeededRandom(seeds.workload), new SeededRandom(seeds.kafka));
+    const failed = (error: Error) => this.#invariants.fail(new Violation(error.message, { cause: error }));
+    const transactions =
+      world.transactions &&
+      new TransactionLoad({ cluster, shape: world.transactions, random: new SeededRandom(seeds.transactions), failed });
+    this.#transactions = transactions;
     this.#nemesis = new Nemesis({
       cluster,
       weather: world.weather,
       random: new SeededRandom(seeds.nemesis),
-      clients: () => this.#workload.hosts,
+      clients: () => [...this.#workload.hosts, ...(transactions?.scene.hosts ?? [])],
+      steps: transactions?.watch,
       log: say,
       failed: (message) => this.#invariants.fail(new Violation(message)),
     });
-    this.#invariants = new Invariants(cluster);
+    this.#invariants = new Invariants(cluster, (machine) => transactions?.watch.look(machine));
   }
 
   async run(): Promise<SimulationResult> {
@@ -145,7 +155,8 @@ class Simulation {
       await this.#liveness();
       await this.#readEverything();
       this.#enter('balancing the books');
-      await balanceBooks(this.cluster, this.#workload);
+      const opened = [...this.#workload.opened, ...(this.#transactions?.scene.opened ?? [])];
+      await balanceBooks(this.cluster, { opened, stopReading: () => this.#workload.stopReading() });
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
       const { nowMs } = this.cluster.time;
@@ -162,9 +173,10 @@ class Simulation {
     const { signal } = new AbortController();
     await this.cluster.startAll();
     await this.#settle(Promise.all(this.cluster.machines.map(({ broker }) => broker?.ready(signal))), FORM_MS);
-    if (this.#world.secure) await this.#settle(grantRights(this.cluster), FORM_MS);
+    if (this.#world.secure) await this.#settle(grantRights(this.cluster, this.#transactions !== undefined), FORM_MS);
     this.#enter('creating topics');
     await this.#settle(this.#workload.start(), FORM_MS);
+    await this.#transact('beginning transactions', (load) => load.start(this.#world.workload.replicas));
   }
 
   async #safety(): Promise<void> {
@@ -188,6 +200,8 @@ class Simulation {
   async #liveness(): Promise<void> {
     const { breakage } = this.#world;
     const { effects, losses, mayLose } = this.#nemesis;
+    // Their small segments would otherwise come faster than a scrubber reads them.
+    this.#transactions?.stop();
     if (losses > 0 || mayLose || this.#rots) await this.#replaceLost();
     else if (this.#hasMoved) await this.#replaceLost('finding each other after a move');
     if (this.#rots) {
@@ -198,9 +212,13 @@ class Simulation {
     this.#enter(describeBreakage(breakage));
     this.#nemesis.heal(breakage);
     await this.#settle(this.#workload.probe(MAJORITY_MS), MAJORITY_MS);
+    // A transaction needs a link between its coordinator and each partition's leader, and leaderships don't move for that.
+    if (breakage.links === undefined) await this.#transact(`a transaction, ${this.#phase}`, (load) => load.probe());
     this.#enter('healed');
     this.#nemesis.heal();
     await this.#settle(this.#workload.stopSending(), HEALED_MS);
+    await this.#transact('stopping transactions', (load) => load.stopped());
+    await this.#transact('open transactions end', (load) => load.finish());
     this.#enter('using what was created');
     await this.#settle(this.#workload.useCreated(), HEALED_MS);
     if (effects.has('service')) await this.#returnToService();
@@ -295,6 +313,7 @@ class Simulation {
     }
     this.#enter('reading back');
     await this.#settle(this.#workload.readBack(), HEALED_MS);
+    await this.#transact('reading transactions back', (load) => load.readBack());
     await this.#converge();
     if (this.#rots) {
       await this.#repairRotten();
@@ -310,6 +329,14 @@ class Simulation {
     const verdict = check(this.#workload.history, this.#workload.starts, (value) => compacted?.records.mayBeGone(value) ?? false);
     if (!verdict.valid) throw new Violation(`anomalies: ${JSON.stringify(verdict.anomalies)}`);
     if (verdict.sends.ok === 0) throw new Violation('nothing was acknowledged: the run proves nothing');
+    await this.#transact('comparing transactions on all replicas', (load) => load.compare());
+  }
+
+  /** A phase that only worlds with transactions have. */
+  async #transact(phase: string, work: (load: TransactionLoad) => Promise<void>): Promise<void> {
+    if (this.#transactions === undefined) return;
+    this.#enter(phase);
+    await this.#settle(work(this.#transactions), HEALED_MS);
   }
 
   async #converge(): Promise<void> {
@@ -340,6 +367,7 @@ class Simulation {
 
   #check(): void {
     this.#nemesis.look();
+    this.#transactions?.check(this.#nemesis.isCalm);
     this.#invariants.check();
     this.#checked = checkRemoved(this.cluster, this.#checked);
     const [failure] = this.#workload.failures;
@@ -386,6 +414,7 @@ class Simulation {
       compacted: this.#workload.compacted?.readers.gone ?? 0,
       walks: this.#workload.compacted?.readers.walks ?? 0,
       effects: Object.fromEntries(effects),
+      transactions: Object.fromEntries(this.#transactions?.scene.counts ?? []),
       effective,
       inflicted,
       world: this.#world,

@@ -27,6 +27,11 @@ const ACLS: readonly Acl[] = [
   ...allow('kafka', 'group', '*', ['read']),
 ];
 
+const TRANSACTION_ACLS: readonly Acl[] = [
+  ...allow('app', 'transactional-id', '*', ['write']),
+  ...allow('kafka', 'transactional-id', '*', ['write']),
+];
+
 /** The brokers' settings in a secure world. */
 export function drawSecurity(random: SeededRandom, clientListener: boolean): Record<string, string | number> {
   return {
@@ -61,11 +66,12 @@ export function loggedIn(cluster: SimCluster, user: User, connect: Connect): Con
 }
 
 /** Creates the ACLs of a secure world, and resolves when every broker has them. */
-export async function grantRights(cluster: SimCluster): Promise<void> {
+export async function grantRights(cluster: SimCluster, hasTransactions = false): Promise<void> {
+  const acls = [...ACLS, ...(hasTransactions ? TRANSACTION_ACLS : [])];
   const { environment, connect } = cluster.client('operator');
   const channel = loggedIn(cluster, 'operator', connect)(cluster.machine(1).address);
-  while (cluster.machines.some(({ broker }) => broker?.metadata?.security.acls.size !== ACLS.length)) {
-    const request = create(CreateAclsRequestSchema, { acls: [...ACLS] });
+  while (cluster.machines.some(({ broker }) => broker?.metadata?.security.acls.size !== acls.length)) {
+    const request = create(CreateAclsRequestSchema, { acls });
     await channel.unary(Security.method.createAcls, request, { timeoutMs: CALL_MS }).catch((error: unknown) => {
       if (!(error instanceof FlotillaError && error.retriable)) throw error;
     });

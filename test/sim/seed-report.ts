@@ -12,6 +12,8 @@ export interface SeedReport {
   readonly figures: Readonly<Record<string, number>>;
   /** Occurrences that took effect, by fault. */
   readonly effects: Readonly<Record<string, number>>;
+  /** How often each thing happened to transactions. */
+  readonly transactions?: Readonly<Record<string, number>>;
   /** What its process took of a processor, its start included. */
   readonly cpuMs?: number;
 }
@@ -59,5 +61,5 @@ async function runOnce({ kind, seed, overrides, steps }: SeedOrder): Promise<{ h
     events,
     messages,
   };
-  return { hash, report: { seed, failure: undefined, counts, figures, effects } };
+  return { hash, report: { seed, failure: undefined, counts, figures, effects, transactions: result.transactions } };
 }

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { SEED } from '../seeds.ts';
 import { simulate } from './run.ts';
+import { LIGHT_WORKLOAD } from './workload-shape.ts';
 
 describe('the production broker and SDK in simulation', () => {
   test('keep every promise in a few stormy worlds', async () => {
@@ -8,7 +9,7 @@ describe('the production broker and SDK in simulation', () => {
     let elections = 0;
     let effective = 0;
     for (const seed of [1, 2, 3]) {
-      const result = await simulate({ seed, safetyMs: 4_000, untilItCounts: false });
+      const result = await simulate({ seed, safetyMs: 4_000, untilItCounts: false, transactions: false });
       operations += result.operations;
       elections += result.elections;
       effective += result.effective;
@@ -20,12 +21,19 @@ describe('the production broker and SDK in simulation', () => {
   });
 
   test('keep them with logins, a secret between brokers and ACLs', async () => {
-    const { operations } = await simulate({ seed: 4, secure: true, safetyMs: 3_000, untilItCounts: false });
+    const { operations } = await simulate({ seed: 4, secure: true, safetyMs: 3_000, untilItCounts: false, transactions: false });
     expect(operations).toBeGreaterThan(0);
   });
 
+  test('keep them for transactions', async () => {
+    const small = { swarm: false, brokers: 1, workload: LIGHT_WORKLOAD, safetyMs: 2_000, untilItCounts: false };
+    const { transactions } = await simulate({ seed: 2, transactions: true, ...small });
+    expect(transactions['commits']).toBeGreaterThan(2);
+    expect(transactions['aborts']).toBeGreaterThan(0);
+  });
+
   test('the same seed is the same world, event by event', async () => {
-    const short = { safetyMs: 3_000, untilItCounts: false };
+    const short = { safetyMs: 3_000, untilItCounts: false, transactions: false };
     const first = await simulate({ seed: SEED, ...short });
     expect(await simulate({ seed: SEED, ...short })).toEqual(first);
     expect((await simulate({ seed: 5, ...short })).hash).not.toBe(first.hash);

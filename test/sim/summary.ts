@@ -10,6 +10,8 @@ export interface SummaryData {
   readonly failed: readonly number[];
   readonly figures: Readonly<Record<string, Distribution>>;
   readonly effects: Readonly<Record<string, number>>;
+  /** How often each thing happened to transactions. */
+  readonly transactions?: Readonly<Record<string, number>>;
 }
 
 export const EMPTY: SummaryData = { seeds: 0, counted: 0, failed: [], figures: {}, effects: {} };
@@ -21,6 +23,7 @@ export function summaryOf(report: SeedReport): SummaryData {
     failed: report.failure === undefined ? [] : [report.seed],
     figures: Object.fromEntries(Object.entries(report.figures).map(([name, value]) => [name, { [rounded(value)]: 1 }])),
     effects: report.effects,
+    transactions: report.transactions ?? {},
   };
 }
 
@@ -33,6 +36,7 @@ export function add(a: SummaryData, b: SummaryData): SummaryData {
     failed: [...a.failed, ...b.failed],
     figures,
     effects: sum(a.effects, b.effects),
+    transactions: sum(a.transactions ?? {}, b.transactions ?? {}),
   };
 }
 
@@ -51,7 +55,7 @@ export function percentile(distribution: Distribution, part: number): number {
 }
 
 /** For a person. */
-export function table({ seeds, counted, failed, figures, effects }: SummaryData): string {
+export function table({ seeds, counted, failed, figures, effects, transactions = {} }: SummaryData): string {
   const lines = [
     `${seeds} seeds, ${counted} count, ${failed.length} failed${failed.length === 0 ? '' : `: ${failed.slice(0, 20).join(', ')}`}`,
   ];
@@ -60,8 +64,10 @@ export function table({ seeds, counted, failed, figures, effects }: SummaryData)
     const cells = [0.1, 0.5, 0.9].map((part) => percentile(distribution, part).toString().padStart(10));
     lines.push(`${name.padEnd(24)}${cells.join('')}`);
   }
-  const counts = Object.entries(effects).sort(([a], [b]) => (a < b ? -1 : 1));
-  if (counts.length > 0) lines.push(`took effect: ${counts.map(([name, count]) => `${name} ${count}`).join(', ')}`);
+  for (const [title, counted] of Object.entries({ 'took effect': effects, transactions })) {
+    const counts = Object.entries(counted).sort(([a], [b]) => (a < b ? -1 : 1));
+    if (counts.length > 0) lines.push(`${title}: ${counts.map(([name, count]) => `${name} ${count}`).join(', ')}`);
+  }
   return lines.join('\n');
 }
 

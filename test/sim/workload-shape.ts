@@ -84,3 +84,9 @@ export function drawWorkload(random: SeededRandom, brokers: number): WorkloadSha
     groups: random.chance(0.5),
   };
 }
+
+/** For a world that is run for its transactions: little else costs time in it. */
+export const LIGHT_WORKLOAD: Partial<WorkloadShape> = {
+  ...{ topics: 1, partitions: 1, producers: 1, consumers: 0, sendEveryMs: 500, valueBytes: 16 },
+  ...{ administers: false, deletesRecords: false, rests: false, groups: false, compaction: undefined, kafka: undefined },
+};

@@ -3,8 +3,10 @@
 import type { NetworkShape } from '../../src/testing/world/network-link.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
 import { type Breakage, drawBreakage } from './breakage.ts';
-import { FAULTS } from './faults/faults.ts';
+import { COMMON_FAULTS } from './faults/faults.ts';
+import { stepFaults } from './faults/steps.ts';
 import { drawSecurity } from './security.ts';
+import { drawTransactions, type TransactionShape } from './transactions/shape.ts';
 import { drawKafka } from './workload-kafka.ts';
 import { drawCompaction, drawWorkload, type WorkloadShape } from './workload-shape.ts';
 
@@ -41,13 +43,15 @@ export interface World {
   readonly disk: DiskShape;
   readonly weather: Weather;
   readonly workload: WorkloadShape;
+  /** Undefined: it has none. */
+  readonly transactions: TransactionShape | undefined;
   /** Simulated milliseconds under faults, at least. */
   readonly safetyMs: number;
   readonly breakage: Breakage;
   /** Once all is healed and delivered, all machines lose their power before everything is read. */
   readonly lastPowerCut: boolean;
   /** Of what happens once it runs: see run.ts. */
-  readonly seeds: { readonly cluster: number; readonly workload: number; readonly nemesis: number; readonly kafka: number };
+  readonly seeds: Readonly<Record<'cluster' | 'workload' | 'nemesis' | 'kafka' | 'transactions', number>>;
 }
 
 /** Instead of what the seed draws: to search near a suspicion, and to make a failing case smaller. */
@@ -60,6 +64,8 @@ export interface Overrides {
   /** False: one standard cluster, and all faults that there are. */
   readonly swarm?: boolean | undefined;
   readonly secure?: boolean | undefined;
+  /** False: the world is the same but for its transactions. */
+  readonly transactions?: boolean | undefined;
   readonly workload?: Partial<WorkloadShape> | undefined;
 }
 
@@ -72,6 +78,7 @@ export function drawWorld(seed: number, overrides: Overrides = {}): World {
   const parts = Array.from({ length: 11 }, () => random.fork()) as [Part, Part, Part, Part, Part, Part, Part, Part, Part, Part, Part];
   const [ofCluster, ofSettings, ofNetwork, ofDisk, ofWeather, ofWorkload, ofBreakage, ofSeeds, ofCompaction, ofListeners, ofKafka] = parts;
   const ofSecurity = random.fork();
+  const ofTransactions = random.fork();
   const swarm = overrides.swarm ?? true;
   const clientListener = swarm && ofListeners.chance(0.3);
   const drawnSecure = ofSecurity.chance(0.25);
@@ -83,6 +90,10 @@ export function drawWorld(seed: number, overrides: Overrides = {}): World {
   const compaction = ofCompaction.chance(0.3) ? drawCompaction(ofCompaction) : undefined;
   const drawn = { ...drawWorkload(ofWorkload, brokers), kafka: drawKafka(ofKafka) };
   const workload = { ...keepingUp(drawn, latencyMs), compaction, ...overrides.workload };
+  const drawsTransactions = ofTransactions.chance(0.25);
+  const transactions = (overrides.transactions ?? (swarm && drawsTransactions)) ? drawTransactions(ofTransactions) : undefined;
+  const weather = drawWeather(ofWeather, swarm, { ...overrides, without: [...(overrides.without ?? []), ...tooMuchFor(workload)] });
+  const aims = transactions !== undefined && overrides.faults === undefined;
   return {
     seed,
     brokers,
@@ -92,16 +103,24 @@ export function drawWorld(seed: number, overrides: Overrides = {}): World {
     settings: {
       ...drawSettings(ofSettings, swarm),
       ...(workload.compaction !== undefined && drawCleaner(ofCompaction)),
+      ...(transactions !== undefined && transactionSettings(workload)),
       ...(secure && drawSecurity(ofSecurity, clientListener)),
     },
     network: swarm ? drawNetwork(ofNetwork) : { minDelayMs: 0.05, maxDelayMs: 0.5, loss: 0 },
     disk: { latencyMs, disorderly: ofDisk.chance(0.5) },
-    weather: drawWeather(ofWeather, swarm, { ...overrides, without: [...(overrides.without ?? []), ...tooMuchFor(workload)] }),
+    weather: aims ? withStepFaults(weather, ofTransactions) : weather,
     workload,
+    transactions,
     safetyMs: overrides.safetyMs ?? DEFAULT_SAFETY_MS,
     breakage: drawBreakage(ofBreakage, brokers, Math.min(controllers, workload.replicas)),
     lastPowerCut: ofBreakage.chance(0.3),
-    seeds: { cluster: ofSeeds.uint32(), workload: ofSeeds.uint32(), nemesis: ofSeeds.uint32(), kafka: ofKafka.uint32() },
+    seeds: {
+      cluster: ofSeeds.uint32(),
+      workload: ofSeeds.uint32(),
+      nemesis: ofSeeds.uint32(),
+      kafka: ofKafka.uint32(),
+      transactions: ofTransactions.uint32(),
+    },
   };
 }
 type Part = SeededRandom;
@@ -150,6 +169,20 @@ function drawCleaner(random: SeededRandom): Record<string, string | number> {
   };
 }
 
+function transactionSettings({ replicas, compaction }: WorkloadShape): Record<string, string | number> {
+  return {
+    'transaction.state.log.num.partitions': 2,
+    'transaction.state.log.replication.factor': replicas,
+    ...(compaction === undefined && { 'log.cleaner.backoff.ms': 500 }),
+  };
+}
+
+/** About half of the occurrences then aim at the steps of transactions. */
+function withStepFaults(weather: Weather, random: SeededRandom): Weather {
+  const aimed = Array.from(weather.faults, () => random.pick(stepFaults).name);
+  return { ...weather, faults: [...weather.faults, ...aimed] };
+}
+
 function drawNetwork(random: SeededRandom): NetworkShape {
   const minDelayMs = random.pick([0.05, 0.05, 0.5, 5]);
   return {
@@ -163,13 +196,13 @@ function drawNetwork(random: SeededRandom): NetworkShape {
 function drawWeather(random: SeededRandom, swarm: boolean, { faults, without = [], muted = [] }: Overrides): Weather {
   const drawn: string[] = [];
   while (drawn.length < 2) {
-    for (const fault of FAULTS.keys())
+    for (const fault of COMMON_FAULTS)
       if (random.chance(0.25)) for (let share = random.pick([1, 1, 3]); share > 0; share--) drawn.push(fault);
   }
   const everyMs = random.pick([300, 700, 1_500, 3_000]);
   const lastMs = random.pick([500, 2_000, 6_000]);
   return {
-    faults: faults ?? (swarm ? drawn : [...FAULTS.keys()]),
+    faults: faults ?? (swarm ? drawn : COMMON_FAULTS),
     without: new Set(without),
     muted: new Set(muted),
     everyMs: swarm ? everyMs : 1_500,

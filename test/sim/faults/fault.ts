@@ -2,6 +2,7 @@ import { hostOf, type SimCluster } from '../../../src/testing/world/cluster.ts';
 import type { DiskContent, SimMachine } from '../../../src/testing/world/machine.ts';
 import type { SeededRandom } from '../../../src/testing/world/random.ts';
 import type { Lineages } from '../lineages.ts';
+import type { Steps } from './steps.ts';
 
 /** One occurrence of a fault: what it may use, and how it says that it took effect. */
 export interface Occurrence {
@@ -10,6 +11,8 @@ export interface Occurrence {
   readonly random: SeededRandom;
   /** Where clients run. */
   readonly clients: readonly string[];
+  /** Undefined: the world has no transactions. */
+  readonly steps: Steps | undefined;
   /** How long it is to last, in milliseconds. */
   readonly ms: number;
   /** The fault took effect: something went another way because of it. */

@@ -6,11 +6,12 @@ import { membershipFaults } from './membership.ts';
 import { networkFaults } from './network.ts';
 import { placeFaults } from './places.ts';
 import { processFaults } from './process.ts';
+import { stepFaults } from './steps.ts';
 
-/** Every fault that there is, by name. The order decides what a seed draws: new ones come last in their file, and change all seeds. */
-export const FAULTS: ReadonlyMap<string, Fault> = new Map(
-  [...processFaults, ...networkFaults, ...diskFaults, ...membershipFaults, ...logFaults, ...placeFaults, ...copyFaults].map((fault) => [
-    fault.name,
-    fault,
-  ]),
-);
+/** What every world draws from. The order decides what a seed draws: new ones come last in their file, and change all seeds. */
+const drawn = [...processFaults, ...networkFaults, ...diskFaults, ...membershipFaults, ...logFaults, ...placeFaults, ...copyFaults];
+
+export const COMMON_FAULTS: readonly string[] = drawn.map(({ name }) => name);
+
+/** Every fault that there is, by name. */
+export const FAULTS: ReadonlyMap<string, Fault> = new Map([...drawn, ...stepFaults].map((fault) => [fault.name, fault]));

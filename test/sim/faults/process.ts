@@ -49,7 +49,7 @@ export const processFaults: readonly Fault[] = [
 
 const all = ({ cluster }: Occurrence) => cluster.machines.map(({ id }) => id);
 
-function end({ cluster, random, ms, bite, until, up }: Occurrence, ids: readonly number[], how: 'kill' | 'powerCut'): void {
+export function end({ cluster, random, ms, bite, until, up }: Occurrence, ids: readonly number[], how: 'kill' | 'powerCut'): void {
   for (const id of ids) {
     if (cluster.isUp(id)) bite();
     if (how === 'kill') cluster.kill(id);
@@ -75,7 +75,7 @@ function stop(occurrence: Occurrence): void {
   }, endMs);
 }
 
-function pause({ cluster, ms, bite, until }: Occurrence, ids: readonly number[]): void {
+export function pause({ cluster, ms, bite, until }: Occurrence, ids: readonly number[]): void {
   for (const id of ids) {
     const { environment } = cluster.machine(id);
     if (environment === undefined || environment.killed) continue;

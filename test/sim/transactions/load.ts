@@ -1,0 +1,191 @@
+/** The transactions of a world, on topics of their own: producers, `client.process`, readers, and what is checked when. */
+import type { Client } from '../../../src/client/client.ts';
+import { sleep } from '../../../src/client/wait.ts';
+import type { ClusterClient } from '../../kafka/cluster-client.ts';
+import { Owners } from './owners.ts';
+import { Pipeline } from './pipeline.ts';
+import { askGroupOffset, askStableOffset, fetchFrom, readWithSdk } from './readers.ts';
+import { Reading } from './reading.ts';
+import { drawRecord } from './records.ts';
+import { compareReplicas } from './replica-states.ts';
+import { expectCode, Scene, type SceneOptions } from './scene.ts';
+import { COMPACTED, configsOf, placesOf, WRITTEN } from './shape.ts';
+import { Watch } from './watch.ts';
+
+/** How long a transaction may stay open beyond its timeout while nothing is broken: calls between brokers may wait on connections that have died. */
+const SLACK_MS = 10_000;
+/** For `client.process` to catch up once all is healed. */
+const CATCH_UP_MS = 50_000;
+const LOOK_MS = 100;
+
+export class TransactionLoad {
+  readonly scene: Scene;
+  readonly watch: Watch;
+  readonly #stop = new AbortController();
+  readonly #pipeline: Pipeline | undefined;
+  readonly #ids: readonly string[];
+  #work: Promise<unknown>[] = [];
+  #checkedMs = 0;
+
+  constructor(options: Omit<SceneOptions, 'signal'>) {
+    this.scene = new Scene({ ...options, signal: this.#stop.signal });
+    const { cluster, logs, findings, shape } = this.scene;
+    this.watch = new Watch(cluster, logs, findings);
+    this.#pipeline = shape.processors > 0 ? new Pipeline(this.scene) : undefined;
+    this.#ids = shape.styles.map((style, at) => `${style}-${at}`);
+  }
+
+  /** Creates the topics, the system's too, and begins. */
+  async start(replicas: number): Promise<void> {
+    const { scene } = this;
+    const { shape, logs } = scene;
+    const operator = await scene.sdkClient('txn-operator').client;
+    for (const name of this.#topics) {
+      const topic = { name, partitions: shape.partitions, replicas, configs: configsOf(name, shape) };
+      await operator.admin.createTopic(topic).catch((error: unknown) => expectCode(error, 'TOPIC_ALREADY_EXISTS'));
+    }
+    await this.probe();
+    await this.#askGroupOffsets();
+    const owners = shape.styles.map((style, at) => new Owners(scene, { style, transactionalId: this.#ids[at] as string, operator }));
+    this.#work = [
+      ...owners.map((each) => each.run()),
+      ...(this.#pipeline === undefined ? [] : [this.#pipeline.run()]),
+      this.#sendPlain(operator),
+      scene.sdkClient('txn-reader').client.then((client) => this.#readWithSdk(client)),
+      this.#repeat('txn-fetcher', this.#fetcher()),
+      this.#repeat('txn-ends', (client) => askStableOffset(scene, client, scene.random.pick(logs))),
+      this.#repeat('txn-offsets', (client) => askGroupOffset(scene, client, scene.random.pick(this.#ids))),
+    ];
+    for (const work of this.#work) scene.background(work);
+  }
+
+  /** Called all the while. `isCalm`: no fault is in force. */
+  check(isCalm: boolean): void {
+    const { cluster, logs, shape } = this.scene;
+    const { nowMs } = cluster.time;
+    const ms = isCalm && this.watch.allLed ? nowMs - this.#checkedMs : undefined;
+    this.#checkedMs = nowMs;
+    for (const log of logs) log.passTime(ms, shape.timeoutMs + SLACK_MS);
+  }
+
+  /** Commits one transaction over all partitions, and waits for its markers. */
+  async probe(): Promise<void> {
+    const { attempts, environment, random, shape, logs } = this.scene;
+    const client = await this.scene.sdkClient('txn-probe').client;
+    const owner = { transactionalId: 'probe', isFenced: false };
+    const attempt = attempts.begin(owner);
+    await client.producer({ transactionalId: owner.transactionalId }).transaction(async (tx) => {
+      const records = placesOf(WRITTEN, shape).map((place) => drawRecord(random, place, attempt.nextRecord()));
+      await Promise.all(records.map(({ topic, ...record }) => tx.send(topic, record)));
+      attempt.commits();
+    });
+    attempt.ended('commit', 'the answer to its producer');
+    await client.close();
+    while (logs.some(({ open }) => [...open.values()].some((span) => span.attempt === attempt))) await sleep(environment, LOOK_MS);
+  }
+
+  /** Producers begin no further transaction, and readers end. */
+  stop(): void {
+    this.#stop.abort();
+  }
+
+  /** Resolves when no producer is left. */
+  async stopped(): Promise<void> {
+    await Promise.all(this.#work);
+  }
+
+  /** All is healed: what was left open ends by itself, and `client.process` catches up. */
+  async finish(): Promise<void> {
+    await this.#untilNoneIsOpen();
+    await this.#pipeline?.finish(CATCH_UP_MS);
+    await this.#untilNoneIsOpen();
+  }
+
+  /** Reads everything with the SDK, and the offsets of all groups. */
+  async readBack(): Promise<void> {
+    await readWithSdk(this.scene, await this.scene.sdkClient('txn-last-reader').client);
+    await this.#askGroupOffsets();
+  }
+
+  /** The replicas have converged: each knows the same, and serves all that has committed. */
+  async compare(): Promise<void> {
+    const { scene } = this;
+    const client = scene.kafkaClient('txn-comparer');
+    await client.refresh(this.#topics);
+    for (const log of scene.logs) {
+      const states = this.watch.statesOf(log);
+      compareReplicas(log, states, log.place.topic === COMPACTED, scene.findings);
+      for (const { id, host } of scene.cluster.machines) {
+        if (!states.some((state) => state.host === host)) continue;
+        const reading = new Reading(log, `of ${host}`, scene.findings);
+        while (reading.position < log.endOffset) if (!(await fetchFrom(scene, client, id, reading))) await client.refresh(this.#topics);
+      }
+    }
+    client.kill();
+  }
+
+  get #topics(): string[] {
+    return [...new Set(this.scene.logs.map(({ place }) => place.topic))];
+  }
+
+  async #untilNoneIsOpen(): Promise<void> {
+    const { environment, logs } = this.scene;
+    while (logs.some(({ open }) => open.size > 0)) await sleep(environment, LOOK_MS);
+  }
+
+  async #askGroupOffsets(): Promise<void> {
+    const client = this.scene.kafkaClient('txn-last-offsets');
+    for (const id of this.#ids) while (!(await askGroupOffset(this.scene, client, id))) await client.pause();
+    client.kill();
+  }
+
+  /** Records of no transaction lie between the others, and make segments roll. */
+  async #sendPlain(client: Client): Promise<void> {
+    const { environment, random, signal, shape } = this.scene;
+    const producer = client.producer({ deliveryTimeoutMs: 5_000 });
+    for (let sent = 0; !signal.aborted; sent++) {
+      const { topic, ...record } = drawRecord(random, random.pick(placesOf(WRITTEN, shape)), `plain-${sent}`);
+      await producer.send(topic, record).catch((error: unknown) => expectCode(error, 'REQUEST_TIMED_OUT', 'OUT_OF_ORDER_SEQUENCE_NUMBER'));
+      await sleep(environment, random.between(0, 200));
+    }
+    await producer.close();
+  }
+
+  /** It starts over now and then, so that it also meets what compaction has left. */
+  async #readWithSdk(client: Client): Promise<void> {
+    const { environment, random, signal } = this.scene;
+    while (!signal.aborted) {
+      const turn = new AbortController();
+      const timer = environment.after(random.between(0, 20_000), () => turn.abort());
+      await readWithSdk(this.scene, client, AbortSignal.any([signal, turn.signal]));
+      timer.cancel();
+    }
+  }
+
+  /** Reads each partition on from any broker, and sometimes starts over. */
+  #fetcher(): (client: ClusterClient) => Promise<void> {
+    const { scene } = this;
+    const { cluster, random, logs, findings } = scene;
+    const readings = logs.map((log) => new Reading(log, "of Kafka's protocol", findings));
+    return async (client) => {
+      const at = random.below(logs.length);
+      const before = readings[at] as Reading;
+      const reading = random.chance(0.03) ? new Reading(before.log, "of Kafka's protocol", findings) : before;
+      readings[at] = reading;
+      while (await fetchFrom(scene, client, random.pick(cluster.machines).id, reading));
+    };
+  }
+
+  async #repeat(name: string, ask: (client: ClusterClient) => Promise<unknown>): Promise<void> {
+    const { random, signal } = this.scene;
+    const client = this.scene.kafkaClient(name);
+    while (!signal.aborted) {
+      await client.refresh(this.#topics);
+      for (let left = 3; left > 0; left--) {
+        await ask(client);
+        await client.pause(random.between(0, 50));
+      }
+    }
+    client.kill();
+  }
+}
