@@ -8,6 +8,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { CommittedOffset } from '../../gen/flotilla/v1/group_pb.ts';
 import type { Consumed, OffsetSource } from '../transaction/offsets.ts';
 import { abortable, Deferred } from '../wait.ts';
+import { MAX_RANGES } from './acknowledgements.ts';
 import type { AssignedPartition } from './assigned-partition.ts';
 import { offsetToCommit } from './commits.ts';
 import type { Receipt, ReceivedBatch } from './received.ts';
@@ -57,5 +58,14 @@ function offsetsAfter(receipts: readonly Receipt[]): CommittedOffset[] {
     }
     done.set(partition, (done.get(partition) ?? new Set<number>()).add(first));
   }
-  return [...done].map(([partition, firsts]) => offsetToCommit(partition, partition.acknowledgements.after(firsts)));
+  return [...done].map(([partition, firsts]) => {
+    const offset = offsetToCommit(partition, partition.acknowledgements.after(firsts));
+    // Ranges beyond the limit are left out, and their records would be written twice.
+    if (offset.acknowledged.length < MAX_RANGES) return offset;
+    const where = `${partition.topic}-${partition.partition}`;
+    throw new FlotillaError(
+      'INVALID_REQUEST',
+      `${where} would have ${MAX_RANGES} or more gaps of undone records: commit earlier records first`,
+    );
+  });
 }

@@ -1,6 +1,6 @@
 /** Transactions of the SDK against the production brokers in this process, as a user's test has them. */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Client, ConsumerOptions, Producer } from 'flotilla/client';
+import type { Client, ConsumerOptions, Producer, Transaction } from 'flotilla/client';
 import { TestCluster } from 'flotilla/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
@@ -128,6 +128,23 @@ test("a subscription's records are done with their transaction, in any order, an
   }
   expect((await client.admin.groups.describe('copy')).offsets).toMatchObject([{ offset: 4, acknowledged: [] }]);
   expect(await valuesOf('out')).toEqual(['c', 'a']);
+});
+
+test('a transaction is refused if its commit could not state all of its records as done', async () => {
+  await create('gaps');
+  const producer = client.producer();
+  await producer.sendBatch('gaps', Array(2_004).fill({ value: '' }));
+  await using subscription = client.subscribe('gaps', { group: 'gaps', ack: 'manual' });
+  const records = subscription[Symbol.asyncIterator]();
+  const everyOther: Parameters<Transaction['commitOffsets']>[0][] = [];
+  for (let at = 0; at < 2_004; at++) {
+    const { value } = await records.next();
+    if (at % 2 === 1) everyOther.push(value);
+  }
+  const refused = producer.transaction((tx) => {
+    for (const record of everyOther) tx.commitOffsets(record);
+  });
+  await expect(refused).rejects.toMatchObject({ code: 'INVALID_REQUEST', message: expect.stringContaining('earlier records') });
 });
 
 test('a transaction and its reader go on when the broker that leads and coordinates is killed', async () => {
