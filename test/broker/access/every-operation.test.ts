@@ -4,10 +4,8 @@ import { type ErrorCode, FlotillaError } from '../../../src/base/errors.ts';
 import { type TopicId, topicIdToBytes } from '../../../src/base/ids.ts';
 import { type Action, actions } from '../../../src/broker/access/rights/actions.ts';
 import { Rights } from '../../../src/broker/access/rights/rights.ts';
-import { Switchboard } from '../../../src/broker/rpc/switchboard.ts';
-import { Controller } from '../../../src/gen/flotilla/v1/controller_pb.ts';
+import { isBetweenBrokers, Switchboard } from '../../../src/broker/rpc/switchboard.ts';
 import { Logins } from '../../../src/gen/flotilla/v1/login_pb.ts';
-import { Raft } from '../../../src/gen/flotilla/v1/raft_pb.ts';
 import { apis } from '../../../src/kafka/apis.ts';
 import { GuardedCluster, textOfAnswer } from './guarded-cluster.ts';
 import { cases, exceptions, type RightsCase, type Subject } from './rights-cases.ts';
@@ -29,7 +27,9 @@ const refusals: Readonly<Record<string, ErrorCode>> = {
 
 /** All errors anywhere in an answer. */
 function codesOf(answer: unknown): readonly ErrorCode[] {
-  const numbers = Array.from(textOfAnswer(answer).matchAll(/"(?:errorCode|partitionErrorCode|code)":(-?[1-9]\d*)/g), ([, number]) => Number(number));
+  const numbers = Array.from(textOfAnswer(answer).matchAll(/"(?:errorCode|partitionErrorCode|code)":(-?[1-9]\d*)/g), ([, number]) =>
+    Number(number),
+  );
   return [...new Set(numbers)].map((number) => FlotillaError.fromNumber(number, '').code);
 }
 
@@ -101,7 +101,7 @@ it.each(cases.map((one, number) => ({ ...one, number })))('$protocol $api needs 
 it('has a case or a reason for every API and method, and the table names no others', () => {
   const { unary, streams } = new Switchboard({ monotonicMs: () => 0 });
   const methods = [...[...unary.values(), ...streams.values()].map(({ method }) => method), ...Logins.methods];
-  const forClients = methods.filter(({ parent }) => parent !== Raft && parent !== Controller);
+  const forClients = methods.filter((method) => !isBetweenBrokers(method));
   const served = new Set([...Array.from(apis.values(), ({ name }) => `kafka ${name}`), ...forClients.map(({ name }) => `grpc ${name}`)]);
   expect(new Set([...cases.map(({ protocol, api }) => `${protocol} ${api}`), ...Object.keys(exceptions)])).toEqual(served);
   const named = Object.values(actions).flatMap(({ kafka = [], grpc = [] }) => [

@@ -7,6 +7,7 @@ import { BrokerState } from '../../../src/gen/flotilla/v1/common_pb.ts';
 import { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { Groups } from '../../../src/gen/flotilla/v1/group_pb.ts';
 import { Security } from '../../../src/gen/flotilla/v1/security_pb.ts';
+import { Transactions } from '../../../src/gen/flotilla/v1/transaction_pb.ts';
 import { apis } from '../../../src/kafka/apis.ts';
 import { FEATURE_LEVEL } from '../../../src/metadata/records.ts';
 import { transactionalBatch } from '../../kafka/transaction-caller.ts';
@@ -283,6 +284,24 @@ const ofData = [
   grpc(Groups.method.deleteGroup, 'delete group', ({ groupId }) => ({ groupId })),
 ];
 
+const idOf = ({ transactionalId }: Subject) => ({ transactionalId });
+const producerOf = ({ transactionalId, producerId }: Subject) => ({ transactionalId, producerId: BigInt(producerId) });
+
+const ofTransactions = [
+  grpc(Transactions.method.findTransactionCoordinator, 'describe transactional-id', idOf),
+  grpc(Transactions.method.initProducer, 'write transactional-id', (subject) => ({ ...idOf(subject), transactionTimeoutMs: 900_000 })),
+  grpc(Transactions.method.endTransaction, 'write transactional-id', (subject) => ({ producer: producerOf(subject) })),
+  grpc(Transactions.method.listTransactions, 'describe transactional-id', none, { lists: 'transactionalId' }),
+  grpc(Transactions.method.describeTransaction, 'describe transactional-id', idOf),
+  grpc(Transactions.method.abortTransaction, 'write transactional-id', idOf),
+  grpc(
+    Groups.method.commitOffsets,
+    'write transactional-id, read group, read topic',
+    (subject) => ({ ...offsets(subject), transaction: producerOf(subject) }),
+    { byId },
+  ),
+];
+
 const ofAdmin = [
   grpc(Admin.method.metadata, 'describe topic', ({ name }) => ({ topics: [name] })),
   grpc(Admin.method.metadata, 'describe topic', none, { lists: 'name' }),
@@ -348,6 +367,7 @@ export const cases: readonly RightsCase[] = [
   ...ofKafkaTransactions,
   ...ofKafkaCluster,
   ...ofData,
+  ...ofTransactions,
   ...ofAdmin,
   ...Object.values(operations),
 ];
