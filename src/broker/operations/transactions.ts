@@ -18,7 +18,7 @@ import type { Action } from '../access/rights/actions.ts';
 import { coordinatingPartition } from '../coordinators/host.ts';
 import type { CoordinatorTopic } from '../coordinators/topic.ts';
 import { imageOfTopic } from '../coordinators/topic.ts';
-import type { TransactionCoordinators } from '../transactions/coordinators.ts';
+import { checkTransactionalId, type TransactionCoordinators } from '../transactions/coordinators.ts';
 import type { Orphans } from '../transactions/orphans.ts';
 import { type Call, inTime, timeoutOf } from './call.ts';
 import type { BrokerContext } from './context.ts';
@@ -28,9 +28,6 @@ import type { PartitionName } from './outcomes.ts';
 import type { ProducerIds } from './producer-ids.ts';
 
 export type { TransactionalProducer, TransactionState };
-
-/** Kafka Connect joins the names of its group, a connector and a task to one id. */
-export const MAX_TRANSACTIONAL_ID_LENGTH = 1_000;
 
 export interface TransactionOperationsOptions {
   readonly context: BrokerContext;
@@ -193,9 +190,7 @@ export class TransactionOperations {
 
   #admit(caller: Caller, action: Action, transactionalId: string): void {
     this.#context.rights.require(caller, action, transactionalId);
-    const { length } = transactionalId;
-    if (length === 0 || length > MAX_TRANSACTIONAL_ID_LENGTH)
-      throw new FlotillaError('INVALID_REQUEST', `A transactional id has 1 to ${MAX_TRANSACTIONAL_ID_LENGTH} characters, not ${length}.`);
+    checkTransactionalId(transactionalId);
   }
 
   #writable({ topic, partition }: PartitionName, caller: Caller): PartitionKey | FlotillaError {

@@ -15,6 +15,8 @@ import type { TrustedClock } from '../time/trusted-clock.ts';
 
 /** Transactional ids of one coordinator. Its checkpoint holds them all. */
 const MAX_IDS = 20_000;
+/** Kafka Connect joins the names of its group, a connector and a task to one id. */
+const MAX_ID_LENGTH = 1_000;
 
 export interface TransactionCoordinatorsOptions {
   readonly metadata: MetadataView;
@@ -103,6 +105,12 @@ export class TransactionCoordinators extends CoordinatorHost<TransactionCoordina
 export function topicOfTransactions(config: () => TransactionConfig, rooms: CoordinatorTopicRooms): CoordinatorTopic {
   const size = () => ({ partitions: config().topicPartitions, replicas: config().topicReplicas });
   return new CoordinatorTopic({ name: TRANSACTIONS_TOPIC, coordinated: 'transactions', size, checkLevel: checkTransactionsLevel }, rooms);
+}
+
+/** Errors: INVALID_REQUEST. */
+export function checkTransactionalId({ length }: string): void {
+  if (length > 0 && length <= MAX_ID_LENGTH) return;
+  throw new FlotillaError('INVALID_REQUEST', `A transactional id has 1 to ${MAX_ID_LENGTH} characters, not ${length}.`);
 }
 
 /** Errors: UNSUPPORTED_VERSION. */

@@ -12,7 +12,7 @@ import type { Marker } from '../../record/marker.ts';
 import { coordinatingPartition } from '../coordinators/host.ts';
 import { imageOfTopic } from '../coordinators/topic.ts';
 import type { Partitions } from '../partition/partitions.ts';
-import { checkTransactionsLevel } from './coordinators.ts';
+import { checkTransactionalId, checkTransactionsLevel } from './coordinators.ts';
 import type { TransactionPeer, Writer } from './peer.ts';
 
 /** How long a participant looks for a coordinator, in milliseconds. Its client tries again after that. */
@@ -48,9 +48,14 @@ export class TransactionRouter {
    * Errors: PRODUCER_FENCED, TRANSACTION_ABORTED, INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_STATE, INVALID_REQUEST, UNSUPPORTED_VERSION;
    * and COORDINATOR_NOT_AVAILABLE, which is retriable.
    */
-  enlist(enlistment: Enlistment, signal?: AbortSignal): Promise<number> {
+  async enlist(enlistment: Enlistment, signal?: AbortSignal): Promise<number> {
+    const { transactionalId, producerId } = enlistment;
+    // A call that can't be sent would fail the stream that all transactions share.
+    checkTransactionalId(transactionalId);
+    if (!Number.isSafeInteger(producerId))
+      throw new FlotillaError('INVALID_PRODUCER_ID_MAPPING', `No producer has the id ${producerId}. Initialize the producer again.`);
     const { index } = this.#options.metadata.image;
-    const choose = (partitions: number) => coordinatingPartition(enlistment.transactionalId, partitions);
+    const choose = (partitions: number) => coordinatingPartition(transactionalId, partitions);
     return this.#atCoordinator(choose, signal, (peer) => peer.enlist(enlistment, index));
   }
 
