@@ -18,7 +18,7 @@ import type { Action } from '../access/rights/actions.ts';
 import { coordinatingPartition } from '../coordinators/host.ts';
 import type { CoordinatorTopic } from '../coordinators/topic.ts';
 import { imageOfTopic } from '../coordinators/topic.ts';
-import { checkTransactionalId, type TransactionCoordinators } from '../transactions/coordinators.ts';
+import { checkTransactionalId, checkTransactionsLevel, type TransactionCoordinators } from '../transactions/coordinators.ts';
 import type { Orphans } from '../transactions/orphans.ts';
 import { type Call, inTime, timeoutOf } from './call.ts';
 import type { BrokerContext } from './context.ts';
@@ -74,6 +74,8 @@ export class TransactionOperations {
   /** Any broker answers; the first one makes __transaction_state. Errors: COORDINATOR_NOT_AVAILABLE, UNSUPPORTED_VERSION. */
   async findCoordinator(transactionalId: string, { caller }: Call): Promise<FoundCoordinator> {
     this.#admit(caller, 'find-transaction-coordinator', transactionalId);
+    // Below the level an ordinary topic may have the name.
+    checkTransactionsLevel(this.#context.metadata.image.featureLevel);
     await this.#options.topic.ready();
     return this.#options.coordinators.found(transactionalId, caller.listener);
   }
