@@ -25,7 +25,9 @@ const steps: readonly Step[] = [
   { name: 'proto lint', command: [...tool('@bufbuild/buf', 'buf'), 'lint'], alone: 'npx buf lint' },
   npm('simulation of the Raft core', 'sim', 'test/sim/main.ts', '--core', '--seeds', '1000', '--from', '1'),
   npm('simulation of the Raft core, by the commit', 'sim', 'test/sim/main.ts', '--core', '--seeds', '1000', '--from', seed),
-  npm('simulation of the broker', 'sim', 'test/sim/main.ts', '--seeds', '10', '--from', '1'),
+  npm('simulation of the broker', 'sim', 'test/sim/main.ts', '--seeds', '10', '--from', '1', '--transactions', 'off'),
+  // A whole world with transactions costs several times as much as one without.
+  npm('simulation of transactions', 'sim', 'test/sim/main.ts', ...'--seeds 3 --from 7 --transactions on --safety 15000'.split(' ')),
   // Copies of disks are left to the fixed seeds: in one of a hundred worlds with them a replica rejects what the specification has not seen sent (seed 2000050).
   npm(
     'simulation of the broker, by the commit',
@@ -37,6 +39,8 @@ const steps: readonly Step[] = [
     seed,
     '--without',
     'older-disk,clone',
+    '--transactions',
+    'off',
   ),
   npm('jepsen-lite', 'jepsen', 'test/jepsen-lite/main.ts', '--workload', workload, ...storm),
   npm('kill -9 of all brokers, a few', 'kill-all', 'test/jepsen-lite/kill-all.ts', '--kills', '3', '--seed', seed),
