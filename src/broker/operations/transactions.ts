@@ -234,7 +234,9 @@ export class TransactionOperations {
       newProducerId: () => producerIds.next({ ...call, caller: { ...call.caller, principal: BROKER } }),
     };
     try {
-      return await inTime(this.#context, call, 'a request to the transaction coordinator', () => work(coordinators.of(id), terms));
+      return await inTime(this.#context, call, 'a request to the transaction coordinator', ({ signal }) =>
+        work(coordinators.of(id), { ...terms, signal }),
+      );
     } catch (error) {
       throw coordinators.redirected(id, error);
     }

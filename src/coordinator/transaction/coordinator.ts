@@ -58,6 +58,8 @@ export interface TransactionCoordinatorOptions {
 export interface RequestTerms {
   /** Monotonic. If the markers of the transaction before are not written by then: CONCURRENT_TRANSACTIONS. */
   readonly deadlineMs: number;
+  /** Fires when the caller has given up. A request that waits is then dropped, with ABORTED. */
+  readonly signal?: AbortSignal;
   /** Gives a producer id that nobody has had. */
   readonly newProducerId?: () => Promise<number>;
 }
@@ -206,6 +208,8 @@ export class TransactionCoordinator {
       if (decision.needs === 'producer-id') newProducerId = await must(terms.newProducerId, 'a source of producer ids')();
       else if (this.#options.environment.monotonicMs() < terms.deadlineMs) await this.untilVisible(id);
       else throw new FlotillaError('CONCURRENT_TRANSACTIONS', `The last transaction of ${quoted(id)} is still being ended. Try again.`);
+      // A late InitProducer would fence the caller's next try.
+      if (terms.signal?.aborted) throw new FlotillaError('ABORTED', `The caller gave up: a request for ${quoted(id)}.`);
     }
   }
 

@@ -102,6 +102,18 @@ describe('a transaction coordinator', () => {
     expect(markers).toMatchObject(Array(2).fill({ marker, metadataIndex: 9 }));
   });
 
+  it("drops a waiting request whose caller has given up, so that it does not fence the caller's next try", async () => {
+    await committed(add());
+    const gaveUp = new AbortController();
+    watched(coordinator.initProducer({ transactionalId: 'pay', timeoutMs: 10_000 }, { ...terms(), signal: gaveUp.signal }));
+    await commitAll();
+    gaveUp.abort();
+    const again = init('pay');
+    await writeMarkers();
+    const { epoch } = await committed(again);
+    expect(await committed(add(epoch))).toBe(2);
+  });
+
   it('holds the next transaction until every marker is written, and then needs one entry for both', async () => {
     await committed(add());
     await committed(commit());
