@@ -76,7 +76,7 @@ export function commitOffsets(image: GroupsImage, commit: Commit, committedAtMs:
   const forgotten = new Set<PartitionKey>();
   const response = new Map<PartitionKey, CommitOutcome>();
   for (const [key, offset] of commit.offsets) {
-    const error = check(key);
+    const error = check(key) ?? (transaction === undefined ? undoesPending(group, key, offset) : undefined);
     const own = transaction && group?.pending.get(key)?.find(({ producerId }) => producerId === transaction.producerId);
     const before = own?.offset ?? group?.offsets.get(key);
     if (error === undefined && offset.forgets) {
@@ -94,6 +94,19 @@ export function commitOffsets(image: GroupsImage, commit: Commit, committedAtMs:
   const written = writtenOffsets(groupId, committedAtMs, taken);
   records.push(transaction === undefined ? { type: 'offsets', ...written } : { type: 'pendingOffsets', transaction, ...written });
   return { records, response };
+}
+
+/** A plain commit replaces pending offsets. One that is not ahead of them may have been sent before them, and delayed. */
+function undoesPending(
+  group: Group | undefined,
+  key: PartitionKey,
+  { offset, rewind, forgets }: OffsetToCommit,
+): FlotillaError | undefined {
+  if (rewind || forgets || !group?.pending.get(key)?.some((pending) => pending.offset.offset >= offset)) return undefined;
+  return new FlotillaError(
+    'UNSTABLE_OFFSET_COMMIT',
+    'An open transaction has written this offset or a higher one. Try again when it has ended.',
+  );
 }
 
 export interface OffsetReader {

@@ -71,6 +71,18 @@ test.each<[string, (Commit | Marker)[], (number | undefined)[]]>([
   expect(offsetsOf(written(steps))).toEqual(expected);
 });
 
+test.each([
+  [4, 'UNSTABLE_OFFSET_COMMIT', 5],
+  [5, 'UNSTABLE_OFFSET_COMMIT', 5],
+  [6, undefined, 6],
+])('a delayed plain commit of %i does not undo the offset 5 of a transaction', (offset, code, inTheEnd) => {
+  const plain = write(offset, undefined, {
+    offsets: new Map([[key, { offset, leaderEpoch: -1, metadata: '', acknowledged: [], rewind: false }]]),
+  });
+  const image = written([write(5, one)]);
+  expect([refusal(image, plain), ...offsetsOf(written([plain, commit(one)], image))]).toEqual([code, inTheEnd]);
+});
+
 test('one marker ends the offsets of several groups', () => {
   const image = written([write(5, one), write(6, one, { groupId: 'h' }), commit(one)]);
   expect([offsetsOf(image), offsetsOf(image, 'h'), image.transactions.size]).toEqual([[5], [6], 0]);

@@ -682,6 +682,7 @@ export const CommitOffsetsResponseSchema: GenMessage<CommitOffsetsResponse> = /*
 export type CommitResult = Message<"flotilla.v1.CommitResult"> & {
   /**
    * STALE_MEMBER_EPOCH: the member does not hold the partition (any more); others were committed.
+   * UNSTABLE_OFFSET_COMMIT: an open transaction has written this offset or a higher one, and `rewind` is not set.
    *
    * @generated from field: flotilla.v1.Error error = 1;
    */
