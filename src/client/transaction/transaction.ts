@@ -186,7 +186,9 @@ export class Transaction extends Sender {
     return refusal;
   }
 
+  /** A function that runs on after a timeout is told of the timeout: it has awaited all that it should. */
   #tooLate(): FlotillaError {
+    if (this.#failure?.code === 'TRANSACTION_ABORTED') return this.#failure;
     const message = 'the transaction has ended, and this write is not part of it: await all work that uses tx before its function returns';
     return new FlotillaError('INVALID_TXN_STATE', message, { cause: this.#failure });
   }

@@ -350,6 +350,7 @@ describe('calls on one producer', () => {
     expect(await run(work, controller.signal)).toEqual(failure(code));
     expect(hanging?.signal.aborted).toBe(true);
     void one(hanging!);
+    if (!signalMs) expect(await outcome(one(hanging!))).toEqual(failure(code, 'took longer'));
     await run(one);
     expect(heard).toEqual(['init', '0 7/0#0', 'abort 7/0', '0 7/1#0', 'commit 7/1']);
   });
