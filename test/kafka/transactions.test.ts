@@ -41,8 +41,8 @@ async function committed({ topic }: TransactionCaller) {
   return { lastStableOffset, abortedFrom: abortedTransactions?.map(({ firstOffset }) => firstOffset) };
 }
 
-async function stableOffset({ groupCoordinator, topic: { names } }: TransactionCaller) {
-  const asked = { groupId: names.name, topics: [{ name: names.name, partitionIndexes: [0] }], requireStable: true };
+async function stableOffset({ groupCoordinator, topic: { names } }: TransactionCaller, { ofAllTopics = false } = {}) {
+  const asked = { groupId: names.name, topics: ofAllTopics ? null : [{ name: names.name, partitionIndexes: [0] }], requireStable: true };
   const found = (await groupCoordinator.ask(offsetFetch, 7, asked)).topics[0]?.partitions[0];
   return found?.errorCode === code('UNSTABLE_OFFSET_COMMIT') ? 'unstable' : found?.committedOffset;
 }
@@ -69,6 +69,7 @@ describe('a producer', () => {
     expect([await caller.produce(12), await caller.commitOffset(5, 5), await caller.end(5, true)]).toEqual([0, 0, 0]);
     expect([await caller.produce(13), await caller.commitOffset(6, 6)]).toEqual([0, 0]);
     expect(await committed(caller)).toEqual({ lastStableOffset: 2, abortedFrom: [] });
+    expect(await stableOffset(caller, { ofAllTopics: true })).toBe('unstable');
     expect(await caller.end(5, false)).toBe(0);
     expect(await committed(caller)).toEqual({ lastStableOffset: 4, abortedFrom: [2] });
     expect([await stableOffset(caller), caller.producer.producerEpoch]).toEqual([5, 2]);
@@ -166,6 +167,13 @@ describe('trouble that passes', () => {
   test.each(troubles)('%s makes a producer look for its coordinator again', (name) => {
     expect([coordinatorCode(errorOf(name)), offsetsCode(errorOf(name), 3)]).toEqual(Array(2).fill(code('NOT_COORDINATOR')));
   });
+
+  test.each(['GROUP_ID_NOT_FOUND', 'STALE_MEMBER_EPOCH', 'FENCED_MEMBER_EPOCH', 'REBALANCE_IN_PROGRESS'] as const)(
+    '%s makes it abort and go on',
+    (name) => {
+      expect(offsetsCode(errorOf(name), 3)).toBe(code('ILLEGAL_GENERATION'));
+    },
+  );
 
   test.each(['CONCURRENT_TRANSACTIONS', 'COORDINATOR_NOT_AVAILABLE', 'NOT_COORDINATOR'] as const)(
     '%s makes it send a batch again',

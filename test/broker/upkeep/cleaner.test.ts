@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
-import type { Cleaning } from '../../../src/base/compute.ts';
+import type { Cleaning, CleaningOptions } from '../../../src/base/compute.ts';
 import { type LogFields, type Logger, silentLogger } from '../../../src/base/environment.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import { CLOCK_PAUSE_MS, TrustedClock } from '../../../src/broker/time/trusted-clock.ts';
@@ -150,6 +150,7 @@ describe('the cleaner', () => {
   let written: number;
   /** Cleanings that hold memory. */
   let held: number;
+  let markerFloors: (number | undefined)[];
 
   function start(config: { dedupeBufferBytes?: number; ioBytesPerSecond?: number } = {}): void {
     const partitions = logs.map((log, partition) => ({
@@ -164,7 +165,9 @@ describe('the cleaner', () => {
     const note = (event: string, fields: LogFields = {}) => void events.push([event, fields]);
     const log: Logger = { ...silentLogger, info: note, warn: note, error: note };
     const compute = inlineCompute(codecs);
-    const counted = (cleaning: Cleaning): Cleaning => {
+    const counted = (options: CleaningOptions): Cleaning => {
+      const cleaning = compute.beginCleaning(options);
+      markerFloors.push(options.transactions?.markerFloor);
       held++;
       const end = () => {
         held--;
@@ -174,7 +177,7 @@ describe('the cleaner', () => {
     };
     cleaner = new Cleaner({
       partitions: { all: () => partitions as unknown as Partition[] },
-      compute: { ...compute, beginCleaning: (options) => counted(compute.beginCleaning(options)) },
+      compute: { ...compute, beginCleaning: counted },
       environment,
       clock: new TrustedClock(environment, log),
       log,
@@ -190,6 +193,7 @@ describe('the cleaner', () => {
     events = [];
     written = 0;
     held = 0;
+    markerFloors = [];
     compaction = { ...bounds(), compacts: true };
   });
 
@@ -198,6 +202,15 @@ describe('the cleaner', () => {
     await settled();
     await settled();
   }
+
+  it('keeps the markers that this replica has not cleaned past, although the tombstone floor is beyond them', async () => {
+    const log = new FakeCleanedLog().add({ key: 'a', value: '1' }, { key: 'a', value: '2' });
+    log.tombstoneFloor = 2;
+    logs = [log];
+    start();
+    await pass();
+    expect(markerFloors).toEqual([0]);
+  });
 
   it('keeps the newest of each key, where it was; ends segments that are old', async () => {
     const log = new FakeCleanedLog()

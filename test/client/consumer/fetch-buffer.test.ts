@@ -224,6 +224,12 @@ describe('transactions', () => {
     expect(partition.position).toBe(9);
   });
 
+  it("stay left out after another producer's marker", () => {
+    const log = [batch(0, 1, transactional), batch(1, 1, { ...marker, producerId: 8 }), batch(2, 1, transactional), batch(3, 1, marker)];
+    add(partitionAt(0), joined(...log), 4, aborted(7, 0));
+    expect(rest()).toEqual([]);
+  });
+
   it('are told apart in the order of their first offsets, however they were told of, and told again after a seek', () => {
     const partition = partitionAt(0);
     const log = [

@@ -214,6 +214,23 @@ test.each(['in its handler', 'before its commit'])(
   },
 );
 
+test('outputs that waited for a commit when their partition was lost are not written beside those of the next try', async () => {
+  const { values, from, to, group, feed } = await pipeline('a:1');
+  const worker = await openWorker(cluster, group);
+  let handled = 0;
+  const done = worker.client.process({ from, to, group, sessionTimeoutMs: 1_000, commitIntervalMs: 5_000 }, ({ value }) => {
+    handled++;
+    return { value };
+  });
+  await values(to, 1);
+  await feed('a:2');
+  await cluster.until(() => handled === 2);
+  worker.pause(2_000);
+  await cluster.until(() => handled === 3);
+  await cluster.clock.waitedFor(Promise.all([worker.client.close(), done]));
+  expect(await values()).toEqual(['a:1', 'a:2']);
+});
+
 test('offsets pass markers and aborted records at the end of a partition, also for a subscription', async () => {
   const { start, values, from, offset, producer } = await pipeline();
   await producer.transaction((tx) => tx.send(from, { value: 'kept' }));

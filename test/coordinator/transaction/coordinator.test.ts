@@ -156,6 +156,7 @@ describe('a transaction coordinator', () => {
     lead(true);
     // The former leadership's writes give up, which says nothing about the markers.
     await writeMarkers(2);
+    expect(environment.timers).toBe(0);
     await pass(1_000);
     expect([await stateOf(), markers.length]).toEqual(['committing', 2]);
   });

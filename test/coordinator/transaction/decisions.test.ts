@@ -109,6 +109,7 @@ describe('a producer that gets a new epoch each time', () => {
     expect(id.add(at(0), [1])).toBe('TRANSACTION_ABORTED');
     expect(id.add(at(1), [2])).toBe(2);
     expect([id.end(at(0), 'abort'), id.end(at(0), 'commit'), id.add(at(0), [1])]).toEqual(Array(3).fill('PRODUCER_FENCED'));
+    expect(id.init(at(0))).toBe('PRODUCER_FENCED');
     expect([id.known?.state, ...(id.known?.partitions.keys() ?? [])]).toEqual(['ongoing', key(2)]);
   });
 
@@ -191,6 +192,11 @@ describe('a transactional id', () => {
     id.timeOut();
     expect(id.add(at(LAST_EPOCH))).toBe('PRODUCER_FENCED');
     expect(id.init()).toEqual(at(0, 8));
+  });
+
+  it('keeps the newest metadata index of its partitions, so that a new topic is not taken for a deleted one', () => {
+    const added = (metadataIndex: number) => ({ type: 'added', transactionalId, metadataIndex, partitions: [key(metadataIndex)] }) as const;
+    expect(applyRecords(begun().image, [added(9_000), added(5_000)]).get(transactionalId)?.metadataIndex).toBe(9_000);
   });
 
   it('has a bounded number of partitions', () => {
