@@ -96,7 +96,8 @@ export class Watch implements Steps {
     return [...this.#replicas()].flatMap(({ machine, identity, group }) => {
       const partition = group.log === log ? this.#partitionOf(machine, identity) : undefined;
       if (partition === undefined) return [];
-      const producers = partition.state.producers?.lastBatches() ?? [];
+      // Their order may differ: a truncation does not undo that a producer was the last to append.
+      const producers = (partition.state.producers?.lastBatches() ?? []).toSorted((a, b) => a.producerId - b.producerId);
       return {
         host: machine.host,
         lastStableOffset: partition.lastStableOffset,
