@@ -10,13 +10,12 @@ const KEYS = 10_000;
 /** With the default of 16, the pipeline without transactions would only wait for its sends, and be easy to beat. */
 const CONCURRENCY = 1024;
 const SHARE_INTERVAL_MS = 100;
-/** Transactions of so many milliseconds, and the median that a record may take with them. */
+/** Transactions of so many milliseconds, a record every `paceMs`, and the median that a record may take. */
 const LATENCY_GOALS = [
-  { commitIntervalMs: 100, atMost: 150 },
-  { commitIntervalMs: 10, atMost: 20 },
+  { commitIntervalMs: 100, paceMs: 2, atMost: 150 },
+  { commitIntervalMs: 10, paceMs: 2, atMost: 20 },
+  { commitIntervalMs: 10, paceMs: 20, atMost: 20 },
 ];
-/** Between two records whose latency is measured. */
-const PACE_MS = 2;
 /** Of the measured time, run before it. */
 const WARM_UP_SHARE = 0.5;
 const WITHIN_MS = 120_000;
@@ -69,7 +68,7 @@ async function fillInput(client: Client, records: number): Promise<void> {
   await makeTopic(client, INPUT);
   await using producer = client.producer();
   const value = new Uint8Array(RECORD_BYTES);
-  for (let n = 0; n < records; n++) if (!producer.enqueue(INPUT, { key: String(n % KEYS), value })) await producer.ready();
+  for (let n = 0; n < records; n++) while (!producer.enqueue(INPUT, { key: String(n % KEYS), value })) await producer.ready();
   await producer.flush();
 }
 
@@ -101,21 +100,22 @@ async function countCommitted(client: Client, topic: string): Promise<number> {
 export async function noteLatency(figures: Figures, seconds: number): Promise<void> {
   await using cluster = await DevCluster.start({ quiet: true });
   await using client = await connect({ bootstrap: cluster.bootstrap });
-  for (const { commitIntervalMs, atMost } of LATENCY_GOALS) {
-    const times = await latencies(client, commitIntervalMs, seconds);
-    figures.note(`through process at ${commitIntervalMs} ms, p50 ms`, median(times), { atMost });
-    figures.note(`through process at ${commitIntervalMs} ms, p99 ms`, percentile(times, 0.99));
+  for (const { commitIntervalMs, paceMs, atMost } of LATENCY_GOALS) {
+    const times = await latencies(client, commitIntervalMs, paceMs, seconds);
+    const name = `process at ${commitIntervalMs} ms, ${1000 / paceMs} records a second`;
+    figures.note(`${name}, p50 ms`, median(times), { atMost });
+    figures.note(`${name}, p99 ms`, percentile(times, 0.99));
   }
 }
 
 /** Milliseconds from when each record was due to be sent until a read_committed reader of the output had it. */
-async function latencies(client: Client, commitIntervalMs: number, seconds: number): Promise<number[]> {
-  const [from, to] = [`from-${commitIntervalMs}`, `to-${commitIntervalMs}`];
+async function latencies(client: Client, commitIntervalMs: number, paceMs: number, seconds: number): Promise<number[]> {
+  const [from, to] = [`from-${commitIntervalMs}-${paceMs}`, `to-${commitIntervalMs}-${paceMs}`];
   for (const topic of [from, to]) await makeTopic(client, topic);
-  const measured = Math.ceil((seconds * 1000) / PACE_MS);
+  const measured = Math.ceil((seconds * 1000) / paceMs);
   const total = Math.ceil(measured * (1 + WARM_UP_SHARE));
   const done = new AbortController();
-  const signal = AbortSignal.timeout(total * PACE_MS + WITHIN_MS);
+  const signal = AbortSignal.timeout(total * paceMs + WITHIN_MS);
   await using reader = client.consumer({ topics: [to], from: 'beginning', isolation: 'read_committed', signal });
   const times: number[] = [];
   const flowing = Promise.withResolvers<void>();
@@ -129,7 +129,7 @@ async function latencies(client: Client, commitIntervalMs: number, seconds: numb
   };
   await Promise.all([
     client.process({ from, to, group: to, commitIntervalMs, signal: done.signal }, ({ key, value }) => ({ key, value })),
-    sendPaced(client, from, total, flowing.promise),
+    sendPaced(client, from, total, paceMs, flowing.promise),
     read(),
   ]);
   return times.slice(-measured);
@@ -139,14 +139,14 @@ async function latencies(client: Client, commitIntervalMs: number, seconds: numb
  * A first record without a key waits for the group to form, and `flowing` says that it has arrived. The key of each other record is the time at which it was
  * due, so a pause of the sender counts for each record that it held up.
  */
-async function sendPaced(client: Client, topic: string, records: number, flowing: Promise<void>): Promise<void> {
+async function sendPaced(client: Client, topic: string, records: number, paceMs: number, flowing: Promise<void>): Promise<void> {
   await using producer = client.producer();
   const value = new Uint8Array(RECORD_BYTES);
   await producer.send(topic, { value });
   await flowing;
   const startedAt = performance.now();
   for (let n = 0; n < records; n++) {
-    const dueAt = startedAt + n * PACE_MS;
+    const dueAt = startedAt + n * paceMs;
     while (performance.now() < dueAt) await pause(1);
     producer.enqueue(topic, { key: String(dueAt), value });
   }
