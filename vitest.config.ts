@@ -15,19 +15,23 @@ export const shared = {
 
 /** These replace a module, which needs Vite's module runner. Node loads all others itself, which is a fifth faster. */
 const mocking = ['test/sim/claims.test.ts'];
+/** A snapshot of the heap takes a minute in a worker that has run other files. */
+const isolated = ['test/http/profiles.test.ts'];
+const byNode = { experimental: { viteModuleRunner: false, nodeLoader: false } };
 
 export default defineConfig({
   test: {
     maxWorkers: shared.maxWorkers,
     projects: [
       { test: { ...shared, name: 'mocking', include: mocking } },
+      { test: { ...shared, ...byNode, name: 'isolated', include: isolated, isolate: true } },
       {
         test: {
           ...shared,
           name: 'node',
           include: ['test/**/*.test.ts', 'examples/**/*.test.ts'],
-          exclude: [...shared.exclude, ...mocking],
-          experimental: { viteModuleRunner: false, nodeLoader: false },
+          exclude: [...shared.exclude, ...mocking, ...isolated],
+          ...byNode,
         },
       },
     ],

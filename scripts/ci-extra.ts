@@ -2,8 +2,12 @@
  * `npm run ci:extra [-- --all] [-- PART-OF-A-NAME …]`: what takes longer than the tests do. It needs nothing but Node: a step that needs more
  * says what it leaves out. It takes 20 to 25 minutes on two slow cores, and 10 more with `--all`.
  */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { getPriority, setPriority } from 'node:os';
 import { parseArgs } from 'node:util';
 import { SEED } from '../test/seeds.ts';
+import { slowTests } from './slow-tests.ts';
 import { root, runSteps, type Step, tool } from './steps.ts';
 
 const script = (name: string, file: string, ...args: string[]): Step => ({ name, command: [process.execPath, file, ...args] });
@@ -18,7 +22,8 @@ const seed = String(SEED);
 const workload = ['log', 'txn', 'process'][SEED % 3] ?? 'log';
 const storm = ['--nemesis', 'kill,pause,power,partition', '--seconds', workload === 'log' ? '45' : '35', '--seed', seed];
 
-const steps: readonly Step[] = [
+/** These only compute, so they run beside the others at a lower priority, while those wait for processes and timeouts. */
+const computing: readonly Step[] = [
   { name: 'format and lint', command: [...tool('@biomejs/biome', 'biome'), 'check', '.'], alone: 'npm run lint' },
   { name: 'types', command: [...tool('typescript', 'tsc'), '-p', 'tsconfig.json'], alone: 'npm run types' },
   { name: 'types of the pure folders', command: [...tool('typescript', 'tsc'), '-p', 'tsconfig.pure.json'], alone: 'npm run types' },
@@ -42,6 +47,10 @@ const steps: readonly Step[] = [
     '--transactions',
     'off',
   ),
+];
+
+const steps: readonly Step[] = [
+  { name: 'slow tests', command: [...tool('vitest', 'vitest'), 'run', ...slowTests], alone: `npx vitest run ${slowTests.join(' ')}` },
   npm('jepsen-lite', 'jepsen', 'test/jepsen-lite/main.ts', '--workload', workload, ...storm),
   npm('kill -9 of all brokers, a few', 'kill-all', 'test/jepsen-lite/kill-all.ts', '--kills', '3', '--seed', seed),
   npm('upgrade from the release before, and back', 'test:upgrade', 'test/upgrade/main.ts', '--short'),
@@ -99,9 +108,23 @@ const further: readonly Step[] = [
   npm('bench of a cluster that runs itself, short', 'bench', 'bench/main.ts', '--smoke', '--only', 'timeline,planned,partitions,replace'),
 ];
 
-const { values, positionals: wanted } = parseArgs({ options: { all: { type: 'boolean', default: false } }, allowPositionals: true });
-const offered = values.all || wanted.length > 0 ? [...steps, ...further] : steps;
-runSteps(
-  offered.filter(({ name }) => wanted.length === 0 || wanted.some((part) => name.includes(part))),
-  { keepGoing: true },
-);
+const LOW_PRIORITY = 5;
+const options = { all: { type: 'boolean', default: false }, computing: { type: 'boolean', default: false } } as const;
+const { values, positionals: wanted } = parseArgs({ options, allowPositionals: true });
+const keepGoing = { keepGoing: true };
+
+if (wanted.length > 0) {
+  const named = [...computing, ...steps, ...further].filter(({ name }) => wanted.some((part) => name.includes(part)));
+  runSteps(named, keepGoing);
+} else if (values.computing) {
+  setPriority(Math.max(getPriority(), LOW_PRIORITY));
+  runSteps(computing, keepGoing);
+} else {
+  const beside = once(spawn(process.execPath, [import.meta.filename, '--computing'], { stdio: 'inherit' }), 'exit');
+  runSteps(values.all ? [...steps, ...further] : steps, keepGoing);
+  const [code] = await beside;
+  if (code !== 0) {
+    console.error('failed: a step that only computes, named above');
+    process.exitCode = 1;
+  }
+}

@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 6e0cbb5956bd79c1: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, c5592354b58d0353: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition of three replicas bears the loss of one broker.

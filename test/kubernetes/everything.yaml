@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, add9988d035976b5: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 090762b43368258d: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition of three replicas bears the loss of one broker.
@@ -428,6 +428,12 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: 'Group {{ $labels.group }} is {{ $value | humanize }} records behind, and more every minute'
+        - alert: FlotillaTransactionHoldsReaders
+          expr: flotilla_oldest_open_transaction_seconds > 300
+          for: 1m
+          labels: { severity: warning }
+          annotations:
+            summary: 'A transaction has held up read_committed readers on {{ $labels.instance }} for {{ $value | humanizeDuration }}'
   
     - name: flotilla-process
       rules:

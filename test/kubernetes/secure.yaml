@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 49fbf8c5417201e7: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 36824c4f538cb4da: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition of three replicas bears the loss of one broker.
