@@ -17,6 +17,13 @@ export const shared = {
 const mocking = ['test/sim/claims.test.ts'];
 /** A snapshot of the heap takes a minute in a worker that has run other files. */
 const isolated = ['test/http/profiles.test.ts'];
+/** These take too long for `npm test`. `npm run ci:extra` runs them. */
+const slow = [
+  'test/model/model.test.ts',
+  'test/broker/leader-spread.test.ts',
+  'test/storage/corruption/corruption.test.ts',
+  'test/storage/cleaning-crashes.test.ts',
+];
 const byNode = { experimental: { viteModuleRunner: false, nodeLoader: false } };
 
 export default defineConfig({
@@ -25,12 +32,13 @@ export default defineConfig({
     projects: [
       { test: { ...shared, name: 'mocking', include: mocking } },
       { test: { ...shared, ...byNode, name: 'isolated', include: isolated, isolate: true } },
+      { test: { ...shared, ...byNode, name: 'slow', include: slow } },
       {
         test: {
           ...shared,
           name: 'node',
           include: ['test/**/*.test.ts', 'examples/**/*.test.ts'],
-          exclude: [...shared.exclude, ...mocking, ...isolated],
+          exclude: [...shared.exclude, ...mocking, ...isolated, ...slow],
           ...byNode,
         },
       },

@@ -7,7 +7,6 @@ import { once } from 'node:events';
 import { getPriority, setPriority } from 'node:os';
 import { parseArgs } from 'node:util';
 import { SEED } from '../test/seeds.ts';
-import { slowTests } from './slow-tests.ts';
 import { root, runSteps, type Step, tool } from './steps.ts';
 
 const script = (name: string, file: string, ...args: string[]): Step => ({ name, command: [process.execPath, file, ...args] });
@@ -50,7 +49,7 @@ const computing: readonly Step[] = [
 ];
 
 const steps: readonly Step[] = [
-  { name: 'slow tests', command: [...tool('vitest', 'vitest'), 'run', ...slowTests], alone: `npx vitest run ${slowTests.join(' ')}` },
+  { name: 'slow tests', command: [...tool('vitest', 'vitest'), 'run', '--project=slow'], alone: 'npx vitest run --project=slow' },
   npm('jepsen-lite', 'jepsen', 'test/jepsen-lite/main.ts', '--workload', workload, ...storm),
   npm('kill -9 of all brokers, a few', 'kill-all', 'test/jepsen-lite/kill-all.ts', '--kills', '3', '--seed', seed),
   npm('upgrade from the release before, and back', 'test:upgrade', 'test/upgrade/main.ts', '--short'),

@@ -7,7 +7,6 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { hasEngine } from './engine.ts';
-import { slowTests } from './slow-tests.ts';
 import { root, tool } from './steps.ts';
 
 interface Report {
@@ -20,7 +19,7 @@ const directory = mkdtempSync(join(tmpdir(), 'flotilla-test-'));
 const file = join(directory, 'report.json');
 const [node, ...vitest] = tool('vitest', 'vitest');
 const given = process.argv.slice(2);
-const chosen = given.length > 0 ? given : slowTests.flatMap((test) => ['--exclude', test]);
+const chosen = given.length > 0 ? given : ['--project=!slow'];
 const result = spawnSync(
   node as string,
   [...vitest, 'run', '--reporter=default', '--reporter=json', `--outputFile.json=${file}`, ...chosen],
@@ -37,7 +36,7 @@ try {
 }
 rmSync(directory, { recursive: true, force: true });
 if (report === undefined) process.exit(1);
-if (given.length === 0) console.log(`${slowTests.length} slow test files: not run here, npm run ci:extra runs them`);
+if (given.length === 0) console.log('slow tests: not run here, npm run ci:extra runs them');
 const skipped = report.numPendingTests === 0 ? '' : `, ${report.numPendingTests} skipped`;
 console.log(
   hasEngine()
