@@ -86,6 +86,8 @@ export function consumeTests(): void {
       await send(topic, numbers(0, 10));
       await until(() => other.received.length + again.received.length === 10);
       expect(rebalances).toBe(0);
+      // A fenced consumer of this library closes without its stream, which then fetches a topic that it has forgotten.
+      await dies.stream?.close().catch(() => {});
       await dies.consumer.close(true).catch(() => {});
     });
   });
