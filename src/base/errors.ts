@@ -117,6 +117,12 @@ export const ErrorCodes = {
   TRANSACTION_ABORTED: { code: 1008, retriable: false },
   /** A client asked to commit a transaction and got no answer that tells whether it did. */
   TRANSACTION_OUTCOME_UNKNOWN: { code: 1009, retriable: false },
+  /** A schema can't be parsed, or is past a limit. */
+  INVALID_SCHEMA: { code: 1010, retriable: false },
+  /** A schema breaks the compatibility level of its subject. */
+  INCOMPATIBLE_SCHEMA: { code: 1011, retriable: false },
+  /** The registry has no such subject, version or schema. */
+  SCHEMA_NOT_FOUND: { code: 1012, retriable: false },
 } as const satisfies Record<string, { code: number; retriable: boolean }>;
 
 export type ErrorCode = keyof typeof ErrorCodes;

@@ -1,0 +1,58 @@
+/**
+ * How a record names its schema, as Confluent's serializers write it.
+ *
+ *   by id     u8 0, i32 id (big-endian), body
+ *   by GUID   u8 1, 16 bytes GUID, body
+ *
+ * The same bytes may stand in the header `__key_schema_id` or `__value_schema_id` instead. The key or value then has no prefix, and
+ * Protobuf's message indexes follow the id in the header.
+ */
+import type { RecordHeader } from '../record/types.ts';
+
+export type RecordPart = 'key' | 'value';
+
+/** A GUID is written as a UUID in lower case. */
+export type SchemaName = { readonly id: number } | { readonly guid: string };
+
+export interface Framed {
+  readonly name: SchemaName;
+  /** What a `SchemaCodec` takes. */
+  readonly body: Uint8Array;
+}
+
+const ID_BYTES = 5;
+const GUID_BYTES = 17;
+
+export function frame(id: number, body: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(ID_BYTES + body.length);
+  new DataView(bytes.buffer).setInt32(1, id);
+  bytes.set(body, ID_BYTES);
+  return bytes;
+}
+
+/** Undefined: neither the headers nor the bytes name a schema. The last header counts, and it counts before the bytes. */
+export function unframe(bytes: Uint8Array, part: RecordPart = 'value', headers: readonly RecordHeader[] = []): Framed | undefined {
+  const wanted = part === 'key' ? '__key_schema_id' : '__value_schema_id';
+  const header = headers.findLast(({ key }) => key === wanted)?.value;
+  if (header === undefined || header === null) return split(bytes);
+  const named = split(header);
+  if (named === undefined) return undefined;
+  if (named.body.length === 0) return { name: named.name, body: bytes };
+  const body = new Uint8Array(named.body.length + bytes.length);
+  body.set(named.body);
+  body.set(bytes, named.body.length);
+  return { name: named.name, body };
+}
+
+/** The subject of a topic's keys or values: Confluent's TopicNameStrategy. */
+export function subjectOf(topic: string, part: RecordPart): string {
+  return `${topic}-${part}`;
+}
+
+function split(bytes: Uint8Array): Framed | undefined {
+  if (bytes[0] === 0 && bytes.length >= ID_BYTES)
+    return { name: { id: new DataView(bytes.buffer, bytes.byteOffset).getInt32(1) }, body: bytes.subarray(ID_BYTES) };
+  if (bytes[0] !== 1 || bytes.length < GUID_BYTES) return undefined;
+  const hex = Array.from(bytes.subarray(1, GUID_BYTES), (byte) => byte.toString(16).padStart(2, '0')).join('');
+  return { name: { guid: hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-') }, body: bytes.subarray(GUID_BYTES) };
+}
