@@ -1,0 +1,56 @@
+/**
+ * Which message of a .proto file a record holds, as Confluent's serializers write it between the schema's id and the message.
+ *
+ * The indexes are the message's position in its file, then in each enclosing message. They are written as zigzag varints after their
+ * count. `[0]`, the first message, is written as the single byte 0.
+ */
+import type { DescMessage } from '@bufbuild/protobuf';
+import { MAX_DEPTH } from '../types.ts';
+
+export interface MessageIndexes {
+  readonly indexes: readonly number[];
+  /** How many bytes they take: the message follows. */
+  readonly length: number;
+}
+
+const MAX_VARINT_BYTES = 5;
+
+/** The entry types of map fields are not counted, as in the text of a .proto file. */
+export function indexesOf(message: DescMessage): number[] {
+  const { parent, file } = message;
+  return parent === undefined ? [file.messages.indexOf(message)] : [...indexesOf(parent), parent.nestedMessages.indexOf(message)];
+}
+
+export function writeIndexes(indexes: readonly number[]): Uint8Array {
+  if (indexes.length === 1 && indexes[0] === 0) return Uint8Array.of(0);
+  const bytes: number[] = [];
+  for (const value of [indexes.length, ...indexes]) {
+    let rest = value * 2;
+    for (; rest > 0x7f; rest >>>= 7) bytes.push((rest & 0x7f) | 0x80);
+    bytes.push(rest);
+  }
+  return Uint8Array.from(bytes);
+}
+
+/** Undefined: the body does not begin with indexes. They are cut off, negative, or more than `MAX_DEPTH`. */
+export function readIndexes(body: Uint8Array): MessageIndexes | undefined {
+  let length = 0;
+  const next = (): number | undefined => {
+    for (let taken = 0, value = 0; taken < MAX_VARINT_BYTES; taken++) {
+      const byte = body[length++];
+      if (byte === undefined) break;
+      value += (byte & 0x7f) * 2 ** (7 * taken);
+      if (byte < 0x80) return value % 2 === 0 ? value / 2 : undefined;
+    }
+    return undefined;
+  };
+  const count = next();
+  if (count === undefined || count > MAX_DEPTH) return undefined;
+  const indexes = count === 0 ? [0] : [];
+  while (indexes.length < count) {
+    const index = next();
+    if (index === undefined) return undefined;
+    indexes.push(index);
+  }
+  return { indexes, length };
+}
