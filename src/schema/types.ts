@@ -35,6 +35,11 @@ export interface ParsedSchema {
   readonly canonical: string;
   /** For `normalize=true`: the same for schemas that differ only in order or spelling. */
   readonly normalized: string;
+  /**
+   * Why a registry refuses this as a new schema, such as an Avro default that does not fit its type. `parse` does not refuse it, because
+   * older registries stored such schemas, and records name them.
+   */
+  readonly flaw?: string | undefined;
   /** For Confluent's `format` parameter, such as `serialized` or `resolved`. Undefined: this format has no such form. */
   formatted(format: string): string | undefined;
   /**

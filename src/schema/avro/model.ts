@@ -1,0 +1,111 @@
+/** An Avro schema as a graph: a named type is one object wherever it is used, so a recursive type is a cycle. */
+import type { JsonNode, JsonObject } from '../json-text.ts';
+
+export const primitives = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const;
+
+interface Annotated {
+  /** The attributes that Avro does not define, and those of logical types. */
+  readonly properties: JsonObject;
+}
+
+export interface Name {
+  readonly name: string;
+  /** Empty: it has none. */
+  readonly namespace: string;
+  readonly fullName: string;
+}
+
+interface Named extends Annotated, Name {
+  readonly doc: string | undefined;
+  /** By full name. */
+  readonly aliases: ReadonlyMap<string, Name>;
+}
+
+export interface PrimitiveType extends Annotated {
+  readonly kind: (typeof primitives)[number];
+}
+
+export interface CollectionType extends Annotated {
+  readonly kind: 'array' | 'map';
+  readonly element: AvroType;
+}
+
+export interface UnionType {
+  readonly kind: 'union';
+  readonly branches: readonly AvroType[];
+  /** The position of each branch, by its `labelOf`. */
+  readonly positions: ReadonlyMap<string, number>;
+  /** The positions of the branches that JSON shows in each way. */
+  readonly byShape: ReadonlyMap<Shape, readonly number[]>;
+}
+
+export interface RecordType extends Named {
+  readonly kind: 'record';
+  readonly isError: boolean;
+  /** By name, in their order. */
+  readonly fields: ReadonlyMap<string, Field>;
+}
+
+export interface Field extends Annotated {
+  readonly name: string;
+  readonly type: AvroType;
+  readonly doc: string | undefined;
+  readonly default: JsonNode | undefined;
+  readonly order: string;
+  readonly aliases: readonly string[];
+}
+
+export interface EnumType extends Named {
+  readonly kind: 'enum';
+  readonly symbols: readonly string[];
+  readonly positions: ReadonlyMap<string, number>;
+  readonly default: string | undefined;
+}
+
+export interface FixedType extends Named {
+  readonly kind: 'fixed';
+  readonly size: number;
+}
+
+export type NamedType = RecordType | EnumType | FixedType;
+export type AvroType = PrimitiveType | CollectionType | UnionType | NamedType;
+
+export function isNamed(type: AvroType): type is NamedType {
+  return 'fullName' in type;
+}
+
+/** What Avro's JSON encoding calls a branch of a union. */
+export function labelOf(type: AvroType): string {
+  return isNamed(type) ? type.fullName : type.kind;
+}
+
+export type Shape = 'null' | 'boolean' | 'number' | 'string' | 'array' | 'object';
+
+export const shapes: Readonly<Record<Exclude<AvroType['kind'], 'union'>, Shape>> = {
+  null: 'null',
+  boolean: 'boolean',
+  int: 'number',
+  long: 'number',
+  float: 'number',
+  double: 'number',
+  bytes: 'string',
+  string: 'string',
+  enum: 'string',
+  fixed: 'string',
+  array: 'array',
+  map: 'object',
+  record: 'object',
+};
+
+/** A type as a message names it. */
+export function described(type: AvroType): string {
+  if (type.kind === 'union') return `a union of ${listed(type.branches, labelOf)}`;
+  return isNamed(type) ? `${type.kind} ${type.fullName}` : type.kind;
+}
+
+const MOST_LISTED = 10;
+
+export function listed<T>(items: readonly T[], text: (item: T) => string = String): string {
+  const more = items.length > MOST_LISTED ? ` and ${items.length - MOST_LISTED} more` : '';
+  return items.length === 0 ? 'nothing' : items.slice(0, MOST_LISTED).map(text).join(', ') + more;
+}
