@@ -53,6 +53,7 @@ const nextSteps: Partial<Record<ErrorCode, string>> = {
   OFFSET_OUT_OF_RANGE:
     '`flotilla topic describe NAME` shows the offsets there are; --from beginning always works. A time has an @ before it.',
   RESOURCE_NOT_FOUND: '`flotilla user list` shows the users.',
+  SCHEMA_NOT_FOUND: '`flotilla schema list` shows the subjects, `flotilla schema list SUBJECT` the versions of one.',
   MESSAGE_TOO_LARGE: 'Raise message.max.bytes on the brokers, or send smaller records.',
 };
 
@@ -74,7 +75,8 @@ export function explainJson(error: unknown): string {
   const code = reason instanceof FlotillaError ? reason.code : reason instanceof UsageError ? 'USAGE' : 'FAILED';
   const retriable = reason instanceof FlotillaError && reason.retriable;
   const place = error instanceof StoppedAtLine && { line: error.line, acknowledged: error.acknowledged };
-  return JSON.stringify({ error: { code, retriable, message: messageOf(error), ...place } });
+  const why = reason instanceof FlotillaError && 'differences' in reason && { differences: reason.differences };
+  return JSON.stringify({ error: { code, retriable, message: messageOf(error), ...place, ...why } });
 }
 
 function isSystemError(error: unknown): error is NodeJS.ErrnoException {

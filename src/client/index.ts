@@ -2,6 +2,7 @@
 export type { LogFields } from '../base/environment.ts';
 export { type ErrorCode, FlotillaError } from '../base/errors.ts';
 export type { BatchHeader, Compression, CompressionName, Record, RecordHeader } from '../record/types.ts';
+export type { SchemaType } from '../schema/types.ts';
 export type { AccessDecision, Acl, AclFilter, AclOperation, PatternType, Permission, ResourceType } from '../security/acl.ts';
 export type { ScramMechanism } from '../security/credential.ts';
 export type { Quota, QuotaEntity, QuotaKey } from '../security/quota.ts';
@@ -31,12 +32,23 @@ export type { OperateOptions, OperateTopicOptions } from './admin/operations.ts'
 export type { PartitionRecovery, RecoveryCandidate, RecoveryPlan } from './admin/partition-recovery.ts';
 export type { QuotaAdmin, QuotaChange } from './admin/quotas.ts';
 export type { OngoingReassignment, PartitionReassignment } from './admin/reassignments.ts';
+export type {
+  CompatibilityLevel,
+  RegisteredSchema,
+  SchemaAdmin,
+  SchemaCheck,
+  SchemaOptions,
+  SchemaReference,
+  SchemaSpec,
+  SchemaVersion,
+} from './admin/schemas.ts';
 export type { BrokerScrub, ScrubFinding } from './admin/scrub.ts';
 export type { OpenTransactionInfo, PartitionInfo, TopicDescription, TopicInfo, TopicPartitionInfo } from './admin/topic-info.ts';
 export type { TransactionDescription, TransactionPartition, TransactionStateName } from './admin/transactions.ts';
 export type { SetUserOptions, UserAdmin, UserInfo } from './admin/users.ts';
 export { Client, type ClientPlatform } from './client.ts';
 export type { CallOptions } from './cluster/calls.ts';
+export { IncompatibleSchemaError, type SchemaDifference } from './cluster/registry.ts';
 export { connect } from './connect.ts';
 export type { ClientOptions, ConnectOptions } from './connect-options.ts';
 export type { Consumer } from './consumer/consumer.ts';

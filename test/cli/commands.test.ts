@@ -109,6 +109,7 @@ describe('exit codes', () => {
     'topic delete',
     'cluster describe',
     'cluster balance',
+    ...['list', 'get', 'register', 'check', 'delete', 'diff', 'compatibility'].map((verb) => `schema ${verb}`),
     'reassign plan',
     'reassign apply',
     'reassign status',

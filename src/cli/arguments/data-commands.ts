@@ -2,6 +2,7 @@
 import { type Command, Option } from 'commander';
 import { type Choose, examples } from './choose.ts';
 import * as value from './options.ts';
+import { schemaChoice } from './schema-commands.ts';
 
 export function defineRaft(program: Command, choose: Choose): void {
   const raft = program.command('raft').description('looks into Raft groups: each partition is one, and the metadata log');
@@ -96,7 +97,7 @@ const encoding = () =>
     .default('text');
 const format = (about = 'of a line') => new Option('--format <format>', about).choices(FORMATS).argParser(value.word(FORMATS));
 
-export function defineRecordCommands(program: Command, choose: Choose): void {
+export function defineProduce(program: Command, choose: Choose): void {
   program
     .command('produce')
     .argument('<topic>')
@@ -107,6 +108,13 @@ export function defineRecordCommands(program: Command, choose: Choose): void {
     .option('--header <k=v>', 'a header of every record; may be repeated', value.header)
     .option('--partition <n>', 'send all to this partition', value.integer(0, 2 ** 31 - 1))
     .option('--keep-partitions', 'with --format json: send records to the partitions that the lines name, not by their keys')
+    .option(
+      '--schema [which]',
+      'values are JSON, and are sent in a schema of TOPIC-value: latest (default), version:N, id:N or a file',
+      schemaChoice,
+    )
+    .option('--key-schema [which]', 'the same for keys, with TOPIC-key', schemaChoice)
+    .option('--message <name>', 'with --schema of Protobuf: which message the values are; default: the first')
     .addOption(acks())
     .addOption(compression())
     .addOption(encoding())
@@ -115,13 +123,17 @@ export function defineRecordCommands(program: Command, choose: Choose): void {
       examples(
         'echo hello | flotilla produce orders',
         'flotilla produce orders --key-separator : --compression zstd < orders.txt',
+        `echo '{"id":"a","total":3}' | flotilla produce orders --schema`,
+        'flotilla produce orders --schema order.avsc < orders.jsonl   # registers the file first',
         'flotilla consume a --until-end --format json | flotilla produce b --format json   # a copy of a, exactly',
         `echo '{"key":"ada","value":{"total":3}}' | flotilla produce orders --format json`,
         `echo '{"key":"ada","value":null}' | flotilla produce orders --format json   # deletes the key, where orders is compacted`,
       ),
     )
     .action((topic, options) => choose(async (session) => (await import('../commands/produce.ts')).produce(session, topic, options)));
+}
 
+export function defineConsume(program: Command, choose: Choose): void {
   program
     .command('consume')
     .argument('<topic>')
@@ -147,6 +159,7 @@ export function defineRecordCommands(program: Command, choose: Choose): void {
         .argParser(value.isolation),
     )
     .option('--rack <name>', 'read from replicas on this rack (broker.rack), where they keep up; else from the leaders')
+    .option('--schema', 'prints keys and values that name a schema of the registry as JSON')
     .addOption(format().default('value'))
     .addOption(encoding())
     .addHelpText(
@@ -155,6 +168,7 @@ export function defineRecordCommands(program: Command, choose: Choose): void {
         'flotilla consume orders',
         'flotilla consume orders --from beginning --until-end --format json | jq .key',
         'flotilla consume orders --from @-15m --max 100',
+        'flotilla consume orders --schema --until-end',
         'flotilla consume orders --group billing',
         'flotilla consume orders --group nightly --until-end',
         'flotilla consume orders --isolation read_committed --until-end',

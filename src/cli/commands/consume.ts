@@ -2,12 +2,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FlotillaError } from '../../base/errors.ts';
 import { printable } from '../../base/shown.ts';
-import type { Client, Isolation, PartitionInfo, ReceivedRecord, Subscription, Where } from '../../client/index.ts';
+import type { Client, ConsumerRecord, Isolation, PartitionInfo, ReceivedRecord, Subscription, Where } from '../../client/index.ts';
 import { offsetsAt } from '../cluster/offsets.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { count } from '../output/format.ts';
 import type { RecordEncoding } from '../records/base64.ts';
-import { lineFormat, type RecordFormat } from '../records/formats.ts';
+import { decodedLine, lineFormat, type RecordFormat } from '../records/formats.ts';
+import { RecordDecoder } from '../schemas/decoding.ts';
 import { type Call, callUntil, type Session } from '../session.ts';
 
 /** How often the group's offsets are looked at. */
@@ -24,16 +25,21 @@ export interface ConsumeOptions {
   readonly encoding: RecordEncoding;
   readonly isolation?: Isolation;
   readonly rack?: string;
+  readonly schema?: boolean;
 }
 
+/** Writes a record out. */
+type Print = (record: ConsumerRecord) => Promise<void> | undefined;
+
 export async function consume(session: Session, topic: string, options: ConsumeOptions): Promise<void> {
-  const toLine = lineFormat(session.json ? { ...options, format: 'json' } : options);
+  if (options.schema === true && options.encoding === 'base64') throw new UsageError('--schema prints JSON: leave out --encoding base64.');
   if (options.group !== undefined) {
-    await consumeAsMember(session, topic, { ...options, group: options.group }, toLine);
+    await consumeAsMember(session, topic, { ...options, group: options.group });
     return;
   }
   const { from = options.untilEnd === true ? 'beginning' : 'end' } = options;
   await using client = await session.connect();
+  const print = printer(session, client, options);
   const chosen = await choosePartitions(client, topic, options.partition, session.call);
   const ranges = options.untilEnd === true ? await rangesOf(session, client, chosen, from, options.isolation) : undefined;
   // Partitions with something to read, and where that ends.
@@ -59,7 +65,7 @@ export async function consume(session: Session, topic: string, options: ConsumeO
     for await (const record of consumer) {
       const end = remaining?.get(record.partition);
       if (remaining === undefined || (end !== undefined && record.offset < end)) {
-        await session.out.line(toLine(record));
+        await print(record);
         left--;
       }
       if (end !== undefined && record.offset >= end - 1) remaining?.delete(record.partition);
@@ -70,13 +76,17 @@ export async function consume(session: Session, topic: string, options: ConsumeO
   }
 }
 
+function printer(session: Session, client: Client, options: ConsumeOptions): Print {
+  const format = session.json ? 'json' : options.format;
+  const toLine = lineFormat({ ...options, format });
+  if (options.schema !== true) return (record) => session.out.line(toLine(record));
+  const decoder = new RecordDecoder(session, client.admin.schemas);
+  return async (record) => session.out.line(decodedLine(format, record, await decoder.decode(record)));
+}
+
 /** Shares the topic with the group's other members. What is written out is committed, also with Ctrl-C; then the others take over at once. */
-async function consumeAsMember(
-  session: Session,
-  topic: string,
-  { group, from = 'beginning', partition, untilEnd, max, isolation }: ConsumeOptions & { readonly group: string },
-  toLine: ReturnType<typeof lineFormat>,
-): Promise<void> {
+async function consumeAsMember(session: Session, topic: string, options: ConsumeOptions & { readonly group: string }): Promise<void> {
+  const { group, from = 'beginning', partition, untilEnd, max, isolation } = options;
   if (partition !== undefined) throw new UsageError('A group decides itself who reads which partition: leave out --partition, or --group.');
   if (typeof from === 'object' && 'offset' in from) {
     throw new UsageError(
@@ -95,7 +105,7 @@ async function consumeAsMember(
   // What it fails with is thrown below, when the records have ended.
   done?.catch(() => {});
   try {
-    await printAsMember(session, subscription, max, toLine);
+    await printAsMember(session, subscription, max, printer(session, client, options));
   } finally {
     left.abort();
     await done;
@@ -106,11 +116,11 @@ async function printAsMember(
   session: Session,
   subscription: Subscription<ReceivedRecord>,
   max = Number.POSITIVE_INFINITY,
-  toLine: ReturnType<typeof lineFormat>,
+  print: Print,
 ): Promise<void> {
   let left = max;
   for await (const record of subscription) {
-    await session.out.line(toLine(record));
+    await print(record);
     // Nobody reads the output any more: who knows what of this record they got.
     if (session.signal.aborted && !session.interrupted) return;
     record.ack();

@@ -24,8 +24,14 @@ export async function dev(session: Session, options: DevOptions): Promise<void> 
   });
   const { login } = cluster;
   await (session.json
-    ? session.out.json({ ready: cluster.brokers.map(({ address }) => address), data: cluster.directory, ...login })
+    ? session.out.json({
+        ready: cluster.brokers.map(({ address }) => address),
+        data: cluster.directory,
+        console: cluster.consoleUrl,
+        ...login,
+      })
     : session.out.line(`ready ${cluster.bootstrap}`));
+  if (!session.json) session.note(`console: ${cluster.consoleUrl}`);
   const http = `http://${cluster.brokers[0]?.address}`;
   if (login === undefined) session.note(`health and metrics: ${http}/readyz ${http}/metrics`);
   else if (!session.json) session.note(linesToPaste(cluster, login));

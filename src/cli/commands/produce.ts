@@ -13,9 +13,10 @@ import type { LineRecord } from '../records/json.ts';
 import { CARRIAGE_RETURN, lineChunks, MAX_JSON_LINE_BYTES, MAX_LINE_BYTES } from '../records/lines.ts';
 import { RecordSender } from '../records/sender.ts';
 import { limitsOf } from '../records/topic-limits.ts';
+import { type EncodingOptions, recordEncoder } from '../schemas/encoding.ts';
 import type { Session } from '../session.ts';
 
-export interface ProduceOptions {
+export interface ProduceOptions extends EncodingOptions {
   /** Default: 'value', or 'key-value' where there is a separator. */
   readonly format?: RecordFormat;
   readonly keySeparator?: string;
@@ -31,11 +32,13 @@ export interface ProduceOptions {
 type ToRecord = (line: Uint8Array) => LineRecord | undefined;
 
 export async function produce(session: Session, topic: string, options: ProduceOptions): Promise<void> {
-  const toRecord = recordParser(session, options);
+  const parse = recordParser(session, options);
   const started = performance.now();
   await using client = await session.connect();
   const { partitions } = await client.admin.describeTopic(topic, session.call);
   const limits = await limitsOf(client.admin, topic, partitions.length, session.call);
+  const hasSchema = options.schema !== undefined || options.keySchema !== undefined;
+  const toRecord = hasSchema ? encoding(parse, await recordEncoder(session, client.admin.schemas, topic, options)) : parse;
   await using producer = client.producer({ acks: options.acks, compression: options.compression });
   const sender = new RecordSender(producer, topic, limits);
   const progress = new Progress(session.streams, 'acknowledged', () => sender.acknowledged);
@@ -53,6 +56,24 @@ export async function produce(session: Session, topic: string, options: ProduceO
   } else {
     session.note(`${count(sender.acknowledged, 'record')} acknowledged (${byteSize(sender.bytes)} in ${seconds(elapsed)})`);
   }
+}
+
+/** A blank line is no JSON, and so no record. */
+function encoding(parse: ToRecord, encode: (record: LineRecord) => LineRecord): ToRecord {
+  return (line) => {
+    const record = line.every((byte) => byte === 0x20 || byte === 0x09) ? undefined : parse(line);
+    return record && encode(record);
+  };
+}
+
+/** The parts that are JSON for a schema. */
+function jsonPartsOf({ schema, keySchema, message, encoding }: ProduceOptions, format: RecordFormat): string[] {
+  const parts = [...(keySchema === undefined ? [] : ['key']), ...(schema === undefined ? [] : ['value'])];
+  if (parts.length > 0 && encoding === 'base64') throw new UsageError('A schema takes JSON: leave out --encoding base64.');
+  if (keySchema !== undefined && format === 'value')
+    throw new UsageError('--key-schema needs lines with keys: --format key-value or json.');
+  if (message !== undefined && schema === undefined) throw new UsageError('--message goes with --schema.');
+  return parts;
 }
 
 /** Resolves with how many lines were sent, when all of them are acknowledged or have failed. */
@@ -92,14 +113,15 @@ function recordParser(session: Session, options: ProduceOptions): ToRecord {
   if (partition !== undefined && keepPartitions) throw new UsageError('Say where records go: one of --partition and --keep-partitions.');
   const headers: readonly RecordHeader[] = (options.header ?? []).map(([key, value]) => ({ key, value: Buffer.from(value) }));
   const parse = lineParser({
-    ...{ format, encoding, nullMarker, keySeparator: keySeparator ?? '\t' },
+    ...{ format, encoding, nullMarker, keySeparator: keySeparator ?? '\t', jsonParts: jsonPartsOf(options, format) },
     keepPartitions: keepPartitions || partition !== undefined,
   });
   let line = 0;
   let doubt: string | undefined;
   return (text) => {
     line++;
-    if (format !== 'json' && doubt === undefined) {
+    // A schema refuses what would only be doubted here.
+    if (format !== 'json' && options.schema === undefined && doubt === undefined) {
       doubt = doubtOf(text, line);
       if (doubt !== undefined) session.note(`Line ${line} ${doubt}`);
     }

@@ -31,7 +31,8 @@ export async function demo(session: Session, options: DevClusterOptions): Promis
   });
   await using client = await connectCluster(cluster.bootstrap, new AbortController().signal);
   run = await DemoRun.start(cluster, client, RATE, session.signal);
-  await show(session, run, session.signal);
+  if (!session.json) session.note(`console: ${cluster.consoleUrl}`);
+  await show(session, run, session.signal, cluster.consoleUrl);
 }
 
 export interface RunningDemoOptions {
@@ -51,11 +52,11 @@ export async function demoOfRunning(session: Session, { rate, seconds }: Running
 }
 
 /** Until the signal, or `q`; then the proof. */
-async function show(session: Session, run: DemoRun, end: AbortSignal): Promise<void> {
+async function show(session: Session, run: DemoRun, end: AbortSignal, consoleUrl?: string): Promise<void> {
   const interactive = session.streams.stdout.isTTY === true && session.streams.stdin.isTTY === true && !session.json;
   let proof: Proof;
   try {
-    await (interactive ? watchLive(session, run, end) : watchPlain(session, run, end));
+    await (interactive ? watchLive(session, run, end, consoleUrl) : watchPlain(session, run, end));
     // The screen is gone with what it showed.
     if (interactive) for (const { text } of run.events) session.note(text);
     session.note('waiting for what is in flight, and for the reader …');
@@ -68,7 +69,7 @@ async function show(session: Session, run: DemoRun, end: AbortSignal): Promise<v
   if (!proof.holds) throw new Failure('The proof does not hold: see the table.');
 }
 
-async function watchLive(session: Session, run: DemoRun, end: AbortSignal): Promise<void> {
+async function watchLive(session: Session, run: DemoRun, end: AbortSignal, consoleUrl: string | undefined): Promise<void> {
   const meter = new Meter(run);
   const colours = createColors(wantsColour(session.streams.stdout, session.streams.env));
   let quit = false;
@@ -78,7 +79,7 @@ async function watchLive(session: Session, run: DemoRun, end: AbortSignal): Prom
   });
   while (!quit && !end.aborted) {
     const { columns, rows } = screen.size;
-    screen.draw(render(meter.frame(), colours, columns, rows));
+    screen.draw(render({ ...meter.frame(), consoleUrl }, colours, columns, rows));
     await pause(FRAME_MS);
   }
 }

@@ -3,6 +3,7 @@ import { byteSize, integerText, milliseconds, sparkline } from '../output/format
 
 export interface Frame {
   readonly seconds: number;
+  readonly consoleUrl?: string | undefined;
   readonly brokers: readonly {
     readonly id: number;
     readonly address: string;
@@ -47,6 +48,7 @@ export interface Paint {
 export function render(frame: Frame, paint: Paint, columns: number, rows: number): string[] {
   const head = [
     `${paint.bold('flotilla')}  ${paint.dim(`${frame.brokers.length} brokers, one topic, flights · ${Math.floor(frame.seconds)} s`)}`,
+    ...(frame.consoleUrl === undefined ? [] : [`${paint.dim('console')}   ${frame.consoleUrl}`]),
     '',
     ...brokerLines(frame, paint),
     '',

@@ -87,6 +87,10 @@ export class DevCluster implements AsyncDisposable {
     return this.brokers.map(({ address }) => address).join(',');
   }
 
+  get consoleUrl(): string {
+    return `${this.login === undefined ? 'http' : 'https'}://${this.brokers[0]?.address}/console/`;
+  }
+
   broker(id: number): BrokerProcess | undefined {
     return this.brokers[id - 1];
   }

@@ -5,7 +5,7 @@ import type { ConsumerRecord } from '../../client/index.ts';
 import type { RecordHeader } from '../../record/types.ts';
 import { Failure } from '../failures.ts';
 import { buffer, fromBase64, type RecordEncoding, toBase64 } from './base64.ts';
-import { type LineRecord, readJson, writeJson } from './json.ts';
+import { type DecodedParts, type LineRecord, type ReadOptions, readJson, writeDecodedJson, writeJson } from './json.ts';
 
 export type RecordFormat = 'value' | 'key-value' | 'json';
 
@@ -14,13 +14,11 @@ export interface LineOptions {
   readonly encoding: RecordEncoding;
 }
 
-export interface ParseOptions extends LineOptions {
+export interface ParseOptions extends LineOptions, ReadOptions {
   /** Between key and value. */
   readonly keySeparator: string;
   /** A key or value that is this text is null. Default: none; with base64 {@link NULL}. */
   readonly nullMarker: string | undefined;
-  /** Whether records go to the partitions that lines of JSON name. */
-  readonly keepPartitions: boolean;
 }
 
 /** No base64: so it can stand for null, where an empty text is an empty value. */
@@ -34,6 +32,13 @@ export function lineFormat({ format, encoding }: LineOptions): (record: Consumer
   if (format === 'value') return encoding === 'base64' ? ({ value }) => base64(value) : ({ value }) => value ?? nothing;
   if (encoding === 'text') return ({ key, value }) => Buffer.concat([key ?? nothing, TAB, value ?? nothing]);
   return ({ key, value, headers }) => [base64(key), base64(value), ...(headers.length > 0 ? [headersText(headers)] : [])].join('\t');
+}
+
+/** As {@link lineFormat}, in text, with JSON in the place of what a schema has decoded. */
+export function decodedLine(format: RecordFormat, record: ConsumerRecord, decoded: DecodedParts): string | Uint8Array {
+  if (format === 'json') return writeDecodedJson(record, decoded);
+  const [key, value] = (['key', 'value'] as const).map((part) => (decoded[part] === undefined ? record[part] : Buffer.from(decoded[part])));
+  return format === 'value' ? (value ?? nothing) : Buffer.concat([key ?? nothing, TAB, value ?? nothing]);
 }
 
 function base64(bytes: Uint8Array | null): string {

@@ -19,6 +19,31 @@ type Line = { readonly [Field in string]?: unknown };
 
 type Text = (bytes: Uint8Array | null) => string | null;
 
+/** With `--schema`: the JSON text of a key and a value that were decoded. */
+export interface DecodedParts {
+  readonly key: string | undefined;
+  readonly value: string | undefined;
+}
+
+/** As {@link writeJson}, with the decoded parts as JSON within the line. */
+export function writeDecodedJson(record: ConsumerRecord, decoded: DecodedParts): string {
+  const { topic, partition, offset, timestamp, headers } = record;
+  const rest = {
+    topic,
+    partition,
+    offset,
+    timestamp,
+    headers,
+    key: decoded.key === undefined ? record.key : null,
+    value: decoded.value === undefined ? record.value : null,
+  };
+  const members = Object.entries(JSON.parse(writeJson(rest, 'text')) as Line).map(([name, member]) => {
+    const text = name === 'key' || name === 'value' ? decoded[name] : undefined;
+    return `"${name}":${text ?? JSON.stringify(member)}`;
+  });
+  return `{${members.join(',')}}`;
+}
+
 /** Bytes that are no UTF-8 become U+FFFD in the text: then the exact ones stand beside it. */
 export function writeJson({ topic, partition, offset, timestamp, key, value, headers }: ConsumerRecord, encoding: RecordEncoding): string {
   const base64: Text = (bytes) => (bytes === null ? null : toBase64(bytes));
@@ -58,10 +83,12 @@ export interface ReadOptions {
   readonly encoding: RecordEncoding;
   /** Whether records go to the partitions that their lines name. */
   readonly keepPartitions: boolean;
+  /** The parts that a schema takes: a string keeps its quotes there. Default: none. */
+  readonly jsonParts?: readonly string[];
 }
 
 /** Undefined: the line is blank. Errors: {@link Failure} saying what is wrong with the line. */
-export function readJson(json: string, { encoding, keepPartitions }: ReadOptions): LineRecord | undefined {
+export function readJson(json: string, { encoding, keepPartitions, jsonParts = [] }: ReadOptions): LineRecord | undefined {
   // Where files were joined, a byte order mark may stand before it: that goes too.
   const text = json.trim();
   if (text === '') return undefined;
@@ -69,9 +96,11 @@ export function readJson(json: string, { encoding, keepPartitions }: ReadOptions
   const { key, value, headers, keyBase64, valueBase64, headersBase64 } = line;
   const partition = partitionOf(line, keepPartitions);
   const timestamp = timestampOf(line['timestamp']);
+  const part = (name: string, given: unknown) =>
+    typeof given === 'string' && jsonParts.includes(name) ? Buffer.from(JSON.stringify(given)) : bytesOf(text, name, given, encoding);
   return {
-    key: keyBase64 === undefined ? bytesOf(text, 'key', key, encoding) : bytesOf(text, 'keyBase64', keyBase64, 'base64'),
-    value: valueBase64 === undefined ? bytesOf(text, 'value', value, encoding) : bytesOf(text, 'valueBase64', valueBase64, 'base64'),
+    key: keyBase64 === undefined ? part('key', key) : bytesOf(text, 'keyBase64', keyBase64, 'base64'),
+    value: valueBase64 === undefined ? part('value', value) : bytesOf(text, 'valueBase64', valueBase64, 'base64'),
     headers: headersBase64 === undefined ? headersOf(headers, encoding) : headersOf(headersBase64, 'base64'),
     ...(timestamp !== undefined && { timestamp }),
     ...(partition !== undefined && { partition }),

@@ -76,6 +76,7 @@ import {
   type PartitionReassignment,
   reassignPartitions,
 } from './reassignments.ts';
+import { SchemaAdmin } from './schemas.ts';
 import { type BrokerScrub, scrub } from './scrub.ts';
 import { configsOf, idOf, type TopicDescription, type TopicInfo, topicInfo } from './topic-info.ts';
 import { abortTransaction, describeTransaction, listTransactions, type TransactionDescription } from './transactions.ts';
@@ -95,6 +96,8 @@ export class Admin {
   readonly acls: AclAdmin;
   /** Limits for users, client ids and addresses. */
   readonly quotas: QuotaAdmin;
+  /** The schema registry. */
+  readonly schemas: SchemaAdmin;
   readonly #cluster: Cluster;
   readonly #changes: Changes;
 
@@ -106,6 +109,7 @@ export class Admin {
     this.users = new UserAdmin(cluster);
     this.acls = new AclAdmin(cluster);
     this.quotas = new QuotaAdmin(cluster);
+    this.schemas = new SchemaAdmin(cluster);
   }
 
   /** Who the brokers take this client for, such as `User:alice`, or `User:ANONYMOUS` without a login. It needs no right. */

@@ -1,0 +1,72 @@
+/** `flotilla schema diff` */
+import { printable } from '../../base/shown.ts';
+import type { SchemaAdmin } from '../../client/index.ts';
+import type { Difference, ParsedSchema } from '../../schema/types.ts';
+import type { SchemaChoice } from '../arguments/schema-commands.ts';
+import { Failure } from '../failures.ts';
+import { fileName } from '../io.ts';
+import { lineDiff } from '../output/line-diff.ts';
+import { differenceLine } from '../schemas/differences.ts';
+import { type FileOptions, forPeople, readSchemaFile } from '../schemas/files.ts';
+import { fetchSchema, parseSchema } from '../schemas/parsing.ts';
+import type { Session } from '../session.ts';
+
+type Given = readonly [SchemaChoice | undefined, SchemaChoice | undefined];
+
+interface Side {
+  readonly name: string;
+  readonly parsed: ParsedSchema;
+  readonly lines: readonly string[];
+}
+
+export async function diffSchemas(session: Session, subject: string, given: Given, options: FileOptions): Promise<void> {
+  await using client = await session.connect();
+  const { schemas } = client.admin;
+  const [first, second] = await bothOf(session, schemas, subject, given);
+  const before = await sideOf(session, schemas, subject, first, options);
+  const after = await sideOf(session, schemas, subject, second, options);
+  const lines = lineDiff(before.lines, after.lines);
+  const backward = differencesOf(after, before);
+  const forward = differencesOf(before, after);
+  if (session.json) return void (await session.out.json({ subject, old: before.name, new: after.name, lines, backward, forward }));
+  const text =
+    lines.length === 0 ? [`${before.name} and ${after.name} are the same`] : [`--- ${before.name}`, `+++ ${after.name}`, ...lines];
+  const verdicts = [...verdictOf('backward', after, before, backward), ...verdictOf('forward', before, after, forward)];
+  await session.out.line([...text, '', ...verdicts].map(printable).join('\n'));
+}
+
+async function bothOf(
+  session: Session,
+  schemas: SchemaAdmin,
+  subject: string,
+  [first, second]: Given,
+): Promise<[SchemaChoice, SchemaChoice]> {
+  const latest = { version: 'latest' } as const;
+  if (first !== undefined) return second === undefined && 'file' in first ? [latest, first] : [first, second ?? latest];
+  const version = (await schemas.versions(subject, session.call)).at(-2);
+  if (version === undefined) throw new Failure(`${printable(subject)} has only one version: give a file to compare it with.`);
+  return [{ version }, latest];
+}
+
+/** A file has the type of the subject's latest version. */
+async function sideOf(session: Session, schemas: SchemaAdmin, subject: string, choice: SchemaChoice, options: FileOptions): Promise<Side> {
+  const registered = await fetchSchema(session, schemas, subject, 'file' in choice ? { version: 'latest' } : choice);
+  const schema =
+    'file' in choice
+      ? await readSchemaFile(session, schemas, choice.file, { ...options, type: registered.type }, registered.references)
+      : registered;
+  const parsed = await parseSchema(session, schemas, schema, subject);
+  const references = schema.references.map((each) => `reference ${each.name}=${each.subject}:${each.version}`);
+  const lines = [...references, ...forPeople({ ...schema, schema: parsed.canonical }).split('\n')];
+  return { name: 'file' in choice ? fileName(choice.file) : `version ${registered.version}`, parsed, lines };
+}
+
+function differencesOf({ parsed: reader }: Side, { parsed: writer }: Side): readonly Difference[] {
+  if (reader.type === writer.type) return reader.differences(writer);
+  return [{ kind: 'SCHEMA_TYPE_CHANGED', path: '', reason: `The reader has ${reader.type}, and the writer ${writer.type}.` }];
+}
+
+function verdictOf(direction: string, reader: Side, writer: Side, differences: readonly Difference[]): string[] {
+  const verb = differences.length === 0 ? 'can' : "can't";
+  return [`${direction}: a reader with ${reader.name} ${verb} read what ${writer.name} wrote`, ...differences.map(differenceLine)];
+}

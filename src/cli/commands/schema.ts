@@ -1,0 +1,142 @@
+/** `flotilla schema`, without `diff`. */
+import { FlotillaError } from '../../base/errors.ts';
+import { printable, shellWord } from '../../base/shown.ts';
+import type { CompatibilityLevel, SchemaAdmin, SchemaVersion } from '../../client/index.ts';
+import type { LevelWord, Version } from '../arguments/schema-commands.ts';
+import { Exit, UsageError } from '../failures.ts';
+import { table } from '../output/table.ts';
+import { differenceLines, explainRefusal } from '../schemas/differences.ts';
+import { type FileOptions, forPeople, readSchemaFile } from '../schemas/files.ts';
+import { fetchSchema } from '../schemas/parsing.ts';
+import type { Session } from '../session.ts';
+
+/** Calls that `list` has under way at a time. */
+const AT_ONCE = 32;
+
+interface SchemaFileOptions extends FileOptions {
+  readonly normalize?: boolean;
+}
+
+export async function listSchemas(
+  session: Session,
+  subject: string | undefined,
+  { deleted }: { readonly deleted?: boolean },
+): Promise<void> {
+  await using client = await session.connect();
+  const { schemas } = client.admin;
+  const wanted = async (withDeleted: boolean | undefined): Promise<{ subject: string; version?: number }[]> => {
+    const options = { ...session.call, deleted: withDeleted };
+    if (subject === undefined) return (await schemas.subjects(options)).map((each) => ({ subject: each }));
+    return (await schemas.versions(subject, options)).map((version) => ({ subject, version }));
+  };
+  const all = await wanted(deleted);
+  const live = new Set((deleted ? ((await unlessMissing(wanted(false))) ?? []) : all).map((each) => each.version ?? each.subject));
+  const rows: (Omit<SchemaVersion, 'schema'> & { deleted: boolean })[] = [];
+  for (let at = 0; at < all.length; at += AT_ONCE) {
+    const some = all.slice(at, at + AT_ONCE).map(async ({ subject: name, version }) => {
+      const isDeleted = !live.has(version ?? name);
+      const found = await unlessMissing(schemas.get(name, { ...session.call, version, deleted: isDeleted }));
+      if (found === undefined) return [];
+      const { schema: _, ...row } = found;
+      return [{ ...row, deleted: isDeleted }];
+    });
+    rows.push(...(await Promise.all(some)).flat());
+  }
+  if (session.json) return void (await session.out.json(rows));
+  if (rows.length === 0) return session.note('There are no subjects. `flotilla schema register SUBJECT FILE` makes one.');
+  const cells = rows.map((row) => {
+    const references = row.references.map((each) => printable(`${each.subject}:${each.version}`)).join(', ');
+    return [printable(row.subject), `${row.version}${row.deleted ? ' (deleted)' : ''}`, row.id, row.type, references];
+  });
+  await session.out.line(table(['SUBJECT', 'VERSION', 'ID', 'TYPE', 'REFERENCES'], cells, session.colour));
+}
+
+export async function getSchema(
+  session: Session,
+  subject: string | undefined,
+  { id, version }: { readonly id?: number; readonly version?: Version },
+): Promise<void> {
+  if (subject === undefined && id === undefined) throw new UsageError('Say which schema: give a subject, or --id.');
+  if (id !== undefined && version !== undefined) throw new UsageError('Say which schema: one of --version and --id.');
+  await using client = await session.connect();
+  const found = await fetchSchema(session, client.admin.schemas, subject, id === undefined ? { version: version ?? 'latest' } : { id });
+  if (session.json) return void (await session.out.json(found));
+  const text = forPeople(found);
+  // A schema is other people's text, and terminals obey control characters.
+  await session.out.line(session.streams.stdout.isTTY === true ? text.split('\n').map(printable).join('\n') : text);
+  for (const each of found.references)
+    session.note(`it needs --reference ${shellWord(printable(`${each.name}=${each.subject}:${each.version}`))}`);
+}
+
+export async function registerSchema(session: Session, subject: string, file: string, options: SchemaFileOptions): Promise<void> {
+  await using client = await session.connect();
+  const { schemas } = client.admin;
+  const spec = await readSchemaFile(session, schemas, file, options);
+  const call = { ...session.call, normalize: options.normalize };
+  const before = await unlessMissing(schemas.lookUp(subject, spec, call));
+  const { version, id, type } = before ?? (await schemas.register(subject, spec, call).catch((error) => explainRefusal(subject, error)));
+  if (session.json) return void (await session.out.json({ subject, version, id, type, isNew: before === undefined }));
+  await session.out.line(`${printable(subject)} ${before ? 'has this schema already, as' : 'has a new'} version ${version} (id ${id})`);
+}
+
+export async function checkSchema(
+  session: Session,
+  subject: string,
+  file: string,
+  options: SchemaFileOptions & { readonly version?: Version },
+): Promise<void> {
+  await using client = await session.connect();
+  const { schemas } = client.admin;
+  const spec = await readSchemaFile(session, schemas, file, options);
+  const { isCompatible, differences } = await schemas.check(subject, spec, {
+    ...session.call,
+    version: options.version,
+    normalize: options.normalize,
+  });
+  const level = await schemas.compatibility(subject, session.call);
+  if (!isCompatible) session.exitCode = Exit.failed;
+  // A misspelt subject would pass every check without a word.
+  if (!(await exists(session, schemas, subject))) session.note(`${printable(subject)} has no versions, so any valid schema passes`);
+  if (session.json) return void (await session.out.json({ subject, level, isCompatible, differences }));
+  const verdict = `${isCompatible ? 'compatible' : 'not compatible'} with ${printable(subject)} (${level})`;
+  await session.out.line([verdict, ...differenceLines(differences)].join('\n'));
+}
+
+export async function deleteSchema(
+  session: Session,
+  subject: string,
+  { version, permanent = false }: { readonly version?: Version; readonly permanent?: boolean },
+): Promise<void> {
+  await using client = await session.connect();
+  const versions = await client.admin.schemas.delete(subject, { ...session.call, version, permanent });
+  if (session.json) return void (await session.out.json({ subject, versions, permanent }));
+  const which = versions.length === 0 ? '' : `${versions.length === 1 ? 'version' : 'versions'} ${versions.join(', ')} of `;
+  await session.out.line(`deleted ${which}${printable(subject)}${permanent ? ' for good' : ''}`);
+}
+
+export async function compatibility(
+  session: Session,
+  subject: string | undefined,
+  { set, unset }: { readonly set?: LevelWord; readonly unset?: boolean },
+): Promise<void> {
+  await using client = await session.connect();
+  const { schemas } = client.admin;
+  if (set !== undefined) await schemas.setCompatibility(subject, set.toUpperCase() as CompatibilityLevel, session.call);
+  if (unset === true) await unlessMissing(schemas.setCompatibility(subject, null, session.call));
+  const level = await schemas.compatibility(subject, session.call);
+  if (subject !== undefined && !(await exists(session, schemas, subject))) session.note(`${printable(subject)} has no versions yet`);
+  await (session.json ? session.out.json({ subject: subject ?? null, level }) : session.out.line(level));
+}
+
+async function exists(session: Session, schemas: SchemaAdmin, subject: string): Promise<boolean> {
+  return (await unlessMissing(schemas.versions(subject, session.call))) !== undefined;
+}
+
+async function unlessMissing<T>(call: Promise<T>): Promise<T | undefined> {
+  try {
+    return await call;
+  } catch (error) {
+    if (error instanceof FlotillaError && error.code === 'SCHEMA_NOT_FOUND') return undefined;
+    throw error;
+  }
+}

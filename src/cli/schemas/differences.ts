@@ -1,0 +1,23 @@
+import { printable } from '../../base/shown.ts';
+import { IncompatibleSchemaError, type SchemaDifference } from '../../client/index.ts';
+import type { Difference } from '../../schema/types.ts';
+
+export function differenceLine({ path, reason, kind }: Difference): string {
+  return `  ${printable(path || '/')}: ${printable(reason)} (${kind})`;
+}
+
+/** The registry's differences, under a heading for each version and direction that says who the reader is. */
+export function differenceLines(differences: readonly SchemaDifference[]): string[] {
+  const headingOf = ({ direction, version }: SchemaDifference) =>
+    direction === 'backward'
+      ? `A reader with this schema can't read what version ${version} wrote:`
+      : `A reader with version ${version} can't read what this schema writes:`;
+  return [...Map.groupBy(differences, headingOf)].flatMap(([heading, each]) => [heading, ...each.map(differenceLine)]);
+}
+
+/** Throws the error of a registration, with each difference on a line of its own. */
+export function explainRefusal(subject: string, error: unknown): never {
+  if (!(error instanceof IncompatibleSchemaError) || error.differences.length === 0) throw error;
+  const lines = [`The schema is not compatible with ${printable(subject)}, and was not registered.`, ...differenceLines(error.differences)];
+  throw new IncompatibleSchemaError(lines.join('\n'), error.differences);
+}

@@ -1,0 +1,91 @@
+/** `produce --schema`: JSON in, Confluent's framing out. */
+import { isUtf8 } from 'node:buffer';
+import { messageOf } from '../../base/errors.ts';
+import type { SchemaAdmin } from '../../client/index.ts';
+import { frame, type RecordPart, subjectOf } from '../../schema/framing.ts';
+import type { SchemaChoice } from '../arguments/schema-commands.ts';
+import { Failure, UsageError } from '../failures.ts';
+import { buffer } from '../records/base64.ts';
+import type { LineRecord } from '../records/json.ts';
+import type { Session } from '../session.ts';
+import { explainRefusal } from './differences.ts';
+import { readSchemaFile } from './files.ts';
+import { fetchSchema, parseSchema } from './parsing.ts';
+
+export interface EncodingOptions {
+  /** True: the latest version. */
+  readonly schema?: SchemaChoice | true;
+  readonly keySchema?: SchemaChoice | true;
+  readonly message?: string;
+}
+
+type Encode = (json: Uint8Array) => Uint8Array;
+
+/** The function throws a {@link Failure} for a key or value that does not fit. */
+export async function recordEncoder(
+  session: Session,
+  schemas: SchemaAdmin,
+  topic: string,
+  { schema, keySchema, message }: EncodingOptions,
+): Promise<(record: LineRecord) => LineRecord> {
+  const key = keySchema && (await encoderOf(session, schemas, { topic, part: 'key', choice: keySchema }));
+  const value = schema && (await encoderOf(session, schemas, { topic, part: 'value', choice: schema, message }));
+  return (record) => ({
+    ...record,
+    ...(key && record.key && { key: key(record.key) }),
+    ...(value && record.value && { value: value(record.value) }),
+    // A copied record may name its old schema in a header, which would count before the new id.
+    headers: (record.headers ?? []).filter(
+      ({ key: name }) => !(key && name === '__key_schema_id') && !(value && name === '__value_schema_id'),
+    ),
+  });
+}
+
+interface Wanted {
+  readonly topic: string;
+  readonly part: RecordPart;
+  readonly choice: SchemaChoice | true;
+  readonly message?: string | undefined;
+}
+
+async function encoderOf(session: Session, schemas: SchemaAdmin, { topic, part, choice, message }: Wanted): Promise<Encode> {
+  const subject = subjectOf(topic, part);
+  const found = await schemaOf(session, schemas, subject, choice === true ? { version: 'latest' } : choice);
+  if (message !== undefined && found.type !== 'PROTOBUF')
+    throw new UsageError(`--message goes with Protobuf, and the schema is ${found.type}.`);
+  const codec = (await parseSchema(session, schemas, found, subject)).codec();
+  const bodyOf = (json: Uint8Array, value: unknown) => {
+    if (found.type !== 'JSON') return codec.fromJson(value, { message });
+    // It is sent as it stands, so that numbers keep their digits.
+    const mismatch = codec.mismatch(json);
+    if (mismatch !== undefined) throw new Failure(mismatch);
+    return json;
+  };
+  return (json) => {
+    const value = parsed(json, part);
+    try {
+      return frame(found.id, bodyOf(json, value));
+    } catch (error) {
+      throw new Failure(`the ${part} does not fit schema ${found.id} of ${subject}: ${messageOf(error)}`);
+    }
+  };
+}
+
+async function schemaOf(session: Session, schemas: SchemaAdmin, subject: string, choice: SchemaChoice) {
+  if (!('file' in choice)) return fetchSchema(session, schemas, subject, choice);
+  const spec = await readSchemaFile(session, schemas, choice.file, {});
+  return schemas.register(subject, spec, session.call).catch((error: unknown) => explainRefusal(subject, error));
+}
+
+/** A whole number past 2^53 becomes the text of its digits, which is how the formats take one of 64 bits. */
+function parsed(json: Uint8Array, part: RecordPart): unknown {
+  if (!isUtf8(json)) throw new Failure('it is not UTF-8 text: save the file as UTF-8');
+  const text = buffer(json).toString();
+  const keepDigits = (_: string, value: unknown, { source = '' }: { source?: string } = {}) =>
+    /^-?\d{16,20}$/.test(source) && !Number.isSafeInteger(value) ? source : value;
+  try {
+    return JSON.parse(text, /\d{16}/.test(text) ? keepDigits : undefined);
+  } catch (error) {
+    throw new Failure(`the ${part} is not JSON: ${messageOf(error)}. Each record takes one line, and a string has quotes`);
+  }
+}

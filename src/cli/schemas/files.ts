@@ -1,0 +1,68 @@
+/** Schemas as files: read however they were saved, and printed for people. */
+import { extname } from 'node:path';
+import type { RegisteredSchema, SchemaAdmin, SchemaReference, SchemaType } from '../../client/index.ts';
+import type { ReferenceArgument, TypeWord } from '../arguments/schema-commands.ts';
+import { Failure, UsageError } from '../failures.ts';
+import { fileName, textOf } from '../io.ts';
+import type { Session } from '../session.ts';
+
+export interface FileOptions {
+  readonly type?: TypeWord | SchemaType | undefined;
+  readonly reference?: readonly ReferenceArgument[] | undefined;
+}
+
+const byEnding: Readonly<Record<string, SchemaType>> = { '.avsc': 'AVRO', '.avro': 'AVRO', '.json': 'JSON', '.proto': 'PROTOBUF' };
+
+/** A reference without a version gets the latest one. `inherited`: the references that the file has if none are given. */
+export async function readSchemaFile(
+  session: Session,
+  schemas: SchemaAdmin,
+  file: string,
+  options: FileOptions,
+  inherited: readonly SchemaReference[] = [],
+): Promise<RegisteredSchema> {
+  const schema = (await textOf(session.streams, file)).replace(/\r\n?/g, '\n');
+  if (schema.trim() === '') throw new Failure(`There is no schema in ${fileName(file)}: it is empty.`);
+  const type = (options.type?.toUpperCase() as SchemaType | undefined) ?? typeOf(file, schema);
+  const references: SchemaReference[] = [];
+  for (const { name, subject, version } of options.reference ?? inherited) {
+    references.push({ name, subject, version: version === 'latest' ? (await schemas.get(subject, session.call)).version : version });
+  }
+  return { type, schema, references };
+}
+
+function typeOf(file: string, schema: string): SchemaType {
+  const type = byEnding[extname(file).toLowerCase()];
+  if (type === undefined) {
+    throw new UsageError(
+      `The type of the schema in ${fileName(file)} is not known: name it .avsc, .json or .proto, or register it with --type.`,
+    );
+  }
+  // Many people save Avro as .json, and JSON Schema has no such type.
+  return type === 'JSON' && ['record', 'enum', 'fixed'].includes(Object(parsed(schema)).type) ? 'AVRO' : type;
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** The text with one thing on each line. Numbers keep their digits. */
+export function forPeople({ type, schema }: RegisteredSchema): string {
+  if (type === 'PROTOBUF' || parsed(schema) === undefined) return schema.trimEnd();
+  let depth = 0;
+  const newLine = (step: number) => {
+    depth += step;
+    return `\n${'  '.repeat(depth)}`;
+  };
+  return schema.replace(/"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
+    if (token === '{' || token === '[') return token + newLine(1);
+    if (token === '}' || token === ']') return newLine(-1) + token;
+    if (token === ',') return token + newLine(0);
+    if (token === ':') return ': ';
+    return token.startsWith('"') ? token : token.replace(/\s/g, '');
+  });
+}

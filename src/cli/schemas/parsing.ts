@@ -1,0 +1,28 @@
+/** Schemas of the registry, parsed here with all that they refer to. */
+import type { RegisteredSchema, SchemaAdmin } from '../../client/index.ts';
+import { sourceOf } from '../../client/schemas/sources.ts';
+import { loadFormat } from '../../schema/formats.ts';
+import type { ParsedSchema } from '../../schema/types.ts';
+import type { SchemaChoice } from '../arguments/schema-commands.ts';
+import type { Session } from '../session.ts';
+
+/** A schema that is no file, with its id. */
+export async function fetchSchema(
+  session: Session,
+  schemas: SchemaAdmin,
+  subject: string | undefined,
+  choice: Exclude<SchemaChoice, { file: string }>,
+): Promise<RegisteredSchema & { readonly id: number; readonly version?: number }> {
+  if ('version' in choice) return schemas.get(subject ?? '', { ...session.call, version: choice.version });
+  return { id: choice.id, ...(await schemas.byId(choice.id, { ...session.call, subject })) };
+}
+
+export async function parseSchema(
+  session: Session,
+  schemas: SchemaAdmin,
+  schema: RegisteredSchema,
+  subject: string,
+): Promise<ParsedSchema> {
+  const [format, source] = await Promise.all([loadFormat(schema.type), sourceOf(schemas, schema, subject, session.call)]);
+  return format.parse(source);
+}

@@ -1,0 +1,245 @@
+import { type SchemaType, schemaTypes } from '../../schema/types.ts';
+import { type CallOptions, callReads, clock } from '../cluster/calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { callRegistry, type RegistryCall, type SchemaDifference } from '../cluster/registry.ts';
+import { filledText, flag, listOf, type Read, type Reads, refused, spelledAnyhow, text, whole } from '../options/values.ts';
+import { Changes } from './changes.ts';
+import { readCall, readStrictly } from './input.ts';
+
+export const compatibilityLevels = [
+  'NONE',
+  'BACKWARD',
+  'BACKWARD_TRANSITIVE',
+  'FORWARD',
+  'FORWARD_TRANSITIVE',
+  'FULL',
+  'FULL_TRANSITIVE',
+] as const;
+
+/** BACKWARD: a new version reads what the latest one wrote. FORWARD: the other way round. FULL: both. TRANSITIVE: with all versions. */
+export type CompatibilityLevel = (typeof compatibilityLevels)[number];
+
+/** A registered schema that another one uses. */
+export interface SchemaReference {
+  /** Avro: a type's full name. JSON Schema: what `$ref` says. Protobuf: what `import` says. */
+  readonly name: string;
+  readonly subject: string;
+  readonly version: number;
+}
+
+/** A schema to register, look up or check. */
+export interface SchemaSpec {
+  /** Default: AVRO. */
+  readonly type?: SchemaType | undefined;
+  /** The text, or for Avro and JSON Schema the parsed JSON. Protobuf: a .proto file, or base64 of a FileDescriptorProto. */
+  readonly schema: string | object;
+  readonly references?: readonly SchemaReference[] | undefined;
+}
+
+/** A schema as the registry has it. */
+export interface RegisteredSchema {
+  readonly type: SchemaType;
+  readonly schema: string;
+  readonly references: readonly SchemaReference[];
+}
+
+/** A version of a subject. */
+export interface SchemaVersion extends RegisteredSchema {
+  readonly subject: string;
+  readonly version: number;
+  /** What records name it by. */
+  readonly id: number;
+}
+
+export interface SchemaCheck {
+  readonly isCompatible: boolean;
+  readonly differences: readonly SchemaDifference[];
+}
+
+/** What the calls of {@link SchemaAdmin} take. Each one names those that it knows. */
+export interface SchemaOptions extends CallOptions {
+  /** Only subjects that begin with it. */
+  readonly prefix?: string | undefined;
+  /** Soft-deleted ones too. Default: false. */
+  readonly deleted?: boolean | undefined;
+  readonly version?: number | 'latest' | undefined;
+  /** Another form of the text: `serialized` is base64 of a Protobuf descriptor, `resolved` an Avro schema with its references in it. */
+  readonly format?: string | undefined;
+  /** A subject in the context that the id belongs to. Default: the default context. */
+  readonly subject?: string | undefined;
+  /** Schemas that differ only in order or spelling count as the same. Default: false. */
+  readonly normalize?: boolean | undefined;
+  /** Removes what is soft-deleted already, so that records with its id may no longer be readable. Default: false. */
+  readonly permanent?: boolean | undefined;
+}
+
+type Options<Name extends keyof SchemaOptions> = Pick<SchemaOptions, Name | keyof CallOptions>;
+
+interface WireSchema extends Omit<SchemaVersion, 'type' | 'references'> {
+  readonly schemaType?: SchemaType;
+  readonly references?: readonly SchemaReference[];
+}
+
+const versionOrLatest: Read<number | 'latest'> = (value, name) => (value === 'latest' ? value : whole(1)(value, name));
+
+const optionReads: Reads<SchemaOptions> = {
+  ...callReads,
+  ...{ prefix: text, deleted: flag, version: versionOrLatest, format: filledText, subject: filledText, normalize: flag, permanent: flag },
+};
+
+/**
+ * The schema registry. Each call takes `signal` and `timeoutMs`. It throws SCHEMA_NOT_FOUND for a subject, version or id that does not exist,
+ * TOPIC_AUTHORIZATION_FAILED without the right to the subject, and UNSUPPORTED_VERSION where the cluster has no registry.
+ */
+export class SchemaAdmin {
+  readonly #cluster: Cluster;
+  readonly #changes: Changes;
+
+  /** @internal use `client.admin.schemas` */
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+    this.#changes = new Changes(cluster);
+  }
+
+  /** The subjects that the caller may see. */
+  async subjects(options?: Options<'prefix' | 'deleted'>): Promise<string[]> {
+    const { prefix, deleted, ...call } = this.#read('subjects', options, 'prefix', 'deleted');
+    return callRegistry(this.#cluster, { method: 'GET', path: ['subjects'], query: { subjectPrefix: prefix, deleted } }, call);
+  }
+
+  /** The version numbers of a subject, oldest first. */
+  async versions(subject: string, options?: Options<'deleted'>): Promise<number[]> {
+    const { deleted, ...call } = this.#read('versions', options, 'deleted');
+    return callRegistry(this.#cluster, { method: 'GET', path: [...pathOf(subject), 'versions'], query: { deleted } }, call);
+  }
+
+  /** A version of a subject. Default: the latest. */
+  async get(subject: string, options?: Options<'version' | 'deleted' | 'format'>): Promise<SchemaVersion> {
+    const { version = 'latest', deleted, format, ...call } = this.#read('get', options, 'version', 'deleted', 'format');
+    const path = [...pathOf(subject), 'versions', version];
+    return versionOf(await callRegistry(this.#cluster, { method: 'GET', path, query: { deleted, format } }, call));
+  }
+
+  /** The schema that a record names: by its id, or by its GUID, which is a UUID as text. */
+  async byId(id: number | string, options?: Options<'subject' | 'format'>): Promise<RegisteredSchema> {
+    const { subject, format, ...call } = this.#read('byId', options, 'subject', 'format');
+    const path = ['schemas', ...(typeof id === 'string' && !/^\d*$/.test(id) ? ['guids', id] : ['ids', whole(-(2 ** 31))(id, 'id')])];
+    return schemaOf(await callRegistry(this.#cluster, { method: 'GET', path, query: { subject, format } }, call));
+  }
+
+  /**
+   * Adds a version to a subject. If the subject has the schema already, nothing changes, and the answer is that version.
+   *
+   * ```ts
+   * const { id, version } = await admin.schemas.register('orders-value', { type: 'AVRO', schema });
+   * ```
+   * @throws {@link IncompatibleSchemaError}; INVALID_SCHEMA, INVALID_REQUEST (the subject is read-only)
+   */
+  async register(subject: string, spec: SchemaSpec, options?: Options<'normalize'>): Promise<SchemaVersion> {
+    const { normalize, ...call } = this.#read('register', options, 'normalize');
+    const request = { method: 'POST', query: { normalize }, body: bodyOf(spec) } as const;
+    const path = pathOf(subject);
+    const left = clock(this.#cluster, call);
+    await this.#change(subject, { ...request, path: [...path, 'versions'] }, left());
+    // The answer of a registration has no version if the schema was there before.
+    return versionOf(await callRegistry(this.#cluster, { ...request, path }, left()));
+  }
+
+  /** The version of a subject that has this schema. @throws INVALID_SCHEMA */
+  async lookUp(subject: string, spec: SchemaSpec, options?: Options<'normalize' | 'deleted'>): Promise<SchemaVersion> {
+    const { normalize, deleted, ...call } = this.#read('lookUp', options, 'normalize', 'deleted');
+    const request = { method: 'POST', path: pathOf(subject), query: { normalize, deleted }, body: bodyOf(spec) } as const;
+    return versionOf(await callRegistry(this.#cluster, request, call));
+  }
+
+  /** Whether the subject's compatibility level allows a schema. With `version`, it is compared with that one alone. @throws INVALID_SCHEMA */
+  async check(subject: string, spec: SchemaSpec, options?: Options<'version' | 'normalize'>): Promise<SchemaCheck> {
+    const { version, normalize, ...call } = this.#read('check', options, 'version', 'normalize');
+    const path = ['compatibility', ...pathOf(subject), 'versions', ...(version === undefined ? [] : [version])];
+    const request = { method: 'POST', path, query: { verbose: true, normalize }, body: bodyOf(spec) } as const;
+    const answer = await callRegistry<{ is_compatible: boolean; differences?: SchemaDifference[] }>(this.#cluster, request, call);
+    return { isCompatible: answer.is_compatible, differences: answer.differences ?? [] };
+  }
+
+  /**
+   * Deletes a subject, or one `version` of it. The deletion is soft: records with its ids stay readable. Resolves with the deleted versions,
+   * or with none if the answer that named them was lost.
+   * @throws INVALID_REQUEST (another schema refers to it; `permanent` before a soft deletion; a misspelt option)
+   */
+  async delete(subject: string, options?: Options<'version' | 'permanent'>): Promise<number[]> {
+    // Strictly, since a misspelt `version` would delete all of them.
+    const reads = readsOf('version', 'permanent');
+    const { version, permanent, ...call } = readStrictly<Options<'version' | 'permanent'>>('options', options, reads);
+    const before = version === 'latest' ? (await this.get(subject, call)).version : version;
+    const path = [...pathOf(subject), ...(before === undefined ? [] : ['versions', before])];
+    return [await this.#change<number | number[]>(subject, { method: 'DELETE', path, query: { permanent }, ifDeleted: [] }, call)].flat();
+  }
+
+  /** The level in effect for a subject, or without one the registry's default. */
+  async compatibility(subject?: string, options?: CallOptions): Promise<CompatibilityLevel> {
+    const request = { method: 'GET', path: configPathOf(subject), query: { defaultToGlobal: true } } as const;
+    const call = this.#read('compatibility', options);
+    return (await callRegistry<{ compatibilityLevel: CompatibilityLevel }>(this.#cluster, request, call)).compatibilityLevel;
+  }
+
+  /**
+   * Sets the level of a subject, or with `undefined` the registry's default. The level `null` removes the subject's own settings.
+   * @throws CLUSTER_AUTHORIZATION_FAILED (the default)
+   */
+  async setCompatibility(subject: string | undefined, level: CompatibilityLevel | null, options?: CallOptions): Promise<void> {
+    const path = configPathOf(subject);
+    const request: RegistryCall<unknown> =
+      level === null
+        ? { method: 'DELETE', path, ifDeleted: null }
+        : { method: 'PUT', path, body: { compatibility: spelledAnyhow(compatibilityLevels)(level, 'level') } };
+    await this.#change(subject ?? '', request, this.#read('setCompatibility', options));
+  }
+
+  #change<Answer>(subject: string, request: RegistryCall<Answer>, call: CallOptions): Promise<Answer> {
+    return this.#changes.make(`subject ${subject}`, call, (left) => callRegistry(this.#cluster, request, left));
+  }
+
+  #read<Name extends keyof SchemaOptions = never>(call: string, options: unknown, ...names: Name[]): Partial<Options<Name>> {
+    return readCall<Options<Name>>(this.#cluster.observer, `schemas.${call}`, options, readsOf(...names));
+  }
+}
+
+function readsOf<Name extends keyof SchemaOptions>(...names: Name[]): Reads<Options<Name>> {
+  return { ...Object.fromEntries(names.map((name) => [name, optionReads[name]])), ...callReads } as Reads<Options<Name>>;
+}
+
+function pathOf(subject: string): string[] {
+  return ['subjects', filledText(subject, 'subject')];
+}
+
+function configPathOf(subject: string | undefined): string[] {
+  return subject === undefined ? ['config'] : ['config', filledText(subject, 'subject')];
+}
+
+const schemaText: Read<string> = (value, name) => {
+  if (typeof value === 'string') return value;
+  if (typeof value === 'object' && value !== null && !ArrayBuffer.isView(value)) return JSON.stringify(value);
+  throw refused(name, 'the text of a schema, or its parsed JSON', value);
+};
+
+const reference: Read<SchemaReference> = (value, name) => {
+  const reads = { name: filledText, subject: filledText, version: whole(1) };
+  return readStrictly<SchemaReference, keyof SchemaReference>(name, value, reads, ['name', 'subject', 'version']);
+};
+
+/** A {@link SchemaVersion} that was read may be given again. */
+function bodyOf(spec: SchemaSpec): object {
+  const { id: _, version: __, subject: ___, ...given } = Object(spec) as Partial<SchemaVersion>;
+  const reads = { type: spelledAnyhow(schemaTypes), schema: schemaText, references: listOf(reference, 'references') };
+  if (given.schema === undefined) throw refused('the schema', "an object such as { type: 'AVRO', schema }", spec);
+  const { type = 'AVRO', schema, references = [] } = readStrictly<SchemaSpec>('spec', given, reads);
+  return { schemaType: type, schema, references };
+}
+
+function schemaOf({ schemaType = 'AVRO', schema, references = [] }: WireSchema): RegisteredSchema {
+  return { type: schemaType, schema, references };
+}
+
+function versionOf(wire: WireSchema): SchemaVersion {
+  return { subject: wire.subject, version: wire.version, id: wire.id, ...schemaOf(wire) };
+}

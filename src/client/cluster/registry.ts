@@ -1,0 +1,88 @@
+/** Calls of the schema registry: Confluent's REST API, carried by gRPC. */
+import { create } from '@bufbuild/protobuf';
+import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
+import { CallRegistryRequestSchema, type CallRegistryResponse, Schemas } from '../../gen/flotilla/v1/schema_pb.ts';
+import { type CallOptions, fromWire, withRetries } from './calls.ts';
+import type { Cluster } from './cluster.ts';
+
+/** One reason why a reader can't read what a writer wrote. */
+export interface SchemaDifference {
+  /** Confluent's name for it, such as `READER_FIELD_MISSING_DEFAULT_VALUE`. */
+  readonly kind: string;
+  /** Where in the schema, such as `/fields/2` or `#/properties/total`. */
+  readonly path: string;
+  /** One sentence about the reader and the writer. */
+  readonly reason: string;
+  /** The registered version that the schema was compared with. Undefined where a record's schema was compared with a serde's. */
+  readonly version?: number | undefined;
+  /** `backward`: the given schema is the reader. `forward`: it is the writer. */
+  readonly direction: 'backward' | 'forward';
+}
+
+/** A schema breaks the compatibility level of its subject, or can't read a record's schema. `code` is INCOMPATIBLE_SCHEMA. */
+export class IncompatibleSchemaError extends FlotillaError {
+  readonly differences: readonly SchemaDifference[];
+
+  constructor(message: string, differences: readonly SchemaDifference[]) {
+    super('INCOMPATIBLE_SCHEMA', message);
+    this.differences = differences;
+  }
+}
+
+export interface RegistryCall<Answer> {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
+  /** Not yet percent-encoded. */
+  readonly path: readonly (string | number)[];
+  /** What is undefined or false is left out. */
+  readonly query?: Readonly<Record<string, string | boolean | undefined>>;
+  readonly body?: object;
+  /** The answer if nothing is found after a try whose answer was lost: that try has deleted it. */
+  readonly ifDeleted?: Answer;
+}
+
+/** Tries again while the registry can't answer. Errors: those of {@link refusalOf}, UNSUPPORTED_VERSION, and those of any call. */
+export function callRegistry<Answer>(cluster: Cluster, call: RegistryCall<Answer>, options: CallOptions | undefined): Promise<Answer> {
+  const request = { method: call.method, url: urlOf(call), body: call.body === undefined ? '' : JSON.stringify(call.body) };
+  return withRetries(cluster, options, async (address, timeoutMs, signal, mayBeDone) => {
+    const answer = await cluster.channels
+      .get(address)
+      .unary(Schemas.method.callRegistry, create(CallRegistryRequestSchema, { ...request, timeoutMs }), { timeoutMs, signal })
+      .catch((error: unknown) => {
+        if (!(error instanceof FlotillaError) || error.code !== 'UNSUPPORTED_VERSION') throw error;
+        throw new FlotillaError(error.code, `${address} runs a release without a schema registry: upgrade the brokers`, { cause: error });
+      });
+    if (answer.error) throw fromWire(answer.error);
+    if (answer.status < 300) return JSON.parse(answer.body || 'null') as Answer;
+    if (answer.status === 404 && mayBeDone && call.ifDeleted !== undefined) return call.ifDeleted;
+    throw refusalOf(answer, call);
+  });
+}
+
+function urlOf({ path, query = {} }: RegistryCall<unknown>): string {
+  const given = Object.entries(query).flatMap(([name, value]) => (value ? [`${name}=${encodeURIComponent(value)}`] : []));
+  return `/${path.map(encodeURIComponent).join('/')}${given.length === 0 ? '' : `?${given.join('&')}`}`;
+}
+
+/** By Confluent's `error_code`, or else by the HTTP status. */
+const codes: Readonly<Record<number, ErrorCode>> = {
+  401: 'SASL_AUTHENTICATION_FAILED',
+  403: 'TOPIC_AUTHORIZATION_FAILED',
+  404: 'SCHEMA_NOT_FOUND',
+  413: 'INVALID_SCHEMA',
+  429: 'THROTTLING_QUOTA_EXCEEDED',
+  500: 'UNKNOWN_SERVER_ERROR',
+  503: 'BROKER_NOT_AVAILABLE',
+  40405: 'INVALID_REQUEST',
+  40407: 'INVALID_REQUEST',
+  42201: 'INVALID_SCHEMA',
+  42209: 'INVALID_SCHEMA',
+  50001: 'BROKER_NOT_AVAILABLE',
+  50002: 'REQUEST_TIMED_OUT',
+};
+
+function refusalOf({ status, body }: CallRegistryResponse, { path }: RegistryCall<unknown>): FlotillaError {
+  const refusal = JSON.parse(body) as { error_code: number; message: string; differences?: SchemaDifference[] };
+  if (status === 409) return new IncompatibleSchemaError(refusal.message, refusal.differences ?? []);
+  if (status === 403 && path.length === 1) return new FlotillaError('CLUSTER_AUTHORIZATION_FAILED', refusal.message);
+  return new FlotillaError(codes[refusal.error_code] ?? codes[status] ?? 'INVALID_REQUEST', refusal.message);
+}

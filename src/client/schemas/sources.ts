@@ -1,0 +1,27 @@
+import type { NamedSource, SchemaSource } from '../../schema/types.ts';
+import type { RegisteredSchema, SchemaAdmin, SchemaOptions } from '../admin/schemas.ts';
+
+/**
+ * A schema of the registry with all that it refers to, each fetched once. The registry allows no circle of references.
+ * @param subject the schema's subject: references that name no context are in its context
+ */
+export async function sourceOf(
+  schemas: SchemaAdmin,
+  root: RegisteredSchema,
+  subject: string,
+  options: Pick<SchemaOptions, 'format' | 'signal' | 'timeoutMs'>,
+): Promise<SchemaSource> {
+  const known = new Map<string, SchemaSource>();
+  const resolve = async ({ schema, references }: RegisteredSchema, referrer: string): Promise<SchemaSource> => {
+    const named: NamedSource[] = [];
+    for (const { name, subject: given, version } of references) {
+      const whole = given.startsWith(':.') ? given : `${/^:\.[^:]*:/.exec(referrer)?.[0] ?? ''}${given}`;
+      const key = `${version} ${whole}`;
+      const source = known.get(key) ?? (await resolve(await schemas.get(whole, { ...options, version, deleted: true }), whole));
+      known.set(key, source);
+      named.push({ name, source });
+    }
+    return { schema, references: named };
+  };
+  return resolve(root, subject);
+}
