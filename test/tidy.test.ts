@@ -43,6 +43,8 @@ const allowed: Record<string, readonly string[]> = {
     'schema',
     'registry',
   ],
+  browser: ['base'],
+  console: ['base', 'browser'],
   'rpc/types': [],
   port: ['base', 'security'],
   rpc: ['base', 'gen', 'raft', 'rpc/types', 'port'],
@@ -211,7 +213,7 @@ describe('the house is in order', () => {
     const wrong = sources
       .filter(
         (path) =>
-          !['platform', 'cli', 'gen', 'port', 'http'].includes(roomOf(path)) &&
+          !['platform', 'cli', 'gen', 'port', 'http', 'browser', 'console'].includes(roomOf(path)) &&
           !/rpc[\\/](?:grpc-|single-stream)|kafka[\\/](?:connection|protocol)\.ts/.test(path) &&
           path !== IN_PLACE_OF_NODE,
       )
@@ -220,7 +222,12 @@ describe('the house is in order', () => {
   });
 
   test('the wall clock stamps records, tells their age, is compared with others for a person, ends tokens, and decides nothing else (hazard B20)', () => {
-    const broker = ['broker/partition/partition.ts', 'broker/operations/plain-records.ts', 'broker/time/trusted-clock.ts'];
+    const broker = [
+      'broker/partition/partition.ts',
+      'broker/operations/plain-records.ts',
+      'broker/schemas/log.ts',
+      'broker/time/trusted-clock.ts',
+    ];
     const client = ['client/health/ask-health.ts', 'client/login/credentials.ts', 'client/producer/sender.ts'];
     const allowed = [
       'base/environment.ts',

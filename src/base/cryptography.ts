@@ -3,7 +3,8 @@
 export type HashName = 'sha256' | 'sha512';
 
 export interface Cryptography {
-  hash(name: HashName, data: Uint8Array | string): Uint8Array;
+  /** MD5 is for the GUIDs of schemas, and protects nothing. */
+  hash(name: HashName | 'md5', data: Uint8Array | string): Uint8Array;
   hmac(name: HashName, key: Uint8Array | string, data: Uint8Array | string): Uint8Array;
   /** Bytes that nobody can guess. A simulation draws them from its seed. */
   randomBytes(count: number): Uint8Array;

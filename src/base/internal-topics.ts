@@ -9,6 +9,9 @@ export const OFFSETS_TOPIC = '__consumer_offsets';
 /** Its partitions' logs are those of the transaction coordinators (src/coordinator/transaction). */
 export const TRANSACTIONS_TOPIC = '__transaction_state';
 
+/** The schema registry's log. It is an ordinary topic, as on Kafka. */
+export const SCHEMAS_TOPIC = '_schemas';
+
 /** A legal name that no topic should have: clients ask for it to learn of the brokers alone. */
 export const NO_TOPIC = '__none';
 

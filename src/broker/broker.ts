@@ -224,7 +224,7 @@ class RunningBroker implements Broker {
       .then(() => assembly.security.initialUsers.settle(this.#stopping.signal))
       .then(
         () => {
-          this.#listening.serving(assembly.serveClients(this.#listening.logins));
+          this.#listening.serving(assembly.serveClients(this.#listening.logins, this.#stopping.signal));
           this.#awaitRemoval(assembly);
           void assembly.ground.outdated?.settle(() => allInOrder(assembly), this.#stopping.signal);
         },

@@ -60,7 +60,12 @@ export async function composeBroker(
           new SingleStreamProtocol({ listener: name, service, log }),
           new GrpcProtocol({ listener: name, service, log }),
           new KafkaProtocol({ listener: name, operations, log }),
-          new HttpProtocol({ routes: probes.routesOf(name), names: namesOf(config), log }),
+          new HttpProtocol({
+            routes: probes.routesOf(name),
+            site: { ...probes.entrance, listener: name, config, fatal },
+            names: namesOf(config),
+            log,
+          }),
         ],
       }).then((ports) => {
         if (exposed.length > 0) log.warn('listener.exposed', { reason: exposureWarning(exposed) });
@@ -81,6 +86,6 @@ export async function composeBroker(
 }
 
 /** What the machine is called by those who ask it over HTTP. */
-function namesOf({ listeners, advertisedListeners }: BrokerConfig): readonly string[] {
-  return [hostname(), ...[...listeners, ...advertisedListeners].map(({ host }) => host)];
+function namesOf({ listeners, advertisedListeners, http }: BrokerConfig): readonly string[] {
+  return [hostname(), ...http.allowedHosts, ...[...listeners, ...advertisedListeners].map(({ host }) => host)];
 }

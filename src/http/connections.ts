@@ -1,77 +1,113 @@
 /** HTTP on connections that came in elsewhere: a port that speaks other protocols as well. */
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { IncomingMessage, Server, ServerOptions, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { isEncrypted } from '../port/tls.ts';
 import { respond, send } from './answer.ts';
-import { refusalOf } from './pages.ts';
-import type { HttpRoutes } from './routes.ts';
-import { createServer, MAX_CONNECTIONS, REQUEST_TIMEOUT_MS } from './server.ts';
+import { HttpError } from './errors.ts';
+import { PageRules, preflightHeaders } from './pages.ts';
+import type { HttpOptions } from './routes.ts';
+import { refusal } from './routes.ts';
+import { MAX_CONNECTIONS, nodeHttp, REQUEST_TIMEOUT_MS } from './server.ts';
+import { Site } from './site.ts';
+
+/** How long a connection that has used the API stays open without a request. Clients keep theirs in pools. */
+const KEEP_ALIVE_MS = 65_000;
+/** Requests of one connection that have no answer yet: a client may send them without reading any. */
+const MAX_PIPELINED = 32;
 
 interface Connection {
   /** Ends it when the next request does not come in time. Node looks after that only where it listens itself. */
   timer: NodeJS.Timeout | undefined;
+  idleMs: number;
   /** Requests that have no answer yet. */
   waiting: number;
 }
 
 export class HttpConnections {
-  readonly #routes: HttpRoutes;
-  readonly #names: ReadonlySet<string>;
+  readonly #options: HttpOptions;
+  readonly #rules: PageRules;
+  readonly #site: Site | undefined;
   readonly #server: Server;
   readonly #open = new Map<Socket, Connection>();
   readonly #closed = Promise.withResolvers<void>();
   #isClosing = false;
 
-  /** `names`: see {@link refusalOf}. */
-  constructor(routes: HttpRoutes, names: ReadonlySet<string>) {
-    this.#routes = routes;
-    this.#names = names;
-    this.#server = createServer((request, response) => this.#answer(request, response));
+  constructor(options: HttpOptions) {
+    this.#options = options;
+    this.#rules = new PageRules(options.names, options.site?.config.http.allowedOrigins);
+    this.#site = options.site && new Site(options.site, options.log);
+    // Java's client offers an upgrade to HTTP/2 with ordinary requests.
+    const shouldUpgradeCallback = ({ headers }: IncomingMessage) => headers.upgrade?.toLowerCase() === 'websocket';
+    const settings: ServerOptions = { shouldUpgradeCallback, keepAliveTimeout: 0 };
+    this.#server = nodeHttp.createServer(settings, (request, response) => this.#answer(request, response));
+    this.#server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => this.#upgrade(request, socket, head));
   }
 
   take(socket: Socket): void {
     if (socket.destroyed) return;
-    if (this.#isClosing || this.#open.size >= MAX_CONNECTIONS) {
+    if (this.#isClosing || this.#open.size >= (this.#options.site?.config.http.maxConnections ?? MAX_CONNECTIONS)) {
       socket.destroy();
       return;
     }
-    const connection: Connection = { timer: undefined, waiting: 0 };
+    const connection: Connection = { timer: undefined, idleMs: REQUEST_TIMEOUT_MS, waiting: 0 };
     this.#open.set(socket, connection);
     this.#await(socket, connection);
     socket.once('close', () => {
       clearTimeout(connection.timer);
       this.#open.delete(socket);
+      this.#closeWhenQuiet();
     });
     this.#server.emit('connection', socket);
     socket.resume();
   }
 
-  /** Lets requests finish. Resolves when none is left. */
+  /** Lets probes finish, and ends all other requests with an error. Resolves when none is left. */
   close(): Promise<void> {
     this.#isClosing = true;
+    this.#site?.close();
     for (const [socket, { waiting }] of this.#open) if (waiting === 0) socket.destroy();
     this.#closeWhenQuiet();
     return this.#closed.promise;
   }
 
-  #answer(request: IncomingMessage, response: ServerResponse): void {
-    const { socket } = request;
+  /** Until a WebSocket is accepted, its request is answered like any other. */
+  #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
+    socket.on('error', () => socket.destroy());
+    // The socket still belongs to the answer before.
+    if (this.#open.get(socket)?.waiting !== 0) return void socket.destroy();
+    const response = new nodeHttp.ServerResponse(request);
+    response.shouldKeepAlive = false;
+    response.assignSocket(socket);
+    response.once('finish', () => socket.destroySoon());
+    this.#answer(request, response, head);
+  }
+
+  #answer(request: IncomingMessage, response: ServerResponse, head?: Buffer): void {
+    const { socket, headers, method, url = '/' } = request;
     const connection = this.#open.get(socket);
-    if (connection === undefined) return;
+    if (connection === undefined || connection.waiting >= MAX_PIPELINED) return void socket.destroy();
     clearTimeout(connection.timer);
     connection.waiting++;
     response.once('close', () => this.#answered(socket, connection));
-    const refused = refusalOf(request.headers, this.#names, isEncrypted(socket) ? 'https' : 'http');
-    if (refused === undefined) void respond(request, response, this.#routes);
-    else {
+    const site = this.#site?.has(url) ? this.#site : undefined;
+    const refused = this.#rules.refusalOf(headers, isEncrypted(socket) ? 'https' : 'http', site?.isPublic(request) === true);
+    const sharing = this.#rules.sharingWith(headers);
+    for (const [name, value] of Object.entries(sharing ?? {})) response.setHeader(name, value);
+    if (refused !== undefined) {
       // It shall not take the place of those who may ask.
       response.shouldKeepAlive = false;
-      void send(response, refused);
+      if (site === undefined) void send(response, refusal(403, refused));
+      else site.refuse(request, response, new HttpError(403, 'CLUSTER_AUTHORIZATION_FAILED', refused));
+    } else if (sharing !== undefined && method === 'OPTIONS') response.writeHead(204, preflightHeaders(headers)).end();
+    else if (site === undefined) void respond(request, response, this.#options.routes);
+    else {
+      connection.idleMs = KEEP_ALIVE_MS;
+      void site.serve(request, response, head);
     }
   }
 
   #await(socket: Socket, connection: Connection): void {
-    connection.timer = setTimeout(() => socket.destroy(), REQUEST_TIMEOUT_MS);
+    connection.timer = setTimeout(() => socket.destroy(), connection.idleMs);
   }
 
   #answered(socket: Socket, connection: Connection): void {

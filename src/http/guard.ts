@@ -32,7 +32,7 @@ export class HttpGuard {
     return async (request) => {
       // A probe that sends no login has not failed one.
       if (request.authorization === undefined) return route(this.logins?.ofConnection({ ...request.caller, listener }) === undefined);
-      return route((await this.#loginOf(listener, request).catch(() => undefined)) === undefined);
+      return route((await this.loginOf(listener, request).catch(() => undefined)) === undefined);
     };
   }
 
@@ -43,7 +43,7 @@ export class HttpGuard {
       return () => refusal(403, `${HTTP_LISTENER} has no login, so it serves only the probes: ask one of the broker's listeners`);
     return async (request) => {
       try {
-        const { principal } = listener === HTTP_LISTENER ? { principal: ANONYMOUS } : await this.#loginOf(listener, request);
+        const { principal } = listener === HTTP_LISTENER ? { principal: ANONYMOUS } : await this.loginOf(listener, request);
         if (hasAuthorizer && this.rights === undefined) throw unavailable("The broker is starting, and can't check rights yet.");
         this.rights?.require({ principal, host: request.caller.host, clientId: '', listener }, action);
       } catch (error) {
@@ -54,7 +54,11 @@ export class HttpGuard {
     };
   }
 
-  async #loginOf(listener: string, { caller, authorization, signal }: HttpRequest): Promise<Login> {
+  /** Errors: SASL_AUTHENTICATION_FAILED, BROKER_NOT_AVAILABLE, REQUEST_TIMED_OUT, ABORTED. */
+  async loginOf(
+    listener: string,
+    { caller, authorization, signal }: Pick<HttpRequest, 'caller' | 'authorization' | 'signal'>,
+  ): Promise<Login> {
     const login = this.logins?.byHeader({ ...caller, listener }, authorization, signal);
     if (login === undefined) throw unavailable('The broker is starting.');
     if (!(login instanceof Promise)) return login;
@@ -67,15 +71,21 @@ export class HttpGuard {
     return login.finally(() => this.#waiting--);
   }
 
-  #refusalFor(listener: string, { code, message }: FlotillaError): HttpAnswer {
-    if (code === 'CLUSTER_AUTHORIZATION_FAILED') return refusal(403, message);
-    if (code !== 'SASL_AUTHENTICATION_FAILED') return { ...refusal(503, message), headers: { 'retry-after': '1' } };
+  /** The values of `WWW-Authenticate`. */
+  challengesOf(listener: string): string[] {
     const challenges = (this.logins?.mechanismsOf(listener) ?? []).map((mechanism) =>
       mechanism === 'OAUTHBEARER' ? 'Bearer realm="flotilla"' : 'Basic realm="flotilla", charset="UTF-8"',
     );
+    return [...new Set(challenges)];
+  }
+
+  #refusalFor(listener: string, { code, message }: FlotillaError): HttpAnswer {
+    if (code === 'CLUSTER_AUTHORIZATION_FAILED') return refusal(403, message);
+    if (code !== 'SASL_AUTHENTICATION_FAILED') return { ...refusal(503, message), headers: { 'retry-after': '1' } };
+    const challenges = this.challengesOf(listener);
     // HTTP has no challenge for a certificate, and a 401 must have one.
     if (challenges.length === 0) return refusal(403, message);
-    return { ...refusal(401, message), headers: { 'www-authenticate': [...new Set(challenges)] } };
+    return { ...refusal(401, message), headers: { 'www-authenticate': challenges } };
   }
 }
 

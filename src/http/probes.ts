@@ -3,10 +3,11 @@ import { RELEASE } from '../base/release.ts';
 import type { Broker, Serve } from '../broker/broker.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
 import { isSecured, requiresLogin } from '../broker/config/security.ts';
+import type { ServedOperations } from '../broker/operations/served.ts';
 import { HTTP_LISTENER, HttpGuard } from './guard.ts';
 import type { MetricsPage } from './metrics.ts';
 import type { Profiles } from './profiles.ts';
-import { type HttpAnswer, type HttpRoute, type HttpRoutes, refusal } from './routes.ts';
+import { type HttpAnswer, type HttpRoute, type HttpRoutes, refusal, type SiteOptions } from './routes.ts';
 import type { HttpServer } from './server.ts';
 
 type Watched = Pick<Broker, 'readiness' | 'observe'> & Partial<Pick<Broker, 'metadata'>>;
@@ -16,6 +17,7 @@ export class Probes {
   readonly #config: Settings;
   readonly #guard: HttpGuard;
   #broker: Watched | undefined;
+  #served: ServedOperations | undefined;
   #server: HttpServer | undefined;
   #page: Promise<MetricsPage> | undefined;
   #profiles: Profiles | undefined;
@@ -59,9 +61,15 @@ export class Probes {
   /** Call it before the listeners open. */
   checkWith({ logins, operations }: Pick<Parameters<Serve>[0], 'logins' | 'operations'>): void {
     this.#guard.logins = logins;
-    void operations.then(({ broker }) => {
-      this.#guard.rights = broker.rights;
+    void operations.then((served) => {
+      this.#served = served;
+      this.#guard.rights = served.broker.rights;
     });
+  }
+
+  /** How the rest of a listener's HTTP checks logins, and reaches the broker. */
+  get entrance(): Pick<SiteOptions, 'guard' | 'served'> {
+    return { guard: this.#guard, served: () => this.#served };
   }
 
   watch(broker: Watched): void {

@@ -1,6 +1,10 @@
 /** What is answered over HTTP, by path. */
 import type { OutgoingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
+import type { Logger } from '../base/environment.ts';
+import type { Login } from '../broker/access/logins/logins.ts';
+import type { BrokerConfig } from '../broker/config/config.ts';
+import type { ServedOperations } from '../broker/operations/served.ts';
 
 /** JSON, or what `content` is. */
 export type HttpAnswer =
@@ -29,6 +33,31 @@ export interface HttpRequest {
 export type HttpRoute = (request: HttpRequest) => HttpAnswer | Promise<HttpAnswer>;
 
 export type HttpRoutes = Readonly<Record<string, HttpRoute>>;
+
+/** What a listener needs for the console, the REST API and the schema registry. */
+export interface SiteOptions {
+  readonly listener: string;
+  readonly config: Pick<BrokerConfig, 'http'>;
+  readonly guard: {
+    loginOf(listener: string, request: Pick<HttpRequest, 'caller' | 'authorization' | 'signal'>): Promise<Login>;
+    challengesOf(listener: string): readonly string[];
+  };
+  /** Undefined: the broker does not serve clients yet. */
+  readonly served: () => ServedOperations | undefined;
+  /** Ends the process: an invariant is broken. */
+  readonly fatal: (error: Error) => void;
+  /** Default: STALL_TIMEOUT_MS of exchange.ts. */
+  readonly stallTimeoutMs?: number;
+}
+
+export interface HttpOptions {
+  readonly routes: HttpRoutes;
+  /** Absent: there are only the routes. */
+  readonly site?: SiteOptions | undefined;
+  /** What the machine is called, besides its addresses. */
+  readonly names: readonly string[];
+  readonly log: Logger;
+}
 
 export function refusal(status: number, error: string): HttpAnswer {
   return { status, body: { error } };

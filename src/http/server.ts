@@ -13,7 +13,7 @@ export interface HttpServer {
 }
 
 /** Not by import, which asks for all that the module has: its WebSocket is a client of HTTP of its own, and 8 MB resident. */
-export const { createServer } = createRequire(import.meta.url)('node:http') as typeof import('node:http');
+export const nodeHttp = createRequire(import.meta.url)('node:http') as typeof import('node:http');
 
 export const MAX_CONNECTIONS = 64;
 /** For a whole request. */
@@ -21,7 +21,7 @@ export const REQUEST_TIMEOUT_MS = 5_000;
 
 /** Errors: LISTENER. */
 export async function serveHttp(at: { readonly host: string; readonly port: number }, routes: HttpRoutes): Promise<HttpServer> {
-  const server = createServer({ requestTimeout: REQUEST_TIMEOUT_MS, headersTimeout: REQUEST_TIMEOUT_MS }, (request, response) => {
+  const server = nodeHttp.createServer({ requestTimeout: REQUEST_TIMEOUT_MS, headersTimeout: REQUEST_TIMEOUT_MS }, (request, response) => {
     void respond(request, response, routes);
   });
   server.maxConnections = MAX_CONNECTIONS;

@@ -199,8 +199,10 @@ export const KAFKA_CLIENTS_LEVEL = 4;
 export const SECURITY_LEVEL = 5;
 /** From this level on there are transactions: __transaction_state, markers in partitions, and pending offsets in the logs of groups. */
 export const TRANSACTIONS_LEVEL = 6;
+/** From this level on every broker serves the registry's log, checks records against schemas, and knows calls on behalf of an HTTP caller. No file changes. */
+export const SCHEMAS_LEVEL = 7;
 /** The feature level that a new cluster starts at, and the highest that this build reads. */
-export const FEATURE_LEVEL = TRANSACTIONS_LEVEL;
+export const FEATURE_LEVEL = SCHEMAS_LEVEL;
 /** The lowest that this build runs at. */
 export const LEAST_FEATURE_LEVEL = 1;
 

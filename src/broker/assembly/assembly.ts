@@ -1,4 +1,6 @@
 /** Puts the rooms of a broker together once its cluster is known, each on those before it. */
+
+import { CallerChannels } from '../access/brokers/on-behalf.ts';
 import type { Logins } from '../access/logins/logins.ts';
 import type { Readiness } from '../membership/readiness.ts';
 import type { ObservedRooms } from '../metrics/observation.ts';
@@ -7,6 +9,7 @@ import { type AssemblyOptions, openGround } from './ground.ts';
 import { takePart } from './membership.ts';
 import { holdPartitions } from './partitions.ts';
 import { joinQuorum } from './quorum.ts';
+import { keepSchemas } from './schemas.ts';
 import { keepSecurity } from './security.ts';
 import { observeRooms, type Rooms, readinessOfRooms, serveClients, serveHealth } from './services.ts';
 import { keepUp } from './upkeep.ts';
@@ -16,7 +19,7 @@ export interface Assembly extends Rooms {
   readonly readiness: () => Readiness;
   readonly observe: () => Promise<ObservedRooms>;
   /** From now on clients are answered over gRPC; other protocols take what this gives. */
-  serveClients(logins: Logins): ServedOperations;
+  serveClients(logins: Logins, stopping: AbortSignal): ServedOperations;
 }
 
 export async function assemble(options: AssemblyOptions): Promise<Assembly> {
@@ -31,17 +34,25 @@ export async function assemble(options: AssemblyOptions): Promise<Assembly> {
 
   const membership = takePart(ground, held, quorum);
   const upkeep = keepUp(ground, held);
-  const rooms = { ground, held, quorum, membership, upkeep, security: keepSecurity(ground, held, quorum) };
+  const security = keepSecurity(ground, held, quorum);
+  const schemas = keepSchemas(ground, held, quorum);
+  const callerChannels = new CallerChannels({ ...ground.options, metadata: ground.metadata });
+  const rooms = { ground, held, quorum, membership, upkeep, security, schemas, callerChannels };
   const readiness = readinessOfRooms(rooms);
   serveHealth(rooms, readiness);
   followSettings(rooms);
   addParts(rooms);
   await parts.start();
-  return { ...rooms, readiness, observe: () => observeRooms(rooms), serveClients: (logins) => serveClients(rooms, logins) };
+  return {
+    ...rooms,
+    readiness,
+    observe: () => observeRooms(rooms),
+    serveClients: (logins, stopping) => serveClients(rooms, logins, stopping),
+  };
 }
 
 /** The order in which they start. They stop the other way round. */
-function addParts({ ground, held, membership, upkeep, security }: Rooms): void {
+function addParts({ ground, held, membership, upkeep, security, schemas, callerChannels }: Rooms): void {
   const { parts, options } = ground;
   parts.add('partitions', held.broker.assignedReplicas);
   parts.add('disk room', held.diskRoom);
@@ -55,6 +66,8 @@ function addParts({ ground, held, membership, upkeep, security }: Rooms): void {
   parts.add("the transactions' topic", membership.transactionsTopic);
   parts.add('orphaned transactions', held.orphans);
   parts.add('calls to transaction coordinators', held.router);
+  parts.add("the schemas' topic", schemas);
+  parts.add('channels for HTTP callers', { stop: () => callerChannels.close() });
   parts.add('retention', upkeep.retention);
   parts.add('initial users', security.initialUsers);
   parts.add('expired tokens', security.tokenSweeper);

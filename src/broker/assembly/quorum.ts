@@ -6,11 +6,13 @@ import { controllerService } from '../../controller/controller-service.ts';
 import { type ControllerRouter, routeController } from '../../controller/remote-controller.ts';
 import { validateTopicConfig, withoutUnknown } from '../config/config.ts';
 import { validateDynamicConfig } from '../config/dynamic-config.ts';
+import { SCHEMA_VALIDATION } from '../config/http.ts';
 import { controllerAddresses, controllerHint } from '../membership/controllers.ts';
 import { MetadataQuorum } from '../membership/metadata-quorum.ts';
 import type { ControllerContext } from '../operations/decisions.ts';
 import type { ClusterContext } from '../operations/other-brokers.ts';
 import { transferLeadershipOf } from '../operations/transfer-leadership.ts';
+import { checkSchemasLevel } from '../schemas/level.ts';
 import type { Ground } from './ground.ts';
 
 export interface Quorum extends ControllerContext {
@@ -84,6 +86,9 @@ function openController(ground: Ground, cluster: ClusterContext, leaderChanged: 
     checksum: (payload) => crc32(payload),
     validateTopicConfig: (configs, before) => {
       validateTopicConfig(withoutUnknown(configs, before), broker.config.topicDefaults);
+      const validation = configs.get(SCHEMA_VALIDATION);
+      // An older leader would let every record through.
+      if (validation !== undefined && validation !== before?.get(SCHEMA_VALIDATION)) checkSchemasLevel(metadata.image, SCHEMA_VALIDATION);
     },
     validateBrokerConfigs: (image, set, after) => validateDynamicConfig(config, image, set, after),
     transfer: (topicId: TopicId, partition: number, to: BrokerId, timeoutMs: number) =>

@@ -1,4 +1,5 @@
 /** What a broker answers, over each protocol that it speaks. */
+import type { CallerChannels } from '../access/brokers/on-behalf.ts';
 import type { Logins } from '../access/logins/logins.ts';
 import { controllerIds } from '../membership/controllers.ts';
 import { LEADERS_WITHIN_MS, type Readiness, readinessOf } from '../membership/readiness.ts';
@@ -8,6 +9,7 @@ import { ClassicGroupOperations } from '../operations/classic-groups.ts';
 import { GroupOperations } from '../operations/groups.ts';
 import { HeartbeatMembers } from '../operations/heartbeat-members.ts';
 import { ProducerIds } from '../operations/producer-ids.ts';
+import { SchemaOperations } from '../operations/schemas.ts';
 import { DelegationTokens } from '../operations/security/delegation-tokens.ts';
 import { awaitsInitialUsers } from '../operations/security/initial-users.ts';
 import type { ServedOperations } from '../operations/served.ts';
@@ -19,6 +21,7 @@ import { groupHandlers } from '../rpc/groups.ts';
 import { healthHandler } from '../rpc/health.ts';
 import { listOffsetsHandler } from '../rpc/list-offsets.ts';
 import { produceHandler } from '../rpc/produce-stream.ts';
+import { schemaHandlers } from '../rpc/schemas.ts';
 import { scrubHandler } from '../rpc/scrub.ts';
 import { securityHandlers } from '../rpc/security.ts';
 import { transactionPeersHandler } from '../rpc/transaction-peers.ts';
@@ -27,6 +30,7 @@ import type { Ground } from './ground.ts';
 import type { Membership } from './membership.ts';
 import type { Held } from './partitions.ts';
 import type { Quorum } from './quorum.ts';
+import type { SchemaRoom } from './schemas.ts';
 import type { SecurityRoom } from './security.ts';
 import type { Upkeep } from './upkeep.ts';
 
@@ -37,6 +41,8 @@ export interface Rooms {
   readonly membership: Membership;
   readonly upkeep: Upkeep;
   readonly security: SecurityRoom;
+  readonly schemas: SchemaRoom;
+  readonly callerChannels: CallerChannels;
 }
 
 /** From the beginning: of a broker that does not come up, it is asked why. */
@@ -64,7 +70,8 @@ export function serveHealth({ ground, held, quorum, upkeep }: Rooms, readiness: 
 }
 
 /** From when the broker is a member of its cluster: one that has yet to catch up would tell clients that their topics don't exist. */
-export function serveClients({ ground, held, quorum, membership, upkeep, security }: Rooms, logins: Logins): ServedOperations {
+export function serveClients(all: Rooms, logins: Logins, stopping: AbortSignal): ServedOperations {
+  const { ground, held, quorum, membership, upkeep, security, callerChannels } = all;
   const { switchboard, host, dynamic } = ground;
   logins.follow(ground.metadata);
   const { broker: context, coordinators } = held;
@@ -77,6 +84,8 @@ export function serveClients({ ground, held, quorum, membership, upkeep, securit
     ...{ context, coordinators: held.transactionCoordinators, producerIds, orphans: held.orphans },
     ...{ topic: membership.transactionsTopic, offsetsTopic: membership.offsetsTopic },
   });
+  const schemas = new SchemaOperations(context, all.schemas.registry);
+  context.recordChecks = all.schemas.checks;
   switchboard.addStreams(
     produceHandler(context),
     fetchHandler(context),
@@ -91,6 +100,7 @@ export function serveClients({ ground, held, quorum, membership, upkeep, securit
     ...securityHandlers(security.context),
     ...ofGroups.unary,
     ...transactionHandlers(context, transactions),
+    ...schemaHandlers(context, schemas, all.schemas.leader),
   );
   return {
     broker: context,
@@ -108,6 +118,9 @@ export function serveClients({ ground, held, quorum, membership, upkeep, securit
     delegationTokens: new DelegationTokens(security.context, held.clock),
     producerIds,
     transactions,
+    schemas,
+    callerChannels,
+    stopping,
   };
 }
 

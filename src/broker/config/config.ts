@@ -11,6 +11,7 @@ import { mapCapacity } from '../../record/offset-map.ts';
 import type { LogSettings } from '../../storage/types.ts';
 import { type ConnectionConfig, connectionConfig } from './connections.ts';
 import { type GroupConfig, groupConfig } from './groups.ts';
+import { type HttpConfig, httpConfig } from './http.ts';
 import { checkIdleSetting, idleTopicKey } from './idle-topic-keys.ts';
 import { type BrokerKey, brokerKeys, type TopicKey, topicKeys } from './keys.ts';
 import {
@@ -58,6 +59,7 @@ export interface TopicConfig {
   readonly timestampType: 'CreateTime' | 'LogAppendTime';
   readonly timestampBeforeMaxMs: number;
   readonly timestampAfterMaxMs: number;
+  readonly schemaValidation: 'off' | 'id' | 'payload';
 }
 
 /** How this broker cleans compacted logs. */
@@ -106,6 +108,7 @@ export interface BrokerConfig {
   readonly cleaner: CleanerConfig;
   readonly connections: ConnectionConfig;
   readonly groups: GroupConfig;
+  readonly http: HttpConfig;
   readonly transactions: TransactionConfig;
   readonly security: SecurityConfig;
   readonly diskMinFreeBytes: number;
@@ -196,6 +199,7 @@ export function validateTopicConfig(configs: ReadonlyMap<string, string>, defaul
     timestampType: (value('message.timestamp.type') as TopicConfig['timestampType'] | undefined) ?? defaults.timestampType,
     timestampBeforeMaxMs: (value('message.timestamp.before.max.ms') as number | undefined) ?? defaults.timestampBeforeMaxMs,
     timestampAfterMaxMs: (value('message.timestamp.after.max.ms') as number | undefined) ?? defaults.timestampAfterMaxMs,
+    schemaValidation: (value('flotilla.schema.validation') as TopicConfig['schemaValidation'] | undefined) ?? defaults.schemaValidation,
   });
 }
 
@@ -338,6 +342,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[]): Broker
       },
       connections: connectionConfig(number),
       groups: groupConfig(number),
+      http: httpConfig(values),
       transactions: transactionConfig(number),
       topicDefaults: topicDefaults(values, settings),
       settings,
@@ -419,6 +424,7 @@ function topicDefaults(values: Values, settings: readonly EffectiveSetting[]): T
     timestampType: text('log.message.timestamp.type') as TopicConfig['timestampType'],
     timestampBeforeMaxMs: number('log.message.timestamp.before.max.ms'),
     timestampAfterMaxMs: number('log.message.timestamp.after.max.ms'),
+    schemaValidation: text('flotilla.log.schema.validation') as TopicConfig['schemaValidation'],
   });
 }
 

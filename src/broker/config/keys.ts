@@ -6,6 +6,7 @@
 
 import { connectionKeys } from './connections.ts';
 import { groupKeys } from './groups.ts';
+import { httpKeys, schemaValidations } from './http.ts';
 import { securityKeys } from './security-keys.ts';
 import { transactionKeys } from './transactions.ts';
 import type { ConfigKey } from './value.ts';
@@ -553,6 +554,7 @@ export const brokerKeys = [
     doc: 'Write-ahead log files, used in turn.',
   },
   ...connectionKeys,
+  ...httpKeys,
   ...groupKeys,
   ...transactionKeys,
   ...securityKeys,
@@ -577,6 +579,7 @@ export const topicKeys = [
   { broker: 'log.message.timestamp.type', key: 'message.timestamp.type', type: 'enum', values: ['CreateTime', 'LogAppendTime'] },
   { broker: 'log.message.timestamp.before.max.ms', key: 'message.timestamp.before.max.ms', type: 'duration', min: 0 },
   { broker: 'log.message.timestamp.after.max.ms', key: 'message.timestamp.after.max.ms', type: 'duration', min: 0 },
+  { broker: 'flotilla.log.schema.validation', key: 'flotilla.schema.validation', type: 'enum', values: schemaValidations },
 ] as const satisfies readonly (Omit<ConfigKey, 'default' | 'dynamic' | 'doc'> & { broker: BrokerKey })[];
 
 export type TopicKey = (typeof topicKeys)[number]['key'];

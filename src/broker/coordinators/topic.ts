@@ -30,6 +30,8 @@ export interface CoordinatorTopicSettings {
   readonly size: () => { readonly partitions: number; readonly replicas: number };
   /** @throws UNSUPPORTED_VERSION some broker would not know what the topic's log is */
   readonly checkLevel: (featureLevel: number) => void;
+  /** Default: those of a state machine's log. */
+  readonly configs?: ReadonlyMap<string, string>;
 }
 
 /** What all of them need of a broker. */
@@ -83,13 +85,25 @@ export class CoordinatorTopic {
     return created;
   }
 
+  /** Asks the controller, since this broker's metadata may be behind. Errors: those of a call to it. */
+  async isMissing(signal: AbortSignal): Promise<boolean> {
+    const request = { name: this.#settings.name, partitions: 1, replicas: 1, configs: new Map(), validateOnly: true };
+    try {
+      await this.#rooms.controller.createTopic(request, signal);
+      return true;
+    } catch (error) {
+      isThere(error);
+      return false;
+    }
+  }
+
   get #topic(): TopicImage | undefined {
     return imageOfTopic(this.#rooms.metadata.image, this.#settings.name);
   }
 
   async #create(): Promise<void> {
     const { controller, metadata, environment, requestTimeoutMs, log } = this.#rooms;
-    const { name, coordinated, size, checkLevel } = this.#settings;
+    const { name, coordinated, size, checkLevel, configs = TOPIC_CONFIGS } = this.#settings;
     const { image } = metadata;
     checkLevel(image.featureLevel);
     const live = liveBrokers(image);
@@ -101,7 +115,7 @@ export class CoordinatorTopic {
     log.info(`the topic of the ${coordinated} is made`, { topic: name, partitions, replicas });
     try {
       await within(environment, requestTimeoutMs(), this.#widening.signal, `creating ${name}`, async (signal) => {
-        await controller.createTopic({ name, partitions, replicas, configs: TOPIC_CONFIGS, validateOnly: false }, signal).catch(isThere);
+        await controller.createTopic({ name, partitions, replicas, configs, validateOnly: false }, signal).catch(isThere);
         await until(
           metadata,
           (newest) => imageOfTopic(newest, name)?.partitions.every(({ leader }) => leader !== undefined) === true,

@@ -105,7 +105,7 @@ export class Appends {
   }
 
   #propose(request: AppendRequest, topicId: TopicId, bytes: number): Promise<ProduceResult> {
-    const { environment, requests, partitions } = this.#context;
+    const { environment, requests, partitions, recordChecks } = this.#context;
     const { records, acks, leaderEpoch } = request;
     const sinceMs = environment.monotonicMs();
     let produced: Promise<ProduceResult>;
@@ -115,7 +115,8 @@ export class Appends {
       const batch = records instanceof Uint8Array ? records : this.#plain.build(records, partition.maxMessageBytes);
       this.throttle.take(this.caller, 'producer_byte_rate', batch.length);
       const enlist = request.transactionalId === '' ? undefined : this.#enlistOf(request, topicId);
-      produced = partition.produce(batch, { acks, leaderEpoch, deadlineMs, enlist });
+      const options = { acks, leaderEpoch, deadlineMs, enlist };
+      produced = recordChecks?.covers(partition) ? recordChecks.produce(partition, batch, options) : partition.produce(batch, options);
     } catch (error) {
       return this.#refused(bytes, error);
     }

@@ -11,6 +11,7 @@ import type { BrokerConfig } from '../config/config.ts';
 import type { AssignedReplicas } from '../partition/assigned-replicas.ts';
 import type { HotKeys } from '../partition/hot-keys.ts';
 import type { Partitions } from '../partition/partitions.ts';
+import type { RecordChecks } from '../schemas/record-checks.ts';
 import type { TransactionRouter } from '../transactions/router.ts';
 import type { FetchLoad } from './fetch-load.ts';
 import type { ProduceLoad } from './old-reads.ts';
@@ -23,6 +24,8 @@ export interface BrokerContext {
   readonly assignedReplicas: AssignedReplicas;
   /** Asked before a log takes the first write of a transaction. */
   readonly transactions: Pick<TransactionRouter, 'enlist'>;
+  /** For topics whose records must fit a schema. Set before clients are served. */
+  recordChecks?: Pick<RecordChecks, 'covers' | 'produce'>;
   readonly metadata: MetadataView;
   /** Asked by every operation, before it does or tells anything. */
   readonly rights: Rights;

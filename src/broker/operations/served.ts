@@ -1,4 +1,6 @@
 /** All that a broker does for clients, for every protocol that they speak. */
+import type { CallerRoute } from '../access/brokers/on-behalf.ts';
+import type { Caller } from '../access/caller.ts';
 import type { Logins } from '../access/logins/logins.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
 import type { ClassicGroupOperations } from './classic-groups.ts';
@@ -7,6 +9,7 @@ import type { HeartbeatMembers } from './heartbeat-members.ts';
 import type { LogDirsContext } from './log-dirs.ts';
 import type { ClusterContext } from './other-brokers.ts';
 import type { ProducerIds } from './producer-ids.ts';
+import type { SchemaOperations } from './schemas.ts';
 import type { SecurityContext } from './security/change.ts';
 import type { DelegationTokens } from './security/delegation-tokens.ts';
 import type { TransactionOperations } from './transactions.ts';
@@ -17,6 +20,11 @@ export interface ServedOperations extends ClusterContext, SecurityContext {
   readonly logins: Logins;
   readonly groups: GroupOperations;
   readonly transactions: TransactionOperations;
+  readonly schemas: SchemaOperations;
+  /** For an edge that asks other brokers in its caller's name. */
+  readonly callerChannels: { of(caller: Caller): CallerRoute };
+  /** Aborts when the broker begins to stop. */
+  readonly stopping: AbortSignal;
   readonly producerIds: ProducerIds;
   readonly classicGroups: ClassicGroupOperations;
   readonly heartbeatMembers: HeartbeatMembers;

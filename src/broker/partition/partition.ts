@@ -3,6 +3,7 @@ import { must } from '../../base/assert.ts';
 import type { Environment } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
+import { SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
 import type { OpenTransaction, Participant } from '../../coordinator/transaction/participant.ts';
 import { crc32 } from '../../raft/core/crc32.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
@@ -47,6 +48,8 @@ export interface ProduceOptions {
   readonly deadlineMs: number;
   /** Given if the request has a transactional id. */
   readonly enlist?: Enlist | undefined;
+  /** What the check against schemas found. A batch that is in the log already gets its first answer all the same. */
+  readonly refusal?: FlotillaError | undefined;
 }
 
 /** What the leader tells of a partition. */
@@ -159,6 +162,12 @@ export class Partition implements Participant {
     return this.#config.maxMessageBytes;
   }
 
+  /** Never for the registry's own topic, whose records name no schema. */
+  get schemaValidation(): TopicConfig['schemaValidation'] {
+    const { schemaValidation } = this.#config;
+    return schemaValidation === 'off' || this.topic === SCHEMAS_TOPIC ? 'off' : schemaValidation;
+  }
+
   get isLeader(): boolean {
     return this.replica.leadership.role === 'leader';
   }
@@ -218,7 +227,7 @@ export class Partition implements Participant {
       if (again !== undefined) return again;
       checkNoTransaction(this.#producers, header.producerId);
     }
-    this.#checkContent(batch, header);
+    this.#checkContent(batch, header, options);
     this.#checkCapacity(acks);
     return this.#appendChecked(batch, header, options);
   }
@@ -243,7 +252,7 @@ export class Partition implements Participant {
     this.#checkLeader(options.leaderEpoch);
     const again = this.#answerIfDuplicate(header, options.deadlineMs);
     if (again !== undefined) return again;
-    if (serial === undefined) this.#checkContent(batch, header);
+    if (serial === undefined) this.#checkContent(batch, header, options);
     this.#checkCapacity(options.acks);
     if (serial !== undefined) this.#proposeMarkers(markersToBegin(this.#producers, { producerId, epoch, serial }));
     else if (this.#producers.transactions?.openOf(producerId)?.epoch !== epoch) return undefined;
@@ -256,7 +265,8 @@ export class Partition implements Participant {
     return original && this.#answerAgain(original, this.leaderEpoch, deadlineMs);
   }
 
-  #checkContent(batch: Uint8Array, header: BatchHeader): void {
+  #checkContent(batch: Uint8Array, header: BatchHeader, { refusal }: ProduceOptions): void {
+    if (refusal !== undefined) throw refusal;
     const config = this.#config;
     if (config.timestampType !== 'LogAppendTime')
       checkTimestamps(withNewestTime(batch, header, this.compression, this.#crc32c), this.#environment.wallMs(), config);

@@ -21,6 +21,7 @@ import {
 } from '../../rpc/types.ts';
 import { ANONYMOUS, BROKER } from '../../security/principal.ts';
 import type { BrokerCheck } from '../access/brokers/check.ts';
+import { ON_BEHALF_HEADER, onBehalf } from '../access/brokers/on-behalf.ts';
 import type { RefusalLog } from '../access/brokers/refusals.ts';
 import type { Login, Logins } from '../access/logins/logins.ts';
 import type { SecurityConfig } from '../config/security.ts';
@@ -96,6 +97,8 @@ export class LoginGate implements RpcService {
   #withoutUser(method: DescMethod, context: CallContext): CallContext | undefined {
     const { brokers } = this.#options;
     try {
+      const caller = context.headers[ON_BEHALF_HEADER];
+      if (caller !== undefined) return this.#onBehalf(method, context, caller);
       if (brokers.isBroker(context)) return withLogin(context, AS_BROKER);
       const refusal = isBetweenBrokers(method) ? brokers.refusalOn(context.listener) : undefined;
       if (refusal !== undefined) throw refusal;
@@ -105,6 +108,13 @@ export class LoginGate implements RpcService {
       throw error;
     }
     return this.#isOpen(context.listener) ? context : undefined;
+  }
+
+  #onBehalf(method: DescMethod, context: CallContext, caller: string): CallContext {
+    const { brokers, security } = this.#options;
+    if ((brokers.isBroker(context) || brokers.trustsNetwork(context.listener)) && !isBetweenBrokers(method))
+      return onBehalf(context, caller, security.listeners);
+    throw new FlotillaError('NOT_A_BROKER', `Only brokers may send ${ON_BEHALF_HEADER}, and only with calls of clients. Remove it.`);
   }
 
   #logIn(context: CallContext): Login | Promise<Login> {

@@ -16,9 +16,11 @@ import { DescribeReplicasRequestSchema } from '../../gen/flotilla/v1/raft_groups
 import type { CallOptions, Connect, RpcChannel } from '../../rpc/types.ts';
 import type { Allowance } from '../operations/call.ts';
 import type { OtherBrokers } from '../operations/other-brokers.ts';
+import type { SchemasLeader } from '../schemas/leader.ts';
 import { FORWARDED_HEADER } from './call.ts';
 import { settingFromWire } from './describe-configs.ts';
 import { partitionFromWire } from './describe-topic.ts';
+import { remoteLeader } from './schemas.ts';
 import { TransactionLink } from './transaction-link.ts';
 import { fromWireError } from './wire.ts';
 
@@ -48,6 +50,10 @@ export class BrokerChannels implements OtherBrokers {
       this.#links.set(broker, link);
     }
     return link;
+  }
+
+  schemasLeader(broker: BrokerId): SchemasLeader {
+    return remoteLeader(this.#channel(broker));
   }
 
   close(): void {

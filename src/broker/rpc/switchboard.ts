@@ -12,6 +12,8 @@ import { Controller } from '../../gen/flotilla/v1/controller_pb.ts';
 import { Data } from '../../gen/flotilla/v1/data_pb.ts';
 import { Groups } from '../../gen/flotilla/v1/group_pb.ts';
 import { Raft } from '../../gen/flotilla/v1/raft_pb.ts';
+import { Schemas } from '../../gen/flotilla/v1/schema_pb.ts';
+import { SchemaPeers } from '../../gen/flotilla/v1/schema_peers_pb.ts';
 import { Security } from '../../gen/flotilla/v1/security_pb.ts';
 import { Transactions } from '../../gen/flotilla/v1/transaction_pb.ts';
 import { TransactionPeers } from '../../gen/flotilla/v1/transaction_peers_pb.ts';
@@ -20,10 +22,22 @@ import { BROKER } from '../../security/principal.ts';
 import { toFlotillaError } from '../operations/failures.ts';
 import { RequestCounts } from '../operations/request-counts.ts';
 
-const services: readonly DescService[] = [Data, Groups, Transactions, Admin, Security, Controller, Raft, TransactionPeers];
+const services: readonly DescService[] = [
+  Data,
+  Groups,
+  Transactions,
+  Schemas,
+  Admin,
+  Security,
+  Controller,
+  Raft,
+  TransactionPeers,
+  SchemaPeers,
+];
 
 /** Only brokers may call its service. */
-export const isBetweenBrokers = ({ parent }: DescMethod) => parent === Raft || parent === Controller || parent === TransactionPeers;
+export const isBetweenBrokers = ({ parent }: DescMethod) =>
+  parent === Raft || parent === Controller || parent === TransactionPeers || parent === SchemaPeers;
 
 /** Brokers ask who somebody is wherever a configuration sends them, before they know which listener is for them. */
 const isOfBrokers = (method: DescMethod) => isBetweenBrokers(method) && method !== Raft.method.identify;

@@ -133,7 +133,9 @@ function acksOf({ acks: number }: Terms): Acks {
 function failed(index: number, { errorCode, errorMessage, cause }: KafkaError): Written<typeof partitionResponse> {
   // After this one librdkafka gives up a batch, though nothing speaks against another try.
   const code = cause.code === 'THROTTLING_QUOTA_EXCEEDED' ? new FlotillaError('REQUEST_TIMED_OUT', '').number : errorCode;
-  const refused = cause instanceof RefusedRecordsError ? cause.records.slice(0, MAX_RECORD_ERRORS) : [];
-  const recordErrors = refused.map((batchIndex) => ({ batchIndex, batchIndexErrorMessage: errorMessage }));
+  const { records = [], reasons = [] } = cause instanceof RefusedRecordsError ? cause : {};
+  const recordErrors = records
+    .slice(0, MAX_RECORD_ERRORS)
+    .map((batchIndex, at) => ({ batchIndex, batchIndexErrorMessage: reasons[at] ?? errorMessage }));
   return { index, errorCode: code, errorMessage, baseOffset: -1, recordErrors };
 }

@@ -114,6 +114,16 @@ const table = {
   'abort-transaction': { ...transactionalId('write'), orOnCluster: 'alter', isChange, grpc: ['AbortTransaction'] },
   'abort-by-partition': { ...cluster('alter'), orOnCluster: 'cluster-action', isChange, kafka: ['WriteTxnMarkers'] },
 
+  'read-schemas': {
+    ...topic('describe'),
+    grpc: ['CallRegistry'],
+    http: ['/subjects/…', '/schemas/…', '/compatibility/…'],
+    note: 'The subjects `T-key` and `T-value` have the rights of topic `T`. Any other subject has those of a topic with its name.',
+  },
+  'register-schema': { ...topic('write'), grpc: ['CallRegistry'], http: ['/subjects/…'] },
+  'alter-subject': { ...topic('alter-configs'), isChange, grpc: ['CallRegistry'], http: ['/subjects/…', '/config/…', '/mode/…'] },
+  'alter-registry': { ...cluster('alter-configs'), isChange, grpc: ['CallRegistry'], http: ['/config', '/mode', '/contexts/…'] },
+
   'get-producer-id': { ...cluster('idempotent-write'), orOnAnyTopic: 'write', kafka: ['InitProducerId'], grpc: ['AllocateProducerId'] },
   'describe-broker-configs': {
     ...cluster('describe-configs'),

@@ -1,0 +1,151 @@
+/**
+ * Calls that one broker makes for somebody who asked it over HTTP. The header names that caller, so the broker that answers applies the caller's
+ * rights and quotas. Only brokers may send it (src/broker/rpc/login-gate.ts).
+ *
+ *   flotilla-on-behalf-of: percent-encoded JSON [principal, host, listener, byDelegationToken]
+ */
+import { FlotillaError } from '../../../base/errors.ts';
+import type { MetadataView } from '../../../metadata/image.ts';
+import type { CallContext, Connect, RpcChannel, RpcStream, StreamOptions } from '../../../rpc/types.ts';
+import { BROKER } from '../../../security/principal.ts';
+import type { BrokerConfig } from '../../config/config.ts';
+import type { Caller } from '../caller.ts';
+
+export const ON_BEHALF_HEADER = 'flotilla-on-behalf-of';
+
+/** The call as if that caller had made it here. `listeners`: this broker's. Errors: INVALID_REQUEST. */
+export function onBehalf(context: CallContext, header: string, listeners: ReadonlyMap<string, unknown>): CallContext {
+  const [principal, host, listener, byDelegationToken] = fieldsOf(header);
+  if (typeof principal !== 'string' || typeof host !== 'string' || typeof listener !== 'string' || principal === BROKER)
+    throw new FlotillaError('INVALID_REQUEST', `The header ${ON_BEHALF_HEADER} names no caller. Only brokers should send it.`);
+  context.loggedIn?.(context.peer);
+  return {
+    ...context,
+    peer: `${host}:0`,
+    listener: listeners.has(listener) ? listener : context.listener,
+    login: { principal, byDelegationToken: byDelegationToken === true },
+  };
+}
+
+function fieldsOf(header: string): readonly unknown[] {
+  try {
+    const fields: unknown = JSON.parse(decodeURIComponent(header));
+    return Array.isArray(fields) ? fields : [];
+  } catch {
+    return [];
+  }
+}
+
+export interface CallerRoute {
+  /** This broker's address on the caller's listener. */
+  readonly bootstrap: string;
+  readonly connect: Connect;
+}
+
+/** Half of what a broker takes on one connection, so that calls have room beside the streams. */
+const STREAMS_PER_CONNECTION = 500;
+
+interface Shared {
+  readonly channel: RpcChannel;
+  streams: number;
+}
+
+export interface CallerChannelsOptions {
+  readonly config: BrokerConfig;
+  readonly metadata: Pick<MetadataView, 'image'>;
+  readonly connect: Connect;
+}
+
+/** Connections to each broker, this one included, which all callers share. */
+export class CallerChannels {
+  readonly #options: CallerChannelsOptions;
+  readonly #shared = new Map<string, Shared[]>();
+  #isClosed = false;
+
+  constructor(options: CallerChannelsOptions) {
+    this.#options = options;
+  }
+
+  /** What a client needs to act as the caller. It sees the addresses of the caller's listener, and its calls go where brokers call each other. */
+  of(caller: Caller): CallerRoute {
+    const { config, metadata } = this.#options;
+    const own = metadata.image.brokers.get(config.nodeId);
+    if (own === undefined) throw new FlotillaError('BROKER_NOT_AVAILABLE', 'This broker has left the cluster. Ask another one.');
+    const listener = own.listeners.has(caller.listener) ? caller.listener : config.interBrokerListener;
+    const header = encodeURIComponent(JSON.stringify([caller.principal, caller.host, listener, caller.byDelegationToken === true]));
+    return {
+      bootstrap: own.listeners.get(listener) ?? own.peerAddress,
+      connect: (address) => callerChannel(address, header, () => this.#channelTo(address, listener)),
+    };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const { channel } of [...this.#shared.values()].flat()) channel.close();
+    this.#shared.clear();
+  }
+
+  /** Undefined: no broker has the address. */
+  #channelTo(address: string, listener: string): Shared | undefined {
+    const { config, metadata, connect } = this.#options;
+    const brokers = [...metadata.image.brokers.values()];
+    const matching = brokers.filter(({ listeners, peerAddress }) => (listeners.get(listener) ?? peerAddress) === address);
+    const broker =
+      matching.find(({ fenced }) => !fenced) ?? matching[0] ?? brokers.find((each) => [...each.listeners.values()].includes(address));
+    if (broker === undefined || this.#isClosed) return undefined;
+    const addressOf = ({ brokerId, peerAddress }: typeof broker) => (brokerId === config.nodeId && ownAddress(config)) || peerAddress;
+    const target = addressOf(broker);
+    const known = this.#shared.get(target) ?? [];
+    const free = known.find(({ streams }) => streams < STREAMS_PER_CONNECTION);
+    if (free !== undefined) return free;
+    for (const [former, channels] of this.#shared) {
+      if (brokers.some((each) => addressOf(each) === former)) continue;
+      this.#shared.delete(former);
+      for (const { channel } of channels) channel.close();
+    }
+    const added = { channel: connect(target), streams: 0 };
+    this.#shared.set(target, [...known, added]);
+    return added;
+  }
+}
+
+/** A broker in a container may not reach the address that it advertises. Undefined: it must use that one, which its certificate names. */
+function ownAddress({ listeners, interBrokerListener, security }: BrokerConfig): string | undefined {
+  const own = listeners.find(({ name }) => name === interBrokerListener);
+  if (own === undefined || own.port === 0 || security.listeners.get(own.name)?.tls !== undefined) return undefined;
+  return `${['', '0.0.0.0', '[::]', '::'].includes(own.host) ? '127.0.0.1' : own.host}:${own.port}`;
+}
+
+/** Closing it ends its own streams, and leaves the connection open. */
+function callerChannel(address: string, header: string, shared: () => Shared | undefined): RpcChannel {
+  const streams = new Set<Pick<RpcStream<never>, 'cancel'>>();
+  const named = <O extends StreamOptions>(options: O): O => ({ ...options, headers: { ...options.headers, [ON_BEHALF_HEADER]: header } });
+  const gone = () => new FlotillaError('NETWORK_EXCEPTION', `No broker is at ${address} any more. Try again.`);
+  return {
+    address,
+    unary: (method, request, options) => shared()?.channel.unary(method, request, named(options)) ?? Promise.reject(gone()),
+    stream(method, receiver, options) {
+      const used = shared();
+      if (used === undefined) {
+        queueMicrotask(() => receiver.closed(gone()));
+        return { send: () => true, end() {}, cancel() {} };
+      }
+      const closed = (error: Error | undefined) => {
+        used.streams--;
+        streams.delete(stream);
+        receiver.closed(error);
+      };
+      used.streams++;
+      const stream = used.channel.stream(
+        method,
+        { message: (m) => receiver.message(m), drained: () => receiver.drained(), closed },
+        named(options),
+      );
+      streams.add(stream);
+      return stream;
+    },
+    close() {
+      for (const stream of streams) stream.cancel();
+    },
+  };
+}

@@ -1,0 +1,79 @@
+/** This broker's schema registry. It is loaded when somebody first needs it. */
+import { FlotillaError } from '../../base/errors.ts';
+import { SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
+import type { SchemaRegistry } from '../../registry/types.ts';
+import { CoordinatorTopic, imageOfTopic } from '../coordinators/topic.ts';
+import { LocalLeader, type SchemasLeader } from '../schemas/leader.ts';
+import { checkSchemasLevel } from '../schemas/level.ts';
+import { TopicLog } from '../schemas/log.ts';
+import { RecordChecks } from '../schemas/record-checks.ts';
+import { TopicSubjects } from '../schemas/topic-subjects.ts';
+import type { Ground } from './ground.ts';
+import type { Held } from './partitions.ts';
+import type { Part } from './parts.ts';
+import type { Quorum } from './quorum.ts';
+
+const REPLICAS = 3;
+
+export interface SchemaRoom extends Part {
+  readonly registry: () => Promise<SchemaRegistry>;
+  readonly leader: SchemasLeader;
+  readonly checks: RecordChecks;
+}
+
+export function keepSchemas(ground: Ground, held: Held, quorum: Quorum): SchemaRoom {
+  const { options, metadata, cluster } = ground;
+  const { config, environment, compression, crc32c, cryptography, log: logger } = options;
+  const { partitions } = held.broker;
+  const topic = topicOfSchemas(ground, held, quorum);
+  const leader = new LocalLeader(partitions, environment);
+  const log = new TopicLog({
+    ...{ metadata, environment, compression, crc32c, partitions, topic },
+    leaderAt: (broker) => (broker === config.nodeId ? leader : held.others.schemasLeader(broker)),
+  });
+  const md5 = (bytes: Uint8Array) => cryptography.hash('md5', bytes);
+  let opened: Promise<SchemaRegistry> | undefined;
+  const open = async () => {
+    const { Registry } = await import('../../registry/registry.ts');
+    return new Registry({ log, environment, logger, clusterId: cluster.clusterId, md5 });
+  };
+  const registry = async () => {
+    if (!config.http.hasRegistry)
+      throw new FlotillaError('UNSUPPORTED_VERSION', 'The schema registry is off on this broker. Set flotilla.schema.registry=on.');
+    checkSchemasLevel(metadata.image, 'The schema registry');
+    opened ??= open();
+    return opened;
+  };
+  const checks = new RecordChecks({ environment, compression, crc32c, subjects: new TopicSubjects(registry, environment) });
+  return { registry, leader, checks, start: () => topic.start(), stop: () => topic.stop() };
+}
+
+function topicOfSchemas({ options, metadata, dynamic }: Ground, { broker }: Held, { controller }: Quorum): CoordinatorTopic {
+  const { config, environment, log } = options;
+  const isKeeper = () => {
+    const topicId = imageOfTopic(metadata.image, SCHEMAS_TOPIC)?.topicId;
+    return config.http.hasRegistry && topicId !== undefined && broker.partitions.get(topicId, 0)?.isLeader === true;
+  };
+  return new CoordinatorTopic(
+    {
+      name: SCHEMAS_TOPIC,
+      coordinated: 'schemas',
+      size: () => ({ partitions: 1, replicas: REPLICAS }),
+      checkLevel: (featureLevel) => checkSchemasLevel({ featureLevel }, 'The schema registry'),
+      // The brokers' default for a batch may be too small for the longest schema.
+      configs: new Map([
+        ['cleanup.policy', 'compact'],
+        ['max.message.bytes', String(Math.min(8 * 1024 * 1024, config.topicDefaults.largestBatchBytes))],
+      ]),
+    },
+    {
+      controller,
+      metadata,
+      environment,
+      log,
+      isKeeper,
+      voters: config.voters.map(({ brokerId }) => brokerId),
+      requestTimeoutMs: () => dynamic.now.requestTimeoutMs,
+    },
+  );
+}

@@ -1,0 +1,60 @@
+/** The schema registry for a caller. Kafka's ACLs know no subjects, so a subject has the rights of its topic. */
+import type { FoundSchema, RegistryAccess, RegistryAnswer, RegistryRequest, SchemaRegistry, SubjectRight } from '../../registry/types.ts';
+import type { SchemaName } from '../../schema/framing.ts';
+import type { Caller } from '../access/caller.ts';
+import type { Action } from '../access/rights/actions.ts';
+import { type Call, inTime } from './call.ts';
+import type { BrokerContext } from './context.ts';
+
+const ofSubjects: Readonly<Record<SubjectRight, Action>> = { read: 'read-schemas', register: 'register-schema', alter: 'alter-subject' };
+
+/** `orders-value` and `orders-key` belong to the topic `orders`. Any other subject counts as a topic of its own name, context included. */
+export function topicOfSubject(subject: string): string {
+  return subject.replace(/^:\.:/, '').replace(/(?<=.)-(?:key|value)$/s, '');
+}
+
+export class SchemaOperations {
+  readonly #context: BrokerContext;
+  readonly #registry: () => Promise<SchemaRegistry>;
+
+  /** `registry` rejects with UNSUPPORTED_VERSION while it is off, or the feature level is too low. */
+  constructor(context: BrokerContext, registry: () => Promise<SchemaRegistry>) {
+    this.#context = context;
+    this.#registry = registry;
+  }
+
+  /** One request of Confluent's API. Errors: UNSUPPORTED_VERSION, REQUEST_TIMED_OUT, ABORTED. */
+  async call(request: RegistryRequest, call: Call): Promise<RegistryAnswer> {
+    const registry = await this.#registry();
+    const access = this.#accessOf(call.caller);
+    return inTime(this.#context, call, 'asking the schema registry', ({ signal }) => registry.handle(request, access, signal));
+  }
+
+  /**
+   * The schema that a record of `subject` names. Undefined: there is none, or the caller may read no subject that has it.
+   * Errors: those of {@link call}, INVALID_SCHEMA.
+   */
+  async find(name: SchemaName, subject: string, call: Call): Promise<FoundSchema | undefined> {
+    const registry = await this.#registry();
+    const found = await inTime(this.#context, call, 'asking the schema registry', ({ signal }) => registry.find(name, subject, { signal }));
+    if (found === undefined || !this.#context.rights.isEnforced) return found;
+    const access = this.#accessOf(call.caller);
+    const versions = found.versions.filter((version) => access.allows('read', version.subject));
+    return versions.length === 0 ? undefined : { id: found.id, parsed: found.parsed, versions };
+  }
+
+  /** Everybody who has logged in may read the registry's own settings: serializers do. */
+  #accessOf(caller: Caller): RegistryAccess {
+    const { rights } = this.#context;
+    return {
+      allows(right, subject) {
+        if (subject === undefined) return right === 'read' || rights.allows(caller, 'alter-registry');
+        return rights.allows(caller, ofSubjects[right], topicOfSubject(subject));
+      },
+      refusal(right, subject) {
+        if (subject === undefined) return right === 'read' ? undefined : rights.refusal(caller, 'alter-registry');
+        return rights.refusal(caller, ofSubjects[right], topicOfSubject(subject));
+      },
+    };
+  }
+}

@@ -1,0 +1,59 @@
+/** The schema registry over gRPC: for clients, and between the brokers' registries and the leader of their topic. */
+import { create } from '@bufbuild/protobuf';
+import type { TopicId } from '../../base/ids.ts';
+import { CallRegistryResponseSchema, Schemas } from '../../gen/flotilla/v1/schema_pb.ts';
+import {
+  AppendSchemasRequestSchema,
+  AppendSchemasResponseSchema,
+  ReadSchemasRequestSchema,
+  ReadSchemasResponseSchema,
+  SchemaPeers,
+} from '../../gen/flotilla/v1/schema_peers_pb.ts';
+import { type RpcChannel, type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
+import type { BrokerContext } from '../operations/context.ts';
+import type { SchemaOperations } from '../operations/schemas.ts';
+import type { SchemasLeader } from '../schemas/leader.ts';
+import { callOf } from './call.ts';
+import { answerError, fromWireError } from './wire.ts';
+
+export function schemaHandlers(context: BrokerContext, schemas: SchemaOperations, leader: SchemasLeader): [string, UnaryHandler][] {
+  const failed = (listener: string) => (error: unknown) => ({ error: answerError(context, listener, error) });
+  return [
+    unaryHandler(Schemas.method.callRegistry, async (request, call) => {
+      const { method, url, body } = request;
+      const asked = { method: method.toUpperCase(), url, body, acceptsUnknownProperties: true };
+      return create(CallRegistryResponseSchema, await schemas.call(asked, callOf(call, request)).catch(failed(call.listener)));
+    }),
+    unaryHandler(SchemaPeers.method.readSchemas, async ({ topicId, offset, timeoutMs }, { signal, listener }) => {
+      const answer = await leader
+        .read({ topicId: topicId as TopicId, offset: Number(offset) }, { signal, timeoutMs })
+        .then(
+          (read) => ({ chunks: [...read.chunks], offset: BigInt(read.offset), nextOffset: BigInt(read.nextOffset), isEnd: read.isEnd }),
+          failed(listener),
+        );
+      return create(ReadSchemasResponseSchema, answer);
+    }),
+    unaryHandler(SchemaPeers.method.appendSchemas, async ({ topicId, endOffset, batch, timeoutMs }, { signal, listener }) => {
+      const appended = leader.append({ topicId: topicId as TopicId, offset: Number(endOffset) }, batch, { signal, timeoutMs });
+      return create(AppendSchemasResponseSchema, await appended.then((isAppended) => ({ isAppended }), failed(listener)));
+    }),
+  ];
+}
+
+/** The leader at the other end of a channel. */
+export function remoteLeader(channel: RpcChannel): SchemasLeader {
+  return {
+    async read({ topicId, offset }, allowance) {
+      const request = create(ReadSchemasRequestSchema, { topicId, offset: BigInt(offset), timeoutMs: allowance.timeoutMs });
+      const { error, chunks, isEnd, ...read } = await channel.unary(SchemaPeers.method.readSchemas, request, allowance);
+      if (error !== undefined) throw fromWireError(error);
+      return { chunks, offset: Number(read.offset), nextOffset: Number(read.nextOffset), isEnd };
+    },
+    async append({ topicId, offset }, batch, allowance) {
+      const request = create(AppendSchemasRequestSchema, { topicId, endOffset: BigInt(offset), batch, timeoutMs: allowance.timeoutMs });
+      const { error, isAppended } = await channel.unary(SchemaPeers.method.appendSchemas, request, allowance);
+      if (error !== undefined) throw fromWireError(error);
+      return isAppended;
+    },
+  };
+}

@@ -1,0 +1,79 @@
+/** What the leader of `_schemas` does for the registries of all brokers. */
+import type { Clock } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { TopicId } from '../../base/ids.ts';
+import { SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
+import { LATEST_TIMESTAMP, type Partition } from '../partition/partition.ts';
+import type { Partitions } from '../partition/partitions.ts';
+
+const PAGE_BYTES = 1024 * 1024;
+
+export interface Place {
+  readonly topicId: TopicId;
+  readonly offset: number;
+}
+
+export interface Batches {
+  /** Each holds whole batches. The first may begin below `offset`. */
+  readonly chunks: readonly Uint8Array[];
+  /** The offset that was asked for, or the log's start if that is higher. */
+  readonly offset: number;
+  readonly nextOffset: number;
+  /** Nothing that was committed before the call lies beyond `nextOffset`. */
+  readonly isEnd: boolean;
+}
+
+interface Allowance {
+  readonly signal: AbortSignal;
+  readonly timeoutMs: number;
+}
+
+/** This broker, or another one over gRPC. Errors: those of a partition that is led elsewhere or can't commit. */
+export interface SchemasLeader {
+  read(from: Place, allowance: Allowance): Promise<Batches>;
+  /** False: the log does not end at `end`. */
+  append(end: Place, batch: Uint8Array, allowance: Allowance): Promise<boolean>;
+}
+
+export class LocalLeader implements SchemasLeader {
+  readonly #partitions: Pick<Partitions, 'find'>;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+
+  constructor(partitions: Pick<Partitions, 'find'>, clock: Pick<Clock, 'monotonicMs'>) {
+    this.#partitions = partitions;
+    this.#clock = clock;
+  }
+
+  async read(from: Place, { signal, timeoutMs }: Allowance): Promise<Batches> {
+    const partition = this.#partitionOf(from);
+    const { offset: end = 0 } = await partition.listOffsets(LATEST_TIMESTAMP, this.#clock.monotonicMs() + timeoutMs, signal);
+    const offset = Math.max(from.offset, partition.logStartOffset);
+    const { chunks, nextOffset } = await partition.read(offset, PAGE_BYTES, 'read_uncommitted');
+    return { chunks, offset, nextOffset, isEnd: nextOffset >= end };
+  }
+
+  /** Nothing waits between the check and the append, so of all who decided on one state only one gets in. */
+  async append(end: Place, batch: Uint8Array, { timeoutMs }: Allowance): Promise<boolean> {
+    const partition = this.#partitionOf(end);
+    partition.checkReader(0, true);
+    if (partition.logEndOffset !== end.offset) return false;
+    checkKept(partition);
+    await partition.produce(batch, { acks: 'quorum', leaderEpoch: 0, deadlineMs: this.#clock.monotonicMs() + timeoutMs });
+    return true;
+  }
+
+  #partitionOf({ topicId }: Place): Partition {
+    const partition = this.#partitions.find(topicId, 0);
+    if (partition.topic === SCHEMAS_TOPIC) return partition;
+    throw new FlotillaError('INVALID_REQUEST', `The topic with id ${topicId} is not ${SCHEMAS_TOPIC}.`);
+  }
+}
+
+/** A copy of the topic may have been made with the default settings. */
+function checkKept({ retention: { retentionMs, retentionBytes, retentionTopicBytes } }: Partition): void {
+  if (retentionMs < 0 && retentionBytes < 0 && retentionTopicBytes < 0) return;
+  throw new FlotillaError(
+    'INVALID_CONFIG',
+    `Retention would delete the schemas in ${SCHEMAS_TOPIC}. Run: flotilla topic alter ${SCHEMAS_TOPIC} --config cleanup.policy=compact`,
+  );
+}

@@ -1,0 +1,125 @@
+/**
+ * `flotilla.schema.validation`: a leader checks each batch against the registry before its partition takes it. A check may have to wait for a
+ * schema, so the batches of one partition go through it one after the other, and keep their order.
+ */
+import type { Environment } from '../../base/environment.ts';
+import type { FlotillaError } from '../../base/errors.ts';
+import { decodeBatch, validateBatch } from '../../record/batch.ts';
+import { MAX_LOOKED_INTO_BYTES } from '../../record/cleaning.ts';
+import type { CompressionTable } from '../../record/compression.ts';
+import type { Crc32c, Record } from '../../record/types.ts';
+import type { FoundSchema } from '../../registry/types.ts';
+import { type RecordPart, type SchemaName, subjectOf, unframe } from '../../schema/framing.ts';
+import type { Partition, ProduceOptions } from '../partition/partition.ts';
+import type { ProduceResult } from '../partition/partition-state.ts';
+import { RefusedRecordsError } from '../partition/refused-records.ts';
+import { within } from '../time/deadline.ts';
+import type { TopicSubjects } from './topic-subjects.ts';
+
+/** A check lets the event loop run after so many bytes. */
+const SLICE_BYTES = 256 * 1024;
+/** It stops at so many refused records, and each unknown id costs a read of the registry's log. */
+const MAX_REFUSED = 20;
+
+export interface RecordChecksOptions {
+  readonly environment: Environment;
+  readonly compression: CompressionTable;
+  readonly crc32c: Crc32c;
+  readonly subjects: TopicSubjects;
+}
+
+type Checked = Pick<Partition, 'topic' | 'schemaValidation' | 'maxMessageBytes' | 'checkReader' | 'produce'>;
+
+export class RecordChecks {
+  readonly #options: RecordChecksOptions;
+  /** For each partition with batches here: when the last of them has been handed on. */
+  readonly #turns = new Map<Checked, Promise<unknown>>();
+
+  constructor(options: RecordChecksOptions) {
+    this.#options = options;
+  }
+
+  /** False: a batch may go to the partition directly. */
+  covers(partition: Checked): boolean {
+    return partition.schemaValidation !== 'off' || this.#turns.has(partition);
+  }
+
+  /** As `Partition.produce`. More errors: INVALID_RECORD with the records' positions, and those of the registry. */
+  async produce(partition: Checked, batch: Uint8Array, options: ProduceOptions): Promise<ProduceResult> {
+    const before = this.#turns.get(partition);
+    const turn = Promise.withResolvers<void>();
+    this.#turns.set(partition, turn.promise);
+    try {
+      await before;
+      const refusal = await this.#refusalInTime(partition, batch, options.deadlineMs);
+      // Not awaited: the next batch need not wait for this one's commit.
+      return partition.produce(batch, { ...options, refusal });
+    } finally {
+      if (this.#turns.get(partition) === turn.promise) this.#turns.delete(partition);
+      turn.resolve();
+    }
+  }
+
+  async #refusalInTime(partition: Checked, batch: Uint8Array, deadlineMs: number): Promise<FlotillaError | undefined> {
+    const { environment, compression, crc32c } = this.#options;
+    if (partition.schemaValidation === 'off') return undefined;
+    partition.checkReader(0, true);
+    const header = validateBatch(batch, { maxBytes: partition.maxMessageBytes, crc32c });
+    const records = decodeBatch(batch, { compression, maxBytes: MAX_LOOKED_INTO_BYTES }, header);
+    const leftMs = Math.max(0, deadlineMs - environment.monotonicMs());
+    const what = `checking records against the schemas of ${partition.topic}`;
+    return within(environment, leftMs, undefined, what, (signal) => this.#refusalOf(partition, records, signal));
+  }
+
+  async #refusalOf(
+    { topic, schemaValidation }: Checked,
+    records: readonly Record[],
+    signal: AbortSignal,
+  ): Promise<FlotillaError | undefined> {
+    const { subjects, environment } = this.#options;
+    const parts: readonly RecordPart[] = (await subjects.hasKeySchema(topic, signal)) ? ['key', 'value'] : ['value'];
+    const schemas = {
+      key: new Map<number | string, FoundSchema | undefined>(),
+      value: new Map<number | string, FoundSchema | undefined>(),
+    };
+    const refused = new Map<number, string>();
+    let sliceBytes = 0;
+    for (const [at, record] of records.entries()) {
+      for (const part of parts) {
+        const bytes = record[part];
+        if (bytes === null || refused.has(at)) continue;
+        const framed = unframe(bytes, part, record.headers);
+        const id = framed && idOf(framed.name);
+        if (framed && id !== undefined && !schemas[part].has(id))
+          schemas[part].set(id, await subjects.find(framed.name, subjectOf(topic, part), signal));
+        const schema = id === undefined ? undefined : schemas[part].get(id);
+        const mismatch = framed && schema && schemaValidation === 'payload' ? schema.parsed.codec().mismatch(framed.body) : undefined;
+        if (schema === undefined) refused.set(at, withoutSchema(topic, part, id));
+        else if (mismatch !== undefined) refused.set(at, `its ${part} does not fit schema ${schema.id}: ${mismatch}`);
+        sliceBytes += bytes.length;
+      }
+      if (refused.size >= MAX_REFUSED) break;
+      if (sliceBytes < SLICE_BYTES) continue;
+      sliceBytes = 0;
+      await new Promise<void>((resolve) => environment.soon(resolve));
+      signal.throwIfAborted();
+    }
+    return refused.size === 0 ? undefined : refusal(topic, refused);
+  }
+}
+
+function idOf(name: SchemaName): number | string {
+  return 'id' in name ? name.id : name.guid;
+}
+
+function withoutSchema(topic: string, part: RecordPart, id: number | string | undefined): string {
+  if (id === undefined) return `its ${part} names no schema. Write it with a registry's serializer`;
+  return `its ${part} names schema ${id}, which is no version of subject ${subjectOf(topic, part)}. Register it there`;
+}
+
+function refusal(topic: string, refused: ReadonlyMap<number, string>): FlotillaError {
+  const reasons = Array.from(refused, ([at, reason]) => `Record ${at} of the batch is refused: ${reason.replace(/\.?$/, '.')}`);
+  const more = refused.size > 1 ? ` More records are refused: ${[...refused.keys()].slice(1).join(', ')}.` : '';
+  const message = `${reasons[0]}${more} Topic ${topic} checks its records (flotilla.schema.validation), and took none of this batch.`;
+  return new RefusedRecordsError(message, [...refused.keys()], reasons);
+}

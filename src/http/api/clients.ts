@@ -1,0 +1,81 @@
+/** The SDK clients that a broker runs for those who call it over HTTP: one for each caller, closed after a minute without a request. */
+import type { Timer } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Caller } from '../../broker/access/caller.ts';
+import { isSecured } from '../../broker/config/security.ts';
+import type { ServedOperations } from '../../broker/operations/served.ts';
+import { checkSchemasLevel } from '../../broker/schemas/level.ts';
+import { Client } from '../../client/client.ts';
+
+export const MAX_CLIENTS = 1_024;
+const IDLE_MS = 60_000;
+
+export interface Lease extends Disposable {
+  readonly client: Client;
+}
+
+interface Entry {
+  readonly opened: Promise<Client>;
+  leases: number;
+  idle: Timer | undefined;
+}
+
+export class Clients {
+  readonly #served: ServedOperations;
+  /** The least recently used comes first. */
+  readonly #entries = new Map<string, Entry>();
+
+  constructor(served: ServedOperations) {
+    this.#served = served;
+    served.stopping.addEventListener('abort', () => {
+      for (const [key, entry] of this.#entries) this.#close(key, entry);
+    });
+  }
+
+  /** Errors: BROKER_NOT_AVAILABLE, THROTTLING_QUOTA_EXCEEDED, UNSUPPORTED_VERSION. */
+  async lease(caller: Caller): Promise<Lease> {
+    const key = JSON.stringify([caller.principal, caller.byDelegationToken, caller.host, caller.listener, caller.clientId]);
+    const entry = this.#entries.get(key) ?? this.#open(caller);
+    this.#entries.delete(key);
+    this.#entries.set(key, entry);
+    entry.leases++;
+    entry.idle?.cancel();
+    try {
+      return { client: await entry.opened, [Symbol.dispose]: () => this.#release(key, entry) };
+    } catch (error) {
+      this.#close(key, entry);
+      throw error;
+    }
+  }
+
+  #open(caller: Caller): Entry {
+    const { broker, callerChannels, cryptography, stopping } = this.#served;
+    const { environment, compression, crc32c, config, metadata } = broker;
+    if (stopping.aborted) throw new FlotillaError('BROKER_NOT_AVAILABLE', 'This broker is stopping. Ask another one.');
+    // An older broker would take a call on somebody's behalf for a broker's own, which may do everything.
+    if (isSecured(config.security)) checkSchemasLevel(metadata.image, 'On a cluster with security, the REST API');
+    if (this.#entries.size >= MAX_CLIENTS) this.#makeRoom();
+    const { bootstrap, connect } = callerChannels.of(caller);
+    const platform = { environment, connect, compression, crc32c, cryptography, confidential: true };
+    return { opened: Client.open(platform, { bootstrap, clientId: caller.clientId }), leases: 0, idle: undefined };
+  }
+
+  #makeRoom(): void {
+    const unused = [...this.#entries].find(([, { leases }]) => leases === 0);
+    if (unused === undefined)
+      throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `This broker serves ${MAX_CLIENTS} callers over HTTP already. Try again.`);
+    this.#close(...unused);
+  }
+
+  #release(key: string, entry: Entry): void {
+    if (--entry.leases > 0 || this.#entries.get(key) !== entry) return;
+    entry.idle = this.#served.broker.environment.after(IDLE_MS, () => this.#close(key, entry));
+  }
+
+  #close(key: string, entry: Entry): void {
+    entry.idle?.cancel();
+    if (this.#entries.get(key) === entry) this.#entries.delete(key);
+    // Whoever waited for a record has been told of its fate.
+    entry.opened.then((client) => client.close({ deadlineMs: 0 })).catch(() => undefined);
+  }
+}

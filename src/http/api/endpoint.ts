@@ -1,0 +1,115 @@
+/** What an endpoint of the REST API is. The router, the checks of its input and the OpenAPI description all follow from these declarations. */
+import type { OutgoingHttpHeaders } from 'node:http';
+import type * as v from 'valibot';
+import type { WebSocket } from 'ws';
+import type { Caller } from '../../broker/access/caller.ts';
+import type { Login } from '../../broker/access/logins/logins.ts';
+import type { ServedOperations } from '../../broker/operations/served.ts';
+import type { Client } from '../../client/client.ts';
+import type { Exchange } from '../exchange.ts';
+
+export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
+
+export interface ApiRequest<Input> {
+  /** The parameters of the path and the query. */
+  readonly input: Input;
+  /** Acts as the caller on all brokers, so it has the caller's rights and quotas. The caller's requests share it: close what you open on it, never itself. */
+  readonly client: Client;
+  readonly caller: Caller;
+  readonly login: Login;
+  /** This broker. What is read from it directly has passed no check of rights. */
+  readonly served: ServedOperations;
+  /** Aborts when the client is gone, the broker stops, or the login ends. */
+  readonly signal: AbortSignal;
+  /** For headers, and for a body that is not one JSON value. */
+  readonly exchange: Exchange;
+}
+
+interface Described<Input extends v.ObjectEntries> {
+  /** OpenAPI's operationId: `createTopic`. */
+  readonly id: string;
+  /** `/api/topics/{topic}`. A parameter is one segment, percent-decoded once. It may be followed by a fixed ending: `{id}:alter`. */
+  readonly path: string;
+  /** The heading that it stands under: `Topics`. */
+  readonly tag: string;
+  readonly summary: string;
+  readonly description?: string;
+  /**
+   * A shape for each parameter of the path and the query. A number or a boolean is converted from its text first, and an array takes a repeated
+   * parameter. Below `/api`, a parameter that is not declared is refused.
+   */
+  readonly input?: Input;
+}
+
+type InputOf<Input extends v.ObjectEntries> = v.InferOutput<v.ObjectSchema<Input, undefined>>;
+
+/** The SDK's results are read-only, and valibot's types are not. */
+type Frozen<T> = T extends object ? { readonly [Key in keyof T]: Frozen<T[Key]> } : T;
+
+/** An answer that is not the endpoint's JSON. */
+export class Content {
+  readonly status: number;
+  readonly headers: OutgoingHttpHeaders;
+  /** An iterable is pulled as fast as the client reads. If it throws, the connection is cut. */
+  readonly data: string | Uint8Array | AsyncIterable<string | Uint8Array>;
+
+  constructor(type: string, data: Content['data'], { status = 200, headers = {} }: Partial<Pick<Content, 'status' | 'headers'>> = {}) {
+    this.status = status;
+    this.headers = { 'content-type': type, ...headers };
+    this.data = data;
+  }
+}
+
+export interface HttpEndpoint<
+  Input extends v.ObjectEntries = v.ObjectEntries,
+  Body extends v.GenericSchema = v.GenericSchema,
+  Answer extends v.GenericSchema = v.GenericSchema,
+> extends Described<Input> {
+  readonly method: Method;
+  /** The shape of a JSON body. An empty body counts as `{}`. */
+  readonly body?: Body;
+  /** The media types of a body that the handler reads itself, from `exchange`. `body` then only describes the JSON one. */
+  readonly takes?: readonly string[];
+  /** The shape of the JSON answer. Absent, and without `gives`: the status is 204. */
+  readonly answer?: Answer;
+  /** The media types of the `Content` that the handler may return. */
+  readonly gives?: readonly string[];
+  /** Of success. Default: 200. */
+  readonly status?: number;
+  handle(request: ApiRequest<InputOf<Input>> & { readonly body: v.InferOutput<Body> }): Promise<Frozen<v.InferInput<Answer>> | Content>;
+}
+
+export interface SocketEndpoint<Input extends v.ObjectEntries = v.ObjectEntries> extends Described<Input> {
+  readonly method: 'WEBSOCKET';
+  /** The shapes of the JSON messages in each direction, for the description. */
+  readonly receives?: v.GenericSchema;
+  readonly sends?: v.GenericSchema;
+  /**
+   * Runs for as long as the socket is open, and must end when `signal` aborts. Add listeners before the first `await`. If it rejects, the client gets
+   * `{ "type": "error", code, message, retriable }` before the socket closes.
+   */
+  handle(request: ApiRequest<InputOf<Input>> & { readonly socket: ApiSocket }): Promise<void>;
+}
+
+export interface ApiSocket {
+  /** For its `message` events. */
+  readonly raw: WebSocket;
+  /** Sends it as JSON, and resolves once it is written. A client that reads nothing for long is cut off. Errors: the signal's reason. */
+  send(message: object): Promise<void>;
+}
+
+export type Endpoint = HttpEndpoint | SocketEndpoint;
+
+export function endpoint<
+  Input extends v.ObjectEntries = Record<never, never>,
+  Body extends v.GenericSchema = v.GenericSchema<undefined>,
+  Answer extends v.GenericSchema = v.GenericSchema<void>,
+>(declared: HttpEndpoint<Input, Body, Answer>): Endpoint {
+  return declared as unknown as HttpEndpoint;
+}
+
+export function socketEndpoint<Input extends v.ObjectEntries = Record<never, never>>(
+  declared: Omit<SocketEndpoint<Input>, 'method'>,
+): Endpoint {
+  return { ...declared, method: 'WEBSOCKET' } as unknown as SocketEndpoint;
+}

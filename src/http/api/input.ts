@@ -1,0 +1,77 @@
+/** Reads a request's parameters and its JSON body by their shapes, and says what is wrong with them. */
+import * as v from 'valibot';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { nearest } from '../../base/nearest.ts';
+import { quoted } from '../../base/shown.ts';
+import { HttpError } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
+
+/** Errors: INVALID_REQUEST. `isStrict`: parameters that have no shape are refused. */
+export function readInput(shapes: v.ObjectEntries, fromPath: ReadonlyMap<string, string>, search: string, isStrict: boolean) {
+  const query = new URLSearchParams(search);
+  const names = Object.keys(shapes).filter((name) => !fromPath.has(name));
+  const unknown = isStrict ? [...query.keys()].find((name) => !names.includes(name)) : undefined;
+  if (unknown !== undefined) throw unknownParameter(unknown, names);
+  const input: Record<string, unknown> = {};
+  for (const [name, shape] of Object.entries(shapes)) {
+    const segment = fromPath.get(name);
+    const texts = segment === undefined ? query.getAll(name) : [segment];
+    input[name] = checked(shape, texts.length === 0 ? undefined : converted(shape, texts, name), `The parameter ${name}`);
+  }
+  return input;
+}
+
+/** Errors: 415, INVALID_REQUEST, and those of `Exchange.text`. */
+export async function readJson<Shape extends v.GenericSchema>(exchange: Exchange, shape: Shape): Promise<v.InferOutput<Shape>> {
+  const text = await exchange.text();
+  const { mediaType } = exchange;
+  // The second is what `curl -d` says of any body, and the third what `fetch` says of any string.
+  const isJson = /^(?:application\/(?:[\w.-]+\+)?json|application\/x-www-form-urlencoded|text\/plain|)$/.test(mediaType);
+  if (text !== '' && !isJson) throw new HttpError(415, 'INVALID_REQUEST', `The body has the type ${mediaType}. Send application/json.`);
+  return checked(shape, text.trim() === '' ? {} : parseJson(text, 'The body'), 'The body');
+}
+
+/** `what` begins the message: `Line 3`. Errors: INVALID_REQUEST. */
+export function parseJson(text: string, what: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    throw new FlotillaError('INVALID_REQUEST', `${what} is not JSON: ${messageOf(error)}.`);
+  }
+}
+
+/** `what` begins the message: `The body`. Errors: INVALID_REQUEST. */
+export function checked<Shape extends v.GenericSchema>(shape: Shape, value: unknown, what: string): v.InferOutput<Shape> {
+  const result = v.safeParse(shape, value, { abortEarly: true });
+  if (result.success) return result.output;
+  throw new FlotillaError('INVALID_REQUEST', complaint(result.issues[0], what));
+}
+
+const MAX_COMPLAINT = 300;
+
+function complaint(issue: v.BaseIssue<unknown>, what: string): string {
+  const path = v.getDotPath(issue);
+  if (issue.expected === 'never') return `${what} has the unknown field ${quoted(path ?? '')}. Remove it.`;
+  if (issue.received === 'undefined') return path === null ? `${what} is missing.` : `${what} lacks the field ${path}.`;
+  const place = path === null ? '' : ` at ${path.slice(0, MAX_COMPLAINT)}`;
+  return `${what} is wrong${place}. ${issue.message.slice(0, MAX_COMPLAINT).replace(/\.?$/, '.')}`;
+}
+
+/** What is no number or boolean stays text, for its shape to refuse. */
+function converted(shape: v.GenericSchema, texts: readonly string[], name: string): unknown {
+  const { type, wrapped, item } = shape as v.GenericSchema & { readonly wrapped?: v.GenericSchema; readonly item?: v.GenericSchema };
+  if (wrapped !== undefined) return converted(wrapped, texts, name);
+  if (item !== undefined) return texts.map((text) => converted(item, [text], name));
+  if (texts.length > 1) throw new FlotillaError('INVALID_REQUEST', `The parameter ${name} is given ${texts.length} times. Give it once.`);
+  const [text = ''] = texts;
+  if (type === 'number' && /^-?\d+(?:\.\d+)?$/.test(text)) return Number(text);
+  if (type === 'boolean' && /^(?:true|false|)$/i.test(text)) return text.toLowerCase() !== 'false';
+  return text;
+}
+
+function unknownParameter(name: string, names: readonly string[]): FlotillaError {
+  const meant = nearest(name.slice(0, 100), names);
+  const advice =
+    meant !== undefined && meant.distance <= 2 ? `Did you mean ${meant.candidate}?` : `This path takes ${names.join(', ') || 'none'}.`;
+  return new FlotillaError('INVALID_REQUEST', `There is no parameter ${quoted(name)}. ${advice}`);
+}

@@ -1,0 +1,42 @@
+/** One request of the REST API: find its endpoint, read its input, run it as the caller, send its answer. */
+import type { ServedOperations } from '../../broker/operations/served.ts';
+import type { Exchange } from '../exchange.ts';
+import type { Visitor } from '../visitor.ts';
+import { Clients } from './clients.ts';
+import { type ApiRequest, Content, type HttpEndpoint } from './endpoint.ts';
+import { endpoints } from './endpoints.ts';
+import { readInput, readJson } from './input.ts';
+import { Router } from './router.ts';
+
+const router = new Router(endpoints);
+const clientsOf = new WeakMap<ServedOperations, Clients>();
+
+/** `head`: the request is for a WebSocket, and these bytes came after it. */
+export async function serveApi(exchange: Exchange, { caller, login, served }: Visitor, head: Buffer | undefined): Promise<void> {
+  const { path, search, signal } = exchange;
+  const method = head === undefined ? exchange.method : 'WEBSOCKET';
+  // Confluent's brokers have the REST proxy's paths below /kafka.
+  const { endpoint, parameters } = router.find(method, path.replace(/^\/kafka(?=\/v3)/, ''));
+  const input = readInput(endpoint.input ?? {}, parameters, search, path.startsWith('/api'));
+  const clients = clientsOf.get(served) ?? new Clients(served);
+  clientsOf.set(served, clients);
+  using lease = await clients.lease(caller);
+  signal.throwIfAborted();
+  const request = { input, client: lease.client, caller, login, served, signal, exchange };
+  if (endpoint.method !== 'WEBSOCKET') await answer(endpoint, request);
+  else await (await import('./socket.ts')).serveSocket(endpoint, request, head ?? Buffer.alloc(0));
+}
+
+async function answer(endpoint: HttpEndpoint, request: ApiRequest<Record<string, unknown>>): Promise<void> {
+  const { exchange } = request;
+  const body = endpoint.body === undefined || endpoint.takes !== undefined ? undefined : await readJson(exchange, endpoint.body);
+  const result = await endpoint.handle({ ...request, body });
+  if (result instanceof Content) {
+    const { status, headers, data } = result;
+    return typeof data === 'string' || data instanceof Uint8Array
+      ? exchange.send(status, headers, data)
+      : exchange.stream(status, headers, data);
+  }
+  if (endpoint.answer === undefined) exchange.send(endpoint.status ?? 204, {});
+  else exchange.send(endpoint.status ?? 200, { 'content-type': 'application/json' }, `${JSON.stringify(result)}\n`);
+}

@@ -1,0 +1,39 @@
+/** Who the caller is, and what this broker offers. */
+import * as v from 'valibot';
+import { RELEASE } from '../../base/release.ts';
+import { endpoint } from './endpoint.ts';
+
+export const sessionAnswer = v.object({
+  principal: v.string(),
+  mechanism: v.pipe(v.string(), v.description('How the caller logged in: a SASL mechanism, `certificate` or `none`.')),
+  brokerId: v.number(),
+  release: v.string(),
+  bootstrap: v.pipe(v.string(), v.description("This broker's address for the SDK, the CLI and Kafka clients.")),
+  hasAuthorizer: v.boolean(),
+  hasRegistry: v.boolean(),
+  hasDownloads: v.boolean(),
+});
+
+export const sessionEndpoints = [
+  endpoint({
+    id: 'getSession',
+    method: 'GET',
+    path: '/api/session',
+    tag: 'Cluster',
+    summary: 'Who the caller is, and what this broker offers',
+    answer: sessionAnswer,
+    handle: async ({ caller, login, served }) => {
+      const { nodeId, security, http } = served.broker.config;
+      return {
+        principal: caller.principal,
+        mechanism: login.mechanism,
+        brokerId: nodeId,
+        release: RELEASE,
+        bootstrap: served.callerChannels.of(caller).bootstrap,
+        hasAuthorizer: security.hasAuthorizer,
+        hasRegistry: http.hasRegistry,
+        hasDownloads: http.hasDownloads,
+      };
+    },
+  }),
+];

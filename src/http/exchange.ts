@@ -1,0 +1,171 @@
+/** One request to the API, the registry or the console: its body within bounds, and its answer with back-pressure. */
+import { once } from 'node:events';
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import { FlotillaError } from '../base/errors.ts';
+import { HttpError } from './errors.ts';
+
+/** The largest body that is read as a whole. */
+export const MAX_BODY_BYTES = 16 * 1024 * 1024;
+/** For all such bodies on one listener. */
+const MAX_HELD_BYTES = 8 * MAX_BODY_BYTES;
+/** How long a client may take for such a body, and how long it may read nothing of an answer. */
+export const STALL_TIMEOUT_MS = 30_000;
+
+/** What the exchanges of a listener share. */
+export interface Bounds {
+  heldBytes: number;
+  readonly stallTimeoutMs: number;
+}
+
+const ALWAYS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
+
+export class Exchange {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly method: string;
+  /** Percent-encoded, as it came. */
+  readonly path: string;
+  /** Without the `?`. */
+  readonly search: string;
+  /** Aborts when the client is gone, the broker stops, or the login ends. Its reason is a FlotillaError. */
+  readonly signal: AbortSignal;
+  readonly #ending = new AbortController();
+  readonly #bounds: Bounds;
+  #heldBytes = 0;
+
+  constructor(request: IncomingMessage, response: ServerResponse, bounds: Bounds) {
+    const { url = '/', method = 'GET' } = request;
+    const at = url.indexOf('?');
+    this.request = request;
+    this.response = response;
+    this.method = method;
+    this.path = at < 0 ? url : url.slice(0, at);
+    this.search = at < 0 ? '' : url.slice(at + 1);
+    this.signal = this.#ending.signal;
+    this.#bounds = bounds;
+  }
+
+  /** The media type of the body in lower case, without its parameters. Empty: the request names none. */
+  get mediaType(): string {
+    return (this.request.headers['content-type']?.split(';')[0] ?? '').trim().toLowerCase();
+  }
+
+  abort(reason: FlotillaError): void {
+    this.#ending.abort(reason);
+  }
+
+  /** Gives back what its body counted against the listener's bound. */
+  release(): void {
+    this.#bounds.heldBytes -= this.#heldBytes;
+    this.#heldBytes = 0;
+  }
+
+  /** The body as it comes, for as long as the client likes. Errors: 415 for a compressed body; the signal's reason. */
+  async *chunks(signal = this.signal): AsyncGenerator<Buffer> {
+    const { request } = this;
+    const encoding = request.headers['content-encoding']?.toLowerCase() ?? 'identity';
+    if (encoding !== 'identity')
+      throw new HttpError(415, 'INVALID_REQUEST', `The body has Content-Encoding ${encoding}. Send it uncompressed.`);
+    for (;;) {
+      const chunk = request.read() as Buffer | null;
+      if (chunk !== null) yield chunk;
+      else if (request.complete) return;
+      else await once(request, 'readable', { signal }).catch(() => Promise.reject(signal.aborted ? signal.reason : clientGone()));
+    }
+  }
+
+  /** The whole body. Errors: 408, 413, 415, 429; the signal's reason. */
+  async bytes(maxBytes = MAX_BODY_BYTES): Promise<Buffer> {
+    const { request } = this;
+    if (Number(request.headers['content-length']) > maxBytes) throw tooLarge(maxBytes);
+    if (request.headers['content-length'] === undefined && request.headers['transfer-encoding'] === undefined) return Buffer.alloc(0);
+    const { stallTimeoutMs } = this.#bounds;
+    const late = () =>
+      this.abort(new HttpError(408, 'REQUEST_TIMED_OUT', `The body did not arrive in ${stallTimeoutMs} ms. Send all of it.`));
+    const timer = setTimeout(late, stallTimeoutMs);
+    const chunks: Buffer[] = [];
+    try {
+      for await (const chunk of this.chunks()) {
+        this.#hold(chunk.length, maxBytes);
+        chunks.push(chunk);
+      }
+      return Buffer.concat(chunks);
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  /** The whole body as text, without a byte order mark. Errors: 400 if it is not UTF-8, and those of {@link bytes}. */
+  async text(maxBytes?: number): Promise<string> {
+    const bytes = await this.bytes(maxBytes);
+    try {
+      return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+    } catch {
+      const found = /^(?:fffe|feff)$/.test(bytes.toString('hex', 0, 2)) ? 'UTF-16' : 'not valid UTF-8';
+      throw new FlotillaError('INVALID_REQUEST', `The body is ${found}. Send it as UTF-8.`);
+    }
+  }
+
+  /** The whole answer. */
+  send(status: number, headers: OutgoingHttpHeaders, body: string | Uint8Array = ''): void {
+    const { request, response } = this;
+    // The rest of a body that nobody reads may be endless.
+    if (!request.complete && Number(request.headers['content-length'] ?? 0) + (request.headers['transfer-encoding']?.length ?? 0) > 0)
+      response.shouldKeepAlive = false;
+    const length = status === 204 || status === 304 ? {} : { 'content-length': Buffer.byteLength(body) };
+    response.writeHead(status, { ...ALWAYS, ...headers, ...length });
+    this.#end(body);
+  }
+
+  /** Sends each chunk when the client has room for it. It cuts the connection if the chunks throw, so that half an answer never looks whole. */
+  async stream(status: number, headers: OutgoingHttpHeaders, chunks: AsyncIterable<string | Uint8Array>): Promise<void> {
+    const { response } = this;
+    // Without it nginx holds a stream back.
+    response.writeHead(status, { ...ALWAYS, 'x-accel-buffering': 'no', ...headers });
+    response.flushHeaders();
+    try {
+      for await (const chunk of chunks) if (!response.write(chunk)) await this.#drained();
+      this.#end('');
+    } catch (error) {
+      response.destroy();
+      throw error;
+    }
+  }
+
+  #end(last: string | Uint8Array): void {
+    const { response } = this;
+    response.end(last);
+    if (response.writableFinished || response.destroyed) return;
+    const timer = setTimeout(() => response.destroy(), this.#bounds.stallTimeoutMs);
+    response.once('close', () => clearTimeout(timer));
+  }
+
+  async #drained(): Promise<void> {
+    const { response, signal } = this;
+    const stalled = () => this.abort(new FlotillaError('ABORTED', 'The client read nothing of the answer for too long.'));
+    const timer = setTimeout(stalled, this.#bounds.stallTimeoutMs);
+    try {
+      await once(response, 'drain', { signal });
+    } catch {
+      throw signal.aborted ? signal.reason : clientGone();
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  #hold(bytes: number, maxBytes: number): void {
+    this.#heldBytes += bytes;
+    this.#bounds.heldBytes += bytes;
+    if (this.#heldBytes > maxBytes) throw tooLarge(maxBytes);
+    if (this.#bounds.heldBytes > MAX_HELD_BYTES)
+      throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', 'This broker holds too many request bodies. Try again.');
+  }
+}
+
+export function clientGone(): FlotillaError {
+  return new FlotillaError('ABORTED', 'The client went away.');
+}
+
+function tooLarge(maxBytes: number): FlotillaError {
+  return new FlotillaError('MESSAGE_TOO_LARGE', `The body has more than ${maxBytes} bytes. Send less at a time.`);
+}
