@@ -1,11 +1,12 @@
 /** `flotilla schema diff` */
+
+import { lineDiff } from '../../base/line-diff.ts';
 import { printable } from '../../base/shown.ts';
 import type { SchemaAdmin } from '../../client/index.ts';
 import type { Difference, ParsedSchema } from '../../schema/types.ts';
 import type { SchemaChoice } from '../arguments/schema-commands.ts';
 import { Failure } from '../failures.ts';
 import { fileName } from '../io.ts';
-import { lineDiff } from '../output/line-diff.ts';
 import { differenceLine } from '../schemas/differences.ts';
 import { type FileOptions, forPeople, readSchemaFile } from '../schemas/files.ts';
 import { fetchSchema, parseSchema } from '../schemas/parsing.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { localTime, type OffsetAt, timeOf } from '../../../src/cli/arguments/times.ts';
+import { localTime, type OffsetAt } from '../../../src/base/typed-time.ts';
+import { timeOf } from '../../../src/cli/arguments/times.ts';
 
 const HOUR = 3_600_000;
 const utc: OffsetAt = () => 0;
