@@ -1,0 +1,104 @@
+/** What an endpoint gets, and what endpoints share. */
+import { quoted } from '../../base/shown.ts';
+import { named, Refusal } from '../errors.ts';
+import { type Fields, integerOf } from '../fields.ts';
+import type { Among, State, Version } from '../log/state.ts';
+import type { Decision } from '../log/writer.ts';
+import { DEFAULT_CONTEXT, inContext, isContext, splitSubject } from '../names.ts';
+import { LATEST, type Md5 } from '../schemas/content.ts';
+import type { Matcher } from '../schemas/matcher.ts';
+import type { Parser } from '../schemas/parser.ts';
+import { modeInForce } from '../settings.ts';
+import type { RegistryAnswer } from '../types.ts';
+import type { Rights } from './rights.ts';
+
+export interface Call {
+  readonly state: State;
+  readonly parser: Parser;
+  readonly matcher: Matcher;
+  readonly md5: Md5;
+  readonly rights: Rights;
+  /** Of the prefix `/contexts/{context}`. Undefined: there is none. */
+  readonly context: string | undefined;
+  /** The subject or scope in the path, with its context and after its alias. The caller has the endpoint's right on it. */
+  readonly subject: string;
+  /** The version, id or GUID in the path. */
+  readonly parameter: string;
+  readonly query: URLSearchParams;
+  readonly body: Fields;
+  /** Old clients fail on fields that they don't know. */
+  readonly acceptsUnknownProperties: boolean;
+}
+
+export type Change = Decision<RegistryAnswer>;
+
+export function ok(value: unknown): RegistryAnswer {
+  return { status: 200, body: JSON.stringify(value) };
+}
+
+/** Python writes `True`. */
+export function flag({ query }: Call, name: string): boolean {
+  return query.get(name)?.toLowerCase() === 'true';
+}
+
+export function amongOf(call: Call): Among {
+  return flag(call, 'deleted') ? 'all' : 'live';
+}
+
+/** By `offset` and `limit`. A limit below 1 is none. */
+export function paged<T>({ query }: Call, all: readonly T[]): T[] {
+  const [offset = 0, limit = 0] = ['offset', 'limit'].map((name) => {
+    const text = query.get(name) || '0';
+    const number = integerOf(text);
+    if (number === undefined) throw new Refusal('BAD_REQUEST', `${name} must be a whole number, not ${quoted(text)}.`);
+    return Math.max(number, 0);
+  });
+  return all.slice(offset, limit > 0 ? offset + limit : undefined);
+}
+
+export function versionNumberOf({ parameter }: Call): number {
+  const number = parameter.trim().toLowerCase() === 'latest' ? LATEST : integerOf(parameter.trim());
+  if (number !== undefined && (number > 0 || number === LATEST)) return number;
+  throw new Refusal('INVALID_VERSION', `The version must be a number from 1 to 2147483647, or 'latest', not ${quoted(parameter)}.`);
+}
+
+/** The version in the path. */
+export function versionOf(call: Call, among: Among, subjects: Iterable<string> = [call.subject]): Version {
+  const number = versionNumberOf(call);
+  for (const subject of subjects) {
+    const version = call.state.version(subject, number, number === LATEST ? 'live' : among);
+    if (version !== undefined) return version;
+  }
+  requireSubject(call, among);
+  throw versionNotFound(call);
+}
+
+/** The subject and, if it names no context, the readable subjects with its name in other contexts: Confluent searches those too. */
+export function* namesakes({ state, rights }: Call, subject: string): Generator<string> {
+  yield subject;
+  if (splitSubject(subject).context !== DEFAULT_CONTEXT) return;
+  for (const context of state.contexts()) {
+    const other = inContext(context, subject);
+    if (other !== subject && state.hasSubject(other, 'all') && rights.mayRead(other)) yield other;
+  }
+}
+
+export function requireSubject({ state, subject }: Call, among: Among): void {
+  if (!state.hasSubject(subject, among)) throw new Refusal('SUBJECT_NOT_FOUND', `Subject ${named(subject)} not found.`);
+}
+
+export function versionNotFound({ subject, parameter }: Call): Refusal {
+  return new Refusal('VERSION_NOT_FOUND', `Version ${parameter} not found in the subject ${named(subject)}.`);
+}
+
+export function requireWritable({ state, subject }: Call): void {
+  const mode = modeInForce(state.modes, subject);
+  if (mode.startsWith('READONLY'))
+    throw new Refusal('NOT_PERMITTED', `${scopeShown(subject)} is in read-only mode (${mode}). Set the mode to READWRITE first.`);
+}
+
+/** For the start of a sentence. */
+export function scopeShown(scope: string): string {
+  if (scope === '') return 'The registry';
+  return isContext(scope) ? `The context ${named(splitSubject(scope).context)}` : `The subject ${named(scope)}`;
+}

@@ -1,0 +1,86 @@
+/** Deleting versions, subjects and contexts. A delete is soft first. Only what is soft-deleted can be deleted permanently. */
+import { named, Refusal } from '../errors.ts';
+import type { Entry } from '../log/records.ts';
+import type { Among, Version } from '../log/state.ts';
+import { contextOf, DEFAULT_CONTEXT, isInScope } from '../names.ts';
+import { type Call, type Change, flag, ok, requireSubject, requireWritable, scopeShown, versionNotFound, versionNumberOf } from './call.ts';
+
+const MOST_NAMED = 10;
+
+export function deleteVersion(call: Call): Change {
+  const { state, subject } = call;
+  const isPermanent = flag(call, 'permanent');
+  const number = versionNumberOf(call);
+  requireSubject(call, 'all');
+  const found = (isPermanent ? undefined : state.version(subject, number, 'live')) ?? state.version(subject, number, 'all');
+  if (found === undefined) throw versionNotFound(call);
+  const { version } = found;
+  const what = `Version ${version} of ${named(subject)}`;
+  if (!isPermanent && state.isDeleted(found))
+    throw new Refusal('VERSION_SOFT_DELETED', `${what} is soft-deleted already. Add permanent=true to remove it.`);
+  requireWritable(call);
+  requireUnreferenced(call, [found], isPermanent ? 'all' : 'live');
+  if (!isPermanent) return { entries: [{ type: 'SCHEMA', subject, version, value: { ...found, deleted: true } }], answer: ok(version) };
+  if (!state.isDeleted(found)) throw new Refusal('VERSION_NOT_SOFT_DELETED', `${what} must be deleted without permanent=true first.`);
+  const isLast = state.versions(subject, 'all').length === 1;
+  return { entries: [...removalOf(call, [found]), ...(isLast ? remainsOf(call) : [])], answer: ok(version) };
+}
+
+export function deleteSubject(call: Call): Change {
+  const { state, subject } = call;
+  const isPermanent = flag(call, 'permanent');
+  requireSubject(call, 'all');
+  const isLive = state.hasSubject(subject, 'live');
+  if (!isPermanent && !isLive)
+    throw new Refusal('SUBJECT_SOFT_DELETED', `${scopeShown(subject)} is soft-deleted already. Add permanent=true to remove it.`);
+  requireWritable(call);
+  const among = isPermanent ? 'all' : 'live';
+  const versions = state.versions(subject, among);
+  requireUnreferenced(call, versions, among);
+  if (isPermanent && isLive) throw new Refusal('SUBJECT_NOT_SOFT_DELETED', `${scopeShown(subject)} must be deleted without permanent=true first.`);
+  const answer = ok(versions.map(({ version }) => version));
+  if (isPermanent) return { entries: [...removalOf(call, versions), ...remainsOf(call)], answer };
+  // The record replaces the subject's last one of its kind, so it must cover the versions that are soft-deleted already.
+  return { entries: [{ type: 'DELETE_SUBJECT', subject, value: state.versions(subject, 'all').at(-1)?.version }], answer };
+}
+
+export function deleteContext({ state, subject: scope }: Call): Change {
+  const context = contextOf(scope);
+  if (state.subjects('all').some((subject) => isInScope(subject, scope)))
+    throw new Refusal('CONTEXT_NOT_EMPTY', `The context ${named(context)} has subjects. Delete them permanently first.`);
+  const exists = context !== DEFAULT_CONTEXT && state.hasContext(context);
+  return { entries: exists ? [{ type: 'CONTEXT', context, value: undefined }] : [], answer: { status: 204, body: '' } };
+}
+
+/** References among the versions themselves don't count. */
+export function requireUnreferenced({ state, rights }: Call, versions: readonly Version[], among: Among): void {
+  const leaving = new Set(versions);
+  for (const version of versions) {
+    const referrers = state.referringTo(version, among).filter((referrer) => !leaving.has(referrer));
+    if (referrers.length === 0) continue;
+    const shown = rights.readable(referrers).slice(0, MOST_NAMED);
+    const names = shown.map((referrer) => `version ${referrer.version} of ${named(referrer.subject)}`);
+    if (shown.length < referrers.length) names.push(`${referrers.length - shown.length} not shown here`);
+    const what = rights.mayRead(version.subject) ? `version ${version.version} of ${named(version.subject)}` : 'a version';
+    throw new Refusal('STILL_REFERENCED', `Other schemas refer to ${what}: ${names.join(', ')}. Delete those first.`);
+  }
+}
+
+/** Tombstones, after the records that keep their ids and version numbers from being used again. */
+export function removalOf({ state }: Call, versions: readonly Version[]): Entry[] {
+  const contexts = [...new Set(versions.map(({ context }) => context))];
+  const subjects = [...new Set(versions.map(({ subject }) => subject))];
+  return [
+    ...contexts.map((context): Entry => ({ type: 'LAST_ID', context, value: state.lastId(context) })),
+    ...subjects.map((subject): Entry => ({ type: 'LAST_VERSION', subject, value: state.lastVersion(subject) })),
+    ...versions.toReversed().map(({ subject, version }): Entry => ({ type: 'SCHEMA', subject, version, value: undefined })),
+  ];
+}
+
+/** The settings of a subject go with its last version. */
+function remainsOf({ state, subject }: Call): Entry[] {
+  return [
+    ...(state.configs.has(subject) ? [{ type: 'CONFIG', subject, value: undefined } as const] : []),
+    ...(state.modes.has(subject) ? [{ type: 'MODE', subject, value: undefined } as const] : []),
+  ];
+}

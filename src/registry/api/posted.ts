@@ -1,0 +1,107 @@
+/** A schema that a caller sent: reading it, looking it up in a subject, and checking its compatibility. */
+import { MAX_SCHEMA_LENGTH, schemaTypes } from '../../schema/types.ts';
+import { named, Refusal } from '../errors.ts';
+import type { Version } from '../log/state.ts';
+import { contextOf, qualified } from '../names.ts';
+import { compare, type Verdict } from '../schemas/compatibility.ts';
+import { type Content, LATEST, readContent } from '../schemas/content.ts';
+import type { Wanted } from '../schemas/matcher.ts';
+import { mergeMetadata, withoutVersion } from '../schemas/metadata.ts';
+import { asOutcome } from '../schemas/parser.ts';
+import { resolve } from '../schemas/references.ts';
+import { checkRuleSet, mergeRuleSets } from '../schemas/rules.ts';
+import { configInForce } from '../settings.ts';
+import type { RegistryAnswer } from '../types.ts';
+import { amongOf, type Call, flag, namesakes, ok, requireSubject, versionNotFound, versionNumberOf } from './call.ts';
+import { versionView } from './views.ts';
+
+export interface Posted extends Wanted {
+  /** The versions that it refers to itself. */
+  readonly targets: readonly Version[];
+}
+
+export function postedContent(call: Call): Content {
+  const { body } = call;
+  const content = readContent(body);
+  if (content.schema.length > MAX_SCHEMA_LENGTH)
+    throw new Refusal('TOO_LARGE', `The schema has ${content.schema.length} characters. The limit is ${MAX_SCHEMA_LENGTH}.`);
+  checkRuleSet(content.ruleSet);
+  return { ...content, schemaType: (body.text('schemaType') && body.choice('schemaType', schemaTypes, 'INVALID_SCHEMA')) || 'AVRO' };
+}
+
+/** Parses it with its references, which the caller must be allowed to read. A reference to the latest version gets that version's number. */
+export async function parsePosted(call: Call, given: Content): Promise<Posted> {
+  const { state, subject, rights, parser } = call;
+  if (given.schema.trim() === '') throw new Refusal('INVALID_SCHEMA', 'The schema is empty. Send {"schema": "…"}.');
+  const context = contextOf(subject);
+  for (const reference of given.references) rights.require('read', qualified(reference.subject, context));
+  const resolved = resolve(state, given, context);
+  for (const version of resolved.all) rights.requireUnnamed('read', version.subject, 'a subject that the references lead to');
+  const references = given.references.map((reference, at) => ({ ...reference, version: resolved.direct[at]?.version ?? LATEST }));
+  const content = { ...given, references };
+  const normalize = flag(call, 'normalize') || configInForce(state.configs, subject).normalize === true;
+  return { content, parsed: await parser.posted(content, resolved), normalize, targets: resolved.direct };
+}
+
+/** With the metadata and rules that it would be stored with: its own or else the latest version's, between the defaults and the overrides. */
+export function completed({ state, subject }: Call, content: Content): Content {
+  const config = configInForce(state.configs, subject);
+  const latest = state.version(subject, LATEST, 'live')?.content;
+  const metadata = content.metadata ?? (latest?.metadata && withoutVersion(latest.metadata));
+  return {
+    ...content,
+    metadata: mergeMetadata(mergeMetadata(config.defaultMetadata, metadata), config.overrideMetadata),
+    ruleSet: mergeRuleSets(mergeRuleSets(config.defaultRuleSet, content.ruleSet ?? latest?.ruleSet), config.overrideRuleSet),
+  };
+}
+
+/** Matches the schema as it was sent, or else as it would be stored. */
+export async function findPosted(call: Call, versions: readonly Version[], posted: Posted): Promise<Version | undefined> {
+  const { state, matcher } = call;
+  const found = await matcher.find(state, versions, posted);
+  return found ?? matcher.find(state, versions, { ...posted, content: completed(call, posted.content) });
+}
+
+export async function lookUp(call: Call): Promise<RegistryAnswer> {
+  const content = postedContent(call);
+  for (const subject of namesakes(call, call.subject)) {
+    const there = { ...call, subject };
+    const versions = call.state.versions(subject, amongOf(call));
+    if (versions.length === 0) continue;
+    const posted = await parsePosted(there, content).catch((error: unknown) => {
+      if (subject === call.subject || !(error instanceof Refusal)) throw error;
+    });
+    const found = posted && (await findPosted(there, versions, posted));
+    if (found !== undefined) return ok(await versionView(call, found));
+  }
+  requireSubject(call, amongOf(call));
+  throw new Refusal('SCHEMA_NOT_FOUND', `Schema not found in the subject ${named(call.subject)}.`);
+}
+
+export function verdictOn(call: Call, { parsed, content }: Posted, earlier: readonly Version[]): Promise<Verdict> {
+  const { state, parser, subject } = call;
+  const { metadata } = completed(call, content);
+  return compare({ state, parser, config: configInForce(state.configs, subject), parsed, metadata, earlier });
+}
+
+export function checkAgainstSubject(call: Call): Promise<RegistryAnswer> {
+  return check(call, call.state.versions(call.subject, 'live'));
+}
+
+/** Every schema is compatible with the latest version of a subject that has none. */
+export function checkAgainstVersion(call: Call): Promise<RegistryAnswer> {
+  const number = versionNumberOf(call);
+  const version = call.state.version(call.subject, number, 'live');
+  if (version === undefined && number !== LATEST) throw versionNotFound(call);
+  return check(call, version === undefined ? [] : [version]);
+}
+
+async function check(call: Call, earlier: readonly Version[]): Promise<RegistryAnswer> {
+  const isVerbose = flag(call, 'verbose');
+  const posted = await parsePosted(call, postedContent(call)).catch(asOutcome);
+  if (posted instanceof Refusal && !isVerbose) throw posted;
+  const { messages, differences } =
+    posted instanceof Refusal ? { messages: [posted.message], differences: [] } : await verdictOn(call, posted, earlier);
+  const details = isVerbose ? { messages, differences: call.acceptsUnknownProperties ? differences : undefined } : {};
+  return ok({ is_compatible: messages.length === 0, ...details });
+}

@@ -1,0 +1,151 @@
+/** Adding a version to a subject. */
+import { named, Refusal } from '../errors.ts';
+import { MAX_INT } from '../fields.ts';
+import type { Entry } from '../log/records.ts';
+import type { Version } from '../log/state.ts';
+import { checkSubject, contextOf, inContext } from '../names.ts';
+import { type Content, contentFields, guidOf, isSameContent, LATEST } from '../schemas/content.ts';
+import { propertyOf, VERSION_PROPERTY, withVersion } from '../schemas/metadata.ts';
+import { configInForce, modeInForce } from '../settings.ts';
+import type { RegistryAnswer } from '../types.ts';
+import { type Call, type Change, flag, ok, requireWritable, scopeShown } from './call.ts';
+import { completed, findPosted, type Posted, parsePosted, postedContent, verdictOn } from './posted.ts';
+import { shownContent } from './views.ts';
+
+export interface Registration {
+  readonly posted: Posted;
+  /** Only for an import. */
+  readonly id: number | undefined;
+  /** The number that the version must get. `LATEST`: the next one, unless the latest version has this schema. */
+  readonly version: number | undefined;
+}
+
+/** Undefined: the subject does not have the schema. This spares most registrations the queue of writes. */
+export async function findRegistered(call: Call): Promise<RegistryAnswer | undefined> {
+  const existing = await findExisting(call, await readRegistration(call));
+  return existing && answerWith(call, existing);
+}
+
+export async function register(call: Call): Promise<Change> {
+  return decideRegistration(call, await readRegistration(call));
+}
+
+export async function decideRegistration(call: Call, registration: Registration): Promise<Change> {
+  const { state, subject } = call;
+  const existing = await findExisting(call, registration);
+  if (existing !== undefined) return { entries: [], answer: await answerWith(call, existing) };
+  checkSubject(subject);
+  requireWritable(call);
+  const { id } = registration;
+  const mode = modeInForce(state.modes, subject);
+  if ((id === undefined) !== (mode === 'READWRITE')) {
+    const rule = id === undefined ? `is in ${mode} mode, so a schema needs an id` : 'is not in import mode, so the registry chooses the id';
+    throw new Refusal('NOT_PERMITTED', `${scopeShown(subject)} ${rule}.`);
+  }
+  const added = id === undefined ? await newVersion(call, registration) : await importedVersion(call, registration, id);
+  return { entries: entriesFor(call, added), answer: await answerWith(call, added) };
+}
+
+async function readRegistration(call: Call): Promise<Registration> {
+  const { body } = call;
+  const [id = -1, version = 0] = [body.integer('id'), body.integer('version')];
+  if (version < LATEST) throw new Refusal('INVALID_VERSION', `The version must be a number from 1 to ${MAX_INT}, or -1, not ${version}.`);
+  let content = postedContent(call);
+  // A request without a schema changes only the metadata or the rules.
+  const latest = content.schema.trim() === '' ? call.state.version(call.subject, LATEST, 'live') : undefined;
+  if (latest !== undefined) {
+    call.rights.require('read', call.subject);
+    content = { ...latest.content, metadata: content.metadata, ruleSet: content.ruleSet };
+  }
+  return { posted: await parsePosted(call, content), id: id < 0 ? undefined : id, version: version === 0 ? undefined : version };
+}
+
+function findExisting(call: Call, { posted, id, version }: Registration): Promise<Version | undefined> {
+  const { state, subject, matcher } = call;
+  const live = state.versions(subject, 'live');
+  const numbered = version === LATEST ? live.slice(-1) : live.filter((each) => (version ?? each.version) === each.version);
+  const candidates = numbered.filter((each) => (id ?? each.id) === each.id);
+  const config = configInForce(state.configs, subject);
+  const isAmended = config.defaultMetadata ?? config.overrideMetadata ?? config.defaultRuleSet ?? config.overrideRuleSet;
+  // A version from before the defaults and overrides were set lacks them, so it is not what this request would store.
+  if (isAmended && id === undefined) return matcher.find(state, candidates, { ...posted, content: completed(call, posted.content) });
+  return findPosted(call, candidates, posted);
+}
+
+async function newVersion(call: Call, { posted, version: asked }: Registration): Promise<Version> {
+  const { state, subject } = call;
+  const number = successor(state.lastVersion(subject), 'version numbers');
+  if (asked !== undefined && asked !== LATEST && asked !== number)
+    throw new Refusal('INVALID_SCHEMA', `The next version of ${named(subject)} is ${number}, not ${asked}.`);
+  const deleted = posted.targets.find((target) => state.isDeleted(target));
+  if (deleted !== undefined)
+    throw new Refusal('INVALID_SCHEMA', `The schema refers to version ${deleted.version} of ${named(deleted.subject)}, which is deleted.`);
+  if (flag(call, 'force')) call.rights.require('alter', subject);
+  else await requireCompatible(call, posted);
+
+  const terms = completed(call, posted.content);
+  const inherited = posted.content.metadata ?? state.version(subject, LATEST, 'live')?.content.metadata;
+  const isNumbered = asked !== undefined || propertyOf(inherited, VERSION_PROPERTY) !== undefined;
+  const content = {
+    ...terms,
+    metadata: isNumbered ? withVersion(terms.metadata, number) : terms.metadata,
+    schema: posted.normalize ? posted.parsed.normalized : posted.parsed.canonical,
+  };
+  const context = contextOf(subject);
+  const twin = state.withGuid(guidOf(content, call.md5), 'all').find((each) => each.context === context && isSameContent(each.content, content));
+  return versionWith(call, number, twin?.id ?? successor(state.lastId(context), 'ids'), content);
+}
+
+async function requireCompatible(call: Call, posted: Posted): Promise<void> {
+  const { state, subject } = call;
+  const { differences, messages } = await verdictOn(call, posted, state.versions(subject, 'live'));
+  if (messages.length === 0) return;
+  const level = configInForce(state.configs, subject).compatibilityLevel;
+  const message = `The schema is incompatible with an earlier schema of the subject ${named(subject)}, whose level is ${level}.`;
+  throw new Refusal('INCOMPATIBLE', [message, ...messages].join('\n'), call.acceptsUnknownProperties ? { differences } : {});
+}
+
+/** The text is stored as it came, which keeps its GUID. */
+async function importedVersion(call: Call, { posted, version: asked }: Registration, id: number): Promise<Version> {
+  const { state, subject, matcher } = call;
+  const context = contextOf(subject);
+  const number = asked === undefined || asked === LATEST ? successor(state.lastVersion(subject), 'version numbers') : asked;
+  const taken = state.version(subject, number, 'all');
+  if (taken !== undefined && taken.id !== id)
+    throw new Refusal('ID_DIFFERS', `Version ${number} of ${named(subject)} has the id ${taken.id}, not ${id}.`);
+  const [holder] = state.withId(context, id, 'all');
+  // All subjects of a context share its ids, so rights on one subject are not enough to choose one.
+  if (holder === undefined) call.rights.require('alter', inContext(context));
+  else if ((await matcher.find(state, [holder], posted)) === undefined)
+    throw new Refusal('NOT_PERMITTED', `The id ${id} belongs to another schema, and can't be overwritten.`);
+  return versionWith(call, number, id, holder?.content ?? posted.content);
+}
+
+function successor(last: number, what: string): number {
+  if (last >= MAX_INT) throw new Refusal('NOT_PERMITTED', `There are no more ${what}: ${MAX_INT} has been used.`);
+  return last + 1;
+}
+
+/** A version that is not in the log yet. */
+function versionWith({ subject, md5 }: Call, version: number, id: number, content: Content): Version {
+  return { subject, context: contextOf(subject), version, id, guid: guidOf(content, md5), content, deleted: false, offset: 0, timestamp: 0 };
+}
+
+function entriesFor({ state }: Call, { subject, context, version, id, content }: Version): Entry[] {
+  // As in Confluent, a schema that is registered again replaces its soft-deleted version.
+  const replaced = state
+    .versions(subject, 'all')
+    .filter((old) => old.id === id && old.version < version && state.isDeleted(old) && state.referringTo(old, 'all').length === 0);
+  return [
+    ...(state.hasContext(context) ? [] : [{ type: 'CONTEXT', context, value: true } as const]),
+    { type: 'SCHEMA', subject, version, value: { id, content, deleted: false } },
+    ...replaced.map((old) => ({ type: 'SCHEMA', subject, version: old.version, value: undefined }) as const),
+  ];
+}
+
+/** Old clients know only `id`. Those that send metadata or rules are newer, and need to see what was added to them. */
+async function answerWith(call: Call, stored: Version): Promise<RegistryAnswer> {
+  const { id, version, guid, content } = stored;
+  if (!call.acceptsUnknownProperties && content.metadata === undefined && content.ruleSet === undefined) return ok({ id });
+  return ok({ id, version, guid: call.acceptsUnknownProperties ? guid : undefined, ...contentFields(await shownContent(call, stored)) });
+}

@@ -1,0 +1,53 @@
+/** The rights of one request. A request may be decided several times, but each decision on a right is audited once. */
+import { named, Refusal } from '../errors.ts';
+import type { Version } from '../log/state.ts';
+import { isContext } from '../names.ts';
+import type { RegistryAccess, SubjectRight } from '../types.ts';
+
+const verbs = { read: 'read', register: 'register schemas in', alter: 'change' } as const;
+
+/** It is audited only if it becomes the answer, because a fresher state may allow the request. */
+export class Denial extends Refusal {
+  readonly audit: () => void;
+
+  constructor(message: string, audit: () => void) {
+    super('FORBIDDEN', message);
+    this.audit = audit;
+  }
+}
+
+export class Rights {
+  readonly #access: RegistryAccess;
+  readonly #granted = new Set<string>();
+
+  constructor(access: RegistryAccess) {
+    this.#access = access;
+  }
+
+  mayRead(scope: string): boolean {
+    return this.#access.allows('read', subjectOf(scope));
+  }
+
+  readable(versions: readonly Version[]): Version[] {
+    return versions.filter(({ subject }) => this.mayRead(subject));
+  }
+
+  /** For a scope that the caller named. The refusal says which right is missing. */
+  require(right: SubjectRight, scope: string): void {
+    if (this.#granted.has(`${right} ${scope}`)) return;
+    const refusal = this.#access.refusal(right, subjectOf(scope));
+    const what = isContext(scope) ? "the registry's settings" : `the subject ${named(scope)}`;
+    if (refusal !== undefined) throw new Refusal('FORBIDDEN', `You may not ${verbs[right]} ${what}: ${refusal.message}`);
+    this.#granted.add(`${right} ${scope}`);
+  }
+
+  /** For a subject that the caller did not name. The refusal calls it `what`. */
+  requireUnnamed(right: SubjectRight, subject: string, what: string): void {
+    if (this.#access.allows(right, subjectOf(subject))) this.require(right, subject);
+    else throw new Denial(`You may not ${verbs[right]} ${what}.`, () => this.#access.refusal(right, subjectOf(subject)));
+  }
+}
+
+function subjectOf(scope: string): string | undefined {
+  return isContext(scope) ? undefined : scope;
+}

@@ -1,0 +1,130 @@
+/** Confluent's paths: who serves each, with which right, and how fresh the state must be. */
+import { RELEASE } from '../../base/release.ts';
+import { quoted } from '../../base/shown.ts';
+import { schemaTypes } from '../../schema/types.ts';
+import { Refusal } from '../errors.ts';
+import type { Freshness } from '../log/reader.ts';
+import { inContext, qualified } from '../names.ts';
+import type { RegistryAnswer, SubjectRight } from '../types.ts';
+import type { Call, Change } from './call.ts';
+import { deleteContext, deleteSubject, deleteVersion } from './deletion.ts';
+import { checkAgainstSubject, checkAgainstVersion, lookUp } from './posted.ts';
+import { findRegistered, register } from './register.ts';
+import { getByGuid, getById, getTextById, listIdsOfGuid, listSchemas, listSubjectsOfId, listVersionsOfId } from './schemas.ts';
+import { deleteConfig, deleteMode, getConfig, getMode, putConfig, putMode } from './settings.ts';
+import { getByMetadata, getVersion, getVersionText, listContexts, listReferrers, listSubjects, listVersions } from './subjects.ts';
+
+export interface Endpoint {
+  /** What the caller needs on the subject or scope in the path. Without it, the endpoint decides. */
+  readonly right?: SubjectRight;
+  /** Default: `known`. */
+  readonly freshness?: Freshness;
+  /** An answer that needs no state. */
+  readonly fixed?: (clusterId: string) => unknown;
+  /** Undefined: `write` goes on. */
+  readonly read?: (call: Call) => RegistryAnswer | undefined | Promise<RegistryAnswer | undefined>;
+  readonly write?: (call: Call) => Change | Promise<Change>;
+}
+
+export interface Route extends Pick<Call, 'context' | 'subject' | 'parameter' | 'query'> {
+  readonly endpoint: Endpoint;
+  /** Aliases apply to the paths with `/subjects/{subject}`, and not to settings. */
+  readonly followsAlias: boolean;
+}
+
+type Methods = Readonly<Record<string, Endpoint>>;
+
+const config: Methods = {
+  GET: { right: 'read', read: getConfig },
+  PUT: { right: 'alter', write: putConfig },
+  DELETE: { right: 'alter', write: deleteConfig },
+};
+const mode: Methods = {
+  GET: { right: 'read', read: getMode },
+  PUT: { right: 'alter', write: putMode },
+  DELETE: { right: 'alter', write: deleteMode },
+};
+
+/**
+ * An id or a GUID names the same schema for ever, so an answer from a recent state is what a client's cache would give. Not so a
+ * registration: after a delete on another broker, it would report success and store nothing.
+ */
+const paths: Readonly<Record<string, Methods>> = {
+  '': { GET: { fixed: () => ({}) }, POST: { fixed: () => ({}) } },
+  'schemas/ids/{id}': { GET: { freshness: 'recent', read: getById } },
+  'schemas/ids/{id}/schema': { GET: { freshness: 'recent', read: getTextById } },
+  'schemas/ids/{id}/subjects': { GET: { read: listSubjectsOfId } },
+  'schemas/ids/{id}/versions': { GET: { read: listVersionsOfId } },
+  'schemas/guids/{guid}': { GET: { freshness: 'recent', read: getByGuid } },
+  'schemas/guids/{guid}/ids': { GET: { read: listIdsOfGuid } },
+  'schemas/types': { GET: { fixed: () => schemaTypes } },
+  schemas: { GET: { read: listSchemas } },
+  subjects: { GET: { read: listSubjects } },
+  'subjects/{subject}': { POST: { right: 'read', read: lookUp }, DELETE: { right: 'alter', write: deleteSubject } },
+  'subjects/{subject}/metadata': { GET: { right: 'read', read: getByMetadata } },
+  'subjects/{subject}/versions': {
+    GET: { right: 'read', read: listVersions },
+    POST: { right: 'register', read: findRegistered, write: register },
+  },
+  'subjects/{subject}/versions/{version}': { GET: { right: 'read', read: getVersion }, DELETE: { right: 'alter', write: deleteVersion } },
+  'subjects/{subject}/versions/{version}/schema': { GET: { right: 'read', read: getVersionText } },
+  'subjects/{subject}/versions/{version}/referencedby': { GET: { right: 'read', read: listReferrers } },
+  'compatibility/subjects/{subject}/versions': { POST: { right: 'read', freshness: 'fresh', read: checkAgainstSubject } },
+  'compatibility/subjects/{subject}/versions/{version}': { POST: { right: 'read', freshness: 'fresh', read: checkAgainstVersion } },
+  config,
+  'config/{scope}': config,
+  mode,
+  'mode/{scope}': mode,
+  contexts: { GET: { read: listContexts } },
+  'contexts/{context}': { GET: { fixed: () => ({}) }, DELETE: { right: 'alter', write: deleteContext } },
+  'v1/metadata/id': {
+    GET: { fixed: (id) => ({ scope: { path: [], clusters: { 'kafka-cluster': id, 'schema-registry-cluster': 'schema-registry' } } }) },
+  },
+  'v1/metadata/version': { GET: { fixed: () => ({ version: RELEASE, commitId: 'flotilla' }) } },
+};
+
+const patterns = Object.entries(paths).map(([path, methods]) => ({ parts: path === '' ? [] : path.split('/'), methods }));
+
+export function routeOf(method: string, url: string): Route {
+  const queryAt = url.includes('?') ? url.indexOf('?') : url.length;
+  const path = url.slice(0, queryAt);
+  const all = segmentsOf(path);
+  const hasPrefix = all[0] === 'contexts' && all.length > 2;
+  const segments = hasPrefix ? all.slice(2) : all;
+  const pattern = patterns.find(
+    ({ parts }) => parts.length === segments.length && parts.every((part, at) => part === segments[at] || part.startsWith('{')),
+  );
+  if (pattern === undefined) throw new Refusal('NO_SUCH_PATH', `The registry has no path ${quoted(path)}. Write a / in a subject as %2F.`);
+  const { parts, methods } = pattern;
+  const endpoint = Object.hasOwn(methods, method) ? methods[method] : methods[method === 'HEAD' ? 'GET' : ''];
+  if (endpoint === undefined) throw new Refusal('METHOD_NOT_ALLOWED', `${quoted(path)} takes only ${Object.keys(methods).join(', ')}.`);
+  const segment = (...names: string[]) => segments[parts.findIndex((part) => names.includes(part))];
+  const context = hasPrefix ? contextNamed(all[1] ?? '') : undefined;
+  const wholeContext = segment('{context}');
+  return {
+    endpoint,
+    context,
+    subject: wholeContext === undefined ? qualified(segment('{subject}', '{scope}') ?? '', context) : inContext(contextNamed(wholeContext)),
+    parameter: segment('{version}', '{id}', '{guid}') ?? '',
+    query: new URLSearchParams(url.slice(queryAt + 1)),
+    followsAlias: parts.includes('{subject}'),
+  };
+}
+
+/** Each is decoded once. Only the last may be empty, and is dropped: `/subjects//versions` must not name the subject `versions`. */
+function segmentsOf(path: string): string[] {
+  const segments = path.replace(/^\/+/, '').split('/');
+  if (segments.at(-1) === '') segments.pop();
+  try {
+    return segments.map(decodeURIComponent);
+  } catch {
+    throw new Refusal('BAD_REQUEST', `The path ${quoted(path)} is not percent-encoded UTF-8. Write a % in a subject as %25.`);
+  }
+}
+
+/** `eu`, `.eu` and `:.eu:` name the same context. */
+function contextNamed(text: string): string {
+  const name = text.replace(/^:|:$/g, '');
+  if (name.includes(':')) throw new Refusal('BAD_REQUEST', `The context ${quoted(text)} has a colon in its name.`);
+  return name.startsWith('.') ? name : `.${name}`;
+}

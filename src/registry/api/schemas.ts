@@ -1,0 +1,104 @@
+/** `/schemas`: by id, by GUID, and all of them. */
+import { quoted } from '../../base/shown.ts';
+import { Refusal } from '../errors.ts';
+import { integerOf } from '../fields.ts';
+import type { Version } from '../log/state.ts';
+import { contextOf, hasPrefix, isContext, qualified } from '../names.ts';
+import { uuidOf } from '../schemas/content.ts';
+import { rulesOf } from '../schemas/rules.ts';
+import { aliasTarget } from '../settings.ts';
+import type { RegistryAnswer } from '../types.ts';
+import { amongOf, type Call, flag, namesakes, ok, paged } from './call.ts';
+import { prefixOf } from './subjects.ts';
+import { schemaView, textAnswer, versionView } from './views.ts';
+
+/** The most schema text in one list, in UTF-16 code units. */
+const MAX_LIST_LENGTH = 16_000_000;
+
+export async function getById(call: Call): Promise<RegistryAnswer> {
+  const version = firstReadable(call, withId(call));
+  const place = call.query.has('subject') && call.acceptsUnknownProperties ? { subject: version.subject, version: version.version } : {};
+  const maxId = flag(call, 'fetchMaxId') ? call.state.lastId(version.context) : undefined;
+  return ok({ ...place, ...(await schemaView(call, version)), maxId });
+}
+
+export function getTextById(call: Call): Promise<RegistryAnswer> {
+  return textAnswer(call, firstReadable(call, withId(call)));
+}
+
+export function listSubjectsOfId(call: Call): RegistryAnswer {
+  return ok(paged(call, [...new Set(usesOfId(call).map(({ subject }) => subject))]));
+}
+
+export function listVersionsOfId(call: Call): RegistryAnswer {
+  return ok(paged(call, usesOfId(call)).map(({ subject, version }) => ({ subject, version })));
+}
+
+export async function getByGuid(call: Call): Promise<RegistryAnswer> {
+  // Only clients that know GUIDs ask for one.
+  return ok(await schemaView({ ...call, acceptsUnknownProperties: true }, firstReadable(call, withGuid(call))));
+}
+
+export function listIdsOfGuid(call: Call): RegistryAnswer {
+  const versions = withGuid(call);
+  firstReadable(call, versions);
+  const ids = new Map(call.rights.readable(versions).map(({ context, id }) => [context, id]));
+  return ok([...ids.keys()].sort().map((context) => ({ context, id: ids.get(context) })));
+}
+
+export async function listSchemas(call: Call): Promise<RegistryAnswer> {
+  const { state, rights, query } = call;
+  const prefix = prefixOf(call);
+  const aliases = flag(call, 'aliases') ? aliasesByTarget(call, prefix) : new Map<string, string[]>();
+  const ruleType = query.get('ruleType');
+  const all = state
+    .subjects(amongOf(call))
+    .filter((subject) => (hasPrefix(subject, prefix) || aliases.has(subject)) && rights.mayRead(subject))
+    .flatMap((subject) => state.versions(subject, amongOf(call)).slice(flag(call, 'latestOnly') ? -1 : 0))
+    .filter(({ content }) => !ruleType || rulesOf(content.ruleSet).some(({ type }) => type === ruleType));
+  const page = paged(call, all);
+  if (page.reduce((sum, { content }) => sum + content.schema.length, 0) > MAX_LIST_LENGTH)
+    throw new Refusal('TOO_LARGE', `These ${page.length} schemas are too long for one answer. Ask for fewer, with offset and limit.`);
+  const plain = { ...call, query: new URLSearchParams() };
+  const views = page.map(async (version) => ({ ...(await versionView(plain, version)), aliases: aliases.get(version.subject) }));
+  return ok(await Promise.all(views));
+}
+
+function aliasesByTarget({ state, rights }: Call, prefix: string): Map<string, string[]> {
+  const targetOf = (subject: string) => aliasTarget(state.configs, subject);
+  const aliases = [...state.configs.keys()].filter((each) => targetOf(each) !== each && hasPrefix(each, prefix) && rights.mayRead(each));
+  return Map.groupBy(aliases.sort(), targetOf);
+}
+
+/** The versions with the id in the path. The query's `subject` chooses the context, and its own versions come first. */
+function withId(call: Call): Version[] {
+  const { state, parameter, query } = call;
+  const id = integerOf(parameter);
+  if (id === undefined) return [];
+  const hint = aliasTarget(state.configs, qualified(query.get('subject') ?? '', call.context));
+  for (const subject of isContext(hint) ? [] : namesakes(call, hint)) {
+    const versions = state.withId(contextOf(subject), id, 'all');
+    const own = versions.findLast((version) => version.subject === subject);
+    if (own !== undefined) return [own, ...versions.filter((version) => version !== own)];
+  }
+  return state.withId(contextOf(hint), id, 'all');
+}
+
+function withGuid({ state, parameter }: Call): Version[] {
+  return state.withGuid(uuidOf(parameter.toLowerCase().replaceAll('-', '')), 'all');
+}
+
+function usesOfId(call: Call): Version[] {
+  const versions = withId(call);
+  firstReadable(call, versions);
+  const uses = call.rights.readable(versions).filter((version) => flag(call, 'deleted') || !call.state.isDeleted(version));
+  return uses.sort((one, other) => (one.subject === other.subject ? one.version - other.version : one.subject < other.subject ? -1 : 1));
+}
+
+/** A schema may be read by whoever may read any subject that has it. */
+function firstReadable({ rights, parameter }: Call, versions: readonly Version[]): Version {
+  const version = versions.find(({ subject }) => rights.mayRead(subject)) ?? versions[0];
+  if (version === undefined) throw new Refusal('SCHEMA_NOT_FOUND', `Schema ${quoted(parameter)} not found.`);
+  rights.requireUnnamed('read', version.subject, 'any subject that has this schema');
+  return version;
+}

@@ -1,0 +1,69 @@
+/** Reading subjects, their versions, and contexts. */
+import { named, Refusal } from '../errors.ts';
+import { ANY_CONTEXT, contextOf, DEFAULT_CONTEXT, hasPrefix, inContext } from '../names.ts';
+import { propertyOf } from '../schemas/metadata.ts';
+import type { RegistryAnswer } from '../types.ts';
+import { amongOf, type Call, flag, namesakes, ok, paged, requireSubject, versionOf } from './call.ts';
+import { textAnswer, versionView } from './views.ts';
+
+/** `subjectPrefix`, in the context of the path. */
+export function prefixOf({ query, context }: Call): string {
+  const prefix = query.get('subjectPrefix') ?? '';
+  return context === undefined || prefix.startsWith(':.') || prefix.startsWith(ANY_CONTEXT) ? prefix : `:${context}:${prefix}`;
+}
+
+export function listSubjects(call: Call): RegistryAnswer {
+  const { state, rights } = call;
+  const prefix = prefixOf(call);
+  const subjects = flag(call, 'deletedOnly')
+    ? state.subjects('all').filter((subject) => !state.hasSubject(subject, 'live'))
+    : state.subjects(amongOf(call));
+  const shown = subjects.filter((subject) => hasPrefix(subject, prefix) && rights.mayRead(subject));
+  return ok(paged(call, shown));
+}
+
+export function listVersions(call: Call): RegistryAnswer {
+  const { state, subject } = call;
+  const [isNegative, isOnlyDeleted] = [flag(call, 'deletedAsNegative'), flag(call, 'deletedOnly')];
+  const among = isNegative || isOnlyDeleted ? 'all' : amongOf(call);
+  requireSubject(call, among);
+  const versions = state.versions(subject, among).filter((version) => isNegative || !isOnlyDeleted || state.isDeleted(version));
+  return ok(paged(call, versions).map((each) => (isNegative && state.isDeleted(each) ? -each.version : each.version)));
+}
+
+export async function getVersion(call: Call): Promise<RegistryAnswer> {
+  return ok(await versionView(call, versionOf(call, amongOf(call), namesakes(call, call.subject))));
+}
+
+export function getVersionText(call: Call): Promise<RegistryAnswer> {
+  return textAnswer(call, versionOf(call, amongOf(call), namesakes(call, call.subject)));
+}
+
+export function listReferrers(call: Call): RegistryAnswer {
+  const referrers = call.state.referringTo(versionOf(call, 'all', namesakes(call, call.subject)), amongOf(call));
+  const ids = [...new Set(call.rights.readable(referrers).map(({ id }) => id))].sort((one, other) => one - other);
+  return ok(paged(call, ids));
+}
+
+/** The latest version whose metadata has each `key` with its `value`. */
+export async function getByMetadata(call: Call): Promise<RegistryAnswer> {
+  const { state, subject, query } = call;
+  requireSubject(call, amongOf(call));
+  const values = query.getAll('value');
+  const keys = query.getAll('key').slice(0, values.length);
+  const version = state
+    .versions(subject, amongOf(call))
+    .findLast(({ content: { metadata } }) => metadata !== undefined && keys.every((key, at) => propertyOf(metadata, key) === values[at]));
+  if (version === undefined) throw new Refusal('SCHEMA_NOT_FOUND', `Schema not found: no version of ${named(subject)} has this metadata.`);
+  return ok(await versionView(call, version));
+}
+
+/** A context is hidden if all its subjects are. */
+export function listContexts(call: Call): RegistryAnswer {
+  const { state, rights, query } = call;
+  const subjects = Map.groupBy(state.subjects('all'), contextOf);
+  const isShown = (context: string) =>
+    context === DEFAULT_CONTEXT || (subjects.get(context) ?? [inContext(context)]).some((scope) => rights.mayRead(scope));
+  const shown = state.contexts().filter((context) => context.startsWith(query.get('contextPrefix') ?? '') && isShown(context));
+  return ok(paged(call, shown));
+}

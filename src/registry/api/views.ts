@@ -1,0 +1,46 @@
+/** A version as answers show it. */
+import { Refusal } from '../errors.ts';
+import type { Version } from '../log/state.ts';
+import { qualified } from '../names.ts';
+import { type Content, contentFields } from '../schemas/content.ts';
+import { asOutcome } from '../schemas/parser.ts';
+import { resolve } from '../schemas/references.ts';
+import type { RegistryAnswer } from '../types.ts';
+import type { Call } from './call.ts';
+
+/** With its subject, number and id. */
+export async function versionView(call: Call, version: Version): Promise<object> {
+  return { subject: version.subject, version: version.version, id: version.id, ...(await schemaView(call, version)) };
+}
+
+export async function schemaView(call: Call, version: Version): Promise<object> {
+  const fields = contentFields(await shownContent(call, version));
+  if (!call.acceptsUnknownProperties) return fields;
+  return { guid: version.guid, ...fields, ts: version.timestamp, deleted: call.state.isDeleted(version) };
+}
+
+/** Only the text, which is not JSON for Protobuf. */
+export async function textAnswer(call: Call, version: Version): Promise<RegistryAnswer> {
+  return { status: 200, body: (await shownContent(call, version)).schema };
+}
+
+/** As `format` and `referenceFormat` ask. A schema that has no such form, or can't be parsed, stays as it is stored. */
+export async function shownContent(call: Call, version: Version): Promise<Content> {
+  const { content, context } = version;
+  const format = call.query.get('format')?.trim().toLowerCase();
+  const schema = format ? await formatted(call, version, format).catch(asOutcome) : undefined;
+  const references =
+    call.query.get('referenceFormat') === 'qualified'
+      ? content.references.map((reference) => ({ ...reference, subject: qualified(reference.subject, context) }))
+      : content.references;
+  return { ...content, references, schema: schema === undefined || schema instanceof Refusal ? content.schema : schema };
+}
+
+async function formatted({ state, parser, rights }: Call, version: Version, format: string): Promise<string | undefined> {
+  // This form shows what the references hold.
+  if (format === 'resolved')
+    for (const { subject } of resolve(state, version.content, version.context).all)
+      rights.requireUnnamed('read', subject, 'a subject that this schema refers to');
+  const parsed = await parser.stored(state, version);
+  return parser.work(() => parsed.formatted(format));
+}

@@ -1,0 +1,210 @@
+/** Keeps the state up to date with `_schemas`, and only while somebody asks. Requests that wait at the same time share one read. */
+import type { Clock, Logger, Scheduler } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { Refusal } from '../errors.ts';
+import type { Md5 } from '../schemas/content.ts';
+import { type LogPage, type LogPosition, NO_LOG, type SchemaLog } from '../types.ts';
+import { decodeRecord } from './records.ts';
+import { State } from './state.ts';
+
+export interface ReaderOptions {
+  readonly log: SchemaLog;
+  readonly environment: Clock & Scheduler;
+  readonly logger: Logger;
+  readonly md5: Md5;
+}
+
+/**
+ * How old the state may be for an answer. A refusal always rests on a read that started after the request came.
+ * - `fresh`: only such a read will do.
+ * - `known`: if the log can't be reached, the last known state will do.
+ * - `recent`: as `known`, and a state that was confirmed within `RECENT_MS` needs no read.
+ */
+export type Freshness = 'fresh' | 'known' | 'recent';
+
+export const RECENT_MS = 1_000;
+/** A log that gives no page for so long can't be reached. */
+export const PATIENCE_MS = 1_000;
+/** The longest wait of a request for the log. */
+export const TIMEOUT_MS = 15_000;
+
+type Waiter = (failure?: unknown) => void;
+
+export class Reader {
+  /** Called with each record that is read. */
+  watcher: ((record: LogPage['records'][number]) => void) | undefined;
+  readonly #options: ReaderOptions;
+  #state: State;
+  #position = NO_LOG;
+  /** False until the state has reached the end of the log once. */
+  #isWhole = false;
+  /** When the last read that reached the end started. */
+  #confirmedAt = -Infinity;
+  #appends = 0;
+  #pageAt = -Infinity;
+  #gaveUpAt = -Infinity;
+  #hasWarned = false;
+  #running: { readonly waiters: Set<Waiter>; readonly abort: AbortController } | undefined;
+  #next = new Set<Waiter>();
+
+  constructor(options: ReaderOptions) {
+    this.#options = options;
+    this.#state = new State(options.md5);
+  }
+
+  /** They belong together, but the state moves on with later reads. */
+  get current(): { readonly state: State; readonly position: LogPosition } {
+    return { state: this.#state, position: this.#position };
+  }
+
+  /** Runs `ask` on a state that is fresh enough. A miss, which is undefined or a Refusal, counts only on a fresh one. */
+  async answer<T>(freshness: Freshness, signal: AbortSignal, ask: (state: State) => T | Promise<T>): Promise<T> {
+    if (freshness === 'recent' && this.#isRecent()) {
+      const hit = await this.#hit(ask);
+      if (hit !== undefined) return hit;
+    }
+    if (freshness === 'fresh' || !this.#isWhole) await this.catchUp(signal);
+    else if (!(await this.tryCatchUp(signal))) {
+      const hit = await this.#hit(ask);
+      if (hit !== undefined) return hit;
+      await this.catchUp(signal);
+    }
+    return ask(this.#state);
+  }
+
+  /** Resolves when a read that started after this call has reached the end. Errors: those of the log, REQUEST_TIMED_OUT. */
+  catchUp(signal: AbortSignal): Promise<void> {
+    return this.#wait(signal, TIMEOUT_MS);
+  }
+
+  /** As `catchUp`. False: the log can't be reached. */
+  async tryCatchUp(signal: AbortSignal): Promise<boolean> {
+    // While the log is away, one request at a time waits for it.
+    if (this.#running !== undefined && this.#gaveUpAt > this.#pageAt && this.#now() - this.#gaveUpAt < PATIENCE_MS) return false;
+    try {
+      await this.#wait(signal, PATIENCE_MS);
+      return true;
+    } catch (error) {
+      if (!(error instanceof FlotillaError)) throw error;
+      if (!signal.aborted) this.#gaveUpAt = this.#now();
+      return false;
+    }
+  }
+
+  /** This broker may have changed the log, so earlier reads confirm nothing. */
+  appended(): void {
+    this.#appends++;
+    this.#confirmedAt = -Infinity;
+  }
+
+  #isRecent(): boolean {
+    return this.#now() - this.#confirmedAt < RECENT_MS;
+  }
+
+  async #hit<T>(ask: (state: State) => T | Promise<T>): Promise<T | undefined> {
+    try {
+      return this.#isWhole ? await ask(this.#state) : undefined;
+    } catch (error) {
+      if (error instanceof Refusal) return undefined;
+      throw error;
+    }
+  }
+
+  /** Gives up when no page has come for `silenceMs`. */
+  #wait(signal: AbortSignal, silenceMs: number): Promise<void> {
+    const { environment } = this.#options;
+    return new Promise((resolve, reject) => {
+      if (signal.aborted) return reject(timedOut());
+      const waiters = this.#next;
+      const waiter: Waiter = (failure) => {
+        timer.cancel();
+        signal.removeEventListener('abort', giveUp);
+        waiters.delete(waiter);
+        if (failure === undefined) resolve();
+        else reject(failure);
+      };
+      const giveUp = () => {
+        waiter(timedOut());
+        // A read that hangs must not hold up those who wait for the next one.
+        if (this.#running?.waiters.size === 0) this.#running.abort.abort();
+      };
+      const check = () => {
+        const leftMs = this.#pageAt + silenceMs - this.#now();
+        if (leftMs > 0) timer = environment.after(leftMs, check);
+        else giveUp();
+      };
+      let timer = environment.after(silenceMs, check);
+      signal.addEventListener('abort', giveUp, { once: true });
+      waiters.add(waiter);
+      if (this.#running === undefined) void this.#serve();
+    });
+  }
+
+  async #serve(): Promise<void> {
+    while (this.#next.size > 0) {
+      const round = { waiters: this.#next, abort: new AbortController() };
+      this.#running = round;
+      this.#next = new Set();
+      const failure = await this.#readToEnd(round.abort.signal).catch((error: unknown) => error);
+      for (const waiter of round.waiters) waiter(failure);
+    }
+    this.#running = undefined;
+  }
+
+  async #readToEnd(signal: AbortSignal): Promise<undefined> {
+    const [startedAt, appends] = [this.#now(), this.#appends];
+    for (;;) {
+      const page = await this.#options.log.read(this.#position, signal);
+      this.#pageAt = this.#now();
+      if (this.#take(page) && page.isEnd) break;
+      await new Promise<void>((resolve) => this.#options.environment.nextTurn(resolve));
+      if (signal.aborted) throw timedOut();
+    }
+    this.#isWhole = true;
+    if (appends === this.#appends) this.#confirmedAt = startedAt;
+    return undefined;
+  }
+
+  /** False: the page is of no use, and the log must be read from its beginning. */
+  #take({ records, next }: LogPage): boolean {
+    if (next.topicId !== this.#position.topicId) this.#startOver();
+    else if (this.#isWhole && records.length !== next.offset - this.#position.offset) {
+      // Compaction has overtaken this reader, and the gap may have held a tombstone.
+      this.#startOver();
+      return false;
+    }
+    for (const record of records) {
+      this.#apply(record);
+      this.watcher?.(record);
+    }
+    this.#position = next;
+    return true;
+  }
+
+  #startOver(): void {
+    this.#state = new State(this.#options.md5);
+    this.#position = NO_LOG;
+    this.#isWhole = false;
+    this.#confirmedAt = -Infinity;
+  }
+
+  #apply(record: LogPage['records'][number]): void {
+    try {
+      const decoded = decodeRecord(record);
+      if (decoded !== undefined) this.#state.apply(decoded.entry, decoded.key, record);
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      const level = this.#hasWarned ? 'debug' : 'warn';
+      this.#options.logger[level]('schema-record-skipped', { offset: record.offset, reason: error.message });
+      this.#hasWarned = true;
+    }
+  }
+
+  #now(): number {
+    return this.#options.environment.monotonicMs();
+  }
+}
+
+export function timedOut(): FlotillaError {
+  return new FlotillaError('REQUEST_TIMED_OUT', 'the topic _schemas did not answer in time; try again');
+}

@@ -1,0 +1,199 @@
+/**
+ * What the records of `_schemas` add up to. It depends only on the last record of each key and on the order of those, so compaction
+ * does not change it. That is why DELETE_SUBJECT and CLEAR_SUBJECT are kept, and applied when a version is asked for.
+ */
+import { contextOf, DEFAULT_CONTEXT, inContext, qualified } from '../names.ts';
+import { guidOf, isSameContent, LATEST, type Md5 } from '../schemas/content.ts';
+import type { Config, Mode } from '../settings.ts';
+import { type Entry, keyOf, type SchemaValue, statedGuid } from './records.ts';
+
+/** One version of a subject. Ask `State.isDeleted` whether it is soft-deleted: `deleted` is only what its own record says. */
+export interface Version extends SchemaValue {
+  readonly subject: string;
+  readonly context: string;
+  readonly version: number;
+  readonly guid: string;
+  readonly offset: number;
+  readonly timestamp: number;
+}
+
+export interface Place {
+  readonly offset: number;
+  readonly timestamp: number;
+}
+
+/** Whether soft-deleted versions count. */
+export type Among = 'live' | 'all';
+
+export class State {
+  readonly configs = new Map<string, Config>();
+  readonly modes = new Map<string, Mode>();
+  readonly #md5: Md5;
+  readonly #subjects = new Map<string, Map<number, Version>>();
+  readonly #byId = new Index();
+  readonly #byGuid = new Index();
+  readonly #byReference = new Index();
+  readonly #deletions = new Map<string, { readonly upTo: number; readonly offset: number }>();
+  readonly #clearedAt = new Map<string, number>();
+  readonly #contexts = new Set<string>();
+  readonly #lastIds = new Map<string, number>();
+  readonly #lastVersions = new Map<string, number>();
+  readonly #otherSpellings = new Map<string, Set<string>>();
+
+  constructor(md5: Md5) {
+    this.#md5 = md5;
+  }
+
+  /** `key`: as the record spells it. */
+  apply(entry: Entry, key: string, place: Place): void {
+    this.#noteSpelling(entry, key);
+    const { offset } = place;
+    if (entry.type === 'SCHEMA') this.#applySchema(entry, place);
+    else if (entry.type === 'CONFIG') put(this.configs, entry.subject, entry.value);
+    else if (entry.type === 'MODE') put(this.modes, entry.subject, entry.value);
+    else if (entry.type === 'CLEAR_SUBJECT') put(this.#clearedAt, entry.subject, entry.value && offset);
+    else if (entry.type === 'LAST_ID') raise(this.#lastIds, entry.context, entry.value);
+    else if (entry.type === 'CONTEXT') this.#contexts[entry.value ? 'add' : 'delete'](entry.context);
+    else if (entry.type === 'LAST_VERSION') raise(this.#lastVersions, entry.subject, entry.value);
+    else put(this.#deletions, entry.subject, entry.value === undefined ? undefined : { upTo: entry.value, offset });
+  }
+
+  /** Older registries spell keys differently. A tombstone must cover each spelling, or compaction brings the old record back. */
+  spellingsOf(entry: Entry): string[] {
+    const key = keyOf(entry);
+    return [...(this.#otherSpellings.get(key) ?? []), key];
+  }
+
+  /** Sorted. */
+  subjects(among: Among): string[] {
+    return [...this.#subjects.keys()].filter((subject) => this.hasSubject(subject, among)).sort();
+  }
+
+  hasSubject(subject: string, among: Among): boolean {
+    for (const version of this.#subjects.get(subject)?.values() ?? []) if (this.#counts(version, among)) return true;
+    return false;
+  }
+
+  /** The oldest first. */
+  versions(subject: string, among: Among): Version[] {
+    return this.#only(this.#subjects.get(subject)?.values(), among).sort((one, other) => one.version - other.version);
+  }
+
+  version(subject: string, number: number, among: Among): Version | undefined {
+    if (number === LATEST) return this.versions(subject, among).at(-1);
+    const version = this.#subjects.get(subject)?.get(number);
+    return version !== undefined && this.#counts(version, among) ? version : undefined;
+  }
+
+  /** In the order of the log, as are the next two. */
+  withId(context: string, id: number, among: Among): Version[] {
+    return this.#only(this.#byId.get(`${id}${context}`), among);
+  }
+
+  withGuid(guid: string, among: Among): Version[] {
+    return this.#only(this.#byGuid.get(guid), among);
+  }
+
+  referringTo({ subject, version }: Version, among: Among): Version[] {
+    return this.#only(this.#byReference.get(`${version} ${subject}`), among);
+  }
+
+  isDeleted(version: Version): boolean {
+    return this.#deletedAt(version) !== undefined;
+  }
+
+  /** Sorted, so the default context is the first. */
+  contexts(): string[] {
+    return [...new Set([DEFAULT_CONTEXT, ...this.#contexts])].sort();
+  }
+
+  hasContext(context: string): boolean {
+    return context === DEFAULT_CONTEXT || this.#contexts.has(context);
+  }
+
+  /** The highest id that the context ever had, or 0. */
+  lastId(context: string): number {
+    return this.#lastIds.get(context) ?? 0;
+  }
+
+  /** The highest version number that the subject ever had, or 0. */
+  lastVersion(subject: string): number {
+    return this.#lastVersions.get(subject) ?? 0;
+  }
+
+  #applySchema({ subject, version: number, value }: Entry & { type: 'SCHEMA' }, { offset, timestamp }: Place): void {
+    const versions = this.#subjects.get(subject) ?? new Map<number, Version>();
+    const old = versions.get(number);
+    if (old !== undefined) this.#index(old, 'remove');
+    versions.delete(number);
+    if (value !== undefined) {
+      const guid = statedGuid(value) ?? guidOf(value.content, this.#md5);
+      // Thousands of subjects may have the same schema, and one copy of its text is enough.
+      const [twin] = this.#byGuid.get(guid) ?? [];
+      const content = twin !== undefined && isSameContent(twin.content, value.content) ? twin.content : value.content;
+      const version = { ...value, content, subject, context: contextOf(subject), version: number, guid, offset, timestamp };
+      versions.set(number, version);
+      this.#index(version, 'add');
+      raise(this.#lastIds, version.context, value.id);
+      raise(this.#lastVersions, subject, number);
+    }
+    put(this.#subjects, subject, versions.size > 0 ? versions : undefined);
+  }
+
+  #index(version: Version, change: 'add' | 'remove'): void {
+    this.#byId[change](`${version.id}${version.context}`, version);
+    this.#byGuid[change](version.guid, version);
+    for (const reference of version.content.references)
+      this.#byReference[change](`${reference.version} ${qualified(reference.subject, version.context)}`, version);
+  }
+
+  #noteSpelling(entry: Entry, spelling: string): void {
+    const key = keyOf(entry);
+    if (spelling === key) return;
+    const spellings = this.#otherSpellings.get(key) ?? new Set();
+    spellings[entry.value === undefined ? 'delete' : 'add'](spelling);
+    put(this.#otherSpellings, key, spellings.size > 0 ? spellings : undefined);
+  }
+
+  #only(versions: Iterable<Version> | undefined, among: Among): Version[] {
+    return [...(versions ?? [])].filter((version) => this.#counts(version, among));
+  }
+
+  #counts(version: Version, among: Among): boolean {
+    const deletedAt = this.#deletedAt(version);
+    if (deletedAt === undefined) return true;
+    return among === 'all' && [version.subject, inContext(version.context)].every((scope) => (this.#clearedAt.get(scope) ?? 0) <= deletedAt);
+  }
+
+  #deletedAt({ subject, version, deleted, offset }: Version): number | undefined {
+    if (deleted) return offset;
+    const deletion = this.#deletions.get(subject);
+    return deletion !== undefined && deletion.offset > offset && version <= deletion.upTo ? deletion.offset : undefined;
+  }
+}
+
+class Index {
+  readonly #sets = new Map<string, Set<Version>>();
+
+  get(key: string): ReadonlySet<Version> | undefined {
+    return this.#sets.get(key);
+  }
+
+  add(key: string, version: Version): void {
+    this.#sets.set(key, (this.#sets.get(key) ?? new Set<Version>()).add(version));
+  }
+
+  remove(key: string, version: Version): void {
+    const set = this.#sets.get(key);
+    if (set?.delete(version) && set.size === 0) this.#sets.delete(key);
+  }
+}
+
+function put<T>(map: Map<string, T>, key: string, value: T | undefined): void {
+  if (value === undefined) map.delete(key);
+  else map.set(key, value);
+}
+
+function raise(highest: Map<string, number>, key: string, value = 0): void {
+  highest.set(key, Math.max(highest.get(key) ?? 0, value));
+}

@@ -1,0 +1,124 @@
+/** A write reads to the end, decides, and appends if the log still ends there. If it doesn't, the write starts again. */
+import type { Scheduler } from '../../base/environment.ts';
+import { Refusal } from '../errors.ts';
+import type { LogPage, LogPosition, LogRecord, SchemaLog } from '../types.ts';
+import { type Reader, TIMEOUT_MS, timedOut } from './reader.ts';
+import { type Entry, encodeEntry } from './records.ts';
+import type { State } from './state.ts';
+
+export interface Decision<T> {
+  /** Empty: nothing needs to change. */
+  readonly entries: readonly Entry[];
+  readonly answer: T;
+}
+
+export type Decide<T> = (state: State) => Decision<T> | Promise<Decision<T>>;
+
+export const MAX_WAITING_WRITES = 1_000;
+/** The most text that waiting writes may hold, in UTF-16 code units. */
+const MAX_WAITING_LENGTH = 32_000_000;
+const MAX_ATTEMPTS = 200;
+
+export class Writer {
+  readonly #log: SchemaLog;
+  readonly #reader: Reader;
+  readonly #scheduler: Scheduler;
+  /** The first one is writing. Calling an entry gives it its turn. */
+  readonly #queue = new Set<() => void>();
+  #waitingLength = 0;
+
+  constructor(log: SchemaLog, reader: Reader, scheduler: Scheduler) {
+    this.#log = log;
+    this.#reader = reader;
+    this.#scheduler = scheduler;
+  }
+
+  /** `length`: of the request's body. Errors: those of `decide` and of the log. After one of the log, the write may have happened. */
+  async write<T>(decide: Decide<T>, length: number, signal: AbortSignal): Promise<T> {
+    if (signal.aborted) throw timedOut();
+    if (this.#queue.size >= MAX_WAITING_WRITES || this.#waitingLength + length > MAX_WAITING_LENGTH)
+      throw new Refusal('TOO_MANY_WRITES', 'Too many changes wait on this broker. Try again later.');
+    const turn = Promise.withResolvers<void>();
+    const deadline = new AbortController();
+    const giveUp = () => {
+      deadline.abort();
+      turn.reject(timedOut());
+    };
+    const timer = this.#scheduler.after(2 * TIMEOUT_MS, giveUp);
+    signal.addEventListener('abort', giveUp, { once: true });
+    this.#waitingLength += length;
+    if (this.#queue.add(turn.resolve).size === 1) turn.resolve();
+    try {
+      await turn.promise;
+      return await this.#attempt(decide, deadline.signal);
+    } finally {
+      timer.cancel();
+      signal.removeEventListener('abort', giveUp);
+      this.#waitingLength -= length;
+      this.#queue.delete(turn.resolve);
+      const [first] = this.#queue;
+      first?.();
+    }
+  }
+
+  async #attempt<T>(decide: Decide<T>, signal: AbortSignal): Promise<T> {
+    const reader = this.#reader;
+    let append: Append<T> | undefined;
+    reader.watcher = (record) => append?.see(record);
+    try {
+      for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+        await reader.catchUp(signal);
+        // An append that was answered with false may be in the log. Deciding again would then refuse a delete that succeeded.
+        if (append?.isInLog) return append.answer;
+        const { state, position } = reader.current;
+        if (append === undefined || append.end.topicId !== position.topicId || append.end.offset !== position.offset) {
+          const { entries, answer } = await decide(state);
+          if (entries.length === 0) return answer;
+          append = new Append(position, recordsOf(entries, state), answer);
+        }
+        if (await this.#log.append(append.end, append.records, signal).finally(() => reader.appended())) {
+          // Reading it back lets this broker serve it if the log goes away.
+          await reader.tryCatchUp(signal);
+          return append.answer;
+        }
+      }
+      throw timedOut();
+    } finally {
+      reader.watcher = undefined;
+    }
+  }
+}
+
+/** Records that were sent to the log, and whether they have been read back. */
+class Append<T> {
+  readonly end: LogPosition;
+  readonly records: readonly LogRecord[];
+  readonly answer: T;
+  #seen = 0;
+
+  constructor(end: LogPosition, records: readonly LogRecord[], answer: T) {
+    this.end = end;
+    this.records = records;
+    this.answer = answer;
+  }
+
+  get isInLog(): boolean {
+    return this.#seen === this.records.length;
+  }
+
+  see({ offset, key, value }: LogPage['records'][number]): void {
+    const own = this.records[this.#seen];
+    if (own !== undefined && offset === this.end.offset + this.#seen && isSame(key, own.key) && isSame(value, own.value)) this.#seen++;
+  }
+}
+
+function recordsOf(entries: readonly Entry[], state: State): LogRecord[] {
+  return entries.flatMap((entry) =>
+    entry.value === undefined ? state.spellingsOf(entry).map((key) => encodeEntry(entry, key)) : [encodeEntry(entry)],
+  );
+}
+
+function isSame(one: Uint8Array | null, other: Uint8Array | null): boolean {
+  if (one === null || other === null) return one === other;
+  return one.length === other.length && one.every((byte, at) => byte === other[at]);
+}

@@ -1,0 +1,97 @@
+/** The registry of one broker. Any number of them share one `_schemas`, and none leads. */
+import { must } from '../base/assert.ts';
+import { FlotillaError } from '../base/errors.ts';
+import type { SchemaName } from '../schema/framing.ts';
+import { type Call, ok } from './api/call.ts';
+import { Denial, Rights } from './api/rights.ts';
+import { routeOf } from './api/routes.ts';
+import { Refusal } from './errors.ts';
+import { Fields } from './fields.ts';
+import { Reader, type ReaderOptions } from './log/reader.ts';
+import type { State } from './log/state.ts';
+import { Writer } from './log/writer.ts';
+import { contextOf } from './names.ts';
+import { Matcher } from './schemas/matcher.ts';
+import { Parser } from './schemas/parser.ts';
+import { aliasTarget } from './settings.ts';
+import type { FindOptions, FoundSchema, RegistryAccess, RegistryAnswer, RegistryRequest, SchemaRegistry } from './types.ts';
+
+export interface RegistryOptions extends ReaderOptions {
+  readonly clusterId: string;
+}
+
+/** In UTF-16 code units. It leaves room for the longest schema with its quotes escaped. */
+const MAX_BODY_LENGTH = 3_000_000;
+
+export class Registry implements SchemaRegistry {
+  readonly #options: RegistryOptions;
+  readonly #reader: Reader;
+  readonly #writer: Writer;
+  readonly #parser: Parser;
+  readonly #matcher: Matcher;
+
+  constructor(options: RegistryOptions) {
+    this.#options = options;
+    this.#reader = new Reader(options);
+    this.#writer = new Writer(options.log, this.#reader, options.environment);
+    this.#parser = new Parser(options.environment);
+    this.#matcher = new Matcher(this.#parser, options.md5);
+  }
+
+  async handle(request: RegistryRequest, access: RegistryAccess, signal: AbortSignal): Promise<RegistryAnswer> {
+    try {
+      return await this.#handle(request, new Rights(access), signal);
+    } catch (error) {
+      if (error instanceof Denial) error.audit();
+      if (error instanceof Refusal) return error.answer;
+      if (error instanceof FlotillaError) return refusalFor(error).answer;
+      throw error;
+    }
+  }
+
+  async find(name: SchemaName, subject: string, { signal, isFresh }: FindOptions): Promise<FoundSchema | undefined> {
+    const context = contextOf(subject);
+    const ask = async (state: State): Promise<FoundSchema | undefined> => {
+      const all = 'id' in name ? state.withId(context, name.id, 'all') : state.withGuid(name.guid, 'all');
+      const here = all.filter((version) => version.context === context);
+      const first = here[0] ?? all[0];
+      if (first === undefined) return undefined;
+      const versions = here.filter((each) => !state.isDeleted(each)).map((each) => ({ subject: each.subject, version: each.version }));
+      return { id: first.id, parsed: await this.#parser.stored(state, first), versions };
+    };
+    try {
+      return await this.#reader.answer(isFresh ? 'fresh' : 'recent', signal, ask);
+    } catch (error) {
+      throw error instanceof Refusal ? new FlotillaError('INVALID_SCHEMA', error.message) : error;
+    }
+  }
+
+  async #handle(request: RegistryRequest, rights: Rights, signal: AbortSignal): Promise<RegistryAnswer> {
+    const { endpoint, followsAlias, ...route } = routeOf(request.method, request.url);
+    const { right, freshness = 'known', fixed, read, write } = endpoint;
+    if (fixed !== undefined) return ok(fixed(this.#options.clusterId));
+    if (right !== undefined) rights.require(right, route.subject);
+    if (request.body.length > MAX_BODY_LENGTH)
+      throw new Refusal('TOO_LARGE', `The body has ${request.body.length} characters. The limit is ${MAX_BODY_LENGTH}.`);
+    const fields = request.method === 'POST' || request.method === 'PUT' ? Fields.parse(request.body) : new Fields({});
+    const callOn = (state: State): Call => {
+      const subject = followsAlias ? aliasTarget(state.configs, route.subject) : route.subject;
+      if (right !== undefined && subject !== route.subject) rights.requireUnnamed(right, subject, 'the subject that this alias stands for');
+      const { acceptsUnknownProperties } = request;
+      const { md5 } = this.#options;
+      return { ...route, subject, state, rights, body: fields, acceptsUnknownProperties, parser: this.#parser, matcher: this.#matcher, md5 };
+    };
+    const answer = read && (await this.#reader.answer(freshness, signal, (state) => read(callOn(state))));
+    if (answer !== undefined) return answer;
+    const decide = must(write, 'an endpoint that does not answer writes');
+    return this.#writer.write((state) => decide(callOn(state)), request.body.length, signal);
+  }
+}
+
+/** For an error of the log. */
+function refusalFor({ code, message }: FlotillaError): Refusal {
+  if (code === 'MESSAGE_TOO_LARGE') return new Refusal('TOO_LARGE', `The change is too large for the topic _schemas: ${message}`);
+  if (code === 'UNSUPPORTED_VERSION') return new Refusal('NOT_PERMITTED', `The registry can't store this yet: ${message}`);
+  const isLate = code === 'REQUEST_TIMED_OUT' || code === 'ABORTED';
+  return new Refusal(isLate ? 'TIMED_OUT' : 'STORE_FAILED', `The registry can't use its store: ${message}`);
+}

@@ -1,0 +1,79 @@
+/** Holds a new schema against earlier versions, as the subject's level asks, and says what breaks for whom. */
+import type { Difference, ParsedSchema } from '../../schema/types.ts';
+import { Refusal } from '../errors.ts';
+import type { State, Version } from '../log/state.ts';
+import type { ConfigInForce } from '../settings.ts';
+import { type Metadata, propertyOf } from './metadata.ts';
+import { asOutcome, type Parser } from './parser.ts';
+
+/** `backward`: the new schema reads what an old one wrote. `forward`: an old schema reads what the new one writes. */
+export type Direction = 'backward' | 'forward';
+
+export interface VersionDifference extends Difference {
+  /** The version that the schema was compared with. */
+  readonly version: number;
+  readonly direction: Direction;
+}
+
+export interface Verdict {
+  /** Empty: the schema is compatible. */
+  readonly differences: readonly VersionDifference[];
+  /** One for each difference, and one more if there are more than `MAX_DIFFERENCES`. */
+  readonly messages: readonly string[];
+}
+
+export interface Comparison {
+  readonly state: State;
+  readonly parser: Parser;
+  readonly config: ConfigInForce;
+  readonly parsed: ParsedSchema;
+  readonly metadata: Metadata | undefined;
+  /** The oldest first. */
+  readonly earlier: readonly Version[];
+}
+
+export const MAX_DIFFERENCES = 1_000;
+
+export async function compare(comparison: Comparison): Promise<Verdict> {
+  const { state, parser, config, parsed } = comparison;
+  const level = config.compatibilityLevel;
+  const directions = (['backward', 'forward'] as const).filter((each) => level.startsWith('FULL') || level.startsWith(each.toUpperCase()));
+  const options = { isLenient: config.compatibilityPolicy === 'LENIENT' };
+  const found: VersionDifference[] = [];
+  for (const stored of level === 'NONE' ? [] : versionsToCheck(comparison)) {
+    const old = await parser.stored(state, stored).catch(asOutcome);
+    for (const direction of directions) {
+      const differences = await parser.work(() => differencesOf(parsed, old, direction, options));
+      for (const { kind, path, reason } of differences) found.push({ kind, path, reason, version: stored.version, direction });
+    }
+    if (found.length > MAX_DIFFERENCES) break;
+  }
+  const differences = found.slice(0, MAX_DIFFERENCES);
+  const more = found.length > MAX_DIFFERENCES ? [`These are the first ${MAX_DIFFERENCES} differences. There are more.`] : [];
+  return { differences, messages: [...differences.map(messageOf), ...more] };
+}
+
+/** The latest first. */
+function versionsToCheck({ config, metadata, earlier }: Comparison): Version[] {
+  const { compatibilityGroup: key, compatibilityLevel: level } = config;
+  const group = earlier.filter(({ content }) => key === undefined || propertyOf(content.metadata, key) === propertyOf(metadata, key));
+  return level.endsWith('_TRANSITIVE') ? group.reverse() : group.slice(-1);
+}
+
+function differencesOf(parsed: ParsedSchema, old: ParsedSchema | Refusal, direction: Direction, options: object): readonly Difference[] {
+  if (old instanceof Refusal) {
+    const reason = `The old version can't be parsed, so nothing can be checked. Delete it, or set the level to NONE. (${old.message})`;
+    return [{ kind: 'OLD_SCHEMA_INVALID', path: '/', reason }];
+  }
+  const [reader, writer] = direction === 'backward' ? [parsed, old] : [old, parsed];
+  if (reader.type === writer.type) return reader.differences(writer, options);
+  return [{ kind: 'SCHEMA_TYPE_CHANGED', path: '/', reason: `The reader is ${reader.type} and the writer is ${writer.type}.` }];
+}
+
+function messageOf({ kind, path, reason, version, direction }: VersionDifference): string {
+  const whom =
+    direction === 'backward'
+      ? `Consumers with the new schema (the reader) can't read data written with version ${version} (the writer)`
+      : `Consumers with version ${version} (the reader) can't read data written with the new schema (the writer)`;
+  return `${whom}, at ${path || '/'}: ${reason} [${kind}]`;
+}

@@ -1,0 +1,87 @@
+/** Finds the version that has a schema, however its text is spelled. Another registry may have stored it in another canonical form. */
+import { hex } from '../../base/bytes.ts';
+import type { ParsedSchema } from '../../schema/types.ts';
+import { Refusal } from '../errors.ts';
+import type { State, Version } from '../log/state.ts';
+import { qualified } from '../names.ts';
+import { type Content, isSameJson, type Md5, type Reference } from './content.ts';
+import { propertyOf, VERSION_PROPERTY, withoutVersion } from './metadata.ts';
+import { asOutcome, type Parser } from './parser.ts';
+
+export interface Wanted {
+  readonly content: Content;
+  readonly parsed: ParsedSchema;
+  readonly normalize: boolean;
+}
+
+type Form = 'canonical' | 'normalized';
+
+const encoder = new TextEncoder();
+
+export class Matcher {
+  readonly #parser: Parser;
+  readonly #md5: Md5;
+  /** Digests of the forms of a stored schema, so that a search parses each version once. Empty: it has no such form. */
+  readonly #digests = new WeakMap<Version, Map<string, string>>();
+
+  constructor(parser: Parser, md5: Md5) {
+    this.#parser = parser;
+    this.#md5 = md5;
+  }
+
+  /** The last of `versions` that matches. */
+  async find(state: State, versions: readonly Version[], { content, parsed, normalize }: Wanted): Promise<Version | undefined> {
+    const form = normalize ? 'normalized' : 'canonical';
+    const candidates = versions.filter((version) => hasSameTerms(version.content, content)).reverse();
+    const text = parsed[form];
+    const exact = candidates.find((version) => version.content.schema === text && hasReferences(version, content.references));
+    if (exact !== undefined) return exact;
+    const digest = this.#digestOf(text);
+    for (const version of candidates) {
+      // Avro's serializers send a schema with the types of its references written out.
+      const isInlined = !hasReferences(version, content.references);
+      if (isInlined && (content.references.length > 0 || content.schemaType !== 'AVRO')) continue;
+      if ((await this.#storedDigest(state, version, form, isInlined)) === digest) return version;
+    }
+    return undefined;
+  }
+
+  async #storedDigest(state: State, version: Version, form: Form, isInlined: boolean): Promise<string> {
+    const digests = this.#digests.get(version) ?? new Map<string, string>();
+    this.#digests.set(version, digests);
+    const key = `${form} ${isInlined}`;
+    const known = digests.get(key);
+    if (known !== undefined) return known;
+    const parsed = await this.#parse(state, version, isInlined).catch(asOutcome);
+    const digest = parsed instanceof Refusal ? '' : this.#digestOf(parsed[form]);
+    digests.set(key, digest);
+    return digest;
+  }
+
+  async #parse(state: State, version: Version, isInlined: boolean): Promise<ParsedSchema> {
+    const parsed = await this.#parser.stored(state, version);
+    if (!isInlined) return parsed;
+    const schema = await this.#parser.work(() => parsed.formatted('resolved') ?? '');
+    return this.#parser.stored(state, { ...version, content: { ...version.content, schema, references: [] } });
+  }
+
+  #digestOf(text: string): string {
+    return hex(this.#md5(encoder.encode(text)));
+  }
+}
+
+/** The type, the rules and the metadata. A version number in the metadata counts only if both have one. */
+function hasSameTerms(one: Content, other: Content): boolean {
+  if (one.schemaType !== other.schemaType || !isSameJson(one.ruleSet ?? {}, other.ruleSet ?? {})) return false;
+  if (one.metadata === other.metadata) return true;
+  const [first, second] = [one, other].map(({ metadata }) => propertyOf(metadata, VERSION_PROPERTY));
+  if (first !== undefined && second !== undefined && first !== second) return false;
+  return isSameJson(withoutVersion(one.metadata), withoutVersion(other.metadata));
+}
+
+/** In any order. */
+function hasReferences({ content, context }: Version, references: readonly Reference[]): boolean {
+  const spelled = (list: readonly Reference[]) =>
+    list.map(({ name, subject, version }) => JSON.stringify([name, qualified(subject, context), version])).sort();
+  return content.references.length === references.length && isSameJson(spelled(content.references), spelled(references));
+}
