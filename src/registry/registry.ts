@@ -79,7 +79,17 @@ export class Registry implements SchemaRegistry {
       if (right !== undefined && subject !== route.subject) rights.requireUnnamed(right, subject, 'the subject that this alias stands for');
       const { acceptsUnknownProperties } = request;
       const { md5 } = this.#options;
-      return { ...route, subject, state, rights, body: fields, acceptsUnknownProperties, parser: this.#parser, matcher: this.#matcher, md5 };
+      return {
+        ...route,
+        subject,
+        state,
+        rights,
+        body: fields,
+        acceptsUnknownProperties,
+        parser: this.#parser,
+        matcher: this.#matcher,
+        md5,
+      };
     };
     const answer = read && (await this.#reader.answer(freshness, signal, (state) => read(callOn(state))));
     if (answer !== undefined) return answer;

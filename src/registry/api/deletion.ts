@@ -37,7 +37,8 @@ export function deleteSubject(call: Call): Change {
   const among = isPermanent ? 'all' : 'live';
   const versions = state.versions(subject, among);
   requireUnreferenced(call, versions, among);
-  if (isPermanent && isLive) throw new Refusal('SUBJECT_NOT_SOFT_DELETED', `${scopeShown(subject)} must be deleted without permanent=true first.`);
+  if (isPermanent && isLive)
+    throw new Refusal('SUBJECT_NOT_SOFT_DELETED', `${scopeShown(subject)} must be deleted without permanent=true first.`);
   const answer = ok(versions.map(({ version }) => version));
   if (isPermanent) return { entries: [...removalOf(call, versions), ...remainsOf(call)], answer };
   // The record replaces the subject's last one of its kind, so it must cover the versions that are soft-deleted already.

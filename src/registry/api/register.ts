@@ -92,7 +92,9 @@ async function newVersion(call: Call, { posted, version: asked }: Registration):
     schema: posted.normalize ? posted.parsed.normalized : posted.parsed.canonical,
   };
   const context = contextOf(subject);
-  const twin = state.withGuid(guidOf(content, call.md5), 'all').find((each) => each.context === context && isSameContent(each.content, content));
+  const twin = state
+    .withGuid(guidOf(content, call.md5), 'all')
+    .find((each) => each.context === context && isSameContent(each.content, content));
   return versionWith(call, number, twin?.id ?? successor(state.lastId(context), 'ids'), content);
 }
 
@@ -128,7 +130,17 @@ function successor(last: number, what: string): number {
 
 /** A version that is not in the log yet. */
 function versionWith({ subject, md5 }: Call, version: number, id: number, content: Content): Version {
-  return { subject, context: contextOf(subject), version, id, guid: guidOf(content, md5), content, deleted: false, offset: 0, timestamp: 0 };
+  return {
+    subject,
+    context: contextOf(subject),
+    version,
+    id,
+    guid: guidOf(content, md5),
+    content,
+    deleted: false,
+    offset: 0,
+    timestamp: 0,
+  };
 }
 
 function entriesFor({ state }: Call, { subject, context, version, id, content }: Version): Entry[] {

@@ -11,7 +11,8 @@ import { removalOf, requireUnreferenced } from './deletion.ts';
 export function getConfig(call: Call): RegistryAnswer {
   const { state, subject } = call;
   const config = flag(call, 'defaultToGlobal') ? configInForce(state.configs, subject) : ownConfig(call);
-  if (config === undefined) throw new Refusal('NO_SUBJECT_CONFIG', `${hasNo(call, 'configuration')} Add defaultToGlobal=true for the one in force.`);
+  if (config === undefined)
+    throw new Refusal('NO_SUBJECT_CONFIG', `${hasNo(call, 'configuration')} Add defaultToGlobal=true for the one in force.`);
   return ok(config);
 }
 

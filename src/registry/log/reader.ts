@@ -195,7 +195,7 @@ export class Reader {
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       const level = this.#hasWarned ? 'debug' : 'warn';
-      this.#options.logger[level]('schema-record-skipped', { offset: record.offset, reason: error.message });
+      this.#options.logger[level]('registry.record-skipped', { offset: record.offset, reason: error.message });
       this.#hasWarned = true;
     }
   }

@@ -162,7 +162,9 @@ export class State {
   #counts(version: Version, among: Among): boolean {
     const deletedAt = this.#deletedAt(version);
     if (deletedAt === undefined) return true;
-    return among === 'all' && [version.subject, inContext(version.context)].every((scope) => (this.#clearedAt.get(scope) ?? 0) <= deletedAt);
+    return (
+      among === 'all' && [version.subject, inContext(version.context)].every((scope) => (this.#clearedAt.get(scope) ?? 0) <= deletedAt)
+    );
   }
 
   #deletedAt({ subject, version, deleted, offset }: Version): number | undefined {

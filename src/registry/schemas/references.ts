@@ -48,7 +48,8 @@ export function resolve(state: State, content: Content, context: string): Resolv
     const references = from.references.map(({ name, subject, version }) => {
       const target = state.version(qualified(subject, fromContext), version, version > 0 ? 'all' : 'live');
       if (target?.content.schemaType !== content.schemaType) {
-        const what = open.size > 0 ? 'One of its references leads to a version' : `${quoted(name)} is version ${version} of ${named(subject)},`;
+        const what =
+          open.size > 0 ? 'One of its references leads to a version' : `${quoted(name)} is version ${version} of ${named(subject)},`;
         throw invalid(`${what} which ${target === undefined ? 'does not exist' : `is not ${content.schemaType}`}`);
       }
       if (open.size === 0) direct.push(target);
