@@ -1,0 +1,292 @@
+/** What the endpoints for records take and give. The console and the browser SDK follow these types. */
+import * as v from 'valibot';
+import { schemaTypes } from '../../../schema/types.ts';
+
+/** The most records in one answer of a search. */
+export const MAX_LIMIT = 1_000;
+export const DEFAULT_LIMIT = 50;
+export const MAX_SEARCH_MS = 30_000;
+export const DEFAULT_SEARCH_MS = 5_000;
+export const MAX_SEARCH_BYTES = 1024 * 1024 * 1024;
+export const DEFAULT_SEARCH_BYTES = 64 * 1024 * 1024;
+const MAX_FILTER_LENGTH = 4_000;
+
+/** A field that may be left out, with its description. */
+export const optional = <Shape extends v.GenericSchema>(shape: Shape, description: string) =>
+  v.optional(v.pipe(shape, v.description<v.InferOutput<Shape>, string>(description)));
+export const described = <Shape extends v.GenericSchema>(shape: Shape, description: string) =>
+  v.pipe(shape, v.description<v.InferOutput<Shape>, string>(description));
+export const whole = (least: number, most = Number.MAX_SAFE_INTEGER) =>
+  v.pipe(v.number(), v.integer(), v.minValue(least), v.maxValue(most));
+
+export const partitionNumber = whole(0, 2 ** 31 - 1);
+export const isolation = v.picklist(['read_uncommitted', 'read_committed']);
+const time = v.union([v.number(), v.string()]);
+const TIME = 'milliseconds since 1970, or ISO 8601 with a zone';
+const base64 = v.nullable(v.string());
+
+export const topicInput = { topic: v.string() };
+
+// Records that were read
+
+/** `null`: there are no bytes. `base64`: the bytes are no text. The last three were decoded with a schema. */
+export const shownFormats = ['null', 'text', 'json', 'base64', 'avro', 'json-schema', 'protobuf'] as const;
+export type ShownFormat = (typeof shownFormats)[number];
+
+const shownHeader = v.object({
+  key: v.string(),
+  value: v.nullable(v.string()),
+  format: optional(v.literal('base64'), 'Only if the value is no text.'),
+});
+
+export const shownRecord = v.object({
+  topic: v.string(),
+  partition: v.number(),
+  offset: v.number(),
+  timestamp: described(v.number(), 'Milliseconds since 1970.'),
+  key: described(v.unknown(), 'Null, a string or any JSON, as `keyFormat` says.'),
+  value: described(v.unknown(), 'Null, a string or any JSON, as `valueFormat` says. Numbers keep all their digits.'),
+  headers: v.array(shownHeader),
+  keyFormat: v.picklist(shownFormats),
+  valueFormat: v.picklist(shownFormats),
+  size: described(v.number(), 'Bytes of the key, the value and the headers.'),
+  keySchemaId: v.optional(v.number()),
+  valueSchemaId: v.optional(v.number()),
+  keyMessage: optional(v.string(), 'The name of the Protobuf message.'),
+  valueMessage: optional(v.string(), 'The name of the Protobuf message.'),
+  keyProblem: optional(v.string(), 'Why the key is not decoded as it says or as was asked.'),
+  valueProblem: optional(v.string(), 'Why the value is not decoded as it says or as was asked.'),
+  keyBase64: optional(base64, 'The exact bytes, with `withBytes`.'),
+  valueBase64: optional(base64, 'The exact bytes, with `withBytes`.'),
+});
+export type ShownRecord = v.InferOutput<typeof shownRecord>;
+
+// Producing
+
+/** `auto`: a string is text, and anything else is JSON. */
+export const sendFormats = ['auto', 'text', 'json', 'base64'] as const;
+export type SendFormat = (typeof sendFormats)[number];
+
+const recordFormat = v.picklist(['auto', ...shownFormats]);
+const headerValue = v.nullable(v.string());
+
+/** A record that was read is one too: the fields that only describe it are ignored. */
+export const recordToSend = v.object({
+  key: optional(v.unknown(), 'Default: none.'),
+  value: optional(v.unknown(), 'Required, unless `valueBase64` is given. Null deletes the key in a compacted topic.'),
+  headers: v.optional(v.union([v.array(shownHeader), v.record(v.string(), v.union([headerValue, v.array(headerValue)]))])),
+  partition: optional(partitionNumber, 'Default: by the key. It is ignored in a record that has an `offset`.'),
+  timestamp: optional(time, `In ${TIME}. Default: now.`),
+  keyFormat: optional(recordFormat, "Default: the request's."),
+  valueFormat: optional(recordFormat, "Default: the request's."),
+  keySchemaId: optional(v.number(), 'Encode the key with this schema of the registry.'),
+  valueSchemaId: optional(v.number(), 'Encode the value with this schema of the registry.'),
+  keyMessage: v.optional(v.string()),
+  valueMessage: v.optional(v.string()),
+  keyBase64: optional(base64, 'The exact bytes. They count instead of `key`.'),
+  valueBase64: optional(base64, 'The exact bytes. They count instead of `value`.'),
+});
+export type RecordToSend = v.InferInput<typeof recordToSend>;
+
+/** Without `id`, `version` and `schema`: the latest version of the subject. */
+export const schemaToSend = v.strictObject({
+  subject: optional(v.string(), 'Default: TOPIC-key or TOPIC-value.'),
+  id: v.optional(whole(0, 2 ** 31 - 1)),
+  version: v.optional(whole(1, 2 ** 31 - 1)),
+  message: optional(v.string(), 'Which Protobuf message. Default: the first.'),
+  type: optional(v.picklist(schemaTypes), 'Of `schema`. Default: AVRO.'),
+  schema: optional(v.string(), 'A schema text. It is registered under the subject, unless it is there already.'),
+  references: v.optional(v.array(v.strictObject({ name: v.string(), subject: v.string(), version: whole(1) }))),
+  isBare: optional(v.boolean(), 'Use `schema` without the registry, and write no schema id.'),
+});
+export type SchemaToSend = v.InferOutput<typeof schemaToSend>;
+
+const schemaChoice = v.pipe(v.string(), v.regex(/^(?:latest|(?:id|version):\d{1,9})$/, 'Give latest, version:N or id:N'));
+
+export const produceInput = {
+  ...topicInput,
+  raw: optional(v.boolean(), 'The body is the value of one record. Default: only for application/octet-stream.'),
+  key: optional(v.string(), 'For records that have no key.'),
+  header: optional(v.array(v.string()), '`name:value`, added to every record.'),
+  partition: optional(partitionNumber, 'For records that name no partition.'),
+  keyFormat: optional(v.picklist(sendFormats), 'Default: auto, where a string is text and anything else is JSON.'),
+  valueFormat: optional(v.picklist(sendFormats), 'Default: auto, where a string is text and anything else is JSON.'),
+  keySchema: optional(schemaChoice, 'Encode keys with a schema of the registry: `latest`, `version:N` or `id:N`.'),
+  valueSchema: optional(schemaChoice, 'Encode values with a schema of the registry: `latest`, `version:N` or `id:N`.'),
+  keySubject: optional(v.string(), 'Default: TOPIC-key.'),
+  valueSubject: optional(v.string(), 'Default: TOPIC-value.'),
+  keyMessage: optional(v.string(), 'Which Protobuf message. Default: the first.'),
+  valueMessage: optional(v.string(), 'Which Protobuf message. Default: the first.'),
+  keyColumn: optional(v.string(), 'Of a CSV file: the column that is also the key.'),
+};
+export type ProduceInput = v.InferOutput<v.ObjectSchema<typeof produceInput, undefined>>;
+
+export const recordsToSend = v.strictObject({
+  records: v.array(recordToSend),
+  keySchema: v.optional(schemaToSend),
+  valueSchema: v.optional(schemaToSend),
+});
+
+export const produceBody = v.union([recordToSend, v.array(recordToSend), recordsToSend]);
+export type ProduceBody = v.InferInput<typeof produceBody>;
+
+export const produceAnswer = v.object({
+  sent: v.number(),
+  records: described(
+    v.array(v.object({ partition: v.number(), offset: v.number(), timestamp: v.number() })),
+    'Where each record went, in the order of the request. Empty for JSON lines and CSV.',
+  ),
+});
+export type ProduceAnswer = v.InferOutput<typeof produceAnswer>;
+
+/** More fields of an error of a produce request. A record went in if its index is below `tried` and in no failure. */
+export interface ProduceProgress {
+  readonly sent: number;
+  readonly tried: number;
+  readonly failures: readonly { readonly code: string; readonly message: string; readonly indexes: readonly number[] }[];
+}
+
+// Reading
+
+/** `auto`: by the schema that the bytes name, else a JSON object or array, else text, else base64. */
+export const readFormats = ['auto', 'text', 'json', 'base64'] as const;
+
+export const decodingInput = {
+  keyFormat: optional(v.picklist(readFormats), 'Default: auto. That is by its schema, else a JSON object or array, text, or base64.'),
+  valueFormat: optional(v.picklist(readFormats), 'Default: auto. That is by its schema, else a JSON object or array, text, or base64.'),
+  withBytes: optional(v.boolean(), 'Add `keyBase64` and `valueBase64`, so that a record can be sent again unchanged.'),
+};
+
+/** For bytes that name no schema of a registry. */
+export const givenSchema = v.strictObject({
+  type: v.picklist(['AVRO', 'PROTOBUF']),
+  schema: v.string(),
+  message: optional(v.string(), 'Which Protobuf message. Default: the first.'),
+});
+export type GivenSchema = v.InferOutput<typeof givenSchema>;
+
+const givenSchemas = { keySchema: v.optional(givenSchema), valueSchema: v.optional(givenSchema) };
+
+const filterInput = {
+  key: optional(v.string(), 'Only records with exactly this key, as text or as compact JSON.'),
+  text: optional(v.string(), 'Only records with this text in the key, the value or a header, in any case.'),
+  filter: optional(
+    v.pipe(v.string(), v.maxLength(MAX_FILTER_LENGTH)),
+    'A CEL expression over key, value, headers, partition, offset and timestamp, such as `value.total > 100`.',
+  ),
+};
+
+const startInput = {
+  partition: optional(v.array(partitionNumber), 'Default: all.'),
+  from: optional(v.picklist(['beginning', 'end']), 'Where to start. Give only one of from, offset, time and cursor.'),
+  offset: optional(whole(0), 'Start at this offset in each partition.'),
+  time: optional(time, `Start at this time: ${TIME}.`),
+  cursor: optional(v.string(), 'Go on where an earlier answer stopped. Give the same filters again.'),
+  isolation: optional(isolation, 'Default: read_uncommitted.'),
+};
+
+const untilInput = {
+  untilOffset: optional(whole(0), 'Only records before this offset.'),
+  untilTime: optional(time, `Stop at the first record from this time on: ${TIME}.`),
+};
+
+export const searchInput = {
+  ...startInput,
+  ...untilInput,
+  ...filterInput,
+  ...decodingInput,
+  limit: optional(whole(1, MAX_LIMIT), `Default: ${DEFAULT_LIMIT}.`),
+  timeoutMs: optional(whole(100, MAX_SEARCH_MS), `How long to search. Default: ${DEFAULT_SEARCH_MS}.`),
+  maxBytes: optional(whole(1, MAX_SEARCH_BYTES), `About how many bytes to scan. Default: ${DEFAULT_SEARCH_BYTES}.`),
+};
+
+export const searchBody = v.strictObject({ ...searchInput, ...givenSchemas });
+/** Without a start it gives the newest records. */
+export type Search = v.InferOutput<typeof searchBody>;
+
+export const scanned = v.object({
+  records: v.number(),
+  bytes: v.number(),
+  filterErrors: described(v.number(), 'Records on which the filter failed, such as for a missing field. They do not match.'),
+  filterError: optional(v.string(), 'The first of these failures.'),
+});
+export type Scanned = v.InferOutput<typeof scanned>;
+
+export const searchAnswer = v.object({
+  records: described(v.array(shownRecord), 'Oldest first: by offset within a partition, and by timestamp between partitions.'),
+  older: described(v.nullable(v.string()), 'The cursor for the records before these. Null: there are none.'),
+  newer: described(v.string(), 'The cursor for the records after these, also for those that come later. A tail takes it too.'),
+  hasNewer: described(v.boolean(), 'Whether `newer` has records to scan now.'),
+  stoppedBy: described(
+    v.picklist(['end', 'limit', 'size', 'time', 'bytes']),
+    '`end`: nothing is left in this direction. `limit`, `size`: the answer is full. `time`, `bytes`: the search reached that limit.',
+  ),
+  scanned,
+});
+export type SearchAnswer = v.InferOutput<typeof searchAnswer>;
+
+export const tailInput = {
+  ...startInput,
+  ...filterInput,
+  ...decodingInput,
+  maxPerSecond: optional(whole(1, 10_000), 'Past so many records in a second, skip to the end of the topic. Default: skip nothing.'),
+};
+
+export const tailRequest = v.strictObject({ ...topicInput, ...tailInput, ...givenSchemas });
+/** Without a start it gives what comes from now on. */
+export type TailRequest = v.InferOutput<typeof tailRequest>;
+
+/** The first one has no records, and says that the tail has started. */
+export const tailUpdate = v.object({
+  records: v.array(shownRecord),
+  cursor: described(v.string(), 'Goes on after these records.'),
+  skipped: described(v.number(), 'Offsets that `maxPerSecond` has skipped since the start.'),
+  scanned: described(scanned, 'Since the start.'),
+});
+export type TailUpdate = v.InferOutput<typeof tailUpdate>;
+
+export const downloadInput = {
+  ...searchInput,
+  limit: optional(whole(1, MAX_LIMIT), 'The file holds what a search with this limit gives. Default: all that matches from the start on.'),
+  format: optional(v.picklist(['jsonl', 'csv']), 'Default: jsonl.'),
+};
+
+export const downloadBody = v.strictObject({ ...downloadInput, ...givenSchemas });
+/** Without a start and a limit it begins at the beginning. */
+export type Download = v.InferOutput<typeof downloadBody>;
+
+// Redrive
+
+export const redriveRequest = v.strictObject({
+  ...startInput,
+  ...untilInput,
+  ...filterInput,
+  ...decodingInput,
+  ...givenSchemas,
+  isolation: optional(isolation, 'Default: read_committed.'),
+  to: optional(v.string(), 'The topic for all records. Default: the one that the headers of each record name.'),
+});
+/** Without a start it begins at the beginning. */
+export type RedriveRequest = v.InferOutput<typeof redriveRequest>;
+
+export const redrivePreview = v.object({
+  count: described(v.number(), 'How many records the plan sends.'),
+  destinations: v.array(v.object({ topic: v.string(), count: v.number(), problem: optional(v.string(), 'Why sending would fail.') })),
+  withoutOrigin: described(v.number(), 'Records that match, but name no topic. The plan leaves them out.'),
+  sample: described(v.array(v.object({ to: v.string(), record: shownRecord })), 'The first ten.'),
+  plan: described(v.string(), 'Run it to send exactly these records.'),
+  command: described(v.string(), 'A command line that runs the plan.'),
+  next: described(v.nullable(v.string()), 'The cursor for another preview, if this one reached its limit. Null: it covers everything.'),
+  scanned,
+});
+export type RedrivePreview = v.InferOutput<typeof redrivePreview>;
+
+export const redriveRun = v.strictObject({ plan: described(v.string(), 'From a preview, or from the error of a run that stopped.') });
+
+export const redriveAnswer = v.object({ sent: v.number(), destinations: v.array(v.object({ topic: v.string(), count: v.number() })) });
+export type RedriveAnswer = v.InferOutput<typeof redriveAnswer>;
+
+/** More fields of the error of a run that stopped. `plan` sends the rest. */
+export interface RedriveProgress extends RedriveAnswer {
+  readonly plan: string;
+}
