@@ -3,6 +3,7 @@ import type { SchemaFormat, SchemaType } from './types.ts';
 
 const loaders: Readonly<Partial<Record<SchemaType, () => Promise<SchemaFormat>>>> = {
   AVRO: async () => (await import('./avro/format.ts')).avroFormat,
+  JSON: async () => (await import('./json/format.ts')).jsonFormat,
 };
 
 export function loadFormat(type: SchemaType): Promise<SchemaFormat> {

@@ -73,6 +73,14 @@ export interface SchemaCodec {
   toJson(body: Uint8Array): unknown;
   /** `message`: the name of a Protobuf message; default: the first. Errors: INVALID_RECORD, with the path of the field. */
   fromJson(value: unknown, options?: { readonly message?: string | undefined }): Uint8Array;
+  /** All that `fromJson` would refuse in a value, up to 100 issues. Only JSON Schema has it. */
+  issues?(value: unknown): readonly ValueIssue[];
   /** The full name of the Protobuf message that a body holds. Other formats lack it. */
   messageOf?(body: Uint8Array): string;
+}
+
+export interface ValueIssue {
+  /** The keys and indexes that lead to the place. */
+  readonly path: readonly (string | number)[];
+  readonly message: string;
 }

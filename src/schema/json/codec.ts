@@ -1,0 +1,111 @@
+/** A body is JSON in UTF-8. */
+import { FlotillaError } from '../../base/errors.ts';
+import { printable, quoted, shown } from '../../base/shown.ts';
+import { stepText } from '../json-text.ts';
+import { MAX_DEPTH, type SchemaCodec, type ValueIssue } from '../types.ts';
+import type { Schema } from './model.ts';
+import { issuesOf, Undecided } from './validate.ts';
+
+const MOST_ISSUES = 100;
+/** A step takes some 50 ns. A small body gets few steps, because a batch holds many bodies. */
+const FREE_STEPS = 20_000;
+const STEPS_PER_BYTE = 100;
+const MAX_STEPS = 4_000_000;
+
+const decoder = new TextDecoder('utf-8', { fatal: true });
+const encoder = new TextEncoder();
+
+interface Checked {
+  readonly value?: unknown;
+  readonly text?: string;
+  readonly issues: readonly ValueIssue[];
+}
+
+export function jsonCodec(schema: Schema): SchemaCodec {
+  return {
+    mismatch(body) {
+      const [issue] = checkBody(schema, body).issues;
+      return issue && described(issue);
+    },
+    toJson: (body) => accepted(checkBody(schema, body)).value,
+    fromJson: (value) => encoder.encode(accepted(checkValue(schema, value, 1)).text),
+    issues: (value) => checkValue(schema, value, MOST_ISSUES).issues,
+  };
+}
+
+function checkBody(schema: Schema, body: Uint8Array): Checked {
+  let text: string;
+  try {
+    text = decoder.decode(body);
+  } catch {
+    return refused('the body is not UTF-8');
+  }
+  return checkText(schema, text, 1);
+}
+
+/** What counts is the text that a reader gets: a Date is a string there, and an undefined property is absent. */
+function checkValue(schema: Schema, value: unknown, most: number): Checked {
+  let text: string | undefined;
+  try {
+    text = JSON.stringify(value, refuseLoss);
+  } catch (error) {
+    return refused(`the value is not JSON: ${(error as Error).message.split('\n')[0]}`);
+  }
+  return text === undefined ? refused(`the value is not JSON: it is ${shown(value)}`) : checkText(schema, text, most);
+}
+
+/** `JSON.stringify` would write these as null or {}. */
+function refuseLoss(key: string, value: unknown): unknown {
+  const isLost =
+    typeof value === 'number' ? !Number.isFinite(value) : value instanceof Map || value instanceof Set || value instanceof Promise;
+  if (isLost || typeof value === 'bigint') throw new TypeError(`${key === '' ? 'it' : quoted(key)} is ${shown(value)}`);
+  return value;
+}
+
+function checkText(schema: Schema, text: string, most: number): Checked {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch (error) {
+    return refused(`the body is not JSON: ${printable((error as Error).message)}`);
+  }
+  const ceiling = MAX_STEPS + 2 * text.length;
+  const spend = meterOf(Math.min(ceiling, FREE_STEPS + STEPS_PER_BYTE * text.length), 'against its schema');
+  const spendOnPattern = meterOf(ceiling, "against its schema's patterns");
+  try {
+    checkBounds(value, 0);
+    return { value, text, issues: issuesOf(schema, value, most, { spend, spendOnPattern }) };
+  } catch (error) {
+    if (!(error instanceof Undecided)) throw error;
+    return refused(error.message);
+  }
+}
+
+function meterOf(limit: number, what: string): (steps: number) => void {
+  let spent = 0;
+  return (steps) => {
+    spent += steps;
+    if (spent > limit) throw new Undecided(`checking the value ${what} takes more than ${limit} steps: simplify the schema`);
+  };
+}
+
+function checkBounds(value: unknown, depth: number): void {
+  if (typeof value === 'number' && !Number.isFinite(value)) throw new Undecided('a number is too large for a double');
+  if (typeof value !== 'object' || value === null) return;
+  if (depth >= MAX_DEPTH) throw new Undecided(`the value is nested deeper than ${MAX_DEPTH} levels`);
+  for (const member of Array.isArray(value) ? value : Object.values(value)) checkBounds(member, depth + 1);
+}
+
+function refused(message: string): Checked {
+  return { issues: [{ path: [], message }] };
+}
+
+function accepted(checked: Checked): Checked {
+  const [issue] = checked.issues;
+  if (issue !== undefined) throw new FlotillaError('INVALID_RECORD', described(issue));
+  return checked;
+}
+
+function described({ path, message }: ValueIssue): string {
+  return `$${path.map(stepText).join('')}: ${message}`;
+}

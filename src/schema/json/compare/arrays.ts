@@ -1,0 +1,76 @@
+/** The rules for arrays. A tuple is open, closed or partially open by what it says of the items after its own. */
+import type { Schema } from '../model.ts';
+import type { Finding, Judge } from './judge.ts';
+import { tightened, tightest } from './scalars.ts';
+import { standsForUnevaluated } from './unevaluated.ts';
+import { isUnlimited, type Writer } from './writer.ts';
+
+export function arrayFindings(reader: Schema, writer: Writer, judge: Judge): Finding[] {
+  const written = writer.parts.reduce((most, part) => Math.max(most, part.prefixItems?.length ?? 0), 0);
+  const longest = Math.max(written, reader.prefixItems?.length ?? 0);
+  const most = tightest(writer, 'maxItems');
+  judge.spend(longest);
+  return [
+    ...Array.from({ length: Math.min(longest, most) }, (_, at) => itemFindings(reader, writer, at, at < written, judge)).flat(),
+    ...(most > longest ? restFindings(reader, writer, judge) : []),
+    ...(most > 1 ? uniqueFindings(reader, writer) : []),
+    ...containsFindings(reader, writer, judge),
+  ];
+}
+
+function itemFindings(reader: Schema, writer: Writer, at: number, isWritten: boolean, judge: Judge): Finding[] {
+  const declared = reader.prefixItems?.[at];
+  const wanted = declared ?? reader.items;
+  if (wanted === undefined) return [];
+  const step = `/${reader.isOldTuple || reader.prefixItems === undefined ? 'items' : 'prefixItems'}/${at}`;
+  const written = judge.writerOf(writer.parts.map((part) => part.prefixItems?.[at] ?? part.items));
+  const findings = judge.check(wanted, written, step);
+  if (findings.length === 0 || (declared !== undefined && isWritten)) return findings;
+  if (isWritten) {
+    const reason = `The writer may write item ${at}, and the reader's schema for further items does not take it: keep the item.`;
+    if (wanted.types === 0) return [{ step, kind: 'ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL', reason }];
+    return [...findings, { step, kind: 'ITEM_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL', reason }];
+  }
+  const reason = `The reader adds a schema for item ${at}, where the writer may already write other values: widen it, or leave it out.`;
+  if (isUnlimited(written)) return [{ step, kind: 'ITEM_ADDED_TO_OPEN_CONTENT_MODEL', reason }];
+  return [...findings, { step, kind: 'ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL', reason }];
+}
+
+function restFindings(reader: Schema, writer: Writer, judge: Judge): Finding[] {
+  const wanted = reader.items;
+  if (wanted === undefined) return [];
+  const isUnevaluated = standsForUnevaluated(reader);
+  const step = isUnevaluated ? '/unevaluatedItems' : reader.isOldTuple ? '/additionalItems' : '/items';
+  const written = judge.writerOf(writer.parts.map((part) => part.items));
+  const findings = judge.check(wanted, written, step);
+  if (findings.length === 0 || (wanted.types !== 0 && !isUnlimited(written))) return findings;
+  if (reader.prefixItems === undefined)
+    return [{ step, kind: 'SCHEMA_ADDED', reason: 'The reader limits the items, and the writer does not: leave "items" out.' }];
+  const [verb, change] = wanted.types === 0 ? ['refuses', 'REMOVED'] : ['limits', 'NARROWED'];
+  const reason = `The writer may write further items, and the reader ${verb} them: keep ${step.slice(1)} as the writer has it.`;
+  return [{ step, kind: `${isUnevaluated ? 'UNEVALUATED' : 'ADDITIONAL'}_ITEMS_${change}`, reason }];
+}
+
+function uniqueFindings({ uniqueItems }: Schema, { parts }: Writer): Finding[] {
+  if (!uniqueItems || parts.some((part) => part.uniqueItems)) return [];
+  const reason = 'The reader wants unique items, and the writer may repeat one: leave uniqueItems out.';
+  return [{ step: '/uniqueItems', kind: 'UNIQUE_ITEMS_ADDED', reason }];
+}
+
+function containsFindings({ contains, minContains = 1, maxContains }: Schema, writer: Writer, judge: Judge): Finding[] {
+  if (contains === undefined || (minContains === 0 && maxContains === undefined)) return [];
+  // A wider schema counts more items, which a maximum does not allow.
+  const isCounted = (written: Schema) =>
+    maxContains === undefined ? judge.check(contains, judge.writerOf([written])).length === 0 : judge.areSame(contains, written);
+  const part = writer.parts.find((each) => each.contains !== undefined && isCounted(each.contains));
+  if (part === undefined) {
+    const kind = writer.parts.some((each) => each.contains !== undefined) ? 'CONTAINS_CHANGED' : 'CONTAINS_ADDED';
+    return [{ step: '/contains', kind, reason: `The writer's arrays need not have the items that the reader's "contains" asks for.` }];
+  }
+  return [
+    ...(minContains > (part.minContains ?? 1) ? [tightened('minContains', minContains, part.minContains ?? -Infinity)] : []),
+    ...(maxContains !== undefined && maxContains < (part.maxContains ?? Infinity)
+      ? [tightened('maxContains', maxContains, part.maxContains ?? Infinity)]
+      : []),
+  ];
+}

@@ -1,0 +1,176 @@
+/** The rules for objects. An object is open if it takes any other property, closed if it takes none, and partially open otherwise. */
+import { quoted } from '../../../base/shown.ts';
+import { pointerStep } from '../documents.ts';
+import { type Schema, TYPES } from '../model.ts';
+import type { Pattern } from '../pattern.ts';
+import { someOf } from '../values.ts';
+import type { Finding, Judge } from './judge.ts';
+import { standsForUnevaluated } from './unevaluated.ts';
+import { isUnlimited, narrowed, type Writer } from './writer.ts';
+
+export function objectFindings(reader: Schema, writer: Writer, judge: Judge): Finding[] {
+  const declared = new Set(writer.parts.flatMap((part) => [...(part.properties?.keys() ?? [])]));
+  const limitsOthers = reader.additionalProperties !== undefined || reader.patternProperties !== undefined;
+  const keys = new Set([...(reader.properties?.keys() ?? []), ...(limitsOthers ? declared : [])]);
+  judge.spend(declared.size / 4 + (keys.size + (reader.required?.size ?? 0)) * (1 + writer.parts.length / 4));
+  return [
+    ...[...keys].flatMap((key) => propertyFindings(reader, writer, key, declared.has(key), judge)),
+    ...[...(reader.required ?? [])].flatMap((key) => requiredFindings(reader, writer, key, declared.has(key), judge)),
+    ...patternFindings(reader, writer, judge),
+    ...additionalFindings(reader, writer, judge),
+    ...nameFindings(reader, writer, judge),
+    ...dependencyFindings(reader, writer, judge),
+  ];
+}
+
+/** Of a pattern that can't run, a reader's may apply and a writer's need not. */
+function schemasFor(schema: Schema, key: string, isReader: boolean, judge: Judge): Schema[] {
+  const declared = schema.properties?.get(key);
+  const found = declared === undefined ? [] : [declared];
+  let isAdditional = declared === undefined;
+  for (const [pattern, matched] of schema.patternProperties ?? []) {
+    const matches = pattern.test(key, (steps) => judge.spend(steps / 20));
+    judge.spend(1);
+    if (matches ?? isReader) found.push(matched);
+    if (matches ?? !isReader) isAdditional = false;
+  }
+  return isAdditional && schema.additionalProperties !== undefined ? [...found, schema.additionalProperties] : found;
+}
+
+function writerFor(writer: Writer, key: string, judge: Judge): Writer {
+  return judge.writerOf(writer.parts.flatMap((part) => schemasFor(part, key, false, judge)));
+}
+
+function propertyFindings(reader: Schema, writer: Writer, key: string, isWritten: boolean, judge: Judge): Finding[] {
+  const step = `/properties/${pointerStep(key)}`;
+  const written = writerFor(writer, key, judge);
+  const wanted = schemasFor(reader, key, true, judge);
+  const findings = wanted.flatMap((each) => judge.check(each, written, step));
+  const isRead = reader.properties?.has(key) ?? false;
+  if (findings.length === 0 || (isRead && isWritten)) return findings;
+  const name = quoted(key);
+  if (isWritten && wanted.some((each) => each.types === 0)) {
+    const reason = `The writer may write the property ${name}, which the reader's closed object refuses: keep it as an optional property.`;
+    return judge.policy === 'lenient' ? [] : [{ step, kind: 'PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL', reason }];
+  }
+  if (isWritten) {
+    const reason = `The reader lacks the writer's property ${name}, and its schema for other properties does not take it: keep the property.`;
+    return [...findings, { step, kind: 'PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL', reason }];
+  }
+  if (!isUnlimited(written)) {
+    const reason = `The writer may write ${name} by its schema for other properties, and the reader's property does not take all of that: widen it.`;
+    return [...findings, { step, kind: 'PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL', reason }];
+  }
+  // The rule for `required` names this one.
+  if (isNewlyRequired(reader, writer, key, judge) || judge.policy === 'lenient') return [];
+  const kind = `${reader.required?.has(key) && hasDefault(reader, key) ? 'REQUIRED_PROPERTY_WITH_DEFAULT' : 'OPTIONAL_PROPERTY'}_ADDED_TO_OPEN_CONTENT_MODEL`;
+  const reason =
+    `The reader adds the property ${name}, but the writer's object is open (it has no "additionalProperties": false), so its records may ` +
+    `already hold any value under that name: set the subject's compatibilityPolicy to LENIENT, or close the object from its first version on.`;
+  return [{ step, kind, reason }];
+}
+
+function isNewlyRequired(reader: Schema, writer: Writer, key: string, judge: Judge): boolean {
+  if (!reader.required?.has(key) || writer.parts.some((part) => part.required?.has(key))) return false;
+  return judge.policy === 'proven' || !hasDefault(reader, key);
+}
+
+function hasDefault(reader: Schema, key: string): boolean {
+  let schema = reader.properties?.get(key);
+  while (schema !== undefined && !schema.hasDefault) schema = schema.refs?.[0];
+  return schema !== undefined;
+}
+
+function requiredFindings(reader: Schema, writer: Writer, key: string, isWritten: boolean, judge: Judge): Finding[] {
+  if (!isNewlyRequired(reader, writer, key, judge)) return [];
+  const reason = `The reader requires the property ${quoted(key)}, which the writer may leave out: make it optional, or give it a default.`;
+  if (isWritten || !reader.properties?.has(key))
+    return [{ step: `/required/${pointerStep(key)}`, kind: 'REQUIRED_ATTRIBUTE_ADDED', reason }];
+  const model = isUnlimited(writerFor(writer, key, judge)) ? 'OPEN' : 'UNOPEN';
+  return [{ step: `/properties/${pointerStep(key)}`, kind: `REQUIRED_PROPERTY_ADDED_TO_${model}_CONTENT_MODEL`, reason }];
+}
+
+/** Compares `wanted` with the properties that neither side declares. `cases` lists the schemas of a part, of which one applies to each. */
+function otherFindings(
+  wanted: Schema,
+  writer: Writer,
+  cases: (part: Schema) => (Schema | undefined)[],
+  step: string,
+  judge: Judge,
+): Finding[] {
+  let findings = judge.check(wanted, judge.writerOf([]), step);
+  for (const part of writer.parts) {
+    if (findings.length === 0) break;
+    if (part.additionalProperties === undefined && part.patternProperties === undefined) continue;
+    judge.spend(part.patternProperties?.size ?? 0);
+    findings = cases(part).flatMap((each) => judge.check(wanted, judge.writerOf([each]), step));
+  }
+  return findings;
+}
+
+function isOpen({ parts }: Writer, judge: Judge): boolean {
+  return isUnlimited(judge.writerOf(parts.map((part) => part.additionalProperties)));
+}
+
+function patternFindings(reader: Schema, writer: Writer, judge: Judge): Finding[] {
+  return [...(reader.patternProperties ?? [])].flatMap(([{ source }, wanted]) => {
+    const step = `/patternProperties/${pointerStep(source)}`;
+    let isWritten = false;
+    const cases = ({ patternProperties = new Map<Pattern, Schema>(), additionalProperties }: Schema) => {
+      const same = [...patternProperties].find(([pattern]) => pattern.source === source);
+      isWritten ||= same !== undefined;
+      return same === undefined ? [...patternProperties.values(), additionalProperties] : [same[1]];
+    };
+    const findings = otherFindings(wanted, writer, cases, step, judge);
+    if (findings.length === 0 || isWritten) return findings;
+    if (judge.policy === 'lenient' && isOpen(writer, judge)) return [];
+    const reason = `The reader limits the properties that match ${quoted(source)}, and the writer may write other values there: leave the pattern out.`;
+    return [{ step, kind: 'PATTERN_PROPERTY_ADDED', reason }];
+  });
+}
+
+function additionalFindings(reader: Schema, writer: Writer, judge: Judge): Finding[] {
+  const wanted = reader.additionalProperties;
+  if (wanted === undefined) return [];
+  const [keyword, kind] = standsForUnevaluated(reader) ? ['unevaluatedProperties', 'UNEVALUATED'] : ['additionalProperties', 'ADDITIONAL'];
+  const step = `/${keyword}`;
+  const read = new Set([...(reader.patternProperties?.keys() ?? [])].map(({ source }) => source));
+  const cases = (part: Schema) => [
+    ...[...(part.patternProperties ?? [])].filter(([{ source }]) => !read.has(source)).map(([, schema]) => schema),
+    part.additionalProperties,
+  ];
+  const findings = otherFindings(wanted, writer, cases, step, judge);
+  if (findings.length === 0 || (wanted.types !== 0 && !isOpen(writer, judge))) return findings;
+  if (judge.policy === 'lenient') return [];
+  const reason =
+    `The writer may write properties that it does not declare, and the reader's ${keyword} ${wanted.types === 0 ? 'refuses' : 'limits'} them: ` +
+    `keep ${keyword} as the writer has it, or set the subject's compatibilityPolicy to LENIENT.`;
+  return [{ step, kind: `${kind}_PROPERTIES_${wanted.types === 0 ? 'REMOVED' : 'NARROWED'}`, reason }];
+}
+
+function nameFindings({ propertyNames }: Schema, writer: Writer, judge: Judge): Finding[] {
+  if (propertyNames === undefined) return [];
+  const names = judge.writerOf(writer.parts.map((part) => part.propertyNames));
+  return judge.check(propertyNames, { ...names, types: names.types & TYPES.string }, '/propertyNames');
+}
+
+function dependencyFindings({ dependentRequired, dependentSchemas }: Schema, writer: Writer, judge: Judge): Finding[] {
+  const lists = [...(dependentRequired ?? [])].flatMap(([cause, keys]) => {
+    const written = new Set(writer.parts.flatMap((part) => part.dependentRequired?.get(cause) ?? []));
+    judge.spend(written.size + (1 + keys.length) * writer.parts.length);
+    const added = keys.filter((key) => !written.has(key) && !writer.parts.some((part) => part.required?.has(key)));
+    if (added.length === 0) return [];
+    const change = written.size === 0 ? 'ADDED' : written.size + added.length <= keys.length ? 'EXTENDED' : 'CHANGED';
+    const reason = `Beside ${quoted(cause)} the reader requires ${someOf(added)}, and the writer does not: leave that out.`;
+    return [{ step: `/dependencies/${pointerStep(cause)}`, kind: `DEPENDENCY_ARRAY_${change}`, reason }];
+  });
+  const schemas = [...(dependentSchemas ?? [])].flatMap(([cause, wanted]) => {
+    const step = `/dependencies/${pointerStep(cause)}`;
+    const written = writer.parts.flatMap((part) => part.dependentSchemas?.get(cause) ?? []);
+    const findings = judge.check(wanted, narrowed({ ...writer, types: TYPES.object }, written, judge.spend), step);
+    if (findings.length === 0 || written.length > 0) return findings;
+    const reason = `The reader asks more of an object that has ${quoted(cause)}, and the writer does not: leave that out.`;
+    return [{ step, kind: 'DEPENDENCY_SCHEMA_ADDED', reason }];
+  });
+  return [...lists, ...schemas];
+}

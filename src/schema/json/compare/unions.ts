@@ -1,0 +1,85 @@
+/** The rules for a reader's `anyOf` and `oneOf`. */
+import { type Schema, TYPES, typeNames, type Union } from '../model.ts';
+import type { Finding, Judge } from './judge.ts';
+import { branchesOf, type Writer } from './writer.ts';
+
+const TYPE_GROUPS = [TYPES.null, TYPES.boolean, TYPES.number, TYPES.string, TYPES.array, TYPES.object];
+
+export function unionFindings(union: Union, writer: Writer, judge: Judge): Finding[] {
+  const types = union.branches.map((branch) => judge.writerOf([branch]).types);
+  // A value that fits two branches of a oneOf does not fit it. Confluent's rules overlook that, unless the writer has an anyOf.
+  const mayOverlap = union.keyword === 'oneOf' && overlap(types.map((each) => each & writer.types));
+  const written = writer.unions.find(({ keyword }) => keyword === union.keyword) ?? writer.unions[0];
+  if (mayOverlap && (judge.policy === 'proven' || (written?.keyword === 'anyOf' && written.branches.length > 1))) {
+    const reason = `The writer may write a value that fits two branches, which the reader's oneOf refuses: keep anyOf.`;
+    return [{ step: '', kind: 'COMBINED_TYPE_CHANGED', reason }];
+  }
+  if (written === undefined) return plainFindings(union, types, writer, judge);
+  const findings = matchedFindings(union, types, branchesOf(writer, written, judge.spend), judge);
+  if (findings.length === 0 || union.branches.some((branch) => takes(branch, writer, judge.prover))) return [];
+  const matches = (other: Union) => matchedFindings(union, types, branchesOf(writer, other, judge.spend), judge).length === 0;
+  return writer.unions.some((other) => other !== written && matches(other)) ? [] : findings;
+}
+
+function overlap(types: readonly number[]): boolean {
+  let seen = 0;
+  for (const each of types) {
+    if (seen & each) return true;
+    seen |= each;
+  }
+  return false;
+}
+
+function takes(branch: Schema, writer: Writer, judge: Judge): boolean {
+  return judge.check(branch, writer).length === 0;
+}
+
+/** The writer has no union: each of its types needs a branch. */
+function plainFindings({ keyword, branches }: Union, types: readonly number[], writer: Writer, judge: Judge): Finding[] {
+  return TYPE_GROUPS.filter((group) => writer.types & group).flatMap((group) => {
+    const one = { ...writer, types: writer.types & group };
+    const candidates = [...branches.entries()].filter(([at]) => (types[at] ?? 0) & group);
+    if (candidates.some(([, branch]) => takes(branch, one, judge))) return [];
+    const [only, another] = candidates;
+    if (only !== undefined && another === undefined) return judge.check(only[1], one, `/${keyword}/${only[0]}`);
+    const reason = `No branch of the reader's ${keyword} takes every ${typeNames(group)} that the writer may write: add one that does.`;
+    return [{ step: '', kind: 'TYPE_CHANGED', reason }];
+  });
+}
+
+/** Each branch of the writer needs a branch of its own, so that a lost kind of event does not pass for another kind. */
+function matchedFindings(union: Union, types: readonly number[], written: readonly Writer[], judge: Judge): Finding[] {
+  const { keyword, branches } = union;
+  const owners = new Map<number, number>();
+  const sharesType = (from: number, to: number) => ((written[from]?.types ?? 0) & (types[to] ?? 0)) !== 0;
+  const fits = (from: number, to: number) => sharesType(from, to) && takes(branches[to] as Schema, written[from] as Writer, judge);
+  /** The first branch for which `test` holds. Most branches keep their place, so the search starts there. */
+  const search = (from: number, test: (to: number) => boolean): number | undefined => {
+    for (let step = 0; step < branches.length; step++) {
+      judge.spend(0.05);
+      if (test((from + step) % branches.length)) return (from + step) % branches.length;
+    }
+    return undefined;
+  };
+  // Kuhn's algorithm for a maximum matching: take a free branch, or one whose owner can move on.
+  const place = (from: number, tried: Set<number>): boolean => {
+    const frees = (to: number) => {
+      const owner = owners.get(to);
+      return owner !== undefined && !tried.has(to) && fits(from, to) && judge.nested(() => place(owner, tried.add(to)));
+    };
+    const to = search(from, (each) => !owners.has(each) && fits(from, each)) ?? search(from, frees);
+    if (to !== undefined) owners.set(to, from);
+    return to !== undefined;
+  };
+  const unmatched = [...written.entries()].filter(([from, one]) => one.types !== 0 && !place(from, new Set()));
+  return unmatched.flatMap(([from, one]) => {
+    const isSplit = one.unions.length > 0 || !TYPE_GROUPS.some((group) => (one.types & ~group) === 0);
+    if (isSplit && judge.nested(() => unionFindings(union, one, judge)).length === 0) return [];
+    const kind = branches.length < written.length ? 'SUM_TYPE_NARROWED' : 'COMBINED_TYPE_SUBSCHEMAS_CHANGED';
+    const reason = `The reader's ${keyword} has no branch of its own for branch ${from} of the writer: keep that branch, or only widen it.`;
+    const likely = search(from, (to) => !owners.has(to) && sharesType(from, to));
+    if (likely === undefined) return [{ step: '', kind, reason }];
+    owners.set(likely, from);
+    return [{ step: '', kind, reason }, ...judge.check(branches[likely] as Schema, one, `/${keyword}/${likely}`)];
+  });
+}

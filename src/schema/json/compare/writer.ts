@@ -1,0 +1,57 @@
+/** What is known of the values that a writer writes at one place: everything that `$ref` and `allOf` bring together there. */
+import { ANY_TYPE, conjunctsOf, type Schema, typeOf, type Union } from '../model.ts';
+import { unevaluatedOf } from './unevaluated.ts';
+
+export interface Writer {
+  /** A value fits all of them. The rules read only their own keywords: what they refer to is a part too. */
+  readonly parts: readonly Schema[];
+  /** A value fits a branch of each. */
+  readonly unions: readonly Union[];
+  readonly types: number;
+}
+
+type Spend = (steps: number) => void;
+
+export const ANY_WRITER: Writer = { parts: [], unions: [], types: ANY_TYPE };
+
+/** The values of `writer` that also fit `schemas`. */
+export function narrowed(writer: Writer, schemas: readonly (Schema | undefined)[], spend: Spend): Writer {
+  const parts = new Set(writer.parts);
+  const unions = [...writer.unions];
+  let { types } = writer;
+  const queue = [...schemas];
+  for (const schema of queue) {
+    if (schema === undefined || parts.has(schema)) continue;
+    parts.add(schema);
+    types &= schema.types & valueTypes(schema, spend);
+    for (const each of [...conjunctsOf(schema), unevaluatedOf(schema, 'writer', spend)]) queue.push(each);
+    unions.push(...(schema.unions ?? []));
+  }
+  spend(writer.parts.length + queue.length);
+  return { parts: [...parts], unions, types };
+}
+
+/** One writer for each branch of one of its unions. */
+export function branchesOf(writer: Writer, union: Union, spend: Spend): Writer[] {
+  const rest = { ...writer, unions: writer.unions.filter((each) => each !== union) };
+  return union.branches.map((branch) => narrowed(rest, [branch], spend));
+}
+
+function valueTypes({ values }: Schema, spend: Spend): number {
+  if (values === undefined) return ANY_TYPE;
+  spend(values.size / 16);
+  let types = 0;
+  for (const value of values.values()) types |= typeOf(value);
+  return types;
+}
+
+const SILENT_KEYS = new Set(['id', 'types', 'hasDefault', 'refs', 'allOf', 'unions']);
+
+/** Whether the schema says more than its type and its subschemas for the same value. */
+export function hasOwnKeywords(schema: Schema): boolean {
+  return Object.keys(schema).some((key) => !SILENT_KEYS.has(key));
+}
+
+export function isUnlimited({ parts, unions, types }: Writer): boolean {
+  return types === ANY_TYPE && unions.length === 0 && !parts.some(hasOwnKeywords);
+}
