@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 36824c4f538cb4da: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, c174db89b5608ff3: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition of three replicas bears the loss of one broker.
@@ -219,6 +219,9 @@ spec:
               value: 10s
             - name: FLOTILLA_HTTP_LISTENER
               value: 0.0.0.0:7180
+            # The names of the Service: the registry, the REST API and the console answer only names that a broker knows.
+            - name: FLOTILLA_HTTP_ALLOWED_HOSTS
+              value: flotilla,flotilla.$(POD_NAMESPACE),flotilla.$(POD_NAMESPACE).svc,flotilla.$(POD_NAMESPACE).svc.cluster.local
             # What the command line in the pod talks to.
             - name: FLOTILLA_BOOTSTRAP
               value: $(POD_NAME).flotilla-headless.$(POD_NAMESPACE).svc:9101

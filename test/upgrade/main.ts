@@ -9,6 +9,7 @@ import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { connect, FlotillaError } from '../../src/client/index.ts';
 import { FEATURE_LEVEL } from '../../src/metadata/records.ts';
+import { frame } from '../../src/schema/framing.ts';
 import { Gaps } from '../jepsen-lite/gaps.ts';
 import { report } from '../jepsen-lite/report.ts';
 import { LogWorkload } from '../jepsen-lite/workloads/log.ts';
@@ -98,7 +99,7 @@ async function upgrade(): Promise<void> {
   await phase(`broker ${first} runs the new release beside two older ones`, async () => {
     await cluster.roll('newer', [first]);
     await operate('one-newer');
-    await transactionsWait();
+    await schemasWait();
     await refused(
       'a level that not all read',
       client.admin.raiseFeatureLevel(FEATURE_LEVEL),
@@ -116,7 +117,7 @@ async function upgrade(): Promise<void> {
     await cluster.roll('newer', [first, controller]);
     assert.deepEqual(await features(), { finalized: BASE_LEVEL, available: FEATURE_LEVEL });
     await operate('all-newer');
-    await transactionsWait();
+    await schemasWait();
   });
   await phase(`feature level ${FEATURE_LEVEL} is finalized, and used`, finalize);
   if (!values.short) await phase(`a broker of the older release refuses to start at level ${FEATURE_LEVEL}`, () => noWayBack(second));
@@ -138,14 +139,25 @@ async function finalize(): Promise<void> {
   assert.deepEqual(await features(), { finalized: FEATURE_LEVEL, available: FEATURE_LEVEL });
   await operate('finalized');
   await transact('gone-back');
+  await checkRecords('gone-back');
   await cluster.whole();
 }
 
 /** Whichever release the client reaches. */
-async function transactionsWait(): Promise<void> {
-  await using producer = client.producer({ transactionalId: 'too-early' });
-  const attempt = producer.transaction((tx) => tx.send('one-newer', { value: 'refused' }));
-  await refused('a transaction before its level', attempt, 'UNSUPPORTED_VERSION');
+async function schemasWait(): Promise<void> {
+  await refused('a schema before its level', client.admin.schemas.register('too-early', { schema: '"string"' }), 'UNSUPPORTED_VERSION');
+  const checking = client.admin.alterTopicConfigs('one-newer', { set: { 'flotilla.schema.validation': 'id' } });
+  await refused('a check of records before its level', checking, 'UNSUPPORTED_VERSION', 'INVALID_CONFIG');
+}
+
+/** A topic from before the upgrade gets a schema, and refuses an older client's record that lacks it. */
+async function checkRecords(topic: string): Promise<void> {
+  const { id } = await client.admin.schemas.register(`${topic}-value`, { schema: '"string"' });
+  await client.admin.alterTopicConfigs(topic, { set: { 'flotilla.schema.validation': 'payload' } });
+  await cluster.whole();
+  await using older = await olderConnect({ bootstrap: cluster.bootstrap });
+  await older.producer().send(topic, { value: frame(id, Uint8Array.of(0)), partition: 0 });
+  await assert.rejects(older.producer().send(topic, { value: 'plain', partition: 0 }), { code: 'INVALID_RECORD' });
 }
 
 /** In a topic from before the upgrade, for readers of both releases. */

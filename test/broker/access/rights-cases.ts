@@ -382,4 +382,5 @@ export const exceptions: Readonly<Record<string, string>> = {
   'kafka ExpireDelegationToken': 'the same',
   'kafka DescribeDelegationToken': 'tells callers their own tokens; those of others have a test of their own',
   'grpc Renew': 'is the login',
+  'grpc CallRegistry': 'refuses by an HTTP status; schemas.test.ts has its cases',
 };

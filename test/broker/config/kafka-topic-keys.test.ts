@@ -64,7 +64,7 @@ describe('each of Kafka’s settings', () => {
   it('is there, and no other without effect', () => {
     const keys = kafkas.map(([key]) => key);
     expect(idleTopicKeys.map(({ key }) => key).filter((key) => !keys.includes(key))).toEqual([]);
-    expect(idleTopicKeys).toHaveLength(keys.length - topicRows.length + 1);
+    expect(idleTopicKeys).toHaveLength(keys.length - topicRows.length + 2);
     for (const { noEffect } of idleTopicKeys) expect(noEffect).toMatch(/^[A-Zl].*[^.]\.$/);
   });
 });

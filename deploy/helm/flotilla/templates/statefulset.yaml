@@ -85,6 +85,10 @@ spec:
               value: {{ .Values.shutdownSeconds }}s
             - name: FLOTILLA_HTTP_LISTENER
               value: 0.0.0.0:7180
+            # The names of the Service: the registry, the REST API and the console answer only names that a broker knows.
+            - name: FLOTILLA_HTTP_ALLOWED_HOSTS
+              value: {{ with .Release.Name }}{{ . }},{{ . }}.$(POD_NAMESPACE),{{ . }}.$(POD_NAMESPACE).svc,{{ . }}.$(POD_NAMESPACE).svc.cluster.local{{ end }}
+                {{- with index .Values.config "flotilla.http.allowed.hosts" }},{{ . }}{{ end }}
             # What the command line in the pod talks to.
             - name: FLOTILLA_BOOTSTRAP
               {{- if include "flotilla.secure" . }}

@@ -1,0 +1,90 @@
+/** Who may do what in the registry, and who may call in somebody else's name. */
+import { create } from '@bufbuild/protobuf';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { ON_BEHALF_HEADER } from '../../../src/broker/access/brokers/on-behalf.ts';
+import { topicOfSubject } from '../../../src/broker/operations/schemas.ts';
+import { Client } from '../../../src/client/client.ts';
+import { Logins, RenewRequestSchema } from '../../../src/gen/flotilla/v1/login_pb.ts';
+import { Schemas } from '../../../src/gen/flotilla/v1/schema_pb.ts';
+import { ReadSchemasRequestSchema, SchemaPeers } from '../../../src/gen/flotilla/v1/schema_peers_pb.ts';
+import { askRegistry, recordSchema } from '../schemas/schema-world.ts';
+import { ALICE, basic } from './closed-cluster.ts';
+import { asBob, GuardedCluster } from './guarded-cluster.ts';
+
+let guarded: GuardedCluster;
+beforeAll(async () => {
+  guarded = await GuardedCluster.open(3);
+  for (const name of ['orders', 'secrets'])
+    await guarded.settle(askRegistry(guarded.cluster, 1, 'POST', `/subjects/${name}-value/versions`, recordSchema(name), asBob));
+});
+afterAll(() => guarded[Symbol.asyncDispose]());
+
+const alice = { ...asBob.caller, principal: 'User:alice' };
+const ask = (method: string, url: string, body?: object) =>
+  guarded.call(Schemas.method.callRegistry, { method, url, body: body === undefined ? '' : JSON.stringify(body) });
+
+test.each([
+  ['orders-value', 'orders'],
+  ['orders-key-value', 'orders-key'],
+  [':.:orders-key', 'orders'],
+  [':.other:orders-value', ':.other:orders'],
+  ['com.example.Order', 'com.example.Order'],
+  ['-value', '-value'],
+])('subject %s has the rights of topic %s', (subject, topic) => {
+  expect(topicOfSubject(subject)).toBe(topic);
+});
+
+test.each([
+  ['describe topic orders', 'GET', '/subjects/orders-value/versions/1', undefined],
+  ['describe topic orders', 'GET', '/schemas/ids/1', undefined],
+  ['write topic orders', 'POST', '/subjects/orders-key/versions', recordSchema('Key')],
+  ['alter-configs topic orders', 'PUT', '/config/orders-value', { compatibility: 'FULL' }],
+  ['alter-configs topic orders', 'DELETE', '/subjects/orders-key', undefined],
+  ['alter-configs cluster', 'PUT', '/config', { compatibility: 'FULL' }],
+])('it takes %s to %s %s', async (right, method, url, body) => {
+  const others = ['describe topic other', 'write topic other', 'alter-configs topic other', 'describe cluster'];
+  await guarded.grant(...others, ...(method === 'GET' ? [] : ['read topic orders']));
+  expect([403, 404]).toContain((await ask(method, url, body)).status);
+  await guarded.grant(right);
+  expect(await ask(method, url, body)).toMatchObject({ status: 200 });
+});
+
+test('lists and decoding leave out what the caller may not see', async () => {
+  await guarded.grant('read topic orders');
+  expect((await ask('GET', '/subjects')).body).toBe('["orders-value"]');
+  const find = (id: number) => guarded.settle(guarded.served.schemas.find({ id }, 'orders-value', { ...asBob, caller: alice }));
+  expect([(await find(1))?.id, await find(2)]).toEqual([1, undefined]);
+});
+
+describe('on behalf of a caller', () => {
+  test('every broker applies that caller’s rights, and not the calling broker’s', async () => {
+    await guarded.topic('spread', 3);
+    await guarded.grant('describe topic spread', 'write topic orders');
+    const { bootstrap, connect } = guarded.served.callerChannels.of(alice);
+    const client = await guarded.settle(Client.open({ environment: guarded.served.broker.environment, connect }, { bootstrap }));
+    const producer = client.producer();
+    const sendToAll = () =>
+      guarded.settle(Promise.allSettled([0, 1, 2].map((partition) => producer.send('spread', { value: 'v', partition }))));
+    expect(await guarded.settle(client.admin.whoAmI())).toEqual({ principal: 'User:alice' });
+    expect(await sendToAll()).toMatchObject(Array(3).fill({ reason: { code: 'TOPIC_AUTHORIZATION_FAILED' } }));
+    await guarded.grant('write topic spread');
+    await guarded.cluster.time.run(100);
+    expect(await sendToAll()).toMatchObject(Array(3).fill({ status: 'fulfilled' }));
+    await guarded.settle(client.close());
+  });
+
+  test('a user can’t claim to be another one, and can’t read the registry’s log', async () => {
+    const asAlice = basic(ALICE.username, ALICE.password);
+    const claim = { [ON_BEHALF_HEADER]: encodeURIComponent(JSON.stringify(['User:bob', '10.0.0.2', 'CLIENT', false])) };
+    const channel = guarded.channel(1);
+    for (const headers of [claim, { ...claim, ...asAlice }])
+      expect(await guarded.ask(channel, Logins.method.renew, create(RenewRequestSchema), headers)).toBe('NOT_A_BROKER');
+    expect(await guarded.ask(channel, SchemaPeers.method.readSchemas, create(ReadSchemasRequestSchema), asAlice)).toBe('NOT_A_BROKER');
+  });
+
+  test('nothing that is for brokers can be called', async () => {
+    const { bootstrap, connect } = guarded.served.callerChannels.of(asBob.caller);
+    const call = connect(bootstrap).unary(SchemaPeers.method.readSchemas, create(ReadSchemasRequestSchema), { timeoutMs: 1_000 });
+    await expect(guarded.settle(call)).rejects.toThrow(/only with calls of clients/);
+  });
+});

@@ -1,0 +1,85 @@
+/** The registries of three brokers on one `_schemas`: no leader of their own, and yet one order. */
+import { expect, test } from 'vitest';
+import { pause } from '../../../src/base/pause.ts';
+import { hostOf } from '../../../src/testing/world/cluster.ts';
+import { SEED } from '../../seeds.ts';
+import { SimWorld } from '../sim-world.ts';
+import { askRegistry, recordSchema } from './schema-world.ts';
+
+const SCHEMAS = { name: '_schemas', topicId: new Uint8Array() };
+
+test('the first schema makes a compacted topic with three replicas, and reading makes none', async () => {
+  await using world = await SimWorld.start();
+  const { cluster, client } = world;
+  expect(await world.settle(askRegistry(cluster, 2, 'GET', '/subjects'))).toEqual({ status: 200, body: [] });
+  expect(await world.settle(client.admin.listTopics({ internal: true }))).toEqual([]);
+  expect(await world.settle(askRegistry(cluster, 2, 'POST', '/subjects/a/versions', recordSchema('A')))).toMatchObject({ body: { id: 1 } });
+  const { partitions, configs } = await world.settle(client.admin.describeTopic('_schemas'));
+  expect(configs).toMatchObject({ 'cleanup.policy': 'compact' });
+  expect(partitions.map(({ replicas }) => replicas.length)).toEqual([3]);
+});
+
+test('a broker that is cut off never says that a schema does not exist', async () => {
+  await using world = await SimWorld.start();
+  const { cluster } = world;
+  const [away, other] = [3, 1];
+  const heal = cluster.network.isolate(hostOf(away));
+  await cluster.time.run(15_000);
+  expect(await world.settle(askRegistry(cluster, other, 'POST', '/subjects/a/versions', recordSchema('A')))).toMatchObject({ status: 200 });
+  const answer = await world.settle(askRegistry(cluster, away, 'GET', '/schemas/ids/1').catch(() => ({ status: 504 })));
+  expect(answer.status).toBeGreaterThanOrEqual(500);
+  heal();
+  await cluster.time.run(5_000);
+  expect(await world.settle(askRegistry(cluster, away, 'GET', '/schemas/ids/1'))).toMatchObject({ status: 200 });
+});
+
+test('brokers that register at once, while leaders are cut off, give each schema one id that all of them know', async () => {
+  await using world = await SimWorld.start({ seed: SEED });
+  const { cluster } = world;
+  const { environment } = cluster.client('pace');
+  const { signal } = new AbortController();
+  const ids = new Map<string, number>();
+  const writer = async (broker: number) => {
+    for (let n = 0; n < 12; n++) {
+      const name = `S${broker}_${n}`;
+      const answer = await askRegistry(cluster, broker, 'POST', `/subjects/${name}/versions`, recordSchema(name)).catch(() => undefined);
+      if (answer?.status !== 200) continue;
+      ids.set(name, answer.body.id);
+      const seen = await askRegistry(cluster, (broker % 3) + 1, 'GET', `/subjects/${name}/versions/latest`).catch(() => undefined);
+      expect(seen?.status).not.toBe(404);
+      await pause(environment, environment.uint32() % 300, signal);
+    }
+  };
+  await world.settle(askRegistry(cluster, 1, 'PUT', '/config', { compatibility: 'FULL' }));
+  const writing = Promise.all([1, 2, 3, 1, 2, 3].map(writer));
+  for (let round = 0; round < 3; round++) {
+    await cluster.time.run(400);
+    const heal = cluster.network.isolate(hostOf(await world.leaderOf(SCHEMAS)));
+    await cluster.time.run(1_500);
+    heal();
+  }
+  await world.settle(writing, 600_000);
+  expect(ids.size).toBe(36);
+  expect([...ids.values()].sort((a, b) => a - b)).toEqual(Array.from({ length: 36 }, (_, at) => at + 1));
+  await world.restartAll();
+  for (const [name, id] of ids) {
+    const { body } = await world.settle(askRegistry(cluster, (id % 3) + 1, 'GET', `/subjects/${name}/versions/latest`));
+    expect(body).toMatchObject({ id, version: 1 });
+  }
+});
+
+test.each([
+  ['more than one partition', { partitions: 2, configs: { 'cleanup.policy': 'compact' } }, /2 partitions.*Create it again/],
+  ['retention', { partitions: 1 }, /Retention would delete.*cleanup.policy=compact/],
+])('a _schemas with %s takes no schema, and says what to do', async (_, spec, message) => {
+  await using world = await SimWorld.start();
+  await world.settle(world.client.admin.createTopic({ name: '_schemas', ...spec }));
+  const { status, body } = await world.settle(askRegistry(world.cluster, 1, 'POST', '/subjects/a/versions', recordSchema('A')));
+  expect([status, body.message]).toEqual([500, expect.stringMatching(message)]);
+});
+
+test('a registry that is off touches no topic', async () => {
+  await using world = await SimWorld.start({ settings: { 'flotilla.schema.registry': 'off' } });
+  await world.refused(world.client.admin.schemas.register('a', recordSchema('A')), 'UNSUPPORTED_VERSION', /flotilla.schema.registry=on/);
+  expect(await world.settle(world.client.admin.listTopics({ internal: true }))).toEqual([]);
+});

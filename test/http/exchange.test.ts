@@ -1,0 +1,88 @@
+/** The bounds of one request: its body's size and time, and a client that reads nothing. */
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { afterEach, expect, it } from 'vitest';
+import { FlotillaError } from '../../src/base/errors.ts';
+import { type Bounds, Exchange } from '../../src/http/exchange.ts';
+import { Caller } from '../port/speaking.ts';
+
+let server: Server;
+afterEach(() => {
+  server.closeAllConnections();
+  server.close();
+});
+
+async function requested(text: string, given: Partial<Bounds> = {}) {
+  const bounds = { heldBytes: 0, stallTimeoutMs: 60_000, ...given };
+  server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const caller = new Caller((server.address() as AddressInfo).port, text);
+  const [request, response] = await once(server, 'request');
+  return { exchange: new Exchange(request, response, bounds), caller, bounds };
+}
+
+const post = (header: string, body: string) => `POST / HTTP/1.1\r\nHost: a\r\n${header}\r\n\r\n${body}`;
+const CHUNKED = 'Transfer-Encoding: chunked';
+
+it('a body that comes in pieces is read whole, and counts until the exchange is released', async () => {
+  const { exchange, caller, bounds } = await requested(post(CHUNKED, '2\r\nab\r\n'));
+  const text = exchange.text();
+  caller.socket.write('1\r\nc\r\n');
+  await new Promise(setImmediate);
+  caller.socket.write('0\r\n\r\n');
+  expect([await text, bounds.heldBytes]).toEqual(['abc', 3]);
+  exchange.release();
+  expect(bounds.heldBytes).toBe(0);
+});
+
+it('half a body is never taken for the whole', async () => {
+  const { exchange, caller } = await requested(post('Content-Length: 10', 'half'));
+  const text = exchange.text();
+  caller.socket.destroy();
+  await expect(text).rejects.toMatchObject({ code: 'ABORTED' });
+});
+
+it('half a body that stays half gets 408', async () => {
+  const { exchange } = await requested(post('Content-Length: 10', 'half'), { stallTimeoutMs: 10 });
+  await expect(exchange.text()).rejects.toMatchObject({ status: 408 });
+});
+
+it('a body without a length is refused at the limit, and its connection ends', async () => {
+  const { exchange, caller } = await requested(post(CHUNKED, '5\r\nabcde\r\n'));
+  await expect(exchange.bytes(4)).rejects.toMatchObject({ code: 'MESSAGE_TOO_LARGE' });
+  exchange.send(413, {});
+  expect(await caller.closed).toMatch(/^HTTP\/1.1 413/);
+});
+
+it('the bodies of all requests together have a bound', async () => {
+  const { exchange } = await requested(post('Content-Length: 2', 'ab'), { heldBytes: 128 * 1024 * 1024 - 1 });
+  await expect(exchange.bytes()).rejects.toMatchObject({ code: 'THROTTLING_QUOTA_EXCEEDED' });
+});
+
+it('a client that reads nothing stops the stream, and is cut off', async () => {
+  const { exchange, caller } = await requested('GET / HTTP/1.1\r\nHost: a\r\n\r\n', { stallTimeoutMs: 50 });
+  caller.socket.pause();
+  const state = { megabytes: 0, isClosed: false };
+  async function* endless() {
+    try {
+      for (; ; state.megabytes++) yield new Uint8Array(1024 * 1024);
+    } finally {
+      state.isClosed = true;
+    }
+  }
+  await expect(exchange.stream(200, {}, endless())).rejects.toThrow(/read nothing/);
+  expect(state.isClosed).toBe(true);
+  expect(state.megabytes).toBeLessThan(64);
+});
+
+it('a stream that fails half way does not end like a whole one', async () => {
+  const { exchange, caller } = await requested('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
+  async function* failing() {
+    yield 'first';
+    await caller.hears('first');
+    throw new FlotillaError('REQUEST_TIMED_OUT', 'late');
+  }
+  await expect(exchange.stream(200, {}, failing())).rejects.toThrow('late');
+  expect(await caller.closed).toMatch(/first\r\n$/);
+});
