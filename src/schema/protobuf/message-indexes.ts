@@ -15,10 +15,10 @@ export interface MessageIndexes {
 
 const MAX_VARINT_BYTES = 5;
 
-/** The entry types of map fields are not counted, as in the text of a .proto file. */
+/** Positions in the descriptor, where the entry type of a map field counts too, as for Confluent's Java and Python clients. */
 export function indexesOf(message: DescMessage): number[] {
   const { parent, file } = message;
-  return parent === undefined ? [file.messages.indexOf(message)] : [...indexesOf(parent), parent.nestedMessages.indexOf(message)];
+  return parent === undefined ? [file.messages.indexOf(message)] : [...indexesOf(parent), parent.proto.nestedType.indexOf(message.proto)];
 }
 
 export function writeIndexes(indexes: readonly number[]): Uint8Array {

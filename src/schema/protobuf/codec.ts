@@ -1,0 +1,79 @@
+/** Checks the bodies of records, and turns them into Protobuf's JSON form and back. */
+import type { DescFile, DescMessage, Registry } from '@bufbuild/protobuf';
+import { concat } from '../../base/bytes.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { quoted } from '../../base/shown.ts';
+import type { SchemaCodec } from '../types.ts';
+import { decodeJson, encodeJson } from './json.ts';
+import { indexesOf, readIndexes, writeIndexes } from './message-indexes.ts';
+import { checkWire } from './wire-check.ts';
+
+interface Body {
+  readonly message: DescMessage;
+  readonly bytes: Uint8Array;
+}
+
+export class ProtobufCodec implements SchemaCodec {
+  readonly #registry: Registry;
+  readonly #file: DescFile;
+
+  constructor(registry: Registry, file: DescFile) {
+    this.#registry = registry;
+    this.#file = file;
+  }
+
+  mismatch(body: Uint8Array): string | undefined {
+    const split = this.#split(body);
+    return typeof split === 'string' ? split : checkWire(this.#registry, split.message, split.bytes).mismatch;
+  }
+
+  toJson(body: Uint8Array): unknown {
+    const { message, bytes } = this.#mustSplit(body);
+    return decodeJson(this.#registry, message, bytes);
+  }
+
+  fromJson(value: unknown, options: { readonly message?: string | undefined } = {}): Uint8Array {
+    const message = this.#named(options.message);
+    return concat([writeIndexes(indexesOf(message)), encodeJson(this.#registry, message, value)]);
+  }
+
+  messageOf(body: Uint8Array): string {
+    return this.#mustSplit(body).message.typeName;
+  }
+
+  /** By its full name, or by its name within the package. */
+  #named(name: string | undefined): DescMessage {
+    const { messages, proto } = this.#file;
+    const candidates =
+      name === undefined ? messages : [name.replace(/^\./, ''), `${proto.package}.${name}`].map((each) => this.#registry.getMessage(each));
+    const found = candidates.find((message) => message?.file === this.#file);
+    if (found !== undefined) return found;
+    const some = messages.slice(0, 10).map(({ typeName }) => typeName);
+    const reason =
+      some.length === 0 ? 'the schema has no message' : `the schema has no message ${quoted(name ?? '')}; it has ${some.join(', ')}`;
+    throw new FlotillaError('INVALID_RECORD', reason);
+  }
+
+  #mustSplit(body: Uint8Array): Body {
+    const split = this.#split(body);
+    if (typeof split === 'string') throw new FlotillaError('INVALID_RECORD', split);
+    return split;
+  }
+
+  /** A string says why the body names no message. */
+  #split(body: Uint8Array): Body | string {
+    const read = readIndexes(body);
+    if (read === undefined) return "the message indexes that must follow the schema's id are missing or damaged";
+    const [first = 0, ...rest] = read.indexes;
+    let message = this.#file.messages[first];
+    for (const index of rest) message = message && this.#nested(message, index);
+    if (message === undefined) return `the schema has no message at the indexes [${read.indexes.join(', ')}]`;
+    return { message, bytes: body.subarray(read.length) };
+  }
+
+  /** Confluent's JavaScript client does not count map entries, so an index that points at one is taken as it means it. */
+  #nested(parent: DescMessage, index: number): DescMessage | undefined {
+    const proto = parent.proto.nestedType[index];
+    return proto && (this.#registry.getMessage(`${parent.typeName}.${proto.name}`) ?? parent.nestedMessages[index]);
+  }
+}

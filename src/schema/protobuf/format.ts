@@ -1,0 +1,90 @@
+/** Protobuf as a schema format. */
+import { clone, create, createFileRegistry, type DescFile, type FileRegistry, toBinary } from '@bufbuild/protobuf';
+import { base64Encode } from '@bufbuild/protobuf/wire';
+import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
+import { assert, must } from '../../base/assert.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Difference, ParsedSchema, SchemaCodec, SchemaFormat, SchemaSource } from '../types.ts';
+import { ProtobufCodec } from './codec.ts';
+import { type Compiled, compile } from './compile.ts';
+import { differencesOf } from './differences.ts';
+import { print, type Style } from './printer.ts';
+import { invalidSchema } from './proto-file.ts';
+
+export const protobufFormat: SchemaFormat = { type: 'PROTOBUF', parse: (source) => new ProtobufSchema(source) };
+
+class ProtobufSchema implements ParsedSchema {
+  readonly type = 'PROTOBUF';
+  readonly canonical: string;
+  readonly #compiled: Compiled;
+  readonly #texts = new Map<string, string>();
+  #types: { readonly registry: FileRegistry; readonly file: DescFile } | undefined;
+  #codec: SchemaCodec | undefined;
+
+  constructor(source: SchemaSource) {
+    const given = compile(source);
+    this.canonical = print(given, 'canonical');
+    // A registry keeps only the canonical text, so all else comes from that text, and a schema behaves the same after a restart.
+    this.#compiled = this.canonical === source.schema ? given : compile({ schema: this.canonical, references: source.references });
+  }
+
+  get normalized(): string {
+    return this.#text('normalized');
+  }
+
+  formatted(format: string): string | undefined {
+    const name = format.toLowerCase();
+    return name === 'serialized' || name === 'ignore_extensions' ? this.#text(name) : undefined;
+  }
+
+  differences(writer: ParsedSchema): readonly Difference[] {
+    assert(writer instanceof ProtobufSchema, 'a Protobuf schema is compared with one of another type', writer.type);
+    return differencesOf(this.#load().file, writer.#load().file);
+  }
+
+  codec(): SchemaCodec {
+    this.#codec ??= new ProtobufCodec(this.#load().registry, this.#load().file);
+    return this.#codec;
+  }
+
+  #text(style: Style | 'serialized'): string {
+    const text = this.#texts.get(style) ?? (style === 'serialized' ? this.#serialize() : this.#print(style));
+    this.#texts.set(style, text);
+    return text;
+  }
+
+  #serialize(): string {
+    // A schema has no file name. Confluent's registry gives it this one.
+    const proto = Object.assign(clone(FileDescriptorProtoSchema, this.#compiled.file.proto), { name: 'default' });
+    return base64Encode(toBinary(FileDescriptorProtoSchema, proto));
+  }
+
+  #print(style: Style): string {
+    try {
+      return print(this.#compiled, style);
+    } catch (error) {
+      // Full names can make the text too long to be parsed again.
+      if (error instanceof FlotillaError) return this.canonical;
+      throw error;
+    }
+  }
+
+  #load(): { readonly registry: FileRegistry; readonly file: DescFile } {
+    if (this.#types !== undefined) return this.#types;
+    const registry = registryOf(this.#compiled);
+    const own = must(registry.getFile(''), 'the registry lacks the schema');
+    // A file that only passes on another one stands for it, as in Confluent's registry.
+    const isAlias =
+      own.messages.length + own.enums.length === 0 && own.dependencies.length === 1 && own.proto.publicDependency.length === 1;
+    this.#types = { registry, file: (isAlias ? own.dependencies[0] : undefined) ?? own };
+    return this.#types;
+  }
+}
+
+function registryOf({ files }: Compiled): FileRegistry {
+  try {
+    return createFileRegistry(create(FileDescriptorSetSchema, { file: files.map(({ proto }) => proto) }));
+  } catch (error) {
+    throw invalidSchema((error as Error).message);
+  }
+}

@@ -1,0 +1,145 @@
+/** Protobuf's JSON form. The library converts; this file bounds its work and finds the place of its errors. */
+import {
+  type DescField,
+  type DescMessage,
+  fromBinary,
+  fromJson,
+  type JsonValue,
+  type Registry,
+  toBinary,
+  toJson,
+} from '@bufbuild/protobuf';
+import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
+import { FlotillaError } from '../../base/errors.ts';
+import { MAX_DEPTH } from '../types.ts';
+import { checkWire } from './wire-check.ts';
+
+/** The library visits every field of every message, set or not, so a small record of wide messages is much work. */
+const MAX_FIELDS = 1_000_000;
+/** The library prepares a type and those that it leads to by recursion. If the stack overflows, it keeps half of the work and loses data. */
+const MAX_CHAIN = 500;
+
+/** A message within a JSON value, without the messages within it. */
+interface Part {
+  readonly message: DescMessage;
+  readonly value: unknown;
+  readonly path: string;
+}
+
+const fieldsByKey = new WeakMap<DescMessage, ReadonlyMap<string, DescField>>();
+const withShortChains = new WeakSet<DescMessage>();
+
+/** Errors: INVALID_RECORD. */
+export function decodeJson(registry: Registry, message: DescMessage, bytes: Uint8Array): unknown {
+  checkChains(message);
+  const { mismatch, declaredFields } = checkWire(registry, message, bytes);
+  if (mismatch !== undefined) throw invalid(mismatch);
+  checkWork(message, declaredFields);
+  try {
+    return toJson(message, fromBinary(message, bytes), { registry, alwaysEmitImplicit: true });
+  } catch (error) {
+    throw invalid(`${message.typeName} has no JSON form: ${(error as Error).message}`);
+  }
+}
+
+/** Errors: INVALID_RECORD. */
+export function encodeJson(registry: Registry, message: DescMessage, value: unknown): Uint8Array {
+  checkChains(message);
+  const parts = partsOf(registry, message, value);
+  let bytes: Uint8Array;
+  try {
+    bytes = toBinary(message, fromJson(message, value as JsonValue, { registry }));
+  } catch (error) {
+    throw invalid(blame(registry, parts) ?? `${message.typeName}: ${(error as Error).message}`);
+  }
+  // One level of a Struct in JSON is three levels of messages.
+  const { mismatch } = checkWire(registry, message, bytes);
+  if (mismatch !== undefined) throw invalid(mismatch);
+  return bytes;
+}
+
+function partsOf(registry: Registry, root: DescMessage, whole: unknown): Part[] {
+  const parts: Part[] = [];
+  let declaredFields = 0;
+  const visit = (declared: DescMessage, value: unknown, path: string, depth: number): void => {
+    if (depth > MAX_DEPTH) throw invalid(`${path}: it is nested more than ${MAX_DEPTH} levels deep`);
+    const url = declared.typeName === 'google.protobuf.Any' && isObject(value) ? String(value['@type']) : undefined;
+    const message = (url && registry.getMessage(url.slice(url.lastIndexOf('/') + 1))) || declared;
+    declaredFields += message.fields.length;
+    checkWork(root, declaredFields);
+    if (!isObject(value) || holdsAnyJson(message)) {
+      parts.push({ message: declared, value, path });
+      return;
+    }
+    const missing = message.fields.find((field) => isMissing(field, value));
+    if (missing !== undefined) throw invalid(`${path}: the required field ${missing.name} is missing`);
+    const own = Object.entries(value).filter(([key, inner]) => {
+      const field = key.startsWith('[') ? registry.getExtension(key.slice(1, -1)) : fieldOf(message, key);
+      if (field?.message === undefined || inner === null) return true;
+      if (field.fieldKind === 'message') visit(field.message, inner, `${path}.${key}`, depth + 1);
+      else if (!(field.fieldKind === 'list' ? Array.isArray(inner) : isObject(inner))) return true;
+      else for (const [at, item] of Object.entries(inner as object)) visit(field.message, item, `${path}.${key}[${at}]`, depth + 1);
+      return false;
+    });
+    parts.push({ message: declared, value: Object.fromEntries(own), path });
+  };
+  visit(root, whole, root.typeName, 1);
+  return parts;
+}
+
+/** The library's errors name a type and its field, but not where in the value it is. */
+function blame(registry: Registry, parts: readonly Part[]): string | undefined {
+  for (const { message, value, path } of parts) {
+    try {
+      fromJson(message, value as JsonValue, { registry });
+    } catch (error) {
+      const [, name, reason] = /^(?:cannot decode (?:field \S*\.(\w+)|[^:]*?) from JSON: )?(.*)$/s.exec((error as Error).message) ?? [];
+      const field = name === undefined ? undefined : fieldOf(message, name);
+      const key = field !== undefined && isObject(value) && field.jsonName in value ? field.jsonName : field?.name;
+      return `${path}${key === undefined ? '' : `.${key}`}: ${reason}`;
+    }
+  }
+  return undefined;
+}
+
+function checkWork(message: DescMessage, declaredFields: number): void {
+  if (declaredFields > MAX_FIELDS)
+    throw invalid(`${message.typeName} is too large for JSON: its messages have more than ${MAX_FIELDS} fields, set or not`);
+}
+
+function checkChains(root: DescMessage): void {
+  if (withShortChains.has(root)) return;
+  const seen = new Set<DescMessage>();
+  const visit = (message: DescMessage, length: number) => {
+    if (length > MAX_CHAIN) throw invalid(`${root.typeName} has no JSON form: it leads through more than ${MAX_CHAIN} types in a row`);
+    seen.add(message);
+    for (const field of message.fields) if (field.message !== undefined && !seen.has(field.message)) visit(field.message, length + 1);
+  };
+  visit(root, 1);
+  withShortChains.add(root);
+}
+
+function fieldOf(message: DescMessage, key: string): DescField | undefined {
+  let fields = fieldsByKey.get(message);
+  if (fields === undefined) {
+    fields = new Map(message.fields.flatMap((field) => [field.name, field.jsonName].map((name) => [name, field])));
+    fieldsByKey.set(message, fields);
+  }
+  return fields.get(key);
+}
+
+function isMissing({ presence, name, jsonName }: DescField, value: Record<string, unknown>): boolean {
+  return presence === FeatureSet_FieldPresence.LEGACY_REQUIRED && !Object.hasOwn(value, name) && !Object.hasOwn(value, jsonName);
+}
+
+function holdsAnyJson({ typeName }: DescMessage): boolean {
+  return typeName === 'google.protobuf.Struct' || typeName === 'google.protobuf.Value';
+}
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function invalid(reason: string): FlotillaError {
+  return new FlotillaError('INVALID_RECORD', reason);
+}

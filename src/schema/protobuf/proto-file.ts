@@ -1,0 +1,68 @@
+/** A .proto file in memory: its descriptor, and what a descriptor has no place for. */
+import type { FileDescriptorProto } from '@bufbuild/protobuf/wkt';
+import { FlotillaError } from '../../base/errors.ts';
+import { quoted } from '../../base/shown.ts';
+
+export const MAX_FIELD_NUMBER = 2 ** 29 - 1;
+export const MAX_ENUM_NUMBER = 2 ** 31 - 1;
+
+/** An option's value. A word is a name or a number, with its sign. */
+export type Literal =
+  | { readonly kind: 'word'; readonly text: string }
+  | { readonly kind: 'string'; readonly bytes: Uint8Array }
+  | { readonly kind: 'list'; readonly items: readonly Literal[] }
+  | { readonly kind: 'message'; readonly entries: readonly LiteralEntry[] };
+
+/** The name of an extension stands in square brackets. */
+export type LiteralEntry = readonly [name: string, value: Literal];
+
+export interface Option {
+  /** `(a.b).c` is `['(a.b)', 'c']`. */
+  readonly path: readonly string[];
+  readonly value: Literal;
+}
+
+export class ProtoFile {
+  /** Where a part of the descriptor, or an option, begins in the text. */
+  readonly offsets = new Map<object, number>();
+  /** The options that are not in the descriptor: at first all, in the end the custom ones that no import declares. */
+  readonly written = new Map<object, readonly Option[]>();
+  /** Where each import stands in the text. */
+  readonly importOffsets = new Map<string, number>();
+  /** The files whose names this one may use. */
+  readonly visible = new Set<ProtoFile>([this]);
+  /** Its `name` is what imports say, and empty for the schema itself. */
+  readonly proto: FileDescriptorProto;
+  /** Empty if the file came as a descriptor. */
+  readonly text: string;
+
+  constructor(proto: FileDescriptorProto, text = '') {
+    this.proto = proto;
+    this.text = text;
+  }
+
+  /** `at` is an offset in the text, or a key of `offsets`. */
+  error(at: object | number | undefined, reason: string): FlotillaError {
+    const offset = typeof at === 'object' ? this.offsets.get(at) : at;
+    const places = this.proto.name === '' ? [] : [`reference ${quoted(this.proto.name)}`];
+    if (offset !== undefined) {
+      const lines = this.text.slice(0, offset).split(/\r\n?|\n/);
+      places.push(`line ${lines.length}, column ${(lines.at(-1) ?? '').length + 1}`);
+    }
+    return invalidSchema(places.length === 0 ? reason : `${places.join(', ')}: ${reason}`);
+  }
+}
+
+export function invalidSchema(reason: string): FlotillaError {
+  return new FlotillaError('INVALID_SCHEMA', `invalid Protobuf schema: ${reason}`);
+}
+
+/** The JSON name of a field that sets none. */
+export function jsonNameOf(name: string): string {
+  return name.replace(/_+(.?)/g, (_, next: string) => next.toUpperCase());
+}
+
+/** The name of the message that holds a key and a value of a map field. */
+export function mapEntryNameOf(field: string): string {
+  return `${jsonNameOf(`_${field}`)}Entry`;
+}

@@ -1,0 +1,177 @@
+/** Every name that a schema and its imports define, as a tree of scopes, and how a name is looked up in it. */
+import type {
+  DescriptorProto,
+  EnumDescriptorProto,
+  EnumValueDescriptorProto,
+  FieldDescriptorProto,
+  FileDescriptorProto,
+  MethodDescriptorProto,
+  OneofDescriptorProto,
+  ServiceDescriptorProto,
+} from '@bufbuild/protobuf/wkt';
+import { must } from '../../base/assert.ts';
+import { quoted } from '../../base/shown.ts';
+import { MAX_DEPTH } from '../types.ts';
+import type { ProtoFile } from './proto-file.ts';
+
+/** A descriptor repeats a type's full name at every use. */
+const MAX_NAME_LENGTH = 1_000;
+
+interface Protos {
+  package: FileDescriptorProto;
+  message: DescriptorProto;
+  field: FieldDescriptorProto;
+  extension: FieldDescriptorProto;
+  oneof: OneofDescriptorProto;
+  enum: EnumDescriptorProto;
+  value: EnumValueDescriptorProto;
+  service: ServiceDescriptorProto;
+  method: MethodDescriptorProto;
+}
+export type Kind = keyof Protos;
+
+export interface Named<K extends Kind> {
+  readonly kind: K;
+  readonly proto: Protos[K];
+  readonly fullName: string;
+  readonly file: ProtoFile;
+  /** Undefined at the root. The values of an enum are its siblings. */
+  readonly parent: Definition | undefined;
+  children?: Map<string, Definition>;
+  /** The fields and extensions of a message, or the values of an enum. The first with a number has it. */
+  members?: Map<number, Definition>;
+  /** Of a field or an extension that is no scalar, once it is linked. */
+  type?: Named<'message'> | Named<'enum'>;
+}
+export type Definition = { [K in Kind]: Named<K> }[Kind];
+export type Field = Named<'field'> | Named<'extension'>;
+
+export class Symbols {
+  readonly #root: Definition;
+  readonly #byProto = new Map<object, Definition>();
+
+  constructor(schema: ProtoFile) {
+    this.#root = { kind: 'package', proto: schema.proto, fullName: '', file: schema, parent: undefined };
+  }
+
+  /** Adds the names of a file, and returns all but its packages. Errors: INVALID_SCHEMA. */
+  add(file: ProtoFile): Definition[] {
+    const { proto } = file;
+    const added: Definition[] = [];
+    const define = <K extends Kind>(kind: K, part: Protos[K], parent: Definition) => {
+      const definition = this.#define({ kind, proto: part, file, parent }, part.name);
+      added.push(definition);
+      return definition;
+    };
+    const defineMember = (owner: Definition, member: Definition, number: number) => {
+      owner.members ??= new Map();
+      if (!owner.members.has(number)) owner.members.set(number, member);
+    };
+    const defineTypes = (scope: Definition, messages: readonly DescriptorProto[], owner: DescriptorProto | FileDescriptorProto) => {
+      for (const message of messages) {
+        const inner = define('message', message, scope);
+        for (const field of message.field) defineMember(inner, define('field', field, inner), field.number);
+        for (const oneof of message.oneofDecl) define('oneof', oneof, inner);
+        defineTypes(inner, message.nestedType, message);
+      }
+      for (const enumeration of owner.enumType) {
+        const inner = define('enum', enumeration, scope);
+        inner.children = new Map();
+        for (const value of enumeration.value) {
+          const member = define('value', value, scope);
+          inner.children.set(value.name, member);
+          defineMember(inner, member, value.number);
+        }
+      }
+      for (const extension of owner.extension) define('extension', extension, scope);
+    };
+    const scope = this.#definePackage(file);
+    defineTypes(scope, proto.messageType, proto);
+    for (const service of proto.service) {
+      const inner = define('service', service, scope);
+      for (const method of service.method) define('method', method, inner);
+    }
+    return added;
+  }
+
+  /** The definition that a part of a descriptor is. That of a file is its package. */
+  of(proto: object): Definition {
+    return must(this.#byProto.get(proto), 'a part of a descriptor has no definition');
+  }
+
+  /** By its full name, whoever imports it. */
+  find(fullName: string): Definition | undefined {
+    return descend(this.#root, fullName.split('.'));
+  }
+
+  /**
+   * What `name` means in `scope`. The innermost scope that has the name's first part decides, even if it lacks the rest.
+   * A name of one part passes over what `accepts` refuses.
+   */
+  lookUp(name: string, scope: Definition, accepts: (found: Definition) => boolean): Definition | undefined {
+    const [first = '', ...rest] = name.split('.');
+    if (first === '') return descend(this.#root, rest);
+    for (let at: Definition | undefined = scope; at !== undefined; at = at.parent) {
+      const found = at.children?.get(first);
+      if (found === undefined) continue;
+      if (rest.length === 0 && accepts(found)) return found;
+      if (rest.length > 0 && (found.kind === 'package' || found.kind === 'message')) return descend(found, rest);
+    }
+    return undefined;
+  }
+
+  #definePackage(file: ProtoFile): Definition {
+    const { proto } = file;
+    const parts = proto.package === '' ? [] : proto.package.split('.');
+    if (parts.length > MAX_DEPTH) throw file.error(proto, `the package has more than ${MAX_DEPTH} parts`);
+    let scope = this.#root;
+    for (const part of parts) {
+      const known = scope.children?.get(part);
+      scope = known?.kind === 'package' ? known : this.#define({ kind: 'package', proto, file, parent: scope }, part);
+    }
+    this.#byProto.set(proto, scope);
+    return scope;
+  }
+
+  #define<K extends Kind>(what: { kind: K; proto: Protos[K]; file: ProtoFile; parent: Definition }, name: string): Definition {
+    const { kind, proto, file, parent } = what;
+    const fullName = parent === this.#root ? name : `${parent.fullName}.${name}`;
+    if (!isIdentifier(name)) throw file.error(proto, `${quoted(name)} is not a valid name for this ${kind}`);
+    if (fullName.length > MAX_NAME_LENGTH)
+      throw file.error(proto, `the name ${quoted(fullName)} is longer than ${MAX_NAME_LENGTH} characters`);
+    parent.children ??= new Map();
+    const other = parent.children.get(name);
+    if (other !== undefined) {
+      const where = other.file === file ? '' : ` in ${quoted(other.file.proto.name)}`;
+      const hint = kind === 'value' || other.kind === 'value' ? '. The values of an enum share the scope that the enum is in' : '';
+      throw file.error(proto, `${fullName} is defined already${where}${hint}`);
+    }
+    const definition = { kind, proto, fullName, file, parent } as Definition;
+    parent.children.set(name, definition);
+    this.#byProto.set(proto, definition);
+    return definition;
+  }
+}
+
+export function isIdentifier(name: string): boolean {
+  return /^[A-Za-z_]\w*$/.test(name);
+}
+
+export function isField(definition: Definition | undefined): definition is Field {
+  return definition?.kind === 'field' || definition?.kind === 'extension';
+}
+
+export function isMapEntry(definition: Definition | undefined): boolean {
+  return definition?.kind === 'message' && definition.proto.options?.mapEntry === true;
+}
+
+/** Not the oneof that a descriptor makes up for an `optional` field of proto3. */
+export function oneofIndexOf(field: FieldDescriptorProto): number | undefined {
+  return Object.hasOwn(field, 'oneofIndex') && !field.proto3Optional ? field.oneofIndex : undefined;
+}
+
+function descend(from: Definition, parts: readonly string[]): Definition | undefined {
+  let found: Definition | undefined = from;
+  for (const part of parts) found = found?.children?.get(part);
+  return found;
+}
