@@ -1,49 +1,6 @@
 /** JSON Schema as a `SchemaFormat`. */
-import { assert } from '../../base/assert.ts';
-import { normalizedJson, parseJson, printJson } from '../json-text.ts';
-import type { CompareOptions, Difference, ParsedSchema, SchemaCodec, SchemaFormat, SchemaSource } from '../types.ts';
-import { jsonCodec } from './codec.ts';
-import { jsonDifferences } from './compare/comparison.ts';
-import { Documents } from './documents.ts';
-import type { Schema } from './model.ts';
-import { parseSchema } from './parse.ts';
-import { Patterns } from './pattern.ts';
+import { RE2JS } from 're2js';
+import type { SchemaFormat } from '../types.ts';
+import { ParsedJsonSchema } from './parsed-schema.ts';
 
-export const jsonFormat: SchemaFormat = { type: 'JSON', parse: (source) => new ParsedJsonSchema(source) };
-
-class ParsedJsonSchema implements ParsedSchema {
-  readonly type = 'JSON';
-  readonly canonical: string;
-  readonly flaw: string | undefined;
-  readonly #root: Schema;
-  readonly #patterns = new Patterns();
-  #normalized: string | undefined;
-  #codec: SchemaCodec | undefined;
-
-  constructor(source: SchemaSource) {
-    const documents = new Documents(source);
-    this.#root = parseSchema(documents, this.#patterns);
-    this.canonical = printJson(documents.root);
-    this.flaw = this.#patterns.flaw();
-  }
-
-  get normalized(): string {
-    this.#normalized ??= printJson(normalizedJson(parseJson(this.canonical)));
-    return this.#normalized;
-  }
-
-  formatted(): undefined {
-    return undefined;
-  }
-
-  differences(writer: ParsedSchema, options?: CompareOptions): readonly Difference[] {
-    assert(writer instanceof ParsedJsonSchema, 'a JSON Schema is compared with a JSON Schema', writer.type);
-    return jsonDifferences(this.#root, writer.#root, options?.isLenient ? 'lenient' : 'strict');
-  }
-
-  codec(): SchemaCodec {
-    if (this.#codec === undefined) this.#patterns.compileAll();
-    this.#codec ??= jsonCodec(this.#root);
-    return this.#codec;
-  }
-}
+export const jsonFormat: SchemaFormat = { type: 'JSON', parse: (source) => new ParsedJsonSchema(source, () => RE2JS) };

@@ -1,5 +1,5 @@
 /** The patterns of a schema. They run on RE2, whose time is linear in the text: JavaScript's own engine can take years. */
-import { RE2JS } from 're2js';
+import type { RE2JS } from 're2js';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/shown.ts';
 
@@ -7,6 +7,9 @@ import { quoted } from '../../base/shown.ts';
 const MAX_SIZE = 50_000;
 const MAX_LENGTH = 5000;
 const TOKEN = /\\[pPu]\{[^{}]*\}|\\.|\[(?:\\.|[^\]\\])*\]?|\{\d+(?:,\d*)?\}|\(\?[=!]|./gs;
+
+/** Called only for a schema with patterns, so that the SDK needs the package for no other. */
+export type LoadRe2 = () => typeof RE2JS;
 
 interface Program {
   readonly regex: RE2JS;
@@ -21,9 +24,14 @@ interface Room {
 export class Patterns {
   readonly #bySource = new Map<string, Pattern>();
   readonly #room: Room = { left: MAX_SIZE };
+  readonly #re2: LoadRe2;
+
+  constructor(re2: LoadRe2) {
+    this.#re2 = re2;
+  }
 
   of(source: string): Pattern {
-    const pattern = this.#bySource.get(source) ?? new Pattern(source, this.#room);
+    const pattern = this.#bySource.get(source) ?? new Pattern(source, this.#room, this.#re2());
     this.#bySource.set(source, pattern);
     return pattern;
   }
@@ -43,10 +51,12 @@ export class Patterns {
 export class Pattern {
   readonly source: string;
   readonly #room: Room;
+  readonly #re2: typeof RE2JS;
   #compiled: readonly Program[] | string | undefined;
 
-  constructor(source: string, room: Room) {
+  constructor(source: string, room: Room, re2: typeof RE2JS) {
     this.source = source;
+    this.#re2 = re2;
     this.#room = room;
   }
 
@@ -79,15 +89,18 @@ export class Pattern {
     if (size > this.#room.left) return 'the patterns of the schema are too large together: use maxLength in place of large counts';
     this.#room.left -= size;
     try {
-      return withoutLookaheads(tokens).map(({ source, mustMatch }) => ({ regex: RE2JS.compile(translated(source)), mustMatch }));
+      return withoutLookaheads(tokens).map(({ source, mustMatch }) => ({
+        regex: this.#re2.compile(translated(this.#re2, source)),
+        mustMatch,
+      }));
     } catch (error) {
       return `${(error as Error).message.slice(0, 200)} (RE2 has no backreference, no lookbehind, and lookahead only right after a leading ^)`;
     }
   }
 }
 
-function translated(source: string): string {
-  return RE2JS.translateRegExp(source.replaceAll('\\p{Letter}', '\\p{L}'));
+function translated(re2: typeof RE2JS, source: string): string {
+  return re2.translateRegExp(source.replaceAll('\\p{Letter}', '\\p{L}'));
 }
 
 function isJavaScript(source: string): boolean {
