@@ -2,7 +2,7 @@ import { defineConfig } from 'vitest/config';
 import type { InlineConfig } from 'vitest/node';
 
 export const shared = {
-  exclude: ['test/docker/**', 'test/faults/**', 'test/kubernetes/real/**', 'test/languages/**', 'test/operations/**'],
+  exclude: ['test/console/**', 'test/docker/**', 'test/faults/**', 'test/kubernetes/real/**', 'test/languages/**', 'test/operations/**'],
   setupFiles: ['test/seeds-setup.ts'],
   // Generous, for busy machines: what hangs is found all the same.
   testTimeout: 60_000,

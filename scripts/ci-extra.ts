@@ -26,6 +26,7 @@ const computing: readonly Step[] = [
   { name: 'format and lint', command: [...tool('@biomejs/biome', 'biome'), 'check', '.'], alone: 'npm run lint' },
   { name: 'types', command: [...tool('typescript', 'tsc'), '-p', 'tsconfig.json'], alone: 'npm run types' },
   { name: 'types of the pure folders', command: [...tool('typescript', 'tsc'), '-p', 'tsconfig.pure.json'], alone: 'npm run types' },
+  { name: 'types of the console', command: [...tool('typescript', 'tsc'), '-p', 'tsconfig.console.json'], alone: 'npm run types' },
   { name: 'proto lint', command: [...tool('@bufbuild/buf', 'buf'), 'lint'], alone: 'npx buf lint' },
   npm('simulation of the Raft core', 'sim', 'test/sim/main.ts', '--core', '--seeds', '1000', '--from', '1'),
   npm('simulation of the Raft core, by the commit', 'sim', 'test/sim/main.ts', '--core', '--seeds', '1000', '--from', seed),

@@ -113,7 +113,9 @@ function roomOf(path: string): string {
 
 const sources = files(source);
 const imports = sources.flatMap((path) => {
-  const text = readFileSync(path, 'utf8');
+  const whole = readFileSync(path, 'utf8');
+  // The console takes the shapes of the API's answers from where they are declared. Browsers never load those files.
+  const text = roomOf(path) === 'console' ? whole.replaceAll(/^import type [^;]*\/(?:http|client|registry)\/[^;]*;/gm, '') : whole;
   return [...text.matchAll(/(?:from|import)\s*\(?\s*'([^']+)'/g)].map((match) => ({ path, target: match[1] as string }));
 });
 

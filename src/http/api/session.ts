@@ -1,6 +1,7 @@
 /** Who the caller is, and what this broker offers. */
 import * as v from 'valibot';
 import { RELEASE } from '../../base/release.ts';
+import { isEncrypted } from '../../port/tls.ts';
 import { endpoint } from './endpoint.ts';
 
 export const sessionAnswer = v.object({
@@ -9,6 +10,7 @@ export const sessionAnswer = v.object({
   brokerId: v.number(),
   release: v.string(),
   bootstrap: v.pipe(v.string(), v.description("This broker's address for the SDK, the CLI and Kafka clients.")),
+  hasTls: v.pipe(v.boolean(), v.description('Whether that address needs TLS.')),
   hasAuthorizer: v.boolean(),
   hasRegistry: v.boolean(),
   hasDownloads: v.boolean(),
@@ -22,7 +24,7 @@ export const sessionEndpoints = [
     tag: 'Cluster',
     summary: 'Who the caller is, and what this broker offers',
     answer: sessionAnswer,
-    handle: async ({ caller, login, served }) => {
+    handle: async ({ caller, login, served, exchange }) => {
       const { nodeId, security, http } = served.broker.config;
       return {
         principal: caller.principal,
@@ -30,6 +32,7 @@ export const sessionEndpoints = [
         brokerId: nodeId,
         release: RELEASE,
         bootstrap: served.callerChannels.of(caller).bootstrap,
+        hasTls: isEncrypted(exchange.request.socket),
         hasAuthorizer: security.hasAuthorizer,
         hasRegistry: http.hasRegistry,
         hasDownloads: http.hasDownloads,

@@ -1,0 +1,80 @@
+/** The address holds all of a view: `#/topics/orders?tab=records`. Opening an address never changes the cluster. */
+import { Store, useStore } from './store.ts';
+
+export interface Address {
+  readonly path: readonly string[];
+  readonly query: URLSearchParams;
+}
+
+type Value = string | number | boolean;
+/** Undefined and '' are left out. An array repeats its name. */
+export type Query = Readonly<Record<string, Value | readonly Value[] | undefined>>;
+
+export const address = new Store<Address>({ path: [], query: new URLSearchParams() });
+
+export function followAddress(): void {
+  const read = () => address.set(addressOf(location.hash));
+  addEventListener('hashchange', read);
+  read();
+}
+
+function addressOf(hash: string): Address {
+  const [, path = '', search = ''] = /^#?([^?]*)\??(.*)$/s.exec(hash) ?? [];
+  const segments = path.split('/').filter((segment) => segment !== '');
+  return { path: segments.map(decoded), query: new URLSearchParams(search) };
+}
+
+function decoded(segment: string): string {
+  try {
+    return decodeURIComponent(segment);
+  } catch {
+    // Somebody typed a name with a percent sign.
+    return segment;
+  }
+}
+
+/** `?a=1`, or ''. */
+export function searchOf(query: Query, base?: URLSearchParams): string {
+  const all = new URLSearchParams(base);
+  for (const [name, value] of Object.entries(query)) {
+    all.delete(name);
+    for (const each of [value].flat()) if (each !== undefined && each !== '') all.append(name, String(each));
+  }
+  return all.size === 0 ? '' : `?${all}`;
+}
+
+/** `href(['topics', name], { tab: 'records' })`. */
+export function href(path: readonly (string | number)[], query: Query = {}): string {
+  return `#/${path.map(encodeURIComponent).join('/')}${searchOf(query)}`;
+}
+
+/** This page's address with some parameters changed. */
+export function hrefWith(changes: Query): string {
+  return href(address.value.path) + searchOf(changes, address.value.query);
+}
+
+/** Goes there as a link does. */
+export function go(to: string): void {
+  location.hash = to;
+}
+
+/** Changes parameters without a new entry in the browser's history: for what is typed, sorted or picked. */
+export function setParameters(changes: Query): void {
+  const to = hrefWith(changes);
+  address.set(addressOf(to));
+  try {
+    history.replaceState(null, '', to);
+  } catch {
+    // Safari refuses more than 100 changes in 10 seconds. The next one mends the address.
+  }
+}
+
+export function useAddress(): Address {
+  return useStore(address);
+}
+
+/** Like `useState`, kept in the address. The fallback is not written there. */
+export function useParameter(name: string, fallback = ''): [string, (value: string) => void] {
+  const value = useAddress().query.get(name) ?? fallback;
+  return [value, (next) => setParameters({ [name]: next === fallback ? undefined : next })];
+}

@@ -1,0 +1,90 @@
+/** Calls to the broker that served the page. Paths start at its root, without a slash, so they hold below a proxy's prefix: `api/topics`, `subjects`. */
+import { type Query, searchOf } from './address.ts';
+import { keep, kept } from './kept.ts';
+import { Store } from './store.ts';
+
+export class ApiError extends Error {
+  /** 0: no answer came. */
+  readonly status: number;
+  /** `TOPIC_ALREADY_EXISTS`; the registry's number as text. */
+  readonly code: string;
+  readonly body: Readonly<Record<string, unknown>>;
+
+  constructor(status: number, code: string, message: string, body: ApiError['body'] = {}) {
+    super(message);
+    this.status = status;
+    this.code = code;
+    this.body = body;
+  }
+
+  /** The user lacks a right. */
+  get isForbidden(): boolean {
+    return this.status === 403 || this.code.endsWith('_AUTHORIZATION_FAILED');
+  }
+}
+
+export interface CallOptions {
+  readonly query?: Query | undefined;
+  /** Sent as JSON. */
+  readonly body?: unknown;
+  /** Sent as it is, in place of `body`. */
+  readonly raw?: { readonly type: string; readonly data: BodyInit };
+  readonly accept?: string;
+  readonly signal?: AbortSignal | undefined;
+}
+
+type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
+
+/** The value of the Authorization header. It lasts as long as the browser's tab. */
+export const authorization = new Store(kept('sessionStorage', 'authorization'));
+authorization.listen(() => keep('sessionStorage', 'authorization', authorization.value));
+
+/** The latest answer that asked for a login. */
+export const refusal = new Store<ApiError | undefined>(undefined);
+
+/** Encodes each value as one segment: path`api/topics/${name}`. */
+export function path(fixed: TemplateStringsArray, ...values: readonly (string | number)[]): string {
+  return String.raw(fixed, ...values.map(encodeURIComponent));
+}
+
+export function urlOf(to: string, query: Query = {}): URL {
+  return new URL(`../${to}${searchOf(query)}`, location.href);
+}
+
+/** The answer of a call that succeeded, for streams and files. Errors: ApiError, or the signal's reason. */
+export async function request(method: Method, to: string, { query, body, raw, accept, signal }: CallOptions = {}): Promise<Response> {
+  const sent = raw ?? (body === undefined ? undefined : { type: 'application/json', data: JSON.stringify(body) });
+  const login = authorization.value;
+  const headers = {
+    'x-requested-with': 'flotilla-console',
+    ...(login !== undefined && { authorization: login }),
+    ...(sent !== undefined && { 'content-type': sent.type }),
+    ...(accept !== undefined && { accept }),
+  };
+  const response = await fetch(urlOf(to, query), { method, headers, body: sent?.data ?? null, signal: signal ?? null }).catch(() => {
+    signal?.throwIfAborted();
+    throw new ApiError(0, 'NETWORK_EXCEPTION', 'The broker does not answer. Check that it runs, or open the console of another one.');
+  });
+  if (response.ok) return response;
+  const error = await errorOf(response);
+  if (error.status === 401 && error.code !== 'LOGIN_EXPIRED' && login === authorization.value) refusal.set(error);
+  throw error;
+}
+
+/** The JSON answer; undefined if there is none. Errors: as `request`. */
+export async function api<Answer = undefined>(method: Method, to: string, options?: CallOptions): Promise<Answer> {
+  const text = await (await request(method, to, options)).text();
+  return (text === '' ? undefined : JSON.parse(text)) as Answer;
+}
+
+async function errorOf(response: Response): Promise<ApiError> {
+  const { status, statusText } = response;
+  // A proxy answers with a page of its own.
+  const body: Record<string, unknown> = (await response.json().catch(() => undefined)) ?? {};
+  const message = typeof body['message'] === 'string' ? body['message'] : `The server answered ${`${status} ${statusText}`.trim()}.`;
+  return new ApiError(status, String(body['code'] ?? body['error_code'] ?? status), message, body);
+}
+
+export function asError(thrown: unknown): Error {
+  return thrown instanceof Error ? thrown : new Error(String(thrown));
+}

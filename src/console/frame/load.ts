@@ -1,0 +1,38 @@
+/** Data that a page loads. The call is aborted when the page is left, and repeated after each action. */
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import type { Query } from './address.ts';
+import { api, asError, urlOf } from './api.ts';
+import { Store, useStore } from './store.ts';
+
+/** With neither, it is still loading. */
+export interface Loading<T> {
+  readonly data?: T | undefined;
+  readonly error?: Error | undefined;
+}
+
+export const changes = new Store(0);
+
+/** Loads everything on the page again. What is shown stays until the new data are there. */
+export function reload(): void {
+  changes.set(changes.value + 1);
+}
+
+/** Starts afresh when one of `inputs` changes. */
+export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, inputs: readonly unknown[]): Loading<T> {
+  const asked = useMemo(() => ({}), inputs);
+  const [result, setResult] = useState<Loading<T> & { readonly asked?: object }>({});
+  useEffect(() => {
+    const leaving = new AbortController();
+    const settle = (outcome: Loading<T>) => leaving.signal.aborted || setResult({ ...outcome, asked });
+    load(leaving.signal).then(
+      (data) => settle({ data }),
+      (thrown: unknown) => settle({ error: asError(thrown) }),
+    );
+    return () => leaving.abort();
+  }, [asked, useStore(changes)]);
+  return result.asked === asked ? result : {};
+}
+
+export function useGet<T>(to: string, query?: Query): Loading<T> {
+  return useLoad((signal) => api<T>('GET', to, { query, signal }), [urlOf(to, query).href]);
+}

@@ -1,0 +1,53 @@
+/** Who is logged in. */
+import type { InferOutput } from 'valibot';
+import type { sessionAnswer } from '../../http/api/session.ts';
+import { api, asError, authorization, refusal } from './api.ts';
+import type { Loading } from './load.ts';
+import { Store } from './store.ts';
+
+export type Session = InferOutput<typeof sessionAnswer>;
+
+export const login = new Store<Loading<Session>>({});
+
+refusal.listen(() => {
+  if (login.value.data === undefined) return;
+  authorization.set(undefined);
+  login.set({ error: refusal.value });
+});
+
+/** Pages are drawn only while there is a session. */
+export function session(): Session {
+  const { data } = login.value;
+  if (data === undefined) throw new Error('Nobody is logged in.');
+  return data;
+}
+
+export async function checkLogin(): Promise<void> {
+  try {
+    login.set({ data: await api<Session>('GET', 'api/session') });
+  } catch (thrown) {
+    if (thrown === refusal.value) authorization.set(undefined);
+    login.set({ error: asError(thrown) });
+  }
+}
+
+export function base64(text: string): string {
+  return btoa(Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(''));
+}
+
+/** `header` is the value of the Authorization header. Errors: ApiError. */
+export async function logIn(header: string): Promise<void> {
+  authorization.set(header);
+  try {
+    login.set({ data: await api<Session>('GET', 'api/session') });
+  } catch (error) {
+    authorization.set(undefined);
+    throw error;
+  }
+}
+
+/** The reload drops all that the page knows. */
+export function logOut(): void {
+  authorization.set(undefined);
+  location.reload();
+}

@@ -1,0 +1,23 @@
+/** Light or dark: as the system says, until somebody switches. */
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import { keep, kept } from './kept.ts';
+
+const systemTheme = () => (matchMedia('(prefers-color-scheme: dark)').matches ? 'dark' : 'light');
+
+export function showTheme(theme = kept('localStorage', 'theme')): void {
+  document.documentElement.dataset['theme'] = theme ?? 'system';
+}
+
+export function ThemeSwitch() {
+  const [chosen, setChosen] = useState(kept('localStorage', 'theme'));
+  const other = (chosen ?? systemTheme()) === 'dark' ? 'light' : 'dark';
+  const onClick = () => {
+    // Switching back follows the system again.
+    const theme = other === systemTheme() ? undefined : other;
+    keep('localStorage', 'theme', theme);
+    showTheme(theme ?? 'system');
+    setChosen(theme);
+  };
+  return h('button', { type: 'button', class: 'quiet small', onClick }, other === 'dark' ? 'Dark theme' : 'Light theme');
+}

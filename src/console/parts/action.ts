@@ -1,0 +1,71 @@
+/** The dialog of everything that changes the cluster: fields, what will go, the equal command, and the button. */
+import { type ComponentChildren, h } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { asError } from '../frame/api.ts';
+import { reload } from '../frame/load.ts';
+import { type Command, CommandLine } from './command.ts';
+import { closeDialog, Dialog, type DialogProps } from './dialog.ts';
+import { TextField } from './fields.ts';
+import { Button } from './layout.ts';
+import { Failure, Notice } from './states.ts';
+import { toast } from './toast.ts';
+
+interface ActionProps extends DialogProps {
+  /** The button's text: `Delete topic`. */
+  readonly verb: string;
+  readonly command: Command | readonly Command[] | undefined;
+  /** Makes it destructive: the user reads `loses` and types `name`. */
+  readonly destroys?: { readonly name: string; readonly loses: ComponentChildren } | undefined;
+  /** While the fields are incomplete. */
+  readonly disabled?: boolean;
+  /** Resolves to a line that says what was done. The dialog then closes, and the page loads its data again. An error is shown in the dialog. */
+  readonly run: () => Promise<string>;
+}
+
+export function ActionDialog({ title, isWide, verb, command, destroys, disabled = false, run, children }: ActionProps) {
+  const [typed, setTyped] = useState('');
+  const [isBusy, setBusy] = useState(false);
+  const [error, setError] = useState<Error>();
+  const isOpen = useRef(true);
+  useEffect(
+    () => () => {
+      isOpen.current = false;
+    },
+    [],
+  );
+  const isReady = !disabled && (destroys === undefined || typed.trim() === destroys.name.trim());
+  const onSubmit = async (event: Event) => {
+    event.preventDefault();
+    if (!isReady || isBusy) return;
+    setBusy(true);
+    setError(undefined);
+    try {
+      toast(await run());
+      if (isOpen.current) closeDialog();
+      reload();
+    } catch (thrown) {
+      if (!isOpen.current) toast(`${title} failed. ${asError(thrown).message}`);
+      setError(asError(thrown));
+      setBusy(false);
+    }
+  };
+  return h(
+    Dialog,
+    { title, isWide },
+    h(
+      'form',
+      { class: 'stack', onSubmit },
+      children,
+      destroys && h(Notice, { tone: 'warn' }, destroys.loses),
+      destroys && h(TextField, { label: `Type ${destroys.name} to confirm`, value: typed, onChange: setTyped }),
+      command && h(CommandLine, { command }),
+      error && h(Failure, { error }),
+      h(
+        'div',
+        { class: 'row end' },
+        h(Button, { onClick: closeDialog }, isBusy ? 'Close' : 'Cancel'),
+        h('button', { type: 'submit', class: destroys ? 'primary danger' : 'primary', disabled: !isReady, 'aria-busy': isBusy }, verb),
+      ),
+    ),
+  );
+}

@@ -1,0 +1,96 @@
+/** Lines over time, as SVG that stretches to its place. */
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import { clock } from './format.ts';
+
+/** A time in milliseconds since the epoch, and a value. Null breaks the line. */
+export type Point = readonly [number, number | null];
+
+export interface Series {
+  readonly label: string;
+  readonly points: readonly Point[];
+}
+
+interface Scale {
+  readonly from: number;
+  readonly to: number;
+  readonly top: number;
+}
+
+const COLOURS = 6;
+const BOX = { viewBox: '0 0 100 100', preserveAspectRatio: 'none' };
+
+function scaleOf(points: readonly Point[]): Scale {
+  let [from, to, top] = [Infinity, -Infinity, 0];
+  for (const [at, value] of points) [from, to, top] = [Math.min(from, at), Math.max(to, at), Math.max(top, value ?? 0)];
+  return { from, to, top: top * 1.1 || 1 };
+}
+
+const xOf = (at: number, { from, to }: Scale) => (100 * (at - from)) / (to - from || 1);
+
+function lineOf(points: readonly Point[], scale: Scale, colour: number, isFilled: boolean) {
+  const runs: [string, string][][] = [[]];
+  for (const [at, value] of points) {
+    if (value === null) runs.push([]);
+    else runs.at(-1)?.push([xOf(at, scale).toFixed(2), (100 - (100 * value) / scale.top).toFixed(2)]);
+  }
+  const drawn = runs.filter((run) => run.length > 0);
+  const area = drawn.map((run) => `M${run[0]?.[0]},100L${run.join('L')}V100z`).join('');
+  const line = drawn.map((run) => `M${run.join('L')}h0`).join('');
+  return h(
+    'g',
+    { class: `series-${colour % COLOURS}` },
+    isFilled && h('path', { class: 'area', d: area }),
+    h('path', { class: 'line', d: line }),
+  );
+}
+
+/** A small line without axes, for a table's cell. The figure beside it says the same to screen readers. */
+export function Sparkline({ values }: { readonly values: readonly (number | null)[] }) {
+  const points = values.map((value, at): Point => [at, value]);
+  return h('svg', { class: 'sparkline', 'aria-hidden': true, ...BOX }, points.length > 1 && lineOf(points, scaleOf(points), 0, true));
+}
+
+interface ChartProps {
+  readonly label: string;
+  readonly series: readonly Series[];
+  readonly format: (value: number | null | undefined) => string;
+}
+
+/** The legend shows the latest values, or those under the pointer. */
+export function Chart({ label, series, format }: ChartProps) {
+  const [pointed, setPointed] = useState<number>();
+  const scale = scaleOf(series.flatMap(({ points }) => points));
+  const hasLine = scale.to > scale.from;
+  const at = pointed === undefined ? scale.to : scale.from + pointed * (scale.to - scale.from);
+  const onPointerMove = (event: PointerEvent) => {
+    const { left, width } = (event.currentTarget as Element).getBoundingClientRect();
+    setPointed(Math.min(1, Math.max(0, (event.clientX - left) / width)));
+  };
+  const legend = series.map(({ label: name, points }, colour) => {
+    const value = h('strong', null, format(points.findLast(([time]) => time <= at)?.[1]));
+    return series.length === 1 ? value : h('span', { class: `key series-${colour % COLOURS}` }, name, ' ', value);
+  });
+  const plot = h(
+    'svg',
+    { ...BOX, role: 'img', 'aria-label': `${label} over time`, onPointerMove, onPointerLeave: () => setPointed(undefined) },
+    h('path', { class: 'grid', d: 'M0,0H100M0,50H100M0,100H100' }),
+    series.map(({ points }, colour) => lineOf(points, scale, colour, series.length === 1)),
+    pointed !== undefined && h('path', { class: 'pointer', d: `M${pointed * 100},0V100` }),
+  );
+  const spans = (...texts: string[]) => texts.map((text) => h('span', null, text));
+  return h(
+    'figure',
+    { class: 'chart' },
+    h('figcaption', null, h('span', null, label, pointed !== undefined && ` at ${clock(at)}`), h('span', { class: 'row' }, legend)),
+    hasLine && h('div', { class: 'y-axis', 'aria-hidden': true }, spans(format(scale.top), format(scale.top / 2), format(0))),
+    hasLine ? plot : h('p', { class: 'waiting' }, 'The line starts with the next sample.'),
+    hasLine && h('div', { class: 'x-axis', 'aria-hidden': true }, spans(clock(scale.from), clock(scale.to))),
+  );
+}
+
+/** A share between 0 and 1 as a bar. The figure beside it says the same to screen readers. */
+export function Meter({ share, tone = 'info' }: { readonly share: number; readonly tone?: 'info' | 'good' | 'warn' | 'bad' }) {
+  const width = Math.min(100, Math.max(0, share * 100));
+  return h('svg', { class: `meter ${tone}`, 'aria-hidden': true, ...BOX }, h('rect', { width, height: 100 }));
+}

@@ -1,0 +1,29 @@
+/** A command line as text that a POSIX shell reads back exactly. */
+import { shellArgument } from '../../base/shown.ts';
+
+type Value = string | number;
+
+export interface Command {
+  /** `topic create`. */
+  readonly words: string;
+  readonly args?: readonly Value[];
+  /** Without the dashes. `true` is a flag, an array repeats the option, and undefined, `false` and '' are left out. */
+  readonly options?: Readonly<Record<string, Value | boolean | readonly Value[] | undefined>>;
+  /** What the command reads from stdin. */
+  readonly input?: string;
+}
+
+const word = (value: Value) => shellArgument(String(value)).replace(/^-- /, '');
+
+/** `connection` has the options that reach the cluster. */
+export function commandText({ words, args = [], options, input }: Command, connection: Command['options']): string {
+  const flags = Object.entries({ ...options, ...connection }).flatMap(([name, value]) => {
+    if (typeof value === 'boolean') return value ? [`--${name}`] : [];
+    const values = [value ?? []].flat().filter((each) => each !== '');
+    return values.map((each) => `--${name}${String(each).startsWith('-') ? '=' : ' '}${word(each)}`);
+  });
+  const looksLikeOption = args.some((each) => /^-./.test(String(each)));
+  const rest = looksLikeOption ? [...flags, '--', ...args.map(word)] : [...args.map(word), ...flags];
+  const pipe = input === undefined ? '' : `printf '%s\\n' ${word(input)} | `;
+  return `${pipe}flotilla ${[words, ...rest].join(' ')}`;
+}

@@ -1,0 +1,51 @@
+/** The command line that does the same as a button. */
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import { authorization } from '../frame/api.ts';
+import { session } from '../frame/session.ts';
+import { type Command, commandText } from './command-text.ts';
+import { Button } from './layout.ts';
+
+export type { Command };
+
+function connection(): Command['options'] {
+  const { bootstrap, principal, mechanism } = session();
+  const hasCertificate = mechanism === 'certificate';
+  return {
+    bootstrap,
+    tls: session().hasTls,
+    user: authorization.value?.startsWith('Basic ') === true && principal.replace(/^User:/, ''),
+    'token-file': authorization.value?.startsWith('Bearer ') === true && 'TOKEN_FILE',
+    cert: hasCertificate && 'CERTIFICATE_FILE',
+    key: hasCertificate && 'KEY_FILE',
+  };
+}
+
+export function CommandLine({ command }: { readonly command: Command | readonly Command[] }) {
+  const text = [command]
+    .flat()
+    .map((each) => commandText(each, connection()))
+    .join('\n');
+  return h(
+    'div',
+    { class: 'command' },
+    h('pre', { tabIndex: 0, role: 'group', 'aria-label': 'The same on the command line' }, text),
+    h(CopyButton, { text, label: 'Copy the command' }),
+  );
+}
+
+export function CopyButton({ text, label }: { readonly text: string; readonly label: string }) {
+  const [copied, setCopied] = useState<string>();
+  const onClick = () => {
+    // The newer navigator.clipboard exists only on HTTPS and on the loopback.
+    const fill = (event: ClipboardEvent) => {
+      event.clipboardData?.setData('text/plain', text);
+      event.preventDefault();
+    };
+    document.addEventListener('copy', fill);
+    if (document.execCommand('copy')) setCopied(text);
+    else navigator.clipboard?.writeText(text).then(() => setCopied(text), reportError);
+    document.removeEventListener('copy', fill);
+  };
+  return h(Button, { look: 'small', label, onClick }, copied === text ? 'Copied' : 'Copy');
+}

@@ -1,0 +1,64 @@
+/** Figures and times for people. What is not known is shown as a dash. */
+
+type Figure = number | null | undefined;
+
+const whole = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
+const short = new Intl.NumberFormat('en-US', { notation: 'compact', maximumSignificantDigits: 3 });
+const known = (format: (value: number) => string) => (value: Figure) => (value === undefined || value === null ? '–' : format(value));
+
+/** `1,234,567`. */
+export const count = known((value) => whole.format(value));
+
+/** `1.23M`. */
+export const compact = known((value) => short.format(Math.round(value * 100) / 100));
+
+/** `1.5 MiB`. */
+export const bytes = known((value) => {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+  let scaled = value;
+  let unit = 0;
+  for (; Math.abs(scaled) >= 1023.5 && unit < units.length - 1; unit++) scaled /= 1024;
+  return `${Number(scaled.toFixed(unit > 0 && Math.abs(scaled) < 100 ? 1 : 0))} ${units[unit]}`;
+});
+
+/** `1.2K/s`. */
+export const rate = known((perSecond) => `${compact(perSecond)}/s`);
+
+/** `1.5 MiB/s`. */
+export const byteRate = known((perSecond) => `${bytes(perSecond)}/s`);
+
+/** Of a share between 0 and 1: `42%`. */
+export const percent = known((share) => `${Math.round(share * 100)}%`);
+
+/** Of milliseconds: `250 ms`, `12 s`, `3 min 5 s`, `2 h`, `7 d 1 h`. */
+export const duration = known((ms) => {
+  if (ms === 0) return '0 s';
+  if (ms < 999.5) return `${Math.round(ms)} ms`;
+  const seconds = Math.round(ms / 1000);
+  const parts = [
+    [Math.floor(seconds / 86_400), 'd'],
+    [Math.floor(seconds / 3600) % 24, 'h'],
+    [Math.floor(seconds / 60) % 60, 'min'],
+    [seconds % 60, 's'],
+  ] as const;
+  const first = parts.findIndex(([amount]) => amount > 0);
+  const largest = parts.slice(first, first + 2).filter(([amount]) => amount > 0);
+  return largest.map((part) => part.join(' ')).join(' ');
+});
+
+/** Of milliseconds since the epoch, in the browser's time zone: `2026-12-26 14:02:05`. */
+export const time = known((ms) => {
+  const local = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000);
+  return Number.isNaN(local.getTime()) ? String(ms) : local.toISOString().slice(0, -5).replace('T', ' ');
+});
+
+/** `14:02:05`. */
+export const clock = known((ms) => time(ms).slice(-8));
+
+/** `3 min ago`. */
+export const ago = known((ms) => (Date.now() - ms < 1000 ? 'just now' : `${duration(Date.now() - ms)} ago`));
+
+/** `1 topic`, `2 topics`. */
+export function plural(amount: number, one: string, many = `${one}s`): string {
+  return `${count(amount)} ${amount === 1 ? one : many}`;
+}

@@ -1,0 +1,78 @@
+/** What pages are laid out with. */
+import { type ComponentChildren, h } from 'preact';
+import { useEffect } from 'preact/hooks';
+
+export type Tone = 'good' | 'warn' | 'bad' | 'info' | 'plain';
+
+export interface Parent {
+  readonly children?: ComponentChildren;
+}
+
+interface PageProps extends Parent {
+  readonly title: string;
+  /** The list that this page is an item of. */
+  readonly parent?: { readonly label: string; readonly href: string };
+  /** Beside the title. */
+  readonly badges?: ComponentChildren;
+  readonly actions?: ComponentChildren;
+}
+
+export function Page({ title, parent, badges, actions, children }: PageProps) {
+  useEffect(() => {
+    document.title = `${title} · Flotilla`;
+  }, [title]);
+  return h(
+    'div',
+    { class: 'page stack' },
+    h(
+      'div',
+      { class: 'page-head' },
+      h('div', { class: 'row' }, parent && h('a', { class: 'parent', href: parent.href }, parent.label), h('h1', null, title), badges),
+      h('div', { class: 'row' }, actions),
+    ),
+    children,
+  );
+}
+
+interface CardProps extends Parent {
+  readonly title?: string;
+  readonly actions?: ComponentChildren;
+}
+
+export function Card({ title, actions, children }: CardProps) {
+  const head = title !== undefined && h('div', { class: 'card-head' }, h('h2', null, title), h('div', { class: 'row' }, actions));
+  return h('section', { class: 'card stack' }, head, children);
+}
+
+export function Badge({ tone = 'plain', children }: Parent & { readonly tone?: Tone }) {
+  return h('span', { class: `badge ${tone}` }, children);
+}
+
+/** Names and values. An undefined value is left out. */
+export function Facts({ facts }: { readonly facts: Readonly<Record<string, ComponentChildren>> }) {
+  return h('dl', { class: 'facts' }, pairs(facts));
+}
+
+/** A row of large figures. An undefined value is left out. */
+export function Stats({ stats }: { readonly stats: Readonly<Record<string, ComponentChildren>> }) {
+  return h('dl', { class: 'stats' }, pairs(stats));
+}
+
+function pairs(values: Readonly<Record<string, ComponentChildren>>) {
+  return Object.entries(values)
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => h('div', { key: name }, h('dt', null, name), h('dd', null, value)));
+}
+
+interface ButtonProps extends Parent {
+  readonly onClick: () => void;
+  /** Any of `primary`, `danger`, `quiet`, `small`. */
+  readonly look?: string;
+  readonly disabled?: boolean;
+  /** For screen readers, where the text alone is not enough: `Delete alice`. */
+  readonly label?: string;
+}
+
+export function Button({ onClick, look, disabled, label, children }: ButtonProps) {
+  return h('button', { type: 'button', class: look, disabled, 'aria-label': label, onClick: () => onClick() }, children);
+}

@@ -1,0 +1,133 @@
+/** A table that searches and sorts all its rows and draws one page of them. The address keeps `q`, `sort` and `page`. */
+import { type ComponentChildren, h } from 'preact';
+import { useMemo } from 'preact/hooks';
+import { setParameters, useAddress } from '../frame/address.ts';
+import { count } from './format.ts';
+import { Button } from './layout.ts';
+import { Empty } from './states.ts';
+
+export interface Column<Row> {
+  readonly title: string;
+  /** What the column is sorted by, and searched in if it is text. Undefined values come last. */
+  readonly value?: (row: Row) => string | number | undefined;
+  /** Default: the value. */
+  readonly cell?: (row: Row) => ComponentChildren;
+  /** Aligned to the right, and sorted from the largest at the first click. */
+  readonly isNumber?: boolean;
+  /** Left out on a phone. */
+  readonly isMinor?: boolean;
+  /** Only screen readers get the title: for a column of buttons. */
+  readonly isUntitled?: boolean;
+}
+
+export interface TableProps<Row> {
+  /** What the rows are, in the plural: `topics`. */
+  readonly label: string;
+  readonly rows: readonly Row[];
+  readonly columns: readonly Column<Row>[];
+  readonly keyOf: (row: Row) => string | number;
+  /** A column's title; with `-` before it, from the largest. Default: the order of `rows`. */
+  readonly sort?: string;
+  /** Goes before the names of its parameters, where a page has several tables. */
+  readonly prefix?: string;
+  /** Default: true. */
+  readonly hasSearch?: boolean;
+  /** Filters and buttons beside the search field. */
+  readonly tools?: ComponentChildren;
+  /** Shown when there are no rows at all. */
+  readonly empty?: ComponentChildren;
+  /** These rows come first in every order. */
+  readonly isPinned?: (row: Row) => boolean;
+  /** Default: 50. */
+  readonly pageSize?: number;
+}
+
+const collator = new Intl.Collator('en', { numeric: true });
+
+/** `h(Table<Topic>, { … })`. */
+export function Table<Row>(props: TableProps<Row>) {
+  const { label, rows, columns, keyOf, prefix = '', hasSearch = true, tools, pageSize = 50, isPinned } = props;
+  const { query } = useAddress();
+  const search = (hasSearch && query.get(`${prefix}q`)) || '';
+  const sort = query.get(`${prefix}sort`) ?? props.sort ?? '';
+  const sorted = useMemo(() => inOrder(rows, columns, sort), [rows, sort]);
+  const matches = useMemo(() => matching(sorted, columns, search), [sorted, search]);
+  const found = isPinned ? [...matches.filter(isPinned), ...matches.filter((row) => !isPinned(row))] : matches;
+  const pages = Math.max(1, Math.ceil(found.length / pageSize));
+  const page = Math.min(pages, Math.max(1, Math.floor(Number(query.get(`${prefix}page`))) || 1));
+  const set = (name: string, value: string | number) => setParameters({ [`${prefix}page`]: undefined, [prefix + name]: value });
+  const onInput = (event: Event) => set('q', (event.currentTarget as HTMLInputElement).value);
+  const first = (page - 1) * pageSize;
+  const shown = found.slice(first, first + pageSize);
+  const cellsOf = (row: Row) => columns.map((column) => h('td', { class: classOf(column) }, cellOf(column, row)));
+  const titles = columns.map((column) => heading(column, sort, (by) => set('sort', by)));
+  const lines = shown.map((row) => h('tr', { key: keyOf(row) }, cellsOf(row)));
+  const table = h('table', { 'aria-label': label }, h('thead', null, h('tr', null, titles)), h('tbody', null, lines));
+  const none =
+    rows.length > 0 ? h(Empty, { title: `No ${label} match the search.` }) : (props.empty ?? h(Empty, { title: `No ${label}.` }));
+  const total = found.length === rows.length ? count(rows.length) : `${count(found.length)} of ${count(rows.length)}`;
+  const name = `Search ${label}`;
+  return h(
+    'div',
+    { class: 'table' },
+    (hasSearch || tools) &&
+      h(
+        'div',
+        { class: 'row tools' },
+        hasSearch && h('input', { type: 'search', 'aria-label': name, placeholder: `${name}  ( / )`, value: search, onInput }),
+        tools,
+        hasSearch && h('span', { class: 'muted total' }, total),
+      ),
+    shown.length === 0 ? none : h('div', { class: 'scroll', tabIndex: 0, role: 'group', 'aria-label': `Table of ${label}` }, table),
+    pages > 1 &&
+      h(
+        'div',
+        { class: 'row end pager' },
+        h('span', { class: 'muted' }, `${count(first + 1)}–${count(first + shown.length)} of ${count(found.length)}`),
+        h(Button, { look: 'small', disabled: page === 1, onClick: () => set('page', page - 1) }, 'Previous'),
+        h(Button, { look: 'small', disabled: page === pages, onClick: () => set('page', page + 1) }, 'Next'),
+      ),
+  );
+}
+
+function classOf<Row>({ isNumber, isMinor, isUntitled }: Column<Row>): string {
+  return [(isNumber || isUntitled) && 'number', isMinor && 'wide-only'].filter(Boolean).join(' ');
+}
+
+function cellOf<Row>({ cell, value }: Column<Row>, row: Row): ComponentChildren {
+  if (cell !== undefined) return cell(row);
+  const plain = value?.(row);
+  return typeof plain === 'number' ? count(plain) : (plain ?? '–');
+}
+
+function heading<Row>(column: Column<Row>, sort: string, sortBy: (sort: string) => void) {
+  const { title, value, isNumber, isUntitled } = column;
+  const order = sort === title ? 'ascending' : sort === `-${title}` ? 'descending' : undefined;
+  const next = order === 'ascending' || (order === undefined && isNumber) ? `-${title}` : title;
+  const text = isUntitled ? h('span', { class: 'unseen' }, title) : title;
+  const content = value === undefined ? text : h('button', { type: 'button', onClick: () => sortBy(next) }, text);
+  return h('th', { scope: 'col', class: classOf(column), 'aria-sort': order }, content);
+}
+
+function inOrder<Row>(rows: readonly Row[], columns: readonly Column<Row>[], sort: string): readonly Row[] {
+  const value = columns.find(({ title }) => title === sort.replace(/^-/, ''))?.value;
+  if (value === undefined) return rows;
+  const sign = sort.startsWith('-') ? -1 : 1;
+  const keyed = rows.map((row) => ({ row, key: value(row) }));
+  keyed.sort(({ key: a }, { key: b }) => {
+    if (a === undefined || b === undefined) return Number(a === undefined) - Number(b === undefined);
+    return sign * (typeof a === 'number' && typeof b === 'number' ? a - b : collator.compare(String(a), String(b)));
+  });
+  return keyed.map(({ row }) => row);
+}
+
+/** Every word must occur in some column, in any case. */
+function matching<Row>(rows: readonly Row[], columns: readonly Column<Row>[], search: string): readonly Row[] {
+  const words = search.toLowerCase().match(/\S+/g);
+  if (words === null) return rows;
+  return rows.filter((row) => {
+    const texts = columns.map(({ value }) => value?.(row)).filter((each) => typeof each === 'string');
+    const text = texts.join(' ').toLowerCase();
+    return words.every((word) => text.includes(word));
+  });
+}
