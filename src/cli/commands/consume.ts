@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FlotillaError } from '../../base/errors.ts';
 import { printable } from '../../base/shown.ts';
+import { offsetsAt } from '../../client/admin/offsets-at.ts';
 import type { Client, ConsumerRecord, Isolation, PartitionInfo, ReceivedRecord, Subscription, Where } from '../../client/index.ts';
-import { offsetsAt } from '../cluster/offsets.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { count } from '../output/format.ts';
 import type { RecordEncoding } from '../records/base64.ts';

@@ -1,26 +1,11 @@
 /** `flotilla feature list | upgrade [LEVEL]`: what the brokers' releases can do, and what the cluster uses of it. */
-import { FlotillaError } from '../../base/errors.ts';
-import type { Admin, BrokerAnswer, BrokerReport } from '../../client/index.ts';
+import { askFeatures } from '../../client/admin/features.ts';
 import { Failure } from '../failures.ts';
 import { table } from '../output/table.ts';
-import type { Call, Session } from '../session.ts';
+import type { Session } from '../session.ts';
 
 export interface UpgradeOptions {
   readonly dryRun?: boolean;
-}
-
-interface Features {
-  /** Undefined: no broker says. */
-  readonly finalized: number | undefined;
-  /** The highest level that all brokers read. Undefined: one of them does not say. */
-  readonly available: number | undefined;
-  readonly brokers: readonly {
-    readonly brokerId: number;
-    readonly release: string | null;
-    readonly min: number | null;
-    readonly max: number | null;
-    readonly error: string | null;
-  }[];
 }
 
 export async function listFeatures(session: Session): Promise<void> {
@@ -56,22 +41,4 @@ export async function upgradeFeatures(session: Session, level: number | undefine
   if (wanted === finalized) await session.out.line(`the cluster is at feature level ${finalized} already`);
   else if (dryRun) await session.out.line(`feature level ${wanted} can be finalized; the cluster is at ${finalized}`);
   else await session.out.line(`feature level ${wanted} is finalized; it was ${finalized}. Releases that read less can't come back.`);
-}
-
-async function askFeatures(admin: Admin, call: Call): Promise<Features> {
-  const answers = await admin.brokerReports(call);
-  const told = answers.flatMap(({ told: report }) => (report instanceof FlotillaError ? [] : [report]));
-  const levels = told.flatMap(({ featureLevel }) => featureLevel ?? []);
-  const maxima = answers.map(({ told: report }) => (report instanceof FlotillaError ? undefined : report.features?.max));
-  return {
-    finalized: levels.length === 0 ? undefined : Math.max(...levels),
-    available: maxima.includes(undefined) || maxima.length === 0 ? undefined : Math.min(...maxima.flatMap((max) => max ?? [])),
-    brokers: answers.map(brokerRow),
-  };
-}
-
-function brokerRow({ brokerId, told }: BrokerAnswer): Features['brokers'][number] {
-  if (told instanceof FlotillaError) return { brokerId, release: null, min: null, max: null, error: told.message };
-  const { release, features }: BrokerReport = told;
-  return { brokerId, release: release ?? null, min: features?.min ?? null, max: features?.max ?? null, error: null };
 }

@@ -1,4 +1,5 @@
 /** `flotilla config get | set | unset`: settings of topics, brokers and the cluster, while brokers run. */
+import { alterConfigs } from '../../client/admin/alter-configs.ts';
 import type { Admin, ConfigOwner, DescribedConfig, TopicConfigChange } from '../../client/index.ts';
 import { tellAllUnwritable, tellUnwritable } from '../cluster/unwritable.ts';
 import { Failure, UsageError } from '../failures.ts';
@@ -69,9 +70,7 @@ export async function unsetConfig(
 }
 
 async function change(session: Session, admin: Admin, owner: ConfigOwner, asked: TopicConfigChange): Promise<void> {
-  if (owner === 'cluster') await admin.alterBrokerConfigs(undefined, asked, session.call);
-  else if ('topic' in owner) await admin.alterTopicConfigs(owner.topic, asked, session.call);
-  else await admin.alterBrokerConfigs(owner.brokerId, asked, session.call);
+  await alterConfigs(admin, owner, asked, session.call);
   const keys = [...Object.keys(asked.set ?? {}), ...(asked.remove ?? [])];
   if (asked.validateOnly === true) {
     if (session.json) return void (await session.out.json({ valid: true, keys }));

@@ -1,11 +1,11 @@
 /** `flotilla topic create | list | describe | alter | delete-records | delete`. */
 import { FlotillaError } from '../../base/errors.ts';
 import { printable } from '../../base/shown.ts';
+import { offsetsAt } from '../../client/admin/offsets-at.ts';
 import { escapedKey, keyText, type PartitionLoad, percent } from '../../client/health/partition-load.ts';
 import type { Admin, PartitionInfo, TopicConfigChange, Where } from '../../client/index.ts';
 import { momentShown } from '../arguments/times.ts';
 import { carryOut } from '../cluster/moves.ts';
-import { offsetsAt } from '../cluster/offsets.ts';
 import { tellUnwritable } from '../cluster/unwritable.ts';
 import { UsageError } from '../failures.ts';
 import { byteSize, count, integerText, shortDuration } from '../output/format.ts';

@@ -2,8 +2,8 @@
 import { setTimeout } from 'node:timers/promises';
 import { build, type Histogram } from 'hdr-histogram-js';
 import { messageOf } from '../../base/errors.ts';
+import { offsetsAt } from '../../client/admin/offsets-at.ts';
 import type { Client, ConsumerRecord, Producer, Where } from '../../client/index.ts';
-import { offsetsAt } from '../cluster/offsets.ts';
 import { callUntil } from '../session.ts';
 import type { Flight } from './flights.ts';
 import { type Ledger, Reading } from './ledger.ts';

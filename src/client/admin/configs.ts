@@ -5,7 +5,7 @@ import { type DescribeConfigsRequest, type DescribeConfigsResponse, ConfigSource
 export type ConfigOwner = { readonly topic: string } | { readonly brokerId: number } | 'cluster';
 
 /** Each comes over those before it. */
-const configSources = ['default', 'file', 'environment', 'command line', 'cluster', 'broker', 'topic'] as const;
+export const configSources = ['default', 'file', 'environment', 'command line', 'cluster', 'broker', 'topic'] as const;
 export type DescribedConfigSource = (typeof configSources)[number];
 
 export interface DescribedConfig {

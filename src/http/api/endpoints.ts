@@ -1,5 +1,7 @@
 /** All endpoints of the REST API. */
+import { adminEndpoints } from './admin/endpoints.ts';
 import type { Endpoint } from './endpoint.ts';
+import { openApiEndpoint } from './openapi.ts';
 import { sessionEndpoints } from './session.ts';
 
-export const endpoints: readonly Endpoint[] = [...sessionEndpoints];
+export const endpoints: readonly Endpoint[] = [...adminEndpoints, ...sessionEndpoints, openApiEndpoint(() => endpoints)];

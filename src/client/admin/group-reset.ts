@@ -1,0 +1,89 @@
+/** Where a reset would put a group's offsets, so that a person can see it first. */
+import { FlotillaError } from '../../base/errors.ts';
+import { formatGroupName as keyOf } from '../../base/group-name.ts';
+import type { CallOptions } from '../cluster/calls.ts';
+import type { Where } from '../options/place.ts';
+import type { Admin } from './admin.ts';
+import type { GroupDescription, GroupOffset, GroupPartition } from './groups.ts';
+import { offsetsAt } from './offsets-at.ts';
+
+type Position = GroupPartition & { readonly offset: number };
+
+/** The first of `offsets`, `shift` and `to` that is given counts. */
+export interface ResetWish {
+  readonly offsets?: readonly Position[] | undefined;
+  readonly shift?: number | undefined;
+  /** Default: the end. */
+  readonly to?: Where | undefined;
+  /** `TOPIC` or `TOPIC/PARTITION`. Default: all partitions that have a committed offset. */
+  readonly topics?: readonly string[] | undefined;
+}
+
+export interface PlannedReset extends Position {
+  /** Undefined: nothing was committed. */
+  readonly committed: number | undefined;
+  /** The offset that was asked for. `offset` differs if the log does not hold it. */
+  readonly wanted: number;
+  readonly start: number;
+  readonly end: number;
+}
+
+/** Errors: UNKNOWN_TOPIC_OR_PARTITION. */
+export async function planReset(
+  admin: Admin,
+  committed: readonly GroupOffset[],
+  wish: ResetWish,
+  call: CallOptions,
+): Promise<PlannedReset[]> {
+  const known = new Map(committed.map((offset) => [keyOf(offset), offset.offset]));
+  const positions = await wantedOffsets(admin, committed, wish, call);
+  const [starts, ends] = await Promise.all([offsetsAt(admin, positions, 'beginning', call), offsetsAt(admin, positions, 'end', call)]);
+  return positions.map(({ topic, partition, offset: asked }, at) => {
+    const [start = 0, end = 0] = [starts[at], ends[at]];
+    const wanted = asked === Number.POSITIVE_INFINITY ? end : asked;
+    const offset = Math.max(start, Math.min(wanted, end));
+    return { topic, partition, offset, committed: known.get(keyOf({ topic, partition })), wanted, start, end };
+  });
+}
+
+async function wantedOffsets(
+  admin: Admin,
+  committed: readonly GroupOffset[],
+  { offsets: exact, shift, to = 'end', topics }: ResetWish,
+  call: CallOptions,
+): Promise<readonly Position[]> {
+  if (exact !== undefined) return exact.filter((offset) => isChosen(offset, topics));
+  const there = committed.filter((offset) => offset.topic !== '' && isChosen(offset, topics));
+  if (shift !== undefined) return there.map((each) => ({ ...each, offset: Math.max(0, each.offset + shift) }));
+  const partitions = topics === undefined ? there : await partitionsNamed(admin, topics, call);
+  const offsets = await offsetsAt(admin, partitions, to, call);
+  return partitions.map(({ topic, partition }, at) => ({ topic, partition, offset: offsets[at] ?? 0 }));
+}
+
+async function partitionsNamed(admin: Admin, names: readonly string[], call: CallOptions): Promise<GroupPartition[]> {
+  const topics = [...new Set(names.map((name) => name.split('/')[0] ?? name))];
+  const all = await Promise.all(topics.map((topic) => admin.describeTopic(topic, call)));
+  const chosen = all
+    .flatMap(({ name: topic, partitions }) => partitions.map(({ partition }) => ({ topic, partition })))
+    .filter((each) => isChosen(each, names));
+  const found = new Set(chosen.flatMap((each) => [each.topic, keyOf(each)]));
+  const missing = names.find((name) => !found.has(name));
+  if (missing === undefined) return chosen;
+  const { partitions = [] } = all.find(({ name }) => missing.startsWith(`${name}/`)) ?? {};
+  throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no partition ${missing}: the topic has 0 to ${partitions.length - 1}.`);
+}
+
+/** A reset makes a group that is not there. */
+export async function describeIfThere(admin: Admin, name: string, call: CallOptions): Promise<GroupDescription | undefined> {
+  try {
+    return await admin.groups.describe(name, call);
+  } catch (error) {
+    if (error instanceof FlotillaError && error.code === 'GROUP_ID_NOT_FOUND') return undefined;
+    throw error;
+  }
+}
+
+/** `names`: `TOPIC` or `TOPIC/PARTITION`. Undefined chooses all. */
+export function isChosen({ topic, partition }: GroupPartition, names: readonly string[] | undefined): boolean {
+  return names === undefined || names.includes(topic) || names.includes(`${topic}/${partition}`);
+}

@@ -1,0 +1,169 @@
+/** Users, ACLs and quotas. */
+import * as v from 'valibot';
+import { aclOperations, decisionReasons, patternTypes, permissions, resourceTypes } from '../../../security/acl.ts';
+import { MAX_ITERATIONS, MIN_ITERATIONS, scramMechanisms } from '../../../security/credential.ts';
+import { quotaKeys } from '../../../security/quota.ts';
+import { endpoint } from '../endpoint.ts';
+import * as s from './shapes.ts';
+
+const mechanism = v.picklist(scramMechanisms);
+export const userList = v.object({
+  users: v.array(v.object({ name: v.string(), mechanisms: v.array(v.object({ mechanism, iterations: v.number() })) })),
+});
+
+export const acl = v.object({
+  principal: v.string(),
+  permission: v.picklist(permissions),
+  operation: v.picklist(aclOperations),
+  resourceType: v.picklist(resourceTypes),
+  resourceName: v.string(),
+  patternType: v.picklist(patternTypes),
+  host: v.string(),
+});
+export const aclList = v.object({ acls: v.array(acl) });
+
+const question = {
+  principal: s.noted(v.string(), '`User:alice`, or just `alice`.'),
+  operation: acl.entries.operation,
+  resourceType: acl.entries.resourceType,
+  resourceName: s.noted(s.maybeString, 'Only the cluster needs none.'),
+  host: s.noted(s.maybeString, "The address that the principal calls from. Default: `*` in an ACL, the caller's in a check."),
+};
+export const aclSpec = v.strictObject({
+  ...question,
+  patternType: v.optional(acl.entries.patternType, 'literal'),
+  permission: v.optional(acl.entries.permission, 'allow'),
+});
+const aclFilter = {
+  ...v.partial(acl).entries,
+  patternType: s.noted(v.optional(v.picklist([...patternTypes, 'match'])), '`match` selects every ACL that applies to the resource.'),
+};
+export const accessDecision = v.object({
+  allowed: v.boolean(),
+  reason: v.picklist(decisionReasons),
+  acl: s.noted(v.optional(acl), 'The ACL that decided.'),
+});
+
+const entityPart = v.optional(v.nullable(v.string()));
+const entity = s.noted(
+  v.strictObject({ user: entityPart, clientId: entityPart, ip: entityPart }),
+  'A user, a client id, both, or an address. `null` is the default for all who have no quota of their own.',
+);
+const quotaValues = v.strictObject(v.entriesFromList(quotaKeys, v.optional(v.pipe(v.number(), v.gtValue(0)))));
+export const quota = v.strictObject({ entity, values: quotaValues });
+export const quotaList = v.object({ quotas: v.array(quota) });
+
+export type UserList = v.InferOutput<typeof userList>;
+export type Acl = v.InferOutput<typeof acl>;
+export type AclSpec = v.InferInput<typeof aclSpec>;
+export type AclList = v.InferOutput<typeof aclList>;
+export type AccessDecision = v.InferOutput<typeof accessDecision>;
+export type Quota = v.InferOutput<typeof quota>;
+export type QuotaList = v.InferOutput<typeof quotaList>;
+
+/** The SDK refuses a field without a value where it would select everything. */
+export function withoutUndefined<Fields extends object>(fields: Fields) {
+  const given = Object.entries(fields).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(given) as { [Key in keyof Fields]?: Exclude<Fields[Key], undefined> };
+}
+
+const tag = 'Access';
+
+export const accessEndpoints = [
+  endpoint({
+    id: 'listUsers',
+    method: 'GET',
+    path: '/api/users',
+    tag,
+    summary: 'List the users that have a password',
+    description: "Users in a broker's configuration file are not among them.",
+    answer: userList,
+    handle: async ({ client, signal }) => ({ users: await client.admin.users.list({ signal }) }),
+  }),
+  endpoint({
+    id: 'setUser',
+    method: 'PUT',
+    path: '/api/users/{name}',
+    tag,
+    summary: 'Add a user, or replace its password',
+    description: 'The request carries the password itself, so send it over TLS.',
+    input: { name: v.string() },
+    body: v.strictObject({
+      password: v.string('Give the password as a string.'),
+      mechanisms: s.noted(v.optional(s.listOf(mechanism)), 'Default: both.'),
+      iterations: v.optional(s.whole(MIN_ITERATIONS, MAX_ITERATIONS)),
+    }),
+    handle: ({ client, input, body: { password, ...options }, signal }) =>
+      client.admin.users.set(input.name, password, { ...options, signal }),
+  }),
+  endpoint({
+    id: 'removeUser',
+    method: 'DELETE',
+    path: '/api/users/{name}',
+    tag,
+    summary: 'Remove a user and end its connections',
+    description: 'Its ACLs and quotas stay.',
+    input: { name: v.string() },
+    handle: ({ client, input, signal }) => client.admin.users.remove(input.name, { signal }),
+  }),
+  endpoint({
+    id: 'listAcls',
+    method: 'GET',
+    path: '/api/acls',
+    tag,
+    summary: 'List the ACLs that match all given parameters',
+    input: aclFilter,
+    answer: aclList,
+    handle: async ({ client, input, signal }) => ({ acls: await client.admin.acls.list(input, { signal }) }),
+  }),
+  endpoint({
+    id: 'createAcls',
+    method: 'POST',
+    path: '/api/acls',
+    tag,
+    summary: 'Add ACLs, all or none',
+    description: 'An ACL that exists already is no error.',
+    body: v.strictObject({ acls: s.listOf(aclSpec) }),
+    handle: ({ client, body, signal }) => client.admin.acls.create(body.acls, { signal }),
+  }),
+  endpoint({
+    id: 'deleteAcls',
+    method: 'DELETE',
+    path: '/api/acls',
+    tag,
+    summary: 'Delete the ACLs that match all given parameters',
+    description: 'Needs at least one parameter. Answers with the deleted ACLs.',
+    input: aclFilter,
+    answer: aclList,
+    handle: async ({ client, input, signal }) => ({ acls: await client.admin.acls.delete(withoutUndefined(input), { signal }) }),
+  }),
+  endpoint({
+    id: 'checkAccess',
+    method: 'GET',
+    path: '/api/acls/check',
+    tag,
+    summary: 'Say whether a principal may do something, and why',
+    input: question,
+    answer: accessDecision,
+    handle: ({ client, input, signal }) => client.admin.acls.check(input, { signal }),
+  }),
+  endpoint({
+    id: 'listQuotas',
+    method: 'GET',
+    path: '/api/quotas',
+    tag,
+    summary: 'List the quotas',
+    answer: quotaList,
+    handle: async ({ client, signal }) => ({ quotas: await client.admin.quotas.list({ signal }) }),
+  }),
+  endpoint({
+    id: 'alterQuotas',
+    method: 'PATCH',
+    path: '/api/quotas',
+    tag,
+    summary: 'Set and remove the quotas of one entity, all or none',
+    body: v.strictObject({ entity, set: v.optional(quotaValues, {}), remove: v.optional(s.listOf(v.picklist(quotaKeys))) }),
+    handle: ({ client, body, signal }) =>
+      client.admin.quotas.alter(body.entity, { set: withoutUndefined(body.set), remove: body.remove }, { signal }),
+  }),
+];

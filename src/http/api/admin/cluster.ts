@@ -1,0 +1,177 @@
+/** The cluster as a whole: its brokers, controllers, health and feature level. */
+import * as v from 'valibot';
+import { FlotillaError } from '../../../base/errors.ts';
+import { askFeatures } from '../../../client/admin/features.ts';
+import { endpoint } from '../endpoint.ts';
+import * as s from './shapes.ts';
+
+const tag = 'Cluster';
+
+const brokerState = v.picklist(['active', 'draining', 'decommissioning']);
+const broker = { brokerId: v.number(), address: v.string(), rack: s.maybeString, controller: v.boolean() };
+export const brokerInfo = v.object({ ...broker, alive: s.noted(v.boolean(), 'Its heartbeats reach the controller.'), state: brokerState });
+export const brokerList = v.object({ brokers: v.array(brokerInfo) });
+
+export const clusterDescription = v.object({
+  clusterId: v.string(),
+  controllerId: s.maybeNumber,
+  controllerEpoch: v.number(),
+  brokers: v.array(brokerInfo),
+  voters: s.noted(s.numbers, 'The brokers that vote on the metadata.'),
+  wantedControllers: s.noted(s.numbers, 'Differs from `voters` while controllers change.'),
+  quorumRecovery: v.optional(v.object({ brokerId: v.number(), at: s.noted(v.string(), 'ISO 8601.') })),
+  topics: v.number(),
+  partitions: v.number(),
+});
+
+const finding = v.object({
+  kind: v.string(),
+  severity: v.picklist(['notice', 'degraded', 'unavailable']),
+  message: v.string(),
+  mend: v.string(),
+  count: v.number(),
+  named: s.noted(s.strings, 'The first 10 at most.'),
+});
+const brokerHealth = v.object({
+  ...broker,
+  state: s.noted(v.string(), '`ready`, `not ready`, `draining`, `decommissioning`, `silent` or `down`.'),
+  release: s.maybeString,
+  features: v.optional(v.object({ min: v.number(), max: v.number() })),
+  disk: v.optional(
+    v.object({ freeBytes: v.number(), totalBytes: v.number(), watermarkBytes: v.number(), room: v.picklist(['ample', 'low', 'none']) }),
+  ),
+  leaders: v.number(),
+  replicas: v.number(),
+});
+export const clusterHealth = v.object({
+  status: v.picklist(['healthy', 'degraded', 'unavailable']),
+  clusterId: v.string(),
+  controllerId: s.maybeNumber,
+  featureLevel: s.maybeNumber,
+  findings: s.noted(v.array(finding), 'The worst first.'),
+  brokers: v.array(brokerHealth),
+  topics: v.number(),
+  partitions: v.object(
+    v.entriesFromList(['total', 'whole', 'under-replicated', 'refusing', 'untold', 'leaderless', 'offline'], v.number()),
+  ),
+});
+
+export const features = v.object({
+  finalized: s.maybeNumber,
+  available: s.noted(s.maybeNumber, 'The highest level that all brokers read. Absent: one of them does not say.'),
+  brokers: v.array(
+    v.object({
+      brokerId: v.number(),
+      release: v.nullable(v.string()),
+      min: v.nullable(v.number()),
+      max: v.nullable(v.number()),
+      error: v.nullable(v.string()),
+    }),
+  ),
+});
+
+export type BrokerInfo = v.InferOutput<typeof brokerInfo>;
+export type BrokerList = v.InferOutput<typeof brokerList>;
+export type ClusterDescription = v.InferOutput<typeof clusterDescription>;
+export type ClusterHealth = v.InferOutput<typeof clusterHealth>;
+export type Features = v.InferOutput<typeof features>;
+
+const brokerIds = v.optional(s.listOf(s.brokerId), []);
+
+export const clusterEndpoints = [
+  endpoint({
+    id: 'describeCluster',
+    method: 'GET',
+    path: '/api/cluster',
+    tag,
+    summary: 'Describe the cluster, its brokers and its controllers',
+    answer: clusterDescription,
+    handle: async ({ client, signal }) => {
+      const { topics, brokers, quorumRecovery, ...cluster } = await client.admin.describeCluster({ signal });
+      return {
+        ...cluster,
+        brokers: brokers.toSorted((a, b) => a.brokerId - b.brokerId),
+        quorumRecovery: quorumRecovery && { ...quorumRecovery, at: quorumRecovery.at.toISOString() },
+        topics: topics.length,
+        partitions: topics.reduce((sum, { partitions }) => sum + partitions.length, 0),
+      };
+    },
+  }),
+  endpoint({
+    id: 'clusterHealth',
+    method: 'GET',
+    path: '/api/health',
+    tag,
+    summary: 'Say what is wrong with the cluster, and what would mend it',
+    description: 'Asks every broker. The HTTP status is 200 whatever the findings are.',
+    answer: clusterHealth,
+    handle: ({ client, signal }) => client.admin.clusterHealth({ signal }),
+  }),
+  endpoint({
+    id: 'listBrokers',
+    method: 'GET',
+    path: '/api/brokers',
+    tag,
+    summary: 'List the brokers, by id',
+    answer: brokerList,
+    handle: async ({ client, signal }) => ({
+      brokers: (await client.admin.metadata({ signal })).brokers.toSorted((a, b) => a.brokerId - b.brokerId),
+    }),
+  }),
+  endpoint({
+    id: 'changeBrokerState',
+    method: 'PUT',
+    path: '/api/brokers/{brokerId}/state',
+    tag,
+    summary: 'Drain a broker, decommission it, or make it active again',
+    description: 'A draining broker leads nothing. A decommissioning one also gives its replicas away and then leaves the cluster.',
+    input: { brokerId: s.brokerId },
+    body: v.strictObject({
+      state: brokerState,
+      force: s.noted(s.flag, 'Also if partitions would have no majority without it.'),
+      validateOnly: s.validateOnly,
+    }),
+    handle: ({ client, input, body: { state, ...options }, signal }) =>
+      client.admin.changeBrokerState(input.brokerId, state, { ...options, signal }),
+  }),
+  endpoint({
+    id: 'changeControllers',
+    method: 'PATCH',
+    path: '/api/controllers',
+    tag,
+    summary: 'Change which brokers keep the metadata',
+    description: 'It is done when `GET /api/cluster` shows `voters` equal to `wantedControllers`.',
+    body: v.strictObject({ add: brokerIds, remove: brokerIds, validateOnly: s.validateOnly }),
+    handle: ({ client, body: { validateOnly, ...change }, signal }) => client.admin.changeControllers(change, { validateOnly, signal }),
+  }),
+  endpoint({
+    id: 'listFeatures',
+    method: 'GET',
+    path: '/api/features',
+    tag,
+    summary: "Show the cluster's feature level, and the levels that each broker reads",
+    answer: features,
+    handle: ({ client, signal }) => askFeatures(client.admin, { signal }),
+  }),
+  endpoint({
+    id: 'raiseFeatureLevel',
+    method: 'POST',
+    path: '/api/features/upgrade',
+    tag,
+    summary: 'Finalize a feature level',
+    description: 'Releases that do not read this level cannot come back afterwards.',
+    body: v.strictObject({
+      level: s.noted(v.optional(s.whole(0)), 'Default: the highest that all brokers read.'),
+      validateOnly: s.validateOnly,
+    }),
+    answer: v.object({ before: v.number(), finalized: v.number() }),
+    handle: async ({ client: { admin }, body: { level, validateOnly }, signal }) => {
+      const { finalized: before = 0, available } = await askFeatures(admin, { signal });
+      const wanted = level ?? available;
+      if (wanted === undefined)
+        throw new FlotillaError('FEATURE_UPDATE_FAILED', 'A broker did not say which levels it reads. Upgrade and start all brokers.');
+      if (wanted !== before) await admin.raiseFeatureLevel(wanted, { validateOnly, signal });
+      return { before, finalized: validateOnly ? before : wanted };
+    },
+  }),
+];

@@ -1,0 +1,64 @@
+/** Settings of topics, brokers and the cluster. */
+import * as v from 'valibot';
+import { alterConfigs } from '../../../client/admin/alter-configs.ts';
+import { type ConfigOwner, configSources } from '../../../client/admin/configs.ts';
+import { type Endpoint, endpoint } from '../endpoint.ts';
+import * as s from './shapes.ts';
+
+const describedConfig = v.object({
+  key: v.string(),
+  value: s.maybeString,
+  source: v.picklist(configSources),
+  sourceKey: s.noted(s.maybeString, "The broker's setting that a topic inherits this from."),
+  dynamic: s.noted(v.boolean(), 'It can be changed while brokers run.'),
+  doc: v.string(),
+  problem: s.noted(s.maybeString, 'Why the broker cannot obey the value that is set.'),
+  noEffect: s.noted(s.maybeString, "Why this setting of Kafka's changes nothing here."),
+});
+export const configDescription = v.object({
+  configs: v.array(describedConfig),
+  brokerId: s.noted(s.maybeNumber, 'The broker whose settings a topic inherits in this answer.'),
+});
+export const configChange = v.strictObject({
+  set: v.optional(s.givenSettings),
+  remove: s.noted(v.optional(s.listOf(v.string())), 'These keys go back to what they inherit.'),
+  validateOnly: s.validateOnly,
+});
+
+export type DescribedConfig = v.InferOutput<typeof describedConfig>;
+export type ConfigDescription = v.InferOutput<typeof configDescription>;
+export type ConfigChange = v.InferInput<typeof configChange>;
+
+function endpointsOf<Input extends v.ObjectEntries>(
+  kind: 'Topic' | 'Broker' | 'Cluster',
+  path: string,
+  input: Input,
+  ownerOf: (input: v.InferOutput<v.ObjectSchema<Input, undefined>>) => ConfigOwner,
+): Endpoint[] {
+  const shared = { path, input, tag: 'Configurations' };
+  const whose = kind === 'Cluster' ? 'all brokers' : `a ${kind.toLowerCase()}`;
+  return [
+    endpoint({
+      ...shared,
+      id: `describe${kind}Configs`,
+      method: 'GET',
+      summary: `List the settings of ${whose}, and where each value comes from`,
+      answer: configDescription,
+      handle: ({ client, input, signal }) => client.admin.describeConfigs(ownerOf(input), { signal }),
+    }),
+    endpoint({
+      ...shared,
+      id: `alter${kind}Configs`,
+      method: 'PATCH',
+      summary: `Set and remove settings of ${whose}, all or none`,
+      body: configChange,
+      handle: ({ client, input, body, signal }) => alterConfigs(client.admin, ownerOf(input), body, { signal }),
+    }),
+  ];
+}
+
+export const configEndpoints = [
+  ...endpointsOf('Topic', '/api/topics/{topic}/configs', { topic: v.string() }, (owner) => owner),
+  ...endpointsOf('Broker', '/api/brokers/{brokerId}/configs', { brokerId: s.brokerId }, (owner) => owner),
+  ...endpointsOf('Cluster', '/api/cluster/configs', {}, () => 'cluster'),
+];

@@ -1,0 +1,19 @@
+/** All endpoints of the administration. */
+import type { Endpoint } from '../endpoint.ts';
+import { accessEndpoints } from './access.ts';
+import { clusterEndpoints } from './cluster.ts';
+import { configEndpoints } from './configs.ts';
+import { groupEndpoints } from './groups.ts';
+import { raftEndpoints } from './raft.ts';
+import { topicEndpoints } from './topics.ts';
+import { transactionEndpoints } from './transactions.ts';
+
+export const adminEndpoints: readonly Endpoint[] = [
+  ...topicEndpoints,
+  ...configEndpoints,
+  ...groupEndpoints,
+  ...transactionEndpoints,
+  ...clusterEndpoints,
+  ...raftEndpoints,
+  ...accessEndpoints,
+];

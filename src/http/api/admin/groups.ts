@@ -1,0 +1,160 @@
+/** Consumer groups: who consumes what, how far behind they are, and where they go on. */
+import * as v from 'valibot';
+import { FlotillaError } from '../../../base/errors.ts';
+import { progressOf } from '../../../client/admin/group-progress.ts';
+import { describeIfThere, isChosen, planReset } from '../../../client/admin/group-reset.ts';
+import { endpoint } from '../endpoint.ts';
+import * as s from './shapes.ts';
+
+const tag = 'Groups';
+const input = { group: v.string() };
+
+const state = v.picklist(['empty', 'assigning', 'reconciling', 'stable']);
+export const groupSummary = v.object({ group: v.string(), state, members: v.number(), protocolType: v.string() });
+export const groupList = v.object({ groups: v.array(groupSummary), total: s.total });
+
+const where = { topic: s.noted(v.string(), 'Empty: the topic was deleted.'), partition: v.number() };
+const partitions = v.array(v.object(where));
+const member = v.object({
+  memberId: v.string(),
+  instanceId: s.maybeString,
+  clientId: v.string(),
+  host: v.string(),
+  rack: s.maybeString,
+  epoch: v.number(),
+  connected: v.boolean(),
+  topics: s.strings,
+  pattern: s.maybeString,
+  assigned: partitions,
+  revoking: partitions,
+  target: partitions,
+});
+const committedOffset = v.object({
+  ...where,
+  topicId: v.string(),
+  offset: s.noted(v.number(), 'The next record to read.'),
+  metadata: v.string(),
+  acknowledged: s.noted(v.array(v.object({ first: v.number(), last: v.number() })), 'Records above the offset that are done.'),
+  committedAt: s.noted(v.number(), 'Milliseconds since the epoch.'),
+});
+const progress = v.object({
+  topic: v.string(),
+  partition: v.number(),
+  committed: s.maybeNumber,
+  end: v.number(),
+  lag: s.noted(s.maybeNumber, 'Offsets that are not done. Absent: nothing is committed.'),
+  metadata: v.string(),
+  member: s.maybeString,
+});
+export const groupDescription = v.object({
+  ...groupSummary.entries,
+  coordinator: v.number(),
+  epoch: v.number(),
+  assignor: s.maybeString,
+  members: v.array(member),
+  offsets: v.array(committedOffset),
+  partitions: s.noted(v.array(progress), 'The lag of each partition that is committed or assigned. Empty with `lag=false`.'),
+});
+
+const chosen = s.listOf(v.string(), 1_000);
+export const resetRequest = v.strictObject({
+  to: v.optional(s.place),
+  shift: s.noted(v.optional(v.pipe(v.number(), v.safeInteger())), 'Moves each committed offset by this much. Below 0 is back.'),
+  offsets: v.optional(s.listOf(v.strictObject({ topic: v.string(), partition: s.whole(0), offset: s.offset }))),
+  topics: s.noted(v.optional(chosen), 'Each is `TOPIC` or `TOPIC/PARTITION`. Default: all partitions with a committed offset.'),
+  evictMembers: s.noted(s.flag, 'Also while the group has members. They join again and begin at the new offsets.'),
+  validateOnly: s.noted(s.flag, 'Shows the offsets before and after, and changes nothing.'),
+});
+const plannedReset = v.object({
+  topic: v.string(),
+  partition: v.number(),
+  committed: s.noted(s.maybeNumber, 'Before the reset.'),
+  offset: s.noted(v.number(), 'After the reset: `wanted`, kept between `start` and `end`.'),
+  wanted: v.number(),
+  start: v.number(),
+  end: v.number(),
+});
+export const resetAnswer = v.object({
+  members: s.noted(v.number(), 'A group with members needs `evictMembers`.'),
+  offsets: v.array(plannedReset),
+});
+
+export type GroupSummary = v.InferOutput<typeof groupSummary>;
+export type GroupList = v.InferOutput<typeof groupList>;
+export type GroupDescription = v.InferOutput<typeof groupDescription>;
+export type ResetRequest = v.InferInput<typeof resetRequest>;
+export type ResetAnswer = v.InferOutput<typeof resetAnswer>;
+
+export const groupEndpoints = [
+  endpoint({
+    id: 'listGroups',
+    method: 'GET',
+    path: '/api/groups',
+    tag,
+    summary: 'List the groups that the caller may describe, by name',
+    input: s.paging,
+    answer: groupList,
+    handle: async ({ client, input, signal }) => {
+      const { page, total } = s.pageOf(await client.admin.groups.list({ signal }), ({ group }) => group, input);
+      return { groups: page, total };
+    },
+  }),
+  endpoint({
+    id: 'describeGroup',
+    method: 'GET',
+    path: '/api/groups/{group}',
+    tag,
+    summary: 'Describe a group, with its members, offsets and lag',
+    input: { ...input, lag: s.noted(v.optional(v.boolean(), true), 'The lag needs a leader for each partition. `false` leaves it out.') },
+    answer: groupDescription,
+    handle: async ({ client: { admin }, input, signal }) => {
+      const group = await admin.groups.describe(input.group, { signal });
+      return { ...group, partitions: input.lag ? await progressOf(admin, group, { signal }) : [] };
+    },
+  }),
+  endpoint({
+    id: 'deleteGroup',
+    method: 'DELETE',
+    path: '/api/groups/{group}',
+    tag,
+    summary: 'Delete a group without members, with its offsets',
+    input,
+    handle: ({ client, input, signal }) => client.admin.groups.delete(input.group, { signal }),
+  }),
+  endpoint({
+    id: 'resetOffsets',
+    method: 'POST',
+    path: '/api/groups/{group}/reset',
+    tag,
+    summary: "Set a group's committed offsets, all or none",
+    description: 'Give one of `to`, `shift` and `offsets`. A group that does not exist is created.',
+    input,
+    body: resetRequest,
+    answer: resetAnswer,
+    handle: async ({ client: { admin }, input: { group }, body: { evictMembers, validateOnly, ...wish }, signal }) => {
+      if ([wish.to, wish.shift, wish.offsets].filter((way) => way !== undefined).length !== 1)
+        throw new FlotillaError('INVALID_REQUEST', 'Give exactly one of to, shift and offsets.');
+      const to = wish.to === undefined ? undefined : s.whereOf(wish.to, 'to');
+      const before = await describeIfThere(admin, group, { signal });
+      const offsets = await planReset(admin, before?.offsets ?? [], { ...wish, to }, { signal });
+      if (offsets.length === 0)
+        throw new FlotillaError('INVALID_REQUEST', 'The group has no committed offsets there. Give to with topics, or give offsets.');
+      if (!validateOnly) await admin.groups.resetOffsets(group, offsets, { evictMembers, signal });
+      return { members: before?.members.length ?? 0, offsets };
+    },
+  }),
+  endpoint({
+    id: 'deleteOffsets',
+    method: 'DELETE',
+    path: '/api/groups/{group}/offsets',
+    tag,
+    summary: "Delete a group's offsets of topics that it no longer consumes",
+    input: { ...input, topic: s.noted(chosen, '`TOPIC` or `TOPIC/PARTITION`. It may be repeated. Empty stands for deleted topics.') },
+    answer: v.object({ deleted: v.number() }),
+    handle: async ({ client: { admin }, input: { group, topic }, signal }) => {
+      const offsets = (await admin.groups.describe(group, { signal })).offsets.filter((offset) => isChosen(offset, topic));
+      await admin.groups.deleteOffsets(group, offsets, { signal });
+      return { deleted: offsets.length };
+    },
+  }),
+];

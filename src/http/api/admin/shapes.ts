@@ -1,0 +1,83 @@
+/** Shapes that several endpoints of the administration share. */
+import * as v from 'valibot';
+import { FlotillaError } from '../../../base/errors.ts';
+import { readPlace, type Where } from '../../../client/options/place.ts';
+
+/** A shape with a sentence for the OpenAPI description. */
+export function noted<Shape extends v.GenericSchema>(shape: Shape, note: string) {
+  return v.pipe(shape, v.description<v.InferOutput<Shape>, string>(note));
+}
+
+export function whole(least: number, most = 2 ** 31 - 1) {
+  return v.pipe(v.number(), v.integer(), v.minValue(least), v.maxValue(most));
+}
+
+/** The most items in a list of a request. */
+export const MAX_ITEMS = 10_000;
+
+export function listOf<Item extends v.GenericSchema>(item: Item, most = MAX_ITEMS) {
+  return v.pipe(v.array(item), v.maxLength(most));
+}
+
+export const offset = whole(0, Number.MAX_SAFE_INTEGER);
+export const brokerId = whole(1);
+export const numbers = v.array(v.number());
+export const strings = v.array(v.string());
+export const maybeNumber = v.optional(v.number());
+export const maybeString = v.optional(v.string());
+export const flag = v.optional(v.boolean(), false);
+export const validateOnly = noted(flag, 'Checks everything and changes nothing.');
+export const topicId = noted(maybeString, 'Refuses a topic that was created again under the same name.');
+
+export const settings = v.record(v.string(), v.string());
+export const givenSettings = v.record(v.string(), v.pipe(v.union([v.string(), v.number(), v.boolean()]), v.transform(String)));
+
+/** Why one part of an answer is missing. */
+export const failure = v.object({ code: v.string(), message: v.string(), retriable: v.boolean() });
+
+export function failureJson({ code, message, retriable }: FlotillaError): v.InferOutput<typeof failure> {
+  return { code, message, retriable };
+}
+
+export const place = noted(
+  v.union([v.string(), offset, v.strictObject({ offset }), v.strictObject({ time: v.union([v.number(), v.string()]) })]),
+  '`beginning` (or `earliest`), `end` (or `latest`), an offset, or `{ "time": … }` in milliseconds since the epoch or as ISO 8601 with a zone.',
+);
+
+/** Errors: INVALID_REQUEST. */
+export function whereOf(given: v.InferOutput<typeof place>, name: string): Where {
+  if (typeof given === 'number') return { offset: given };
+  // Kafka's -1 for the end also comes out of a subtraction, and would then delete or skip everything.
+  if (typeof given === 'string' && /\d/.test(given))
+    throw new FlotillaError('INVALID_REQUEST', `${name} is text with digits. Give an offset as a number, and a time as { "time": … }.`);
+  return readPlace(typeof given === 'object' && 'time' in given ? { time: timeOf(given.time, name) } : given, name);
+}
+
+function timeOf(time: number | string, name: string): number {
+  // Without a zone, the broker's own would count.
+  const isIso = /^\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/i.test(`${time}`);
+  const milliseconds = isIso ? Date.parse(`${time}`) : /^\d+$/.test(`${time}`) ? Number(time) : Number.NaN;
+  if (!Number.isNaN(milliseconds)) return milliseconds;
+  const advice = 'Give milliseconds since the epoch, or a time with its zone such as 2026-03-01T14:00:00Z. In a URL, write + as %2B.';
+  throw new FlotillaError('INVALID_REQUEST', `${name} has no valid time. ${advice}`);
+}
+
+/** The parameters of a list that may be long. */
+export const paging = {
+  search: noted(v.optional(v.string(), ''), 'Only names that contain this text, in any case.'),
+  offset: noted(v.optional(whole(0), 0), 'How many to skip.'),
+  limit: noted(v.optional(whole(1)), 'The most to return. Default: all.'),
+};
+
+export const total = noted(v.number(), 'How many match, on all pages together.');
+
+/** Sorted by name. */
+export function pageOf<Item>(
+  items: readonly Item[],
+  nameOf: (item: Item) => string,
+  { search, offset: from, limit = items.length }: { readonly search: string; readonly offset: number; readonly limit?: number | undefined },
+): { readonly page: Item[]; readonly total: number } {
+  const wanted = search.trim().toLowerCase();
+  const found = items.filter((item) => nameOf(item).toLowerCase().includes(wanted)).sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
+  return { page: found.slice(from, from + limit), total: found.length };
+}

@@ -1,0 +1,219 @@
+/** Topics: list, create, describe, resize and delete them; their offsets; deleting records. */
+import * as v from 'valibot';
+import { FlotillaError } from '../../../base/errors.ts';
+import { isInternal } from '../../../base/internal-topics.ts';
+import type { Admin } from '../../../client/admin/admin.ts';
+import { offsetsAt } from '../../../client/admin/offsets-at.ts';
+import type { PartitionInfo, TopicInfo } from '../../../client/admin/topic-info.ts';
+import { escapedKey } from '../../../client/health/partition-load.ts';
+import { endpoint } from '../endpoint.ts';
+import * as s from './shapes.ts';
+
+const tag = 'Topics';
+const input = { topic: v.string() };
+
+export const topicSummary = v.object({
+  name: v.string(),
+  topicId: v.string(),
+  internal: v.boolean(),
+  partitions: v.number(),
+  replicas: s.noted(v.number(), 'Of the partition that has the most.'),
+  leaderless: s.noted(v.number(), 'Partitions without a known leader.'),
+  configs: s.noted(s.settings, 'What the topic sets itself.'),
+});
+export const topicList = v.object({ topics: v.array(topicSummary), total: s.total });
+
+const partitionInfo = v.object({
+  partition: v.number(),
+  leader: s.noted(s.maybeNumber, 'Absent: no leader is known.'),
+  leaderEpoch: v.number(),
+  replicas: s.noted(s.numbers, 'Broker ids, the preferred leader first.'),
+  recoveries: v.array(v.object({ generation: v.number(), brokerId: v.number(), endOffset: v.number(), atMs: v.number() })),
+});
+const topicInfo = v.object({ name: v.string(), topicId: v.string(), partitions: v.array(partitionInfo), configs: s.settings });
+
+const load = v.object({
+  producedBytes: v.number(),
+  producedRecords: v.number(),
+  fetchedBytes: v.number(),
+  fetchedRecords: v.number(),
+  leaderWeight: v.number(),
+  hotKeys: v.array(
+    v.object({ key: s.noted(v.string(), 'Its first 64 bytes. What does not print is escaped.'), keyBytes: v.number(), share: v.number() }),
+  ),
+});
+const openTransaction = v.object({
+  transactionalId: s.maybeString,
+  producerId: v.number(),
+  epoch: v.number(),
+  firstOffset: v.number(),
+  ageMs: v.number(),
+});
+const partitionDescription = v.object({
+  ...partitionInfo.entries,
+  logStartOffset: v.number(),
+  highWatermark: v.number(),
+  lastStableOffset: v.number(),
+  openTransactions: v.array(openTransaction),
+  sizeBytes: v.number(),
+  inSync: s.numbers,
+  load: s.noted(v.optional(load), 'Averages a second, over about the last minute.'),
+  error: s.noted(v.optional(s.failure), 'The leader did not answer, so offsets and sizes are not known.'),
+});
+export const topicDescription = v.object({ ...topicInfo.entries, partitions: v.array(partitionDescription) });
+
+export const topicSpec = v.strictObject({
+  name: v.string(),
+  partitions: s.noted(v.optional(s.whole(1)), 'Default: `num.partitions`.'),
+  replicas: s.noted(v.optional(s.whole(1)), 'Default: `default.replication.factor`.'),
+  configs: v.optional(s.givenSettings),
+});
+
+export const topicOffsets = v.object({ offsets: v.array(v.object({ partition: v.number(), offset: v.number() })) });
+export const deletedRecords = v.object({ partitions: v.array(v.object({ partition: v.number(), logStartOffset: v.number() })) });
+
+export type TopicSummary = v.InferOutput<typeof topicSummary>;
+export type TopicList = v.InferOutput<typeof topicList>;
+export type TopicDescription = v.InferOutput<typeof topicDescription>;
+export type TopicOffsets = v.InferOutput<typeof topicOffsets>;
+export type DeletedRecords = v.InferOutput<typeof deletedRecords>;
+
+export function summaryOf({ name, topicId, partitions, configs }: TopicInfo): TopicSummary {
+  const replicas = partitions.reduce((most, each) => Math.max(most, each.replicas.length), 0);
+  const leaderless = partitions.filter(({ leader }) => leader === undefined).length;
+  return { name, topicId, internal: isInternal(name), partitions: partitions.length, replicas, leaderless, configs };
+}
+
+function partitionJson({ load, error, ...partition }: PartitionInfo) {
+  return {
+    ...partition,
+    load: load && { ...load, hotKeys: load.hotKeys.map((hot) => ({ ...hot, key: escapedKey(hot.key) })) },
+    error: error && s.failureJson(error),
+  };
+}
+
+/** One partition, or all. Errors: UNKNOWN_TOPIC_OR_PARTITION. */
+async function partitionsOf(admin: Admin, topic: string, only: number | undefined, signal: AbortSignal) {
+  const { partitions } = await admin.describeTopic(topic, { signal });
+  if (only !== undefined && only >= partitions.length)
+    throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `${topic} has no partition ${only}. It has 0 to ${partitions.length - 1}.`);
+  return (only === undefined ? partitions : [{ partition: only }]).map(({ partition }) => ({ topic, partition }));
+}
+
+const onePartition = s.noted(v.optional(s.whole(0)), 'Default: all partitions.');
+
+export const topicEndpoints = [
+  endpoint({
+    id: 'listTopics',
+    method: 'GET',
+    path: '/api/topics',
+    tag,
+    summary: 'List the topics that the caller may describe, by name',
+    input: { ...s.paging, internal: s.noted(s.flag, "Includes the system's own topics.") },
+    answer: topicList,
+    handle: async ({ client, input, signal }) => {
+      const { page, total } = s.pageOf(await client.admin.listTopics({ internal: input.internal, signal }), ({ name }) => name, input);
+      return { topics: page.map(summaryOf), total };
+    },
+  }),
+  endpoint({
+    id: 'createTopic',
+    method: 'POST',
+    path: '/api/topics',
+    tag,
+    summary: 'Create a topic',
+    description: 'Answers when all its partitions have leaders.',
+    body: v.strictObject({
+      ...topicSpec.entries,
+      ifNotExists: s.noted(s.flag, 'Accepts a topic that has the name already, whatever its settings are.'),
+      validateOnly: s.validateOnly,
+    }),
+    answer: topicInfo,
+    status: 201,
+    handle: ({ client, body, signal }) => client.admin.createTopic(body, { signal }),
+  }),
+  endpoint({
+    id: 'describeTopic',
+    method: 'GET',
+    path: '/api/topics/{topic}',
+    tag,
+    summary: 'Describe a topic, with the offsets, sizes and load of its partitions',
+    input,
+    answer: topicDescription,
+    handle: async ({ client, input, signal }) => {
+      const topic = await client.admin.describeTopic(input.topic, { signal });
+      return { ...topic, partitions: topic.partitions.map(partitionJson) };
+    },
+  }),
+  endpoint({
+    id: 'deleteTopic',
+    method: 'DELETE',
+    path: '/api/topics/{topic}',
+    tag,
+    summary: 'Delete a topic and all its records',
+    input,
+    handle: ({ client, input, signal }) => client.admin.deleteTopic(input.topic, { signal }),
+  }),
+  endpoint({
+    id: 'growTopic',
+    method: 'POST',
+    path: '/api/topics/{topic}/grow',
+    tag,
+    summary: 'Give a topic more partitions',
+    description: 'Records with a key may go to other partitions than before.',
+    input,
+    body: v.strictObject({ partitions: s.noted(s.whole(1), 'How many in all.'), topicId: s.topicId, validateOnly: s.validateOnly }),
+    handle: ({ client, input, body: { partitions, ...options }, signal }) =>
+      client.admin.growTopic(input.topic, partitions, { ...options, signal }),
+  }),
+  endpoint({
+    id: 'setReplicationFactor',
+    method: 'POST',
+    path: '/api/topics/{topic}/replication-factor',
+    tag,
+    summary: 'Change how many replicas each partition has',
+    description: 'Answers when it is decided. `GET /api/reassignments` shows the progress.',
+    input,
+    body: v.strictObject({ replicas: s.whole(1), topicId: s.topicId, validateOnly: s.validateOnly }),
+    handle: ({ client, input, body: { replicas, ...options }, signal }) =>
+      client.admin.setReplicationFactor(input.topic, replicas, { ...options, signal }),
+  }),
+  endpoint({
+    id: 'listOffsets',
+    method: 'GET',
+    path: '/api/topics/{topic}/offsets',
+    tag,
+    summary: 'Find the offsets at the beginning, at the end or at a time',
+    description: 'For a time, it is the first record at or after it, and -1 if there is none.',
+    input: {
+      ...input,
+      at: s.noted(v.optional(v.string(), 'end'), '`beginning`, `end`, milliseconds since the epoch, or ISO 8601 with a zone.'),
+      partition: onePartition,
+      isolation: v.optional(v.picklist(['read_uncommitted', 'read_committed']), 'read_uncommitted'),
+    },
+    answer: topicOffsets,
+    handle: async ({ client: { admin }, input: { topic, at, partition, isolation }, signal }) => {
+      const where = s.whereOf(/\d/.test(at) ? { time: at } : at, 'at');
+      const partitions = await partitionsOf(admin, topic, partition, signal);
+      const found = (await offsetsAt(admin, partitions, where, { isolation, signal })).map((each) => (Number.isFinite(each) ? each : -1));
+      return { offsets: partitions.map(({ partition }, index) => ({ partition, offset: found[index] ?? -1 })) };
+    },
+  }),
+  endpoint({
+    id: 'deleteRecords',
+    method: 'POST',
+    path: '/api/topics/{topic}/delete-records',
+    tag,
+    summary: 'Delete the records before a place, for good',
+    description: 'Answers with where each log starts now. After an error, some partitions may have been done.',
+    input,
+    body: v.strictObject({ before: s.place, partition: onePartition }),
+    answer: deletedRecords,
+    handle: async ({ client: { admin }, input, body, signal }) => {
+      const before = s.whereOf(body.before, 'before');
+      const deletions = (await partitionsOf(admin, input.topic, body.partition, signal)).map((each) => ({ ...each, before }));
+      const starts = await admin.deleteRecords(deletions, { signal });
+      return { partitions: deletions.map(({ partition }, index) => ({ partition, logStartOffset: starts[index] ?? -1 })) };
+    },
+  }),
+];

@@ -1,0 +1,61 @@
+/** Transactions as operators see them. */
+import * as v from 'valibot';
+import { endpoint } from '../endpoint.ts';
+import * as s from './shapes.ts';
+
+const tag = 'Transactions';
+const input = { transactionalId: v.string() };
+
+export const transaction = v.object({
+  transactionalId: v.string(),
+  producerId: v.number(),
+  epoch: v.number(),
+  state: v.picklist(['empty', 'ongoing', 'committing', 'aborting', 'committed', 'aborted']),
+  timeoutMs: v.number(),
+  startedAt: s.noted(s.maybeNumber, 'Milliseconds since the epoch.'),
+  ageMs: s.noted(s.maybeNumber, 'Absent: no transaction is open.'),
+  partitions: v.array(v.object({ topic: v.string(), partition: v.number(), awaitsMarker: v.boolean() })),
+  coordinator: v.number(),
+});
+export const transactionList = v.object({ transactions: v.array(transaction), total: s.total });
+
+export type Transaction = v.InferOutput<typeof transaction>;
+export type TransactionList = v.InferOutput<typeof transactionList>;
+
+export const transactionEndpoints = [
+  endpoint({
+    id: 'listTransactions',
+    method: 'GET',
+    path: '/api/transactions',
+    tag,
+    summary: 'List transactional ids, each with its newest transaction',
+    input: { ...s.paging, openOnly: s.flag },
+    answer: transactionList,
+    handle: async ({ client, input, signal }) => {
+      const all = await client.admin.listTransactions({ openOnly: input.openOnly, signal });
+      const { page, total } = s.pageOf(all, ({ transactionalId }) => transactionalId, input);
+      return { transactions: page, total };
+    },
+  }),
+  endpoint({
+    id: 'describeTransaction',
+    method: 'GET',
+    path: '/api/transactions/{transactionalId}',
+    tag,
+    summary: 'Describe a transactional id and its newest transaction',
+    input,
+    answer: transaction,
+    handle: ({ client, input, signal }) => client.admin.describeTransaction(input.transactionalId, { signal }),
+  }),
+  endpoint({
+    id: 'abortTransaction',
+    method: 'POST',
+    path: '/api/transactions/{transactionalId}/abort',
+    tag,
+    summary: 'Abort the open transaction of an id',
+    input,
+    body: v.strictObject({}),
+    answer: v.object({ aborted: s.noted(v.boolean(), 'False: no transaction was open.') }),
+    handle: async ({ client, input, signal }) => ({ aborted: await client.admin.abortTransaction(input.transactionalId, { signal }) }),
+  }),
+];
