@@ -3,7 +3,7 @@
  * out where a language is missing, and what to install.
  *
  * - `--quick`: one case of each kind, in a few minutes once all is installed. It leaves out MirrorMaker, between two clusters, and Node, which `npm test` has.
- * - `node`, `java`, `java/tools`, `python`, `go`, `kcat`, `security`: only the tests whose path has one of these parts.
+ * - `node`, `java`, `java/tools`, `python`, `go`, `kcat`, `security`, `schemas`: only the tests whose path has one of these parts.
  * - `KAFKA_BOOTSTRAP=host:port` tries another cluster, such as a real Kafka: what fails there too is not our broker's. The tests of security start their own.
  */
 import { spawnSync } from 'node:child_process';
@@ -16,8 +16,9 @@ const isWanted = (folder: string) =>
   positionals.length === 0 ? !(values.quick && folder === 'node') : positionals.some((part) => part.startsWith(folder));
 // The tests of security use the clients of every kind that is here.
 for (const { folder, clients, isHere, needs } of kinds)
-  if (!isHere && (isWanted(folder) || isWanted('security'))) console.log(`${SKIPPED}${clients}: install ${needs}`);
-const here = [...kinds.filter(({ isHere }) => isHere).map(({ folder }) => folder), 'security'].filter(isWanted);
+  if (!isHere && (isWanted(folder) || isWanted('security') || (folder === 'python' && isWanted('schemas'))))
+    console.log(`${SKIPPED}${clients}: install ${needs}`);
+const here = [...kinds.filter(({ isHere }) => isHere).map(({ folder }) => folder), 'security', 'schemas'].filter(isWanted);
 const files = positionals.length === 0 ? here : positionals.filter((part) => here.some((folder) => part.startsWith(folder)));
 if (files.length > 0) {
   const [node, ...vitest] = tool('vitest', 'vitest');

@@ -60,7 +60,7 @@ const entry = (path: string) => ({ types: `./${path}.d.ts`, default: `./${path}.
 
 function manifestOfClient(project: Manifest): unknown {
   const { version, license, dependencies } = project;
-  const peers = ['lz4-napi', 'snappy'];
+  const peers = ['lz4-napi', 'snappy', 'avsc', 're2js'];
   return {
     name: '@flotilla/client',
     version,
@@ -71,6 +71,7 @@ function manifestOfClient(project: Manifest): unknown {
     engines: { node: '>=20' },
     exports: {
       '.': entry('client/index'),
+      './schemas': entry('client/schemas/index'),
       './lz4': entry('platform/compression-lz4'),
       './snappy': entry('platform/compression-snappy'),
       './package.json': './package.json',
@@ -103,6 +104,7 @@ function manifestOfWhole({ name, version, description, license, dependencies }: 
     exports: {
       '.': entry('client/index'),
       './client': entry('client/index'),
+      './client/schemas': entry('client/schemas/index'),
       './testing': entry('testing/index'),
       './client/lz4': entry('platform/compression-lz4'),
       './client/snappy': entry('platform/compression-snappy'),

@@ -51,7 +51,22 @@ const allowed: Record<string, readonly string[]> = {
   http: ['base', 'security', 'record', 'schema', 'registry', 'platform', 'port', 'rpc/types', 'metadata', 'broker', 'client'],
   kafka: ['base', 'security', 'record', 'metadata', 'port', 'broker'],
   client: ['base', 'security', 'gen', 'record', 'schema', 'rpc/types'],
-  testing: ['base', 'security', 'gen', 'record', 'platform', 'rpc', 'rpc/types', 'client', 'broker', 'metadata', 'raft', 'storage'],
+  testing: [
+    'base',
+    'security',
+    'gen',
+    'record',
+    'platform',
+    'rpc',
+    'rpc/types',
+    'client',
+    'broker',
+    'metadata',
+    'raft',
+    'storage',
+    'schema',
+    'registry',
+  ],
   cli: [
     'base',
     'security',
@@ -72,7 +87,10 @@ const allowed: Record<string, readonly string[]> = {
   ],
 };
 /** Composition roots: the one file of a room that may also reach for what is impure. */
-const composition: Record<string, readonly string[]> = { 'client/connect.ts': ['platform', 'rpc'] };
+const composition: Record<string, readonly string[]> = {
+  'client/connect.ts': ['platform', 'rpc'],
+  'client/schemas/index.ts': ['platform'],
+};
 /** Rooms that may use Node itself; all others get clocks, timers, disks and sockets by injection, so that the broker of production runs in simulation. */
 const impure = ['platform', 'cli', 'port', 'rpc', 'http', 'kafka'];
 /** It stands in for Node's clock and timers where a user's code is simulated. */

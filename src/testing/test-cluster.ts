@@ -9,6 +9,8 @@ import { nodeCompressions } from '../platform/compression.ts';
 import { nativeCrc32c } from '../platform/crc32c.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 import { CompressionTable } from '../record/compression.ts';
+import { loadFormat } from '../schema/formats.ts';
+import { schemaTypes } from '../schema/types.ts';
 import { Clock, type Duration, millisecondsOf } from './clock.ts';
 import { whenLate } from './patience.ts';
 import { readRecords, type TextRecord } from './records.ts';
@@ -96,6 +98,7 @@ export class TestCluster implements AsyncDisposable {
       throw new FlotillaError('INVALID_REQUEST', `a test cluster has 1 to ${MAX_BROKERS} brokers, not ${brokers}`);
     }
     const isVirtual = time === 'virtual';
+    if (isVirtual) await loadLazyParts();
     const controllers = Math.min(brokers, MAX_CONTROLLERS);
     const world = new SimCluster({
       seed: isVirtual ? seed : nodeEnvironment.uint32(),
@@ -340,6 +343,11 @@ export class TestCluster implements AsyncDisposable {
     const [cause] = this.world.failures;
     if (cause !== undefined) throw new Error(`a broker ended itself, which is a fault of Flotilla: ${cause.message}`, { cause });
   }
+}
+
+/** Brokers import these on first use. That takes real time, in which virtual time would run ahead, differently in each run. */
+async function loadLazyParts(): Promise<void> {
+  await Promise.all([import('../registry/registry.ts'), ...schemaTypes.map(loadFormat)]);
 }
 
 /** Why a wait goes on; undefined: it is over. */

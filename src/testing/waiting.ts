@@ -56,5 +56,5 @@ function transacting(producer: Producer, clock: Clock) {
 /** It has methods of its own class, or is iterated over. Node's streams and events see to themselves. */
 function isHandle(value: unknown): value is Handle {
   if (typeof value !== 'object' || value === null || 'addEventListener' in value || 'on' in value) return false;
-  return 'next' in value || Symbol.asyncDispose in value || Symbol.asyncIterator in value || 'listTopics' in value;
+  return 'next' in value || Symbol.asyncDispose in value || Symbol.asyncIterator in value || 'listTopics' in value || 'lookUp' in value;
 }

@@ -53,6 +53,7 @@ function nodes(): Map<number, string> {
 const program = `
 import { connect, defineTopic, FlotillaError, string } from '@flotilla/client';
 import { lz4Compression } from '@flotilla/client/lz4';
+import { avro, jsonSchema } from '@flotilla/client/schemas';
 import { snappyCompression } from '@flotilla/client/snappy';
 
 const client = await connect({ bootstrap: process.argv[2], codecs: [lz4Compression, snappyCompression] });
@@ -93,6 +94,10 @@ async function fillAndRead(wide) {
   let left = results.length;
   for await (const _ of client.consumer({ topics: [wide], from: 'beginning' })) if (--left === 0) return;
 }
+// Neither avsc nor re2js is installed here.
+await client.producer().send(defineTopic(topic, { value: jsonSchema({ type: 'object' }) }), { value: {} });
+const missing = await Promise.resolve('"int"').then(avro).catch((thrown) => thrown);
+if (!missing.message.includes('npm install avsc')) throw missing;
 const error = await client.admin.deleteTopic('no-such-topic').catch((thrown) => thrown);
 if (!(error instanceof FlotillaError) || error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
 await client.close();
@@ -114,6 +119,8 @@ test('has types that any TypeScript program can be checked with', () => {
   const typed = `
 import { type Client, connect, type ConsumerRecord } from '@flotilla/client';
 import { lz4Compression } from '@flotilla/client/lz4';
+import { avro } from '@flotilla/client/schemas';
+const total: number = avro<number>('"int"').decode(null);
 const client: Client = await connect({ bootstrap: '127.0.0.1:1', codecs: [lz4Compression] });
 const { offset }: { offset: number } = await client.producer({ acks: 'leader' }).send('t', { value: 'x' });
 for await (const record of client.consumer({ topics: ['t'] })) { const it: ConsumerRecord = record; console.log(it.offset + offset); }

@@ -32,7 +32,7 @@ test('dev --secure prints a login that works, also when it starts again on its d
     try {
       const [line] = await once(createInterface({ input: dev.stdout! }), 'line');
       const { ready, ca, user, password, ...rest } = JSON.parse(line);
-      expect([ready, rest]).toEqual([[`127.0.0.1:${port}`], { data: directory.path }]);
+      expect([ready, rest]).toEqual([[`127.0.0.1:${port}`], { data: directory.path, console: `https://127.0.0.1:${port}/console/` }]);
       await using client = await connect({
         bootstrap: ready[0],
         tls: { ca: readFileSync(ca, 'utf8') },

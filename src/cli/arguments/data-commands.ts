@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander';
 import { type Choose, examples } from './choose.ts';
 import * as value from './options.ts';
-import { schemaChoice } from './schema-commands.ts';
+import { schemaChoice } from './schema-values.ts';
 
 export function defineRaft(program: Command, choose: Choose): void {
   const raft = program.command('raft').description('looks into Raft groups: each partition is one, and the metadata log');

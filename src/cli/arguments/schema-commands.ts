@@ -1,26 +1,9 @@
 /** The commands about the schema registry, their arguments and options: part of program.ts's tree. */
-import { type Command, InvalidArgumentError, Option } from 'commander';
-import { unquoted } from '../../base/shown.ts';
+import { type Command, Option } from 'commander';
 import { type Choose, examples } from './choose.ts';
 import * as value from './options.ts';
+import { LEVELS, number, reference, TYPES, version, versionOrFile } from './schema-values.ts';
 
-const TYPES = ['avro', 'json', 'protobuf'] as const;
-const LEVELS = ['none', 'backward', 'backward_transitive', 'forward', 'forward_transitive', 'full', 'full_transitive'] as const;
-
-export type TypeWord = (typeof TYPES)[number];
-export type LevelWord = (typeof LEVELS)[number];
-export type Version = number | 'latest';
-
-export interface ReferenceArgument {
-  readonly name: string;
-  readonly subject: string;
-  readonly version: Version;
-}
-
-/** A schema, as a command line names it. */
-export type SchemaChoice = { readonly version: Version } | { readonly id: number } | { readonly file: string };
-
-const number = value.integer(1, 2 ** 31 - 1);
 const load = () => import('../commands/schema.ts');
 
 export function defineSchema(program: Command, choose: Choose): void {
@@ -116,30 +99,4 @@ function withFile(command: Command): Command {
 
 function references(): Option {
   return new Option('--reference <name=subject[:version]>', 'a registered schema that the file uses; may be repeated').argParser(reference);
-}
-
-function version(text: string): Version {
-  if (/^(?:latest|-1)$/i.test(text)) return 'latest';
-  if (/^v?\d+$/i.test(text)) return number(text.replace(/^v/i, ''));
-  throw new InvalidArgumentError('Give a number, or latest.');
-}
-
-function versionOrFile(text: string): SchemaChoice {
-  return /^(?:latest|v?\d+)$/i.test(text) ? { version: version(text) } : { file: value.filled(text) };
-}
-
-/** `latest`, `version:N`, `id:N`, or a file. */
-export function schemaChoice(text: string): SchemaChoice {
-  if (/^\d+$/.test(text)) throw new InvalidArgumentError(`Give version:${text} or id:${text}.`);
-  if (text === '-') throw new InvalidArgumentError('Standard input has the records: give a file.');
-  const [, kind = '', rest = ''] = /^(id|version)[:=](.*)$/i.exec(text) ?? [];
-  if (kind === '') return versionOrFile(text);
-  return kind.toLowerCase() === 'id' ? { id: number(rest) } : { version: version(rest) };
-}
-
-/** The subject may hold colons, as that of a context does. */
-function reference(text: string, previous: readonly ReferenceArgument[] = []): readonly ReferenceArgument[] {
-  const [, name, subject, number = 'latest'] = /^([^=]+)=(.+?)(?::(\d+|latest))?$/.exec(unquoted(text)) ?? [];
-  if (name === undefined || subject === undefined) throw new InvalidArgumentError('Give NAME=SUBJECT or NAME=SUBJECT:VERSION.');
-  return [...previous, { name: name.trim(), subject: subject.trim(), version: version(number) }];
 }

@@ -31,10 +31,10 @@ export async function dev(session: Session, options: DevOptions): Promise<void> 
         ...login,
       })
     : session.out.line(`ready ${cluster.bootstrap}`));
-  if (!session.json) session.note(`console: ${cluster.consoleUrl}`);
   const http = `http://${cluster.brokers[0]?.address}`;
   if (login === undefined) session.note(`health and metrics: ${http}/readyz ${http}/metrics`);
   else if (!session.json) session.note(linesToPaste(cluster, login));
+  if (!session.json) session.note(`console: ${cluster.consoleUrl}`);
   obey(session, cluster);
   if (login !== undefined && options.data !== undefined) await checkKeptLogin(session, cluster.bootstrap, login);
   await aborted(session.signal);

@@ -4,7 +4,7 @@ import { lineDiff } from '../../base/line-diff.ts';
 import { printable } from '../../base/shown.ts';
 import type { SchemaAdmin } from '../../client/index.ts';
 import type { Difference, ParsedSchema } from '../../schema/types.ts';
-import type { SchemaChoice } from '../arguments/schema-commands.ts';
+import type { SchemaChoice } from '../arguments/schema-values.ts';
 import { Failure } from '../failures.ts';
 import { fileName } from '../io.ts';
 import { differenceLine } from '../schemas/differences.ts';

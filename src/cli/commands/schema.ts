@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { printable, shellWord } from '../../base/shown.ts';
 import type { CompatibilityLevel, SchemaAdmin, SchemaVersion } from '../../client/index.ts';
-import type { LevelWord, Version } from '../arguments/schema-commands.ts';
+import type { LevelWord, Version } from '../arguments/schema-values.ts';
 import { Exit, UsageError } from '../failures.ts';
 import { table } from '../output/table.ts';
 import { differenceLines, explainRefusal } from '../schemas/differences.ts';
@@ -35,7 +35,10 @@ export async function listSchemas(
   for (let at = 0; at < all.length; at += AT_ONCE) {
     const some = all.slice(at, at + AT_ONCE).map(async ({ subject: name, version }) => {
       const isDeleted = !live.has(version ?? name);
-      const found = await unlessMissing(schemas.get(name, { ...session.call, version, deleted: isDeleted }));
+      const call = { ...session.call, deleted: isDeleted };
+      // A deleted version is never the latest.
+      const last = isDeleted && version === undefined ? (await schemas.versions(name, call)).at(-1) : version;
+      const found = await unlessMissing(schemas.get(name, { ...call, version: last }));
       if (found === undefined) return [];
       const { schema: _, ...row } = found;
       return [{ ...row, deleted: isDeleted }];

@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { messageOf } from '../../base/errors.ts';
 import type { SchemaAdmin } from '../../client/index.ts';
 import { frame, type RecordPart, subjectOf } from '../../schema/framing.ts';
-import type { SchemaChoice } from '../arguments/schema-commands.ts';
+import type { SchemaChoice } from '../arguments/schema-values.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { buffer } from '../records/base64.ts';
 import type { LineRecord } from '../records/json.ts';

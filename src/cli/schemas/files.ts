@@ -1,7 +1,7 @@
 /** Schemas as files: read however they were saved, and printed for people. */
 import { extname } from 'node:path';
 import type { RegisteredSchema, SchemaAdmin, SchemaReference, SchemaType } from '../../client/index.ts';
-import type { ReferenceArgument, TypeWord } from '../arguments/schema-commands.ts';
+import type { ReferenceArgument, TypeWord } from '../arguments/schema-values.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { fileName, textOf } from '../io.ts';
 import type { Session } from '../session.ts';

@@ -3,7 +3,7 @@ import type { RegisteredSchema, SchemaAdmin } from '../../client/index.ts';
 import { sourceOf } from '../../client/schemas/sources.ts';
 import { loadFormat } from '../../schema/formats.ts';
 import type { ParsedSchema } from '../../schema/types.ts';
-import type { SchemaChoice } from '../arguments/schema-commands.ts';
+import type { SchemaChoice } from '../arguments/schema-values.ts';
 import type { Session } from '../session.ts';
 
 /** A schema that is no file, with its id. */

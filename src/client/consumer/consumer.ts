@@ -10,6 +10,7 @@ import type { FetchedPartition } from './fetched-partition.ts';
 import { Fetcher } from './fetcher.ts';
 import { type ConsumerOptions, type ConsumerSettings, checkConsumer, readPartitions, type TopicToRead } from './options.ts';
 import type { NamedTopic } from './positions.ts';
+import { WriterSchemas } from './writer-schemas.ts';
 
 /**
  * Reads records as they commit, in order within each partition. Made by {@link Client.consumer}.
@@ -41,6 +42,11 @@ export class Consumer<Received = ConsumerRecord> implements AsyncIterable<Receiv
     this.#make = makerOf<Received>(topics.flatMap(({ topic }) => (typeof topic === 'string' ? [] : topic)));
     this.#onClosed = onClosed;
     this.#fetcher = new Fetcher(cluster, settings, () => this.close());
+    this.#fetcher.buffer.gate = WriterSchemas.of(
+      cluster,
+      topics.map(({ topic }) => topic),
+      this.#fetcher,
+    );
     this.#release = signal ? onAbort(signal, () => this.#fetcher.fail(abortError(signal))) : () => {};
     this.#started = this.#start();
     this.#started.catch((error: unknown) => this.#fetcher.fail(error));

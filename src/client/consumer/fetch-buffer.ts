@@ -48,6 +48,13 @@ interface OpenChunk extends Chunk {
   next: number;
 }
 
+/** Holds the records of a batch back until they can be decoded. */
+export interface BatchGate {
+  readonly isWaiting: boolean;
+  /** Undefined: not yet. */
+  prepare(topic: string, records: readonly Record[]): readonly Record[] | undefined;
+}
+
 interface FoundBatch {
   readonly chunk: OpenChunk;
   readonly bytes: Uint8Array;
@@ -103,6 +110,8 @@ function decodeFrom(position: number, bytes: Uint8Array, header: BatchHeader, op
 
 /** What came and was not yet handed out, in the order of arrival. Batches are decoded one at a time, when they are reached. */
 export class FetchBuffer {
+  /** Undefined: no topic has a serde of the registry. */
+  gate: BatchGate | undefined;
   readonly #options: DecodeOptions;
   readonly #counts: Counts;
   #chunks: Chunk[] = [];
@@ -143,9 +152,12 @@ export class FetchBuffer {
       this.#records = [];
       this.#record = 0;
       const found = this.#nextBatch();
-      if (found === undefined) return undefined;
+      if (found === undefined || this.gate?.isWaiting) return undefined;
       const { chunk, bytes, header } = found;
-      this.#records = decodeFrom(chunk.partition.position, bytes, header, this.#options);
+      const decoded = decodeFrom(chunk.partition.position, bytes, header, this.#options);
+      const records = this.gate === undefined ? decoded : this.gate.prepare(chunk.partition.topic, decoded);
+      if (records === undefined) return undefined;
+      this.#records = records;
       this.#counts.receivedRecords += this.#records.length;
       chunk.next++;
     }

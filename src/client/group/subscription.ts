@@ -4,6 +4,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { GroupCoordinator } from '../cluster/coordinator.ts';
 import { Fetcher } from '../consumer/fetcher.ts';
 import { readPartitions } from '../consumer/options.ts';
+import { WriterSchemas } from '../consumer/writer-schemas.ts';
 import { type Place, readSeek } from '../options/place.ts';
 import { callback, readOptions } from '../options/values.ts';
 import { deadLetter } from '../processing/dead-letter.ts';
@@ -83,6 +84,7 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
     this.#writer = writer;
     this.#onClosed = onClosed;
     this.#fetcher = new Fetcher(cluster, settings.fetch, () => this.close());
+    this.#fetcher.buffer.gate = WriterSchemas.of(cluster, topics, this.#fetcher);
     const coordinator = new GroupCoordinator(cluster, settings.group);
     const typed = new Map(topics.map((topic) => (typeof topic === 'string' ? [topic, defineTopic(topic)] : [topic.name, topic])));
     this.#ownership = new Ownership(cluster.environment, coordinator, this.#fetcher, {

@@ -3,6 +3,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import { isTopicName } from '../../base/group-name.ts';
 import { shown } from '../../base/shown.ts';
 import { type EncodedRecord, encoded, type RecordToSend } from '../topics/records.ts';
+import { usesRegistry } from '../topics/schema-ids.ts';
 import { encodeRecord, type SendableTopic, type TypedRecord, wrongTopic } from '../topics/topic.ts';
 import type { HandlerContext } from './options.ts';
 import type { ProcessContext } from './process-options.ts';
@@ -10,13 +11,16 @@ import type { ProcessContext } from './process-options.ts';
 export interface Output {
   readonly topic: string;
   readonly record: EncodedRecord;
+  /** Set if the topic has a serde of the registry: the record still lacks its ids. */
+  readonly typed?: SendableTopic;
 }
 
 /** Encodes at once, so that a record that is wrong fails its handler and not the transaction of many. */
 export function outputOf(topic: string | SendableTopic, record: RecordToSend | TypedRecord): Output {
   if (typeof topic !== 'string') {
     const plain = encodeRecord(topic, record);
-    return outputOf(topic.name, plain);
+    const output = outputOf(topic.name, plain);
+    return usesRegistry(topic) ? { ...output, typed: topic } : output;
   }
   if (!isTopicName(topic)) throw wrongTopic(topic);
   return { topic, record: encoded(record as RecordToSend) };

@@ -6,10 +6,11 @@ import type { ReceivedRecord } from '../group/received.ts';
 import { Subscription } from '../group/subscription.ts';
 import { checkOptions, type ProducerOptions } from '../producer/options.ts';
 import type { Producer } from '../producer/producer.ts';
-import { Deferred, onAbort, retryDelayMs, sleep } from '../wait.ts';
+import { SchemaIds, usesRegistry } from '../topics/schema-ids.ts';
+import { abortable, Deferred, onAbort, retryDelayMs, sleep } from '../wait.ts';
 import { type HandlerContext, policyOf } from './options.ts';
 import { Outbox, type OutboxMember } from './outbox.ts';
-import { Outputs } from './outputs.ts';
+import { type Output, Outputs } from './outputs.ts';
 import type { ProcessContext, ProcessSettings } from './process-options.ts';
 
 type Received = ReceivedRecord<unknown, unknown>;
@@ -53,26 +54,48 @@ export class Processor {
 
   async #handleAll(handler: UntypedHandler): Promise<void> {
     const { to, run } = this.#settings;
-    for (const topic of [typeof to === 'object' ? to.name : to, run.deadLetter]) if (typeof topic === 'string') await this.#find(topic);
-    if (this.#fetcher.closing.aborted) return;
+    const { closing } = this.#fetcher;
+    // A misspelt topic, or a schema that its subject refuses, is reported before any handler runs.
+    for (const topic of [typeof to === 'object' ? to.name : to, run.deadLetter]) {
+      if (typeof topic === 'string') await this.#patiently(() => this.#cluster.metadata.topic(topic, closing));
+    }
+    if (typeof to === 'object' && usesRegistry(to)) await this.#patiently(() => abortable(SchemaIds.of(this.#cluster).fetch(to), closing));
+    if (closing.aborted) return;
     const handle = async (record: Received, context: HandlerContext) => {
       const outputs = new Outputs(context);
+      let written: readonly Output[];
       try {
-        this.#outbox.add(record, outputs.with(to, await handler(record, outputs)));
+        written = outputs.with(to, await handler(record, outputs));
       } finally {
         outputs.end();
       }
+      if (written.every(this.#stamp) || (await this.#fetchIds(written))) this.#outbox.add(record, written);
     };
     await this.subscription.run(handle, run);
   }
 
-  /** A misspelt topic is reported before any handler runs. A cluster that does not answer is waited for. */
-  async #find(topic: string): Promise<void> {
-    const { metadata, environment } = this.#cluster;
+  readonly #stamp = ({ typed, record }: Output): boolean => typed === undefined || SchemaIds.of(this.#cluster).stamp(typed, record);
+
+  /** False: the run ends. A schema that can't be registered is no fault of the record, so it makes no retry and no dead letter. */
+  async #fetchIds(outputs: readonly Output[]): Promise<boolean> {
+    const ids = SchemaIds.of(this.#cluster);
+    try {
+      for (const { typed, record } of outputs) {
+        if (typed !== undefined) await this.#patiently(() => abortable(ids.fetch(typed, record), this.#fetcher.closing));
+      }
+    } catch (error) {
+      this.#fetcher.fail(error);
+    }
+    return outputs.every(this.#stamp);
+  }
+
+  /** Tries until it succeeds, or the subscription closes: a cluster that does not answer is waited for. */
+  async #patiently(attempt: () => Promise<unknown>): Promise<void> {
+    const { environment } = this.#cluster;
     const { closing } = this.#fetcher;
     for (let round = 1; !closing.aborted; round++) {
       try {
-        await metadata.topic(topic, closing);
+        await attempt();
         return;
       } catch (error) {
         const mayPass = error instanceof FlotillaError && error.retriable && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION';

@@ -8,6 +8,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { type MetadataCache, noSuchPartition, type TopicState } from '../cluster/metadata-cache.ts';
 import type { Reach } from '../cluster/reach.ts';
 import { type EncodedRecord, encoded, plainRecord, type RecordToSend } from '../topics/records.ts';
+import { SchemaIds, usesRegistry } from '../topics/schema-ids.ts';
 import { encodeRecord, type SendableTopic, type TypedRecord, wrongTopic } from '../topics/topic.ts';
 import { abortable, abortError, sleep, throwIfAborted } from '../wait.ts';
 import type { ProducerBatch, RecordMetadata, Waiting } from './batch.ts';
@@ -17,6 +18,7 @@ import { PartitionQueue, type QueueOwner, type QueueSettings } from './partition
 import type { DefaultPartitioner, Partitioner } from './partitioner.ts';
 import type { ProduceStream } from './produce-stream.ts';
 import type { ProduceStreams } from './produce-streams.ts';
+import { SchemaWaits } from './schema-waits.ts';
 import { type Held, SendBuffer } from './send-buffer.ts';
 import { checkCall, type SendOptions } from './send-options.ts';
 import { Undelivered } from './undelivered.ts';
@@ -48,6 +50,8 @@ interface Followed {
 
 interface FollowedOptions extends SendOptions {
   readonly followed?: Followed;
+  /** Of a record that has waited for a schema: when it was taken. A close since then does not refuse it. */
+  readonly takenMs?: number;
 }
 
 interface UnresolvedTopic {
@@ -82,6 +86,8 @@ export abstract class Sender implements QueueOwner {
   /** Undefined: there are no interceptors. */
   readonly #intercepted: Send | undefined;
   readonly #followed = new Map<Promise<void>, Followed>();
+  /** Made for the first record that waits for a schema. */
+  #schemaWaits: SchemaWaits | undefined;
   #sweepTimer: Timer | undefined;
   readonly #undelivered = new Undelivered();
   readonly #closing = new AbortController();
@@ -117,17 +123,19 @@ export abstract class Sender implements QueueOwner {
    *   REQUEST_TIMED_OUT (deliveryTimeoutMs; the message says whether it may have been appended),
    *   NETWORK_EXCEPTION (the leader tells an address that can't be reached from here), OUT_OF_ORDER_SEQUENCE_NUMBER (the same doubt, see its message),
    *   TOPIC_AUTHORIZATION_FAILED, SASL_AUTHENTICATION_FAILED, SSL_HANDSHAKE_FAILED,
+   *   INCOMPATIBLE_SCHEMA, INVALID_SCHEMA, SCHEMA_NOT_FOUND (with a serde of the registry),
    *   THROTTLING_QUOTA_EXCEEDED (100,000 calls wait already), CLOSED, ABORTED
    */
   send(topic: string, record: RecordToSend, options?: SendOptions): Promise<RecordMetadata>;
   send<Key, Value>(topic: SendableTopic<Key, Value>, record: TypedRecord<Key, Value>, options?: SendOptions): Promise<RecordMetadata>;
   send(topic: string | SendableTopic, record: RecordToSend | TypedRecord, options?: SendOptions): Promise<RecordMetadata> {
-    if (typeof topic === 'string' && options === undefined) return this.#send(topic, record as RecordToSend);
+    if (typeof topic === 'string' && options === undefined && this.#schemaWaits === undefined)
+      return this.#send(topic, record as RecordToSend);
     try {
       const checked = options && checkCall(this.#cluster.observer, 'send', options);
-      if (typeof topic === 'string') return this.#send(topic, record as RecordToSend, checked);
-      const plain = encodeRecord(topic, record);
-      return this.#send(topic.name, plain, checked);
+      const plain = typeof topic === 'string' ? (record as RecordToSend) : encodeRecord(topic, record);
+      const send = this.#mustWait(topic, plain) ? this.#afterSchema(topic) : this.#send;
+      return send(typeof topic === 'string' ? topic : topic.name, plain, checked);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -159,14 +167,15 @@ export abstract class Sender implements QueueOwner {
     this.assertOpen();
     let plain = typeof topic === 'string' ? (record as RecordToSend) : encodeRecord(topic, record);
     const name = typeof topic === 'string' ? topic : topic.name;
+    const send = this.#mustWait(topic, plain) ? this.#afterSchema(topic) : this.#intercepted;
     // Its headers may be something that can be read once, and interceptors read them as well.
-    if (this.#intercepted !== undefined) plain = plainRecord(plain);
+    if (send !== undefined) plain = plainRecord(plain);
     const made = encoded(plain);
     const size = recordSizeBound(made.key, made.value, made.headers);
     this.#buffer.assertFits(size);
     if (!this.#buffer.hasSpace(size)) return false;
-    if (this.#intercepted === undefined) this.#accept(name, made, size, undefined);
-    else this.#follow(this.#intercepted, name, plain, size);
+    if (send === undefined) this.#accept(name, made, size, undefined);
+    else this.#follow(send, name, plain, size);
     return true;
   }
 
@@ -237,18 +246,48 @@ export abstract class Sender implements QueueOwner {
 
   // Taking records in
 
+  /** Fills in the ids of the record's schemas. True: one is not known yet, or earlier records of the topic still wait for theirs. */
+  #mustWait(topic: string | SendableTopic, record: RecordToSend): boolean {
+    if (typeof topic === 'string') return this.#schemaWaits?.holds(topic) === true;
+    return this.#schemaWaits?.holds(topic.name) === true || (usesRegistry(topic) && !SchemaIds.of(this.#cluster).stamp(topic, record));
+  }
+
+  #afterSchema(topic: string | SendableTopic): Send {
+    return async (name, given, options?: FollowedOptions) => {
+      throwIfAborted(options?.signal);
+      this.assertOpen();
+      const plain = plainRecord(given);
+      const { key, value, headers } = encoded(plain);
+      const bytes = recordSizeBound(key, value, headers);
+      this.#buffer.assertFits(bytes);
+      // The caller may use its object of headers again.
+      const record = plain.headers && !Array.isArray(plain.headers) ? { ...plain, headers: { ...plain.headers } } : plain;
+      const sinceMs = this.environment.monotonicMs();
+      const taken: FollowedOptions = { ...options, takenMs: sinceMs };
+      const send = () => this.#send(name, record, taken);
+      const inContext = this.#cluster.tracing?.capture();
+      const pass = inContext ? () => inContext(send) : send;
+      const typed = typeof topic === 'string' ? undefined : topic;
+      this.#schemaWaits ??= new SchemaWaits(this.#cluster, this.#buffer, this.#closing.signal);
+      const sent = this.#schemaWaits.add(name, { typed, record, size: options?.followed ? 0 : bytes, sinceMs, pass });
+      this.#sweep();
+      return abortable(sent, options?.signal);
+    };
+  }
+
   #deliver(topic: string, record: RecordToSend, options: FollowedOptions | undefined): Promise<RecordMetadata> {
     let promise: Promise<RecordMetadata>;
     try {
       throwIfAborted(options?.signal);
-      this.assertOpen();
+      if (options?.takenMs === undefined) this.assertOpen();
+      else throwIfAborted(this.#closing.signal);
       const made = encoded(record);
       const size = recordSizeBound(made.key, made.value, made.headers);
       this.#buffer.assertFits(size);
       promise = new Promise<RecordMetadata>(keepEnds);
       const waiting: Waiting = { resolve: madeResolve, reject: madeReject, index: 0, timestamp: 0 };
       if (options?.followed) this.#watch(options.followed, promise);
-      if (this.#buffer.hasSpace(size)) this.#accept(topic, made, size, waiting);
+      if (this.#buffer.hasSpace(size)) this.#accept(topic, made, size, waiting, options?.takenMs);
       else {
         this.#buffer.block({ topic, record: made, size, waiting, promise, sinceMs: this.environment.monotonicMs() }, options?.signal);
         this.#sweep();
@@ -431,6 +470,7 @@ export abstract class Sender implements QueueOwner {
         `not acknowledged within deliveryTimeoutMs (${deliveryTimeoutMs} ms): ${why}; it was not appended`,
       );
     this.#buffer.expire(before, () => late('it waited for space, since the records before it are not acknowledged either'));
+    this.#schemaWaits?.expire(before, late);
     for (const [name, { held, failure }] of this.#unresolved) {
       const fresh = held.findIndex(({ sinceMs }) => sinceMs > before);
       const error = late(failure?.message ?? `no broker has told where '${name}' is, or given a producer id`);
@@ -442,7 +482,7 @@ export abstract class Sender implements QueueOwner {
 
   /** @internal Resolves when every record given before is acknowledged or has failed. */
   settledNow(): Promise<unknown> {
-    const waits = this.#buffer.waits();
+    const waits = [...this.#buffer.waits(), ...(this.#schemaWaits?.waits() ?? [])];
     const batches = (queues: TopicQueues['queues']) => queues.flatMap((queue) => queue?.unsettled().map((batch) => batch.done()) ?? []);
     for (const [name, { resolved }] of this.#unresolved) {
       waits.push(resolved.then(() => Promise.all(batches(this.#topics.get(name)?.queues ?? []))));
@@ -461,6 +501,7 @@ export abstract class Sender implements QueueOwner {
     this.#unsubscribe();
     this.#sweepTimer?.cancel();
     this.#buffer.fail(unsent);
+    this.#schemaWaits?.fail(unsent);
     for (const [name, { held }] of this.#unresolved) this.#dropHeld(name, held, unsent);
     for (const queue of this.#queues) queue.close(error, unsent);
     this.#buffer.close(error);

@@ -1,6 +1,14 @@
+import { must } from '../../base/assert.ts';
 import type { Record, RecordHeader } from '../../record/types.ts';
+import { type RecordPart, unframe } from '../../schema/framing.ts';
 import { original } from './records.ts';
+import type { BodyReader } from './registry-link.ts';
 import { RecordTypeError, type Topic } from './topic.ts';
+
+/** A record, with readers for those of its parts that name a schema and have a serde of the registry. */
+export interface ReadableRecord extends Record {
+  readonly readers?: { readonly [Part in RecordPart]: BodyReader | undefined };
+}
 
 const none = Symbol('not decoded');
 /** Node asks an object by this name how to show it. */
@@ -19,7 +27,7 @@ export class DecodedRecord<Key = Uint8Array | null, Value = Uint8Array | null, N
   /** @internal goes along where the record is copied with `{ ...record }`, which leaves out all that is a getter */
   readonly [original]: object = this;
   readonly #typed: Topic;
-  #record: Record;
+  #record: ReadableRecord;
   #key: Key | typeof none = none;
   #value: Value | typeof none = none;
 
@@ -98,7 +106,10 @@ export class DecodedRecord<Key = Uint8Array | null, Value = Uint8Array | null, N
 
   #decode(part: 'key' | 'value'): unknown {
     try {
-      return this.#typed[part].decode(this.#record[part]);
+      const { [part]: bytes, headers, readers } = this.#record;
+      const reader = readers?.[part];
+      if (reader === undefined || bytes === null) return this.#typed[part].decode(bytes);
+      return reader(must(unframe(bytes, part, headers), 'only a part that names a schema has a reader').body);
     } catch (cause) {
       throw new RecordTypeError(this.#typed.name, part, cause, `-${this.partition} at offset ${this.offset}`);
     }

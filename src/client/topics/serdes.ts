@@ -4,6 +4,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import { shown } from '../../base/shown.ts';
 import { lossIn } from './json-loss.ts';
 import { leftOutOf } from './message-fields.ts';
+import type { RegistryLink } from './registry-link.ts';
 import type { SchemaIssue, StandardSchema } from './standard-schema.ts';
 
 /**
@@ -14,6 +15,8 @@ export interface Serde<Output, Input = Output> {
   /** null: a record without a key, or a tombstone. */
   encode(value: Input): Uint8Array | null;
   decode(bytes: Uint8Array | null): Output;
+  /** @internal Of a serde of the schema registry: clients use this in the place of `encode` and `decode`. */
+  readonly registry?: RegistryLink | undefined;
 }
 
 /** What a schema says against a value. */
@@ -37,7 +40,7 @@ const textDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** JSON begins with none, and much other software writes one there. */
 const jsonDecoder = new TextDecoder('utf-8', { fatal: true });
 
-function present(bytes: Uint8Array | null): Uint8Array {
+export function present(bytes: Uint8Array | null): Uint8Array {
   if (bytes === null) throw new TypeError('there is none (null): take it with nullable()');
   return bytes;
 }
@@ -107,7 +110,8 @@ function check<Output>(schema: StandardSchema<unknown, Output>, value: unknown):
   return result.value;
 }
 
-/** Messages of a schema that protoc-gen-es generated. They are sent as their fields alone, or as whole messages. */
+/** Messages of a schema that protoc-gen-es generated. They are sent as their fields alone, or as whole messages.
+ * The bytes are the bare message: `protobuf` of `flotilla/client/schemas` writes them for the schema registry. */
 export function protobuf<Schema extends DescMessage>(schema: Schema): Serde<MessageShape<Schema>, MessageInitShape<Schema>> {
   return {
     encode(value) {
@@ -121,7 +125,9 @@ export function protobuf<Schema extends DescMessage>(schema: Schema): Serde<Mess
 
 /** With null: for records that may have no key, and for topics with tombstones. */
 export function nullable<Output, Input>(serde: Serde<Output, Input>): Serde<Output | null, Input | null> {
+  const link = serde?.registry;
   return {
+    ...(link && { registry: { ...link, encode: (value) => (value === null ? null : link.encode(value)) } }),
     encode: (value) => (value === null ? null : serde.encode(value)),
     decode: (bytes) => (bytes === null ? null : serde.decode(bytes)),
   };

@@ -75,7 +75,7 @@ export function wrongTopic(given: unknown): FlotillaError {
 }
 
 /**
- * The record as bytes.
+ * The record as bytes. With serdes of the registry they still lack their ids: see `SchemaIds`.
  * @throws FlotillaError INVALID_TOPIC_EXCEPTION, INVALID_RECORD ({@link RecordTypeError})
  */
 export function encodeRecord<KeyInput, ValueInput>(
@@ -97,13 +97,13 @@ export function encodeRecord<KeyInput, ValueInput>(
 
 function encodeValue<Input>(serde: Serde<unknown, Input>, value: Input, given: object): Uint8Array | null {
   if (value === undefined && !('value' in given)) throw noValue(given);
-  const bytes = serde.encode(value) as Uint8Array | null | undefined;
+  const bytes = (serde.registry ?? serde).encode(value) as Uint8Array | null | undefined;
   if (bytes === undefined) throw new TypeError('its encode gave nothing back');
   return bytes;
 }
 
 function encodeKey<Input>(serde: Serde<unknown, Input>, key: Input | undefined): Uint8Array | null {
-  if (key !== undefined) return serde.encode(key) ?? null;
+  if (key !== undefined) return (serde.registry ?? serde).encode(key) ?? null;
   // Without a key it is read as null, which throws where that is none of the topic's keys.
   serde.decode(null);
   return null;

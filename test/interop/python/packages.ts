@@ -3,10 +3,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { cached } from '../cache.ts';
 
-const requirements = join(import.meta.dirname, 'requirements.txt');
-
 /** The variables with which Python finds the clients. Installs them first, if need be. */
-export async function pythonEnvironment(): Promise<Record<string, string>> {
+export async function pythonEnvironment(requirements = join(import.meta.dirname, 'requirements.txt')): Promise<Record<string, string>> {
   const version = createHash('sha256').update(readFileSync(requirements)).digest('hex').slice(0, 12);
   const pip = ['python3', '-m', 'pip', 'install', '--quiet', '--disable-pip-version-check', '-r', requirements];
   const packages = await cached(`python-${version}`, (directory) => [...pip, '--target', directory]);

@@ -1,0 +1,130 @@
+/** Records that wait for the id of their schema, and those that were sent to the same topic after them. Interceptors and partitioners come later, so they see the final bytes. */
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { isTopicName } from '../../base/group-name.ts';
+import type { RecordPart } from '../../schema/framing.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { RecordToSend } from '../topics/records.ts';
+import { SchemaIds } from '../topics/schema-ids.ts';
+import { type SendableTopic, wrongTopic } from '../topics/topic.ts';
+import { abortable, Deferred, retryDelayMs, sleep } from '../wait.ts';
+import type { RecordMetadata } from './batch.ts';
+import { MAX_WAITING_SENDS, type SendBuffer } from './send-buffer.ts';
+
+export interface WaitingRecord {
+  /** Undefined: it needs no id, and waits only for its turn. */
+  readonly typed: SendableTopic | undefined;
+  readonly record: RecordToSend;
+  /** What it takes of the buffer while it waits. */
+  readonly size: number;
+  readonly sinceMs: number;
+  /** Sends it on. */
+  readonly pass: () => Promise<RecordMetadata>;
+}
+
+interface Entry extends WaitingRecord {
+  readonly outcome: Deferred<RecordMetadata>;
+}
+
+interface Line {
+  /** In the order of their calls. */
+  readonly entries: Set<Entry>;
+  /** Why the last try failed. */
+  failure?: FlotillaError;
+}
+
+export class SchemaWaits {
+  readonly #cluster: Cluster;
+  readonly #buffer: SendBuffer;
+  readonly #stopping: AbortSignal;
+  readonly #lines = new Map<string, Line>();
+
+  constructor(cluster: Cluster, buffer: SendBuffer, stopping: AbortSignal) {
+    this.#cluster = cluster;
+    this.#buffer = buffer;
+    this.#stopping = stopping;
+  }
+
+  holds(topic: string): boolean {
+    return this.#lines.has(topic);
+  }
+
+  /** @throws FlotillaError INVALID_TOPIC_EXCEPTION, THROTTLING_QUOTA_EXCEEDED */
+  add(topic: string, waiting: WaitingRecord): Promise<RecordMetadata> {
+    if (!isTopicName(topic)) throw wrongTopic(topic);
+    const known = this.#lines.get(topic);
+    const line = known ?? { entries: new Set() };
+    if (waiting.size > 0 && line.entries.size >= MAX_WAITING_SENDS) {
+      const message = `${MAX_WAITING_SENDS} sends wait for the schema of '${topic}': await send() or ready() before sending more`;
+      throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', message);
+    }
+    const outcome = new Deferred<RecordMetadata>();
+    line.entries.add({ ...waiting, outcome });
+    this.#buffer.add(waiting.size);
+    if (known === undefined) {
+      this.#lines.set(topic, line);
+      void this.#serve(topic, line);
+    }
+    return outcome.promise;
+  }
+
+  /** Promises that never reject: each resolves when a record that waits now is acknowledged or has failed. */
+  waits(): Promise<unknown>[] {
+    return [...this.#lines.values()].flatMap(({ entries }) => [...entries].map(({ outcome }) => outcome.promise.catch(() => {})));
+  }
+
+  /** Gives up those that have waited since before. */
+  expire(beforeMs: number, late: (why: string) => FlotillaError): void {
+    for (const [topic, line] of this.#lines) {
+      const why = `the registry has not told the id of the schema of '${topic}'${line.failure ? ` (${line.failure.message})` : ''}`;
+      this.#refuse(line, late(why), ({ sinceMs }) => sinceMs <= beforeMs);
+    }
+  }
+
+  fail(error: FlotillaError): void {
+    for (const line of this.#lines.values()) this.#refuse(line, error, () => true);
+  }
+
+  async #serve(topic: string, line: Line): Promise<void> {
+    const { metadata, environment } = this.#cluster;
+    for (let round = 1; ; round++) {
+      const first = this.#passReady(line);
+      if (first?.typed === undefined) break;
+      try {
+        // A misspelt topic is to leave no subject behind.
+        await metadata.topic(topic, this.#stopping);
+        await abortable(SchemaIds.of(this.#cluster).fetch(first.typed, first.record), this.#stopping);
+      } catch (error) {
+        line.failure = error instanceof FlotillaError ? error : new FlotillaError('INVALID_SCHEMA', messageOf(error), { cause: error });
+        const mayPass = line.failure.retriable && line.failure.code !== 'UNKNOWN_TOPIC_OR_PARTITION';
+        if (mayPass) await sleep(environment, retryDelayMs(round, environment), this.#stopping).catch(() => {});
+        else this.#refuse(line, line.failure, (entry) => needsTheSame(entry, first));
+      }
+    }
+    this.#lines.delete(topic);
+  }
+
+  /** Sends on those at the front that have their ids. Returns the first one that has not. */
+  #passReady({ entries }: Line): Entry | undefined {
+    for (const entry of entries) {
+      if (entry.typed !== undefined && !SchemaIds.of(this.#cluster).stamp(entry.typed, entry.record)) return entry;
+      entries.delete(entry);
+      this.#buffer.release(entry.size);
+      entry.pass().then(entry.outcome.resolve, entry.outcome.reject);
+    }
+    return undefined;
+  }
+
+  #refuse({ entries }: Line, error: FlotillaError, isMeant: (entry: Entry) => boolean): void {
+    for (const entry of entries) {
+      if (!isMeant(entry)) continue;
+      entries.delete(entry);
+      entry.outcome.reject(error);
+      this.#buffer.release(entry.size);
+    }
+  }
+}
+
+function needsTheSame(one: WaitingRecord, other: WaitingRecord): boolean {
+  const linkOf = ({ typed, record }: WaitingRecord, part: RecordPart) => (record[part] === null ? undefined : typed?.[part].registry);
+  return linkOf(one, 'key') === linkOf(other, 'key') && linkOf(one, 'value') === linkOf(other, 'value');
+}

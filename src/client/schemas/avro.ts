@@ -1,0 +1,63 @@
+/** Avro: `avsc` makes and resolves the values. The registry's own parser says what is compatible, and checks bytes before avsc trusts their lengths. */
+import type Avsc from 'avsc';
+import { must } from '../../base/assert.ts';
+import { shown } from '../../base/shown.ts';
+import { avroFormat } from '../../schema/avro/format.ts';
+import type { ParsedSchema } from '../../schema/types.ts';
+import { SchemaMismatch } from '../topics/serdes.ts';
+import type { SchemaIssue } from '../topics/standard-schema.ts';
+import { type OwnSchema, parsing, type SerdeFormat, unreadable } from './serde.ts';
+
+export function avroSerdeFormat(avsc: typeof Avsc, own: OwnSchema, typeOptions: object = {}): SerdeFormat {
+  const typeOf = (parsed: ParsedSchema) => {
+    const schema = JSON.parse(must(parsed.formatted('resolved'), 'Avro has a resolved form')) as Avsc.Schema;
+    // avsc writes each named type into the registry that it is given.
+    return avsc.Type.forSchema(schema, { ...typeOptions, registry: { ...(typeOptions as Partial<Avsc.ForSchemaOptions>).registry } });
+  };
+  const reader = avroFormat.parse(own);
+  const type = parsing(() => typeOf(reader));
+  return {
+    type: 'AVRO',
+    own,
+    encode(value) {
+      // Without this check avsc would drop a misspelt field without a word.
+      if (!type.isValid(value, { noUndeclaredFields: true })) throw new SchemaMismatch(issuesOf(type, value));
+      return type.toBuffer(value);
+    },
+    reader(source) {
+      const writer = avroFormat.parse(source);
+      const differences = reader.differences(writer);
+      if (differences.length > 0) throw unreadable(differences);
+      const codec = writer.codec();
+      const isSame = writer.formatted('resolved') === reader.formatted('resolved');
+      const resolver = isSame ? undefined : type.createResolver(typeOf(writer), { ignoreNamespaces: true });
+      return (body) => {
+        const mismatch = codec.mismatch(body);
+        if (mismatch !== undefined) throw new TypeError(mismatch);
+        return type.fromBuffer(Buffer.from(body.buffer, body.byteOffset, body.length), resolver);
+      };
+    },
+  };
+}
+
+function issuesOf(type: Avsc.Type, value: unknown): SchemaIssue[] {
+  const issues: SchemaIssue[] = [];
+  const errorHook = (path: string[], given: unknown, wanted: Avsc.Type) =>
+    void issues.push({ path: [...path], message: flawOf(given, wanted) });
+  type.isValid(value, { noUndeclaredFields: true, errorHook });
+  return issues;
+}
+
+function flawOf(given: unknown, wanted: Avsc.Type): string {
+  const { fields, types, symbols } = wanted as {
+    fields?: readonly { name: string }[];
+    types?: readonly Avsc.Type[];
+    symbols?: readonly string[];
+  };
+  const names = fields?.map(({ name }) => name);
+  const unknown =
+    names && typeof given === 'object' && given !== null ? Object.keys(given).find((name) => !names.includes(name)) : undefined;
+  if (names && unknown !== undefined) return `${wanted.name} has no field ${unknown}, but ${names.join(', ')}`;
+  const kinds = symbols ?? (types ?? [wanted]).map((each) => each.name ?? each.typeName);
+  return `${kinds.join(' or ')} is needed, not ${shown(given)}${given === null && names ? ': take it with nullable()' : ''}`;
+}

@@ -1,0 +1,93 @@
+/**
+ * Whether a generated message can read a message of a writer's file. Protobuf's decoder would take any other message without a word.
+ * Only what the record holds is compared: the registry's rules cover whole files, and would refuse a writer that has added another message.
+ */
+import { type DescField, type DescMessage, fromBinary } from '@bufbuild/protobuf';
+import { base64Decode } from '@bufbuild/protobuf/wire';
+import {
+  type DescriptorProto,
+  type FileDescriptorProto,
+  FileDescriptorProtoSchema,
+  FieldDescriptorProto_Type as Type,
+} from '@bufbuild/protobuf/wkt';
+import type { Difference, SchemaSource } from '../../schema/types.ts';
+
+/** Types that read each other's bytes. */
+const ALIKE: readonly (readonly Type[])[] = [
+  [Type.INT32, Type.INT64, Type.UINT32, Type.UINT64, Type.BOOL, Type.ENUM],
+  [Type.SINT32, Type.SINT64],
+  [Type.STRING, Type.BYTES],
+  [Type.FIXED32, Type.SFIXED32],
+  [Type.FIXED64, Type.SFIXED64],
+  [Type.MESSAGE, Type.GROUP],
+];
+
+export class WriterMessages {
+  readonly #reader: DescMessage;
+  readonly #file: FileDescriptorProto;
+  /** Of the file and its imports, by full name with a leading dot. */
+  readonly #messages = new Map<string, DescriptorProto>();
+  readonly #verdicts = new Map<DescriptorProto, readonly Difference[]>();
+
+  /** @param source base64 of descriptors */
+  constructor(source: SchemaSource, reader: DescMessage) {
+    this.#reader = reader;
+    this.#file = this.#addFile(source, new Set());
+  }
+
+  /** @throws TypeError if the file has no message at these indexes */
+  differencesAt(indexes: readonly number[]): readonly Difference[] {
+    let name = this.#file.package;
+    let message: DescriptorProto | undefined;
+    for (const index of indexes) {
+      message = (message?.nestedType.filter(({ options }) => options?.mapEntry !== true) ?? this.#file.messageType)[index];
+      if (message === undefined) break;
+      name = name === '' ? message.name : `${name}.${message.name}`;
+    }
+    if (message === undefined) throw new TypeError(`its schema has no message at the indexes ${indexes.join(', ')}`);
+    const known = this.#verdicts.get(message);
+    if (known !== undefined) return known;
+    const { typeName } = this.#reader;
+    const other = { kind: 'MESSAGE_MISMATCH', path: '', reason: `The reader has the message ${typeName}, and the writer ${name}.` };
+    const differences = name === typeName ? this.#compare(this.#reader, message, new Set()) : [other];
+    this.#verdicts.set(message, differences);
+    return differences;
+  }
+
+  #addFile(source: SchemaSource, seen: Set<SchemaSource>): FileDescriptorProto {
+    seen.add(source);
+    const file = fromBinary(FileDescriptorProtoSchema, base64Decode(source.schema));
+    this.#addMessages(file.package === '' ? '' : `.${file.package}`, file.messageType);
+    for (const each of source.references) if (!seen.has(each.source)) this.#addFile(each.source, seen);
+    return file;
+  }
+
+  #addMessages(scope: string, messages: readonly DescriptorProto[]): void {
+    for (const message of messages) {
+      this.#messages.set(`${scope}.${message.name}`, message);
+      this.#addMessages(`${scope}.${message.name}`, message.nestedType);
+    }
+  }
+
+  #compare(reader: DescMessage, writer: DescriptorProto, seen: Set<DescriptorProto>): Difference[] {
+    seen.add(writer);
+    return reader.fields.flatMap((field) => {
+      const written = writer.field.find(({ number }) => number === field.number);
+      if (written === undefined) return [];
+      if (!isAlike(field.proto.type, written.type)) return [typeDifference(field, written.type)];
+      const named = this.#messages.get(written.typeName);
+      const inner = field.fieldKind === 'map' ? this.#messages.get(named?.field.find(({ number }) => number === 2)?.typeName ?? '') : named;
+      return field.message === undefined || inner === undefined || seen.has(inner) ? [] : this.#compare(field.message, inner, seen);
+    });
+  }
+}
+
+function isAlike(one: Type, other: Type): boolean {
+  return one === other || ALIKE.some((types) => types.includes(one) && types.includes(other));
+}
+
+function typeDifference({ parent, name, number, proto }: DescField, written: Type): Difference {
+  const [reads, writes] = [proto.type, written].map((type) => Type[type].toLowerCase());
+  const reason = `The reader has ${reads} for field ${number}, and the writer ${writes}.`;
+  return { kind: 'FIELD_SCALAR_KIND_CHANGED', path: `${parent.typeName}.${name}`, reason };
+}

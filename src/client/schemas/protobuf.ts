@@ -1,0 +1,48 @@
+/** Protobuf: a generated schema is registered as its file's descriptor, and each import as a reference, as Confluent's serializers do it. */
+import { type DescFile, type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { base64Encode } from '@bufbuild/protobuf/wire';
+import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
+import { indexesOf, readIndexes, writeIndexes } from '../../schema/protobuf/message-indexes.ts';
+import { protobuf as bare } from '../topics/serdes.ts';
+import { WriterMessages } from './protobuf-writer.ts';
+import { type OwnSchema, type SerdeFormat, unreadable } from './serde.ts';
+
+/** Every registry knows these files. */
+const BUILT_IN = /^(?:google\/protobuf|google\/type|confluent)\//;
+
+export function protobufSerdeFormat(message: DescMessage): SerdeFormat {
+  const indexes = writeIndexes(indexesOf(message));
+  const serde = bare(message);
+  return {
+    type: 'PROTOBUF',
+    own: ownFile(message.file, new Map()),
+    fetchedAs: 'serialized',
+    encode(value) {
+      const bytes = serde.encode(value as never) as Uint8Array;
+      const body = new Uint8Array(indexes.length + bytes.length);
+      body.set(indexes);
+      body.set(bytes, indexes.length);
+      return body;
+    },
+    reader(source) {
+      const writer = new WriterMessages(source, message);
+      return (body) => {
+        const named = readIndexes(body);
+        if (named === undefined) throw new TypeError("it does not say which message of its schema's file it is");
+        const differences = writer.differencesAt(named.indexes);
+        if (differences.length > 0) throw unreadable(differences);
+        return fromBinary(message, body.subarray(named.length));
+      };
+    },
+  };
+}
+
+function ownFile(file: DescFile, known: Map<DescFile, OwnSchema>): OwnSchema {
+  const imported = file.dependencies.filter(({ proto }) => !BUILT_IN.test(proto.name));
+  const own = known.get(file) ?? {
+    schema: base64Encode(toBinary(FileDescriptorProtoSchema, file.proto)),
+    references: imported.map((each) => ({ name: each.proto.name, subject: each.proto.name, source: ownFile(each, known) })),
+  };
+  known.set(file, own);
+  return own;
+}

@@ -1,0 +1,155 @@
+/** What the serdes of all three formats share: subjects, registration, framing. */
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { frame, subjectOf, unframe } from '../../schema/framing.ts';
+import type { SchemaSource, SchemaType } from '../../schema/types.ts';
+import { readStrictly } from '../admin/input.ts';
+import { SchemaAdmin, type SchemaReference, type SchemaVersion } from '../admin/schemas.ts';
+import { IncompatibleSchemaError, type SchemaDifference } from '../cluster/registry.ts';
+import { filledText, flag, listOf, type Read, type Reads, refused } from '../options/values.ts';
+import type { BodyReader, SerdePlace } from '../topics/registry-link.ts';
+import { present, type Serde } from '../topics/serdes.ts';
+import { sourceOf } from './sources.ts';
+
+export interface SchemaSerdeOptions {
+  /** False: the subject must have the schema already, and `send` throws SCHEMA_NOT_FOUND if it has not. Default: true. */
+  readonly autoRegister?: boolean | undefined;
+  /** Default: `TOPIC-key` or `TOPIC-value`. */
+  readonly subject?: string | undefined;
+  /** Schemas that differ only in order or spelling count as the same. Default: false. */
+  readonly normalize?: boolean | undefined;
+}
+
+/** A schema that another one uses. It is registered or looked up first, under a subject of its own. */
+export interface ReferencedSchema {
+  /** Avro: the type's full name. JSON Schema: what `$ref` says. */
+  readonly name: string;
+  /** The text, or the parsed JSON. */
+  readonly schema: string | object;
+  /** Default: `name`. */
+  readonly subject?: string | undefined;
+  readonly references?: readonly ReferencedSchema[] | undefined;
+}
+
+export interface OwnSchema extends SchemaSource {
+  readonly references: readonly { readonly name: string; readonly subject: string; readonly source: OwnSchema }[];
+}
+
+/** What a format brings to a serde. */
+export interface SerdeFormat {
+  readonly type: SchemaType;
+  readonly own: OwnSchema;
+  /** The `format` in which it takes the schemas of writers. Default: their text. */
+  readonly fetchedAs?: string;
+  /** The body. */
+  encode(value: unknown): Uint8Array;
+  /** @throws IncompatibleSchemaError; anything else counts as INVALID_SCHEMA */
+  reader(writer: SchemaSource): BodyReader;
+}
+
+export const serdeReads: Reads<SchemaSerdeOptions> = { autoRegister: flag, subject: filledText, normalize: flag };
+
+const schemaText: Read<string> = (value, name) => {
+  // A file that is read as text keeps its byte order mark.
+  if (typeof value === 'string') return value.replace(/^\ufeff/, '');
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) throw refused(name, 'text, or parsed JSON', value);
+  return JSON.stringify(value);
+};
+
+const referencedSchema: Read<ReferencedSchema> = (value, name) => {
+  if (Object(value).schema === undefined)
+    throw refused(name, '{ name, schema }: the serde needs the schema itself, and finds its version', value);
+  const reads = { name: filledText, schema: schemaText, subject: filledText, references: referenceList };
+  return readStrictly<ReferencedSchema, 'name' | 'schema'>(name, value, reads, ['name', 'schema']);
+};
+
+export const referenceList: Read<readonly ReferencedSchema[]> = listOf(referencedSchema, '{ name, schema }');
+
+/** A schema that several others use becomes one object. */
+export function ownSchema(schema: unknown, references: readonly ReferencedSchema[] = [], known = new Map<string, OwnSchema>()): OwnSchema {
+  const named = references.map(({ name, subject = name, ...rest }) => {
+    const key = JSON.stringify([subject, rest]);
+    const source = known.get(key) ?? ownSchema(rest.schema, rest.references, known);
+    known.set(key, source);
+    return { name, subject, source };
+  });
+  return { schema: schemaText(schema, 'the schema'), references: named };
+}
+
+/** What a library throws for a schema becomes INVALID_SCHEMA. */
+export function parsing<T>(parse: () => T): T {
+  try {
+    return parse();
+  } catch (cause) {
+    throw cause instanceof FlotillaError ? cause : new FlotillaError('INVALID_SCHEMA', messageOf(cause), { cause });
+  }
+}
+
+export function unreadable(differences: readonly Omit<SchemaDifference, 'direction'>[]): IncompatibleSchemaError {
+  const reasons = differences.map(({ path, reason }) => (path === '' ? reason : `${path}: ${reason}`)).join(' ');
+  const backward = differences.map((each) => ({ ...each, direction: 'backward' as const }));
+  return new IncompatibleSchemaError(`it was written with a schema that this one can't read. ${reasons}`, backward);
+}
+
+export function registrySerde<Output, Input>(format: SerdeFormat, options: SchemaSerdeOptions): Serde<Output, Input> {
+  const subjectAt = ({ topic, part }: SerdePlace) => options.subject ?? subjectOf(topic, part);
+  const alone = () => new TypeError('a serde of the registry needs a client: give it to defineTopic as it is, or within nullable()');
+  return {
+    encode() {
+      throw alone();
+    },
+    decode(bytes) {
+      if (unframe(present(bytes)) !== undefined) throw alone();
+      throw new TypeError('it names no schema: it was not written by a serializer of the registry');
+    },
+    registry: {
+      encode(value) {
+        return frame(0, format.encode(value));
+      },
+      identify: async (place) => (await registered(new SchemaAdmin(place.cluster), format, subjectAt(place), options)).id,
+      async reader(place, writer) {
+        const subject = subjectAt(place);
+        const schemas = new SchemaAdmin(place.cluster);
+        const fetched = { format: format.fetchedAs };
+        const found = await schemas.byId(writer, { ...fetched, subject });
+        if (found.type !== format.type)
+          throw unreadable([
+            { kind: 'SCHEMA_TYPE_CHANGED', path: '', reason: `The reader has ${format.type}, and the writer ${found.type}.` },
+          ]);
+        const source = await sourceOf(schemas, found, subject, fetched);
+        return parsing(() => format.reader(source));
+      },
+    },
+  };
+}
+
+/** The schema after all that it refers to. A schema that several others use is registered once. */
+function registered(
+  schemas: SchemaAdmin,
+  { type, own }: SerdeFormat,
+  rootSubject: string,
+  { autoRegister = true, normalize }: SchemaSerdeOptions,
+): Promise<SchemaVersion> {
+  const context = /^:\.[^:]*:/.exec(rootSubject)?.[0] ?? '';
+  const done = new Map<OwnSchema, SchemaVersion>();
+  const register = async (source: OwnSchema, subject: string): Promise<SchemaVersion> => {
+    const references: SchemaReference[] = [];
+    for (const each of source.references) {
+      const found =
+        done.get(each.source) ?? (await register(each.source, each.subject.startsWith(':.') ? each.subject : context + each.subject));
+      done.set(each.source, found);
+      references.push({ name: each.name, subject: each.subject, version: found.version });
+    }
+    const spec = { type, schema: source.schema, references };
+    try {
+      // First, because a look-up needs no right to write.
+      return await schemas.lookUp(subject, spec, { normalize });
+    } catch (cause) {
+      if (!(cause instanceof FlotillaError) || cause.code !== 'SCHEMA_NOT_FOUND') throw cause;
+      if (autoRegister) return schemas.register(subject, spec, { normalize });
+      throw new FlotillaError(cause.code, `subject '${subject}' does not have this schema, and autoRegister is false: register it`, {
+        cause,
+      });
+    }
+  };
+  return register(own, rootSubject);
+}

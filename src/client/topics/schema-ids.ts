@@ -1,0 +1,70 @@
+/** The ids under which a client writes with serdes of the registry: one for each serde, topic and part, asked for once. */
+import type { RecordPart } from '../../schema/framing.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { RecordToSend } from './records.ts';
+import type { RegistryLink } from './registry-link.ts';
+import type { SendableTopic } from './topic.ts';
+
+/** By topic. A promise is a call under way. */
+type Ids = Map<string, number | Promise<void>>;
+
+export function usesRegistry(topic: SendableTopic): boolean {
+  return topic.value.registry !== undefined || topic.key.registry !== undefined;
+}
+
+export class SchemaIds {
+  static readonly #ofClients = new WeakMap<Cluster, SchemaIds>();
+  readonly #cluster: Cluster;
+  readonly #ids = { key: new WeakMap<RegistryLink, Ids>(), value: new WeakMap<RegistryLink, Ids>() };
+
+  static of(cluster: Cluster): SchemaIds {
+    let ids = SchemaIds.#ofClients.get(cluster);
+    if (ids === undefined) {
+      ids = new SchemaIds(cluster);
+      SchemaIds.#ofClients.set(cluster, ids);
+    }
+    return ids;
+  }
+
+  private constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  /** Writes the ids into the bytes that `encodeRecord` made. False: one is not known yet; call {@link fetch}, and try again. */
+  stamp(topic: SendableTopic, record: RecordToSend): boolean {
+    return this.#stamp(topic, 'value', record.value) && this.#stamp(topic, 'key', record.key);
+  }
+
+  /** Resolves when the ids that the record needs are known; without a record, all of the topic. A failure is not remembered. */
+  async fetch(topic: SendableTopic, record?: RecordToSend): Promise<void> {
+    for (const part of ['value', 'key'] as const) {
+      const link = topic[part].registry;
+      if (link !== undefined && record?.[part] !== null) await this.#fetch(link, topic.name, part);
+    }
+  }
+
+  #stamp(topic: SendableTopic, part: RecordPart, bytes: RecordToSend['key']): boolean {
+    const link = topic[part].registry;
+    if (link === undefined || !(bytes instanceof Uint8Array)) return true;
+    const id = this.#ids[part].get(link)?.get(topic.name);
+    if (typeof id !== 'number') return false;
+    for (let at = 1; at <= 4; at++) bytes[at] = id >>> (32 - 8 * at);
+    return true;
+  }
+
+  #fetch(link: RegistryLink, topic: string, part: RecordPart): number | Promise<void> {
+    const ids: Ids = this.#ids[part].get(link) ?? new Map();
+    this.#ids[part].set(link, ids);
+    const known =
+      ids.get(topic) ??
+      link.identify({ cluster: this.#cluster, topic, part }).then(
+        (id) => void ids.set(topic, id),
+        (error: unknown) => {
+          ids.delete(topic);
+          throw error;
+        },
+      );
+    ids.set(topic, known);
+    return known;
+  }
+}

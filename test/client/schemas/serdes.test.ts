@@ -1,0 +1,318 @@
+/** The serdes of the registry on a simulated cluster. With other clients: test/interop/schemas. */
+import { FieldDescriptorProto_Type as Type } from '@bufbuild/protobuf/wkt';
+import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from 'vitest';
+import { Client, defineTopic, FlotillaError, IncompatibleSchemaError, nullable, type Serde, string } from '../../../src/client/index.ts';
+import { avro, jsonSchema, protobuf } from '../../../src/client/schemas/index.ts';
+import { CallRegistryResponseSchema, Schemas } from '../../../src/gen/flotilla/v1/schema_pb.ts';
+import { optionalPackage } from '../../../src/platform/optional-package.ts';
+import type { Connect } from '../../../src/rpc/types.ts';
+import { frame } from '../../../src/schema/framing.ts';
+import { simulate, TestCluster } from '../../../src/testing/index.ts';
+import { telling } from '../../../src/testing/waiting.ts';
+import { broken, id, message, order, v1, v2 } from './shop.ts';
+
+const settings = { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 1, 'num.partitions': 1 };
+let cluster: TestCluster;
+let client: Client;
+let made = 0;
+
+beforeAll(async () => {
+  cluster = await TestCluster.start({ time: 'virtual', settings });
+  client = await cluster.client();
+});
+afterAll(() => cluster.close());
+
+const newTopic = async () => (await client.admin.createTopic({ name: `t${++made}` })).name;
+const typed = <Output, Input>(name: string, value: Serde<Output, Input>) => defineTopic(name, { value });
+const send = <Input>(name: string, serde: Serde<unknown, Input>, value: Input) => client.producer().send(typed(name, serde), { value });
+
+async function all<T>(records: AsyncIterable<T>): Promise<T[]> {
+  const read: T[] = [];
+  for await (const record of records) read.push(record);
+  return read;
+}
+
+/** The values of a topic, or what reading each one throws. */
+async function values(name: string, serde: Serde<unknown, never>, reader = client): Promise<unknown[]> {
+  const records = await all(reader.consumer({ topics: [typed(name, serde as Serde<unknown>)], from: 'beginning', until: 'end' }));
+  return records.map((record) => {
+    try {
+      return record.value;
+    } catch (error) {
+      return error;
+    }
+  });
+}
+
+/** A client whose calls of the registry fail with `registry.failure` while that is set. */
+async function withOutage(code: FlotillaError['code'] = 'NETWORK_EXCEPTION') {
+  const registry = { failure: new FlotillaError(code, 'away') as FlotillaError | undefined, calls: 0 };
+  const platform = cluster.world.client(`outage-${++made}`);
+  const connect: Connect = (...given) => {
+    const channel = platform.connect(...given);
+    const unary = channel.unary.bind(channel);
+    channel.unary = (method, ...rest) => {
+      if (method.parent !== Schemas) return unary(method, ...rest);
+      registry.calls++;
+      return registry.failure ? Promise.reject(registry.failure) : unary(method, ...rest);
+    };
+    return channel;
+  };
+  const opened = await cluster.clock.ahead(Client.open({ ...platform, connect }, { bootstrap: cluster.bootstrap }));
+  const end = async () => {
+    await cluster.clock.advance('40s');
+    registry.failure = undefined;
+  };
+  return { registry, end, client: telling(opened, cluster.clock), [Symbol.asyncDispose]: () => cluster.clock.ahead(opened.close()) };
+}
+
+describe('avro', () => {
+  test("writes Confluent's framing, and reads older and newer versions in its own shape", async () => {
+    const name = await newTopic();
+    await send(name, avro(v1), { id: 'a' });
+    await send(name, avro(`\ufeff${JSON.stringify(v2)}`), { id: 'b', total: 3 });
+    const first = await client.admin.schemas.get(`${name}-value`, { version: 1 });
+    expect((await values(name, defineTopic(name).value))[0]).toEqual(frame(first.id, Uint8Array.of(2, 0x61)));
+    expect(await values(name, avro(v1))).toEqual([{ id: 'a' }, { id: 'b' }]);
+    expect(await values(name, avro(v2))).toEqual([
+      { id: 'a', total: 0 },
+      { id: 'b', total: 3 },
+    ]);
+    expectTypeOf(avro<{ id: string }>(v1)).toEqualTypeOf<Serde<{ id: string }>>();
+  });
+
+  test('refuses what is incompatible, on the way out and on the way in', async () => {
+    const name = await newTopic();
+    await send(name, avro(v1), { id: 'a' });
+    const difference = { kind: 'READER_FIELD_MISSING_DEFAULT_VALUE', path: '/fields/1', direction: 'backward' };
+    const refused = await send(name, avro(broken), { id: 'b', country: 'no' }).catch((error: unknown) => error);
+    expect(refused).toBeInstanceOf(IncompatibleSchemaError);
+    expect(refused).toMatchObject({ code: 'INCOMPATIBLE_SCHEMA', differences: [{ ...difference, version: 1 }] });
+    expect(await values(name, avro(broken))).toMatchObject([{ code: 'INVALID_RECORD', cause: { differences: [difference] } }]);
+    expect(await values(name, jsonSchema({}))).toMatchObject([{ cause: { code: 'INCOMPATIBLE_SCHEMA' } }]);
+  });
+
+  test('names the field that does not fit, before anything is registered', async () => {
+    const name = await newTopic();
+    await expect(send(name, avro(v2), { id: 'a', totl: 3 })).rejects.toThrow('shop.Order has no field totl, but id, total');
+    await expect(send(name, avro(v2), { id: 7 })).rejects.toMatchObject({ issues: [{ path: ['id'] }] });
+    await expect(send(name, avro(v2), null)).rejects.toThrow('nullable()');
+    await expect(send(`${name}-typo`, avro(v1), { id: 'a' })).rejects.toMatchObject({ code: 'UNKNOWN_TOPIC_OR_PARTITION' });
+    expect(await client.admin.schemas.subjects({ prefix: `${name}-` })).toEqual([]);
+  });
+
+  test('a damaged record fails alone, and an id may stand in a header', async () => {
+    const name = await newTopic();
+    const list = order({ name: 'ids', type: { type: 'array', items: 'int' } });
+    const { id: known } = await client.admin.schemas.register(`${name}-value`, { schema: list });
+    await client
+      .producer()
+      .sendBatch(name, [
+        { value: 'plain text' },
+        { value: frame(987_654, Uint8Array.of(0)) },
+        { value: frame(known, Uint8Array.of(0xfe, 0xff, 0xff, 0xff, 0xff, 0x7f)) },
+        { value: Uint8Array.of(2, 6, 0), headers: { __value_schema_id: frame(known, new Uint8Array()) } },
+      ]);
+    expect(await values(name, avro(list))).toMatchObject([
+      { message: expect.stringContaining('names no schema') },
+      { cause: { code: 'SCHEMA_NOT_FOUND' } },
+      { code: 'INVALID_RECORD' },
+      { ids: [3] },
+    ]);
+  });
+
+  test('registers references, also one that two others share', async () => {
+    const name = await newTopic();
+    const money = { name: 'shop.Money', schema: { type: 'fixed', name: 'shop.Money', size: 1 } };
+    const line = { name: 'shop.Line', schema: { ...order({ name: 'price', type: 'Money' }), name: 'Line' }, references: [money] };
+    const schema = order({ name: 'line', type: 'Line' }, { name: 'total', type: 'Money' });
+    const serde = avro(schema, { references: [line, money] });
+    const value = { line: { price: Buffer.of(1) }, total: Buffer.of(2) };
+    await send(name, serde, value);
+    expect(await values(name, serde)).toEqual([value]);
+    expect((await client.admin.schemas.get(`${name}-value`)).references.map(({ subject }) => subject)).toEqual(['shop.Line', 'shop.Money']);
+  });
+
+  test('says what is wrong with its arguments', () => {
+    expect(() => avro('{')).toThrow(expect.objectContaining({ code: 'INVALID_SCHEMA' }));
+    expect(() => avro(v1, { autoRegisterSchemas: false } as never)).toThrow("no field 'autoRegisterSchemas'");
+    expect(() => avro(v1, { references: [{ name: 'a', subject: 'a', version: 1 }] } as never)).toThrow('needs the schema itself');
+    expect(() => avro(v1).encode({ id: 'a' })).toThrow('needs a client');
+    expect(() => optionalPackage('no-such-package', 'avro()')).toThrow('avro() needs the package no-such-package');
+  });
+});
+
+test('jsonSchema checks both ways, with references and formats', async () => {
+  const name = await newTopic();
+  const references = [{ name: 'day.json', schema: { type: 'string', format: 'date-time', pattern: 'Z$' } }];
+  const schema = { $id: 'https://shop.example/order.json', type: 'object', properties: { at: { $ref: 'day.json' } } };
+  await send(name, jsonSchema(schema, { references }), { at: new Date(0) });
+  await expect(send(name, jsonSchema(schema, { references }), { at: 'soon' })).rejects.toMatchObject({
+    issues: [{ path: ['at'] }, { path: ['at'] }],
+  });
+  expect(await values(name, jsonSchema(schema, { references }))).toEqual([{ at: '1970-01-01T00:00:00.000Z' }]);
+  expect(await values(name, jsonSchema({ required: ['id'] }))).toMatchObject([{ code: 'INVALID_RECORD', issues: [{ path: ['id'] }] }]);
+});
+
+describe('protobuf', () => {
+  test('registers imports as references', async () => {
+    const name = await newTopic();
+    const serde = protobuf(CallRegistryResponseSchema);
+    await send(name, serde, { status: 200, error: { message: 'a' } });
+    expect(await values(name, serde)).toMatchObject([{ status: 200, error: { message: 'a' } }]);
+    const common = 'flotilla/v1/common.proto';
+    expect((await client.admin.schemas.get(`${name}-value`)).references).toEqual([{ name: common, subject: common, version: 1 }]);
+  });
+
+  test('reads a newer file, and refuses another message or another type of a field', async () => {
+    const name = await newTopic();
+    const newer = { Note: { text: Type.STRING }, Order: { id: Type.STRING, total: Type.INT32 } };
+    await send(name, protobuf(message('Order', newer)), { id: 'a', total: 3 } as never);
+    await send(name, protobuf(message('Note', newer)), { text: 'b' } as never);
+    expect(await values(name, protobuf(message('Order', { Order: { id: Type.STRING } })))).toMatchObject([
+      { id: 'a' },
+      { cause: { differences: [{ kind: 'MESSAGE_MISMATCH' }] } },
+    ]);
+    const [changed] = await values(name, protobuf(message('Order', { Order: { id: Type.STRING, total: Type.SINT32 } })));
+    expect(changed).toMatchObject({ cause: { differences: [{ path: 'shop.Order.total' }] } });
+  });
+});
+
+describe('sending', () => {
+  test('autoRegister: false only looks up; keys, tombstones and a subject of its own', async () => {
+    const name = await newTopic();
+    const topic = defineTopic(name, { key: avro('"int"'), value: nullable(avro(v1, { autoRegister: false, subject: `${name}/shared` })) });
+    const producer = client.producer();
+    const [refused, tombstone] = await producer.sendBatch(topic, [
+      { key: 1, value: { id: 'a' } },
+      { key: 2, value: null },
+    ]);
+    expect([refused, tombstone]).toMatchObject([{ reason: { code: 'SCHEMA_NOT_FOUND' } }, { status: 'fulfilled' }]);
+    await client.admin.schemas.register(`${name}/shared`, { schema: v1 });
+    await producer.send(topic, { key: 3, value: { id: 'b' } });
+    const records = await all(client.consumer({ topics: [topic], from: 'beginning', until: 'end' }));
+    expect(records.map(({ key, value }) => [key, value])).toEqual([
+      [2, null],
+      [3, { id: 'b' }],
+    ]);
+  });
+
+  test('records keep the order of their calls while they wait, and close delivers them', async () => {
+    const [name, other] = [await newTopic(), await newTopic()];
+    await using away = await withOutage();
+    const seen: number[] = [];
+    const producer = away.client.producer({
+      interceptors: [
+        (_, record, next) => {
+          if (record.value instanceof Uint8Array) seen.push(record.value[4]!);
+          return next(record);
+        },
+      ],
+    });
+    const topic = defineTopic(name, { key: string(), value: avro(v1) });
+    const value = { id: 'a' };
+    const sent = [producer.send(topic, { key: '1', value }), producer.send(name, { key: '2', value: null })];
+    value.id = 'b';
+    producer.enqueue(topic, { key: '3', value });
+    producer.enqueue(name, { key: '4', value: null });
+    await producer.send(other, { value: 'does not wait' });
+    expect(producer.bufferedBytes).toBeGreaterThan(0);
+    await away.end();
+    await Promise.all([producer.close(), ...sent]);
+    expect((await cluster.records(name)).map(({ key }) => key)).toEqual(['1', '2', '3', '4']);
+    expect(await values(name, nullable(avro(v1)))).toEqual([{ id: 'a' }, null, { id: 'b' }, null]);
+    const { id: registered } = await client.admin.schemas.get(`${name}-value`);
+    expect([seen, producer.bufferedBytes]).toEqual([[registered, registered], 0]);
+  });
+
+  test('the wait ends with deliveryTimeoutMs, a signal, or the deadline of close', async () => {
+    const topic = typed(await newTopic(), avro(v1));
+    await using away = await withOutage();
+    const producer = away.client.producer({ deliveryTimeoutMs: 1_000 });
+    const record = { value: { id: 'a' } };
+    await expect(producer.send(topic, record)).rejects.toThrow(/the registry has not told.*it was not appended/);
+    const stop = new AbortController();
+    const aborted = producer.send(topic, record, { signal: stop.signal });
+    stop.abort();
+    await expect(aborted).rejects.toMatchObject({ code: 'ABORTED' });
+    producer.enqueue(topic, record);
+    await expect(producer.close({ deadlineMs: 10 })).rejects.toThrow('1 enqueued record was not delivered');
+  });
+
+  test('a refused schema is thrown by flush, and aborts a transaction', async () => {
+    const name = await newTopic();
+    const producer = client.producer();
+    await producer.transaction((tx) => void tx.enqueue(typed(name, avro(v1)), { value: { id: 'a' } }));
+    const refused = [typed(name, avro(broken)), { value: { id: 'b', country: 'no' } }] as const;
+    producer.enqueue(...refused);
+    await expect(producer.flush()).rejects.toBeInstanceOf(IncompatibleSchemaError);
+    const aborted = producer.transaction((tx) => {
+      void tx.send(typed(name, avro(v1)), { value: { id: 'c' } });
+      tx.enqueue(...refused);
+    });
+    await expect(aborted).rejects.toBeInstanceOf(IncompatibleSchemaError);
+    expect(await cluster.records(name)).toHaveLength(1);
+  });
+
+  test('an older broker is named', async () => {
+    await using old = await withOutage('UNSUPPORTED_VERSION');
+    const refusal = { code: 'UNSUPPORTED_VERSION', message: expect.stringContaining('without a schema registry') };
+    await expect(old.client.admin.schemas.subjects()).rejects.toMatchObject(refusal);
+    await expect(old.client.producer().send(typed(await newTopic(), avro(v1)), { value: { id: 'a' } })).rejects.toMatchObject(refusal);
+  });
+});
+
+describe('reading', () => {
+  test('process waits for the registry, asks it once for each schema, and makes no dead letter', async () => {
+    const [from, side, deadLetter] = [typed(await newTopic(), avro(v1)), typed(await newTopic(), avro(v2)), await newTopic()];
+    await client.producer().sendBatch(from, [{ value: { id: 'a' } }, { value: { id: 'b' } }]);
+    await using away = await withOutage();
+    const stop = new AbortController();
+    let handled = 0;
+    const done = away.client.process({ from, group: from.name, deadLetter, signal: stop.signal }, ({ value }, context) => {
+      if (++handled === 1) away.registry.failure = new FlotillaError('NETWORK_EXCEPTION', 'away again');
+      context.send(side, { value });
+    });
+    await away.end();
+    expect(handled).toBe(0);
+    await cluster.until(() => handled === 2, '60s');
+    await away.end();
+    await cluster.records(side.name, { count: 2 });
+    const { calls } = away.registry;
+    await client.producer().send(from, { value: { id: 'c' } });
+    await cluster.records(side.name, { count: 3 });
+    stop.abort();
+    await done;
+    expect(await values(side.name, avro(v1))).toEqual([{ id: 'a' }, { id: 'b' }, { id: 'c' }]);
+    expect([handled, away.registry.calls, await cluster.records(deadLetter)]).toEqual([3, calls, []]);
+  });
+
+  test('a refused schema ends process, and a missing right ends a subscription: neither makes a dead letter', async () => {
+    const [from, deadLetter] = [typed(await newTopic(), avro(v1)), await newTopic()];
+    await client.producer().send(from, { value: { id: 'a' } });
+    const to = typed(from.name, avro(broken));
+    const options = { from, group: from.name, deadLetter };
+    await expect(client.process({ ...options, to }, () => expect.unreachable())).rejects.toBeInstanceOf(IncompatibleSchemaError);
+    const sending = client.process(options, (_, context) => context.send(to, { value: { id: 'a', country: 'no' } }));
+    await expect(sending).rejects.toBeInstanceOf(IncompatibleSchemaError);
+    await using denied = await withOutage('TOPIC_AUTHORIZATION_FAILED');
+    const run = denied.client.subscribe(from, { group: from.name }).run(({ value }) => value, { deadLetter });
+    await expect(run).rejects.toMatchObject({ code: 'TOPIC_AUTHORIZATION_FAILED' });
+    expect(await cluster.records(deadLetter)).toEqual([]);
+  });
+});
+
+test('one serde serves two topics and clusters whose ids differ, and a seed is the same run each time', async () => {
+  const serde = avro(order(id, { name: 'note', type: 'string' }));
+  const value = { id: 'a', note: 'b' };
+  const run = (before: readonly string[]) =>
+    simulate({ seeds: [1], brokers: 1, faults: [], settings, topics: ['a', 'b'] }, async (simulated) => {
+      const other = await simulated.client();
+      for (const schema of before) await other.admin.schemas.register('before', { schema });
+      for (const name of ['a', 'b']) await other.producer().send(typed(name, serde), { value });
+      expect([await values('a', serde, other), await values('b', serde, other)]).toEqual([[value], [value]]);
+      expect(await other.admin.schemas.versions('b-value')).toEqual([1]);
+    });
+  expect((await run([])).hash).toBe((await run([])).hash);
+  await run(['"int"']);
+});
