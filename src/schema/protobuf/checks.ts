@@ -131,13 +131,15 @@ function checkMembers(owner: Named<'message'> | Named<'enum'>): void {
 
 /** Sorted, and checked for their bounds and for overlaps. */
 function rangesOf(owner: Named<'message'> | Named<'enum'>): readonly Range[] {
+  const extensions = owner.kind === 'message' ? owner.proto.extensionRange : [];
+  if (owner.proto.reservedRange.length + extensions.length === 0) return [];
   const known = rangesByOwner.get(owner);
   if (known !== undefined) return known;
   const [min, max, past] = owner.kind === 'message' ? [1, MAX_FIELD_NUMBER, 1] : [-MAX_ENUM_NUMBER - 1, MAX_ENUM_NUMBER, 0];
   const of = (kind: Range['kind'], protos: readonly { start: number; end: number }[]) =>
     protos.map((proto) => ({ first: proto.start, last: proto.end - past, kind, proto }));
   const ranges = of('reserved', owner.proto.reservedRange)
-    .concat(of('for extensions', owner.kind === 'message' ? owner.proto.extensionRange : []))
+    .concat(of('for extensions', extensions))
     .sort((a, b) => a.first - b.first);
   for (const [at, { first, last, proto }] of ranges.entries()) {
     const fail = (problem: string) => owner.file.error(proto, `the range ${first} to ${last} of ${owner.fullName} ${problem}`);

@@ -63,8 +63,8 @@ function messageBytes(reader: BinaryReader, number: number, wireType: WireType):
 }
 
 function messageLiteral(fields: readonly [Field, Literal[]][]): Literal {
-  const entries = fields.flatMap(([{ kind, fullName, proto, type }, items]): LiteralEntry[] => {
-    const name = kind === 'extension' ? `[${fullName}]` : proto.type === Type.GROUP && type !== undefined ? type.proto.name : proto.name;
+  const entries = fields.flatMap(([{ kind, fullName, proto }, items]): LiteralEntry[] => {
+    const name = kind === 'extension' ? `[${fullName}]` : proto.name;
     return proto.label === Label.REPEATED ? [[name, { kind: 'list', items }]] : items.map((item) => [name, item]);
   });
   return { kind: 'message', entries };

@@ -59,7 +59,7 @@ export function invalidSchema(reason: string): FlotillaError {
 
 /** The JSON name of a field that sets none. */
 export function jsonNameOf(name: string): string {
-  return name.replace(/_+(.?)/g, (_, next: string) => next.toUpperCase());
+  return name.includes('_') ? name.replace(/_+(.?)/g, (_, next: string) => next.toUpperCase()) : name;
 }
 
 /** The name of the message that holds a key and a value of a map field. */

@@ -16,6 +16,8 @@ import type { ProtoFile } from './proto-file.ts';
 
 /** A descriptor repeats a type's full name at every use. */
 const MAX_NAME_LENGTH = 1_000;
+/** In a schema and its imports together. The time to compile them grows with this number more than with their length. */
+const MAX_NAMES = 60_000;
 
 interface Protos {
   package: FileDescriptorProto;
@@ -139,6 +141,7 @@ export class Symbols {
     if (!isIdentifier(name)) throw file.error(proto, `${quoted(name)} is not a valid name for this ${kind}`);
     if (fullName.length > MAX_NAME_LENGTH)
       throw file.error(proto, `the name ${quoted(fullName)} is longer than ${MAX_NAME_LENGTH} characters`);
+    if (this.#byProto.size >= MAX_NAMES) throw file.error(proto, `the schema and its imports define more than ${MAX_NAMES} names`);
     parent.children ??= new Map();
     const other = parent.children.get(name);
     if (other !== undefined) {

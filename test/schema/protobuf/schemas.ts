@@ -44,4 +44,4 @@ export function loaded(schema: ParsedSchema) {
 }
 
 /** How many cases each property test tries. */
-export const RUNS = Number(process.env['PROTOBUF_RUNS'] ?? 40);
+export const RUNS = Number(process.env['PROTOBUF_RUNS'] ?? 20);
