@@ -8,6 +8,7 @@ import { Toasts } from '../parts/toast.ts';
 import { findRoute, menu } from '../routes.ts';
 import { href, useAddress } from './address.ts';
 import { ApiError, asError, authorization } from './api.ts';
+import { LiveMark, OutageNotice } from './live.ts';
 import { useLoad } from './load.ts';
 import { LoginForm } from './login.ts';
 import { checkLogin, login, logOut, session } from './session.ts';
@@ -54,7 +55,7 @@ function Frame() {
     { class: 'frame' },
     h('a', { class: 'skip', href: place, onClick: skip }, 'Skip to the content'),
     h(Sidebar, { section: path[0] ?? '' }),
-    h('main', { ref: main, tabIndex: -1 }, h(Boundary, { key: place }, h(Routed, { path }))),
+    h('main', { ref: main, tabIndex: -1 }, h(OutageNotice, null), h(Boundary, { key: place }, h(Routed, { path }))),
     h(Dialogs, null),
     h(Toasts, null),
   );
@@ -89,6 +90,7 @@ function Sidebar({ section }: { readonly section: string }) {
     h(
       'div',
       { class: 'about' },
+      h('span', { class: 'wide-only' }, h(LiveMark, null)),
       mechanism !== 'none' && h('strong', null, principal.replace(/^User:/, '')),
       h('span', { class: 'wide-only' }, `Broker ${brokerId} · ${release}`),
       h(

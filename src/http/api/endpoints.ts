@@ -1,7 +1,8 @@
 /** All endpoints of the REST API. */
 import { adminEndpoints } from './admin/endpoints.ts';
 import type { Endpoint } from './endpoint.ts';
+import { liveEndpoints } from './live/endpoints.ts';
 import { openApiEndpoint } from './openapi.ts';
 import { sessionEndpoints } from './session.ts';
 
-export const endpoints: readonly Endpoint[] = [...adminEndpoints, ...sessionEndpoints, openApiEndpoint(() => endpoints)];
+export const endpoints: readonly Endpoint[] = [...adminEndpoints, ...sessionEndpoints, openApiEndpoint(() => endpoints), ...liveEndpoints];

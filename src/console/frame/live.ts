@@ -1,0 +1,86 @@
+/** Live data for pages, and the notice that they are stale. */
+import { h } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { Sampled } from '../../http/api/live/sampled.ts';
+import { clock } from '../parts/format.ts';
+import { Notice } from '../parts/states.ts';
+import { ApiError } from './api.ts';
+import { changes, type Loading } from './load.ts';
+import { outage, reconnect, type Subscription, subscribe } from './socket.ts';
+import { Store, useStore } from './store.ts';
+
+type Input = Readonly<Record<string, unknown>>;
+
+/** A sample that is this late says that the connection is dead. */
+const OVERDUE_MS = 45_000;
+/** For this long after an action, a sample that the broker has kept may be from before it. */
+const CHANGED_MS = 60_000;
+
+/** When the page's latest sample came. Undefined: it shows none. */
+const updatedAt = new Store<number | undefined>(undefined);
+let changedAt = 0;
+changes.listen(() => {
+  changedAt = Date.now();
+});
+
+interface FeedHandlers<T> extends Partial<Pick<Subscription, 'onEnd'>> {
+  readonly onData: (data: T) => void;
+  /** Added to the input at each subscription, also after a pause or a lost connection. */
+  readonly resume?: () => Input;
+}
+
+/** Each value of a feed, such as a tail of records. It subscribes again when `input` changes, and not at all while that is undefined. */
+export function useFeed<T>(feed: string, input: Input | undefined, handlers: FeedHandlers<T>): void {
+  const latest = useRef(handlers);
+  latest.current = handlers;
+  useEffect(() => {
+    if (input === undefined) return undefined;
+    return subscribe({
+      feed,
+      input: () => ({ ...input, ...latest.current.resume?.() }),
+      onData: (data) => latest.current.onData(data as T),
+      onEnd: (error) => latest.current.onEnd?.(error),
+    });
+  }, [feed, JSON.stringify(input)]);
+}
+
+/** The latest value of a sampled feed, for `loaded`. After a failure that may pass, the last value stays beside the error. */
+export function useLive<T>(feed: string, input: Input = {}): Loading<T> {
+  const key = JSON.stringify([feed, input]);
+  const [state, setState] = useState<Loading<T> & { readonly key?: string }>({});
+  useEffect(() => {
+    let overdue: ReturnType<typeof setTimeout> | undefined;
+    const onData = (data: unknown) => {
+      const { value, error, nextInMs } = data as Sampled<T>;
+      clearTimeout(overdue);
+      overdue = setTimeout(() => document.hidden || reconnect(), nextInMs + OVERDUE_MS);
+      updatedAt.set(Date.now());
+      const failure = error && new ApiError(0, error.code, error.message);
+      const mayPass = error?.retriable === true && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION';
+      setState((before) => ({ key, error: failure, data: mayPass && before.key === key ? before.data : value }));
+    };
+    const fresh = Date.now() - changedAt < CHANGED_MS;
+    const leave = subscribe({ feed, input: () => input, fresh, onData, onEnd: (error) => setState({ key, error }) });
+    return () => {
+      clearTimeout(overdue);
+      updatedAt.set(undefined);
+      leave();
+    };
+  }, [key, useStore(changes)]);
+  return state.key === key ? state : {};
+}
+
+export function OutageNotice() {
+  const error = useStore(outage);
+  const at = useStore(updatedAt);
+  if (error === undefined) return null;
+  const title = at === undefined ? 'There are no live data.' : `These figures are from ${clock(at)}.`;
+  return h('div', { class: 'outage', role: 'alert' }, h(Notice, { tone: 'warn' }, h('strong', null, title), error.message));
+}
+
+export function LiveMark() {
+  const at = useStore(updatedAt);
+  const isDown = useStore(outage) !== undefined;
+  if (at === undefined) return null;
+  return h('span', { class: `dot ${isDown ? 'warn' : 'good'}` }, `${isDown ? 'Stale since' : 'Updated'} ${clock(at)}`);
+}

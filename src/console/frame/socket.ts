@@ -1,0 +1,108 @@
+/** The page's one WebSocket, to `/api/live`. It opens with the first subscription, reconnects, and leaves all feeds while the tab is hidden. */
+import type { LiveMessage, LiveRequest } from '../../http/api/live/socket.ts';
+import { ApiError, api, authorization, urlOf } from './api.ts';
+import { base64 } from './session.ts';
+import { Store } from './store.ts';
+
+export interface Subscription {
+  readonly feed: string;
+  /** Asked at each subscription, also after a pause or a lost connection: a tail can go on where it was. */
+  readonly input: () => Readonly<Record<string, unknown>>;
+  readonly fresh?: boolean;
+  readonly onData: (data: unknown) => void;
+  /** The feed is over. It is not subscribed to again. */
+  readonly onEnd: (error: ApiError | undefined) => void;
+}
+
+/** Why there is no connection. Undefined: there is one, or none is needed. */
+export const outage = new Store<Error | undefined>(undefined);
+
+const MOST_DELAY_MS = 5_000;
+const NO_SOCKET =
+  "The broker answers, but its WebSocket does not open. A proxy must pass WebSockets on, and flotilla.http.allowed.origins must list the proxy's origin.";
+
+/** With their ids on the socket. 0: not subscribed now. */
+const subscriptions = new Map<Subscription, number>();
+let socket: WebSocket | undefined;
+let retry: ReturnType<typeof setTimeout> | undefined;
+let failures = 0;
+let lastId = 0;
+
+/** Returns what leaves the feed. */
+export function subscribe(subscription: Subscription): () => void {
+  subscriptions.set(subscription, 0);
+  update();
+  return () => {
+    leave(subscription);
+    subscriptions.delete(subscription);
+  };
+}
+
+function send(message: LiveRequest): void {
+  if (socket?.readyState === WebSocket.OPEN) socket.send(JSON.stringify(message));
+}
+
+function leave(subscription: Subscription): void {
+  const id = subscriptions.get(subscription);
+  if (!id) return;
+  send({ type: 'leave', id });
+  subscriptions.set(subscription, 0);
+}
+
+function update(): void {
+  for (const [subscription, id] of subscriptions) {
+    if (document.hidden) leave(subscription);
+    else if (socket === undefined && retry === undefined) connect();
+    else if (id === 0 && socket?.readyState === WebSocket.OPEN) {
+      subscriptions.set(subscription, ++lastId);
+      send({ type: 'subscribe', id: lastId, feed: subscription.feed, input: subscription.input(), fresh: subscription.fresh });
+    }
+  }
+}
+
+function connect(): void {
+  const login = authorization.value && base64(authorization.value).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+  socket = new WebSocket(urlOf('api/live').href.replace(/^http/, 'ws'), [
+    'flotilla',
+    ...(login ? [`flotilla.authorization.${login}`] : []),
+  ]);
+  socket.onopen = update;
+  socket.onmessage = ({ data }) => receive(JSON.parse(data));
+  socket.onclose = closed;
+}
+
+function receive(message: LiveMessage | { readonly type: 'error' }): void {
+  if (message.type === 'error') return;
+  failures = 0;
+  outage.set(undefined);
+  const [subscription] = [...subscriptions].find(([, id]) => id === message.id) ?? [];
+  if (subscription === undefined) return;
+  if (message.type === 'data') subscription.onData(message.data);
+  else {
+    subscriptions.delete(subscription);
+    subscription.onEnd(message.type === 'end' ? undefined : new ApiError(0, message.code, message.message));
+  }
+}
+
+function closed(): void {
+  socket = undefined;
+  for (const subscription of subscriptions.keys()) subscriptions.set(subscription, 0);
+  const again = () => {
+    retry = undefined;
+    update();
+  };
+  retry = setTimeout(again, Math.min(MOST_DELAY_MS, 250 * 2 ** failures++));
+  // A browser does not say why a WebSocket failed. A plain call does, and brings the login form back if that is the reason.
+  const tell = (error: Error) => failures > 1 && outage.set(error);
+  api('GET', 'api/session').then(() => tell(new Error(NO_SOCKET)), tell);
+}
+
+/** Gives up a connection that has gone silent, as one does when a laptop sleeps. */
+export function reconnect(): void {
+  if (socket === undefined) return;
+  Object.assign(socket, { onclose: null, onmessage: null, onopen: null }).close();
+  closed();
+}
+
+document.addEventListener('visibilitychange', update);
+authorization.listen(reconnect);

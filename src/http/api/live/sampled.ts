@@ -1,0 +1,77 @@
+/**
+ * Feeds of samples. Samplers belong to a caller's client, so viewers share one only if they have the same principal and host. They go when the
+ * client does: a minute after the caller's last request or socket.
+ */
+import { FlotillaError } from '../../../base/errors.ts';
+import { failureOf } from '../../../broker/operations/failures.ts';
+import type { ServedOperations } from '../../../broker/operations/served.ts';
+import type { Client } from '../../../client/client.ts';
+import { type ErrorBody, errorBody } from '../../errors.ts';
+import type { FeedRequest } from './feed.ts';
+import { eventLoopBusyMs, type Pace, type Sample, Sampler } from './sampler.ts';
+
+/** Of one caller. Beyond it, the one that has been unwatched for longest goes, with its history. */
+export const MAX_SAMPLERS = 64;
+
+/** What a sampled feed sends. */
+export type Sampled<T> = Omit<Sample<T>, 'error'> & { readonly error?: ErrorBody };
+
+export interface Source<T> {
+  /** Sources with the same key are the same. */
+  readonly key: string;
+  /** Called once for a sampler. What it returns takes one sample, and may keep a history. */
+  start(client: Client): (signal: AbortSignal) => Promise<T>;
+}
+
+type Viewer = Pick<FeedRequest<unknown>, 'client' | 'served' | 'signal' | 'fresh'>;
+
+const paces = new WeakMap<ServedOperations, Pace>();
+const samplers = new WeakMap<Client, Map<string, Sampler<unknown>>>();
+
+/** `view` picks what this feed sends of each sample. Errors: THROTTLING_QUOTA_EXCEEDED. */
+export async function* sampled<T, View = T>(
+  viewer: Viewer,
+  source: Source<T>,
+  view?: (value: T) => View,
+): AsyncGenerator<Sampled<View | T>> {
+  for await (const { value, error, ...when } of samplerOf(viewer, source).watch(viewer.signal, viewer.fresh)) {
+    if (error !== undefined) yield { ...when, error: errorBody(error) };
+    else yield { ...when, value: view === undefined ? (value as T) : view(value as T) };
+  }
+}
+
+/** One sample, for a plain GET. It may be as old as the pause between two. Errors: the sample's, and the signal's reason. */
+export async function oneSample<T>(viewer: Omit<Viewer, 'fresh'>, source: Source<T>): Promise<T> {
+  for await (const { value, error } of samplerOf(viewer, source).watch(viewer.signal, false)) {
+    if (error !== undefined) throw error;
+    return value as T;
+  }
+  throw viewer.signal.reason;
+}
+
+function samplerOf<T>({ client, served }: Pick<Viewer, 'client' | 'served'>, { key, start }: Source<T>): Sampler<T> {
+  const own = samplers.get(client) ?? new Map<string, Sampler<unknown>>();
+  samplers.set(client, own);
+  if (!own.has(key) && own.size >= MAX_SAMPLERS) {
+    const unwatched = [...own].find(([, { isWatched }]) => !isWatched);
+    if (unwatched === undefined)
+      throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `You watch ${MAX_SAMPLERS} different views already. Close some.`);
+    own.delete(unwatched[0]);
+  }
+  const sampler = own.get(key) ?? new Sampler(paceOf(served), start(client));
+  own.delete(key);
+  own.set(key, sampler);
+  return sampler as Sampler<T>;
+}
+
+function paceOf(served: ServedOperations): Pace {
+  const { broker } = served;
+  const pace = paces.get(served) ?? {
+    environment: broker.environment,
+    failureOf: (thrown: unknown) => failureOf(broker, thrown),
+    busyMs: eventLoopBusyMs,
+    watched: 0,
+  };
+  paces.set(served, pace);
+  return pace;
+}
