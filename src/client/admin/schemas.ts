@@ -1,5 +1,5 @@
 import { type SchemaType, schemaTypes } from '../../schema/types.ts';
-import { type CallOptions, callReads, clock } from '../cluster/calls.ts';
+import { type CallOptions, callReads } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { callRegistry, type RegistryCall, type SchemaDifference } from '../cluster/registry.ts';
 import { filledText, flag, listOf, type Read, type Reads, refused, spelledAnyhow, text, whole } from '../options/values.ts';
@@ -137,12 +137,8 @@ export class SchemaAdmin {
    */
   async register(subject: string, spec: SchemaSpec, options?: Options<'normalize'>): Promise<SchemaVersion> {
     const { normalize, ...call } = this.#read('register', options, 'normalize');
-    const request = { method: 'POST', query: { normalize }, body: bodyOf(spec) } as const;
-    const path = pathOf(subject);
-    const left = clock(this.#cluster, call);
-    await this.#change(subject, { ...request, path: [...path, 'versions'] }, left());
-    // The answer of a registration has no version if the schema was there before.
-    return versionOf(await callRegistry(this.#cluster, { ...request, path }, left()));
+    const request = { method: 'POST', path: [...pathOf(subject), 'versions'], query: { normalize }, body: bodyOf(spec) } as const;
+    return versionOf({ ...(await this.#change<WireSchema>(subject, request, call)), subject });
   }
 
   /** The version of a subject that has this schema. @throws INVALID_SCHEMA */

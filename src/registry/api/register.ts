@@ -159,5 +159,8 @@ function entriesFor({ state }: Call, { subject, context, version, id, content }:
 async function answerWith(call: Call, stored: Version): Promise<RegistryAnswer> {
   const { id, version, guid, content } = stored;
   if (!call.acceptsUnknownProperties && content.metadata === undefined && content.ruleSet === undefined) return ok({ id });
-  return ok({ id, version, guid: call.acceptsUnknownProperties ? guid : undefined, ...contentFields(await shownContent(call, stored)) });
+  // Confluent's Python client keeps this answer for its deserializer, which can read only the descriptor that the client has sent.
+  const isDescriptor = content.schemaType === 'PROTOBUF' && /^[\w+/=-]+$/.test(call.body.text('schema') ?? '');
+  const asked = isDescriptor ? { ...call, query: new URLSearchParams([...call.query, ['format', 'serialized']]) } : call;
+  return ok({ id, version, guid: call.acceptsUnknownProperties ? guid : undefined, ...contentFields(await shownContent(asked, stored)) });
 }

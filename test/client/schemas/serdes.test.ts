@@ -1,5 +1,7 @@
 /** The serdes of the registry on a simulated cluster. With other clients: test/interop/schemas. */
-import { FieldDescriptorProto_Type as Type } from '@bufbuild/protobuf/wkt';
+import { toBinary } from '@bufbuild/protobuf';
+import { base64Encode } from '@bufbuild/protobuf/wire';
+import { FileDescriptorProtoSchema, FieldDescriptorProto_Type as Type } from '@bufbuild/protobuf/wkt';
 import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from 'vitest';
 import { Client, defineTopic, FlotillaError, IncompatibleSchemaError, nullable, type Serde, string } from '../../../src/client/index.ts';
 import { avro, jsonSchema, protobuf } from '../../../src/client/schemas/index.ts';
@@ -162,6 +164,12 @@ describe('protobuf', () => {
     expect(await values(name, serde)).toMatchObject([{ status: 200, error: { message: 'a' } }]);
     const common = 'flotilla/v1/common.proto';
     expect((await client.admin.schemas.get(`${name}-value`)).references).toEqual([{ name: common, subject: common, version: 1 }]);
+  });
+
+  test("a descriptor is answered as one, which Python's client needs", async () => {
+    const schema = base64Encode(toBinary(FileDescriptorProtoSchema, message('A', { A: {} }).file.proto));
+    const registered = await client.admin.schemas.register('descriptor', { type: 'PROTOBUF', schema });
+    expect(registered).toEqual(await client.admin.schemas.get('descriptor', { format: 'serialized' }));
   });
 
   test('reads a newer file, and refuses another message or another type of a field', async () => {

@@ -6,7 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createFileRegistry, fromBinary } from '@bufbuild/protobuf';
+import { createFileRegistry, fromBinary, type Registry } from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Client, connect, defineTopic, type SchemaType, type Serde } from '../../../src/client/index.ts';
@@ -33,14 +33,19 @@ const CONFLUENT = ['kafkajs@2.2.4', '@confluentinc/schemaregistry@1.10.1'];
 const directory = new TemporaryDirectory();
 const descriptors = directory.join('shop.binpb');
 let client: Client;
+let messages: Registry;
 let serdes: Record<SchemaType, Serde<Order>>;
 
 beforeAll(async () => {
   const buf = join(here, '../../../node_modules/@bufbuild/buf/bin/buf');
   execFileSync(buf, ['build', '--config', '{"version":"v2"}', '--exclude-source-info', '-o', descriptors], { cwd: here });
-  const message = createFileRegistry(fromBinary(FileDescriptorSetSchema, readFileSync(descriptors))).getMessage('shop.Order')!;
+  messages = createFileRegistry(fromBinary(FileDescriptorSetSchema, readFileSync(descriptors)));
   const file = (name: string) => readFileSync(join(shop, name), 'utf8');
-  serdes = { AVRO: avro(file('order.avsc')), JSON: jsonSchema(file('order.json')), PROTOBUF: protobuf(message) as never };
+  serdes = {
+    AVRO: avro(file('order.avsc')),
+    JSON: jsonSchema(file('order.json')),
+    PROTOBUF: protobuf(messages.getMessage('shop.Order')!) as never,
+  };
   await startCluster();
   client = await connect({ bootstrap: brokers() });
 });
@@ -59,7 +64,13 @@ async function nodeProgram(library: string, packages: readonly string[]): Promis
   return [process.execPath, program, library];
 }
 
-async function cross([file = '', ...command]: readonly string[], types: readonly SchemaType[]): Promise<void> {
+async function outcomeOf([file = '', ...command]: readonly string[], prefix: string, types: string): Promise<unknown> {
+  const { code, out, err } = await new Running(file, [...command, brokers().join(), shop, descriptors, prefix, types]).finished;
+  expect(code, out + err).toBe(0);
+  return JSON.parse(out);
+}
+
+async function cross(command: readonly string[], types: readonly SchemaType[]): Promise<void> {
   const prefix = fresh('schemas');
   const topics = (first: string) => types.map((type) => defineTopic(`${prefix}-${type}-${first}`, { value: serdes[type] }));
   const [ours, theirs] = [topics('sdk'), topics('other')];
@@ -69,10 +80,8 @@ async function cross([file = '', ...command]: readonly string[], types: readonly
   const send = (topic: (typeof ours)[number]) => producer.send(topic, { value: { id: 'sdk', total: { cents: 1 } } });
   await Promise.all(ours.map(send));
 
-  const { code, out, err } = await new Running(file, [...command, brokers().join(), shop, descriptors, prefix, types.join()]).finished;
-  expect(code, out + err).toBe(0);
   const outcome = { read: ['sdk 1', 'other 2'], incompatible: 409, unframed: 'INVALID_RECORD' };
-  expect(JSON.parse(out)).toEqual(Object.fromEntries(types.map((type) => [type, outcome])));
+  expect(await outcomeOf(command, prefix, types.join())).toEqual(Object.fromEntries(types.map((type) => [type, outcome])));
 
   await Promise.all(theirs.map(send));
   for (const topic of [...ours, ...theirs]) {
@@ -83,7 +92,15 @@ async function cross([file = '', ...command]: readonly string[], types: readonly
   }
 }
 
-test('@kafkajs/confluent-schema-registry', async () => cross(await nodeProgram('kafkajs', KAFKAJS), ALL));
+test('@kafkajs/confluent-schema-registry', async () => cross(await nodeProgram('kafkajs', KAFKAJS), ['AVRO', 'JSON']));
+
+testAtLength("@kafkajs/confluent-schema-registry reads its own Protobuf, and the SDK's first message of a file", async () => {
+  const topic = defineTopic(fresh('schemas'), { value: protobuf(messages.getMessage('shop.Note')!) });
+  await client.admin.createTopic({ name: topic.name, partitions: 1 });
+  await client.producer().send(topic, { value: { text: 'sdk' } as never });
+  const outcome = await outcomeOf(await nodeProgram('kafkajs', KAFKAJS), topic.name, 'bare');
+  expect(outcome).toEqual({ read: [{ text: 'sdk' }, { id: 'other', total: { cents: 2 } }] });
+});
 
 testAtLength('@confluentinc/schemaregistry', async () => cross(await nodeProgram('confluent', CONFLUENT), ALL));
 

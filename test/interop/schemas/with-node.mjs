@@ -3,10 +3,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 
-const [library, bootstrap, shop, descriptors, prefix] = process.argv.slice(2);
+const [library, bootstrap, shop, descriptors, prefix, types] = process.argv.slice(2);
 const url = `http://${bootstrap.split(',')[0]}`;
 const file = (name) => readFileSync(join(shop, name), 'utf8');
-const INCOMPATIBLE = { AVRO: '"string"', JSON: '{"type":"string"}', PROTOBUF: 'syntax = "proto3"; package other; message Note {}' };
+const INCOMPATIBLE = {
+  AVRO: '{"type":"record","name":"Note","namespace":"other","fields":[]}',
+  JSON: '{"type":"string"}',
+  PROTOBUF: 'syntax = "proto3"; package other; message Note {}',
+};
 
 async function confluent(type) {
   const sr = await import('@confluentinc/schemaregistry');
@@ -32,19 +36,26 @@ async function confluent(type) {
 
 async function kafkajs(type) {
   const { SchemaRegistry } = await import('@kafkajs/confluent-schema-registry');
-  const registry = new SchemaRegistry({ host: url }, { PROTOBUF: { messageName: 'Order' } });
-  const register = (topic, schema, references) => registry.register({ type, schema, references }, { subject: `${topic}-value` });
+  const registry = new SchemaRegistry({ host: url });
+  const register = (topic, schema) => registry.register({ type, schema }, { subject: `${topic}-value` });
   return {
     register,
-    async encode(topic, order) {
-      if (type !== 'PROTOBUF')
-        return registry.encode((await register(topic, file(type === 'AVRO' ? 'order.avsc' : 'order.json'))).id, order);
-      await new SchemaRegistry({ host: url }).register({ type, schema: file('money.proto') }, { subject: `${prefix}-money` });
-      const { id } = await register(topic, file('order.proto'), [{ name: 'shop/money.proto', subject: `${prefix}-money`, version: 1 }]);
-      return registry.encode(id, order);
-    },
+    encode: async (topic, order) => registry.encode((await register(topic, file(type === 'AVRO' ? 'order.avsc' : 'order.json'))).id, order),
     decode: (_, bytes) => registry.decode(bytes),
   };
+}
+
+/** This library writes no message indexes, and reads only those of a file's first message: https://github.com/kafkajs/confluent-schema-registry/issues/152 */
+async function tryBareProtobuf() {
+  const { SchemaRegistry } = await import('@kafkajs/confluent-schema-registry');
+  const registry = (messageName) => new SchemaRegistry({ host: url }, { PROTOBUF: { messageName } });
+  const register = (name, subject, references) => registry().register({ type: 'PROTOBUF', schema: file(name), references }, { subject });
+  await register('money.proto', `${prefix}-money`);
+  const { id } = await register('order.proto', `${prefix}-value`, [{ name: 'shop/money.proto', subject: `${prefix}-money`, version: 1 }]);
+  const value = await registry('Order').encode(id, { id: 'other', total: { cents: 2 } });
+  await send(prefix, value);
+  const [ours, own] = await read(prefix, 2);
+  return { read: [await registry('Note').decode(ours), await registry('Order').decode(own)] };
 }
 
 async function read(topic, count) {
@@ -59,11 +70,11 @@ async function read(topic, count) {
 const kafka = new Kafka({ brokers: bootstrap.split(','), logLevel: logLevel.NOTHING });
 const producer = kafka.producer();
 await producer.connect();
+const send = (topic, value) => producer.send({ topic, messages: [{ value }] });
 
 async function tryType(type) {
   const serde = await { confluent, kafkajs }[library](type);
   const [ours, theirs] = ['sdk', 'other'].map((first) => `${prefix}-${type}-${first}`);
-  const send = (topic, value) => producer.send({ topic, messages: [{ value }] });
   for (const topic of [ours, theirs]) await send(topic, await serde.encode(topic, { id: 'other', total: { cents: 2 } }));
   const orders = await Promise.all((await read(ours, 2)).map((bytes) => serde.decode(ours, bytes)));
   const incompatible = await serde.register(theirs, INCOMPATIBLE[type]).catch((error) => error.status);
@@ -71,5 +82,6 @@ async function tryType(type) {
   return [type, { read: orders.map(({ id, total }) => `${id} ${total.cents}`), incompatible, unframed }];
 }
 
-console.log(JSON.stringify(Object.fromEntries(await Promise.all(process.argv[7].split(',').map(tryType)))));
+const outcome = types === 'bare' ? await tryBareProtobuf() : Object.fromEntries(await Promise.all(types.split(',').map(tryType)));
+console.log(JSON.stringify(outcome));
 await producer.disconnect();
