@@ -27,6 +27,7 @@ export const RECENT_MS = 1_000;
 export const PATIENCE_MS = 1_000;
 /** The longest wait of a request for the log. */
 export const TIMEOUT_MS = 15_000;
+const MAX_PAUSE_MS = 60_000;
 
 type Waiter = (failure?: unknown) => void;
 
@@ -153,6 +154,8 @@ export class Reader {
 
   async #readToEnd(signal: AbortSignal): Promise<undefined> {
     const [startedAt, appends] = [this.#now(), this.#appends];
+    // Gaps are normal in a first read, so one that stopped long ago can't tell whether it missed a tombstone since.
+    if (!this.#isWhole && startedAt - this.#pageAt > MAX_PAUSE_MS) this.#startOver();
     for (;;) {
       const page = await this.#options.log.read(this.#position, signal);
       this.#pageAt = this.#now();
