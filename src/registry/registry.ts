@@ -98,8 +98,9 @@ export class Registry implements SchemaRegistry {
   }
 }
 
-/** For an error of the log. */
+/** For an error of the log or of a format. */
 function refusalFor({ code, message }: FlotillaError): Refusal {
+  if (code === 'INVALID_SCHEMA') return new Refusal(code, message);
   if (code === 'MESSAGE_TOO_LARGE') return new Refusal('TOO_LARGE', `The change is too large for the topic _schemas: ${message}`);
   if (code === 'UNSUPPORTED_VERSION') return new Refusal('NOT_PERMITTED', `The registry can't store this yet: ${message}`);
   const isLate = code === 'REQUEST_TIMED_OUT' || code === 'ABORTED';

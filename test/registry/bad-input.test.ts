@@ -91,3 +91,14 @@ test('an answer says when it does not list all differences', async () => {
   const { messages } = await api.ok('POST /compatibility/subjects/a/versions?verbose=true', order(...upTo(600).map((at) => `f${at}`)));
   expect([messages.length, messages.at(-1)]).toEqual([MAX_DIFFERENCES + 1, expect.stringContaining('There are more')]);
 });
+
+test('long paths and long lists are refused before they fill the memory', async () => {
+  const log = new MemoryLog();
+  const properties = Object.fromEntries(upTo(100).map((at) => [`p${at}`, {}]));
+  const value = { id: 1, schemaType: 'JSON', schema: JSON.stringify({ properties: { ['n'.repeat(50_000)]: { properties } } }) };
+  log.put({ keytype: 'SCHEMA', subject: 'a', version: 1 }, value);
+  const long = JSON.stringify({ id: 2, schema: 'x'.repeat(1_000_000) });
+  for (const version of upTo(16)) log.put({ keytype: 'SCHEMA', subject: 'b', version }, long);
+  const api = new Caller(log);
+  for (const path of ['/schemas/ids/1?findTags=*', '/schemas']) expect(await api.code(`GET ${path}`)).toBe(42209);
+});

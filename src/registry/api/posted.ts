@@ -11,6 +11,7 @@ import { asOutcome } from '../schemas/parser.ts';
 import { resolve } from '../schemas/references.ts';
 import { checkRuleSet, mergeRuleSets } from '../schemas/rules.ts';
 import { configInForce } from '../settings.ts';
+import { retagged, type TagChanges } from '../tags/tags.ts';
 import type { RegistryAnswer } from '../types.ts';
 import { amongOf, type Call, flag, namesakes, ok, requireSubject, versionNotFound, versionNumberOf } from './call.ts';
 import { versionView } from './views.ts';
@@ -23,10 +24,14 @@ export interface Posted extends Wanted {
 export function postedContent(call: Call): Content {
   const { body } = call;
   const content = readContent(body);
-  if (content.schema.length > MAX_SCHEMA_LENGTH)
-    throw new Refusal('TOO_LARGE', `The schema has ${content.schema.length} characters. The limit is ${MAX_SCHEMA_LENGTH}.`);
+  checkLength(content);
   checkRuleSet(content.ruleSet);
   return { ...content, schemaType: (body.text('schemaType') && body.choice('schemaType', schemaTypes, 'INVALID_SCHEMA')) || 'AVRO' };
+}
+
+export function checkLength({ schema }: Content): void {
+  if (schema.length > MAX_SCHEMA_LENGTH)
+    throw new Refusal('TOO_LARGE', `The schema has ${schema.length} characters. The limit is ${MAX_SCHEMA_LENGTH}.`);
 }
 
 /** Parses it with its references, which the caller must be allowed to read. A reference to the latest version gets that version's number. */
@@ -41,6 +46,10 @@ export async function parsePosted(call: Call, given: Content): Promise<Posted> {
   const content = { ...given, references };
   const normalize = flag(call, 'normalize') || configInForce(state.configs, subject).normalize === true;
   return { content, parsed: await parser.posted(content, resolved), normalize, targets: resolved.direct };
+}
+
+export async function withTags(call: Call, posted: Posted, changes: TagChanges): Promise<Posted> {
+  return parsePosted(call, { ...posted.content, schema: await retagged(posted.parsed, changes) });
 }
 
 /** With the metadata and rules that it would be stored with: its own or else the latest version's, between the defaults and the overrides. */
@@ -78,6 +87,12 @@ export async function lookUp(call: Call): Promise<RegistryAnswer> {
   throw new Refusal('SCHEMA_NOT_FOUND', `Schema not found in the subject ${named(call.subject)}.`);
 }
 
+/** For a schema that would be new. One that is stored already may have a flaw. */
+export function flawless(posted: Posted): Posted {
+  if (posted.parsed.flaw !== undefined) throw new Refusal('INVALID_SCHEMA', `The schema is not valid: ${posted.parsed.flaw}`);
+  return posted;
+}
+
 export function verdictOn(call: Call, { parsed, content }: Posted, earlier: readonly Version[]): Promise<Verdict> {
   const { state, parser, subject } = call;
   const { metadata } = completed(call, content);
@@ -98,7 +113,7 @@ export function checkAgainstVersion(call: Call): Promise<RegistryAnswer> {
 
 async function check(call: Call, earlier: readonly Version[]): Promise<RegistryAnswer> {
   const isVerbose = flag(call, 'verbose');
-  const posted = await parsePosted(call, postedContent(call)).catch(asOutcome);
+  const posted = await parsePosted(call, postedContent(call)).then(flawless).catch(asOutcome);
   if (posted instanceof Refusal && !isVerbose) throw posted;
   const { messages, differences } =
     posted instanceof Refusal ? { messages: [posted.message], differences: [] } : await verdictOn(call, posted, earlier);

@@ -7,9 +7,10 @@ import { checkSubject, contextOf, inContext } from '../names.ts';
 import { type Content, contentFields, guidOf, isSameContent, LATEST } from '../schemas/content.ts';
 import { propertyOf, VERSION_PROPERTY, withVersion } from '../schemas/metadata.ts';
 import { configInForce, modeInForce } from '../settings.ts';
+import { readTagged, tagsIn } from '../tags/tags.ts';
 import type { RegistryAnswer } from '../types.ts';
 import { type Call, type Change, flag, ok, requireWritable, scopeShown } from './call.ts';
-import { completed, findPosted, type Posted, parsePosted, postedContent, verdictOn } from './posted.ts';
+import { checkLength, completed, findPosted, flawless, type Posted, parsePosted, postedContent, verdictOn, withTags } from './posted.ts';
 import { shownContent } from './views.ts';
 
 export interface Registration {
@@ -51,13 +52,18 @@ async function readRegistration(call: Call): Promise<Registration> {
   const [id = -1, version = 0] = [body.integer('id'), body.integer('version')];
   if (version < LATEST) throw new Refusal('INVALID_VERSION', `The version must be a number from 1 to ${MAX_INT}, or -1, not ${version}.`);
   let content = postedContent(call);
+  const latest = call.state.version(call.subject, LATEST, 'live');
   // A request without a schema changes only the metadata or the rules.
-  const latest = content.schema.trim() === '' ? call.state.version(call.subject, LATEST, 'live') : undefined;
-  if (latest !== undefined) {
+  if (latest !== undefined && content.schema.trim() === '') {
     call.rights.require('read', call.subject);
     content = { ...latest.content, metadata: content.metadata, ruleSet: content.ruleSet };
   }
-  return { posted: await parsePosted(call, content), id: id < 0 ? undefined : id, version: version === 0 ? undefined : version };
+  let posted = await parsePosted(call, content);
+  const [add, remove] = [readTagged(body.objects('schemaTagsToAdd')), readTagged(body.objects('schemaTagsToRemove'))];
+  const inherit = latest && body.flag('propagateSchemaTags') ? await tagsIn(await call.parser.stored(call.state, latest)) : [];
+  const isRetagged = add.length + remove.length > 0;
+  if (isRetagged || inherit.length > 0) posted = await withTags(call, posted, { add, remove, inherit });
+  return { posted, id: id < 0 ? undefined : id, version: version || (isRetagged ? LATEST : undefined) };
 }
 
 function findExisting(call: Call, { posted, id, version }: Registration): Promise<Version | undefined> {
@@ -74,6 +80,7 @@ function findExisting(call: Call, { posted, id, version }: Registration): Promis
 
 async function newVersion(call: Call, { posted, version: asked }: Registration): Promise<Version> {
   const { state, subject } = call;
+  const terms = completed(call, flawless(posted).content);
   const number = successor(state.lastVersion(subject), 'version numbers');
   if (asked !== undefined && asked !== LATEST && asked !== number)
     throw new Refusal('INVALID_SCHEMA', `The next version of ${named(subject)} is ${number}, not ${asked}.`);
@@ -83,7 +90,6 @@ async function newVersion(call: Call, { posted, version: asked }: Registration):
   if (flag(call, 'force')) call.rights.require('alter', subject);
   else await requireCompatible(call, posted);
 
-  const terms = completed(call, posted.content);
   const inherited = posted.content.metadata ?? state.version(subject, LATEST, 'live')?.content.metadata;
   const isNumbered = asked !== undefined || propertyOf(inherited, VERSION_PROPERTY) !== undefined;
   const content = {
@@ -91,6 +97,8 @@ async function newVersion(call: Call, { posted, version: asked }: Registration):
     metadata: isNumbered ? withVersion(terms.metadata, number) : terms.metadata,
     schema: posted.normalize ? posted.parsed.normalized : posted.parsed.canonical,
   };
+  // The canonical text can be longer than the one that was sent, and must parse again.
+  checkLength(content);
   const context = contextOf(subject);
   const twin = state
     .withGuid(guidOf(content, call.md5), 'all')

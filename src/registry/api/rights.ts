@@ -1,4 +1,5 @@
 /** The rights of one request. A request may be decided several times, but each decision on a right is audited once. */
+import type { FlotillaError } from '../../base/errors.ts';
 import { named, Refusal } from '../errors.ts';
 import type { Version } from '../log/state.ts';
 import { isContext } from '../names.ts';
@@ -18,7 +19,7 @@ export class Denial extends Refusal {
 
 export class Rights {
   readonly #access: RegistryAccess;
-  readonly #granted = new Set<string>();
+  readonly #decided = new Map<string, FlotillaError | undefined>();
 
   constructor(access: RegistryAccess) {
     this.#access = access;
@@ -34,11 +35,12 @@ export class Rights {
 
   /** For a scope that the caller named. The refusal says which right is missing. */
   require(right: SubjectRight, scope: string): void {
-    if (this.#granted.has(`${right} ${scope}`)) return;
-    const refusal = this.#access.refusal(right, subjectOf(scope));
+    const key = `${right} ${scope}`;
+    const refusal = this.#decided.has(key) ? this.#decided.get(key) : this.#access.refusal(right, subjectOf(scope));
+    this.#decided.set(key, refusal);
+    if (refusal === undefined) return;
     const what = isContext(scope) ? "the registry's settings" : `the subject ${named(scope)}`;
-    if (refusal !== undefined) throw new Refusal('FORBIDDEN', `You may not ${verbs[right]} ${what}: ${refusal.message}`);
-    this.#granted.add(`${right} ${scope}`);
+    throw new Refusal('FORBIDDEN', `You may not ${verbs[right]} ${what}: ${refusal.message}`);
   }
 
   /** For a subject that the caller did not name. The refusal calls it `what`. */

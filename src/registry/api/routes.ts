@@ -10,6 +10,7 @@ import type { Call, Change } from './call.ts';
 import { deleteContext, deleteSubject, deleteVersion } from './deletion.ts';
 import { checkAgainstSubject, checkAgainstVersion, lookUp } from './posted.ts';
 import { findRegistered, register } from './register.ts';
+import { retag } from './retag.ts';
 import { getByGuid, getById, getTextById, listIdsOfGuid, listSchemas, listSubjectsOfId, listVersionsOfId } from './schemas.ts';
 import { deleteConfig, deleteMode, getConfig, getMode, putConfig, putMode } from './settings.ts';
 import { getByMetadata, getVersion, getVersionText, listContexts, listReferrers, listSubjects, listVersions } from './subjects.ts';
@@ -69,6 +70,7 @@ const paths: Readonly<Record<string, Methods>> = {
   'subjects/{subject}/versions/{version}': { GET: { right: 'read', read: getVersion }, DELETE: { right: 'alter', write: deleteVersion } },
   'subjects/{subject}/versions/{version}/schema': { GET: { right: 'read', read: getVersionText } },
   'subjects/{subject}/versions/{version}/referencedby': { GET: { right: 'read', read: listReferrers } },
+  'subjects/{subject}/versions/{version}/tags': { POST: { right: 'register', write: retag } },
   'compatibility/subjects/{subject}/versions': { POST: { right: 'read', freshness: 'fresh', read: checkAgainstSubject } },
   'compatibility/subjects/{subject}/versions/{version}': { POST: { right: 'read', freshness: 'fresh', read: checkAgainstVersion } },
   config,

@@ -12,7 +12,7 @@ import { amongOf, type Call, flag, namesakes, ok, paged } from './call.ts';
 import { prefixOf } from './subjects.ts';
 import { schemaView, textAnswer, versionView } from './views.ts';
 
-/** The most schema text in one list, in UTF-16 code units. */
+/** The longest list, in UTF-16 code units. */
 const MAX_LIST_LENGTH = 16_000_000;
 
 export async function getById(call: Call): Promise<RegistryAnswer> {
@@ -56,12 +56,17 @@ export async function listSchemas(call: Call): Promise<RegistryAnswer> {
     .filter((subject) => (hasPrefix(subject, prefix) || aliases.has(subject)) && rights.mayRead(subject))
     .flatMap((subject) => state.versions(subject, amongOf(call)).slice(flag(call, 'latestOnly') ? -1 : 0))
     .filter(({ content }) => !ruleType || rulesOf(content.ruleSet).some(({ type }) => type === ruleType));
-  const page = paged(call, all);
-  if (page.reduce((sum, { content }) => sum + content.schema.length, 0) > MAX_LIST_LENGTH)
-    throw new Refusal('TOO_LARGE', `These ${page.length} schemas are too long for one answer. Ask for fewer, with offset and limit.`);
   const plain = { ...call, query: new URLSearchParams() };
-  const views = page.map(async (version) => ({ ...(await versionView(plain, version)), aliases: aliases.get(version.subject) }));
-  return ok(await Promise.all(views));
+  const views: string[] = [];
+  let length = 0;
+  for (const version of paged(call, all)) {
+    const view = JSON.stringify({ ...(await versionView(plain, version)), aliases: aliases.get(version.subject) });
+    length += view.length;
+    if (length > MAX_LIST_LENGTH)
+      throw new Refusal('TOO_LARGE', `Only ${views.length} of these schemas fit into one answer. Ask for pages, with offset and limit.`);
+    views.push(view);
+  }
+  return { status: 200, body: `[${views.join()}]` };
 }
 
 function aliasesByTarget({ state, rights }: Call, prefix: string): Map<string, string[]> {

@@ -5,6 +5,7 @@ import { qualified } from '../names.ts';
 import { type Content, contentFields } from '../schemas/content.ts';
 import { asOutcome } from '../schemas/parser.ts';
 import { resolve } from '../schemas/references.ts';
+import { type Tagged, tagsIn } from '../tags/tags.ts';
 import type { RegistryAnswer } from '../types.ts';
 import type { Call } from './call.ts';
 
@@ -14,7 +15,7 @@ export async function versionView(call: Call, version: Version): Promise<object>
 }
 
 export async function schemaView(call: Call, version: Version): Promise<object> {
-  const fields = contentFields(await shownContent(call, version));
+  const fields = { ...contentFields(await shownContent(call, version)), schemaTags: await foundTags(call, version) };
   if (!call.acceptsUnknownProperties) return fields;
   return { guid: version.guid, ...fields, ts: version.timestamp, deleted: call.state.isDeleted(version) };
 }
@@ -34,6 +35,14 @@ export async function shownContent(call: Call, version: Version): Promise<Conten
       ? content.references.map((reference) => ({ ...reference, subject: qualified(reference.subject, context) }))
       : content.references;
   return { ...content, references, schema: schema === undefined || schema instanceof Refusal ? content.schema : schema };
+}
+
+/** The places that have one of the tags in `findTags`. `*` stands for any. */
+async function foundTags({ state, parser, query }: Call, version: Version): Promise<Tagged[] | undefined> {
+  const wanted = query.getAll('findTags');
+  if (wanted.length === 0) return undefined;
+  const all = await tagsIn(await parser.stored(state, version));
+  return all.filter(({ tags }) => wanted.includes('*') || tags.some((tag) => wanted.includes(tag)));
 }
 
 async function formatted({ state, parser, rights }: Call, version: Version, format: string): Promise<string | undefined> {

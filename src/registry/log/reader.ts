@@ -22,10 +22,10 @@ export interface ReaderOptions {
  */
 export type Freshness = 'fresh' | 'known' | 'recent';
 
-export const RECENT_MS = 1_000;
+const RECENT_MS = 1_000;
 /** A log that gives no page for so long can't be reached. */
-export const PATIENCE_MS = 1_000;
-/** The longest wait of a request for the log. */
+const PATIENCE_MS = 1_000;
+/** A request that needs the log fails after so long without a page. */
 export const TIMEOUT_MS = 15_000;
 const MAX_PAUSE_MS = 60_000;
 
@@ -53,9 +53,9 @@ export class Reader {
     this.#state = new State(options.md5);
   }
 
-  /** They belong together, but the state moves on with later reads. */
-  get current(): { readonly state: State; readonly position: LogPosition } {
-    return { state: this.#state, position: this.#position };
+  /** Reads to the end. The state moves on with later reads, and the position does not. */
+  end(signal: AbortSignal): Promise<{ readonly state: State; readonly position: LogPosition }> {
+    return this.answer('fresh', signal, (state) => ({ state, position: this.#position }));
   }
 
   /** Runs `ask` on a state that is fresh enough. A miss, which is undefined or a Refusal, counts only on a fresh one. */
@@ -64,21 +64,18 @@ export class Reader {
       const hit = await this.#hit(ask);
       if (hit !== undefined) return hit;
     }
-    if (freshness === 'fresh' || !this.#isWhole) await this.catchUp(signal);
+    if (freshness === 'fresh' || !this.#isWhole) await this.#wait(signal, TIMEOUT_MS);
     else if (!(await this.tryCatchUp(signal))) {
       const hit = await this.#hit(ask);
       if (hit !== undefined) return hit;
-      await this.catchUp(signal);
+      await this.#wait(signal, TIMEOUT_MS);
     }
+    // The next read may have started over already.
+    while (!this.#isWhole) await this.#wait(signal, TIMEOUT_MS);
     return ask(this.#state);
   }
 
-  /** Resolves when a read that started after this call has reached the end. Errors: those of the log, REQUEST_TIMED_OUT. */
-  catchUp(signal: AbortSignal): Promise<void> {
-    return this.#wait(signal, TIMEOUT_MS);
-  }
-
-  /** As `catchUp`. False: the log can't be reached. */
+  /** Reads to the end. False: the log can't be reached. */
   async tryCatchUp(signal: AbortSignal): Promise<boolean> {
     // While the log is away, one request at a time waits for it.
     if (this.#running !== undefined && this.#gaveUpAt > this.#pageAt && this.#now() - this.#gaveUpAt < PATIENCE_MS) return false;
@@ -111,7 +108,7 @@ export class Reader {
     }
   }
 
-  /** Gives up when no page has come for `silenceMs`. */
+  /** Resolves when a read that started after this call has reached the end. Gives up when no page has come for `silenceMs`. */
   #wait(signal: AbortSignal, silenceMs: number): Promise<void> {
     const { environment } = this.#options;
     return new Promise((resolve, reject) => {

@@ -67,10 +67,9 @@ export class Writer {
     reader.watcher = (record) => append?.see(record);
     try {
       for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
-        await reader.catchUp(signal);
+        const { state, position } = await reader.end(signal);
         // An append that was answered with false may be in the log. Deciding again would then refuse a delete that succeeded.
         if (append?.isInLog) return append.answer;
-        const { state, position } = reader.current;
         if (append === undefined || append.end.topicId !== position.topicId || append.end.offset !== position.offset) {
           const { entries, answer } = await decide(state);
           if (entries.length === 0) return answer;

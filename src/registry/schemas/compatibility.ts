@@ -1,5 +1,5 @@
 /** Holds a new schema against earlier versions, as the subject's level asks, and says what breaks for whom. */
-import type { Difference, ParsedSchema } from '../../schema/types.ts';
+import type { CompareOptions, Difference, ParsedSchema } from '../../schema/types.ts';
 import { Refusal } from '../errors.ts';
 import type { State, Version } from '../log/state.ts';
 import type { ConfigInForce } from '../settings.ts';
@@ -18,7 +18,7 @@ export interface VersionDifference extends Difference {
 export interface Verdict {
   /** Empty: the schema is compatible. */
   readonly differences: readonly VersionDifference[];
-  /** One for each difference, and one more if there are more than `MAX_DIFFERENCES`. */
+  /** One for each difference, and one more if there are too many to list. */
   readonly messages: readonly string[];
 }
 
@@ -33,24 +33,28 @@ export interface Comparison {
 }
 
 export const MAX_DIFFERENCES = 1_000;
+const MAX_DIFFERENCES_LENGTH = 1_000_000;
 
 export async function compare(comparison: Comparison): Promise<Verdict> {
   const { state, parser, config, parsed } = comparison;
   const level = config.compatibilityLevel;
   const directions = (['backward', 'forward'] as const).filter((each) => level.startsWith('FULL') || level.startsWith(each.toUpperCase()));
   const options = { isLenient: config.compatibilityPolicy === 'LENIENT' };
-  const found: VersionDifference[] = [];
+  const differences: VersionDifference[] = [];
+  const verdict = (...more: string[]) => ({ differences, messages: [...differences.map(messageOf), ...more] });
+  let length = 0;
   for (const stored of level === 'NONE' ? [] : versionsToCheck(comparison)) {
     const old = await parser.stored(state, stored).catch(asOutcome);
     for (const direction of directions) {
-      const differences = await parser.work(() => differencesOf(parsed, old, direction, options));
-      for (const { kind, path, reason } of differences) found.push({ kind, path, reason, version: stored.version, direction });
+      for (const { kind, path, reason } of await parser.work(() => differencesOf(parsed, old, direction, options))) {
+        if (differences.length === MAX_DIFFERENCES || length > MAX_DIFFERENCES_LENGTH)
+          return verdict(`These are the first ${differences.length} differences. There are more.`);
+        differences.push({ kind, path, reason, version: stored.version, direction });
+        length += path.length + reason.length;
+      }
     }
-    if (found.length > MAX_DIFFERENCES) break;
   }
-  const differences = found.slice(0, MAX_DIFFERENCES);
-  const more = found.length > MAX_DIFFERENCES ? [`These are the first ${MAX_DIFFERENCES} differences. There are more.`] : [];
-  return { differences, messages: [...differences.map(messageOf), ...more] };
+  return verdict();
 }
 
 /** The latest first. */
@@ -60,7 +64,12 @@ function versionsToCheck({ config, metadata, earlier }: Comparison): Version[] {
   return level.endsWith('_TRANSITIVE') ? group.reverse() : group.slice(-1);
 }
 
-function differencesOf(parsed: ParsedSchema, old: ParsedSchema | Refusal, direction: Direction, options: object): readonly Difference[] {
+function differencesOf(
+  parsed: ParsedSchema,
+  old: ParsedSchema | Refusal,
+  direction: Direction,
+  options: CompareOptions,
+): readonly Difference[] {
   if (old instanceof Refusal) {
     const reason = `The old version can't be parsed, so nothing can be checked. Delete it, or set the level to NONE. (${old.message})`;
     return [{ kind: 'OLD_SCHEMA_INVALID', path: '/', reason }];

@@ -7,7 +7,7 @@ import { qualified } from '../names.ts';
 import type { Content } from './content.ts';
 
 /** The most references of a schema, with those of the schemas that it refers to. */
-export const MAX_REFERENCES = 5_000;
+const MAX_REFERENCES = 5_000;
 /** The most text in a schema and all that it refers to, in UTF-16 code units. */
 export const MAX_TOTAL_LENGTH = 2_000_000;
 

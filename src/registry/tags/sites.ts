@@ -1,0 +1,17 @@
+/** The places in a schema that can carry tags, by Confluent's names for them. */
+
+export const entityTypes = ['SR_RECORD', 'SR_FIELD'] as const;
+
+export interface Site {
+  readonly type: (typeof entityTypes)[number];
+  /** The first is the full one. Avro's can also be written without the namespace. */
+  readonly paths: readonly [string, ...string[]];
+  tags(): readonly string[];
+  setTags(tags: readonly string[]): void;
+}
+
+export interface Sites {
+  readonly sites: readonly Site[];
+  /** The schema with the tags as they are now, in a form that its format parses. */
+  text(): string;
+}
