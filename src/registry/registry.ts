@@ -52,7 +52,7 @@ export class Registry implements SchemaRegistry {
   async find(name: SchemaName, subject: string, { signal, isFresh }: FindOptions): Promise<FoundSchema | undefined> {
     const context = contextOf(subject);
     const ask = async (state: State): Promise<FoundSchema | undefined> => {
-      const all = 'id' in name ? state.withId(context, name.id, 'all') : state.withGuid(name.guid, 'all');
+      const all = [...('id' in name ? state.withId(context, name.id) : state.withGuid(name.guid))];
       const here = all.filter((version) => version.context === context);
       const first = here[0] ?? all[0];
       if (first === undefined) return undefined;

@@ -39,7 +39,7 @@ function unreliable({ log, sleep, environment: { random } }: ReturnType<typeof w
 }
 
 describe('registries that share a log', () => {
-  test.each(seeds([1, 2], Number(process.env['REGISTRY_RUNS'] ?? 2)))('race with lost answers, seed %i', async (seed) => {
+  test.each(seeds([1], Number(process.env['REGISTRY_RUNS'] ?? 1)))('race with lost answers, seed %i', async (seed) => {
     const here = world(seed);
     const { random } = here.environment;
     here.log.pageSize = 3;

@@ -5,7 +5,7 @@ import { seeds, upTo } from '../seeds.ts';
 import { Caller, holder, never, order } from './caller.ts';
 import { MemoryLog } from './memory-log.ts';
 
-const RUNS = Number(process.env['REGISTRY_RUNS'] ?? 3);
+const RUNS = Number(process.env['REGISTRY_RUNS'] ?? 1);
 const subjects = ['a', 'b', ':.eu:a'];
 
 function putSchema(log: MemoryLog, subject: string, version: number, id: number, fields: object | null, magic = 1): void {

@@ -100,9 +100,9 @@ async function newVersion(call: Call, { posted, version: asked }: Registration):
   // The canonical text can be longer than the one that was sent, and must parse again.
   checkLength(content);
   const context = contextOf(subject);
-  const twin = state
-    .withGuid(guidOf(content, call.md5), 'all')
-    .find((each) => each.context === context && isSameContent(each.content, content));
+  const twin = [...state.withGuid(guidOf(content, call.md5))].find(
+    (each) => each.context === context && isSameContent(each.content, content),
+  );
   return versionWith(call, number, twin?.id ?? successor(state.lastId(context), 'ids'), content);
 }
 
@@ -123,7 +123,7 @@ async function importedVersion(call: Call, { posted, version: asked }: Registrat
   const taken = state.version(subject, number, 'all');
   if (taken !== undefined && taken.id !== id)
     throw new Refusal('ID_DIFFERS', `Version ${number} of ${named(subject)} has the id ${taken.id}, not ${id}.`);
-  const [holder] = state.withId(context, id, 'all');
+  const [holder] = state.withId(context, id);
   // All subjects of a context share its ids, so rights on one subject are not enough to choose one.
   if (holder === undefined) call.rights.require('alter', inContext(context));
   else if ((await matcher.find(state, [holder], posted)) === undefined)

@@ -10,7 +10,7 @@ import { aliasTarget } from '../settings.ts';
 import type { RegistryAnswer } from '../types.ts';
 import { amongOf, type Call, flag, namesakes, ok, paged } from './call.ts';
 import { prefixOf } from './subjects.ts';
-import { schemaView, textAnswer, versionView } from './views.ts';
+import { placeOf, plainView, schemaView, textAnswer } from './views.ts';
 
 /** The longest list, in UTF-16 code units. */
 const MAX_LIST_LENGTH = 16_000_000;
@@ -40,9 +40,7 @@ export async function getByGuid(call: Call): Promise<RegistryAnswer> {
 }
 
 export function listIdsOfGuid(call: Call): RegistryAnswer {
-  const versions = withGuid(call);
-  firstReadable(call, versions);
-  const ids = new Map(call.rights.readable(versions).map(({ context, id }) => [context, id]));
+  const ids = new Map(allReadable(call, [...withGuid(call)]).map(({ context, id }) => [context, id]));
   return ok([...ids.keys()].sort().map((context) => ({ context, id: ids.get(context) })));
 }
 
@@ -56,11 +54,12 @@ export async function listSchemas(call: Call): Promise<RegistryAnswer> {
     .filter((subject) => (hasPrefix(subject, prefix) || aliases.has(subject)) && rights.mayRead(subject))
     .flatMap((subject) => state.versions(subject, amongOf(call)).slice(flag(call, 'latestOnly') ? -1 : 0))
     .filter(({ content }) => !ruleType || rulesOf(content.ruleSet).some(({ type }) => type === ruleType));
-  const plain = { ...call, query: new URLSearchParams() };
   const views: string[] = [];
   let length = 0;
   for (const version of paged(call, all)) {
-    const view = JSON.stringify({ ...(await versionView(plain, version)), aliases: aliases.get(version.subject) });
+    const view = await call.parser.work(() =>
+      JSON.stringify({ ...placeOf(version), ...plainView(call, version), aliases: aliases.get(version.subject) }),
+    );
     length += view.length;
     if (length > MAX_LIST_LENGTH)
       throw new Refusal('TOO_LARGE', `Only ${views.length} of these schemas fit into one answer. Ask for pages, with offset and limit.`);
@@ -75,35 +74,40 @@ function aliasesByTarget({ state, rights }: Call, prefix: string): Map<string, s
   return Map.groupBy(aliases.sort(), targetOf);
 }
 
-/** The versions with the id in the path. The query's `subject` chooses the context, and its own versions come first. */
-function withId(call: Call): Version[] {
+/** The versions with the id in the path. The query's `subject` chooses the context, and its own version comes first. */
+function* withId(call: Call): Generator<Version> {
   const { state, parameter, query } = call;
   const id = integerOf(parameter);
-  if (id === undefined) return [];
+  if (id === undefined) return;
   const hint = aliasTarget(state.configs, qualified(query.get('subject') ?? '', call.context));
+  let own: Version | undefined;
   for (const subject of isContext(hint) ? [] : namesakes(call, hint)) {
-    const versions = state.withId(contextOf(subject), id, 'all');
-    const own = versions.findLast((version) => version.subject === subject);
-    if (own !== undefined) return [own, ...versions.filter((version) => version !== own)];
+    own = state.versions(subject, 'all').findLast((version) => version.id === id);
+    if (own !== undefined) break;
   }
-  return state.withId(contextOf(hint), id, 'all');
+  if (own !== undefined) yield own;
+  for (const version of state.withId(own?.context ?? contextOf(hint), id)) if (version !== own) yield version;
 }
 
-function withGuid({ state, parameter }: Call): Version[] {
-  return state.withGuid(uuidOf(parameter.toLowerCase().replaceAll('-', '')), 'all');
+function withGuid({ state, parameter }: Call): Iterable<Version> {
+  return state.withGuid(uuidOf(parameter.toLowerCase().replaceAll('-', '')));
 }
 
 function usesOfId(call: Call): Version[] {
-  const versions = withId(call);
-  firstReadable(call, versions);
-  const uses = call.rights.readable(versions).filter((version) => flag(call, 'deleted') || !call.state.isDeleted(version));
+  const uses = allReadable(call, [...withId(call)]).filter((version) => flag(call, 'deleted') || !call.state.isDeleted(version));
   return uses.sort((one, other) => (one.subject === other.subject ? one.version - other.version : one.subject < other.subject ? -1 : 1));
 }
 
+function allReadable(call: Call, versions: readonly Version[]): Version[] {
+  firstReadable(call, versions);
+  return call.rights.readable(versions);
+}
+
 /** A schema may be read by whoever may read any subject that has it. */
-function firstReadable({ rights, parameter }: Call, versions: readonly Version[]): Version {
-  const version = versions.find(({ subject }) => rights.mayRead(subject)) ?? versions[0];
-  if (version === undefined) throw new Refusal('SCHEMA_NOT_FOUND', `Schema ${quoted(parameter)} not found.`);
-  rights.requireUnnamed('read', version.subject, 'any subject that has this schema');
-  return version;
+function firstReadable({ rights, parameter }: Call, versions: Iterable<Version>): Version {
+  let found: Version | undefined;
+  for (found of versions) if (rights.mayRead(found.subject)) break;
+  if (found === undefined) throw new Refusal('SCHEMA_NOT_FOUND', `Schema ${quoted(parameter)} not found.`);
+  rights.requireUnnamed('read', found.subject, 'any subject that has this schema');
+  return found;
 }

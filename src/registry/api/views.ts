@@ -9,15 +9,22 @@ import { type Tagged, tagsIn } from '../tags/tags.ts';
 import type { RegistryAnswer } from '../types.ts';
 import type { Call } from './call.ts';
 
-/** With its subject, number and id. */
 export async function versionView(call: Call, version: Version): Promise<object> {
-  return { subject: version.subject, version: version.version, id: version.id, ...(await schemaView(call, version)) };
+  return { ...placeOf(version), ...(await schemaView(call, version)) };
 }
 
+export function placeOf({ subject, version, id }: Version): object {
+  return { subject, version, id };
+}
+
+/** In the form that the query asks for. */
 export async function schemaView(call: Call, version: Version): Promise<object> {
-  const fields = { ...contentFields(await shownContent(call, version)), schemaTags: await foundTags(call, version) };
-  if (!call.acceptsUnknownProperties) return fields;
-  return { guid: version.guid, ...fields, ts: version.timestamp, deleted: call.state.isDeleted(version) };
+  return { ...plainView(call, version, await shownContent(call, version)), schemaTags: await foundTags(call, version) };
+}
+
+export function plainView({ state, acceptsUnknownProperties }: Call, version: Version, content = version.content): object {
+  const fields = contentFields(content);
+  return acceptsUnknownProperties ? { guid: version.guid, ...fields, ts: version.timestamp, deleted: state.isDeleted(version) } : fields;
 }
 
 /** Only the text, which is not JSON for Protobuf. */

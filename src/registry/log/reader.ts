@@ -27,7 +27,10 @@ const RECENT_MS = 1_000;
 const PATIENCE_MS = 1_000;
 /** A request that needs the log fails after so long without a page. */
 export const TIMEOUT_MS = 15_000;
+/** The longest that a first read may stand still and then go on. */
 const MAX_PAUSE_MS = 60_000;
+/** Raft shares the event loop. */
+const RECORDS_A_TURN = 500;
 
 type Waiter = (failure?: unknown) => void;
 
@@ -156,8 +159,8 @@ export class Reader {
     for (;;) {
       const page = await this.#options.log.read(this.#position, signal);
       this.#pageAt = this.#now();
-      if (this.#take(page) && page.isEnd) break;
-      await new Promise<void>((resolve) => this.#options.environment.nextTurn(resolve));
+      if ((await this.#take(page)) && page.isEnd) break;
+      await this.#nextTurn();
       if (signal.aborted) throw timedOut();
     }
     this.#isWhole = true;
@@ -166,14 +169,15 @@ export class Reader {
   }
 
   /** False: the page is of no use, and the log must be read from its beginning. */
-  #take({ records, next }: LogPage): boolean {
+  async #take({ records, next }: LogPage): Promise<boolean> {
     if (next.topicId !== this.#position.topicId) this.#startOver();
     else if (this.#isWhole && records.length !== next.offset - this.#position.offset) {
       // Compaction has overtaken this reader, and the gap may have held a tombstone.
       this.#startOver();
       return false;
     }
-    for (const record of records) {
+    for (const [at, record] of records.entries()) {
+      if (at > 0 && at % RECORDS_A_TURN === 0) await this.#nextTurn();
       this.#apply(record);
       this.watcher?.(record);
     }
@@ -198,6 +202,10 @@ export class Reader {
       this.#options.logger[level]('registry.record-skipped', { offset: record.offset, reason: error.message });
       this.#hasWarned = true;
     }
+  }
+
+  #nextTurn(): Promise<void> {
+    return new Promise((resolve) => this.#options.environment.nextTurn(resolve));
   }
 
   #now(): number {

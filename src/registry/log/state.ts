@@ -76,7 +76,7 @@ export class State {
 
   /** The oldest first. */
   versions(subject: string, among: Among): Version[] {
-    return this.#only(this.#subjects.get(subject)?.values(), among).sort((one, other) => one.version - other.version);
+    return [...this.#only(this.#subjects.get(subject)?.values(), among)].sort((one, other) => one.version - other.version);
   }
 
   version(subject: string, number: number, among: Among): Version | undefined {
@@ -85,17 +85,18 @@ export class State {
     return version !== undefined && this.#counts(version, among) ? version : undefined;
   }
 
-  /** In the order of the log, as are the next two. */
-  withId(context: string, id: number, among: Among): Version[] {
-    return this.#only(this.#byId.get(`${id}${context}`), among);
+  /** In the order of the log, with soft-deleted ones. Thousands of subjects may share a schema, so the caller may stop early. */
+  withId(context: string, id: number): Iterable<Version> {
+    return this.#only(this.#byId.get(`${id}${context}`), 'all');
   }
 
-  withGuid(guid: string, among: Among): Version[] {
-    return this.#only(this.#byGuid.get(guid), among);
+  /** As `withId`, in all contexts. */
+  withGuid(guid: string): Iterable<Version> {
+    return this.#only(this.#byGuid.get(guid), 'all');
   }
 
   referringTo({ subject, version }: Version, among: Among): Version[] {
-    return this.#only(this.#byReference.get(`${version} ${subject}`), among);
+    return [...this.#only(this.#byReference.get(`${version} ${subject}`), among)];
   }
 
   isDeleted(version: Version): boolean {
@@ -155,8 +156,8 @@ export class State {
     put(this.#otherSpellings, key, spellings.size > 0 ? spellings : undefined);
   }
 
-  #only(versions: Iterable<Version> | undefined, among: Among): Version[] {
-    return [...(versions ?? [])].filter((version) => this.#counts(version, among));
+  *#only(versions: Iterable<Version> | undefined, among: Among): Generator<Version> {
+    for (const version of versions ?? []) if (this.#counts(version, among)) yield version;
   }
 
   #counts(version: Version, among: Among): boolean {

@@ -42,7 +42,7 @@ export class Parser {
     return this.#parse(content, resolved, JSON.stringify([content.schemaType, content.references]) + content.schema);
   }
 
-  /** Runs a piece of a format's work, and turns its INVALID_SCHEMA into a Refusal. */
+  /** Runs a piece of work after a turn for others, if one is due. Turns a format's INVALID_SCHEMA into a Refusal. */
   async work<T>(task: () => T): Promise<T> {
     if (this.#busyMs > SLICE_MS) {
       await new Promise<void>((resume) => this.#environment.nextTurn(resume));
