@@ -2,7 +2,7 @@
  * `npm run test:interop [-- --quick] [-- PART-OF-A-PATH …]`: people's Kafka clients and tools, unmodified, against a cluster of real processes. Says what is left
  * out where a language is missing, and what to install.
  *
- * - `--quick`: one case of each kind, in a few minutes once all is installed. It leaves out MirrorMaker, between two clusters, and Node, which `npm test` has.
+ * - `--quick`: one case of each kind, in a few minutes once all is installed. It leaves out MirrorMaker, between two clusters, the clients of the schema registry, and Node, which `npm test` has.
  * - `node`, `java`, `java/tools`, `python`, `go`, `kcat`, `security`, `schemas`: only the tests whose path has one of these parts.
  * - `KAFKA_BOOTSTRAP=host:port` tries another cluster, such as a real Kafka: what fails there too is not our broker's. The tests of security start their own.
  */
@@ -13,7 +13,7 @@ import { root, SKIPPED, tool } from './steps.ts';
 
 const { values, positionals } = parseArgs({ options: { quick: { type: 'boolean', default: false } }, allowPositionals: true });
 const isWanted = (folder: string) =>
-  positionals.length === 0 ? !(values.quick && folder === 'node') : positionals.some((part) => part.startsWith(folder));
+  positionals.length === 0 ? !(values.quick && ['node', 'schemas'].includes(folder)) : positionals.some((part) => part.startsWith(folder));
 // The tests of security use the clients of every kind that is here.
 for (const { folder, clients, isHere, needs } of kinds)
   if (!isHere && (isWanted(folder) || isWanted('security') || (folder === 'python' && isWanted('schemas'))))

@@ -1,3 +1,4 @@
+import { FlotillaError } from '../../base/errors.ts';
 import { type SchemaType, schemaTypes } from '../../schema/types.ts';
 import { type CallOptions, callReads } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -80,6 +81,12 @@ interface WireSchema extends Omit<SchemaVersion, 'type' | 'references'> {
   readonly references?: readonly SchemaReference[];
 }
 
+interface WireCheck {
+  readonly is_compatible: boolean;
+  readonly differences?: readonly SchemaDifference[];
+  readonly messages?: readonly string[];
+}
+
 const versionOrLatest: Read<number | 'latest'> = (value, name) => (value === 'latest' ? value : whole(1)(value, name));
 
 const optionReads: Reads<SchemaOptions> = {
@@ -153,8 +160,10 @@ export class SchemaAdmin {
     const { version, normalize, ...call } = this.#read('check', options, 'version', 'normalize');
     const path = ['compatibility', ...pathOf(subject), 'versions', ...(version === undefined ? [] : [version])];
     const request = { method: 'POST', path, query: { verbose: true, normalize }, body: bodyOf(spec) } as const;
-    const answer = await callRegistry<{ is_compatible: boolean; differences?: SchemaDifference[] }>(this.#cluster, request, call);
-    return { isCompatible: answer.is_compatible, differences: answer.differences ?? [] };
+    const { is_compatible: isCompatible, differences = [], messages = [] } = await callRegistry<WireCheck>(this.#cluster, request, call);
+    // Confluent's API calls a schema that can't be parsed incompatible.
+    if (!isCompatible && differences.length === 0) throw new FlotillaError('INVALID_SCHEMA', messages.join('\n'));
+    return { isCompatible, differences };
   }
 
   /**

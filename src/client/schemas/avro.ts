@@ -9,8 +9,8 @@ import type { SchemaIssue } from '../topics/standard-schema.ts';
 import { type OwnSchema, parsing, type SerdeFormat, unreadable } from './serde.ts';
 
 export function avroSerdeFormat(avsc: typeof Avsc, own: OwnSchema, typeOptions: object = {}): SerdeFormat {
-  const typeOf = (parsed: ParsedSchema) => {
-    const schema = JSON.parse(must(parsed.formatted('resolved'), 'Avro has a resolved form')) as Avsc.Schema;
+  const typeOf = (parsed: ParsedSchema, reviver?: typeof withoutDefaults) => {
+    const schema = JSON.parse(must(parsed.formatted('resolved'), 'Avro has a resolved form'), reviver) as Avsc.Schema;
     // avsc writes each named type into the registry that it is given.
     return avsc.Type.forSchema(schema, { ...typeOptions, registry: { ...(typeOptions as Partial<Avsc.ForSchemaOptions>).registry } });
   };
@@ -30,7 +30,7 @@ export function avroSerdeFormat(avsc: typeof Avsc, own: OwnSchema, typeOptions: 
       if (differences.length > 0) throw unreadable(differences);
       const codec = writer.codec();
       const isSame = writer.formatted('resolved') === reader.formatted('resolved');
-      const resolver = isSame ? undefined : type.createResolver(typeOf(writer), { ignoreNamespaces: true });
+      const resolver = isSame ? undefined : type.createResolver(typeOf(writer, withoutDefaults), { ignoreNamespaces: true });
       return (body) => {
         const mismatch = codec.mismatch(body);
         if (mismatch !== undefined) throw new TypeError(mismatch);
@@ -38,6 +38,11 @@ export function avroSerdeFormat(avsc: typeof Avsc, own: OwnSchema, typeOptions: 
       };
     },
   };
+}
+
+/** A writer's defaults play no part in reading, and avsc refuses some that other libraries take. */
+function withoutDefaults(key: string, value: unknown): unknown {
+  return key === 'default' ? undefined : value;
 }
 
 function issuesOf(type: Avsc.Type, value: unknown): SchemaIssue[] {

@@ -3,7 +3,6 @@
  *
  * The first `send` to a topic registers the schema or looks it up, and throws `IncompatibleSchemaError` if the subject refuses it. Readers fetch
  * the schema that a record was written with before they hand the record out. If the serde can't read it, `record.value` throws `RecordTypeError`.
- * @module schemas
  */
 import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import { optionalPackage } from '../../platform/optional-package.ts';

@@ -40,6 +40,7 @@ test('register, list, get, check, diff, compatibility and delete', async () => {
   expect(await run(`schema check a/b ${bad}`)).toMatchObject({ code: 1, out: expect.stringMatching(why) });
   expect(await run(`schema register a/b ${bad}`)).toMatchObject({ code: 1, err: expect.stringMatching(why) });
   expect(JSON.parse((await run(`schema register a/b ${bad} --json`)).err).error.differences).toMatchObject([{ version: 2 }]);
+  expect(await run('schema check a/b - --type avro', '{')).toMatchObject({ code: 1, err: expect.stringContaining('not valid') });
   expect(await run(`schema check a/c ${bad}`)).toMatchObject({ code: 0, err: expect.stringContaining('has no versions') });
 
   expect((await run('schema diff a/b')).out).toMatch(/^--- version 1\n\+\+\+ version 2\n.*^\+ +"name": "total"/ms);

@@ -16,7 +16,6 @@ import { cached } from '../cache.ts';
 import { brokers, endCluster, fresh, startCluster } from '../cluster.ts';
 import { kinds } from '../kinds.ts';
 import { pythonEnvironment } from '../python/packages.ts';
-import { testAtLength } from '../quick.ts';
 import { Running } from '../running.ts';
 
 interface Order {
@@ -94,7 +93,7 @@ async function cross(command: readonly string[], types: readonly SchemaType[]): 
 
 test('@kafkajs/confluent-schema-registry', async () => cross(await nodeProgram('kafkajs', KAFKAJS), ['AVRO', 'JSON']));
 
-testAtLength("@kafkajs/confluent-schema-registry reads its own Protobuf, and the SDK's first message of a file", async () => {
+test("@kafkajs/confluent-schema-registry reads its own Protobuf, and the SDK's first message of a file", async () => {
   const topic = defineTopic(fresh('schemas'), { value: protobuf(messages.getMessage('shop.Note')!) });
   await client.admin.createTopic({ name: topic.name, partitions: 1 });
   await client.producer().send(topic, { value: { text: 'sdk' } as never });
@@ -102,10 +101,10 @@ testAtLength("@kafkajs/confluent-schema-registry reads its own Protobuf, and the
   expect(outcome).toEqual({ read: [{ text: 'sdk' }, { id: 'other', total: { cents: 2 } }] });
 });
 
-testAtLength('@confluentinc/schemaregistry', async () => cross(await nodeProgram('confluent', CONFLUENT), ALL));
+test('@confluentinc/schemaregistry', async () => cross(await nodeProgram('confluent', CONFLUENT), ALL));
 
 if (kinds.some(({ folder, isHere }) => folder === 'python' && isHere)) {
-  testAtLength('confluent-kafka for Python', async () => {
+  test('confluent-kafka for Python', async () => {
     const variables = Object.entries(await pythonEnvironment(join(here, 'requirements.txt'))).map((pair) => pair.join('='));
     await cross(['env', ...variables, 'python3', join(here, 'with_confluent_kafka.py')], ALL);
   });
