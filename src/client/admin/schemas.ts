@@ -221,8 +221,9 @@ function configPathOf(subject: string | undefined): string[] {
   return subject === undefined ? ['config'] : ['config', filledText(subject, 'subject')];
 }
 
-const schemaText: Read<string> = (value, name) => {
-  if (typeof value === 'string') return value;
+export const schemaText: Read<string> = (value, name) => {
+  // A file that is read as text keeps its byte order mark.
+  if (typeof value === 'string') return value.replace(/^\ufeff/, '');
   if (typeof value === 'object' && value !== null && !ArrayBuffer.isView(value)) return JSON.stringify(value);
   throw refused(name, 'the text of a schema, or its parsed JSON', value);
 };

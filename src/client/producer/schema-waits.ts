@@ -36,9 +36,12 @@ export class SchemaWaits {
   readonly #cluster: Cluster;
   readonly #buffer: SendBuffer;
   readonly #stopping: AbortSignal;
+  readonly #onIdle: () => void;
   readonly #lines = new Map<string, Line>();
 
-  constructor(cluster: Cluster, buffer: SendBuffer, stopping: AbortSignal) {
+  /** @param onIdle called when no record waits any more */
+  constructor(cluster: Cluster, buffer: SendBuffer, stopping: AbortSignal, onIdle: () => void) {
+    this.#onIdle = onIdle;
     this.#cluster = cluster;
     this.#buffer = buffer;
     this.#stopping = stopping;
@@ -101,6 +104,7 @@ export class SchemaWaits {
       }
     }
     this.#lines.delete(topic);
+    if (this.#lines.size === 0) this.#onIdle();
   }
 
   /** Sends on those at the front that have their ids. Returns the first one that has not. */

@@ -86,7 +86,7 @@ export abstract class Sender implements QueueOwner {
   /** Undefined: there are no interceptors. */
   readonly #intercepted: Send | undefined;
   readonly #followed = new Map<Promise<void>, Followed>();
-  /** Made for the first record that waits for a schema. */
+  /** Undefined: no record waits for a schema. */
   #schemaWaits: SchemaWaits | undefined;
   #sweepTimer: Timer | undefined;
   readonly #undelivered = new Undelivered();
@@ -268,7 +268,9 @@ export abstract class Sender implements QueueOwner {
       const inContext = this.#cluster.tracing?.capture();
       const pass = inContext ? () => inContext(send) : send;
       const typed = typeof topic === 'string' ? undefined : topic;
-      this.#schemaWaits ??= new SchemaWaits(this.#cluster, this.#buffer, this.#closing.signal);
+      this.#schemaWaits ??= new SchemaWaits(this.#cluster, this.#buffer, this.#closing.signal, () => {
+        this.#schemaWaits = undefined;
+      });
       const sent = this.#schemaWaits.add(name, { typed, record, size: options?.followed ? 0 : bytes, sinceMs, pass });
       this.#sweep();
       return abortable(sent, options?.signal);

@@ -30,7 +30,7 @@ export function avroSerdeFormat(avsc: typeof Avsc, own: OwnSchema, typeOptions: 
       if (differences.length > 0) throw unreadable(differences);
       const codec = writer.codec();
       const isSame = writer.formatted('resolved') === reader.formatted('resolved');
-      const resolver = isSame ? undefined : type.createResolver(typeOf(writer, withoutDefaults), { ignoreNamespaces: true });
+      const resolver = isSame ? undefined : resolverOf(type, typeOf(writer, withoutDefaults));
       return (body) => {
         const mismatch = codec.mismatch(body);
         if (mismatch !== undefined) throw new TypeError(mismatch);
@@ -38,6 +38,15 @@ export function avroSerdeFormat(avsc: typeof Avsc, own: OwnSchema, typeOptions: 
       };
     },
   };
+}
+
+/** Avro matches names without their namespaces. Full names come first, or a union of `a.Event` and `b.Event` would read both as the first. */
+function resolverOf(reader: Avsc.Type, writer: Avsc.Type): Avsc.Resolver {
+  try {
+    return reader.createResolver(writer);
+  } catch {
+    return reader.createResolver(writer, { ignoreNamespaces: true });
+  }
 }
 
 /** A writer's defaults play no part in reading, and avsc refuses some that other libraries take. */

@@ -3,7 +3,7 @@ import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { frame, subjectOf, unframe } from '../../schema/framing.ts';
 import type { SchemaSource, SchemaType } from '../../schema/types.ts';
 import { readStrictly } from '../admin/input.ts';
-import { SchemaAdmin, type SchemaReference, type SchemaVersion } from '../admin/schemas.ts';
+import { SchemaAdmin, type SchemaReference, type SchemaVersion, schemaText } from '../admin/schemas.ts';
 import { IncompatibleSchemaError, type SchemaDifference } from '../cluster/registry.ts';
 import { filledText, flag, listOf, type Read, type Reads, refused } from '../options/values.ts';
 import type { BodyReader, SerdePlace } from '../topics/registry-link.ts';
@@ -47,13 +47,6 @@ export interface SerdeFormat {
 }
 
 export const serdeReads: Reads<SchemaSerdeOptions> = { autoRegister: flag, subject: filledText, normalize: flag };
-
-const schemaText: Read<string> = (value, name) => {
-  // A file that is read as text keeps its byte order mark.
-  if (typeof value === 'string') return value.replace(/^\ufeff/, '');
-  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) throw refused(name, 'text, or parsed JSON', value);
-  return JSON.stringify(value);
-};
 
 const referencedSchema: Read<ReferencedSchema> = (value, name) => {
   if (Object(value).schema === undefined)

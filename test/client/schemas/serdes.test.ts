@@ -135,6 +135,15 @@ describe('avro', () => {
     expect((await client.admin.schemas.get(`${name}-value`)).references.map(({ subject }) => subject)).toEqual(['shop.Line', 'shop.Money']);
   });
 
+  test('tells branches apart by their namespaces, and still reads a type that has moved to another one', async () => {
+    const [name, moved] = [await newTopic(), await newTopic()];
+    const [a, b] = ['a', 'b'].map((namespace) => ({ ...v1, namespace }));
+    await send(name, avro([a, b]), { 'b.Order': { id: 'x' } });
+    expect(await values(name, avro([a, b, 'null']))).toEqual([{ 'b.Order': { id: 'x' } }]);
+    await send(moved, avro(a!), { id: 'y' });
+    expect(await values(moved, avro(b!))).toEqual([{ id: 'y' }]);
+  });
+
   test('says what is wrong with its arguments', () => {
     expect(() => avro('{')).toThrow(expect.objectContaining({ code: 'INVALID_SCHEMA' }));
     expect(() => avro(v1, { autoRegisterSchemas: false } as never)).toThrow("no field 'autoRegisterSchemas'");
