@@ -77,6 +77,8 @@ export interface SchemaCodec {
   issues?(value: unknown): readonly ValueIssue[];
   /** The full name of the Protobuf message that a body holds. Other formats lack it. */
   messageOf?(body: Uint8Array): string;
+  /** What a body has in front of a Protobuf message; default: the first. Other formats lack it. Errors: INVALID_RECORD. */
+  prefixOf?(message: string | undefined): Uint8Array;
 }
 
 export interface ValueIssue {

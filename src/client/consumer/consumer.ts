@@ -83,6 +83,28 @@ export class Consumer<Received = ConsumerRecord> implements AsyncIterable<Receiv
     for (const each of this.#select(topic, partitions)) await this.#fetcher.seek(each, where);
   }
 
+  /** @internal Puts each partition at its `from`. With `until: 'end'`, it is read once it has reached its `to`. Resolves before any record is read. */
+  async readSpans(
+    topic: string,
+    spans: readonly { readonly partition: number; readonly from: number; readonly to: number }[],
+  ): Promise<void> {
+    await this.#started;
+    this.#fetcher.assertOpen();
+    for (const { partition, from, to } of spans) {
+      const found = this.#find(topic, partition);
+      found.end = Math.min(found.end, to);
+      this.#fetcher.moveTo(found, from);
+    }
+  }
+
+  /** @internal Reads no more of the partition, and counts it as read. */
+  endSpan(topic: string, partition: number): void {
+    const found = this.#find(topic, partition);
+    found.end = 0;
+    this.#fetcher.pause(found);
+    this.#fetcher.wake();
+  }
+
   /** Stops delivery of a topic's partitions (default: all of them); what was buffered is fetched again after `resume`. */
   async pause(topic: string, partitions?: readonly number[]): Promise<void> {
     const chosen = readPartitions(topic, partitions);

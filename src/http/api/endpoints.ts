@@ -3,6 +3,13 @@ import { adminEndpoints } from './admin/endpoints.ts';
 import type { Endpoint } from './endpoint.ts';
 import { liveEndpoints } from './live/endpoints.ts';
 import { openApiEndpoint } from './openapi.ts';
+import { recordEndpoints } from './records/endpoints.ts';
 import { sessionEndpoints } from './session.ts';
 
-export const endpoints: readonly Endpoint[] = [...adminEndpoints, ...sessionEndpoints, openApiEndpoint(() => endpoints), ...liveEndpoints];
+export const endpoints: readonly Endpoint[] = [
+  ...adminEndpoints,
+  ...sessionEndpoints,
+  ...recordEndpoints,
+  openApiEndpoint(() => endpoints),
+  ...liveEndpoints,
+];

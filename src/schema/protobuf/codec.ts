@@ -41,6 +41,10 @@ export class ProtobufCodec implements SchemaCodec {
     return this.#mustSplit(body).message.typeName;
   }
 
+  prefixOf(message: string | undefined): Uint8Array {
+    return writeIndexes(indexesOf(this.#named(message)));
+  }
+
   /** By its full name, or by its name within the package. */
   #named(name: string | undefined): DescMessage {
     const { messages, proto } = this.#file;

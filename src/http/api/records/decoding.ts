@@ -1,0 +1,223 @@
+/** Records from bytes to JSON: by the schema that they name or that the caller gives, else as JSON, text or base64. */
+import { isUtf8 } from 'node:buffer';
+import { FlotillaError } from '../../../base/errors.ts';
+import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
+import type { RecordHeader } from '../../../record/types.ts';
+import { loadFormat } from '../../../schema/formats.ts';
+import { type RecordPart, type SchemaName, subjectOf, unframe } from '../../../schema/framing.ts';
+import type { ParsedSchema, SchemaType } from '../../../schema/types.ts';
+import { MAX_JSON_BYTES, parseExact } from './exact-json.ts';
+import { callOf, type Gateway } from './gateway.ts';
+import type { GivenSchema, Search, ShownFormat, ShownRecord } from './shapes.ts';
+
+export type Decoding = Pick<Search, 'keyFormat' | 'valueFormat' | 'keySchema' | 'valueSchema' | 'withBytes'>;
+
+interface Decoded {
+  readonly value: unknown;
+  readonly format: ShownFormat;
+  readonly schemaId?: number | undefined;
+  readonly message?: string | undefined;
+  readonly problem?: string;
+}
+
+type Decode = (body: Uint8Array) => Decoded;
+
+const FORMATS: Readonly<Record<SchemaType, ShownFormat>> = { AVRO: 'avro', JSON: 'json-schema', PROTOBUF: 'protobuf' };
+const NULL: Decoded = { value: null, format: 'null' };
+const PARTS = ['key', 'value'] as const;
+/** Binary keys often look like schema ids, and each unknown id costs a read of the registry's log. */
+const MAX_UNKNOWN = 16;
+const MAX_KNOWN = 1_000;
+/** After this long a stream looks up its schemas again. */
+const FORGET_MS = 60_000;
+
+export class Decoder {
+  readonly #gateway: Gateway;
+  readonly #decoding: Decoding;
+  readonly #given: Readonly<Record<RecordPart, Decode | undefined>>;
+  /** By subject and id. A text says why there is none. */
+  readonly #schemas = new Map<string, Decode | string>();
+  readonly #unknown = { key: 0, value: 0 };
+  #sinceMs = performance.now();
+
+  private constructor(gateway: Gateway, decoding: Decoding, given: Readonly<Record<RecordPart, Decode | undefined>>) {
+    this.#gateway = gateway;
+    this.#decoding = decoding;
+    this.#given = given;
+  }
+
+  /** Errors: INVALID_SCHEMA. */
+  static async open(gateway: Gateway, decoding: Decoding): Promise<Decoder> {
+    const { keySchema, valueSchema } = decoding;
+    return new Decoder(gateway, decoding, {
+      key: keySchema && (await givenDecoder(keySchema)),
+      value: valueSchema && (await givenDecoder(valueSchema)),
+    });
+  }
+
+  /** What can't be decoded is shown as text or base64, with the reason. Errors: the signal's reason, and retriable ones of the registry. */
+  async show(records: readonly ConsumerRecord[]): Promise<ShownRecord[]> {
+    if (this.#schemas.size > MAX_KNOWN || performance.now() - this.#sinceMs > FORGET_MS) {
+      this.#schemas.clear();
+      Object.assign(this.#unknown, { key: 0, value: 0 });
+      this.#sinceMs = performance.now();
+    }
+    const shown: ShownRecord[] = [];
+    for (const record of records) {
+      for (const part of PARTS) {
+        const name = this.#framed(record, part)?.name;
+        if (name === undefined || this.#unknown[part] >= MAX_UNKNOWN || this.#schemas.has(cacheKey(record, part, name))) continue;
+        const found = await this.#find(name, subjectOf(record.topic, part));
+        if (typeof found === 'string') this.#unknown[part]++;
+        this.#schemas.set(cacheKey(record, part, name), found);
+      }
+      shown.push(this.#shown(record));
+    }
+    return shown;
+  }
+
+  #framed(record: ConsumerRecord, part: RecordPart) {
+    const bytes = record[part];
+    const format = part === 'key' ? this.#decoding.keyFormat : this.#decoding.valueFormat;
+    return bytes === null || (format ?? 'auto') !== 'auto' ? undefined : unframe(bytes, part, record.headers);
+  }
+
+  async #find(name: SchemaName, subject: string): Promise<Decode | string> {
+    try {
+      const found = await this.#gateway.served.schemas.find(name, subject, callOf(this.#gateway));
+      return found === undefined ? `The registry has no schema ${idOf(name)} that you may read.` : schemaDecoder(found.parsed, found.id);
+    } catch (error) {
+      if (!(error instanceof FlotillaError) || error.retriable || this.#gateway.signal.aborted) throw error;
+      return `Schema ${idOf(name)} can't be used: ${error.message}`;
+    }
+  }
+
+  #shown(record: ConsumerRecord): ShownRecord {
+    const { topic, partition, offset, timestamp } = record;
+    const key = this.#decoded(record, 'key');
+    const value = this.#decoded(record, 'value');
+    const shown: ShownRecord = {
+      ...{ topic, partition, offset, timestamp, key: key.value, value: value.value, headers: record.headers.map(shownHeader) },
+      ...{ keyFormat: key.format, valueFormat: value.format, size: sizeOf(record) },
+    };
+    for (const part of PARTS) {
+      const { schemaId, message, problem } = part === 'key' ? key : value;
+      if (schemaId !== undefined) shown[`${part}SchemaId`] = schemaId;
+      if (message !== undefined) shown[`${part}Message`] = message;
+      if (problem !== undefined) shown[`${part}Problem`] = problem;
+      if (this.#decoding.withBytes) shown[`${part}Base64`] = record[part] && bufferOf(record[part]).toString('base64');
+    }
+    return shown;
+  }
+
+  #decoded(record: ConsumerRecord, part: RecordPart): Decoded {
+    const bytes = record[part];
+    if (bytes === null) return NULL;
+    const framed = this.#framed(record, part);
+    const named = framed && (this.#schemas.get(cacheKey(record, part, framed.name)) ?? 'Too many records name unknown schemas.');
+    const given = this.#given[part];
+    try {
+      if (framed && typeof named === 'function') return named(framed.body);
+    } catch (error) {
+      // Bare Avro may begin with a zero too.
+      if (given === undefined) return undecoded(bytes, error);
+    }
+    try {
+      if (given !== undefined) return given(bytes);
+      if (typeof named === 'string') return { ...plain(bytes), problem: named };
+      return inFormat(bytes, part === 'key' ? this.#decoding.keyFormat : this.#decoding.valueFormat);
+    } catch (error) {
+      return undecoded(bytes, error);
+    }
+  }
+}
+
+export function sizeOf({ key, value, headers }: ConsumerRecord): number {
+  let size = (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) size += header.key.length + (header.value?.length ?? 0);
+  return size;
+}
+
+export function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
+
+/** A key or a value as a person would search for it. Null has no text. */
+export function textOf(value: unknown, format: ShownFormat): string | null {
+  if (format === 'null') return null;
+  return typeof value === 'string' ? value : JSON.stringify(value);
+}
+
+function idOf(name: SchemaName): number | string {
+  return 'id' in name ? name.id : name.guid;
+}
+
+function cacheKey({ topic }: ConsumerRecord, part: RecordPart, name: SchemaName): string {
+  return `${topic} ${part} ${idOf(name)}`;
+}
+
+function shownHeader({ key, value }: RecordHeader): ShownRecord['headers'][number] {
+  if (value === null) return { key, value };
+  const shown = plain(value);
+  return shown.format === 'text' ? { key, value: shown.value } : { key, value: shown.value, format: 'base64' };
+}
+
+// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what tells binary data from text
+const CONTROL = /[\x00-\x08\x0e-\x1a\x1c-\x1f]/;
+
+function plain(bytes: Uint8Array): Decoded & { readonly value: string } {
+  const buffer = bufferOf(bytes);
+  const text = isUtf8(buffer) ? buffer.toString() : undefined;
+  return text === undefined || CONTROL.test(text)
+    ? { value: buffer.toString('base64'), format: 'base64' }
+    : { value: text, format: 'text' };
+}
+
+function undecoded(bytes: Uint8Array, error: unknown): Decoded {
+  if (!(error instanceof FlotillaError)) throw error;
+  return { ...plain(bytes), problem: error.message };
+}
+
+function inFormat(bytes: Uint8Array, format: Decoding['keyFormat']): Decoded {
+  if (format === 'base64') return { value: bufferOf(bytes).toString('base64'), format };
+  if (format === 'text') return { value: utf8Of(bytes), format };
+  if (format === 'json') return { value: jsonOf(utf8Of(bytes)), format };
+  const shown = plain(bytes);
+  if (shown.format !== 'text' || !/^\s*(?:\{\s*["}]|\[)/.test(shown.value) || !/[\]}]/.test(shown.value.trimEnd().slice(-1))) return shown;
+  try {
+    return { value: jsonOf(shown.value), format: 'json' };
+  } catch {
+    return shown;
+  }
+}
+
+function utf8Of(bytes: Uint8Array): string {
+  if (!isUtf8(bytes)) throw new FlotillaError('INVALID_RECORD', 'It is not UTF-8.');
+  return bufferOf(bytes).toString();
+}
+
+function jsonOf(text: string): unknown {
+  if (text.length > MAX_JSON_BYTES) throw tooLarge();
+  return parseExact(text.trim(), 'It');
+}
+
+function tooLarge(): FlotillaError {
+  return new FlotillaError('MESSAGE_TOO_LARGE', `It has more than ${MAX_JSON_BYTES} bytes, so it is not decoded.`);
+}
+
+function schemaDecoder(parsed: ParsedSchema, schemaId?: number): Decode {
+  const format = FORMATS[parsed.type];
+  if (parsed.type === 'JSON') return (body) => ({ value: jsonOf(utf8Of(body)), format, schemaId });
+  const codec = parsed.codec();
+  return (body) => {
+    if (body.length > MAX_JSON_BYTES) throw tooLarge();
+    return { value: codec.toJson(body), format, schemaId, message: codec.messageOf?.(body) };
+  };
+}
+
+async function givenDecoder({ type, schema, message }: GivenSchema): Promise<Decode> {
+  const parsed = (await loadFormat(type)).parse({ schema, references: [] });
+  const decode = schemaDecoder(parsed);
+  const prefix = parsed.codec().prefixOf?.(message);
+  return prefix === undefined ? decode : (bytes) => decode(Buffer.concat([prefix, bytes]));
+}

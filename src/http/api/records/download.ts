@@ -1,0 +1,78 @@
+/** The records of a search as a file. */
+import { FlotillaError } from '../../../base/errors.ts';
+import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
+import { HttpError } from '../../errors.ts';
+import { Content } from '../endpoint.ts';
+import { csvCell } from './csv.ts';
+import { bufferOf, textOf } from './decoding.ts';
+import { extentOf, spansAhead } from './extent.ts';
+import type { Gateway } from './gateway.ts';
+import { Matcher } from './matcher.ts';
+import { Scan } from './scan.ts';
+import { findPage } from './search.ts';
+import type { Download, ShownRecord } from './shapes.ts';
+
+const formats = {
+  jsonl: { type: 'application/x-ndjson', head: '', line: jsonLine },
+  // Without the byte order mark, Excel does not read the file as UTF-8.
+  csv: {
+    type: 'text/csv; charset=utf-8',
+    head: '\ufeffpartition,offset,timestamp,key,value,headers,keyFormat,valueFormat\r\n',
+    line: csvLine,
+  },
+};
+
+/** Errors: 403 if downloads are off, and those of a search. */
+export async function download(gateway: Gateway, topic: string, request: Download): Promise<Content> {
+  if (!gateway.served.broker.config.http.hasDownloads)
+    throw new HttpError(403, 'INVALID_REQUEST', 'Downloads are turned off on this broker (flotilla.http.downloads).');
+  const { format = 'jsonl' } = request;
+  const { type, head, line } = formats[format];
+  const matcher = await Matcher.open(gateway, request);
+  const chunks = matchesOf(gateway, topic, request, matcher);
+  // A refusal must come before the status is sent.
+  const first = await chunks.next();
+  async function* file(): AsyncGenerator<string> {
+    try {
+      yield head;
+      for (let next = first; !next.done; next = await chunks.next()) {
+        const records = next.value;
+        yield (await matcher.decoder.show(records)).map((shown, at) => line(shown, records[at] as ConsumerRecord)).join('');
+      }
+    } finally {
+      await chunks.return(undefined);
+    }
+  }
+  return new Content(type, file(), { headers: { 'content-disposition': `attachment; filename="${topic}.${format}"` } });
+}
+
+async function* matchesOf(gateway: Gateway, topic: string, request: Download, matcher: Matcher): AsyncGenerator<readonly ConsumerRecord[]> {
+  if (request.limit !== undefined) return yield (await findPage(gateway, topic, request, matcher)).records;
+  const extent = await extentOf(gateway, topic, request, 'beginning');
+  if (request.timeoutMs !== undefined || request.maxBytes !== undefined)
+    throw new FlotillaError('INVALID_REQUEST', 'A download without a limit has all that matches. Leave out timeoutMs and maxBytes.');
+  const behind = extent.partitions.map(({ partition, from, start, to }) => ({ partition, from, to: Math.min(start, to) }));
+  for await (const chunk of new Scan(gateway, topic, extent.isBackward ? behind : spansAhead(extent), request.isolation))
+    yield await matcher.select(chunk);
+}
+
+/** As `flotilla produce --format json` reads it. The exact bytes are added where the JSON would not give them back. */
+function jsonLine(shown: ShownRecord, record: ConsumerRecord): string {
+  const { topic, partition, offset, timestamp, key, value, headers } = shown;
+  const base64 = (bytes: Uint8Array | null) => bytes && bufferOf(bytes).toString('base64');
+  const exact = (part: 'key' | 'value') => {
+    const bytes = record[part];
+    const isKept = bytes === null || (shown[part] !== null && Buffer.from(textOf(shown[part], 'json') ?? '').equals(bytes));
+    return isKept ? shown[`${part}Base64`] : base64(bytes);
+  };
+  const hasBinary = headers.some(({ format }) => format !== undefined);
+  const headersBase64 = hasBinary ? record.headers.map((header) => ({ key: header.key, value: base64(header.value) })) : undefined;
+  const bytes = { keyBase64: exact('key'), valueBase64: exact('value'), headersBase64 };
+  return `${JSON.stringify({ topic, partition, offset, timestamp, key, value, headers, ...bytes })}\n`;
+}
+
+function csvLine({ partition, offset, timestamp, key, value, headers, keyFormat, valueFormat }: ShownRecord): string {
+  const time = new Date(timestamp).toJSON() ?? timestamp;
+  const parts = [textOf(key, keyFormat), textOf(value, valueFormat), headers.length === 0 ? null : JSON.stringify(headers)];
+  return `${[partition, offset, time, ...parts, keyFormat, valueFormat].map(csvCell).join(',')}\r\n`;
+}

@@ -1,0 +1,84 @@
+/** Keys and values from JSON to bytes: as text, JSON or base64, or with a schema. */
+import { FlotillaError } from '../../../base/errors.ts';
+import { quoted, shown } from '../../../base/shown.ts';
+import { loadFormat } from '../../../schema/formats.ts';
+import { frame, type RecordPart, subjectOf } from '../../../schema/framing.ts';
+import type { ParsedSchema } from '../../../schema/types.ts';
+import { withNumbers } from './exact-json.ts';
+import { callOf, type Gateway } from './gateway.ts';
+import type { SchemaToSend, SendFormat } from './shapes.ts';
+
+/** Takes any JSON but null, as `parseExact` gives it. Errors: INVALID_RECORD, whose message is a reason in lower case. */
+export type Encode = (value: unknown) => Uint8Array;
+
+export const encoders: Readonly<Record<SendFormat, Encode>> = {
+  auto: (value) => (typeof value === 'string' ? fromText(value) : encoders.json(value)),
+  text: (value) => fromText(stringOf(value, 'text')),
+  json: (value) => Buffer.from(JSON.stringify(value)),
+  base64: (value) => fromBase64(stringOf(value, 'base64')),
+};
+
+function stringOf(value: unknown, format: SendFormat): string {
+  if (typeof value === 'string') return value;
+  throw new FlotillaError('INVALID_RECORD', `the format ${format} takes a string, not ${shown(value)}`);
+}
+
+function fromText(text: string): Uint8Array {
+  if (text.isWellFormed()) return Buffer.from(text);
+  throw new FlotillaError('INVALID_RECORD', 'the text has half of a character (a lone surrogate), which UTF-8 cannot hold');
+}
+
+/** Node's decoder takes any text, and leaves out what it can't read. */
+function fromBase64(text: string): Uint8Array {
+  const bytes = Buffer.from(text, 'base64');
+  const letters = text.replaceAll(/\s/g, '').replace(/={1,2}$/, '');
+  if (/^[\w+/-]*$/.test(letters) && letters.length % 4 !== 1) return bytes;
+  throw new FlotillaError('INVALID_RECORD', `${quoted(text)} is not base64`);
+}
+
+/** Errors: INVALID_REQUEST, SCHEMA_NOT_FOUND, INVALID_SCHEMA, INCOMPATIBLE_SCHEMA, and those of the registry. */
+export async function schemaEncoder(gateway: Gateway, topic: string, part: RecordPart, choice: SchemaToSend): Promise<Encode> {
+  const { subject = subjectOf(topic, part), message, type = 'AVRO', schema, isBare = false } = choice;
+  if ([choice.id, choice.version, schema].filter((given) => given !== undefined).length > 1)
+    throw new FlotillaError('INVALID_REQUEST', `${part}Schema has more than one of id, version and schema. Give one.`);
+  if (isBare) {
+    if (schema === undefined || choice.references !== undefined)
+      throw new FlotillaError('INVALID_REQUEST', `${part}Schema has isBare, so it needs a schema without references.`);
+    return bareEncoder((await loadFormat(type)).parse({ schema, references: [] }), message);
+  }
+  const id = choice.id ?? (await idOf(gateway, subject, choice));
+  const found = await gateway.served.schemas.find({ id }, subject, callOf(gateway));
+  if (found === undefined) throw new FlotillaError('SCHEMA_NOT_FOUND', `The registry has no schema with the id ${id} that you may read.`);
+  const encode = bodyEncoder(found.parsed, message);
+  return (value) => frame(id, encode(value));
+}
+
+async function idOf({ client, signal }: Gateway, subject: string, { version, type, schema, references }: SchemaToSend): Promise<number> {
+  const { schemas } = client.admin;
+  const found =
+    schema === undefined ? schemas.get(subject, { version, signal }) : schemas.register(subject, { type, schema, references }, { signal });
+  return (await found).id;
+}
+
+function bareEncoder(parsed: ParsedSchema, message: string | undefined): Encode {
+  const encode = bodyEncoder(parsed, message);
+  const prefixBytes = parsed.codec().prefixOf?.(message).length ?? 0;
+  return (value) => encode(value).subarray(prefixBytes);
+}
+
+function bodyEncoder(parsed: ParsedSchema, message: string | undefined): Encode {
+  const codec = parsed.codec();
+  if (parsed.type === 'PROTOBUF') return (value) => codec.fromJson(withNumbers(value, String), { message });
+  if (parsed.type === 'AVRO') return (value) => codec.fromJson(withNumbers(value, avroNumber));
+  return (value) => {
+    const body = encoders.json(value);
+    const mismatch = codec.mismatch(body);
+    if (mismatch !== undefined) throw new FlotillaError('INVALID_RECORD', mismatch);
+    return body;
+  };
+}
+
+/** A long has at most 19 digits. Anything else can only be meant for a float or a double. */
+function avroNumber(digits: string): bigint | number {
+  return /^-?\d{1,19}$/.test(digits) ? BigInt(digits) : Number(digits);
+}

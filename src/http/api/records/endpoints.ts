@@ -1,0 +1,128 @@
+/** The endpoints that write and read a topic's records without a group. */
+import { TLSSocket } from 'node:tls';
+import { type Endpoint, endpoint } from '../endpoint.ts';
+import { download } from './download.ts';
+import { EVENT_STREAM, eventStream } from './events.ts';
+import { produce } from './produce.ts';
+import { previewRedrive, runRedrive } from './redrive.ts';
+import { search } from './search.ts';
+import * as shapes from './shapes.ts';
+import { tailEvents } from './tail.ts';
+
+const { topicInput } = shapes;
+const tag = 'Records';
+const FILES = ['application/x-ndjson', 'text/csv'];
+const WITH_SCHEMAS = 'The same with a JSON body, which may also hold an Avro or Protobuf schema for bytes that name none.';
+
+export const recordEndpoints: readonly Endpoint[] = [
+  endpoint({
+    id: 'produceRecords',
+    method: 'POST',
+    path: '/api/topics/{topic}/records',
+    tag,
+    summary: 'Send records',
+    description:
+      'The body is one record, a list of records, JSON lines or CSV of any length, or with `raw` one value. The answer comes when all are ' +
+      'acknowledged. If only some went in, the error has `sent`, `tried` and `failures`: a record went in if its index is below `tried` and in no failure.',
+    input: shapes.produceInput,
+    body: shapes.produceBody,
+    takes: ['application/json', ...FILES, 'application/octet-stream'],
+    answer: shapes.produceAnswer,
+    handle: (request) => produce(request, request.input, request.exchange),
+  }),
+  endpoint({
+    id: 'readRecords',
+    method: 'GET',
+    path: '/api/topics/{topic}/records',
+    tag,
+    summary: 'Read or search records',
+    description:
+      'Without a start it gives the newest records. A search that reaches a limit gives what it has found, and cursors to go on.',
+    input: { ...topicInput, ...shapes.searchInput },
+    answer: shapes.searchAnswer,
+    handle: (request) => search(request, request.input.topic, request.input),
+  }),
+  endpoint({
+    id: 'searchRecords',
+    method: 'POST',
+    path: '/api/topics/{topic}/records/search',
+    tag,
+    summary: 'Read or search records, by a body',
+    description: WITH_SCHEMAS,
+    input: topicInput,
+    body: shapes.searchBody,
+    answer: shapes.searchAnswer,
+    handle: (request) => search(request, request.input.topic, request.body),
+  }),
+  endpoint({
+    id: 'tailRecords',
+    method: 'GET',
+    path: '/api/topics/{topic}/records/tail',
+    tag,
+    summary: 'Follow a topic, as server-sent events',
+    description:
+      'Without a start it gives what comes from now on. Each record is a `message` event. A `position` event has the cursor as its id, and ' +
+      'Last-Event-ID resumes there. An error ends the stream with a `failure` event.',
+    input: { ...topicInput, ...shapes.tailInput },
+    gives: [EVENT_STREAM],
+    handle: (request) => {
+      const cursor = request.exchange.request.headers['last-event-id'];
+      const resumed = typeof cursor === 'string' && cursor !== '' && { from: undefined, offset: undefined, time: undefined, cursor };
+      return eventStream(request, (gateway) => tailEvents(gateway, { ...request.input, ...resumed }));
+    },
+  }),
+  endpoint({
+    id: 'downloadRecords',
+    method: 'GET',
+    path: '/api/topics/{topic}/records/download',
+    tag,
+    summary: 'Download records as JSON lines or CSV',
+    description: 'Without a limit the file has all that matches, in order within each partition. A download that fails is cut off.',
+    input: { ...topicInput, ...shapes.downloadInput },
+    gives: FILES,
+    handle: (request) => download(request, request.input.topic, request.input),
+  }),
+  endpoint({
+    id: 'downloadSearch',
+    method: 'POST',
+    path: '/api/topics/{topic}/records/download',
+    tag,
+    summary: 'Download records, by a body',
+    description: WITH_SCHEMAS,
+    input: topicInput,
+    body: shapes.downloadBody,
+    gives: FILES,
+    handle: (request) => download(request, request.input.topic, request.body),
+  }),
+  endpoint({
+    id: 'previewRedrive',
+    method: 'POST',
+    path: '/api/topics/{topic}/redrive/preview',
+    tag,
+    summary: 'See which dead letters would go back, and where',
+    description: 'It sends nothing. It knows the headers of this SDK, of Kafka Connect and of Spring.',
+    input: topicInput,
+    body: shapes.redriveRequest,
+    answer: shapes.redrivePreview,
+    handle: (request) => {
+      const { socket, headers } = request.exchange.request;
+      const { topic } = request.input;
+      const origin = headers.origin ?? `${socket instanceof TLSSocket ? 'https' : 'http'}://${headers.host}`;
+      return previewRedrive(request, topic, request.body, `${origin}/api/topics/${topic}/redrive`);
+    },
+  }),
+  endpoint({
+    id: 'runRedrive',
+    method: 'POST',
+    path: '/api/topics/{topic}/redrive',
+    tag,
+    summary: 'Send the dead letters of a preview',
+    description:
+      'Keys, values and headers stay unchanged, and the dead letters stay where they are. A plan that is run twice sends them twice. ' +
+      'If the run stops, the error has `sent`, `destinations` and a `plan` for the rest.',
+    input: topicInput,
+    body: shapes.redriveRun,
+    answer: shapes.redriveAnswer,
+    handle: (request) => runRedrive(request, request.input.topic, request.body.plan),
+  }),
+];

@@ -1,0 +1,57 @@
+/** Server-sent events. */
+import { failureOf } from '../../../broker/operations/failures.ts';
+import { errorBody } from '../../errors.ts';
+import { Content } from '../endpoint.ts';
+import type { Gateway } from './gateway.ts';
+
+export const EVENT_STREAM = 'text/event-stream';
+/** Proxies close a connection that is silent for a minute, and some after half of that. */
+const KEEP_ALIVE_MS = 15_000;
+
+/** Without a name it is a `message`. */
+export function eventText(data: unknown, { name, id }: { readonly name?: string; readonly id?: string | undefined } = {}): string {
+  return `${name === undefined ? '' : `event: ${name}\n`}${id === undefined ? '' : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`;
+}
+
+/**
+ * Waits for the first text, so that a wrong request gets its status. A later error becomes the last event, `failure`.
+ * `open` gets a gateway whose signal also aborts when the stream ends.
+ */
+export async function eventStream(gateway: Gateway, open: (gateway: Gateway) => AsyncGenerator<string>): Promise<Content> {
+  const ending = new AbortController();
+  const texts = open({ ...gateway, signal: AbortSignal.any([gateway.signal, ending.signal]) });
+  const first = await texts.next();
+  async function* stream(): AsyncGenerator<string> {
+    try {
+      for (let next = first; !next.done; next = yield* keptAlive(texts.next())) yield next.value;
+    } catch (error) {
+      const { signal, served } = gateway;
+      yield eventText(errorBody(failureOf(served.broker, signal.aborted ? signal.reason : error)), { name: 'failure' });
+    } finally {
+      ending.abort();
+      await texts.return(undefined);
+    }
+  }
+  return new Content(EVENT_STREAM, stream());
+}
+
+/** Yields comments until the promise settles. */
+async function* keptAlive<Result>(promise: Promise<Result>): AsyncGenerator<string, Result> {
+  let isSettled = false;
+  let wake = () => {};
+  const settle = () => {
+    isSettled = true;
+    wake();
+  };
+  promise.then(settle, settle);
+  while (!isSettled) {
+    let timer: NodeJS.Timeout | undefined;
+    await new Promise<void>((resolve) => {
+      wake = resolve;
+      timer = setTimeout(resolve, KEEP_ALIVE_MS);
+    });
+    clearTimeout(timer);
+    if (!isSettled) yield ': keep-alive\n\n';
+  }
+  return promise;
+}

@@ -1,0 +1,91 @@
+/** JSON whose numbers keep their digits. A number that a double would change becomes a raw one, which `JSON.stringify` writes as it came. */
+import { randomUUID } from 'node:crypto';
+import { FlotillaError } from '../../../base/errors.ts';
+import { MAX_DEPTH } from '../../../schema/types.ts';
+import { parseJson } from '../input.ts';
+
+/** The longest text that is parsed in one piece. */
+export const MAX_JSON_BYTES = 4 * 1024 * 1024;
+
+const { rawJSON, isRawJSON } = JSON as unknown as {
+  rawJSON(text: string): object;
+  isRawJSON(value: unknown): value is { readonly rawJSON: string };
+};
+
+const [QUOTE, BACKSLASH, MINUS, ZERO, NINE] = [0x22, 0x5c, 0x2d, 0x30, 0x39];
+const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
+/** A value may have the full depth inside a record, its list and the request. */
+const MAX_TEXT_DEPTH = MAX_DEPTH + 3;
+/** Stands for a raw number while the text is parsed, because a reviver is ten times slower. No client knows it. */
+const MARK = randomUUID();
+
+/** `what` begins the message: `Line 3`. Errors: INVALID_REQUEST. */
+export function parseExact(text: string, what: string): unknown {
+  const inexact = inexactNumbers(text, what);
+  const plain = parseJson(text, what);
+  if (inexact.length === 0) return plain;
+  let marked = '';
+  let done = 0;
+  for (const [start, end] of inexact) {
+    marked += `${text.slice(done, start)}"${MARK}${text.slice(start, end)}"`;
+    done = end;
+  }
+  const raw = (leaf: unknown) => (typeof leaf === 'string' && leaf.startsWith(MARK) ? rawJSON(leaf.slice(MARK.length)) : leaf);
+  return mapLeaves(JSON.parse(marked + text.slice(done)), raw);
+}
+
+/** The value with each raw number converted. It is the same object if it has none. */
+export function withNumbers(value: unknown, convert: (digits: string) => unknown): unknown {
+  return mapLeaves(value, (leaf) => (isRawJSON(leaf) ? convert(leaf.rawJSON) : leaf));
+}
+
+export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && !isRawJSON(value);
+}
+
+function mapLeaves(value: unknown, map: (leaf: unknown) => unknown): unknown {
+  if (Array.isArray(value)) {
+    const items = value.map((item) => mapLeaves(item, map));
+    return items.every((item, at) => item === value[at]) ? value : items;
+  }
+  if (!isObject(value)) return map(value);
+  const entries = Object.keys(value).map((key) => [key, mapLeaves(value[key], map)] as const);
+  return entries.every(([key, item]) => item === value[key]) ? value : Object.fromEntries(entries);
+}
+
+/** Their starts and ends. It also refuses deep nesting, on which `JSON.stringify` would run out of stack. */
+function inexactNumbers(text: string, what: string): [number, number][] {
+  const found: [number, number][] = [];
+  let depth = 0;
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code === QUOTE) at = endOfString(text, at);
+    else if ((code | 0x20) === 0x7d) depth--;
+    else if ((code | 0x20) === 0x7b && ++depth > MAX_TEXT_DEPTH)
+      throw new FlotillaError('INVALID_REQUEST', `${what} is nested deeper than ${MAX_DEPTH} levels. Send such a value as text.`);
+    else if (code === MINUS || (code >= ZERO && code <= NINE)) {
+      NUMBER.lastIndex = at;
+      if (!NUMBER.test(text)) continue;
+      const end = NUMBER.lastIndex;
+      if (end - at > 4 && isInexact(text.slice(at, end))) found.push([at, end]);
+      at = end - 1;
+    }
+  }
+  return found;
+}
+
+/** A double holds 15 digits, and exponents of two. */
+function isInexact(digits: string): boolean {
+  if (digits.length <= 15 && !/[eE][+-]?\d{3}/.test(digits)) return false;
+  const number = Number(digits);
+  return String(number) !== digits || (Number.isInteger(number) && !Number.isSafeInteger(number));
+}
+
+function endOfString(text: string, start: number): number {
+  for (let end = text.indexOf('"', start + 1); end >= 0; end = text.indexOf('"', end + 1)) {
+    let escapes = 0;
+    while (text.charCodeAt(end - escapes - 1) === BACKSLASH) escapes++;
+    if (escapes % 2 === 0) return end;
+  }
+  return text.length;
+}

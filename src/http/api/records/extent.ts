@@ -1,0 +1,73 @@
+/** Which offsets a request covers in each partition, and where in them it starts. */
+import { FlotillaError } from '../../../base/errors.ts';
+import type { PartitionInfo } from '../../../client/admin/topic-info.ts';
+import { readCursor } from './cursor.ts';
+import type { Gateway } from './gateway.ts';
+import type { Search } from './shapes.ts';
+import { readTime } from './times.ts';
+
+/** The offsets from `from` up to, but without, `to`. */
+export interface Span {
+  readonly partition: number;
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface Extent {
+  readonly topicId: string;
+  readonly isBackward: boolean;
+  /** `start` lies between `from` and `to`, unless a cursor is past `to`. */
+  readonly partitions: readonly (Span & { readonly start: number })[];
+}
+
+export type Bounds = Pick<Search, 'partition' | 'from' | 'offset' | 'time' | 'cursor' | 'isolation' | 'untilOffset' | 'untilTime'>;
+
+const STARTS = ['from', 'offset', 'time', 'cursor'] as const;
+
+/** `usual`: where to start if the request does not say. Errors: INVALID_REQUEST, and those of `describeTopic` and `listOffsets`. */
+export async function extentOf(gateway: Gateway, topic: string, bounds: Bounds, usual: 'beginning' | 'end'): Promise<Extent> {
+  const { client, signal } = gateway;
+  const { isolation, untilOffset = Number.POSITIVE_INFINITY } = bounds;
+  const starts = STARTS.filter((name) => bounds[name] !== undefined);
+  if (starts.length > 1) throw new FlotillaError('INVALID_REQUEST', `The request has ${starts.join(' and ')}. Give only one of them.`);
+  const from = starts.length === 0 ? usual : bounds.from;
+  const { topicId, partitions: all } = await client.admin.describeTopic(topic, { signal });
+  const cursor = bounds.cursor === undefined ? undefined : readCursor(topicId, bounds.cursor);
+  const chosen = choose(topic, all, bounds.partition);
+  const offsetsAt = async (name: 'time' | 'untilTime') => {
+    if (bounds[name] === undefined) return [];
+    const at = { time: readTime(bounds[name], name) };
+    const queries = chosen.map(({ partition }) => ({ topic, partition, at }));
+    return (await client.admin.listOffsets(queries, { isolation, signal })).map((offset) => (offset < 0 ? undefined : offset));
+  };
+  const [timed, untilTimed] = await Promise.all([offsetsAt('time'), offsetsAt('untilTime')]);
+  const partitions = chosen.map(({ partition, logStartOffset, highWatermark, lastStableOffset }, at) => {
+    const end = isolation === 'read_committed' ? lastStableOffset : highWatermark;
+    const to = Math.max(logStartOffset, Math.min(end, untilOffset, untilTimed[at] ?? end));
+    const asked = from === 'beginning' ? 0 : (bounds.offset ?? timed[at] ?? to);
+    // A partition that a cursor does not know was added later.
+    const start = cursor === undefined ? Math.min(asked, to) : (cursor.offsets.get(partition) ?? 0);
+    return { partition, from: logStartOffset, to, start: Math.max(logStartOffset, start) };
+  });
+  return { topicId, isBackward: cursor?.isBackward ?? from === 'end', partitions };
+}
+
+/** What lies after the start. */
+export function spansAhead({ partitions }: Extent): Span[] {
+  return partitions.map(({ partition, start, to }) => ({ partition, from: start, to: Math.max(start, to) }));
+}
+
+function choose(topic: string, all: readonly PartitionInfo[], wanted: readonly number[] | undefined): readonly PartitionInfo[] {
+  const numbers = new Set(wanted);
+  const missing = wanted?.find((partition) => partition >= all.length);
+  if (missing !== undefined)
+    throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `Topic ${topic} has the partitions 0 to ${all.length - 1}, not ${missing}.`);
+  const chosen = all.filter(({ partition }) => numbers.size === 0 || numbers.has(partition));
+  const silent = chosen.find(({ error }) => error !== undefined);
+  if (silent?.error === undefined) return chosen;
+  const advice = 'Try again, or choose other partitions.';
+  throw new FlotillaError(
+    silent.error.code,
+    `Partition ${silent.partition} can't be read now: ${silent.error.message.replace(/\.?$/, '.')} ${advice}`,
+  );
+}

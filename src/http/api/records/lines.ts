@@ -1,0 +1,54 @@
+/** A body of any length, line by line. */
+import { isUtf8 } from 'node:buffer';
+import { FlotillaError } from '../../../base/errors.ts';
+import { MAX_JSON_BYTES } from './exact-json.ts';
+
+const LINE_FEED = 0x0a;
+/** So that a large chunk does not hold the event loop. */
+const SLICE_BYTES = 256 * 1024;
+
+/**
+ * The whole lines of each chunk, without their line feeds. A carriage return stays.
+ * Errors, after all lines before the wrong one: INVALID_REQUEST, MESSAGE_TOO_LARGE.
+ */
+export async function* linesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<string[]> {
+  let held: Buffer[] = [];
+  let heldBytes = 0;
+  let count = 0;
+  function* split(bytes: Buffer): Generator<string[]> {
+    if (count === 0 && /^(?:fffe|feff)$/.test(bytes.toString('hex', 0, 2)))
+      throw new FlotillaError('INVALID_REQUEST', 'The body is UTF-16. Send it as UTF-8.');
+    const lines = bytes.toString().split('\n');
+    if (count === 0) lines[0] = lines[0]?.replace(/^\ufeff/, '') ?? '';
+    const wrong = isUtf8(bytes)
+      ? -1
+      : bytes
+          .toString('latin1')
+          .split('\n')
+          .findIndex((line) => !isUtf8(Buffer.from(line, 'latin1')));
+    yield wrong < 0 ? lines : lines.slice(0, wrong);
+    if (wrong >= 0) throw new FlotillaError('INVALID_REQUEST', `Line ${count + wrong + 1} is not valid UTF-8. Send the body as UTF-8.`);
+    count += lines.length;
+  }
+  for await (const chunk of chunks) {
+    for (let at = 0; at < chunk.length; at += SLICE_BYTES) {
+      const slice = chunk.subarray(at, at + SLICE_BYTES);
+      const end = slice.lastIndexOf(LINE_FEED);
+      if (heldBytes + (end < 0 ? slice.length : slice.indexOf(LINE_FEED)) > MAX_JSON_BYTES)
+        throw new FlotillaError(
+          'MESSAGE_TOO_LARGE',
+          `Line ${count + 1} has more than ${MAX_JSON_BYTES} bytes. Put each record on its own line.`,
+        );
+      if (end >= 0) {
+        yield* split(Buffer.concat([...held, slice.subarray(0, end)]));
+        held = [];
+        heldBytes = 0;
+      }
+      // Joined now and then, since a client may send a byte at a time.
+      if (held.length >= 1_024) held = [Buffer.concat(held)];
+      held.push(slice.subarray(end + 1));
+      heldBytes += slice.length - end - 1;
+    }
+  }
+  if (heldBytes > 0) yield* split(Buffer.concat(held));
+}

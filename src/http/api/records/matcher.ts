@@ -1,0 +1,96 @@
+/** Which records a request asks for: by key, by text, and by a filter that runs in a thread of its own. */
+import type { ServedOperations } from '../../../broker/operations/served.ts';
+import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
+import { abortable } from '../../../client/wait.ts';
+import { FilterThread } from '../../../platform/filter-thread.ts';
+import { Decoder, type Decoding, sizeOf, textOf } from './decoding.ts';
+import type { Gateway } from './gateway.ts';
+import type { Scanned, Search, ShownRecord } from './shapes.ts';
+
+export type Selection = Decoding & Pick<Search, 'key' | 'text' | 'filter'>;
+
+const threads = new WeakMap<ServedOperations, FilterThread>();
+
+export class Matcher {
+  readonly decoder: Decoder;
+  /** What it has looked at so far. */
+  readonly scanned: Scanned = { records: 0, bytes: 0, filterErrors: 0 };
+  readonly #gateway: Gateway;
+  readonly #key: string | undefined;
+  readonly #text: string;
+  readonly #filter: string;
+
+  private constructor(gateway: Gateway, decoder: Decoder, { key, text = '', filter = '' }: Selection) {
+    this.#gateway = gateway;
+    this.decoder = decoder;
+    this.#key = key;
+    this.#text = text.toLowerCase();
+    this.#filter = filter.trim();
+  }
+
+  /** Errors: INVALID_REQUEST for a wrong filter, INVALID_SCHEMA. */
+  static async open(gateway: Gateway, selection: Selection): Promise<Matcher> {
+    const matcher = new Matcher(gateway, await Decoder.open(gateway, selection), selection);
+    if (matcher.#filter !== '') await matcher.#run([], gateway.signal);
+    return matcher;
+  }
+
+  /** The records that match. Errors: those of the decoder and of the filter's thread, ABORTED. */
+  async select(records: readonly ConsumerRecord[], signal = this.#gateway.signal): Promise<readonly ConsumerRecord[]> {
+    let matches = records;
+    if (this.#key !== undefined || this.#text !== '' || this.#filter !== '') {
+      const shown = await abortable(this.decoder.show(records), signal);
+      const places = shown.flatMap((record, at) => (this.#hasKeyAndText(record) ? at : []));
+      const candidates = places.map((at) => shown[at] as ShownRecord);
+      const passed = this.#filter === '' || places.length === 0 ? undefined : await this.#run(candidates, signal);
+      matches = places.flatMap((at, index) => ((passed?.[index] ?? true) ? (records[at] ?? []) : []));
+    }
+    this.scanned.records += records.length;
+    for (const record of records) this.scanned.bytes += sizeOf(record);
+    return matches;
+  }
+
+  #hasKeyAndText({ key, keyFormat, value, valueFormat, headers }: ShownRecord): boolean {
+    if (this.#key !== undefined && textOf(key, keyFormat) !== this.#key) return false;
+    if (this.#text === '') return true;
+    const has = (text: string | null) => text?.toLowerCase().includes(this.#text) === true;
+    // JSON has a quote or a backslash only in its escaped form.
+    const escaped = JSON.stringify(this.#text).slice(1, -1);
+    const isIn = (part: unknown, format: ShownRecord['keyFormat']) => {
+      const text = textOf(part, format);
+      if (format === 'base64')
+        return Buffer.from(text ?? '', 'base64')
+          .toString()
+          .toLowerCase()
+          .includes(this.#text);
+      return has(text) || (typeof part === 'object' && escaped !== this.#text && text?.toLowerCase().includes(escaped) === true);
+    };
+    return isIn(value, valueFormat) || isIn(key, keyFormat) || headers.some((header) => has(header.key) || has(header.value));
+  }
+
+  async #run(shown: readonly ShownRecord[], signal: AbortSignal): Promise<readonly boolean[]> {
+    const records = shown.map(({ key, value, headers, partition, offset, timestamp }) => ({
+      key,
+      value,
+      headers,
+      partition,
+      offset,
+      timestamp,
+    }));
+    const job = { expression: this.#filter, records: JSON.stringify(records) };
+    const { matches, errors, firstError } = await abortable(threadOf(this.#gateway.served).run(job, signal), signal);
+    this.scanned.filterErrors += errors;
+    if (firstError !== undefined) this.scanned.filterError ??= firstError;
+    return matches;
+  }
+}
+
+function threadOf(served: ServedOperations): FilterThread {
+  served.stopping.throwIfAborted();
+  const known = threads.get(served);
+  if (known !== undefined) return known;
+  const thread = new FilterThread();
+  threads.set(served, thread);
+  served.stopping.addEventListener('abort', () => thread.close());
+  return thread;
+}

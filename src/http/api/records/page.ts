@@ -1,0 +1,77 @@
+/**
+ * The records of one answer, while the partitions are still being scanned. Each partition gives an unbroken run of its matches from the start on,
+ * so a cursor is exact whatever the timestamps are. The timestamps only decide how many records each partition gives.
+ */
+import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
+import { sizeOf } from './decoding.ts';
+
+/** An answer ends with the record that passes this size. */
+export const MAX_PAGE_BYTES = 4 * 1024 * 1024;
+
+export interface Run {
+  readonly partition: number;
+  /** Its matches, in the direction of the search. */
+  matches: ConsumerRecord[];
+  /** Up to where the partition is scanned. Once matches were cut off, it stands before the first of them. */
+  place: number;
+  /** The page has no room for more of it. */
+  isCut: boolean;
+}
+
+export class Page {
+  readonly runs: ReadonlyMap<number, Run>;
+  /** Why the page takes no more, as of the last `trim`. */
+  full: 'limit' | 'size' | undefined;
+  readonly #limit: number;
+  readonly #isBackward: boolean;
+  /** The rank of the last record of a full page. */
+  #worst = Number.POSITIVE_INFINITY;
+
+  constructor(starts: readonly { readonly partition: number; readonly start: number }[], limit: number, isBackward: boolean) {
+    this.runs = new Map(starts.map(({ partition, start }) => [partition, { partition, matches: [], place: start, isCut: false }]));
+    this.#limit = limit;
+    this.#isBackward = isBackward;
+  }
+
+  /** False: the page is full of records that come before one with this timestamp. */
+  hasRoomFor(timestamp: number): boolean {
+    return this.#rank(timestamp) < this.#worst;
+  }
+
+  /** Cuts off what has no room. Returns the rest, in the direction of the search. */
+  trim(): ConsumerRecord[] {
+    const ranked = [...this.runs.values()].flatMap((run) => {
+      // A record never ranks before an earlier one of its run.
+      let rank = Number.NEGATIVE_INFINITY;
+      return run.matches.map((record) => {
+        rank = Math.max(rank, this.#rank(record.timestamp));
+        return { run, record, rank };
+      });
+    });
+    ranked.sort((a, b) => a.rank - b.rank);
+    const kept: ConsumerRecord[] = [];
+    const counts = new Map<Run, number>();
+    let bytes = 0;
+    this.full = undefined;
+    this.#worst = Number.POSITIVE_INFINITY;
+    for (const { run, record, rank } of ranked) {
+      counts.set(run, (counts.get(run) ?? 0) + 1);
+      bytes += sizeOf(record);
+      if (kept.push(record) < this.#limit && bytes < MAX_PAGE_BYTES) continue;
+      this.full = kept.length === this.#limit ? 'limit' : 'size';
+      this.#worst = rank;
+      break;
+    }
+    for (const run of this.runs.values()) {
+      const [first] = run.matches.splice(counts.get(run) ?? 0);
+      if (first === undefined) continue;
+      run.place = this.#isBackward ? first.offset + 1 : first.offset;
+      run.isCut = true;
+    }
+    return kept;
+  }
+
+  #rank(timestamp: number): number {
+    return this.#isBackward ? -timestamp : timestamp;
+  }
+}

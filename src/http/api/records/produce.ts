@@ -1,0 +1,182 @@
+/** A produce request: its body by its type, and what is told when only some records went in. */
+import * as v from 'valibot';
+import { FlotillaError } from '../../../base/errors.ts';
+import { HttpError, statusOf } from '../../errors.ts';
+import type { Exchange } from '../../exchange.ts';
+import { checked } from '../input.ts';
+import { CsvRows } from './csv.ts';
+import { isObject, MAX_JSON_BYTES, parseExact } from './exact-json.ts';
+import { type Gateway, nextTurn } from './gateway.ts';
+import { linesOf } from './lines.ts';
+import { type GivenSchemas, RecordReader } from './record-reader.ts';
+import { inDoubt, inRounds, type Outcome, type Outgoing, senderOf } from './sender.ts';
+import { type ProduceAnswer, type ProduceInput, type ProduceProgress, recordsToSend } from './shapes.ts';
+
+const LINES = /^application\/(?:x-)?(?:ndjson|jsonl|jsonlines)$/;
+/** The second is what `curl -d` says of any body, and the third what `fetch` says of any string. */
+const ONE_JSON = /^(?:application\/(?:[\w.-]+\+)?json|application\/x-www-form-urlencoded|text\/plain|)$/;
+/** The event loop runs after so many records. */
+const SLICE_RECORDS = 2_000;
+/** In one JSON body. Its answer has an entry for each. */
+const MAX_RECORDS = 50_000;
+
+const envelope = v.strictObject({ ...recordsToSend.entries, records: v.custom<unknown[]>(Array.isArray, 'Give a list of records') });
+
+/** Errors: 415, and those of the body, the records and the producer. Once sending has begun, an error has a `ProduceProgress`. */
+export async function produce(gateway: Gateway, input: ProduceInput, exchange: Exchange): Promise<ProduceAnswer> {
+  const { mediaType } = exchange;
+  if (input.keyColumn !== undefined && mediaType !== 'text/csv')
+    throw new FlotillaError('INVALID_REQUEST', 'The parameter keyColumn is for a CSV file. Send Content-Type: text/csv.');
+  if (input.raw ?? mediaType === 'application/octet-stream') return produceRaw(gateway, input, exchange);
+  if (LINES.test(mediaType) || mediaType === 'text/csv') return produceStream(gateway, input, exchange);
+  if (ONE_JSON.test(mediaType)) return produceJson(gateway, input, parseBody(await exchange.text(MAX_JSON_BYTES)));
+  const advice = 'Send application/json, application/x-ndjson or text/csv, or add ?raw=true to send the body as one value.';
+  throw new HttpError(415, 'INVALID_REQUEST', `The body has the type ${mediaType}. ${advice}`);
+}
+
+function parseBody(text: string): unknown {
+  try {
+    return parseExact(text, 'The body');
+  } catch (error) {
+    if (!(error instanceof FlotillaError)) throw error;
+    const advice = 'For one record a line, send Content-Type: application/x-ndjson. To send the body as one value, add ?raw=true.';
+    throw new FlotillaError(error.code, `${error.message} ${advice}`);
+  }
+}
+
+/** Sends one record, a list, or `{ records }`. Nothing is sent unless all can be encoded. */
+export async function produceJson(gateway: Gateway, input: ProduceInput, body: unknown): Promise<ProduceAnswer> {
+  const isEnvelope = isObject(body) && 'records' in body;
+  const { records, ...schemas }: GivenSchemas & { records: readonly unknown[] } = isEnvelope
+    ? checked(envelope, body, 'The body')
+    : { records: Array.isArray(body) ? body : [body] };
+  if (records.length > MAX_RECORDS)
+    throw new FlotillaError('MESSAGE_TOO_LARGE', `The body has more than ${MAX_RECORDS} records. Send them as application/x-ndjson.`);
+  const reader = await RecordReader.open(gateway, input, schemas);
+  const outgoing: Outgoing[] = [];
+  try {
+    for (const record of records) {
+      const loading = reader.prepare(record);
+      if (loading !== undefined) await loading;
+      if (outgoing.push(reader.read(record)) % SLICE_RECORDS === 0) await nextTurn();
+    }
+  } catch (error) {
+    throw named(error, `Record ${outgoing.length} of the request`, ' Nothing was sent.');
+  }
+  return sendWhole(gateway, input.topic, outgoing);
+}
+
+async function produceRaw(gateway: Gateway, input: ProduceInput, exchange: Exchange): Promise<ProduceAnswer> {
+  if ([input.valueSchema, input.valueSubject, input.valueMessage].some((given) => given !== undefined)) {
+    const value = parseExact(await exchange.text(MAX_JSON_BYTES), 'The body');
+    return produceJson(gateway, input, { value });
+  }
+  if (input.valueFormat !== undefined)
+    throw new FlotillaError('INVALID_REQUEST', 'A raw body is sent as it is. Leave out the parameter valueFormat.');
+  const value = await exchange.bytes();
+  return sendWhole(gateway, input.topic, [(await RecordReader.open(gateway, input)).withValue(value)]);
+}
+
+async function sendWhole(gateway: Gateway, topic: string, outgoing: readonly Outgoing[]): Promise<ProduceAnswer> {
+  const upload = new Upload(gateway, topic);
+  try {
+    const records = await upload.send(outgoing);
+    return { sent: records.length, records };
+  } catch (error) {
+    throw upload.stoppedBy(error);
+  }
+}
+
+/** Stops at the first wrong line, and sends all before it. The body is read only as fast as the records are acknowledged. */
+async function produceStream(gateway: Gateway, input: ProduceInput, exchange: Exchange): Promise<ProduceAnswer> {
+  const reader = await RecordReader.open(gateway, input);
+  const csv = exchange.mediaType === 'text/csv' ? new CsvRows(input.keyColumn) : undefined;
+  const upload = new Upload(gateway, input.topic);
+  let number = 0;
+  try {
+    for await (const lines of linesOf(exchange.chunks())) {
+      const outgoing: Outgoing[] = [];
+      try {
+        for (const line of lines) {
+          const what = `Line ${++number}`;
+          const record = csv === undefined ? jsonLine(line, what) : csv.take(line, what);
+          if (record === undefined) continue;
+          const loading = reader.prepare(record);
+          if (loading !== undefined) await loading.catch((error: unknown) => Promise.reject(named(error, what)));
+          outgoing.push(readLine(reader, record, what));
+        }
+      } finally {
+        await (outgoing.length === 0 ? nextTurn() : upload.send(outgoing));
+      }
+    }
+    csv?.end();
+    return { sent: upload.sent, records: [] };
+  } catch (error) {
+    throw upload.stoppedBy(error);
+  }
+}
+
+/** Where files were joined, a byte order mark stands inside the body. `trim` takes that too. */
+function jsonLine(line: string, what: string): unknown {
+  const text = line.trim();
+  return text === '' ? undefined : parseExact(text, what);
+}
+
+function readLine(reader: RecordReader, record: unknown, what: string): Outgoing {
+  try {
+    return reader.read(record);
+  } catch (error) {
+    throw named(error, what);
+  }
+}
+
+function named(error: unknown, what: string, more = ''): unknown {
+  return error instanceof FlotillaError ? new FlotillaError(error.code, `${what} is refused. ${error.message}${more}`) : error;
+}
+
+/** The records of one request on their way. It stops after the first round in which one fails. */
+class Upload {
+  readonly #gateway: Gateway;
+  readonly #topic: string;
+  sent = 0;
+  #tried = 0;
+  #failures: ProduceProgress['failures'] = [];
+
+  constructor(gateway: Gateway, topic: string) {
+    this.#gateway = gateway;
+    this.#topic = topic;
+  }
+
+  async send(outgoing: readonly Outgoing[]): Promise<ProduceAnswer['records']> {
+    const { client, signal } = this.#gateway;
+    const records: Outcome[] = [];
+    for (const round of inRounds(outgoing)) {
+      signal.throwIfAborted();
+      const first = this.#tried;
+      const outcomes = await senderOf(client)
+        .send(this.#topic, round, signal, (at) => `${first + at} of the request`)
+        .catch((error: unknown) => round.map(() => inDoubt(error)));
+      const failed = outcomes.flatMap((error, at) => (error instanceof FlotillaError ? { error, index: first + at } : []));
+      this.#tried += round.length;
+      this.sent += round.length - failed.length;
+      this.#failures = Array.from(
+        Map.groupBy(failed, ({ error }) => error.message),
+        ([message, group]) => ({
+          code: group[0]?.error.code ?? '',
+          message,
+          indexes: group.map(({ index }) => index),
+        }),
+      );
+      if (failed[0] !== undefined) throw failed[0].error;
+      records.push(...outcomes);
+    }
+    return records as ProduceAnswer['records'];
+  }
+
+  stoppedBy(error: unknown): unknown {
+    if (!(error instanceof FlotillaError)) return error;
+    const details = { sent: this.sent, tried: this.#tried, failures: this.#failures } satisfies ProduceProgress;
+    const count = this.sent === 0 ? '' : ` Records that went in: ${this.sent}.`;
+    return new HttpError(statusOf(error), error.code, `${error.message.replace(/[.?]?$/, (end) => end || '.')}${count}`, { details });
+  }
+}

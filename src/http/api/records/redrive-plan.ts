@@ -1,0 +1,31 @@
+/**
+ * What a preview found, as the text that a run takes: base64url of JSON. It is not signed, because a run has only its caller's rights.
+ * Offsets never change their records, so the same selection over the same spans finds the same ones.
+ */
+import * as v from 'valibot';
+import { FlotillaError } from '../../../base/errors.ts';
+import { partitionNumber, redriveRequest, whole } from './shapes.ts';
+
+const plan = v.object({
+  topicId: v.string(),
+  /** How many records it sends at most. */
+  count: whole(0),
+  spans: v.array(v.object({ partition: partitionNumber, from: whole(0), to: whole(0) })),
+  /** `partition-offset` of records within the spans that an earlier run has sent. */
+  done: v.array(v.string()),
+  request: v.pick(redriveRequest, ['key', 'text', 'filter', 'keyFormat', 'valueFormat', 'keySchema', 'valueSchema', 'isolation', 'to']),
+});
+export type Plan = v.InferOutput<typeof plan>;
+
+export function writePlan({ request, ...rest }: Plan): string {
+  const kept = Object.entries(request).filter(([name]) => name in plan.entries.request.entries);
+  const spans = rest.spans.filter(({ from, to }) => from < to);
+  return Buffer.from(JSON.stringify({ ...rest, spans, request: Object.fromEntries(kept) })).toString('base64url');
+}
+
+/** Errors: INVALID_REQUEST. */
+export function readPlan(text: string): Plan {
+  const result = v.safeParse(v.pipe(v.string(), v.parseJson(), plan), Buffer.from(text, 'base64url').toString(), { abortEarly: true });
+  if (result.success) return result.output;
+  throw new FlotillaError('INVALID_REQUEST', 'The plan is damaged. Give it exactly as the preview had it.');
+}

@@ -1,0 +1,202 @@
+/** Brings dead letters back: a preview makes a plan, and a run sends exactly the records of a plan. */
+import { FlotillaError } from '../../../base/errors.ts';
+import { isTopicName } from '../../../base/group-name.ts';
+import { quoted, shellWord } from '../../../base/shown.ts';
+import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
+import { HttpError, statusOf } from '../../errors.ts';
+import { writeCursor } from './cursor.ts';
+import { extentOf, type Span, spansAhead } from './extent.ts';
+import type { Gateway } from './gateway.ts';
+import { Matcher } from './matcher.ts';
+import { originOf } from './origin.ts';
+import { type Plan, readPlan, writePlan } from './redrive-plan.ts';
+import { Scan } from './scan.ts';
+import { within } from './search.ts';
+import { inDoubt, inRounds, senderOf } from './sender.ts';
+import { MAX_SEARCH_BYTES, type RedriveAnswer, type RedrivePreview, type RedriveProgress, type RedriveRequest } from './shapes.ts';
+
+const PREVIEW_MS = 20_000;
+const SAMPLE_RECORDS = 10;
+const MAX_DESTINATIONS = 100;
+
+/** `url`: of the run, for the command line. Errors: those of a search. */
+export async function previewRedrive(gateway: Gateway, topic: string, asked: RedriveRequest, url: string): Promise<RedrivePreview> {
+  const request = { ...asked, isolation: asked.isolation ?? 'read_committed' };
+  if (request.to !== undefined && !isTopicName(request.to))
+    throw new FlotillaError('INVALID_TOPIC_EXCEPTION', `${quoted(request.to)} is not the name of a topic.`);
+  const matcher = await Matcher.open(gateway, request);
+  const extent = await extentOf(gateway, topic, request, 'beginning');
+  if (extent.isBackward)
+    throw new FlotillaError('INVALID_REQUEST', 'A redrive goes forwards. Start at the beginning, an offset or a time.');
+  const ahead = spansAhead(extent);
+  const reached = new Map(ahead.map(({ partition, from }) => [partition, from]));
+  const tally = new Tally(request.to);
+  const stop = await within(gateway, PREVIEW_MS, async (timed) => {
+    for await (const chunk of new Scan(timed, topic, ahead, request.isolation)) {
+      for (const record of await matcher.select(chunk, timed.signal)) tally.add(record);
+      for (const { partition, offset } of chunk) reached.set(partition, offset + 1);
+      if (matcher.scanned.bytes >= MAX_SEARCH_BYTES) return 'bytes';
+    }
+    return undefined;
+  });
+  const { topicId } = extent;
+  const count = [...tally.counts.values()].reduce((sum, each) => sum + each, 0);
+  const plan = writePlan({ topicId, count, spans: [...tally.spans.values()], done: [], request });
+  const shown = await matcher.decoder.show(tally.sample.map(({ record }) => record));
+  const login = gateway.served.broker.config.security.hasAuthorizer ? ' --user USER' : '';
+  return {
+    count,
+    destinations: await Promise.all(
+      Array.from(tally.counts, async ([to, count]) => ({ topic: to, count, ...(await problemOf(gateway, to)) })),
+    ),
+    withoutOrigin: tally.withoutOrigin,
+    sample: shown.map((record, at) => ({ to: tally.sample[at]?.to ?? '', record })),
+    plan,
+    command: `curl${login} ${shellWord(url)} -H 'Content-Type: application/json' -d '{"plan":"${plan}"}'`,
+    next: stop === undefined ? null : writeCursor(topicId, { isBackward: false, offsets: reached }),
+    scanned: matcher.scanned,
+  };
+}
+
+/** What a preview has found so far. */
+class Tally {
+  readonly counts = new Map<string, number>();
+  /** From the first to the last match of each partition. */
+  readonly spans = new Map<number, Span>();
+  readonly sample: { readonly to: string; readonly record: ConsumerRecord }[] = [];
+  withoutOrigin = 0;
+  readonly #to: string | undefined;
+
+  constructor(to: string | undefined) {
+    this.#to = to;
+  }
+
+  add(record: ConsumerRecord): void {
+    const { partition, offset, headers } = record;
+    const to = this.#to ?? originOf(headers)?.topic;
+    if (to === undefined) return void this.withoutOrigin++;
+    if (this.counts.set(to, (this.counts.get(to) ?? 0) + 1).size > MAX_DESTINATIONS)
+      throw new FlotillaError('INVALID_REQUEST', `The records came from more than ${MAX_DESTINATIONS} topics. Add a filter.`);
+    this.spans.set(partition, { partition, from: this.spans.get(partition)?.from ?? offset, to: offset + 1 });
+    if (this.sample.length < SAMPLE_RECORDS) this.sample.push({ to, record });
+  }
+}
+
+async function problemOf({ client, signal, served, caller }: Gateway, topic: string): Promise<{ readonly problem?: string }> {
+  try {
+    await client.admin.describeTopic(topic, { signal });
+    return served.broker.rights.allows(caller, 'produce', topic) ? {} : { problem: `You may not write to the topic ${topic}.` };
+  } catch (error) {
+    if (!(error instanceof FlotillaError) || signal.aborted) throw error;
+    return { problem: error.message };
+  }
+}
+
+/** Errors: INVALID_REQUEST, and those of a search and of the producer. Once the run has begun, an error has a `RedriveProgress`. */
+export async function runRedrive(gateway: Gateway, topic: string, text: string): Promise<RedriveAnswer> {
+  const plan = readPlan(text);
+  const { topicId } = await gateway.client.admin.describeTopic(topic, { signal: gateway.signal });
+  if (topicId !== plan.topicId)
+    throw new FlotillaError(
+      'INVALID_REQUEST',
+      'The plan is of another topic, or the topic was deleted and created again. Preview it anew.',
+    );
+  const matcher = await Matcher.open(gateway, plan.request);
+  const run = new Run(gateway, plan);
+  try {
+    for await (const chunk of new Scan(gateway, topic, plan.spans, plan.request.isolation)) {
+      await run.send(await matcher.select(chunk));
+      run.passed(chunk);
+    }
+    return run.answer;
+  } catch (thrown) {
+    const error: unknown = gateway.signal.aborted && !(thrown instanceof FlotillaError) ? gateway.signal.reason : thrown;
+    if (!(error instanceof FlotillaError)) throw error;
+    const details = { ...run.answer, plan: writePlan(run.rest) } satisfies RedriveProgress;
+    const message = `The redrive stopped after ${details.sent} of ${plan.count} records: ${error.message}`;
+    throw new HttpError(statusOf(error), error.code, message, { details });
+  }
+}
+
+class Run {
+  readonly #gateway: Gateway;
+  readonly #plan: Plan;
+  readonly #spans: Map<number, Span>;
+  readonly #done: Set<string>;
+  readonly #counts = new Map<string, number>();
+  readonly #partitionCounts = new Map<string, number>();
+  #sent = 0;
+
+  constructor(gateway: Gateway, plan: Plan) {
+    this.#gateway = gateway;
+    this.#plan = plan;
+    this.#spans = new Map(plan.spans.map((span) => [span.partition, span]));
+    this.#done = new Set(plan.done);
+  }
+
+  get answer(): RedriveAnswer {
+    return { sent: this.#sent, destinations: Array.from(this.#counts, ([topic, count]) => ({ topic, count })) };
+  }
+
+  /** What is not sent yet. */
+  get rest(): Plan {
+    return { ...this.#plan, count: this.#plan.count - this.#sent, spans: [...this.#spans.values()], done: [...this.#done] };
+  }
+
+  /** All matches among these records are sent. */
+  passed(records: readonly ConsumerRecord[]): void {
+    for (const record of records) {
+      this.#spans.set(record.partition, { ...(this.#spans.get(record.partition) as Span), from: record.offset + 1 });
+      this.#done.delete(placeOf(record));
+    }
+  }
+
+  async send(matches: readonly ConsumerRecord[]): Promise<void> {
+    const due = matches.flatMap((record) => {
+      const origin = originOf(record.headers);
+      const to = this.#plan.request.to ?? origin?.topic;
+      return to === undefined || this.#done.has(placeOf(record))
+        ? []
+        : { record, to, home: origin?.topic === to ? origin.partition : undefined };
+    });
+    if (this.#sent + due.length > this.#plan.count)
+      throw new FlotillaError(
+        'INVALID_REQUEST',
+        'More records match than in the preview, perhaps because a schema changed. Preview it anew.',
+      );
+    for (const [to, group] of Map.groupBy(due, (each) => each.to)) {
+      const count = await this.#partitionCount(to);
+      const outgoing = group.map(({ record, home = count }) => {
+        const { key, value, headers } = record;
+        return { key, value, headers, partition: home < count ? home : undefined, timestamp: undefined, source: record };
+      });
+      for (const round of inRounds(outgoing)) {
+        const { client, signal } = this.#gateway;
+        const nameOf = (at: number) => `at offset ${round[at]?.source.offset} of partition ${round[at]?.source.partition}`;
+        const outcomes = await senderOf(client)
+          .send(to, round, signal, nameOf)
+          .catch((error: unknown) => Promise.reject(inDoubt(error)));
+        for (const [at, { source }] of round.entries()) if (!(outcomes[at] instanceof FlotillaError)) this.#count(to, source);
+        const failure = outcomes.find((outcome) => outcome instanceof FlotillaError);
+        if (failure !== undefined) throw failure;
+      }
+    }
+  }
+
+  #count(to: string, source: ConsumerRecord): void {
+    this.#sent++;
+    this.#counts.set(to, (this.#counts.get(to) ?? 0) + 1);
+    this.#done.add(placeOf(source));
+  }
+
+  async #partitionCount(topic: string): Promise<number> {
+    const { client, signal } = this.#gateway;
+    const count = this.#partitionCounts.get(topic) ?? (await client.admin.describeTopic(topic, { signal })).partitions.length;
+    this.#partitionCounts.set(topic, count);
+    return count;
+  }
+}
+
+function placeOf({ partition, offset }: ConsumerRecord): string {
+  return `${partition}-${offset}`;
+}

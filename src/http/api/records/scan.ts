@@ -1,0 +1,89 @@
+/** Reads spans of a topic in chunks, and lets the event loop run between them. */
+import type { Consumer } from '../../../client/consumer/consumer.ts';
+import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
+import type { Isolation } from '../../../client/consumer/offsets.ts';
+import { sizeOf } from './decoding.ts';
+import type { Span } from './extent.ts';
+import { type Gateway, nextTurn } from './gateway.ts';
+
+/** What each broker may send ahead to one reader. */
+export const CREDIT_BYTES = 512 * 1024;
+const CHUNK_RECORDS = 500;
+const CHUNK_BYTES = 256 * 1024;
+
+/** What an iterator has at hand, up to a chunk's size. It waits only for the first item of a chunk. */
+export async function* inChunks<Item>(items: AsyncIterable<Item>, bytesOf: (item: Item) => number): AsyncGenerator<Item[]> {
+  const iterator = items[Symbol.asyncIterator]();
+  let pending: Promise<IteratorResult<Item>> | undefined;
+  for (;;) {
+    let next: IteratorResult<Item> | undefined = await (pending ?? iterator.next());
+    const turn = nextTurn();
+    const chunk: Item[] = [];
+    let bytes = 0;
+    while (next !== undefined && !next.done) {
+      pending = undefined;
+      bytes += bytesOf(next.value);
+      if (chunk.push(next.value) >= CHUNK_RECORDS || bytes >= CHUNK_BYTES) break;
+      pending = iterator.next();
+      // A failure comes out with the next chunk.
+      next = await Promise.race([pending, turn]).catch(() => undefined);
+    }
+    await turn;
+    if (chunk.length > 0) yield chunk;
+    if (next?.done) return;
+  }
+}
+
+/** Starts at the spans' beginnings. Offsets that were deleted meanwhile are passed over. */
+export async function consumerAt(
+  { client, signal }: Gateway,
+  topic: string,
+  spans: readonly Span[],
+  options: { readonly isolation: Isolation | undefined; readonly until?: 'end'; readonly takesNewPartitions?: boolean },
+): Promise<Consumer> {
+  const { isolation, until, takesNewPartitions } = options;
+  const topics = [takesNewPartitions ? topic : { topic, partitions: spans.map(({ partition }) => partition) }];
+  const from = { offset: spans[0]?.from ?? 0 };
+  const consumer = client.consumer({ topics, from, until, isolation, signal, creditBytes: CREDIT_BYTES, onOutOfRange: 'beginning' });
+  try {
+    await consumer.readSpans(topic, spans);
+    return consumer;
+  } catch (error) {
+    await consumer.close();
+    throw error;
+  }
+}
+
+/** The records of spans, in order within each partition. Errors of the iteration: those of a consumer. */
+export class Scan implements AsyncIterable<ConsumerRecord[]> {
+  readonly #gateway: Gateway;
+  readonly #topic: string;
+  readonly #isolation: Isolation | undefined;
+  readonly #open: Map<number, Span>;
+  #consumer: Consumer | undefined;
+
+  constructor(gateway: Gateway, topic: string, spans: readonly Span[], isolation: Isolation | undefined) {
+    this.#gateway = gateway;
+    this.#topic = topic;
+    this.#isolation = isolation;
+    this.#open = new Map(spans.filter(({ from, to }) => from < to).map((span) => [span.partition, span]));
+  }
+
+  /** Gives no more records of this partition after the present chunk. */
+  drop(partition: number): void {
+    if (this.#open.delete(partition)) this.#consumer?.endSpan(this.#topic, partition);
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<ConsumerRecord[]> {
+    if (this.#open.size === 0) return;
+    const options = { isolation: this.#isolation, until: 'end' } as const;
+    await using consumer = await consumerAt(this.#gateway, this.#topic, [...this.#open.values()], options);
+    this.#consumer = consumer;
+    for await (const chunk of inChunks(consumer, sizeOf)) {
+      const within = chunk.filter(({ partition, offset }) => offset < (this.#open.get(partition)?.to ?? 0));
+      for (const { partition, offset } of chunk) if (offset + 1 >= (this.#open.get(partition)?.to ?? 0)) this.drop(partition);
+      if (within.length > 0) yield within;
+      if (this.#open.size === 0) return;
+    }
+  }
+}

@@ -1,0 +1,184 @@
+/** One page of a topic's records, forwards or backwards, within a time and a number of bytes. */
+import { FlotillaError } from '../../../base/errors.ts';
+import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
+import { linkSignals } from '../../../client/wait.ts';
+import { writeCursor } from './cursor.ts';
+import { sizeOf } from './decoding.ts';
+import { type Extent, extentOf, type Span, spansAhead } from './extent.ts';
+import type { Gateway } from './gateway.ts';
+import { Matcher } from './matcher.ts';
+import { MAX_PAGE_BYTES, Page, type Run } from './page.ts';
+import { Scan } from './scan.ts';
+import { DEFAULT_LIMIT, DEFAULT_SEARCH_BYTES, DEFAULT_SEARCH_MS, type Search, type SearchAnswer } from './shapes.ts';
+
+/** A backward search reads windows of offsets. They grow until all partitions' together have about this size. */
+const ROUND_BYTES = 4 * 1024 * 1024;
+const MIN_WINDOW = 4;
+
+/** Errors: INVALID_REQUEST, INVALID_SCHEMA, UNKNOWN_TOPIC_OR_PARTITION, and those of a consumer. */
+export async function search(gateway: Gateway, topic: string, request: Search): Promise<SearchAnswer> {
+  const matcher = await Matcher.open(gateway, request);
+  const { records, ...rest } = await findPage(gateway, topic, request, matcher);
+  return { records: await matcher.decoder.show(records), ...rest, scanned: matcher.scanned };
+}
+
+export async function findPage(gateway: Gateway, topic: string, request: Search, matcher: Matcher) {
+  const extent = await extentOf(gateway, topic, request, 'end');
+  const { topicId, isBackward, partitions } = extent;
+  const page = new Page(partitions, request.limit ?? DEFAULT_LIMIT, isBackward);
+  const limit = await within(gateway, request.timeoutMs ?? DEFAULT_SEARCH_MS, (timed) => {
+    const searcher = new Searcher(timed, topic, request, matcher, page);
+    return isBackward ? searcher.backward(extent) : searcher.forward(extent);
+  });
+  const found = page.trim();
+  const edges = partitions.map(({ partition, from, to, start }) => {
+    const { place } = page.runs.get(partition) as Run;
+    return { partition, from, to, low: Math.min(start, place), high: Math.max(start, place) };
+  });
+  const cursor = (edge: 'low' | 'high') =>
+    writeCursor(topicId, { isBackward: edge === 'low', offsets: new Map(edges.map((each) => [each.partition, each[edge]])) });
+  const hasOlder = edges.some(({ from, low }) => low > from);
+  const hasNewer = edges.some(({ to, high }) => high < to);
+  const stoppedBy: SearchAnswer['stoppedBy'] = (isBackward ? hasOlder : hasNewer) ? (limit ?? page.full ?? 'limit') : 'end';
+  return {
+    records: isBackward ? found.reverse() : found,
+    older: hasOlder ? cursor('low') : null,
+    newer: cursor('high'),
+    hasNewer,
+    stoppedBy,
+  };
+}
+
+/** Gives the work a signal that also aborts after `ms`. `time`: that has ended it. */
+export async function within<Result>(gateway: Gateway, ms: number, work: (timed: Gateway) => Promise<Result>): Promise<Result | 'time'> {
+  const late = new AbortController();
+  const timer = setTimeout(() => late.abort(new FlotillaError('ABORTED', 'The time of the search is over.')), ms);
+  const { signal, release } = linkSignals(gateway.signal, late.signal);
+  try {
+    return await work({ ...gateway, signal });
+  } catch (error) {
+    if (late.signal.aborted && !gateway.signal.aborted && error instanceof FlotillaError && error.code === 'ABORTED') return 'time';
+    throw error;
+  } finally {
+    clearTimeout(timer);
+    release();
+  }
+}
+
+/** Fills a page. The page is right whenever the search is interrupted. */
+class Searcher {
+  readonly #gateway: Gateway;
+  readonly #topic: string;
+  readonly #request: Search;
+  readonly #matcher: Matcher;
+  readonly #page: Page;
+
+  constructor(gateway: Gateway, topic: string, request: Search, matcher: Matcher, page: Page) {
+    this.#gateway = gateway;
+    this.#topic = topic;
+    this.#request = request;
+    this.#matcher = matcher;
+    this.#page = page;
+  }
+
+  async forward(extent: Extent): Promise<'bytes' | undefined> {
+    const spans = spansAhead(extent);
+    const scan = this.#scan(spans);
+    for await (const chunk of scan) {
+      for (const record of await this.#matcher.select(chunk, this.#gateway.signal)) this.#runOf(record).matches.push(record);
+      const lasts = new Map(chunk.map((record) => [record.partition, record]));
+      for (const last of lasts.values()) this.#runOf(last).place = last.offset + 1;
+      this.#page.trim();
+      for (const last of lasts.values()) if (!this.#page.hasRoomFor(last.timestamp)) this.#runOf(last).isCut = true;
+      for (const { partition, isCut } of this.#page.runs.values()) if (isCut) scan.drop(partition);
+      if (this.#isSpent) return 'bytes';
+    }
+    // A span may end with offsets that hold no record.
+    for (const span of spans) if (!this.#runOf(span).isCut) this.#runOf(span).place = span.to;
+    return undefined;
+  }
+
+  async backward({ partitions }: Extent): Promise<'bytes' | undefined> {
+    const { scanned } = this.#matcher;
+    let size = Math.max(MIN_WINDOW, Math.ceil((this.#request.limit ?? DEFAULT_LIMIT) / partitions.length) + 1);
+    for (const each of partitions) this.#runOf(each).place = Math.min(each.start, each.to);
+    for (;;) {
+      const windows = partitions.flatMap(({ partition, from }) => {
+        const { place, isCut } = this.#runOf({ partition });
+        return isCut || place <= from ? [] : { partition, from: Math.max(from, place - size), to: place };
+      });
+      if (windows.length === 0) return undefined;
+      if (this.#isSpent) return 'bytes';
+      const before = scanned.bytes;
+      await this.#readWindows(windows);
+      size = Math.ceil(size * Math.min(8, ROUND_BYTES / (scanned.bytes - before + 1)));
+    }
+  }
+
+  /** A window is read from its oldest record on, so its matches join the page only once it is whole. */
+  async #readWindows(spans: readonly Span[]): Promise<void> {
+    const windows = new Map(spans.map((span) => [span.partition, new Window(span)]));
+    for await (const chunk of this.#scan(spans)) {
+      for (const record of await this.#matcher.select(chunk, this.#gateway.signal)) windows.get(record.partition)?.add(record);
+      for (const { partition, timestamp } of chunk) (windows.get(partition) as Window).oldest ??= timestamp;
+      // Each window may keep a page's size while that is little. Then they share four pages' size.
+      const share = Math.min(MAX_PAGE_BYTES, (4 * MAX_PAGE_BYTES) / windows.size);
+      for (const window of windows.values()) window.shrink(this.#request.limit ?? DEFAULT_LIMIT, share);
+      for (const { partition, offset } of chunk) if (offset + 1 === windows.get(partition)?.span.to) this.#join(windows, partition);
+    }
+    for (const partition of [...windows.keys()]) this.#join(windows, partition);
+    this.#page.trim();
+  }
+
+  #join(windows: Map<number, Window>, partition: number): void {
+    const { matches, from, span, oldest } = windows.get(partition) as Window;
+    const run = this.#runOf(span);
+    windows.delete(partition);
+    if (run.isCut) return;
+    run.matches.push(...matches.reverse());
+    run.place = from;
+    if (matches.length > 0) this.#page.trim();
+    if (from === span.from && oldest !== undefined && !this.#page.hasRoomFor(oldest)) run.isCut = true;
+  }
+
+  get #isSpent(): boolean {
+    return this.#matcher.scanned.bytes >= (this.#request.maxBytes ?? DEFAULT_SEARCH_BYTES);
+  }
+
+  #scan(spans: readonly Span[]): Scan {
+    return new Scan(this.#gateway, this.#topic, spans, this.#request.isolation);
+  }
+
+  #runOf({ partition }: { readonly partition: number }): Run {
+    return this.#page.runs.get(partition) as Run;
+  }
+}
+
+/** The newest matches of a span. */
+class Window {
+  readonly span: Span;
+  readonly matches: ConsumerRecord[] = [];
+  /** All matches from this offset on are kept. */
+  from: number;
+  /** The timestamp of its first record. */
+  oldest: number | undefined;
+  #bytes = 0;
+
+  constructor(span: Span) {
+    this.span = span;
+    this.from = span.from;
+  }
+
+  add(record: ConsumerRecord): void {
+    this.matches.push(record);
+    this.#bytes += sizeOf(record);
+  }
+
+  shrink(maxRecords: number, maxBytes: number): void {
+    while (this.matches.length > maxRecords || (this.matches.length > 1 && this.#bytes > maxBytes)) {
+      const dropped = this.matches.shift() as ConsumerRecord;
+      this.#bytes -= sizeOf(dropped);
+      this.from = dropped.offset + 1;
+    }
+  }
+}

@@ -1,0 +1,162 @@
+/**
+ * Sends the records of all requests of one caller. They share a producer, and so its batches.
+ *
+ * A broker refuses a batch as a whole, so the records of a refused batch are sent once more, each request's by themselves. That keeps their order,
+ * because a round's records for one partition are always in one batch: no more is under way to a topic than one batch holds.
+ */
+import { type ErrorCode, FlotillaError } from '../../../base/errors.ts';
+import type { Client } from '../../../client/client.ts';
+import type { RecordMetadata } from '../../../client/producer/batch.ts';
+import type { Producer } from '../../../client/producer/producer.ts';
+import { abortable } from '../../../client/wait.ts';
+import { recordSizeBound } from '../../../record/builder.ts';
+import type { RecordHeader } from '../../../record/types.ts';
+
+export interface Outgoing {
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+  readonly headers: readonly RecordHeader[];
+  readonly partition: number | undefined;
+  readonly timestamp: number | undefined;
+}
+
+export type Outcome = RecordMetadata | FlotillaError;
+
+/** Just below the default of max.message.bytes. */
+const BATCH_BYTES = 1_000_000;
+const ROUND_BYTES = 256 * 1024;
+const ROUND_RECORDS = 2_000;
+const OPTIONS = { maxBatchBytes: BATCH_BYTES + 1_000, deliveryTimeoutMs: 30_000, requestTimeoutMs: 15_000 };
+/** One record can cause these for its whole batch. */
+const REFUSALS: readonly ErrorCode[] = ['INVALID_RECORD', 'INVALID_TIMESTAMP'];
+
+/** What is under way to one topic, and the rounds that wait for room, oldest first. Each request has at most one round here. */
+interface Lane {
+  bytes: number;
+  readonly waiting: { readonly bytes: number; readonly start: () => void }[];
+}
+
+const senders = new WeakMap<Client, RecordSender>();
+
+export function senderOf(client: Client): RecordSender {
+  const sender = senders.get(client) ?? new RecordSender(client);
+  senders.set(client, sender);
+  return sender;
+}
+
+/** Cuts records into the rounds that `send` takes. */
+export function* inRounds<Item extends Outgoing>(records: readonly Item[]): Generator<Item[]> {
+  let start = 0;
+  let bytes = 0;
+  for (const [at, record] of records.entries()) {
+    const size = sizeOf(record);
+    if (at > start && (bytes + size > ROUND_BYTES || at - start === ROUND_RECORDS)) {
+      yield records.slice(start, at);
+      start = at;
+      bytes = 0;
+    }
+    bytes += size;
+  }
+  if (start < records.length) yield records.slice(start);
+}
+
+export class RecordSender {
+  readonly #client: Client;
+  readonly #shared: Producer;
+  readonly #lanes = new Map<string, Lane>();
+  /** Has the records of one request at a time. */
+  #single: Producer | undefined;
+  #singleTurn: Promise<unknown> = Promise.resolve();
+
+  constructor(client: Client) {
+    this.#client = client;
+    this.#shared = client.producer(OPTIONS);
+  }
+
+  /**
+   * One outcome for each record of a round. Await it before the next round. `nameOf` says which record it is, after the word "Record" in a message.
+   * Errors: the signal's reason. The records may go in all the same.
+   */
+  async send(
+    topic: string,
+    round: readonly Outgoing[],
+    signal: AbortSignal,
+    nameOf = (at: number) => `${at} of the request`,
+  ): Promise<Outcome[]> {
+    signal.throwIfAborted();
+    const outcomes = await abortable(this.#sendShared(topic, round, signal), signal);
+    const refused = outcomes.flatMap((outcome, at) => (isRefusal(outcome) ? at : []));
+    if (refused.length === 0) return outcomes;
+    const records = refused.map((at) => round[at] as Outgoing);
+    const again = await abortable(this.#sendSingle(topic, records, signal), signal);
+    for (const [outcome, places] of Map.groupBy(refused, (_, at) => again[at] as Outcome)) {
+      const told = isRefusal(outcome) ? renamed(outcome, places.map(nameOf)) : outcome;
+      for (const at of places) outcomes[at] = told;
+    }
+    return outcomes;
+  }
+
+  async #sendShared(topic: string, round: readonly Outgoing[], signal: AbortSignal): Promise<Outcome[]> {
+    const bytes = round.reduce((sum, record) => sum + sizeOf(record), 0);
+    const lane = this.#lanes.get(topic) ?? { bytes: 0, waiting: [] };
+    this.#lanes.set(topic, lane);
+    await new Promise<void>((start) => {
+      lane.waiting.push({ bytes, start });
+      admit(lane);
+    });
+    try {
+      signal.throwIfAborted();
+      return await sendAll(this.#shared, topic, round);
+    } finally {
+      lane.bytes -= bytes;
+      admit(lane);
+      if (lane.bytes === 0) this.#lanes.delete(topic);
+    }
+  }
+
+  #sendSingle(topic: string, records: readonly Outgoing[], signal: AbortSignal): Promise<Outcome[]> {
+    const sent = this.#singleTurn.then(() => {
+      signal.throwIfAborted();
+      this.#single ??= this.#client.producer(OPTIONS);
+      return sendAll(this.#single, topic, records);
+    });
+    this.#singleTurn = sent.catch(() => undefined);
+    return sent;
+  }
+}
+
+function admit(lane: Lane): void {
+  for (let next = lane.waiting[0]; next && (lane.bytes === 0 || lane.bytes + next.bytes <= BATCH_BYTES); next = lane.waiting[0]) {
+    lane.waiting.shift();
+    lane.bytes += next.bytes;
+    next.start();
+  }
+}
+
+function sizeOf({ key, value, headers }: Outgoing): number {
+  return recordSizeBound(key, value, headers);
+}
+
+async function sendAll(producer: Producer, topic: string, records: readonly Outgoing[]): Promise<Outcome[]> {
+  const results = await producer.sendBatch(topic, records);
+  return results.map((result) => (result.status === 'fulfilled' ? result.value : (result.reason as FlotillaError)));
+}
+
+function isRefusal(outcome: Outcome): outcome is FlotillaError {
+  return outcome instanceof FlotillaError && REFUSALS.includes(outcome.code);
+}
+
+/** A broker counts the records of its batch. `names`: what the caller calls those. */
+function renamed({ code, message }: FlotillaError, names: readonly string[]): FlotillaError {
+  const nameOf = (place: string) => names[Number(place)] ?? place;
+  const text = message
+    .replace(/(?<=\b[Rr]ecord )(\d+) of the batch/, (_, place: string) => nameOf(place))
+    .replace(/(?<=More records are refused: )[\d, ]+/, (places) => places.replaceAll(/\d+/g, nameOf).replaceAll(' of the request', ''));
+  return new FlotillaError(code, text);
+}
+
+/** The failure of a round whose `send` was interrupted. */
+export function inDoubt(error: unknown): FlotillaError {
+  if (!(error instanceof FlotillaError)) throw error;
+  return new FlotillaError(error.code, `${error.message} The records may have been appended.`);
+}

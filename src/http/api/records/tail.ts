@@ -1,0 +1,64 @@
+/** Follows a topic: the matching records as they come, each time with the cursor that goes on after them. */
+import { FlotillaError } from '../../../base/errors.ts';
+import { sleep } from '../../../client/wait.ts';
+import { writeCursor } from './cursor.ts';
+import { sizeOf } from './decoding.ts';
+import { eventText } from './events.ts';
+import { extentOf, spansAhead } from './extent.ts';
+import type { Gateway } from './gateway.ts';
+import { Matcher } from './matcher.ts';
+import { consumerAt, inChunks } from './scan.ts';
+import type { TailRequest, TailUpdate } from './shapes.ts';
+
+const SECOND_MS = 1_000;
+
+/**
+ * It reads only as fast as it is pulled, and ends only by an error or the gateway's signal. While nothing matches, it still gives at most one update
+ * a second, with the new cursor. Errors: those of a search.
+ */
+export async function* tail(gateway: Gateway, request: TailRequest): AsyncGenerator<TailUpdate> {
+  const { topic, isolation, maxPerSecond = Number.POSITIVE_INFINITY } = request;
+  const { environment } = gateway.served.broker;
+  const matcher = await Matcher.open(gateway, request);
+  const extent = await extentOf(gateway, topic, request, 'end');
+  if (request.cursor !== undefined && extent.isBackward)
+    throw new FlotillaError('INVALID_REQUEST', 'This cursor leads to older records. Give the one named newer.');
+  const offsets = new Map(extent.partitions.map(({ partition, start }) => [partition, start]));
+  let skipped = 0;
+  const update = (records: TailUpdate['records']) => {
+    return { records, cursor: writeCursor(extent.topicId, { isBackward: false, offsets }), skipped, scanned: { ...matcher.scanned } };
+  };
+  const takesNewPartitions = (request.partition ?? []).length === 0;
+  for (let spans = spansAhead(extent); ; ) {
+    await using consumer = await consumerAt(gateway, topic, spans, { isolation, takesNewPartitions });
+    yield update([]);
+    let toldMs = environment.monotonicMs();
+    let second = { startMs: toldMs, records: 0 };
+    for await (const chunk of inChunks(consumer, sizeOf)) {
+      const matches = await matcher.select(chunk);
+      const nowMs = environment.monotonicMs();
+      if (nowMs - second.startMs >= SECOND_MS) second = { startMs: nowMs, records: 0 };
+      const room = maxPerSecond - second.records;
+      second.records += matches.length;
+      const over = matches[room];
+      for (const { partition, offset } of over ? chunk.slice(0, chunk.indexOf(over)) : chunk) offsets.set(partition, offset + 1);
+      if (matches.length === 0 && nowMs - toldMs < SECOND_MS) continue;
+      toldMs = nowMs;
+      yield update(await matcher.decoder.show(matches.slice(0, room)));
+      if (over !== undefined) break;
+    }
+    await consumer.close();
+    await sleep(environment, Math.max(0, second.startMs + SECOND_MS - environment.monotonicMs()), gateway.signal);
+    spans = spansAhead(await extentOf(gateway, topic, { partition: request.partition, isolation }, 'end'));
+    for (const { partition, from } of spans) {
+      skipped += Math.max(0, from - (offsets.get(partition) ?? from));
+      offsets.set(partition, from);
+    }
+  }
+}
+
+/** Each record is a `message`. A `position` with the cursor as its id follows them, so a client that comes back misses nothing. */
+export async function* tailEvents(gateway: Gateway, request: TailRequest): AsyncGenerator<string> {
+  for await (const { records, ...position } of tail(gateway, request))
+    yield records.map((record) => eventText(record)).join('') + eventText(position, { name: 'position', id: position.cursor });
+}

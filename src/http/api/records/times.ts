@@ -1,0 +1,28 @@
+/** Times as requests write them. */
+import { FlotillaError } from '../../../base/errors.ts';
+import { shown } from '../../../base/shown.ts';
+import { asMilliseconds, otherTimeUnit } from '../../../base/time-units.ts';
+
+/** A `+` in a query arrives as a space. A time without a zone is refused, since the broker's zone is not the caller's. */
+const MOMENT = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[ +-]\d\d:\d\d)$/i;
+
+/** Milliseconds since the epoch. `what` begins the message. Errors: INVALID_REQUEST. */
+export function readTime(given: unknown, what: string): number {
+  const time = typeof given === 'string' ? ofText(given.trim()) : given;
+  if (typeof time !== 'number' || !Number.isSafeInteger(time) || time < 0)
+    throw new FlotillaError(
+      'INVALID_REQUEST',
+      `${what} is ${shown(given)}. Give milliseconds since 1970, or a time like 2026-01-31T12:00Z.`,
+    );
+  const unit = otherTimeUnit(time);
+  if (unit === undefined) return time;
+  throw new FlotillaError('INVALID_REQUEST', `${what} is in ${unit}. Give milliseconds: ${asMilliseconds(time)}.`);
+}
+
+function ofText(text: string): number | undefined {
+  if (/^\d+$/.test(text)) return Number(text);
+  const [, day, time, zone] = MOMENT.exec(text.toUpperCase()) ?? [];
+  // `Date` takes the 31st of February for a day in March.
+  if (zone === undefined || new Date(`${day}T00:00Z`).toJSON()?.slice(0, 10) !== day) return undefined;
+  return Date.parse(`${day}T${time}${zone.replace(' ', '+')}`);
+}
