@@ -9,6 +9,8 @@ import { type AvroType, described, type Field, listed, type RecordType, type Sha
 /** Trying the branches of nested unions, and defaults that hold defaults, can take exponential time. */
 const MAX_STEPS = 2_000_000;
 const CHARACTERS_PER_STEP = 32;
+/** For a branch that did not fit, and for a default within a default. */
+const STEPS_PER_DETOUR = 10;
 const NOT_FINITE = new Set<unknown>(['NaN', 'Infinity', '-Infinity']);
 
 /** Returned and not thrown, and worded only if it is shown, because trying a union's branches makes many. */
@@ -127,6 +129,7 @@ class Encoder {
   #default(field: Field, depth: number): Misfit | undefined {
     if (field.default === undefined) return misfit(() => `the field is missing, and has no default: give ${expected(field.type)}`);
     const mode = this.#mode;
+    if (mode !== 'value') this.#steps += STEPS_PER_DETOUR;
     if (mode === 'value') this.#mode = 'default';
     const found = this.write(field.type, defaultValue(field), depth);
     this.#mode = mode;
@@ -182,6 +185,7 @@ class Encoder {
     for (const position of candidates(union, value)) {
       const found = attempt(position, value);
       if (found === undefined || this.#steps > MAX_STEPS) return found;
+      this.#steps += STEPS_PER_DETOUR;
       if (furthest === undefined || found.steps.length > furthest.steps.length) furthest = found;
     }
     return furthest !== undefined && (furthest.steps.length > 0 || depth >= MAX_DEPTH) ? furthest : unexpected(union, value);

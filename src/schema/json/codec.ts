@@ -7,10 +7,10 @@ import type { Schema } from './model.ts';
 import { issuesOf, Undecided } from './validate.ts';
 
 const MOST_ISSUES = 100;
-/** A step takes some 50 ns. A small body gets few steps, because a batch holds many bodies. */
+/** A step takes some 100 ns. A small body gets few steps, because a batch holds many bodies. */
 const FREE_STEPS = 20_000;
 const STEPS_PER_BYTE = 100;
-const MAX_STEPS = 4_000_000;
+const MAX_STEPS = 2_000_000;
 
 const decoder = new TextDecoder('utf-8', { fatal: true });
 const encoder = new TextEncoder();
@@ -71,7 +71,7 @@ function checkText(schema: Schema, text: string, most: number): Checked {
   }
   const ceiling = MAX_STEPS + 2 * text.length;
   const spend = meterOf(Math.min(ceiling, FREE_STEPS + STEPS_PER_BYTE * text.length), 'against its schema');
-  const spendOnPattern = meterOf(ceiling, "against its schema's patterns");
+  const spendOnPattern = meterOf(2 * ceiling, "against its schema's patterns");
   try {
     checkBounds(value, 0);
     return { value, text, issues: issuesOf(schema, value, most, { spend, spendOnPattern }) };

@@ -23,6 +23,7 @@ interface Resource {
 }
 
 const NO_BASE = 'schema://registry/';
+const MAX_SUBSCHEMAS = 50_000;
 const MAX_ADDRESS_LENGTH = 1000;
 const DATA_KEYWORDS = new Set(['enum', 'const', 'default', 'examples']);
 const MAP_KEYWORDS = new Set(['properties', 'patternProperties', 'definitions', '$defs', 'dependencies', 'dependentSchemas']);
@@ -103,6 +104,8 @@ export class Documents {
     if (Array.isArray(node)) for (const item of node) this.#index(item, outer, depth);
     if (!(node instanceof Map)) return;
     if (depth > MAX_DEPTH) throw new FlotillaError('INVALID_SCHEMA', `the schema is nested deeper than ${MAX_DEPTH} levels`);
+    if (this.#resources.size >= MAX_SUBSCHEMAS)
+      throw new FlotillaError('INVALID_SCHEMA', `the schema and its references have more than ${MAX_SUBSCHEMAS} subschemas`);
     const resource = this.#identify(node, outer);
     this.#resources.set(node, resource);
     for (const [keyword, value] of node) {

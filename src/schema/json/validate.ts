@@ -238,7 +238,7 @@ class Validator {
 
   #keyOf(value: unknown): string {
     const key = keyOf(value);
-    this.#meter.spend(2 + key.length * (typeof value === 'object' ? 2 : 1 / 16));
+    this.#meter.spend(4 + key.length / (typeof value === 'object' ? 1 : 16));
     return key;
   }
 

@@ -44,7 +44,7 @@ function restFindings(reader: Schema, writer: Writer, judge: Judge): Finding[] {
   const written = judge.writerOf(writer.parts.map((part) => part.items));
   const findings = judge.check(wanted, written, step);
   if (findings.length === 0 || (wanted.types !== 0 && !isUnlimited(written))) return findings;
-  if (reader.prefixItems === undefined)
+  if (reader.prefixItems === undefined && wanted.types !== 0)
     return [{ step, kind: 'SCHEMA_ADDED', reason: 'The reader limits the items, and the writer does not: leave "items" out.' }];
   const [verb, change] = wanted.types === 0 ? ['refuses', 'REMOVED'] : ['limits', 'NARROWED'];
   const reason = `The writer may write further items, and the reader ${verb} them: keep ${step.slice(1)} as the writer has it.`;

@@ -1,21 +1,24 @@
-/** Runs the rules over two schemas: each pair once, to a fixpoint where they are recursive, and within a bound of work. */
+/** Runs the rules over two schemas: pair by pair, to a fixpoint where they are recursive, and within a bound of work. */
 import { FlotillaError } from '../../../base/errors.ts';
 import type { Difference } from '../../types.ts';
 import { EVERYTHING, type Schema } from '../model.ts';
-import type { Finding, Judge, Policy, Verdict } from './judge.ts';
+import type { Judge, Policy, Verdict } from './judge.ts';
 import { findingsOf } from './rules.ts';
 import { Sameness } from './sameness.ts';
 import { ANY_WRITER, narrowed, type Writer } from './writer.ts';
 
 /** A step takes about a microsecond. */
 const MAX_STEPS = 500_000;
-const MAX_NESTING = 300;
+/** Deeper pairs wait in a queue, because references can chain schemas deeper than the stack goes. */
+const QUEUED_FROM = 100;
+const MAX_NESTING = 400;
 
-interface Entry extends Verdict {
-  /** The last round that looked at the pair. */
-  round: number;
-  isOpen: boolean;
-  wasAssumed: boolean;
+interface Pair extends Verdict {
+  readonly reader: Schema;
+  readonly writer: Writer;
+  readonly judge: Judge;
+  /** The pairs that were told that this one fits. */
+  readonly believers: Set<Pair>;
 }
 
 /** Errors: INVALID_SCHEMA. */
@@ -24,9 +27,9 @@ export function jsonDifferences(reader: Schema, writer: Schema, policy: Policy):
 }
 
 class Comparison {
-  readonly #entries = new Map<string, Entry>();
-  #round = 0;
-  #isSettled = false;
+  readonly #pairs = new Map<string, Pair>();
+  readonly #queue = new Set<Pair>();
+  #current: Pair | undefined;
   #steps = 0;
   #nesting = 0;
 
@@ -36,16 +39,15 @@ class Comparison {
   };
   readonly #sameness = new Sameness(this.#spend);
 
-  /** A pair that is met within itself is assumed to fit. If it then does not, what relied on that is wrong, and another round follows. */
+  /** A pair fits until the rules find otherwise. Then the pairs that relied on it are judged again, until nothing changes. */
   run(reader: Schema, writer: Schema, policy: Policy): Difference[] {
     const judge = this.#judge(policy, this.#judge('proven'));
-    let findings: Finding[] = [];
-    while (!this.#isSettled) {
-      this.#round++;
-      this.#isSettled = true;
-      findings = judge.check(reader, judge.writerOf([writer]));
+    const root = this.#pair(reader, judge.writerOf([writer]), judge);
+    for (const pair of this.#queue) {
+      this.#queue.delete(pair);
+      this.#evaluate(pair);
     }
-    return this.#listed(findings);
+    return this.#listed(root);
   }
 
   #judge(policy: Policy, prover?: Judge): Judge {
@@ -56,33 +58,42 @@ class Comparison {
       },
       check: (reader, writer, step = '') => {
         if (writer.types === 0 || reader === EVERYTHING) return [];
-        const below = this.#verdict(reader, writer, judge);
-        return below.findings.length === 0 ? [] : [{ step, below }];
+        const below = this.#pair(reader, writer, judge);
+        if (below.findings.length > 0) return [{ step, below }];
+        if (this.#current !== undefined) below.believers.add(this.#current);
+        return [];
       },
       writerOf: (schemas) => narrowed(ANY_WRITER, schemas, this.#spend),
       areSame: (a, b) => this.#sameness.holds(a, b),
+      sketchOf: (schema) => this.#sameness.sketchOf(schema),
       nested: (work) => this.#nested(work),
       spend: this.#spend,
     };
     return judge;
   }
 
-  #verdict(reader: Schema, writer: Writer, judge: Judge): Verdict {
+  #pair(reader: Schema, writer: Writer, judge: Judge): Pair {
     const ids = [...writer.parts, ...writer.unions].map(({ id }) => id).sort();
     this.#spend(1 + ids.length);
     const key = `${judge.policy} ${reader.id} ${writer.types} ${ids.join()}`;
-    const entry = this.#entries.get(key) ?? { findings: [], round: 0, isOpen: false, wasAssumed: false };
-    if (entry.round === this.#round) {
-      entry.wasAssumed ||= entry.isOpen && entry.findings.length === 0;
-      return entry;
-    }
-    this.#entries.set(key, Object.assign(entry, { round: this.#round, isOpen: true, wasAssumed: false }));
-    const findings = this.#nested(() => findingsOf(reader, writer, judge));
-    entry.isOpen = false;
-    if (findings.length === 0) return entry;
-    entry.findings = findings;
-    if (entry.wasAssumed) this.#isSettled = false;
-    return entry;
+    const known = this.#pairs.get(key);
+    if (known !== undefined) return known;
+    const pair: Pair = { reader, writer, judge, findings: [], believers: new Set() };
+    this.#pairs.set(key, pair);
+    if (this.#nesting < QUEUED_FROM) this.#evaluate(pair);
+    else this.#queue.add(pair);
+    return pair;
+  }
+
+  #evaluate(pair: Pair): void {
+    const outer = this.#current;
+    this.#current = pair;
+    const findings = this.#nested(() => findingsOf(pair.reader, pair.writer, pair.judge));
+    this.#current = outer;
+    if (findings.length === 0) return;
+    pair.findings = findings;
+    for (const believer of pair.believers) this.#queue.add(believer);
+    pair.believers.clear();
   }
 
   #nested<T>(work: () => T): T {
@@ -93,9 +104,9 @@ class Comparison {
   }
 
   /** What a pair finds is listed once, at the shortest path to it. */
-  #listed(findings: readonly Finding[]): Difference[] {
+  #listed(root: Verdict): Difference[] {
     const differences = new Map<string, Difference>();
-    const paths = new Map<Verdict, string>([[{ findings }, '#']]);
+    const paths = new Map<Verdict, string>([[root, '#']]);
     for (const [verdict, above] of paths) {
       for (const finding of verdict.findings) {
         const path = above + finding.step;

@@ -19,11 +19,13 @@ export interface Judge {
   readonly policy: Policy;
   /** The same comparison under the policy `proven`. */
   readonly prover: Judge;
-  /** Empty: the reader takes all that the writer writes. */
+  /** Empty: the reader takes all that the writer writes, as far as is known. If that proves wrong, the caller is run again. */
   check(reader: Schema, writer: Writer, step?: string): Finding[];
   /** The writer of the values that fit all these schemas. */
   writerOf(schemas: readonly (Schema | undefined)[]): Writer;
   areSame(a: Schema, b: Schema): boolean;
+  /** Equal for schemas that are the same in their first levels. */
+  sketchOf(schema: Schema): number;
   /** Runs work that may call itself, within the bound of the stack. */
   nested<T>(work: () => T): T;
   readonly spend: (steps: number) => void;

@@ -15,9 +15,14 @@ interface Pair {
   readonly parents: Pair[];
 }
 
+/** Enough to get from a `$ref` to the constant in a property that tells the branches of a union apart. */
+const SKETCH_DEPTH = 3;
+
 export class Sameness {
   readonly #pairs = new Map<string, Pair>();
   readonly #outlines = new Map<Schema, Outline>();
+  readonly #sketches = new Map<string, number>();
+  readonly #numbers = new Map<string, number>();
   readonly #spend: (steps: number) => void;
 
   constructor(spend: (steps: number) => void) {
@@ -46,6 +51,19 @@ export class Sameness {
       for (const parent of pair.parents.splice(0)) unequal.push(parent);
     }
     return first.isSame;
+  }
+
+  sketchOf(schema: Schema, depth = SKETCH_DEPTH): number {
+    const key = `${schema.id} ${depth}`;
+    const known = this.#sketches.get(key);
+    if (known !== undefined) return known;
+    const { text, children } = this.#outline(schema);
+    this.#spend(1 + children.length / 4 + text.length / 200);
+    const whole = depth === 0 ? text : text + children.map((child) => this.sketchOf(child, depth - 1)).join();
+    const sketch = this.#numbers.get(whole) ?? this.#numbers.size;
+    this.#numbers.set(whole, sketch);
+    this.#sketches.set(key, sketch);
+    return sketch;
   }
 
   #pair(a: Schema, b: Schema, queue: Pair[]): Pair {

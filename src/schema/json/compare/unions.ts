@@ -15,9 +15,9 @@ export function unionFindings(union: Union, writer: Writer, judge: Judge): Findi
     return [{ step: '', kind: 'COMBINED_TYPE_CHANGED', reason }];
   }
   if (written === undefined) return plainFindings(union, types, writer, judge);
-  const findings = matchedFindings(union, types, branchesOf(writer, written, judge.spend), judge);
+  const findings = matchedFindings(union, types, writer, written, judge);
   if (findings.length === 0 || union.branches.some((branch) => takes(branch, writer, judge.prover))) return [];
-  const matches = (other: Union) => matchedFindings(union, types, branchesOf(writer, other, judge.spend), judge).length === 0;
+  const matches = (other: Union) => matchedFindings(union, types, writer, other, judge).length === 0;
   return writer.unions.some((other) => other !== written && matches(other)) ? [] : findings;
 }
 
@@ -48,16 +48,20 @@ function plainFindings({ keyword, branches }: Union, types: readonly number[], w
 }
 
 /** Each branch of the writer needs a branch of its own, so that a lost kind of event does not pass for another kind. */
-function matchedFindings(union: Union, types: readonly number[], written: readonly Writer[], judge: Judge): Finding[] {
+function matchedFindings(union: Union, types: readonly number[], writer: Writer, writers: Union, judge: Judge): Finding[] {
   const { keyword, branches } = union;
+  const written = branchesOf(writer, writers, judge.spend);
+  const places = new Map(branches.map((branch, at) => [judge.sketchOf(branch), at]));
+  const starts = writers.branches.map((branch, at) => places.get(judge.sketchOf(branch)) ?? at);
   const owners = new Map<number, number>();
   const sharesType = (from: number, to: number) => ((written[from]?.types ?? 0) & (types[to] ?? 0)) !== 0;
   const fits = (from: number, to: number) => sharesType(from, to) && takes(branches[to] as Schema, written[from] as Writer, judge);
-  /** The first branch for which `test` holds. Most branches keep their place, so the search starts there. */
+  /** The first branch for which `test` holds. The search starts at a branch that looks the same, or else at the same place. */
   const search = (from: number, test: (to: number) => boolean): number | undefined => {
     for (let step = 0; step < branches.length; step++) {
       judge.spend(0.05);
-      if (test((from + step) % branches.length)) return (from + step) % branches.length;
+      const to = ((starts[from] ?? 0) + step) % branches.length;
+      if (test(to)) return to;
     }
     return undefined;
   };

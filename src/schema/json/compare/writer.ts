@@ -12,6 +12,9 @@ export interface Writer {
 
 type Spend = (steps: number) => void;
 
+const REF_KEYS = new Set(['id', 'types', 'hasDefault', 'refs']);
+const SILENT_KEYS = new Set([...REF_KEYS, 'allOf', 'unions']);
+
 export const ANY_WRITER: Writer = { parts: [], unions: [], types: ANY_TYPE };
 
 /** The values of `writer` that also fit `schemas`. */
@@ -19,15 +22,17 @@ export function narrowed(writer: Writer, schemas: readonly (Schema | undefined)[
   const parts = new Set(writer.parts);
   const unions = [...writer.unions];
   let { types } = writer;
-  const queue = [...schemas];
+  const queue = new Set(schemas);
   for (const schema of queue) {
     if (schema === undefined || parts.has(schema)) continue;
-    parts.add(schema);
+    // Without the schemas that only refer to another, two ways to one definition give the same writer.
+    if (Object.keys(schema).some((key) => !REF_KEYS.has(key)) || schema.types !== ANY_TYPE) parts.add(schema);
     types &= schema.types & valueTypes(schema, spend);
-    for (const each of [...conjunctsOf(schema), unevaluatedOf(schema, 'writer', spend)]) queue.push(each);
+    for (const each of [...conjunctsOf(schema), unevaluatedOf(schema, 'writer', spend)]) queue.add(each);
     unions.push(...(schema.unions ?? []));
+    spend(schema.allOf?.length ?? 0);
   }
-  spend(writer.parts.length + queue.length);
+  spend(writer.parts.length + queue.size);
   return { parts: [...parts], unions, types };
 }
 
@@ -44,8 +49,6 @@ function valueTypes({ values }: Schema, spend: Spend): number {
   for (const value of values.values()) types |= typeOf(value);
   return types;
 }
-
-const SILENT_KEYS = new Set(['id', 'types', 'hasDefault', 'refs', 'allOf', 'unions']);
 
 /** Whether the schema says more than its type and its subschemas for the same value. */
 export function hasOwnKeywords(schema: Schema): boolean {
