@@ -181,6 +181,11 @@ describe('unions and recursion', () => {
     expect(found({ anyOf: [upTo(1), upTo(8)] }, { anyOf: [upTo(9), upTo(2)] })).toEqual([]);
   });
 
+  test('a union may become a branch of another', () => {
+    const union = { oneOf: [STRING, INTEGER, { type: 'array' }] };
+    expect(found(union, { anyOf: [NULL, union] })).toEqual([]);
+  });
+
   test('a changed branch is shown with its cause', () => {
     expect(found({ oneOf: [NULL, upTo(5)] }, { oneOf: [upTo(4), NULL] })).toEqual([
       'COMBINED_TYPE_SUBSCHEMAS_CHANGED #/',

@@ -16,7 +16,9 @@ export function unionFindings(union: Union, writer: Writer, judge: Judge): Findi
   }
   if (written === undefined) return plainFindings(union, types, writer, judge);
   const findings = matchedFindings(union, types, writer, written, judge);
-  if (findings.length === 0 || union.branches.some((branch) => takes(branch, writer, judge.prover))) return [];
+  // The writer's whole union may have become one branch, as in anyOf: [null, the union].
+  const holdsAll = (branch: Schema) => judge.writerOf([branch]).unions.length > 0 && takes(branch, writer, judge.prover);
+  if (findings.length === 0 || union.branches.some(holdsAll)) return [];
   const matches = (other: Union) => matchedFindings(union, types, writer, other, judge).length === 0;
   return writer.unions.some((other) => other !== written && matches(other)) ? [] : findings;
 }
