@@ -31,4 +31,4 @@ export function nested(depth: number, innermost: unknown, wrap: (inner: unknown,
 }
 
 /** `SEEDS=500 npx vitest run test/schema` runs more. */
-export const SOME_SEEDS = seeds([1], Number(process.env['SEEDS'] ?? 1));
+export const SOME_SEEDS = seeds([], Number(process.env['SEEDS'] ?? 1));
