@@ -327,7 +327,10 @@ export class FakeCluster {
 
   #admin(): Pick<
     Admin,
-    Exclude<keyof Admin, 'groups' | 'metadata' | 'users' | 'acls' | 'quotas' | 'schemas' | 'whoAmI' | `${string}Transaction${string}`>
+    Exclude<
+      keyof Admin,
+      'groups' | 'metadata' | 'users' | 'acls' | 'quotas' | 'schemas' | 'survey' | 'whoAmI' | `${string}Transaction${string}`
+    >
   > {
     return {
       createTopic: async (request) => {

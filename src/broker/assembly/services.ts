@@ -24,6 +24,7 @@ import { produceHandler } from '../rpc/produce-stream.ts';
 import { schemaHandlers } from '../rpc/schemas.ts';
 import { scrubHandler } from '../rpc/scrub.ts';
 import { securityHandlers } from '../rpc/security.ts';
+import { surveyHandlers } from '../rpc/survey.ts';
 import { transactionPeersHandler } from '../rpc/transaction-peers.ts';
 import { transactionHandlers } from '../rpc/transactions.ts';
 import type { Ground } from './ground.ts';
@@ -94,6 +95,7 @@ export function serveClients(all: Rooms, logins: Logins, stopping: AbortSignal):
   );
   switchboard.addUnary(
     listOffsetsHandler(context),
+    ...surveyHandlers(context),
     scrubHandler(context, upkeep.scrubber, host),
     describeConfigsHandler(held, dynamic),
     ...adminHandlers({ ...held, ...quorum, host }),

@@ -1,7 +1,8 @@
 /** The consumer groups that this broker coordinates: how many members each has, and how far it is behind. */
 import type { TopicId } from '../../base/ids.ts';
-import { type CommittedOffset, type Group, sizeOf } from '../../coordinator/group/image.ts';
+import { type Group, sizeOf } from '../../coordinator/group/image.ts';
 import { numberOf, topicOf } from '../../coordinator/group/partition-key.ts';
+import { doneBeyond } from '../operations/group-positions.ts';
 
 /** Groups of a broker that are told of one by one, from the first name on; the rest are only counted. */
 export const MAX_GROUPS = 200;
@@ -35,9 +36,4 @@ export async function progressOfGroups(groups: Iterable<Group>, ends: PartitionE
     }
     return { group: groupId, members: sizeOf(group), lag };
   });
-}
-
-/** Records above the committed offset that are done all the same. */
-function doneBeyond({ acknowledged }: CommittedOffset): number {
-  return acknowledged.reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }

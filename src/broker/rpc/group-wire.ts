@@ -5,7 +5,6 @@ import type { CommittedOffset } from '../../coordinator/group/image.ts';
 import { byTopic, numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
 import {
   type CommittedOffsetSchema,
-  type GroupListingSchema,
   GroupState,
   type JoinGroup,
   type MemberDescriptionSchema,
@@ -81,7 +80,7 @@ const states = {
   stable: GroupState.STABLE,
 } as const;
 
-export function listingToWire({ group, state, size, classic }: ListedGroup): MessageInitShape<typeof GroupListingSchema> {
+export function listingToWire({ group, state, size, classic }: ListedGroup) {
   return { groupId: group.groupId, state: states[state], members: size, protocolType: classic?.protocolType ?? group.protocolType };
 }
 

@@ -4,6 +4,7 @@ import { type StreamHandler, streamHandler, type UnaryHandler } from '../../rpc/
 import type { Caller } from '../access/caller.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import type { MemberProtocol } from '../operations/group-member.ts';
+import { positionsOf } from '../operations/group-positions.ts';
 import type { GroupOperations } from '../operations/groups.ts';
 import { answering } from './answering.ts';
 import { keysFromWire, listingToWire, memberToWire, offsetsFromWire, offsetToWire } from './group-wire.ts';
@@ -36,9 +37,13 @@ function handlersOfGroups(context: BrokerContext, groups: GroupOperations): [str
     answering(context, method.findCoordinator, async ({ groupId }, call) => ({
       coordinator: await groups.findCoordinator(groupId, call),
     })),
-    answering(context, method.listGroups, async (_request, call) => ({
-      groups: (await groups.listGroups(call)).map(listingToWire),
-    })),
+    answering(context, method.listGroups, async ({ includePositions }, call) => {
+      const listed = await groups.listGroups(call);
+      const positions = positionsOf(context, call.caller, includePositions ? listed.map(({ group }) => group) : []);
+      return {
+        groups: listed.map((each, at) => ({ ...listingToWire(each), ...(positions[at] && { positions: { topics: positions[at] } }) })),
+      };
+    }),
     answering(context, method.describeGroup, async ({ groupId }, call) => {
       const described = await groups.describeGroup(groupId, call);
       const { image } = context.metadata;

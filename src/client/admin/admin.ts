@@ -78,6 +78,7 @@ import {
 } from './reassignments.ts';
 import { SchemaAdmin } from './schemas.ts';
 import { type BrokerScrub, scrub } from './scrub.ts';
+import { Survey } from './survey.ts';
 import { configsOf, idOf, type TopicDescription, type TopicInfo, topicInfo } from './topic-info.ts';
 import { abortTransaction, describeTransaction, listTransactions, type TransactionDescription } from './transactions.ts';
 import { UserAdmin } from './users.ts';
@@ -467,6 +468,11 @@ export class Admin {
   /** What each broker says of itself, without its replicas: release, feature levels, disk. An error in the place of one that did not answer. */
   async brokerReports(options?: CallOptions): Promise<readonly BrokerAnswer[]> {
     return (await askHealth(this.#cluster, { replicas: false }, this.#read('brokerReports', options, callReads))).brokers;
+  }
+
+  /** @internal for the console */
+  survey(signal: AbortSignal): Promise<Survey> {
+    return Survey.begin(this.#cluster, signal);
   }
 
   #read<Options extends object>(call: string, options: unknown, reads: Reads<Options>): Partial<Options> {

@@ -40,6 +40,6 @@ export async function progressOf(admin: Admin, group: GroupDescription, call: Ca
 }
 
 /** Records above the committed offset that are done all the same. */
-function doneBeyond({ acknowledged }: GroupOffset): number {
+export function doneBeyond({ acknowledged }: GroupOffset): number {
   return acknowledged.reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }

@@ -203,7 +203,7 @@ export class GroupAdmin {
 /** Of groups that no member of Kafka's classic protocol named otherwise. */
 const CONSUMER = 'consumer';
 
-function summaryOf({ groupId, state, members, protocolType }: GroupListing): GroupSummary {
+export function summaryOf({ groupId, state, members, protocolType }: GroupListing): GroupSummary {
   return { group: groupId, state: stateOf(state), members, protocolType: protocolType || CONSUMER };
 }
 

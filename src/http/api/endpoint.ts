@@ -44,7 +44,7 @@ interface Described<Input extends v.ObjectEntries> {
 type InputOf<Input extends v.ObjectEntries> = v.InferOutput<v.ObjectSchema<Input, undefined>>;
 
 /** The SDK's results are read-only, and valibot's types are not. */
-type Frozen<T> = T extends object ? { readonly [Key in keyof T]: Frozen<T[Key]> } : T;
+export type Frozen<T> = T extends object ? { readonly [Key in keyof T]: Frozen<T[Key]> } : T;
 
 /** An answer that is not the endpoint's JSON. */
 export class Content {

@@ -306,6 +306,8 @@ const ofAdmin = [
   grpc(Admin.method.metadata, 'describe topic', ({ name }) => ({ topics: [name] })),
   grpc(Admin.method.metadata, 'describe topic', none, { lists: 'name' }),
   grpc(Admin.method.describeCluster, 'describe topic', none, { lists: 'name' }),
+  grpc(Admin.method.surveyLogs, 'describe topic', none, { lists: 'name' }),
+  grpc(Admin.method.recordTimes, 'describe topic', ({ name }) => ({ topics: [name], partitions: [0], offsets: [0] })),
   grpc(Admin.method.describeTopic, 'describe topic', ({ name }) => ({ name })),
   grpc(Admin.method.createTopic, 'create topic', ({ name }) => ({ name }), { creates }),
   grpc(Admin.method.createTopic, 'create topic', ({ name }) => ({ name, forwarded: true }), { creates }),

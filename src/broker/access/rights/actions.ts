@@ -35,7 +35,7 @@ const table = {
   'describe-topic': {
     ...topic('describe'),
     kafka: ['Metadata', 'DescribeTopicPartitions'],
-    grpc: ['Metadata', 'DescribeTopic', 'DescribeCluster', 'DescribeReplicas'],
+    grpc: ['Metadata', 'DescribeTopic', 'DescribeCluster', 'DescribeReplicas', 'SurveyLogs', 'RecordTimes'],
     note: 'Every list leaves out the topics without it.',
   },
   'see-hot-keys': {
@@ -72,7 +72,7 @@ const table = {
     grpc: ['AlterTopicConfigs'],
   },
   subscribe: { ...topic('describe'), kafka: ['ConsumerGroupHeartbeat'], grpc: ['Member'] },
-  'see-topic-offsets': { ...topic('describe'), kafka: ['OffsetFetch'], grpc: ['FetchOffsets'] },
+  'see-topic-offsets': { ...topic('describe'), kafka: ['OffsetFetch'], grpc: ['FetchOffsets', 'ListGroups'] },
   'change-topic-offsets': {
     ...topic('read'),
     kafka: ['OffsetCommit', 'TxnOffsetCommit', 'OffsetDelete'],
@@ -86,7 +86,7 @@ const table = {
     grpc: ['Member'],
   },
   'commit-offsets': { ...group('read'), kafka: ['OffsetCommit', 'AddOffsetsToTxn', 'TxnOffsetCommit'], grpc: ['CommitOffsets'] },
-  'fetch-offsets': { ...group('describe'), kafka: ['OffsetFetch'], grpc: ['FetchOffsets'] },
+  'fetch-offsets': { ...group('describe'), kafka: ['OffsetFetch'], grpc: ['FetchOffsets', 'ListGroups'] },
   'reset-offsets': { ...group('read'), isChange, grpc: ['ResetOffsets'], note: 'As in Kafka, where a reset is a commit.' },
   'delete-offsets': { ...group('delete'), isChange, kafka: ['OffsetDelete'], grpc: ['DeleteOffsets'] },
   'list-groups': {

@@ -1,11 +1,30 @@
-/** Feeds that repeat a question of the administration. */
+/** The feeds that repeat a question. */
+import * as v from 'valibot';
+import type { Admin } from '../../../client/admin/admin.ts';
+import { raftGroupJson } from '../admin/raft.ts';
+import { activity, ratesOf } from './activity.ts';
 import { feed } from './feed.ts';
-import { sampled } from './sampled.ts';
+import { progressOf } from './group.ts';
+import { type Source, sampled } from './sampled.ts';
+
+const TIMEOUT_MS = 10_000;
+const name = v.pipe(v.string(), v.nonEmpty(), v.maxLength(32_767));
+
+function question<T>(key: string, ask: (admin: Admin, call: { signal: AbortSignal; timeoutMs: number }) => Promise<T>): Source<T> {
+  return { key, start: (client) => (signal) => ask(client.admin, { signal, timeoutMs: TIMEOUT_MS }) };
+}
+
+const health = question('health', (admin, call) => admin.clusterHealth(call));
+const transactions = question('transactions', (admin, call) => admin.listTransactions({ ...call, openOnly: true }));
+const raft = (group: string) => question(`raft ${group}`, async (admin, call) => raftGroupJson(await admin.describeRaftGroup(group, call)));
 
 export const clusterFeeds = [
-  feed({
-    name: 'health',
-    input: {},
-    open: (request) => sampled(request, { key: 'health', start: (client) => (signal) => client.admin.clusterHealth({ signal }) }),
-  }),
+  feed({ name: 'health', input: {}, open: (request) => sampled(request, health) }),
+  feed({ name: 'overview', input: {}, open: (request) => sampled(request, activity, ({ overview }) => overview) }),
+  feed({ name: 'groups', input: {}, open: (request) => sampled(request, activity, ({ groups }) => groups) }),
+  feed({ name: 'topics', input: {}, open: (request) => sampled(request, activity, ({ topics }) => topics) }),
+  feed({ name: 'group', input: { group: name }, open: (request) => sampled(request, progressOf(request.input.group)) }),
+  feed({ name: 'topic', input: { topic: name }, open: (request) => sampled(request, ratesOf(request.input.topic)) }),
+  feed({ name: 'raft', input: { group: name }, open: (request) => sampled(request, raft(request.input.group)) }),
+  feed({ name: 'transactions', input: {}, open: (request) => sampled(request, transactions) }),
 ];

@@ -1,0 +1,41 @@
+/** The committed offsets of many groups at once, for a list that shows their lag. */
+import type { CommittedOffset, Group } from '../../coordinator/group/image.ts';
+import { numberOf, topicOf } from '../../coordinator/group/partition-key.ts';
+import type { Caller } from '../access/caller.ts';
+import type { BrokerContext } from './context.ts';
+
+/** In one answer. It bounds how long the event loop is held. */
+export const MAX_POSITIONS = 100_000;
+
+export interface TopicPositions {
+  readonly topic: string;
+  readonly partitions: number[];
+  readonly offsets: number[];
+  readonly doneBeyond: number[];
+}
+
+/** For each group in turn. Undefined: the caller may not see its offsets, or the answer is full. */
+export function positionsOf(context: BrokerContext, caller: Caller, groups: readonly Group[]): (TopicPositions[] | undefined)[] {
+  const { rights, metadata } = context;
+  let room = MAX_POSITIONS;
+  return groups.map(({ groupId, offsets }) => {
+    if (offsets.size > room || !rights.allows(caller, 'fetch-offsets', groupId)) return undefined;
+    room -= offsets.size;
+    const topics = new Map<string, TopicPositions>();
+    for (const [key, committed] of offsets) {
+      const topic = metadata.image.topics.get(topicOf(key))?.name;
+      if (topic === undefined) continue;
+      const positions = topics.get(topic) ?? { topic, partitions: [], offsets: [], doneBeyond: [] };
+      topics.set(topic, positions);
+      positions.partitions.push(numberOf(key));
+      positions.offsets.push(committed.offset);
+      positions.doneBeyond.push(doneBeyond(committed));
+    }
+    return [...topics.values()].filter(({ topic }) => rights.allows(caller, 'see-topic-offsets', topic));
+  });
+}
+
+/** Records above the committed offset that are done all the same. */
+export function doneBeyond({ acknowledged }: CommittedOffset): number {
+  return acknowledged.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+}

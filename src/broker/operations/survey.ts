@@ -1,0 +1,66 @@
+/** The ends, sizes and rates of the logs that this broker leads, and the times of records in them: what lag in seconds is worked out from. */
+import { FlotillaError } from '../../base/errors.ts';
+import { isReserved } from '../../base/internal-topics.ts';
+import { readBatchHeader, splitBatches } from '../../record/batch.ts';
+import type { Partition } from '../partition/partition.ts';
+import type { Call } from './call.ts';
+import type { BrokerContext } from './context.ts';
+
+export const MAX_TIMED_PLACES = 2_000;
+/** Each time costs the read of a batch. */
+const TIMES_BUDGET_MS = 150;
+const MAX_READS = 4;
+const BYTES_AFTER_MARKER = 16 * 1024;
+const ONLY_MARKERS = -1;
+const NOT_KNOWN = -2;
+
+interface Place {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+/** Of the named topics, or of all. Topics that the caller may not describe are left out. */
+export function ledPartitions({ partitions, metadata, rights }: BrokerContext, topics: readonly string[], { caller }: Call): Partition[] {
+  const named = [...new Set(topics)].flatMap((name) => metadata.image.topicIds.get(name) ?? []);
+  const all = topics.length === 0 ? [...partitions.all()] : named.flatMap((topicId) => [...partitions.ofTopic(topicId)]);
+  return all.filter(({ isLeader, topic }) => isLeader && rights.allows(caller, 'describe-topic', topic));
+}
+
+/** As `RecordTimesResponse.times_ms`. Errors: INVALID_REQUEST, TOPIC_AUTHORIZATION_FAILED. */
+export async function recordTimes(context: BrokerContext, places: readonly Place[], { caller, signal }: Call): Promise<number[]> {
+  const { environment, metadata, partitions, rights } = context;
+  if (places.length > MAX_TIMED_PLACES) throw new FlotillaError('INVALID_REQUEST', `Ask for at most ${MAX_TIMED_PLACES} places.`);
+  for (const topic of new Set(places.map((place) => place.topic))) rights.require(caller, 'describe-topic', topic);
+  const deadline = environment.monotonicMs() + TIMES_BUDGET_MS;
+  const times: number[] = [];
+  for (const { topic, partition, offset } of places) {
+    if (signal?.aborted || environment.monotonicMs() > deadline) break;
+    const topicId = metadata.image.topicIds.get(topic);
+    const found = topicId === undefined || !Number.isSafeInteger(offset) ? undefined : partitions.get(topicId, partition);
+    times.push(found === undefined || isReserved(topic) ? NOT_KNOWN : await timeFrom(found, offset).catch(notKnown));
+  }
+  return times;
+}
+
+async function timeFrom(partition: Partition, offset: number): Promise<number> {
+  const end = partition.highWatermark;
+  let from = offset;
+  for (let reads = 0; reads < MAX_READS; reads++) {
+    from = Math.max(from, partition.logStartOffset);
+    if (from >= end) return ONLY_MARKERS;
+    const { chunks, bytes, nextOffset, release } = await partition.log.read(from, end, reads === 0 ? 1 : BYTES_AFTER_MARKER);
+    const headers = chunks.flatMap(splitBatches).map((batch) => readBatchHeader(batch));
+    release?.();
+    const first = headers.find(({ isControl, recordCount }) => !isControl && recordCount > 0);
+    if (first !== undefined) return first.maxTimestamp < 0 ? NOT_KNOWN : first.maxTimestamp;
+    from = bytes === 0 ? end : nextOffset;
+  }
+  return NOT_KNOWN;
+}
+
+/** The log was closed or cut meanwhile. */
+function notKnown(error: unknown): number {
+  if (error instanceof FlotillaError) return NOT_KNOWN;
+  throw error;
+}

@@ -1,0 +1,30 @@
+/** SurveyLogs and RecordTimes of the Admin service. */
+import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
+import type { UnaryHandler } from '../../rpc/types.ts';
+import type { BrokerContext } from '../operations/context.ts';
+import { ledPartitions, recordTimes } from '../operations/survey.ts';
+import { answering } from './answering.ts';
+
+export function surveyHandlers(context: BrokerContext): [string, UnaryHandler][] {
+  return [
+    answering(context, Admin.method.surveyLogs, async ({ topics }, call) => {
+      const led = ledPartitions(context, topics, call);
+      const rates = led.map(({ load }) => load.rates());
+      return {
+        topics: led.map(({ topic }) => topic),
+        partitions: led.map(({ partition }) => partition),
+        starts: led.map(({ logStartOffset }) => logStartOffset),
+        ends: led.map(({ highWatermark }) => highWatermark),
+        lastStableOffsets: led.map(({ lastStableOffset }) => lastStableOffset),
+        sizeBytes: led.map(({ log }) => log.sizeBytes),
+        producedBytes: rates.map(({ producedBytes }) => producedBytes),
+        producedRecords: rates.map(({ producedRecords }) => producedRecords),
+        fetchedBytes: rates.map(({ fetchedBytes }) => fetchedBytes),
+      };
+    }),
+    answering(context, Admin.method.recordTimes, async ({ topics, partitions, offsets }, call) => {
+      const places = topics.map((topic, at) => ({ topic, partition: partitions[at] ?? 0, offset: offsets[at] ?? 0 }));
+      return { timesMs: await recordTimes(context, places, call) };
+    }),
+  ];
+}

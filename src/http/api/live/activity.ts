@@ -1,0 +1,86 @@
+/** One survey of all logs and groups. The overview and the lists of groups and topics are views of it. */
+import { isInternal } from '../../../base/internal-topics.ts';
+import type { SurveyedLog } from '../../../client/admin/survey.ts';
+import { History, Trends } from './history.ts';
+import { byPartition, LagMeter, totalOf } from './lag.ts';
+import type { Source } from './sampled.ts';
+import type { GroupLag, GroupLags, Overview, TopicLoad, TopicLoads, TopicRates } from './shapes.ts';
+
+/** A group that keeps up is still behind by the time between its commits. */
+export const BEHIND_MS = 10_000;
+const SHOWN = 6;
+const NAMED_TOPICS = 10;
+
+interface Activity {
+  readonly overview: Overview;
+  readonly groups: GroupLags;
+  readonly topics: TopicLoads;
+}
+
+export const activity: Source<Activity> = {
+  key: 'activity',
+  start(client) {
+    const [meter, history, lagTrends, loadTrends] = [new LagMeter(), new History(), new Trends(), new Trends()];
+    return async (signal) => {
+      const survey = await client.admin.survey(signal);
+      // Ends first: an offset that is read later can only make the lag smaller.
+      const logs = byPartition(await survey.logs());
+      const listed = [...new Map((await survey.groups()).map((each) => [each.group, each])).values()];
+      const nowMs = Date.now();
+      const positions = listed.map((each) => each.positions ?? []);
+      const lags = (await meter.measure(survey, logs, positions, nowMs)).map((each, at) => listed[at]?.positions && totalOf(each));
+      const lagTrend = lagTrends.add(listed.map(({ group }, at) => [group, seconds(lags[at]?.lagMs)]));
+      const groups = listed.map(({ positions = [], ...summary }, at): GroupLag => {
+        const topics = [...new Set(positions.map(({ topic }) => topic))].sort().slice(0, NAMED_TOPICS);
+        return { ...summary, ...lags[at], topics, trend: lagTrend.get(summary.group) ?? [] };
+      });
+      const held = [...logs.values()].filter(({ topic, end }) => end > 0 && !isInternal(topic));
+      const loads = Array.from(
+        Map.groupBy(held, ({ topic }) => topic),
+        ([topic, own]) => ({ topic, ...loadOf(own) }),
+      );
+      const loadTrend = loadTrends.add(loads.map(({ topic, producedBytes }) => [topic, producedBytes]));
+      const topics = loads.map((load): TopicLoad => ({ ...load, trend: loadTrend.get(load.topic) ?? [] }));
+      const silent = [...survey.silent].sort((a, b) => a - b);
+      const total = loadOf(held);
+      const behind = groups.filter(({ lag = 0 }) => lag > 0).sort((a, b) => (b.lagMs ?? -1) - (a.lagMs ?? -1));
+      const overview = {
+        ...{ ...total, silent, groups: groups.length },
+        groupsBehind: behind.filter(({ lagMs = 0 }) => lagMs > BEHIND_MS).length,
+        groupsUnknown: groups.filter(({ lagMs }) => lagMs === undefined).length,
+        furthestBehind: behind.slice(0, SHOWN),
+        busiest: topics.toSorted((a, b) => b.producedBytes - a.producedBytes || b.sizeBytes - a.sizeBytes).slice(0, SHOWN),
+        history: history.add([nowMs, total.producedBytes, total.fetchedBytes, total.producedRecords, behind[0]?.lagMs ?? 0]),
+      };
+      return { overview, groups: { groups, silent }, topics: { topics, silent } };
+    };
+  },
+};
+
+export function ratesOf(topic: string): Source<TopicRates> {
+  return {
+    key: `topic ${topic}`,
+    start(client) {
+      const history = new History();
+      return async (signal) => {
+        const survey = await client.admin.survey(signal);
+        const load = loadOf([...byPartition(await survey.logs([topic])).values()]);
+        const rows = history.add([Date.now(), load.producedBytes, load.fetchedBytes, load.producedRecords, load.sizeBytes]);
+        return { ...load, history: rows, silent: [...survey.silent] };
+      };
+    },
+  };
+}
+
+export const seconds = (ms: number | undefined) => (ms === undefined ? undefined : Math.round(ms / 1000));
+
+function loadOf(logs: readonly SurveyedLog[]) {
+  const sum = (of: (log: SurveyedLog) => number) => logs.reduce((total, log) => total + of(log), 0);
+  return {
+    sizeBytes: sum(({ sizeBytes }) => sizeBytes),
+    records: sum(({ start, end }) => end - start),
+    producedBytes: Math.round(sum(({ producedBytes }) => producedBytes)),
+    producedRecords: Math.round(10 * sum(({ producedRecords }) => producedRecords)) / 10,
+    fetchedBytes: Math.round(sum(({ fetchedBytes }) => fetchedBytes)),
+  };
+}

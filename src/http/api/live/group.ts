@@ -1,0 +1,50 @@
+/** One group: its members, the lag of each partition, and what holds it up. */
+import { compareGroupNames, formatGroupName as keyOf } from '../../../base/group-name.ts';
+import { doneBeyond } from '../../../client/admin/group-progress.ts';
+import type { GroupOffset } from '../../../client/admin/groups.ts';
+import type { Frozen } from '../endpoint.ts';
+import { seconds } from './activity.ts';
+import { History, Trends } from './history.ts';
+import { byPartition, LagMeter, totalOf } from './lag.ts';
+import { reasonsOf } from './reasons.ts';
+import type { Source } from './sampled.ts';
+import type { GroupProgress, PartitionLag } from './shapes.ts';
+
+const DESCRIBE_TIMEOUT_MS = 10_000;
+
+export function progressOf(name: string): Source<Frozen<GroupProgress>> {
+  return {
+    key: `group ${name}`,
+    start({ admin }) {
+      const [meter, history, trends] = [new LagMeter(), new History(), new Trends()];
+      /** Each partition's offset as it was first seen, since consumers that stand still may commit it again. */
+      let firstSeen = new Map<string, GroupOffset>();
+      return async (signal) => {
+        const { offsets, ...group } = await admin.groups.describe(name, { signal, timeoutMs: DESCRIBE_TIMEOUT_MS });
+        const committed = offsets.filter(({ topic }) => topic !== '');
+        const assigned = group.members.flatMap(({ memberId, assigned }) => assigned.map((each) => ({ ...each, memberId })));
+        const named = new Map([...assigned, ...committed].filter(({ topic }) => topic !== '').map((each) => [keyOf(each), each]));
+        const survey = await admin.survey(signal);
+        const logs = byPartition(named.size === 0 ? [] : await survey.logs([...new Set(Array.from(named.values(), ({ topic }) => topic))]));
+        const nowMs = Date.now();
+        const positions = committed.map((each) => ({ ...each, doneBeyond: doneBeyond(each) }));
+        const [lags = []] = await meter.measure(survey, logs, [positions], nowMs);
+        const lagOf = new Map(committed.map((each, at) => [keyOf(each), lags[at]]));
+        const kept = (each: GroupOffset, before = firstSeen.get(keyOf(each))) => (before?.offset === each.offset ? before : each);
+        firstSeen = new Map(committed.map((each) => [keyOf(each), kept(each)]));
+        const trendOf = trends.add(Array.from(lagOf, ([key, lag]) => [key, seconds(lag?.lagMs)]));
+        const members = new Map(assigned.map((each) => [keyOf(each), each.memberId]));
+        const partitions = [...named.values()].sort(compareGroupNames).map(({ topic, partition }): PartitionLag => {
+          const key = keyOf({ topic, partition });
+          const { start, end, lastStableOffset } = logs.get(key) ?? {};
+          const { offset, committedAt } = firstSeen.get(key) ?? {};
+          const place = { topic, partition, start, end, lastStableOffset, committed: offset, movedAt: committedAt };
+          return { ...place, ...lagOf.get(key), member: members.get(key), trend: trendOf.get(key) ?? [] };
+        });
+        const total = totalOf(lags);
+        const rows = history.add([nowMs, total.lag ?? null, total.lagMs ?? null]);
+        return { ...group, ...total, partitions, reasons: reasonsOf(group, partitions, nowMs), history: rows };
+      };
+    },
+  };
+}

@@ -1,0 +1,50 @@
+/** Figures of the last hour: the latest samples all, and older ones thinned out. */
+
+const HOUR_MS = 3_600_000;
+const RECENT = 45;
+const OLD_STEP_MS = 20_000;
+/** Longer than any pause between samples: nobody looked, and the lines break there. */
+const GAP_MS = 90_000;
+
+/** The time in milliseconds since the epoch, then the figures. Null: not known. */
+export type Row = [number, ...(number | null)[]];
+
+export class History {
+  /** At most 180. */
+  #old: Row[] = [];
+  readonly #recent: Row[] = [];
+
+  /** Returns all rows, the oldest first. */
+  add(row: Row): Row[] {
+    const [at, ...figures] = row;
+    this.#recent.push(row);
+    const leaving = this.#recent.length > RECENT ? this.#recent.shift() : undefined;
+    if (leaving !== undefined && leaving[0] - (this.#old.at(-1)?.[0] ?? -Infinity) >= OLD_STEP_MS) this.#old.push(leaving);
+    const isKept = ([time]: Row) => time > at - HOUR_MS && time <= at;
+    this.#old = this.#old.filter(isKept);
+    return [...this.#old, ...this.#recent.filter(isKept)].flatMap((each, index, all): Row[] => {
+      const before = all[index - 1]?.[0] ?? each[0];
+      return each[0] - before > GAP_MS ? [[before + 1, ...figures.map(() => null)], each] : [each];
+    });
+  }
+}
+
+const TREND = 20;
+
+/** The latest values of many things, for their sparklines. It keeps nothing of those that were 0 all the time, or are gone. */
+export class Trends {
+  #values = new Map<string, (number | null)[]>();
+
+  /** Returns each thing's values, the oldest first. */
+  add(values: Iterable<readonly [string, number | undefined]>): ReadonlyMap<string, (number | null)[]> {
+    const next = new Map<string, (number | null)[]>();
+    for (const [key, value] of values) {
+      const before = this.#values.get(key);
+      if (before === undefined && !value) continue;
+      const trend = [...(before ?? []), value ?? null].slice(-TREND);
+      if (trend.some(Boolean)) next.set(key, trend);
+    }
+    this.#values = next;
+    return next;
+  }
+}

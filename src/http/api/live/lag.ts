@@ -1,0 +1,83 @@
+/** Lag in records and in time. The time is the age of the first record that a group has not done. */
+import { formatGroupName as keyOf } from '../../../base/group-name.ts';
+import type { Position, RecordTime, Survey, SurveyedLog } from '../../../client/admin/survey.ts';
+
+/** Times that one round asks for. */
+const MAX_ASKED = 2_000;
+
+export interface Lag {
+  /** Undefined: the partition has no leader that answered. */
+  readonly lag: number | undefined;
+  /** Undefined: also when the broker had no time for it in this round. */
+  readonly lagMs: number | undefined;
+}
+
+interface Place {
+  readonly key: string;
+  readonly log: SurveyedLog;
+  readonly offset: number;
+  /** The lower, the sooner it is asked for. */
+  readonly rank: number;
+}
+
+export class LagMeter {
+  /** Of the places that were behind in the last round. A group that stands still costs one read. */
+  #times = new Map<string, { readonly time: RecordTime; readonly end: number }>();
+
+  /** The lag of each position of each group. */
+  async measure(
+    survey: Pick<Survey, 'times'>,
+    logs: ReadonlyMap<string, SurveyedLog>,
+    groups: readonly (readonly Position[])[],
+    nowMs: number,
+  ): Promise<Lag[][]> {
+    const counted = groups.map((positions) => positions.map((position) => count(position, logs.get(keyOf(position)))));
+    const places = new Map<string, Place>();
+    for (const positions of counted) {
+      const behind = positions.filter(({ lag = 0 }) => lag > 0).sort((a, b) => (b.lag ?? 0) - (a.lag ?? 0));
+      // Each group's worst partition comes before any group's second, and those that stand still come first of all.
+      for (const [rank, { key, log, offset }] of behind.entries())
+        if (log !== undefined && !places.has(key)) places.set(key, { key, log, offset, rank: this.#times.has(key) ? -1 : rank });
+    }
+    const wanted = [...places.values()].filter((place) => this.#known(place) === undefined).sort((a, b) => a.rank - b.rank);
+    const found = await survey.times(wanted.slice(0, MAX_ASKED));
+    const times = Array.from(
+      places,
+      ([key, place]) => [key, { time: found.get(place) ?? this.#known(place), end: place.log.end }] as const,
+    );
+    this.#times = new Map(times);
+    return counted.map((positions) =>
+      positions.map(({ key, lag }): Lag => {
+        const time = this.#times.get(key)?.time;
+        if (lag === 0 || time === 'none') return { lag: 0, lagMs: 0 };
+        return { lag, lagMs: time === undefined ? undefined : Math.max(0, nowMs - time) };
+      }),
+    );
+  }
+
+  #known({ key, log }: Place): RecordTime {
+    const known = this.#times.get(key);
+    // A log that has shrunk belongs to a new topic of the same name.
+    if (known === undefined || log.end < known.end) return undefined;
+    return known.time === 'none' && log.end > known.end ? undefined : known.time;
+  }
+}
+
+function count(position: Position, log: SurveyedLog | undefined) {
+  const offset = Math.max(position.offset, log?.start ?? 0);
+  const lag = log && Math.max(0, log.end - offset - position.doneBeyond);
+  return { key: lag ? `${keyOf(position)}@${offset}` : '', log, offset, lag };
+}
+
+/** Of a whole group: all records, and the oldest. What is not known of a part is left out, unless nothing is. */
+export function totalOf(lags: readonly Lag[]): Lag {
+  const known = lags.filter(({ lag }) => lag !== undefined);
+  if (known.length === 0 && lags.length > 0) return { lag: undefined, lagMs: undefined };
+  const lag = known.reduce((sum, each) => sum + (each.lag ?? 0), 0);
+  const isTimed = lag === 0 || known.some((each) => each.lag !== 0 && each.lagMs !== undefined);
+  return { lag, lagMs: isTimed ? known.reduce((most, { lagMs = 0 }) => Math.max(most, lagMs), 0) : undefined };
+}
+
+export function byPartition(logs: readonly SurveyedLog[]): ReadonlyMap<string, SurveyedLog> {
+  return new Map(logs.map((log) => [keyOf(log), log]));
+}

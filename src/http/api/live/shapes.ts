@@ -1,0 +1,82 @@
+/** What the sampled feeds send, and their plain GETs answer. */
+import * as v from 'valibot';
+import { groupDescription, groupSummary } from '../admin/groups.ts';
+import * as s from '../admin/shapes.ts';
+
+const figures = v.array(v.nullable(v.number()));
+const history = (columns: string) =>
+  s.noted(v.array(figures), `Rows of the time (milliseconds since the epoch), ${columns}. It covers what was sampled in the last hour.`);
+const silent = s.noted(s.numbers, 'Brokers that did not answer. What they lead or coordinate is missing.');
+
+const lag = {
+  lag: s.noted(s.maybeNumber, 'Offsets that are not done. Absent: not known.'),
+  lagMs: s.noted(s.maybeNumber, 'The age of the oldest record that is not done. Absent: not known.'),
+};
+const trend = s.noted(figures, 'Its lag in seconds in the latest samples. Empty: it had none.');
+const load = {
+  sizeBytes: s.noted(v.number(), 'Of one replica of each partition.'),
+  records: s.noted(v.number(), 'Offsets between the starts and the ends.'),
+  producedBytes: s.noted(v.number(), 'This and the next two are averages a second, over about the last minute.'),
+  producedRecords: v.number(),
+  fetchedBytes: v.number(),
+};
+
+const groupLag = v.object({ ...groupSummary.entries, ...lag, trend, topics: s.noted(s.strings, 'The first 10 that it has offsets in.') });
+const topicLoad = v.object({ topic: v.string(), ...load, trend: s.noted(figures, '`producedBytes` in the latest samples.') });
+
+export const groupLags = v.object({ groups: v.array(groupLag), silent });
+export const topicLoads = v.object({ topics: s.noted(v.array(topicLoad), 'Those that hold records.'), silent });
+export const overview = v.object({
+  ...load,
+  groups: v.number(),
+  groupsBehind: s.noted(v.number(), 'Groups whose oldest waiting record is older than 10 seconds.'),
+  groupsUnknown: s.noted(v.number(), 'Groups whose lag in time is not known.'),
+  furthestBehind: v.array(groupLag),
+  busiest: s.noted(v.array(topicLoad), 'By `producedBytes`, then by size.'),
+  history: history('`producedBytes`, `fetchedBytes`, `producedRecords`, and the largest `lagMs`'),
+  silent,
+});
+export const topicRates = v.object({
+  ...load,
+  history: history('`producedBytes`, `fetchedBytes`, `producedRecords`, `sizeBytes`'),
+  silent,
+});
+
+const partitionLag = v.object({
+  topic: v.string(),
+  partition: v.number(),
+  committed: s.maybeNumber,
+  movedAt: s.noted(s.maybeNumber, 'When this offset was committed, in milliseconds since the epoch.'),
+  start: s.maybeNumber,
+  end: s.maybeNumber,
+  lastStableOffset: s.maybeNumber,
+  member: s.maybeString,
+  ...lag,
+  trend,
+});
+const reason = v.object({
+  kind: v.string(),
+  message: v.string(),
+  mend: v.string(),
+  at: s.noted(
+    v.optional(v.object({ topic: v.string(), partition: v.number(), offset: s.maybeNumber })),
+    'The worst partition of this kind.',
+  ),
+});
+export const groupProgress = v.object({
+  ...v.omit(groupDescription, ['offsets', 'partitions']).entries,
+  ...lag,
+  partitions: v.array(partitionLag),
+  reasons: s.noted(v.array(reason), 'Why the group is stuck or behind. Empty: nothing holds it up.'),
+  history: history('`lag`, `lagMs`'),
+});
+
+export type GroupLag = v.InferOutput<typeof groupLag>;
+export type GroupLags = v.InferOutput<typeof groupLags>;
+export type TopicLoad = v.InferOutput<typeof topicLoad>;
+export type TopicLoads = v.InferOutput<typeof topicLoads>;
+export type Overview = v.InferOutput<typeof overview>;
+export type TopicRates = v.InferOutput<typeof topicRates>;
+export type PartitionLag = v.InferOutput<typeof partitionLag>;
+export type Reason = v.InferOutput<typeof reason>;
+export type GroupProgress = v.InferOutput<typeof groupProgress>;
