@@ -48,7 +48,7 @@ const allowed: Record<string, readonly string[]> = {
   'rpc/types': [],
   port: ['base', 'security'],
   rpc: ['base', 'gen', 'raft', 'rpc/types', 'port'],
-  http: ['base', 'security', 'record', 'schema', 'registry', 'platform', 'port', 'rpc/types', 'metadata', 'broker', 'client'],
+  http: ['base', 'security', 'record', 'schema', 'registry', 'platform', 'port', 'rpc/types', 'metadata', 'controller', 'broker', 'client'],
   kafka: ['base', 'security', 'record', 'metadata', 'port', 'broker'],
   client: ['base', 'security', 'gen', 'record', 'schema', 'rpc/types'],
   testing: [

@@ -1,15 +1,15 @@
 /** `flotilla cluster balance`: evens what brokers hold and lead, after a plan that is shown first. */
-import type { BrokerId } from '../../base/ids.ts';
+import { balanceInput, brokerLoads } from '../../client/admin/balance.ts';
+import { type Layout, readLayout } from '../../client/admin/layout.ts';
+import { preferredTransfers, transferAll } from '../../client/admin/preferred-leaders.ts';
 import { LEAST_LOAD } from '../../controller/leader-spread.ts';
 import { type BalanceMove, planBalance } from '../../controller/replica-balance.ts';
-import { type Layout, type LayoutPartition, readLayout } from '../cluster/layout.ts';
 import { carryOut, type Move, nameOf } from '../cluster/moves.ts';
 import { Failure } from '../failures.ts';
 import { byteSize, count } from '../output/format.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
-import { preferredTransfers, transferAll } from './leader.ts';
-import { checkBrokers, movesText } from './reassign.ts';
+import { movesText } from './reassign.ts';
 
 export interface BalanceOptions {
   readonly dryRun?: boolean;
@@ -22,11 +22,7 @@ export async function balanceCluster(session: Session, { dryRun = false, brokers
   await using client = await session.connect();
   const { admin } = client;
   const layout = await readLayout(admin, undefined, session.call);
-  checkBrokers(only ?? [], layout.brokers);
-  const takes = (id: number): boolean =>
-    layout.brokers.some((broker) => broker.brokerId === id && broker.alive && broker.state === 'active' && (only?.includes(id) ?? true));
-  const brokers = layout.brokers.map(({ brokerId, rack }) => ({ brokerId: brokerId as BrokerId, rack, takes: takes(brokerId) }));
-  const moves = planBalance(brokers, planned(layout.partitions));
+  const moves = planBalance(...balanceInput(layout, only, LEAST_LOAD));
   await tell(session, layout, moves);
   if (dryRun || moves.length === 0) return;
   const { done, failed } = await carryOut(session, admin, movesOf(layout, moves), atATime);
@@ -46,19 +42,6 @@ export async function balanceCluster(session: Session, { dryRun = false, brokers
   if (failed.length > 0) throw new Failure(`${count(failed.length, 'partition')} did not move: run it again for what is left.`);
 }
 
-/** Leaders go by what they carry, as the controller's do, unless that is too little to matter: then by bytes. */
-function planned(partitions: readonly LayoutPartition[]) {
-  const isLoaded = partitions.reduce((sum, { load = 0 }) => sum + load, 0) >= LEAST_LOAD;
-  return partitions.map(({ topic, partition, replicas, bytes, load = 0, moving }) => ({
-    topic,
-    partition,
-    replicas: replicas as readonly BrokerId[],
-    bytes: bytes ?? 0,
-    load: isLoaded ? load : undefined,
-    fixed: moving || bytes === undefined,
-  }));
-}
-
 /** What copies nothing first: it is done at once, and takes leaderships off those that have most. */
 function movesOf({ partitions }: Layout, moves: readonly BalanceMove[]): Move[] {
   const ids = new Map(partitions.map((each) => [nameOf(each), each.topicId]));
@@ -68,26 +51,8 @@ function movesOf({ partitions }: Layout, moves: readonly BalanceMove[]): Move[] 
     .map((move) => ({ topic: move.topic, topicId: ids.get(nameOf(move)) ?? '', partition: move.partition, target: move.target }));
 }
 
-interface Load {
-  readonly replicas: number;
-  readonly leaders: number;
-  readonly bytes: number;
-}
-
-async function tell(session: Session, { brokers, partitions }: Layout, moves: readonly BalanceMove[]): Promise<void> {
-  const targets = new Map<string, readonly number[]>(moves.map((move) => [nameOf(move), move.target]));
-  const loadOf = (id: number, replicasOf: (partition: LayoutPartition) => readonly number[]): Load => {
-    const held = partitions.filter((each) => replicasOf(each).includes(id));
-    const leaders = held.filter((each) => replicasOf(each)[0] === id).length;
-    return { replicas: held.length, leaders, bytes: held.reduce((sum, { bytes = 0 }) => sum + bytes, 0) };
-  };
-  const rows = brokers.map(({ brokerId: id, rack, alive, state }) => ({
-    id,
-    rack,
-    takesPart: alive && state === 'active',
-    before: loadOf(id, ({ replicas }) => replicas),
-    after: loadOf(id, (each) => targets.get(nameOf(each)) ?? each.replicas),
-  }));
+async function tell(session: Session, layout: Layout, moves: readonly BalanceMove[]): Promise<void> {
+  const rows = brokerLoads(layout, moves);
   if (session.json) {
     const told = moves.map(({ topic, partition, replicas: from, target: to, bytes }) => ({ topic, partition, from, to, bytes }));
     return void (await session.out.json({ brokers: rows, moves: told }));

@@ -2,8 +2,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createColors } from 'picocolors';
 import { FlotillaError } from '../../base/errors.ts';
+import { byId, unknownBroker } from '../../client/admin/cluster-info.ts';
 import type { Admin, BrokerInfo, BrokerStateName, ClusterDescription, OngoingReassignment } from '../../client/index.ts';
-import { brokerJson, byId, unknownBroker } from '../cluster/brokers.ts';
+import { brokerJson } from '../cluster/brokers.ts';
 import { Failure } from '../failures.ts';
 import { byteSize, count } from '../output/format.ts';
 import { table } from '../output/table.ts';

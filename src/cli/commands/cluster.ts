@@ -1,8 +1,9 @@
 /** `flotilla cluster describe`. */
 
+import { byId } from '../../client/admin/cluster-info.ts';
 import { UnreachableBrokerError } from '../../client/cluster/reach.ts';
 import type { Admin, ClusterDescription, TopicPartitionInfo } from '../../client/index.ts';
-import { brokerJson, byId } from '../cluster/brokers.ts';
+import { brokerJson } from '../cluster/brokers.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
 

@@ -1,7 +1,7 @@
 /** `flotilla group list | describe | offsets | reset | delete`. */
 import { formatGroupName as keyOf } from '../../base/group-name.ts';
 import { progressOf } from '../../client/admin/group-progress.ts';
-import { describeIfThere, isChosen, type PlannedReset, planReset } from '../../client/admin/group-reset.ts';
+import { describeIfThere, isChosen, looksLikeTime, type PlannedReset, planReset } from '../../client/admin/group-reset.ts';
 import { offsetsAt } from '../../client/admin/offsets-at.ts';
 import type { Admin, GroupMember, GroupOffset, Where } from '../../client/index.ts';
 import { momentShown } from '../arguments/times.ts';
@@ -133,9 +133,6 @@ async function tellOpenTransaction(session: Session, admin: Admin, resets: reado
   }
 }
 
-/** From here on, an offset beyond the end is a time: 2001 in seconds. */
-const LEAST_SECONDS = 1e9;
-
 /** Says where a log does not hold the offset that was asked for. */
 async function plan(
   session: Session,
@@ -148,7 +145,7 @@ async function plan(
   const offsets = file === undefined ? undefined : readOffsets(await textOf(session.streams, file), fileName(file), group);
   const planned = await planReset(admin, committed, { to, shift, offsets, topics }, session.call);
   return planned.map(({ wanted, start, end, ...reset }) => {
-    if (wanted >= LEAST_SECONDS && wanted > end && file === undefined)
+    if (looksLikeTime({ wanted, end }) && file === undefined)
       throw new Failure(`${keyOf(reset)} ends at ${end}. A time has an @ before it: --to @${wanted}. Nothing was changed.`);
     if (wanted !== reset.offset) session.note(`${keyOf(reset)} holds ${start} to ${end}: ${reset.offset} instead of ${wanted}`);
     return reset;

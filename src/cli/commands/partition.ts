@@ -1,8 +1,8 @@
 /** `flotilla partition recover TOPIC/PARTITION … | --all-offline`. */
 import { createInterface } from 'node:readline';
 import { messageOf } from '../../base/errors.ts';
+import { concurrently } from '../../client/admin/concurrently.ts';
 import type { Admin, RecoveryCandidate, RecoveryPlan } from '../../client/index.ts';
-import { concurrently } from '../cluster/layout.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { count, integerText } from '../output/format.ts';
 import { table } from '../output/table.ts';

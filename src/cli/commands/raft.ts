@@ -1,7 +1,7 @@
 /** `flotilla raft list | describe GROUP`: Raft groups as all their replicas see them. */
 import { createColors } from 'picocolors';
+import { unknownBroker } from '../../client/admin/cluster-info.ts';
 import type { Admin, RaftGroupDescription } from '../../client/index.ts';
-import { unknownBroker } from '../cluster/brokers.ts';
 import { byteSize, count, duration, integerText } from '../output/format.ts';
 import { table } from '../output/table.ts';
 import type { Call, Session } from '../session.ts';

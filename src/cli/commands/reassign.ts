@@ -1,12 +1,12 @@
 /** `flotilla reassign plan | apply FILE | status | cancel | throttle`. */
 import { FlotillaError } from '../../base/errors.ts';
 import { parseGroupName } from '../../base/group-name.ts';
-import type { BrokerId } from '../../base/ids.ts';
-import type { BrokerInfo, OngoingReassignment, RaftGroupDescription } from '../../client/index.ts';
+import { evacuationInput } from '../../client/admin/balance.ts';
+import { readLayout } from '../../client/admin/layout.ts';
+import { movesAway, reassignmentProgress } from '../../client/admin/reassignment-progress.ts';
+import type { OngoingReassignment } from '../../client/index.ts';
 import { MAX_REASSIGNMENTS } from '../../controller/reassignment.ts';
 import { planBalance } from '../../controller/replica-balance.ts';
-import { unknownBroker } from '../cluster/brokers.ts';
-import { type LayoutPartition, readLayout, sizesOf } from '../cluster/layout.ts';
 import { carryOut, type Move, nameOf, reassign } from '../cluster/moves.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { formatPlan, type PlannedPartition, parsePlan } from '../files/reassignment.ts';
@@ -27,12 +27,7 @@ export interface PlanOptions {
 export async function planMoves(session: Session, { topics, brokers }: PlanOptions): Promise<void> {
   await using client = await session.connect();
   const layout = await readLayout(client.admin, topics, session.call);
-  checkBrokers(brokers, layout.brokers);
-  const largest = Math.max(0, ...layout.partitions.map(({ replicas }) => replicas.length));
-  if (largest > brokers.length)
-    throw new Failure(`${largest} replicas of a partition don't fit on ${count(brokers.length, 'broker')}: name more.`);
-  const chosen = layout.brokers.map(({ brokerId, rack }) => ({ brokerId: brokerId as BrokerId, rack, takes: brokers.includes(brokerId) }));
-  const moves = planBalance(chosen, layout.partitions.map(planned), { evacuate: true, byBytes: false });
+  const moves = planBalance(...evacuationInput(layout, brokers), { evacuate: true, byBytes: false });
   const target = new Map(moves.map((move) => [nameOf(move), move.target]));
   const plan = layout.partitions.map((each) => ({ ...each, replicas: target.get(nameOf(each)) ?? each.replicas }));
   const unmoved = layout.partitions.filter(({ moving }) => moving);
@@ -49,19 +44,6 @@ export async function planMoves(session: Session, { topics, brokers }: PlanOptio
   await session.out.json(formatPlan(plan));
   session.note(moves.length === 0 ? 'all are where they should be: the plan moves nothing' : movesText(moves, session.colour));
   for (const each of unmoved) session.note(`${nameOf(each)} is on its way already, and stays in the plan as it will be`);
-}
-
-function planned({ topic, partition, replicas, bytes = 0, moving }: LayoutPartition) {
-  return { topic, partition, replicas: replicas as readonly BrokerId[], bytes, fixed: moving };
-}
-
-/** Throws BROKER_ID_NOT_REGISTERED, and Failure for one that is dead. */
-export function checkBrokers(wanted: readonly number[], known: readonly BrokerInfo[]): void {
-  for (const id of wanted) {
-    const broker = known.find(({ brokerId }) => brokerId === id);
-    if (broker === undefined) throw unknownBroker(id, known);
-    if (!broker.alive) throw new Failure(`Broker ${id} is down: start it first, or leave it out.`);
-  }
 }
 
 /** How many of `to` get a copy. */
@@ -132,13 +114,7 @@ export async function applyPlan(session: Session, file: string, { wait = false }
 
 export async function showStatus(session: Session): Promise<void> {
   await using client = await session.connect();
-  const { admin } = client;
-  const ongoing = await admin.listReassignments([], session.call);
-  const names = [...new Set(ongoing.map(({ topic }) => topic))];
-  const groups = new Map<string, RaftGroupDescription>();
-  for (const topic of names) for await (const group of admin.listRaftGroups({ topic }, session.call)) groups.set(group.name, group);
-  const sizes = await sizesOf(admin, names, session.call);
-  const states = ongoing.map((each) => stateOf(each, groups.get(nameOf(each)), sizes.get(`${each.topicId}/${each.partition}`)?.bytes));
+  const states = await reassignmentProgress(client.admin, session.call);
   if (session.json) return void (await session.out.json(states));
   if (states.length === 0) return void session.note('nothing is under way');
   const rows = states.flatMap(({ bytes, newcomers, ...state }) => {
@@ -154,33 +130,6 @@ export async function showStatus(session: Session): Promise<void> {
   });
   const head = ['PARTITION', 'FROM', 'TO', 'SIZE', 'NEW ON', 'DONE', 'ENTRIES BEHIND', 'STATE'];
   await session.out.line(table(head, rows, session.colour));
-}
-
-interface Newcomer {
-  readonly brokerId: number;
-  /** Of the leader's log that it holds, 0 to 1; undefined: not known. */
-  readonly share: number | undefined;
-  /** Entries of the leader's log that it is not known to hold. */
-  readonly behind: number | undefined;
-  readonly state: string;
-}
-
-/** What the partition's leader knows of those that are to come. */
-function stateOf(reassignment: OngoingReassignment, group: RaftGroupDescription | undefined, bytes: number | undefined) {
-  const { replicas, target } = reassignment;
-  const leader = group?.replicas.find(({ replicaId, role }) => role === 'leader' && replicaId === group.leader?.replicaId);
-  const step = leader === undefined ? 'waits for a leader' : leader.configuration?.joint === true ? 'changes its voters' : 'is about to';
-  const length = leader === undefined ? 0 : leader.lastIndex - leader.firstReplicableIndex + 1;
-  const newcomers: Newcomer[] = target
-    .filter((id) => !replicas.includes(id))
-    .map((brokerId) => {
-      const follower = leader?.followers.find((each) => each.brokerId === brokerId);
-      if (follower === undefined) return { brokerId, share: undefined, behind: undefined, state: step };
-      const { lag: behind, membership, state } = follower;
-      const how = membership === 'learner' ? (state === 'snapshot' ? 'gets a snapshot' : 'catches up') : step;
-      return { brokerId, share: length <= 0 ? 1 : Math.max(0, 1 - behind / length), behind, state: how };
-    });
-  return { ...reassignment, bytes, newcomers, step };
 }
 
 export interface CancelOptions {
@@ -199,11 +148,6 @@ export async function cancelMoves(session: Session, what: readonly string[], { a
   if (session.json) return void (await session.out.json(cancelled));
   if (cancelled.length === 0) return void session.note('nothing of it is under way');
   for (const each of cancelled) await session.out.line(`${nameOf(each)} goes back to ${each.replicas.join(',')}`);
-}
-
-/** A replica that is replaced where it is, is no move: it would only begin anew. */
-function movesAway({ replicas, target }: OngoingReassignment): boolean {
-  return target.length !== replicas.length || target.some((id, at) => replicas[at] !== id);
 }
 
 async function chosen(

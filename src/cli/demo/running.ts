@@ -1,6 +1,7 @@
 /** A cluster that runs already, as the demo sees it: others start and stop its brokers. */
+
+import { byId } from '../../client/admin/cluster-info.ts';
 import type { Client } from '../../client/index.ts';
-import { byId } from '../cluster/brokers.ts';
 import { callUntil } from '../session.ts';
 import { pause } from './load.ts';
 import type { DemoBroker, DemoCluster } from './run.ts';

@@ -1,4 +1,5 @@
 /** The cluster as its brokers describe it. */
+import { FlotillaError } from '../../base/errors.ts';
 import type { DescribeClusterResponse } from '../../gen/flotilla/v1/admin_pb.ts';
 import { type BrokerNode, BrokerState } from '../../gen/flotilla/v1/common_pb.ts';
 import { idOf, type TopicInfo, topicInfo } from './topic-info.ts';
@@ -67,4 +68,14 @@ export const wireStates = {
 
 function recoveryOf(wire: DescribeClusterResponse['quorumRecovery']): QuorumRecovery | undefined {
   return wire && { brokerId: wire.brokerId, at: new Date(Number(wire.atMs)) };
+}
+
+/** A cluster lists them in the order in which they first came. */
+export function byId(brokers: readonly BrokerInfo[]): BrokerInfo[] {
+  return [...brokers].sort((a, b) => a.brokerId - b.brokerId);
+}
+
+export function unknownBroker(id: number, brokers: readonly BrokerInfo[]): FlotillaError {
+  const known = byId(brokers).map(({ brokerId }) => brokerId);
+  return new FlotillaError('BROKER_ID_NOT_REGISTERED', `There is no broker ${id}: there are ${known.join(', ')}.`);
 }

@@ -87,3 +87,10 @@ export async function describeIfThere(admin: Admin, name: string, call: CallOpti
 export function isChosen({ topic, partition }: GroupPartition, names: readonly string[] | undefined): boolean {
   return names === undefined || names.includes(topic) || names.includes(`${topic}/${partition}`);
 }
+
+/** From here on, an offset beyond the end is a time: 2001 in seconds. */
+const LEAST_SECONDS = 1e9;
+
+export function looksLikeTime({ wanted, end }: Pick<PlannedReset, 'wanted' | 'end'>): boolean {
+  return wanted >= LEAST_SECONDS && wanted > end;
+}

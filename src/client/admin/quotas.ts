@@ -74,7 +74,7 @@ export class QuotaAdmin {
   }
 }
 
-function readEntity(value: unknown): QuotaEntity {
+export function readEntity(value: unknown): QuotaEntity {
   const named = readStrictly<QuotaEntity>('entity', value, { user: filledText, clientId: filledText, ip: filledText });
   const defaults = parts.filter((part) => Object(value)[part] === null).map((part) => [part, null]);
   const entity: QuotaEntity = { ...named, ...Object.fromEntries(defaults) };

@@ -1,6 +1,7 @@
 /** The cluster as a whole: its brokers, controllers, health and feature level. */
 import * as v from 'valibot';
 import { FlotillaError } from '../../../base/errors.ts';
+import { byId } from '../../../client/admin/cluster-info.ts';
 import { askFeatures } from '../../../client/admin/features.ts';
 import { endpoint } from '../endpoint.ts';
 import * as s from './shapes.ts';
@@ -90,7 +91,7 @@ export const clusterEndpoints = [
       const { topics, brokers, quorumRecovery, ...cluster } = await client.admin.describeCluster({ signal });
       return {
         ...cluster,
-        brokers: brokers.toSorted((a, b) => a.brokerId - b.brokerId),
+        brokers: byId(brokers),
         quorumRecovery: quorumRecovery && { ...quorumRecovery, at: quorumRecovery.at.toISOString() },
         topics: topics.length,
         partitions: topics.reduce((sum, { partitions }) => sum + partitions.length, 0),
@@ -115,7 +116,7 @@ export const clusterEndpoints = [
     summary: 'List the brokers, by id',
     answer: brokerList,
     handle: async ({ client, signal }) => ({
-      brokers: (await client.admin.metadata({ signal })).brokers.toSorted((a, b) => a.brokerId - b.brokerId),
+      brokers: byId((await client.admin.metadata({ signal })).brokers),
     }),
   }),
   endpoint({

@@ -3,8 +3,11 @@ import type { Endpoint } from '../endpoint.ts';
 import { accessEndpoints } from './access.ts';
 import { clusterEndpoints } from './cluster.ts';
 import { configEndpoints } from './configs.ts';
+import { definitionEndpoints } from './definitions.ts';
 import { groupEndpoints } from './groups.ts';
 import { raftEndpoints } from './raft.ts';
+import { recoveryEndpoints } from './recovery.ts';
+import { replicaEndpoints } from './replicas.ts';
 import { topicEndpoints } from './topics.ts';
 import { transactionEndpoints } from './transactions.ts';
 
@@ -14,6 +17,9 @@ export const adminEndpoints: readonly Endpoint[] = [
   ...groupEndpoints,
   ...transactionEndpoints,
   ...clusterEndpoints,
+  ...replicaEndpoints,
+  ...recoveryEndpoints,
   ...raftEndpoints,
   ...accessEndpoints,
+  ...definitionEndpoints,
 ];

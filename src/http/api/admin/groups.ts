@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { FlotillaError } from '../../../base/errors.ts';
 import { progressOf } from '../../../client/admin/group-progress.ts';
-import { describeIfThere, isChosen, planReset } from '../../../client/admin/group-reset.ts';
+import { describeIfThere, isChosen, looksLikeTime, planReset } from '../../../client/admin/group-reset.ts';
 import { endpoint } from '../endpoint.ts';
 import * as s from './shapes.ts';
 
@@ -139,6 +139,8 @@ export const groupEndpoints = [
       const offsets = await planReset(admin, before?.offsets ?? [], { ...wish, to }, { signal });
       if (offsets.length === 0)
         throw new FlotillaError('INVALID_REQUEST', 'The group has no committed offsets there. Give to with topics, or give offsets.');
+      if (to !== undefined && offsets.some(looksLikeTime))
+        throw new FlotillaError('INVALID_REQUEST', 'to is an offset far beyond the end. Give a time as { "time": … }.');
       if (!validateOnly) await admin.groups.resetOffsets(group, offsets, { evictMembers, signal });
       return { members: before?.members.length ?? 0, offsets };
     },

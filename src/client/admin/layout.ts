@@ -1,8 +1,9 @@
 /** Where the replicas of a cluster are and how large they are, as plans of moves need it. */
 import { FlotillaError } from '../../base/errors.ts';
-import type { Admin, BrokerInfo } from '../../client/index.ts';
-import type { Call } from '../session.ts';
-import { byId } from './brokers.ts';
+import type { CallOptions } from '../cluster/calls.ts';
+import type { Admin } from './admin.ts';
+import { type BrokerInfo, byId } from './cluster-info.ts';
+import { concurrently } from './concurrently.ts';
 
 /** Topics that are asked for their sizes at a time. */
 const MAX_CONCURRENT_TOPICS = 8;
@@ -32,7 +33,7 @@ export interface PartitionSize {
 }
 
 /** Of these topics, or of all. */
-export async function readLayout(admin: Admin, topics: readonly string[] | undefined, call: Call): Promise<Layout> {
+export async function readLayout(admin: Admin, topics: readonly string[] | undefined, call: CallOptions): Promise<Layout> {
   const [cluster, ongoing] = await Promise.all([admin.describeCluster(call), admin.listReassignments([], call)]);
   const known = new Map(cluster.topics.map((topic) => [topic.name, topic]));
   for (const name of topics ?? []) {
@@ -56,7 +57,7 @@ export async function readLayout(admin: Admin, topics: readonly string[] | undef
 }
 
 /** By `TOPICID/PARTITION`, of those whose leaders could be asked. */
-export async function sizesOf(admin: Admin, topics: readonly string[], call: Call): Promise<ReadonlyMap<string, PartitionSize>> {
+export async function sizesOf(admin: Admin, topics: readonly string[], call: CallOptions): Promise<ReadonlyMap<string, PartitionSize>> {
   const sizes = new Map<string, PartitionSize>();
   await concurrently(topics, MAX_CONCURRENT_TOPICS, async (name) => {
     try {
@@ -70,13 +71,4 @@ export async function sizesOf(admin: Admin, topics: readonly string[], call: Cal
     }
   });
   return sizes;
-}
-
-/** Does something with each item, so many at a time. */
-export async function concurrently<T>(items: readonly T[], most: number, work: (item: T) => Promise<void>): Promise<void> {
-  const waiting = items.values();
-  const worker = async (): Promise<void> => {
-    for (const item of waiting) await work(item);
-  };
-  await Promise.all(Array.from({ length: Math.min(most, items.length) }, worker));
 }

@@ -1,0 +1,78 @@
+/** What the controller's planner (replica-balance.ts) needs to know of a layout, and what its moves come to. */
+import { FlotillaError } from '../../base/errors.ts';
+import { formatGroupName as nameOf } from '../../base/group-name.ts';
+import type { BrokerId } from '../../base/ids.ts';
+import { many } from '../health/findings.ts';
+import { type BrokerInfo, unknownBroker } from './cluster-info.ts';
+import type { Layout, LayoutPartition } from './layout.ts';
+
+/**
+ * For a plan that evens the brokers. `only`: no others give or take. Leaders go by what they carry, unless all of it is below `leastLoad`: then by bytes.
+ * Errors: BROKER_ID_NOT_REGISTERED, INVALID_REQUEST.
+ */
+export function balanceInput({ brokers, partitions }: Layout, only: readonly number[] | undefined, leastLoad: number) {
+  checkBrokers(only ?? [], brokers);
+  const isLoaded = partitions.reduce((sum, { load = 0 }) => sum + load, 0) >= leastLoad;
+  return [
+    brokers.map((each) => taker(each, each.alive && each.state === 'active' && (only?.includes(each.brokerId) ?? true))),
+    partitions.map((each) => ({
+      ...planned(each),
+      load: isLoaded ? (each.load ?? 0) : undefined,
+      fixed: each.moving || each.bytes === undefined,
+    })),
+  ] as const;
+}
+
+/** For a plan that puts all replicas on the brokers `onto`. Errors: BROKER_ID_NOT_REGISTERED, INVALID_REQUEST. */
+export function evacuationInput({ brokers, partitions }: Layout, onto: readonly number[]) {
+  checkBrokers(onto, brokers);
+  const largest = partitions.reduce((most, { replicas }) => Math.max(most, replicas.length), 0);
+  if (largest > onto.length)
+    throw new FlotillaError(
+      'INVALID_REQUEST',
+      `${largest} replicas of a partition don't fit on ${many(onto.length, 'broker')}: name more.`,
+    );
+  return [brokers.map((each) => taker(each, onto.includes(each.brokerId))), partitions.map(planned)] as const;
+}
+
+function taker({ brokerId, rack }: BrokerInfo, takes: boolean) {
+  return { brokerId: brokerId as BrokerId, rack, takes };
+}
+
+function planned({ topic, partition, replicas, bytes = 0, moving }: LayoutPartition) {
+  return { topic, partition, replicas: replicas as readonly BrokerId[], bytes, fixed: moving };
+}
+
+function checkBrokers(wanted: readonly number[], known: readonly BrokerInfo[]): void {
+  for (const id of wanted) {
+    const broker = known.find(({ brokerId }) => brokerId === id);
+    if (broker === undefined) throw unknownBroker(id, known);
+    if (!broker.alive) throw new FlotillaError('INVALID_REQUEST', `Broker ${id} is down: start it first, or leave it out.`);
+  }
+}
+
+interface Load {
+  readonly replicas: number;
+  readonly leaders: number;
+  readonly bytes: number;
+}
+
+/** What each broker holds before the moves and after them. */
+export function brokerLoads(
+  { brokers, partitions }: Layout,
+  moves: readonly { topic: string; partition: number; target: readonly number[] }[],
+) {
+  const targets = new Map<string, readonly number[]>(moves.map((move) => [nameOf(move), move.target]));
+  const loadOf = (id: number, replicasOf: (partition: LayoutPartition) => readonly number[]): Load => {
+    const held = partitions.filter((each) => replicasOf(each).includes(id));
+    const leaders = held.filter((each) => replicasOf(each)[0] === id).length;
+    return { replicas: held.length, leaders, bytes: held.reduce((sum, { bytes = 0 }) => sum + bytes, 0) };
+  };
+  return brokers.map(({ brokerId: id, rack, alive, state }) => ({
+    id,
+    rack,
+    takesPart: alive && state === 'active',
+    before: loadOf(id, ({ replicas }) => replicas),
+    after: loadOf(id, (each) => targets.get(nameOf(each)) ?? each.replicas),
+  }));
+}

@@ -1,0 +1,58 @@
+/** Hands partitions back to their preferred leaders. */
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { formatGroupName as nameOf } from '../../base/group-name.ts';
+import type { CallOptions } from '../cluster/calls.ts';
+import type { Admin } from './admin.ts';
+import { concurrently } from './concurrently.ts';
+
+/** Transfers that are under way at a time. */
+const MAX_CONCURRENT_TRANSFERS = 16;
+
+interface Transfer {
+  readonly topic: string;
+  readonly partition: number;
+  /** 0: nobody leads. */
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Of these partitions, or of all, those that others lead than their preferred leaders. Throws UNKNOWN_TOPIC_OR_PARTITION. */
+export async function preferredTransfers(
+  admin: Admin,
+  asked: readonly { readonly topic: string; readonly partition: number }[] | undefined,
+  call: CallOptions,
+): Promise<Transfer[]> {
+  const { topics } = await admin.describeCluster(call);
+  const known = new Map(
+    topics.flatMap(({ name: topic, partitions }) => partitions.map((each) => [`${topic}/${each.partition}`, { topic, ...each }])),
+  );
+  const wanted = asked?.map((place) => {
+    const found = known.get(nameOf(place));
+    if (found !== undefined) return found;
+    throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no ${nameOf(place)}.`);
+  });
+  return (wanted ?? [...known.values()]).flatMap(({ topic, partition, leader, replicas: [preferred] }) =>
+    preferred === undefined || preferred === leader ? [] : [{ topic, partition, from: leader ?? 0, to: preferred }],
+  );
+}
+
+/** Each for itself; what could not be says why. */
+export async function transferAll(
+  admin: Admin,
+  transfers: readonly Transfer[],
+  call: CallOptions,
+): Promise<readonly (Transfer & { readonly error?: string })[]> {
+  const errors = new Map<Transfer, string>();
+  await concurrently(transfers, MAX_CONCURRENT_TRANSFERS, async (transfer) => {
+    try {
+      await admin.transferLeader(transfer.topic, transfer.partition, transfer.to, call);
+    } catch (error) {
+      if (call.signal?.aborted) throw error;
+      errors.set(transfer, messageOf(error));
+    }
+  });
+  return transfers.map((transfer) => {
+    const error = errors.get(transfer);
+    return error === undefined ? transfer : { ...transfer, error };
+  });
+}

@@ -1,0 +1,48 @@
+/** How far the replicas are that are on their way. */
+import { formatGroupName as nameOf } from '../../base/group-name.ts';
+import type { CallOptions } from '../cluster/calls.ts';
+import type { RaftGroupDescription } from '../raft/wire.ts';
+import type { Admin } from './admin.ts';
+import { sizesOf } from './layout.ts';
+import type { OngoingReassignment } from './reassignments.ts';
+
+export async function reassignmentProgress(admin: Admin, call: CallOptions) {
+  const ongoing = await admin.listReassignments([], call);
+  const names = [...new Set(ongoing.map(({ topic }) => topic))];
+  const groups = new Map<string, RaftGroupDescription>();
+  for (const topic of names) for await (const group of admin.listRaftGroups({ topic }, call)) groups.set(group.name, group);
+  const sizes = await sizesOf(admin, names, call);
+  return ongoing.map((each) => stateOf(each, groups.get(nameOf(each)), sizes.get(`${each.topicId}/${each.partition}`)?.bytes));
+}
+
+interface Newcomer {
+  readonly brokerId: number;
+  /** Of the leader's log that it holds, 0 to 1; undefined: not known. */
+  readonly share: number | undefined;
+  /** Entries of the leader's log that it is not known to hold. */
+  readonly behind: number | undefined;
+  readonly state: string;
+}
+
+/** What the partition's leader knows of those that are to come. */
+function stateOf(reassignment: OngoingReassignment, group: RaftGroupDescription | undefined, bytes: number | undefined) {
+  const { replicas, target } = reassignment;
+  const leader = group?.replicas.find(({ replicaId, role }) => role === 'leader' && replicaId === group.leader?.replicaId);
+  const step = leader === undefined ? 'waits for a leader' : leader.configuration?.joint === true ? 'changes its voters' : 'is about to';
+  const length = leader === undefined ? 0 : leader.lastIndex - leader.firstReplicableIndex + 1;
+  const newcomers: Newcomer[] = target
+    .filter((id) => !replicas.includes(id))
+    .map((brokerId) => {
+      const follower = leader?.followers.find((each) => each.brokerId === brokerId);
+      if (follower === undefined) return { brokerId, share: undefined, behind: undefined, state: step };
+      const { lag: behind, membership, state } = follower;
+      const how = membership === 'learner' ? (state === 'snapshot' ? 'gets a snapshot' : 'catches up') : step;
+      return { brokerId, share: length <= 0 ? 1 : Math.max(0, 1 - behind / length), behind, state: how };
+    });
+  return { ...reassignment, bytes, newcomers, step };
+}
+
+/** A replica that is replaced where it is, is no move: it would only begin anew. */
+export function movesAway({ replicas, target }: OngoingReassignment): boolean {
+  return target.length !== replicas.length || target.some((id, at) => replicas[at] !== id);
+}

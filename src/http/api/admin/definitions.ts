@@ -1,0 +1,152 @@
+/** Topics, ACLs and quotas as one document, to keep in version control or to set up another cluster. */
+import * as v from 'valibot';
+import { FlotillaError } from '../../../base/errors.ts';
+import { readAcl } from '../../../client/admin/acl-input.ts';
+import type { Admin } from '../../../client/admin/admin.ts';
+import { concurrently } from '../../../client/admin/concurrently.ts';
+import { readEntity } from '../../../client/admin/quotas.ts';
+import type { OperateOptions } from '../../../client/index.ts';
+import type { Acl } from '../../../security/acl.ts';
+import { entityKey, quotaKeys } from '../../../security/quota.ts';
+import { endpoint } from '../endpoint.ts';
+import { acl, aclSpec, type Quota, quota, withoutUndefined } from './access.ts';
+import * as s from './shapes.ts';
+import { summaryOf, type TopicSummary, topicSpec } from './topics.ts';
+
+const MAX_CONCURRENT_CHANGES = 16;
+const parts = ['topics', 'acls', 'quotas'] as const;
+
+export const definitions = v.object({
+  topics: v.optional(v.array(v.object({ name: v.string(), partitions: v.number(), replicas: v.number(), configs: s.settings }))),
+  acls: v.optional(v.array(acl)),
+  quotas: v.optional(v.array(quota)),
+});
+export const imported = v.object({
+  changes: s.noted(s.strings, 'What was changed, or would be, in sentences.'),
+  kept: s.noted(s.strings, 'Differences that an import leaves as they are.'),
+});
+
+export type Definitions = v.InferOutput<typeof definitions>;
+export type Imported = v.InferOutput<typeof imported>;
+
+type TopicSpec = v.InferOutput<typeof topicSpec>;
+
+interface Change {
+  readonly says: string;
+  make(options: OperateOptions): Promise<unknown>;
+}
+
+function topicChanges(admin: Admin, spec: TopicSpec, present: TopicSummary | undefined): Change[] {
+  const { name, partitions = 0, configs = {} } = spec;
+  if (present === undefined) return [{ says: `Create the topic ${name}`, make: (options) => admin.createTopic(spec, options) }];
+  const set = Object.fromEntries(Object.entries(configs).filter(([key, value]) => present.configs[key] !== value));
+  const changes: Change[] = [];
+  if (partitions > present.partitions)
+    changes.push({ says: `Grow ${name} to ${partitions} partitions`, make: (options) => admin.growTopic(name, partitions, options) });
+  if (Object.keys(set).length > 0)
+    changes.push({
+      says: `Set ${Object.keys(set).join(', ')} of ${name}`,
+      make: (options) => admin.alterTopicConfigs(name, { set }, options),
+    });
+  return changes;
+}
+
+function keptOf({ name, partitions, replicas }: TopicSpec, present: TopicSummary | undefined): string[] {
+  if (present === undefined) return [];
+  return [
+    ...(partitions !== undefined && partitions < present.partitions ? [`${name} keeps its ${present.partitions} partitions`] : []),
+    ...(replicas !== undefined && replicas !== present.replicas ? [`${name} keeps its replication factor of ${present.replicas}`] : []),
+  ];
+}
+
+function aclKey({ principal, permission, operation, resourceType, resourceName, patternType, host }: Acl): string {
+  return JSON.stringify([principal, permission, operation, resourceType, resourceName, patternType, host]);
+}
+
+async function aclChanges(admin: Admin, specs: readonly unknown[], signal: AbortSignal): Promise<Change[]> {
+  if (specs.length === 0) return [];
+  const present = new Set((await admin.acls.list({}, { signal })).map(aclKey));
+  const added = specs.map((spec, at) => readAcl(spec, `acls[${at}]`)).filter((each) => !present.has(aclKey(each)));
+  const make = () => admin.acls.create(added, { signal });
+  return added.length === 0 ? [] : [{ says: `Add ${added.length} of ${specs.length} ACLs`, make }];
+}
+
+async function quotaChanges(admin: Admin, quotas: readonly Quota[], signal: AbortSignal): Promise<Change[]> {
+  if (quotas.length === 0) return [];
+  const present = new Map((await admin.quotas.list({ signal })).map(({ entity, values }) => [entityKey(entity), values]));
+  return quotas.flatMap(({ entity, values }) => {
+    const key = entityKey(readEntity(entity));
+    const changed = quotaKeys.filter((name) => values[name] !== undefined && values[name] !== present.get(key)?.[name]);
+    const set = withoutUndefined(values);
+    const make = () => admin.quotas.alter(entity, { set }, { signal });
+    return changed.length === 0 ? [] : [{ says: `Set ${changed.join(', ')} of ${key}`, make }];
+  });
+}
+
+/** An error names the change that failed. */
+function makeAll(changes: readonly Change[], options: OperateOptions): Promise<void> {
+  const state = options.validateOnly ? 'Nothing was changed.' : 'Other changes may have been made. Send the same again for the rest.';
+  return concurrently(changes, MAX_CONCURRENT_CHANGES, async ({ says, make }) => {
+    await make(options).catch((error: unknown) => {
+      throw error instanceof FlotillaError
+        ? new FlotillaError(error.code, `${says}: ${error.message.replace(/\.$/, '')}. ${state}`)
+        : error;
+    });
+  });
+}
+
+function checkOnce(topics: readonly TopicSpec[]): void {
+  const seen = new Set<string>();
+  const twice = topics.find(({ name }) => seen.size === seen.add(name).size);
+  if (twice !== undefined) throw new FlotillaError('INVALID_REQUEST', `The topic ${twice.name} is defined twice. Define it once.`);
+}
+
+export const definitionEndpoints = [
+  endpoint({
+    id: 'exportDefinitions',
+    method: 'GET',
+    path: '/api/definitions',
+    tag: 'Definitions',
+    summary: 'Export the topics with their settings, the ACLs and the quotas',
+    description: "It has no passwords, no records and none of the system's own topics.",
+    input: { only: s.noted(v.optional(v.array(v.picklist(parts))), 'Default: all three.') },
+    answer: definitions,
+    handle: async ({ client: { admin }, input: { only = parts }, signal }) => ({
+      topics: only.includes('topics')
+        ? (await admin.listTopics({ signal }))
+            .map(summaryOf)
+            .map(({ name, partitions, replicas, configs }) => ({ name, partitions, replicas, configs }))
+            .sort((a, b) => (a.name < b.name ? -1 : 1))
+        : undefined,
+      acls: only.includes('acls') ? await admin.acls.list({}, { signal }) : undefined,
+      quotas: only.includes('quotas') ? await admin.quotas.list({ signal }) : undefined,
+    }),
+  }),
+  endpoint({
+    id: 'importDefinitions',
+    method: 'POST',
+    path: '/api/definitions',
+    tag: 'Definitions',
+    summary: 'Import topics, ACLs and quotas',
+    description: 'Creates what is missing, grows topics and sets the values that differ. It deletes nothing and moves no replicas.',
+    input: { validateOnly: s.noted(s.flag, 'As in the body, so that an exported file can be sent as it is.') },
+    body: v.strictObject({
+      topics: v.optional(s.listOf(topicSpec, 2 * s.MAX_ITEMS), []),
+      acls: v.optional(s.listOf(aclSpec), []),
+      quotas: v.optional(s.listOf(quota), []),
+      validateOnly: s.validateOnly,
+    }),
+    answer: imported,
+    handle: async ({ client: { admin }, input, body, signal }) => {
+      checkOnce(body.topics);
+      const present = new Map((await admin.listTopics({ internal: true, signal })).map((topic) => [topic.name, summaryOf(topic)]));
+      const ofTopics = body.topics.flatMap((spec) => topicChanges(admin, spec, present.get(spec.name)));
+      const [ofQuotas, ofAcls] = await Promise.all([quotaChanges(admin, body.quotas, signal), aclChanges(admin, body.acls, signal)]);
+      await makeAll(ofTopics, { validateOnly: true, signal });
+      // ACLs come last, since they may take away the caller's right to do the rest.
+      const steps = [ofTopics, ofQuotas, ofAcls];
+      if (!input.validateOnly && !body.validateOnly) for (const changes of steps) await makeAll(changes, { signal });
+      return { changes: steps.flat().map(({ says }) => says), kept: body.topics.flatMap((spec) => keptOf(spec, present.get(spec.name))) };
+    },
+  }),
+];

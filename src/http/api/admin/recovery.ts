@@ -1,0 +1,80 @@
+/** Partitions that go on without the majority of their replicas, which is gone for good. */
+import * as v from 'valibot';
+import type { RecoveryPlan as Plan } from '../../../client/admin/partition-recovery.ts';
+import { endpoint } from '../endpoint.ts';
+import * as s from './shapes.ts';
+
+const tag = 'Replicas';
+
+const candidate = v.strictObject({
+  brokerId: s.whole(0),
+  replicaId: s.offset,
+  endOffset: v.optional(s.offset),
+  lastIndex: v.optional(s.offset),
+  lastTerm: v.optional(s.offset),
+  log: v.picklist(['whole', 'unproven', 'unusable', 'unknown']),
+  reason: s.noted(s.maybeString, 'Why it takes no part.'),
+});
+export const recoveryPlan = v.strictObject({
+  group: v.string(),
+  topic: v.string(),
+  topicId: v.pipe(v.string(), v.regex(/^[0-9a-f]{32}$/)),
+  partition: s.whole(0),
+  generation: s.whole(0),
+  term: s.offset,
+  replicas: s.noted(v.array(candidate), 'The best first.'),
+  survivor: s.noted(
+    v.optional(v.strictObject({ ...candidate.entries, endOffset: s.offset, lastTerm: s.offset })),
+    'The replica to go on from. Absent: there is none.',
+  ),
+  loss: s.noted(s.strings, 'What would be lost, in sentences.'),
+  needless: s.noted(s.maybeString, 'Why the partition needs no recovery.'),
+});
+
+export type RecoveryPlan = v.InferOutput<typeof recoveryPlan>;
+
+export const recoveryEndpoints = [
+  endpoint({
+    id: 'planRecoveries',
+    method: 'GET',
+    path: '/api/recoveries',
+    tag,
+    summary: 'Plan the recovery of all partitions that cannot elect a leader',
+    answer: v.object({ plans: v.array(recoveryPlan) }),
+    handle: async ({ client, signal }) => {
+      const plans: Plan[] = [];
+      for await (const plan of client.admin.planRecoveries({ signal })) plans.push(plan);
+      return { plans };
+    },
+  }),
+  endpoint({
+    id: 'planRecovery',
+    method: 'GET',
+    path: '/api/recoveries/{topic}/{partition}',
+    tag,
+    summary: 'Show what a partition could go on from, and what would be lost',
+    input: {
+      topic: v.string(),
+      partition: s.whole(0),
+      from: s.noted(v.optional(s.brokerId), 'The broker whose replica is to go on. Default: the best.'),
+    },
+    answer: recoveryPlan,
+    handle: ({ client, input: { topic, partition, from }, signal }) => client.admin.planRecovery(`${topic}/${partition}`, { from, signal }),
+  }),
+  endpoint({
+    id: 'recoverPartition',
+    method: 'POST',
+    path: '/api/recoveries',
+    tag,
+    summary: 'Have a partition go on from the survivor of a plan',
+    description: 'Records that the survivor lacks are lost for good. Send the plan as you got it.',
+    body: v.strictObject({
+      plan: recoveryPlan,
+      acceptDataLoss: v.literal(true),
+      force: s.noted(s.flag, 'Also if the plan is needless.'),
+      validateOnly: s.validateOnly,
+    }),
+    // JSON leaves out the fields that the SDK's type has as undefined.
+    handle: ({ client, body: { plan, ...options }, signal }) => client.admin.recoverPartition(plan as Plan, { ...options, signal }),
+  }),
+];

@@ -1,0 +1,165 @@
+/** Who leads partitions and where their replicas are: transfers, reassignments and plans for them. */
+import * as v from 'valibot';
+import { FlotillaError } from '../../../base/errors.ts';
+import type { Admin } from '../../../client/admin/admin.ts';
+import { balanceInput, brokerLoads, evacuationInput } from '../../../client/admin/balance.ts';
+import { type Layout, readLayout } from '../../../client/admin/layout.ts';
+import { preferredTransfers, transferAll } from '../../../client/admin/preferred-leaders.ts';
+import { movesAway, reassignmentProgress } from '../../../client/admin/reassignment-progress.ts';
+import { LEAST_LOAD } from '../../../controller/leader-spread.ts';
+import { MAX_REASSIGNMENTS } from '../../../controller/reassignment.ts';
+import { type BalanceMove, planBalance } from '../../../controller/replica-balance.ts';
+import { endpoint } from '../endpoint.ts';
+import * as s from './shapes.ts';
+
+const tag = 'Replicas';
+
+/** The planner runs on the broker's event loop, and its time grows with the square of this. */
+export const MAX_PLANNED_REPLICAS = 2_000;
+
+const partition = { topic: v.string(), partition: s.whole(0) };
+const brokerIds = s.listOf(s.brokerId, 1_000);
+const reassignment = v.strictObject({
+  ...partition,
+  topicId: s.topicId,
+  brokers: s.noted(brokerIds, 'Where its replicas go, the preferred leader first.'),
+});
+
+const newcomer = v.object({
+  brokerId: v.number(),
+  share: s.noted(s.maybeNumber, "How much of the leader's log it holds, from 0 to 1."),
+  behind: s.noted(s.maybeNumber, 'Entries.'),
+  state: v.string(),
+});
+const ongoing = v.object({ ...partition, topicId: v.string(), replicas: s.numbers, target: s.numbers });
+export const reassignmentList = v.object({
+  partitions: v.array(v.object({ ...ongoing.entries, bytes: s.maybeNumber, newcomers: v.array(newcomer), step: v.string() })),
+});
+
+const load = v.object({ replicas: v.number(), leaders: v.number(), bytes: v.number() });
+export const replicaPlan = v.object({
+  brokers: v.array(v.object({ id: v.number(), rack: s.maybeString, takesPart: v.boolean(), before: load, after: load })),
+  moves: v.array(v.object({ ...partition, from: s.numbers, to: s.numbers, bytes: s.noted(v.number(), 'Of one replica.') })),
+  partitions: s.noted(v.array(reassignment), 'The same moves, as `POST /api/reassignments` takes them.'),
+});
+
+export const election = v.object({
+  transfers: v.array(v.object({ ...partition, from: s.noted(v.number(), '0: nobody led.'), to: v.number(), error: s.maybeString })),
+});
+
+export type ReassignmentList = v.InferOutput<typeof reassignmentList>;
+export type ReplicaPlan = v.InferOutput<typeof replicaPlan>;
+export type Election = v.InferOutput<typeof election>;
+
+/** Errors: INVALID_REQUEST if it is too large to plan here. */
+async function layoutToPlan(admin: Admin, topics: readonly string[] | undefined, signal: AbortSignal): Promise<Layout> {
+  const chosen = (await admin.listTopics({ internal: true, signal })).filter(({ name }) => topics?.includes(name) ?? true);
+  const count = chosen.flatMap(({ partitions }) => partitions).reduce((sum, { replicas }) => sum + replicas.length, 0);
+  if (count <= MAX_PLANNED_REPLICAS) return readLayout(admin, topics, { signal });
+  const advice = `Name fewer topics, or use \`flotilla cluster balance\` or \`flotilla reassign plan\`.`;
+  throw new FlotillaError('INVALID_REQUEST', `A broker plans for ${MAX_PLANNED_REPLICAS} replicas at most, not for ${count}. ${advice}`);
+}
+
+function planJson(layout: Layout, moves: readonly BalanceMove[]) {
+  const ids = new Map(layout.partitions.map(({ topic, topicId }) => [topic, topicId]));
+  return {
+    brokers: brokerLoads(layout, moves),
+    moves: moves.map(({ topic, partition, replicas: from, target: to, bytes }) => ({ topic, partition, from, to, bytes })),
+    partitions: moves.map(({ topic, partition, target: brokers }) => ({ topic, topicId: ids.get(topic), partition, brokers })),
+  };
+}
+
+const someTopics = s.listOf(v.string(), 1_000);
+
+export const replicaEndpoints = [
+  endpoint({
+    id: 'transferLeader',
+    method: 'PUT',
+    path: '/api/leaders/{topic}/{partition}',
+    tag,
+    summary: 'Hand the leadership of a partition to another of its replicas',
+    input: partition,
+    body: v.strictObject({ toBroker: s.brokerId }),
+    handle: ({ client, input, body, signal }) => client.admin.transferLeader(input.topic, input.partition, body.toBroker, { signal }),
+  }),
+  endpoint({
+    id: 'electPreferredLeaders',
+    method: 'POST',
+    path: '/api/leaders/elect',
+    tag,
+    summary: 'Hand partitions back to their preferred leaders',
+    description: 'Answers with the partitions that others led. One that could not be handed over has an `error`.',
+    body: v.strictObject({ partitions: s.noted(v.optional(s.listOf(v.strictObject(partition))), 'Default: all.') }),
+    answer: election,
+    handle: async ({ client: { admin }, body, signal }) => ({
+      transfers: await transferAll(admin, await preferredTransfers(admin, body.partitions, { signal }), { signal }),
+    }),
+  }),
+  endpoint({
+    id: 'listReassignments',
+    method: 'GET',
+    path: '/api/reassignments',
+    tag,
+    summary: 'List the partitions whose replicas are on their way, with their progress',
+    answer: reassignmentList,
+    handle: async ({ client, signal }) => ({ partitions: await reassignmentProgress(client.admin, { signal }) }),
+  }),
+  endpoint({
+    id: 'reassignPartitions',
+    method: 'POST',
+    path: '/api/reassignments',
+    tag,
+    summary: 'Move replicas to other brokers, all or none',
+    description: "Answers when it is decided. The cluster's setting `leader.replication.throttled.rate` limits the speed.",
+    body: v.strictObject({ partitions: s.listOf(reassignment, MAX_REASSIGNMENTS), validateOnly: s.validateOnly }),
+    handle: ({ client, body: { partitions, validateOnly }, signal }) =>
+      client.admin.reassignPartitions(partitions, { validateOnly, signal }),
+  }),
+  endpoint({
+    id: 'cancelReassignments',
+    method: 'POST',
+    path: '/api/reassignments/cancel',
+    tag,
+    summary: 'Take moves back',
+    body: v.strictObject({
+      partitions: s.noted(v.optional(s.listOf(v.strictObject({ ...partition, topicId: s.topicId }), MAX_REASSIGNMENTS)), 'Default: all.'),
+      validateOnly: s.validateOnly,
+    }),
+    answer: v.object({ cancelled: v.number() }),
+    handle: async ({ client: { admin }, body: { partitions, validateOnly }, signal }) => {
+      const chosen = partitions ?? (await admin.listReassignments([], { signal })).filter(movesAway);
+      for (let from = 0; from < chosen.length; from += MAX_REASSIGNMENTS)
+        await admin.cancelReassignments(chosen.slice(from, from + MAX_REASSIGNMENTS), { validateOnly, signal });
+      return { cancelled: chosen.length };
+    },
+  }),
+  endpoint({
+    id: 'planReassignment',
+    method: 'GET',
+    path: '/api/reassignments/plan',
+    tag,
+    summary: 'Plan the moves that put the replicas of some topics on some brokers',
+    input: { topic: someTopics, broker: brokerIds },
+    answer: replicaPlan,
+    handle: async ({ client, input, signal }) => {
+      const layout = await layoutToPlan(client.admin, input.topic, signal);
+      return planJson(layout, planBalance(...evacuationInput(layout, input.broker), { evacuate: true, byBytes: false }));
+    },
+  }),
+  endpoint({
+    id: 'planBalance',
+    method: 'GET',
+    path: '/api/reassignments/balance',
+    tag,
+    summary: 'Plan the moves that even out what the brokers hold and lead',
+    input: {
+      topic: s.noted(v.optional(someTopics), 'Only these count and move. Default: all.'),
+      broker: s.noted(v.optional(brokerIds), 'Only these give and take. Default: all that are live and active.'),
+    },
+    answer: replicaPlan,
+    handle: async ({ client, input, signal }) => {
+      const layout = await layoutToPlan(client.admin, input.topic, signal);
+      return planJson(layout, planBalance(...balanceInput(layout, input.broker, LEAST_LOAD)));
+    },
+  }),
+];
