@@ -76,6 +76,8 @@ export interface HttpEndpoint<
   readonly gives?: readonly string[];
   /** Of success. Default: 200. */
   readonly status?: number;
+  /** What other statuses of success mean. The handler returns a `Content` for them, with a body of the same shape. */
+  readonly otherStatuses?: Readonly<Record<number, string>>;
   handle(request: ApiRequest<InputOf<Input>> & { readonly body: v.InferOutput<Body> }): Promise<Frozen<v.InferInput<Answer>> | Content>;
 }
 

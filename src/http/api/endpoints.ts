@@ -1,4 +1,5 @@
 /** All endpoints of the REST API. */
+import { confluentEndpoints } from '../confluent/endpoints.ts';
 import { adminEndpoints } from './admin/endpoints.ts';
 import type { Endpoint } from './endpoint.ts';
 import { liveEndpoints } from './live/endpoints.ts';
@@ -12,4 +13,5 @@ export const endpoints: readonly Endpoint[] = [
   ...recordEndpoints,
   openApiEndpoint(() => endpoints),
   ...liveEndpoints,
+  ...confluentEndpoints,
 ];

@@ -128,7 +128,7 @@ function operationOf({ id, tag, summary, description, path, input = {} }: Endpoi
 }
 
 function httpOperation(declared: HttpEndpoint, convert: Convert): Operation {
-  const { body, takes = [], answer, gives = [] } = declared;
+  const { body, takes = [], answer, gives = [], otherStatuses = {} } = declared;
   const contents = (shape: v.GenericSchema | undefined, others: readonly string[]): Contents => ({
     ...(shape && { [JSON_TYPE]: { schema: convert(shape) } }),
     ...Object.fromEntries(others.filter((type) => type !== JSON_TYPE || shape === undefined).map((type) => [type, {}])),
@@ -136,11 +136,12 @@ function httpOperation(declared: HttpEndpoint, convert: Convert): Operation {
   const operation = operationOf(declared, convert);
   const isEmpty = answer === undefined && gives.length === 0;
   const success = isEmpty ? { description: 'Done.' } : { description: 'The answer.', content: contents(answer, gives) };
+  const others = Object.entries(otherStatuses).map(([status, description]) => [status, { ...success, description }]);
   const requestBody = { required: body === undefined || !v.is(body, {}), content: contents(body, takes) };
   return {
     ...operation,
     ...((body !== undefined || takes.length > 0) && { requestBody }),
-    responses: { [declared.status ?? (isEmpty ? 204 : 200)]: success, ...operation.responses },
+    responses: { [declared.status ?? (isEmpty ? 204 : 200)]: success, ...Object.fromEntries(others), ...operation.responses },
   };
 }
 

@@ -1,4 +1,5 @@
 /** One request of the REST API: find its endpoint, read its input, run it as the caller, send its answer. */
+import * as v from 'valibot';
 import type { ServedOperations } from '../../broker/operations/served.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Visitor } from '../visitor.ts';
@@ -8,6 +9,7 @@ import { endpoints } from './endpoints.ts';
 import { readInput, readJson } from './input.ts';
 import { Router } from './router.ts';
 
+const NO_FIELDS = v.strictObject({});
 const router = new Router(endpoints);
 const clientsOf = new WeakMap<ServedOperations, Clients>();
 
@@ -29,7 +31,9 @@ export async function serveApi(exchange: Exchange, { caller, login, served }: Vi
 
 async function answer(endpoint: HttpEndpoint, request: ApiRequest<Record<string, unknown>>): Promise<void> {
   const { exchange } = request;
-  const body = endpoint.body === undefined || endpoint.takes !== undefined ? undefined : await readJson(exchange, endpoint.body);
+  // A DELETE must not go ahead if its body says `validateOnly`.
+  const shape = endpoint.body ?? (endpoint.method === 'DELETE' ? NO_FIELDS : undefined);
+  const body = shape === undefined || endpoint.takes !== undefined ? undefined : await readJson(exchange, shape);
   const result = await endpoint.handle({ ...request, body });
   if (result instanceof Content) {
     const { status, headers, data } = result;

@@ -77,12 +77,12 @@ describe('topics', () => {
 
   test('records are deleted before an offset, a time or the end, and never by -1', async () => {
     await fill('old');
-    const before = (place: unknown) => api.post('/api/topics/old/delete-records', { before: place, partition: 0 });
+    const cut = (place: unknown) => api.post('/api/topics/old/delete-records', { before: place, partition: 0 });
     for (const wrong of [-1, '-1', { time: -1 }, { time: '-1' }, { offset: -1 }, null, ''])
-      await expect(before(wrong)).rejects.toMatchObject({ status: 400 });
-    expect(await before(2)).toEqual({ partitions: [{ partition: 0, logStartOffset: 2 }] });
-    expect(await before({ time: '2026-03-01T12:05:00Z' })).toMatchObject({ partitions: [{ logStartOffset: 5 }] });
-    expect(await before('end')).toMatchObject({ partitions: [{ logStartOffset: 10 }] });
+      await expect(cut(wrong)).rejects.toMatchObject({ status: 400 });
+    expect(await cut(2)).toEqual({ partitions: [{ partition: 0, logStartOffset: 2 }] });
+    expect(await cut({ time: '2026-03-01T12:05:00Z' })).toMatchObject({ partitions: [{ logStartOffset: 5 }] });
+    expect(await cut('end')).toMatchObject({ partitions: [{ logStartOffset: 10 }] });
     await api.delete('/api/topics/old');
   });
 });
@@ -127,7 +127,7 @@ describe('groups', () => {
 
   test('members are shown, and keep a group from being reset or deleted', async () => {
     await reset({ to: 0 });
-    await using subscription = cluster.client.subscribe({ group: 'eu/billing 100%', topics: ['orders'] });
+    await using subscription = cluster.client.subscribe('orders', { group: 'eu/billing 100%' });
     await subscription[Symbol.asyncIterator]().next();
     expect(await api.get(`${path}?lag=false`)).toMatchObject({ members: [{ topics: ['orders'] }], partitions: [] });
     await expect(reset({ to: 0 })).rejects.toMatchObject(refused(409, 'NON_EMPTY_GROUP'));
@@ -144,12 +144,15 @@ describe('groups', () => {
 });
 
 test('an open transaction is shown and aborted', async () => {
-  await using transactor = cluster.client.transactor({ transactionalId: 'pay' });
-  const transaction = await transactor.begin();
-  await transaction.send('orders', { partition: 1, value: 'x' });
-  expect(await api.get('/api/transactions?openOnly')).toMatchObject({ transactions: [{ transactionalId: 'pay', state: 'ongoing' }] });
-  expect(await api.get('/api/topics/orders')).toMatchObject({ partitions: [{}, { openTransactions: [{ transactionalId: 'pay' }] }] });
-  expect(await api.post('/api/transactions/pay/abort')).toEqual({ aborted: true });
+  await using producer = cluster.client.producer({ transactionalId: 'pay' });
+  const ended = producer.transaction(async (transaction) => {
+    await transaction.send('orders', { partition: 1, value: 'x' });
+    expect(await api.get('/api/transactions?openOnly')).toMatchObject({ transactions: [{ transactionalId: 'pay', state: 'ongoing' }] });
+    expect(await api.get('/api/topics/orders')).toMatchObject({ partitions: [{}, { openTransactions: [{ transactionalId: 'pay' }] }] });
+    expect(await api.post('/api/transactions/pay/abort')).toEqual({ aborted: true });
+    throw new Error('given up');
+  });
+  await expect(ended).rejects.toThrow('given up');
   expect(await api.get('/api/transactions/pay')).toMatchObject({ state: expect.stringMatching(/^abort/) });
 });
 
@@ -202,7 +205,9 @@ describe('the cluster', () => {
     const plan = await api.get<RecoveryPlan>('/api/recoveries/orders/0');
     await expect(api.post('/api/recoveries', { plan })).rejects.toThrow(/acceptDataLoss/);
     await expect(api.post('/api/recoveries', { plan, acceptDataLoss: true })).rejects.toThrow(/needs no recovery/);
-    await expect(api.post('/api/recoveries', { plan: { ...plan, term: 0.5 }, acceptDataLoss: true })).rejects.toMatchObject({ status: 400 });
+    await expect(api.post('/api/recoveries', { plan: { ...plan, term: 0.5 }, acceptDataLoss: true })).rejects.toMatchObject({
+      status: 400,
+    });
     await api.post('/api/recoveries', { plan, acceptDataLoss: true, force: true, validateOnly: true });
   });
 });
@@ -211,7 +216,9 @@ describe('access', () => {
   test('users are set and removed, and no answer repeats a password', async () => {
     await expect(api.put('/api/users/bob', { password: 123_456 })).rejects.not.toThrow(/123456/);
     await api.put('/api/users/bob', { password: 'secret', mechanisms: ['SCRAM-SHA-256'] });
-    expect(await api.get('/api/users')).toEqual({ users: [{ name: 'bob', mechanisms: [{ mechanism: 'SCRAM-SHA-256', iterations: 4096 }] }] });
+    expect(await api.get('/api/users')).toEqual({
+      users: [{ name: 'bob', mechanisms: [{ mechanism: 'SCRAM-SHA-256', iterations: 4096 }] }],
+    });
     await api.delete('/api/users/bob');
     await expect(api.delete('/api/users/bob')).rejects.toMatchObject({ status: 404 });
   });
@@ -223,7 +230,8 @@ describe('access', () => {
     expect(acls).toEqual([{ ...bob, principal: 'User:bob', host: '*', permission: 'allow' }]);
     const check = '/api/acls/check?principal=bob&operation=write&resourceType=topic&resourceName=orders';
     expect(await api.get(check)).toEqual({ allowed: true, reason: 'no-authorizer' });
-    for (const query of ['', 'principal=', 'user=bob']) await expect(api.delete(`/api/acls?${query}`)).rejects.toMatchObject({ status: 400 });
+    for (const query of ['', 'principal=', 'user=bob'])
+      await expect(api.delete(`/api/acls?${query}`)).rejects.toMatchObject({ status: 400 });
     expect(await api.delete('/api/acls?principal=bob')).toEqual({ acls });
   });
 

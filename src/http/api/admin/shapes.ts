@@ -2,6 +2,7 @@
 import * as v from 'valibot';
 import { FlotillaError } from '../../../base/errors.ts';
 import { readPlace, type Where } from '../../../client/options/place.ts';
+import { readTime } from '../records/times.ts';
 
 /** A shape with a sentence for the OpenAPI description. */
 export function noted<Shape extends v.GenericSchema>(shape: Shape, note: string) {
@@ -50,16 +51,7 @@ export function whereOf(given: v.InferOutput<typeof place>, name: string): Where
   // Kafka's -1 for the end also comes out of a subtraction, and would then delete or skip everything.
   if (typeof given === 'string' && /\d/.test(given))
     throw new FlotillaError('INVALID_REQUEST', `${name} is text with digits. Give an offset as a number, and a time as { "time": … }.`);
-  return readPlace(typeof given === 'object' && 'time' in given ? { time: timeOf(given.time, name) } : given, name);
-}
-
-function timeOf(time: number | string, name: string): number {
-  // Without a zone, the broker's own would count.
-  const isIso = /^\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/i.test(`${time}`);
-  const milliseconds = isIso ? Date.parse(`${time}`) : /^\d+$/.test(`${time}`) ? Number(time) : Number.NaN;
-  if (!Number.isNaN(milliseconds)) return milliseconds;
-  const advice = 'Give milliseconds since the epoch, or a time with its zone such as 2026-03-01T14:00:00Z. In a URL, write + as %2B.';
-  throw new FlotillaError('INVALID_REQUEST', `${name} has no valid time. ${advice}`);
+  return readPlace(typeof given === 'object' && 'time' in given ? { time: readTime(given.time, name) } : given, name);
 }
 
 /** The parameters of a list that may be long. */

@@ -1,0 +1,100 @@
+/** ACLs, in Kafka's spelling. The SDK reads that spelling, and says what is wrong with it. */
+import * as v from 'valibot';
+import type { AclSpec } from '../../client/admin/acl-input.ts';
+import type { Acl, AclFilter } from '../../security/acl.ts';
+import { listOf } from '../api/admin/shapes.ts';
+import { clusterEndpoint, collection, resource, type View } from './resource.ts';
+
+const sdkNames = {
+  resource_type: 'resourceType',
+  resource_name: 'resourceName',
+  pattern_type: 'patternType',
+  principal: 'principal',
+  host: 'host',
+  operation: 'operation',
+  permission: 'permission',
+} as const;
+
+type Field = keyof typeof sdkNames;
+
+const fieldNames = Object.keys(sdkNames) as Field[];
+/** Their values are words from a list, where `ANY` selects all. */
+const listed = ['resource_type', 'pattern_type', 'operation', 'permission'] as const;
+
+const given = v.strictObject(v.entriesFromList(fieldNames, v.string()));
+const filter = v.entriesFromList(fieldNames, v.optional(v.string()));
+const acl = resource('KafkaAcl', given.entries);
+
+function filterOf(fields: Readonly<Partial<Record<Field, string | undefined>>>): AclFilter {
+  const isAny = (name: Field) => listed.some((each) => each === name) && fields[name]?.toUpperCase() === 'ANY';
+  return Object.fromEntries(fieldNames.filter((name) => fields[name] && !isAny(name)).map((name) => [sdkNames[name], fields[name]]));
+}
+
+function specOf(fields: Readonly<Record<Field, string>>): AclSpec {
+  return Object.fromEntries(fieldNames.map((name) => [sdkNames[name], fields[name]])) as unknown as AclSpec;
+}
+
+function aclData(view: View, { resourceType, resourceName, patternType, principal, host, operation, permission }: Acl) {
+  const spelled = (word: string) => word.toUpperCase().replaceAll('-', '_');
+  const fields = {
+    resource_type: spelled(resourceType),
+    resource_name: resourceName,
+    pattern_type: spelled(patternType),
+    principal,
+    host,
+    operation: spelled(operation),
+    permission: spelled(permission),
+  };
+  const self = `${view.link('acls').related}?${new URLSearchParams(fields)}`;
+  return { kind: 'KafkaAcl' as const, metadata: { self }, cluster_id: view.clusterId, ...fields };
+}
+
+export const aclEndpoints = [
+  clusterEndpoint({
+    id: 'ListAcls',
+    method: 'GET',
+    path: '/acls',
+    summary: 'List the ACLs that match',
+    input: filter,
+    answer: collection('KafkaAclList', acl),
+    handle: async (view, { input }) => {
+      const acls = await view.admin.acls.list(filterOf(input), view.call);
+      return view.list(
+        'KafkaAclList',
+        acls.map((each) => aclData(view, each)),
+      );
+    },
+  }),
+  clusterEndpoint({
+    id: 'CreateAcl',
+    method: 'POST',
+    path: '/acls',
+    summary: 'Add an ACL',
+    body: given,
+    status: 201,
+    handle: ({ admin, call }, { body }) => admin.acls.create(specOf(body), call),
+  }),
+  clusterEndpoint({
+    id: 'CreateAcls',
+    method: 'POST',
+    path: '/acls:batch',
+    summary: 'Add ACLs, all or none',
+    body: v.strictObject({ data: listOf(given) }),
+    status: 201,
+    handle: ({ admin, call }, { body }) => admin.acls.create(body.data.map(specOf), call),
+  }),
+  clusterEndpoint({
+    id: 'DeleteAcls',
+    method: 'DELETE',
+    path: '/acls',
+    summary: 'Delete the ACLs that match',
+    input: { ...filter, ...v.entriesFromList(listed, v.pipe(v.string(), v.nonEmpty('Give a value, or ANY'))) },
+    answer: v.object({ data: v.array(acl) }),
+    handle: async (view, { input }) => {
+      const wanted = filterOf(input);
+      // The SDK refuses an empty filter. Here the caller has written ANY four times.
+      const filters = Object.keys(wanted).length > 0 ? [wanted] : ([{ permission: 'allow' }, { permission: 'deny' }] as const);
+      return { data: (await view.admin.acls.delete(filters, view.call)).map((each) => aclData(view, each)) };
+    },
+  }),
+];
