@@ -18,7 +18,17 @@ function route<Path extends string>(path: Path, load: () => Promise<ComponentTyp
 }
 
 /** The first that fits is taken. */
-export const routes: readonly Route[] = [route('', async () => (await import('./overview/overview.ts')).OverviewPage)];
+export const routes: readonly Route[] = [
+  route('', async () => (await import('./overview/overview.ts')).OverviewPage),
+  route('groups', async () => (await import('./groups/groups.ts')).GroupsPage),
+  route('groups/:group', async () => (await import('./groups/group.ts')).GroupPage),
+  route('cluster', async () => (await import('./cluster/cluster.ts')).ClusterPage),
+  route('cluster/brokers/:id', async () => (await import('./cluster/broker.ts')).BrokerPage),
+  route('raft', async () => (await import('./raft/groups.ts')).RaftGroupsPage),
+  route('raft/metadata', async () => (await import('./raft/group.ts')).MetadataGroupPage),
+  route('raft/:topic/:partition', async () => (await import('./raft/group.ts')).RaftGroupPage),
+  route('access', async () => (await import('./access/access.ts')).AccessPage),
+];
 
 /** `icon` is an SVG path on a grid of 16. */
 export const menu = [

@@ -36,3 +36,11 @@ export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, inputs: re
 export function useGet<T>(to: string, query?: Query): Loading<T> {
   return useLoad((signal) => api<T>('GET', to, { query, signal }), [urlOf(to, query).href]);
 }
+
+const TYPING_MS = 200;
+
+/** The first step of a load whose inputs are typed: the next key aborts it before it asks the broker. */
+export async function afterTyping(signal: AbortSignal): Promise<void> {
+  await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
+  signal.throwIfAborted();
+}

@@ -1,9 +1,86 @@
-/** The first page. */
+/** The first page. It says whether the data are safe, whether anybody is behind, and what runs hot. */
 import { h } from 'preact';
-import { session } from '../frame/session.ts';
-import { Card, Facts, Page } from '../parts/layout.ts';
+import type { ClusterHealth } from '../../http/api/admin/cluster.ts';
+import type { GroupLag, Overview, TopicLoad } from '../../http/api/live/shapes.ts';
+import { BrokerTable } from '../cluster/broker-table.ts';
+import { href } from '../frame/address.ts';
+import { useLive } from '../frame/live.ts';
+import { groupColumn, lagColumns, lagTime } from '../groups/lag.ts';
+import { Chart, column, Sparkline } from '../parts/chart.ts';
+import { Finding, Silent } from '../parts/finding.ts';
+import { byteRate, bytes, count } from '../parts/format.ts';
+import { Card, Page } from '../parts/layout.ts';
+import { Empty } from '../parts/states.ts';
+import { type Column, Table } from '../parts/table.ts';
+import { Answers } from './answers.ts';
+
+const tones = { notice: 'info', degraded: 'warn', unavailable: 'bad' } as const;
+
+const topicColumns: readonly Column<TopicLoad>[] = [
+  { title: 'Topic', cell: ({ topic }) => h('a', { href: href(['topics', topic]) }, topic) },
+  { title: 'Size', cell: ({ sizeBytes }) => bytes(sizeBytes), isNumber: true },
+  { title: 'Produced', cell: ({ producedBytes }) => byteRate(producedBytes), isNumber: true },
+  { title: 'Trend', cell: ({ trend }) => h(Sparkline, { values: trend }), isMinor: true },
+];
+const groupColumns = [groupColumn, ...lagColumns];
 
 export function OverviewPage() {
-  const { bootstrap, release } = session();
-  return h(Page, { title: 'Overview' }, h(Card, { title: 'This broker' }, h(Facts, { facts: { Address: bootstrap, Release: release } })));
+  const health = useLive<ClusterHealth>('health');
+  const activity = useLive<Overview>('overview');
+  return h(
+    Page,
+    { title: 'Overview' },
+    h(Answers, { health, activity }),
+    health.data?.findings.map(finding),
+    activity.data && figures(activity.data),
+    health.data && h(Card, { title: 'Brokers' }, h(BrokerTable, { brokers: health.data.brokers })),
+  );
+}
+
+function finding({ kind, severity, message, mend, named, count: all }: ClusterHealth['findings'][number]) {
+  const linked = (text: string) => {
+    const [place, topic = '', partition = ''] = /^([\w.-]+)\/(\d+)(?![\w/])/.exec(text) ?? [];
+    return place === undefined ? text : [h('a', { href: href(['raft', topic, partition]) }, place), text.slice(place.length)];
+  };
+  const items = [...named.map(linked), ...(all > named.length && named.length > 0 ? [`and ${count(all - named.length)} more`] : [])];
+  const list = items.map((item) => h('li', null, item));
+  return h(Finding, { key: kind, tone: tones[severity], message, mend }, items.length > 0 && h('ul', { class: 'named' }, list));
+}
+
+function figures({ history, furthestBehind, busiest, silent, groups }: Overview) {
+  const all = (section: string) => h('a', { href: href([section]) }, `All ${section}`);
+  const traffic = [column('Produced', history, 1), column('Fetched', history, 2)];
+  return [
+    h(Silent, { brokers: silent }),
+    h(
+      'div',
+      { class: 'columns' },
+      h(
+        Card,
+        { title: 'Furthest behind', actions: all('groups') },
+        h(Chart, { label: 'Oldest waiting record', series: [column('Age', history, 4)], format: lagTime }),
+        h(Table<GroupLag>, {
+          label: 'groups',
+          rows: furthestBehind,
+          columns: groupColumns,
+          keyOf: ({ group }) => group,
+          isFixed: true,
+          empty: h(Empty, { title: groups === 0 ? 'No groups yet.' : 'No records are waiting.' }),
+        }),
+      ),
+      h(
+        Card,
+        { title: 'Busiest topics', actions: all('topics') },
+        h(Chart, { label: 'Traffic', series: traffic, format: byteRate }),
+        h(Table<TopicLoad>, {
+          label: 'topics',
+          rows: busiest,
+          columns: topicColumns,
+          keyOf: ({ topic }) => topic,
+          isFixed: true,
+          empty: h(Empty, { title: 'No records yet.' }),
+        }),
+      ),
+    ),
+  ];
 }

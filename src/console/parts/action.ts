@@ -13,7 +13,7 @@ import { toast } from './toast.ts';
 interface ActionProps extends DialogProps {
   /** The button's text: `Delete topic`. */
   readonly verb: string;
-  readonly command: Command | readonly Command[] | undefined;
+  readonly command: string | Command | readonly Command[] | undefined;
   /** Makes it destructive: the user reads `loses` and types `name`. */
   readonly destroys?: { readonly name: string; readonly loses: ComponentChildren } | undefined;
   /** While the fields are incomplete. */

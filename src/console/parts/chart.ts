@@ -94,3 +94,8 @@ export function Meter({ share, tone = 'info' }: { readonly share: number; readon
   const width = Math.min(100, Math.max(0, share * 100));
   return h('svg', { class: `meter ${tone}`, 'aria-hidden': true, ...BOX }, h('rect', { width, height: 100 }));
 }
+
+/** One column of a feed's `history`, whose rows begin with the time. */
+export function column(label: string, rows: readonly (readonly (number | null)[])[], at: number): Series {
+  return { label, points: rows.map((row) => [row[0] ?? 0, row[at] ?? null]) };
+}

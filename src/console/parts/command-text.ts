@@ -11,12 +11,14 @@ export interface Command {
   readonly options?: Readonly<Record<string, Value | boolean | readonly Value[] | undefined>>;
   /** What the command reads from stdin. */
   readonly input?: string;
+  /** The file that it reads from stdin. */
+  readonly file?: string;
 }
 
 const word = (value: Value) => shellArgument(String(value)).replace(/^-- /, '');
 
 /** `connection` has the options that reach the cluster. */
-export function commandText({ words, args = [], options, input }: Command, connection: Command['options']): string {
+export function commandText({ words, args = [], options, input, file }: Command, connection: Command['options']): string {
   const flags = Object.entries({ ...options, ...connection }).flatMap(([name, value]) => {
     if (typeof value === 'boolean') return value ? [`--${name}`] : [];
     const values = [value ?? []].flat().filter((each) => each !== '');
@@ -25,5 +27,5 @@ export function commandText({ words, args = [], options, input }: Command, conne
   const looksLikeOption = args.some((each) => /^-./.test(String(each)));
   const rest = looksLikeOption ? [...flags, '--', ...args.map(word)] : [...args.map(word), ...flags];
   const pipe = input === undefined ? '' : `printf '%s\\n' ${word(input)} | `;
-  return `${pipe}flotilla ${[words, ...rest].join(' ')}`;
+  return `${pipe}flotilla ${[words, ...rest].join(' ')}${file === undefined ? '' : ` < ${word(file)}`}`;
 }

@@ -21,10 +21,11 @@ function connection(): Command['options'] {
   };
 }
 
-export function CommandLine({ command }: { readonly command: Command | readonly Command[] }) {
+/** A string is a whole line, for what the CLI can't do. */
+export function CommandLine({ command }: { readonly command: string | Command | readonly Command[] }) {
   const text = [command]
     .flat()
-    .map((each) => commandText(each, connection()))
+    .map((each) => (typeof each === 'string' ? each : commandText(each, connection())))
     .join('\n');
   return h(
     'div',

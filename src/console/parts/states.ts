@@ -24,7 +24,7 @@ export function Failure({ error, retry }: { readonly error: Error; readonly retr
 }
 
 /** `loaded(useGet<Topics>('api/topics'), (topics) => …)`. `draw` may call no hook. */
-export function loaded<T>({ data, error }: Loading<T>, draw: (data: T) => ComponentChildren) {
+export function loaded<T>({ data, error }: Loading<T>, draw: (data: Exclude<T, undefined>) => ComponentChildren) {
   const failure = error !== undefined && h(Failure, { error, retry: reload });
-  return h(Fragment, null, failure, data === undefined ? error === undefined && h(Spinner, null) : draw(data));
+  return h(Fragment, null, failure, data === undefined ? error === undefined && h(Spinner, null) : draw(data as Exclude<T, undefined>));
 }

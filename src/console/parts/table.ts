@@ -1,6 +1,6 @@
 /** A table that searches and sorts all its rows and draws one page of them. The address keeps `q`, `sort` and `page`. */
 import { type ComponentChildren, h } from 'preact';
-import { useMemo } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { setParameters, useAddress } from '../frame/address.ts';
 import { count } from './format.ts';
 import { Button } from './layout.ts';
@@ -32,6 +32,8 @@ export interface TableProps<Row> {
   readonly prefix?: string;
   /** Default: true. */
   readonly hasSearch?: boolean;
+  /** No search and no sorting, and the address keeps nothing of it: for short lists and dialogs. */
+  readonly isFixed?: boolean;
   /** Filters and buttons beside the search field. */
   readonly tools?: ComponentChildren;
   /** Shown when there are no rows at all. */
@@ -46,8 +48,10 @@ const collator = new Intl.Collator('en', { numeric: true });
 
 /** `h(Table<Topic>, { … })`. */
 export function Table<Row>(props: TableProps<Row>) {
-  const { label, rows, columns, keyOf, prefix = '', hasSearch = true, tools, pageSize = 50, isPinned } = props;
-  const { query } = useAddress();
+  const { label, rows, columns, keyOf, prefix = '', isFixed = false, hasSearch = !isFixed, tools, pageSize = 50, isPinned } = props;
+  const [ownPage, setOwnPage] = useState(1);
+  const { query: inAddress } = useAddress();
+  const query = isFixed ? new URLSearchParams({ page: String(ownPage) }) : inAddress;
   const search = (hasSearch && query.get(`${prefix}q`)) || '';
   const sort = query.get(`${prefix}sort`) ?? props.sort ?? '';
   const sorted = useMemo(() => inOrder(rows, columns, sort), [rows, sort]);
@@ -55,12 +59,13 @@ export function Table<Row>(props: TableProps<Row>) {
   const found = isPinned ? [...matches.filter(isPinned), ...matches.filter((row) => !isPinned(row))] : matches;
   const pages = Math.max(1, Math.ceil(found.length / pageSize));
   const page = Math.min(pages, Math.max(1, Math.floor(Number(query.get(`${prefix}page`))) || 1));
-  const set = (name: string, value: string | number) => setParameters({ [`${prefix}page`]: undefined, [prefix + name]: value });
+  const set = (name: string, value: string | number) =>
+    isFixed ? setOwnPage(Number(value)) : setParameters({ [`${prefix}page`]: undefined, [prefix + name]: value });
   const onInput = (event: Event) => set('q', (event.currentTarget as HTMLInputElement).value);
   const first = (page - 1) * pageSize;
   const shown = found.slice(first, first + pageSize);
   const cellsOf = (row: Row) => columns.map((column) => h('td', { class: classOf(column) }, cellOf(column, row)));
-  const titles = columns.map((column) => heading(column, sort, (by) => set('sort', by)));
+  const titles = columns.map((column) => heading(column, sort, isFixed ? undefined : (by) => set('sort', by)));
   const lines = shown.map((row) => h('tr', { key: keyOf(row) }, cellsOf(row)));
   const table = h('table', { 'aria-label': label }, h('thead', null, h('tr', null, titles)), h('tbody', null, lines));
   const none =
@@ -100,12 +105,12 @@ function cellOf<Row>({ cell, value }: Column<Row>, row: Row): ComponentChildren 
   return typeof plain === 'number' ? count(plain) : (plain ?? '–');
 }
 
-function heading<Row>(column: Column<Row>, sort: string, sortBy: (sort: string) => void) {
+function heading<Row>(column: Column<Row>, sort: string, sortBy: ((sort: string) => void) | undefined) {
   const { title, value, isNumber, isUntitled } = column;
   const order = sort === title ? 'ascending' : sort === `-${title}` ? 'descending' : undefined;
   const next = order === 'ascending' || (order === undefined && isNumber) ? `-${title}` : title;
   const text = isUntitled ? h('span', { class: 'unseen' }, title) : title;
-  const content = value === undefined ? text : h('button', { type: 'button', onClick: () => sortBy(next) }, text);
+  const content = value === undefined || sortBy === undefined ? text : h('button', { type: 'button', onClick: () => sortBy(next) }, text);
   return h('th', { scope: 'col', class: classOf(column), 'aria-sort': order }, content);
 }
 

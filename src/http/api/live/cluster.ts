@@ -1,6 +1,7 @@
 /** The feeds that repeat a question. */
 import * as v from 'valibot';
 import type { Admin } from '../../../client/admin/admin.ts';
+import { reassignmentProgress } from '../../../client/admin/reassignment-progress.ts';
 import { raftGroupJson } from '../admin/raft.ts';
 import { activity, ratesOf } from './activity.ts';
 import { feed } from './feed.ts';
@@ -15,6 +16,7 @@ function question<T>(key: string, ask: (admin: Admin, call: { signal: AbortSigna
 }
 
 const health = question('health', (admin, call) => admin.clusterHealth(call));
+const moves = question('reassignments', async (admin, call) => ({ partitions: await reassignmentProgress(admin, call) }));
 const transactions = question('transactions', (admin, call) => admin.listTransactions({ ...call, openOnly: true }));
 const raft = (group: string) => question(`raft ${group}`, async (admin, call) => raftGroupJson(await admin.describeRaftGroup(group, call)));
 
@@ -26,5 +28,6 @@ export const clusterFeeds = [
   feed({ name: 'group', input: { group: name }, open: (request) => sampled(request, progressOf(request.input.group)) }),
   feed({ name: 'topic', input: { topic: name }, open: (request) => sampled(request, ratesOf(request.input.topic)) }),
   feed({ name: 'raft', input: { group: name }, open: (request) => sampled(request, raft(request.input.group)) }),
+  feed({ name: 'reassignments', input: {}, open: (request) => sampled(request, moves) }),
   feed({ name: 'transactions', input: {}, open: (request) => sampled(request, transactions) }),
 ];

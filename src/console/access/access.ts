@@ -1,0 +1,24 @@
+/** Who may do what: users, ACLs, a check of one right, quotas, and all definitions as a file. */
+import { h } from 'preact';
+import { session } from '../frame/session.ts';
+import { Page } from '../parts/layout.ts';
+import { Notice } from '../parts/states.ts';
+import { Tabs } from '../parts/tabs.ts';
+import { Acls } from './acls.ts';
+import { Check } from './check.ts';
+import { DefinitionsTab } from './definitions.ts';
+import { Quotas } from './quotas.ts';
+import { Users } from './users.ts';
+
+const tabs = [
+  { id: 'users', label: 'Users', draw: () => h(Users, null) },
+  { id: 'acls', label: 'ACLs', draw: () => h(Acls, null) },
+  { id: 'check', label: 'Check a right', draw: () => h(Check, null) },
+  { id: 'quotas', label: 'Quotas', draw: () => h(Quotas, null) },
+  { id: 'definitions', label: 'Export and import', draw: () => h(DefinitionsTab, null) },
+];
+
+export function AccessPage() {
+  const open = 'This broker has no authorizer, so everybody may do everything. ACLs are kept, and count once it has one.';
+  return h(Page, { title: 'Access' }, !session().hasAuthorizer && h(Notice, null, open), h(Tabs, { tabs }));
+}

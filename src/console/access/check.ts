@@ -1,0 +1,63 @@
+/** "May Bob write here?" The question is in the address, and the broker's own authorizer answers. */
+import { h } from 'preact';
+import type { AccessDecision } from '../../http/api/admin/access.ts';
+import { useParameter } from '../frame/address.ts';
+import { api } from '../frame/api.ts';
+import { afterTyping, useLoad } from '../frame/load.ts';
+import { CommandLine } from '../parts/command.ts';
+import { SelectField, TextField } from '../parts/fields.ts';
+import { Card } from '../parts/layout.ts';
+import { loaded, Notice } from '../parts/states.ts';
+import { aclText, operationsOf, patternOf, principalOf, type ResourceType, resourceText } from './rules.ts';
+
+const types = Object.keys(operationsOf) as ResourceType[];
+
+function why({ reason, acl, allowed }: AccessDecision) {
+  if (acl !== undefined) return ['This ACL decides: ', h('code', null, aclText(acl))];
+  if (reason === 'no-authorizer') return 'The broker has no authorizer.';
+  if (reason === 'super-user') return 'The user is in super.users.';
+  if (reason === 'no-acl') return `The resource has no ACL at all, and allow.everyone.if.no.acl.found is ${allowed}.`;
+  return 'No ACL allows it.';
+}
+
+export function Check() {
+  const [user, setUser] = useParameter('user');
+  const [chosenType, setType] = useParameter('type', 'topic');
+  const [chosenOperation, setOperation] = useParameter('operation', 'write');
+  const [name, setName] = useParameter('name');
+  const [host, setHost] = useParameter('host');
+  const resourceType = types.find((each) => each === chosenType) ?? 'topic';
+  const operations = operationsOf[resourceType];
+  const operation = operations.find((each) => each === chosenOperation) ?? operations[0] ?? 'read';
+  const resourceName = resourceType === 'cluster' ? patternOf('cluster', '').resourceName : name.trim();
+  const query = { principal: principalOf(user), operation, resourceType, resourceName, host: host.trim() };
+  const isComplete = user.trim() !== '' && resourceName !== '';
+  const decision = useLoad(
+    async (signal) => {
+      await afterTyping(signal);
+      return isComplete ? api<AccessDecision>('GET', 'api/acls/check', { query, signal }) : undefined;
+    },
+    [JSON.stringify(query)],
+  );
+  const resource = resourceText({ resourceType, resourceName, patternType: 'literal' });
+  const verdict = (answer: AccessDecision) => {
+    const title = `${answer.allowed ? 'Yes' : 'No'}, ${user.trim()} may ${answer.allowed ? '' : 'not '}${operation} ${resource}.`;
+    return h(Notice, { tone: answer.allowed ? 'good' : 'warn' }, h('strong', null, title), why(answer));
+  };
+  return h(
+    Card,
+    { title: 'May this user do that?' },
+    h(
+      'div',
+      { class: 'fields' },
+      h(TextField, { label: 'User', value: user, onChange: setUser, placeholder: 'bob' }),
+      h(SelectField, { label: 'Operation', value: operation, onChange: setOperation, options: operations }),
+      h(SelectField, { label: 'On', value: resourceType, onChange: setType, options: types }),
+      h(TextField, { label: 'Name', value: name, onChange: setName, placeholder: 'orders', disabled: resourceType === 'cluster' }),
+      h(TextField, { label: 'From', value: host, onChange: setHost, placeholder: 'your address' }),
+    ),
+    h('div', { 'aria-live': 'polite' }, isComplete ? loaded(decision, verdict) : h('p', { class: 'muted' }, 'Give a user and a name.')),
+    isComplete &&
+      h(CommandLine, { command: { words: 'acl check', args: [query.principal, operation, resource], options: { host: query.host } } }),
+  );
+}

@@ -1,0 +1,93 @@
+/** Topics, ACLs and quotas as one file: exporting it, and importing it after a preview. */
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Definitions, Imported } from '../../http/api/admin/definitions.ts';
+import { api, asError } from '../frame/api.ts';
+import { useLoad } from '../frame/load.ts';
+import { ActionDialog } from '../parts/action.ts';
+import { CommandLine } from '../parts/command.ts';
+import { curlLine } from '../parts/curl.ts';
+import { openDialog } from '../parts/dialog.ts';
+import { download } from '../parts/download.ts';
+import { CheckField, FileField } from '../parts/fields.ts';
+import { count, plural } from '../parts/format.ts';
+import { Button, Card } from '../parts/layout.ts';
+import { Failure, loaded } from '../parts/states.ts';
+
+const parts = { topics: 'Topics and their settings', acls: 'ACLs', quotas: 'Quotas' };
+const LISTED = 12;
+
+export function DefinitionsTab() {
+  const [only, setOnly] = useState(Object.keys(parts));
+  const [error, setError] = useState<Error>();
+  const save = async () => {
+    setError(undefined);
+    const definitions = await api<Definitions>('GET', 'api/definitions', { query: { only } });
+    download('flotilla-definitions.json', new Blob([JSON.stringify(definitions, undefined, 2), '\n'], { type: 'application/json' }));
+  };
+  const boxes = Object.entries(parts).map(([part, label]) => {
+    const onChange = (isOn: boolean) => setOnly(isOn ? [...only, part] : only.filter((each) => each !== part));
+    return h(CheckField, { label, value: only.includes(part), onChange });
+  });
+  const onClick = () => void save().catch((thrown: unknown) => setError(asError(thrown)));
+  return h(
+    'div',
+    { class: 'columns' },
+    h(
+      Card,
+      { title: 'Export' },
+      h('p', { class: 'muted' }, 'One JSON file, for version control or another cluster. It has no passwords and no records.'),
+      h('div', { class: 'row wide-gaps' }, boxes),
+      h(CommandLine, { command: curlLine('api/definitions', { query: { only: only.length < boxes.length ? only : [] } }) ?? '' }),
+      error && h(Failure, { error }),
+      h('div', null, h(Button, { onClick, disabled: only.length === 0 }, 'Download')),
+    ),
+    h(
+      Card,
+      { title: 'Import' },
+      h(
+        'p',
+        { class: 'muted' },
+        'It creates what is missing and sets the values that differ. It deletes nothing. You see the changes first.',
+      ),
+      h('div', null, h(Button, { onClick: () => openDialog(h(Import, null)) }, 'Import a file')),
+    ),
+  );
+}
+
+function listOf(title: string, lines: readonly string[]) {
+  const shown = [...lines.slice(0, LISTED), ...(lines.length > LISTED ? [`and ${count(lines.length - LISTED)} more`] : [])];
+  return (
+    lines.length > 0 &&
+    h(
+      'div',
+      null,
+      h('strong', null, title),
+      h(
+        'ul',
+        null,
+        shown.map((line) => h('li', null, line)),
+      ),
+    )
+  );
+}
+
+function Import() {
+  const [file, setFile] = useState<File>();
+  const send = (data: File, validateOnly: boolean, signal?: AbortSignal) =>
+    api<Imported>('POST', 'api/definitions', { raw: { type: 'application/json', data }, query: { validateOnly }, signal });
+  const preview = useLoad(async (signal) => file && send(file, true, signal), [file]);
+  const run = async () => `Made ${plural(file === undefined ? 0 : (await send(file, false)).changes.length, 'change')}.`;
+  const command = file && curlLine('api/definitions', { file: { name: file.name, type: 'application/json' } });
+  return h(
+    ActionDialog,
+    { title: 'Import definitions', verb: 'Import', command, disabled: !preview.data?.changes.length, run },
+    h(FileField, { label: 'An exported file', accept: '.json,application/json', onChange: setFile }),
+    file &&
+      loaded(preview, ({ changes, kept }) => [
+        changes.length === 0 && h('p', null, 'The cluster has all of this already.'),
+        listOf('Changes', changes),
+        listOf('Stays as it is', kept),
+      ]),
+  );
+}

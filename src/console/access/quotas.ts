@@ -1,0 +1,104 @@
+/** Limits for users, clients and addresses. */
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Quota, QuotaList } from '../../http/api/admin/access.ts';
+import { api } from '../frame/api.ts';
+import { useGet } from '../frame/load.ts';
+import { ActionDialog } from '../parts/action.ts';
+import { openDialog } from '../parts/dialog.ts';
+import { Choice, TextField } from '../parts/fields.ts';
+import { byteRate, rate } from '../parts/format.ts';
+import { Button } from '../parts/layout.ts';
+import { Empty, loaded } from '../parts/states.ts';
+import { type Column, Table } from '../parts/table.ts';
+
+type Entity = Quota['entity'];
+type Key = keyof Quota['values'];
+
+const limits: readonly { key: Key; title: string; unit: string; format: (value: number) => string }[] = [
+  { key: 'producer_byte_rate', title: 'Produce', unit: 'Bytes a second, such as 10MiB.', format: byteRate },
+  { key: 'consumer_byte_rate', title: 'Fetch', unit: 'Bytes a second, such as 10MiB.', format: byteRate },
+  { key: 'request_percentage', title: 'Time', unit: "Percent of a broker's thread.", format: (value) => `${value}%` },
+  { key: 'controller_mutation_rate', title: 'Partitions', unit: 'Created or deleted, a second.', format: rate },
+  { key: 'connection_creation_rate', title: 'Connections', unit: 'New ones, a second.', format: rate },
+];
+
+/** NaN: it is no amount. */
+function amountOf(text: string, key: Key): number {
+  const [, digits, prefix = '', binary] = /^(\d+(?:\.\d+)?)\s*(?:([kmgt])(i)?)?b?(?:\/s|%)?$/i.exec(text.trim()) ?? [];
+  if (prefix !== '' && !key.endsWith('byte_rate')) return Number.NaN;
+  return Number(digits) * (binary ? 1024 : 1000) ** (prefix === '' ? 0 : 'kmgt'.indexOf(prefix.toLowerCase()) + 1);
+}
+
+function entityText({ user, clientId, ip }: Entity): string {
+  const part = (kind: string, name: string | null | undefined) =>
+    name === undefined ? [] : [name === null ? `each ${kind}` : `${kind} ${name}`];
+  return [...part('user', user), ...part('client', clientId), ...part('address', ip)].join(', ');
+}
+
+function entityOptions({ user, clientId, ip }: Entity) {
+  const named = { 'for-user': user ?? undefined, 'for-client': clientId ?? undefined, ip: ip ?? undefined };
+  return { ...named, 'default-user': user === null, 'default-client': clientId === null, 'default-ip': ip === null };
+}
+
+const columns: readonly Column<Quota>[] = [
+  { title: 'For', value: ({ entity }) => entityText(entity) },
+  ...limits.map(({ key, title, format }, at): Column<Quota> => {
+    const cell = ({ values: { [key]: value } }: Quota) => (value === undefined ? '–' : format(value));
+    return { title, value: ({ values }) => values[key], cell, isNumber: true, isMinor: at > 1 };
+  }),
+  {
+    title: 'Actions',
+    isUntitled: true,
+    cell: (quota) =>
+      h(Button, { look: 'small', label: `Edit ${entityText(quota.entity)}`, onClick: () => openDialog(h(SetQuota, { quota })) }, 'Edit'),
+  },
+];
+
+export function Quotas() {
+  const tools = h(Button, { look: 'primary', onClick: () => openDialog(h(SetQuota, null)) }, 'Add a quota');
+  const empty = h(Empty, { title: 'No quotas.' }, 'A quota slows a user, a client or an address down. Each broker counts by itself.');
+  return loaded(useGet<QuotaList>('api/quotas'), ({ quotas }) =>
+    h(Table<Quota>, { label: 'quotas', rows: quotas, columns, keyOf: ({ entity }) => JSON.stringify(entity), tools, empty }),
+  );
+}
+
+function SetQuota({ quota }: { readonly quota?: Quota }) {
+  const [kind, setKind] = useState('user');
+  const [name, setName] = useState('');
+  const [texts, setTexts] = useState(Object.fromEntries(limits.map(({ key }) => [key, String(quota?.values[key] ?? '')])));
+  const entity: Entity = quota?.entity ?? { [kind]: name.trim().replace(kind === 'user' ? /^User:/i : /^/, '') || null };
+  const offered = limits.filter(({ key }) => (key === 'connection_creation_rate') === (entity.ip !== undefined));
+  const filled = offered.filter(({ key }) => texts[key]?.trim());
+  const set = Object.fromEntries(filled.map(({ key }) => [key, amountOf(texts[key] ?? '', key)]));
+  const remove = offered.map(({ key }) => key).filter((key) => quota?.values[key] !== undefined && !(key in set));
+  const run = async () => {
+    await api('PATCH', 'api/quotas', { body: { entity, set, remove } });
+    return `Saved the quota for ${entityText(entity)}.`;
+  };
+  const options = entityOptions(entity);
+  const command = [
+    { words: 'quota add', args: Object.entries(set).map((pair) => pair.join('=')), options },
+    { words: 'quota remove', args: remove, options },
+  ].filter(({ args }) => args.length > 0);
+  const disabled = command.length === 0 || !Object.values(set).every((value) => value > 0);
+  const fields = offered.map(({ key, title, unit }) => {
+    const hint = key in set && !((set[key] ?? 0) > 0) ? `Give a number above 0. ${unit}` : unit;
+    return h(TextField, { key, label: title, hint, value: texts[key] ?? '', onChange: (text) => setTexts({ ...texts, [key]: text }) });
+  });
+  return h(
+    ActionDialog,
+    {
+      title: quota ? `Quota for ${entityText(entity)}` : 'Add a quota',
+      verb: 'Save',
+      command: disabled ? undefined : command,
+      disabled,
+      run,
+    },
+    !quota &&
+      h(Choice, { label: 'For', value: kind, onChange: setKind, options: { user: 'A user', clientId: 'A client id', ip: 'An address' } }),
+    !quota && h(TextField, { label: 'Name', value: name, onChange: setName, hint: 'Empty: each one that has no quota of its own.' }),
+    h('div', { class: 'fields halves' }, fields),
+    h('small', null, 'An empty field means no limit.'),
+  );
+}

@@ -1,0 +1,71 @@
+/** ACLs as people write them, and the ready-made roles. */
+import { unquoted } from '../../base/shown.ts';
+import type { Acl } from '../../http/api/admin/access.ts';
+import type { Command } from '../parts/command-text.ts';
+
+export type ResourceType = Acl['resourceType'];
+export type Operation = Acl['operation'];
+
+const CLUSTER = 'kafka-cluster';
+
+/** What brokers ask about, for each type of resource. */
+export const operationsOf: Readonly<Record<ResourceType, readonly Operation[]>> = {
+  topic: ['read', 'write', 'create', 'delete', 'alter', 'describe', 'describe-configs', 'alter-configs'],
+  group: ['read', 'delete', 'describe', 'describe-configs', 'alter-configs'],
+  cluster: ['describe', 'alter', 'create', 'delete', 'cluster-action', 'describe-configs', 'alter-configs', 'idempotent-write'],
+  'transactional-id': ['write', 'describe'],
+  'delegation-token': ['describe'],
+  user: ['create-tokens', 'describe-tokens'],
+};
+
+export const roles = {
+  'read-only': {
+    label: 'Read-only',
+    says: 'Sees the cluster, its ACLs and all groups, and reads the records of these topics. Changes nothing.',
+    rights: { topic: ['read', 'describe', 'describe-configs'], group: ['describe'], cluster: ['describe', 'describe-configs'] },
+  },
+  producer: { label: 'Producer', says: 'Writes to these topics, and may create them.', rights: { topic: ['write', 'describe', 'create'] } },
+  consumer: {
+    label: 'Consumer',
+    says: 'Reads these topics as a member of these groups, and commits their offsets.',
+    rights: { topic: ['read', 'describe'], group: ['read'] },
+  },
+} as const satisfies Record<string, { label: string; says: string; rights: Partial<Record<ResourceType, readonly Operation[]>> }>;
+
+/** `alice` and `user:alice` are `User:alice`. */
+export function principalOf(typed: string): string {
+  const name = unquoted(typed);
+  return /^[A-Z]\w*:/.test(name) && !/^user:/i.test(name) ? name : `User:${name.replace(/^user:/i, '')}`;
+}
+
+/** `orders-*` is a prefix, and `*` is all. */
+export function patternOf(resourceType: ResourceType, typed: string): Pick<Acl, 'resourceType' | 'resourceName' | 'patternType'> {
+  const name = resourceType === 'cluster' ? CLUSTER : unquoted(typed);
+  const isPrefix = name !== '*' && name.endsWith('*');
+  const plain = isPrefix ? name.slice(0, -1) : name;
+  const resourceName = resourceType === 'user' && plain !== '*' ? principalOf(plain) : plain;
+  return { resourceType, resourceName, patternType: isPrefix ? 'prefixed' : 'literal' };
+}
+
+/** Why no resource would ever match. */
+export function flawOf({ resourceType, resourceName }: Pick<Acl, 'resourceType' | 'resourceName'>): string | undefined {
+  if (resourceName !== '*' && resourceName.includes('*')) return 'A * can only stand at the end of a name.';
+  return resourceType === 'topic' && /[\s,]/.test(resourceName) ? 'Give one topic, or one prefix with a * after it.' : undefined;
+}
+
+export function resourceText({ resourceType, resourceName, patternType }: ReturnType<typeof patternOf>): string {
+  return resourceType === 'cluster' ? 'cluster' : `${resourceType}:${resourceName}${patternType === 'prefixed' ? '*' : ''}`;
+}
+
+export function aclText(acl: Acl): string {
+  return `${acl.permission} ${acl.principal} ${acl.operation} ${resourceText(acl)}${acl.host === '*' ? '' : ` from ${acl.host}`}`;
+}
+
+/** One command for each resource. All the ACLs have the same principal, permission and host. */
+export function commandsOf(verb: 'add' | 'remove', acls: readonly Acl[]): Command[] {
+  return Array.from(Map.groupBy(acls, resourceText), ([resource, own]) => ({
+    words: `acl ${verb}`,
+    args: [own[0]?.principal ?? '', own.map(({ operation }) => operation).join(), resource],
+    options: { deny: own[0]?.permission === 'deny', host: own[0]?.host !== '*' && own[0]?.host },
+  }));
+}

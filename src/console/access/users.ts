@@ -1,0 +1,94 @@
+/** Users who log in with a password. */
+import { type ComponentChildren, h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { UserList } from '../../http/api/admin/access.ts';
+import { href } from '../frame/address.ts';
+import { api, path } from '../frame/api.ts';
+import { useGet } from '../frame/load.ts';
+import { session } from '../frame/session.ts';
+import { ActionDialog } from '../parts/action.ts';
+import { openDialog } from '../parts/dialog.ts';
+import { TextField } from '../parts/fields.ts';
+import { Button } from '../parts/layout.ts';
+import { Empty, loaded, Notice } from '../parts/states.ts';
+import { type Column, Table } from '../parts/table.ts';
+import { GrantRole } from './acls.ts';
+
+type User = UserList['users'][number];
+
+function actionsOf({ name }: User) {
+  const button = (text: string, look: string, dialog: () => ComponentChildren) =>
+    h(Button, { look, label: `${text}: ${name}`, onClick: () => openDialog(dialog()) }, text);
+  return h(
+    'span',
+    { class: 'row end' },
+    button('Grant a role', 'small', () => h(GrantRole, { user: name })),
+    button('New password', 'small', () => h(SetPassword, { name, taken: [] })),
+    button('Remove', 'small danger', () => h(RemoveUser, { name })),
+  );
+}
+
+const columns: readonly Column<User>[] = [
+  {
+    title: 'User',
+    value: ({ name }) => name,
+    cell: ({ name }) => h('a', { href: href(['access'], { tab: 'acls', q: `User:${name}` }) }, name),
+  },
+  { title: 'Mechanisms', cell: ({ mechanisms }) => mechanisms.map(({ mechanism }) => mechanism).join(', '), isMinor: true },
+  { title: 'Actions', isUntitled: true, cell: actionsOf },
+];
+
+export function Users() {
+  const empty = h(Empty, { title: 'No users.' }, "Users of tokens, certificates and the brokers' files are not listed here.");
+  return loaded(useGet<UserList>('api/users'), ({ users }) => {
+    const onClick = () => openDialog(h(SetPassword, { taken: users.map(({ name }) => name) }));
+    const tools = h(Button, { look: 'primary', onClick }, 'Add a user');
+    return h(Table<User>, { label: 'users', rows: users, columns, keyOf: ({ name }) => name, sort: 'User', tools, empty });
+  });
+}
+
+/** Without a name it adds a user. */
+function SetPassword({ name: given, taken }: { readonly name?: string; readonly taken: readonly string[] }) {
+  const [typed, setTyped] = useState('');
+  const [password, setPassword] = useState('');
+  const [again, setAgain] = useState('');
+  const name = given ?? typed.trim().replace(/^User:/i, '');
+  const run = async () => {
+    await api('PUT', path`api/users/${name}`, { body: { password } });
+    return given === undefined ? `Added ${name}.` : `${name} has a new password.`;
+  };
+  const isTaken = taken.includes(name);
+  const command = { words: 'user add', args: [name || 'NAME'], options: { replace: given !== undefined, 'password-stdin': true } };
+  const secret = { type: 'password', autocomplete: 'new-password' } as const;
+  const disabled = name === '' || password === '' || password !== again || isTaken;
+  return h(
+    ActionDialog,
+    { title: given === undefined ? 'Add a user' : `New password for ${given}`, verb: 'Save', command, disabled, run },
+    given === undefined && h(TextField, { label: 'Name', value: typed, onChange: setTyped, hint: isTaken && 'This user exists already.' }),
+    h(TextField, { label: 'Password', value: password, onChange: setPassword, ...secret }),
+    h(TextField, {
+      label: 'The same again',
+      value: again,
+      onChange: setAgain,
+      hint: !password.startsWith(again) && 'They differ.',
+      ...secret,
+    }),
+    !isSecureContext && h(Notice, { tone: 'warn' }, 'This connection is not encrypted. Others on the network can read the password.'),
+  );
+}
+
+function RemoveUser({ name }: { readonly name: string }) {
+  const run = async () => {
+    await api('DELETE', path`api/users/${name}`);
+    return `Removed ${name}.`;
+  };
+  const own = session().principal === `User:${name}` ? ' This is your own user: you will be logged out.' : '';
+  const loses = `The password goes, and the user's connections end. Its ACLs and quotas stay.${own}`;
+  return h(ActionDialog, {
+    title: `Remove ${name}`,
+    verb: 'Remove',
+    command: { words: 'user remove', args: [name] },
+    destroys: { name, loses },
+    run,
+  });
+}

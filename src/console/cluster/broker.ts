@@ -1,0 +1,71 @@
+/** One broker: its state, its disk and its settings; draining and decommissioning it. */
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { BrokerInfo, BrokerList, ClusterHealth } from '../../http/api/admin/cluster.ts';
+import { api, path } from '../frame/api.ts';
+import { useLive } from '../frame/live.ts';
+import { useGet } from '../frame/load.ts';
+import { ActionDialog } from '../parts/action.ts';
+import { openDialog } from '../parts/dialog.ts';
+import { CheckField } from '../parts/fields.ts';
+import { bytes, count } from '../parts/format.ts';
+import { Button, Page, Stats } from '../parts/layout.ts';
+import { Empty, loaded } from '../parts/states.ts';
+import { type Broker, brokerBadges } from './broker-table.ts';
+import { Settings } from './settings.ts';
+
+type State = BrokerInfo['state'];
+
+const changes = {
+  active: { verb: 'Undrain', says: 'It leads partitions and gets new replicas again. Moves that are under way are finished.' },
+  draining: { verb: 'Drain', says: 'It hands over what it leads and gets no new replicas, also after a restart. Its replicas stay.' },
+  decommissioning: { verb: 'Decommission', says: 'Its replicas move to other brokers. Then it leaves the cluster, and its process ends.' },
+} as const;
+
+export function BrokerPage({ id }: { readonly id: string }) {
+  const health = useLive<ClusterHealth>('health');
+  const isIt = ({ brokerId }: { readonly brokerId: number }) => String(brokerId) === id;
+  const broker = health.data?.brokers.find(isIt);
+  // Health says `down` for a broker that is down, whether it is drained or not.
+  const asked = useGet<BrokerList>('api/brokers').data?.brokers.find(isIt)?.state;
+  const button = (state: State) => {
+    const onClick = () => openDialog(h(ChangeState, { id, state }));
+    return state !== asked && h(Button, { look: state === 'decommissioning' ? 'danger' : '', onClick }, changes[state].verb);
+  };
+  const actions = asked && [button('active'), button('draining'), button('decommissioning')];
+  return h(
+    Page,
+    { title: `Broker ${id}`, parent: { label: 'Cluster', href: '#/cluster' }, badges: broker && brokerBadges(broker), actions },
+    loaded(health, () => (broker === undefined ? h(Empty, { title: 'The cluster has no such broker.' }) : details(broker))),
+    asked && h(Settings, { broker: id }),
+  );
+}
+
+function details({ address, rack, release, leaders, replicas, disk }: Broker) {
+  const stats = {
+    Leads: count(leaders),
+    Replicas: count(replicas),
+    'Disk free': bytes(disk?.freeBytes),
+    'Disk size': bytes(disk?.totalBytes),
+    'Refuses records below': bytes(disk?.watermarkBytes),
+    Release: release,
+  };
+  return [h('p', { class: 'muted' }, h('code', null, address), rack !== undefined && ` in the rack ${rack}`), h(Stats, { stats })];
+}
+
+function ChangeState({ id, state }: { readonly id: string; readonly state: State }) {
+  const [force, setForce] = useState(false);
+  const { verb, says } = changes[state];
+  const run = async () => {
+    await api('PUT', path`api/brokers/${id}/state`, { body: { state, force } });
+    return `Broker ${id} is ${state}.`;
+  };
+  const command = { words: `broker ${verb.toLowerCase()}`, args: [id], options: { force } };
+  const destroys = state === 'decommissioning' ? { name: `broker ${id}`, loses: says } : undefined;
+  return h(
+    ActionDialog,
+    { title: `${verb} broker ${id}`, verb, command, destroys, run },
+    destroys === undefined && h('p', null, says),
+    state !== 'active' && h(CheckField, { label: 'Even if partitions cannot do without it', value: force, onChange: setForce }),
+  );
+}

@@ -1,0 +1,39 @@
+/** The cluster: its brokers, settings, reassignments and open transactions. */
+import { h } from 'preact';
+import type { ClusterHealth } from '../../http/api/admin/cluster.ts';
+import { useLive } from '../frame/live.ts';
+import { count } from '../parts/format.ts';
+import { Page, Stats } from '../parts/layout.ts';
+import { loaded } from '../parts/states.ts';
+import { Tabs } from '../parts/tabs.ts';
+import { BrokerTable } from './broker-table.ts';
+import { Reassignments } from './reassignments.ts';
+import { Settings } from './settings.ts';
+import { Transactions } from './transactions.ts';
+
+const tabs = [
+  { id: 'brokers', label: 'Brokers', draw: () => h(Brokers, null) },
+  { id: 'settings', label: 'Settings', draw: () => h(Settings, null) },
+  { id: 'reassignments', label: 'Reassignments', draw: () => h(Reassignments, null) },
+  { id: 'transactions', label: 'Transactions', draw: () => h(Transactions, null) },
+];
+
+export function ClusterPage() {
+  return h(Page, { title: 'Cluster' }, h(Tabs, { tabs }));
+}
+
+function Brokers() {
+  return loaded(useLive<ClusterHealth>('health'), ({ status, brokers, topics, partitions, featureLevel, clusterId }) => [
+    h(Stats, {
+      stats: {
+        Status: h('a', { href: '#/' }, status),
+        Brokers: count(brokers.length),
+        Topics: count(topics),
+        Partitions: count(partitions.total),
+        'Feature level': count(featureLevel),
+      },
+    }),
+    h(BrokerTable, { brokers }),
+    h('small', null, 'Cluster id ', h('code', null, clusterId)),
+  ]);
+}

@@ -1,0 +1,45 @@
+/** Open transactions, the oldest first. */
+import { h } from 'preact';
+import type { Transaction } from '../../http/api/admin/transactions.ts';
+import { api, path } from '../frame/api.ts';
+import { useLive } from '../frame/live.ts';
+import { ActionDialog } from '../parts/action.ts';
+import { openDialog } from '../parts/dialog.ts';
+import { duration, plural } from '../parts/format.ts';
+import { Badge, Button } from '../parts/layout.ts';
+import { Empty, loaded } from '../parts/states.ts';
+import { type Column, Table } from '../parts/table.ts';
+
+const topicsOf = ({ partitions }: Transaction) => [...new Set(partitions.map(({ topic }) => topic))].join(', ');
+
+const columns: readonly Column<Transaction>[] = [
+  { title: 'Transactional id', value: ({ transactionalId }) => transactionalId },
+  { title: 'State', value: ({ state }) => state, cell: ({ state }) => h(Badge, { tone: 'info' }, state), isMinor: true },
+  { title: 'Writes to', value: topicsOf, isMinor: true },
+  { title: 'Open for', value: ({ ageMs }) => ageMs, cell: ({ ageMs }) => duration(ageMs), isNumber: true },
+  { title: 'Timeout', value: ({ timeoutMs }) => timeoutMs, cell: ({ timeoutMs }) => duration(timeoutMs), isNumber: true, isMinor: true },
+  {
+    title: 'Actions',
+    isUntitled: true,
+    cell: (row) =>
+      row.state === 'ongoing' &&
+      h(Button, { look: 'small danger', label: `Abort ${row.transactionalId}`, onClick: () => openDialog(h(Abort, row)) }, 'Abort'),
+  },
+];
+
+export function Transactions() {
+  const empty = h(Empty, { title: 'No transaction is open.' }, 'Consumers with read_committed wait for those that are.');
+  return loaded(useLive<Transaction[]>('transactions'), (rows) =>
+    h(Table<Transaction>, { label: 'transactions', rows, columns, keyOf: (row) => row.transactionalId, sort: '-Open for', empty }),
+  );
+}
+
+function Abort({ transactionalId: name, partitions }: Transaction) {
+  const run = async () => {
+    const { aborted } = await api<{ aborted: boolean }>('POST', path`api/transactions/${name}/abort`);
+    return aborted ? `Aborted the transaction of ${name}.` : `${name} had no open transaction any more.`;
+  };
+  const loses = `What it wrote to ${plural(partitions.length, 'partition')} never becomes visible to consumers with read_committed. Its producer gets an error.`;
+  const command = { words: 'txn abort', args: [name] };
+  return h(ActionDialog, { title: `Abort the transaction of ${name}`, verb: 'Abort', command, destroys: { name, loses }, run });
+}

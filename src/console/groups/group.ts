@@ -1,0 +1,121 @@
+/** One group: what holds it up, its lag over time and by partition, and its members. */
+import { h } from 'preact';
+import type { GroupProgress, PartitionLag, Reason } from '../../http/api/live/shapes.ts';
+import { href } from '../frame/address.ts';
+import { useLive } from '../frame/live.ts';
+import { Chart, column } from '../parts/chart.ts';
+import { openDialog } from '../parts/dialog.ts';
+import { Finding } from '../parts/finding.ts';
+import { ago, compact, count } from '../parts/format.ts';
+import { Badge, Button, Card, Page, Stats } from '../parts/layout.ts';
+import { Empty, loaded } from '../parts/states.ts';
+import { type Column, Table } from '../parts/table.ts';
+import { Tabs } from '../parts/tabs.ts';
+import { DeleteGroup, DropOffsets } from './delete.ts';
+import { lagColumns, lagTime, StateBadge } from './lag.ts';
+import { ResetOffsets } from './reset.ts';
+
+type Member = GroupProgress['members'][number];
+
+const nameOf = ({ topic, partition }: Pick<PartitionLag, 'topic' | 'partition'>) => `${topic}/${partition}`;
+const recordsAt = (topic: string, partition: number, at: number) =>
+  href(['topics', topic], { tab: 'records', from: 'offset', partition, at });
+
+export function GroupPage({ group }: { readonly group: string }) {
+  const live = useLive<GroupProgress>('group', { group });
+  const { data } = live;
+  const actions = data && [
+    h(Button, { onClick: () => openDialog(h(ResetOffsets, { group: data })) }, 'Reset offsets'),
+    data.partitions.length > 0 && h(Button, { onClick: () => openDialog(h(DropOffsets, { group: data })) }, 'Drop a topic'),
+    h(Button, { look: 'danger', onClick: () => openDialog(h(DeleteGroup, { group: data })) }, 'Delete'),
+  ];
+  const badges = data && h(StateBadge, { state: data.state });
+  return h(Page, { title: group, parent: { label: 'Groups', href: '#/groups' }, badges, actions }, loaded(live, details));
+}
+
+function details(group: GroupProgress) {
+  const { lag, lagMs, members, partitions, history, coordinator, assignor } = group;
+  const stats = {
+    Behind: lagTime(lagMs),
+    'Records waiting': count(lag),
+    Members: count(members.length),
+    Partitions: count(partitions.length),
+    Coordinator: h('a', { href: href(['cluster', 'brokers', coordinator]) }, `Broker ${coordinator}`),
+    Assignor: assignor,
+  };
+  const tabs = [
+    { id: 'partitions', label: 'Partitions', draw: () => partitionTable(group) },
+    { id: 'members', label: 'Members', draw: () => memberTable(members) },
+  ];
+  return [
+    group.reasons.map(reason),
+    h(Stats, { stats }),
+    h(
+      'div',
+      { class: 'columns' },
+      h(Card, null, h(Chart, { label: 'Time behind', series: [column('Time', history, 2)], format: lagTime })),
+      h(Card, null, h(Chart, { label: 'Records waiting', series: [column('Records', history, 1)], format: compact })),
+    ),
+    h(Tabs, { tabs }),
+  ];
+}
+
+function reason({ kind, message, mend, at }: Reason) {
+  const links: Record<string, readonly [string, string] | undefined> = {
+    standstill: at && ['Show that record', recordsAt(at.topic, at.partition, at.offset ?? 0)],
+    'open-transaction': ['Show open transactions', href(['cluster'], { tab: 'transactions' })],
+    'no-leader': at && ['Show its Raft group', href(['raft', at.topic, at.partition])],
+  };
+  const [text, to] = links[kind] ?? [];
+  return h(Finding, { key: kind, tone: 'warn', message, mend }, to && h('a', { href: to }, text));
+}
+
+function partitionTable(group: GroupProgress) {
+  const clients = new Map(group.members.map(({ memberId, clientId }) => [memberId, clientId || memberId]));
+  const reset = (only: PartitionLag) => () => openDialog(h(ResetOffsets, { group, only }));
+  const columns: Column<PartitionLag>[] = [
+    { title: 'Partition', value: nameOf, cell: (row) => h('a', { href: href(['topics', row.topic]) }, nameOf(row)) },
+    { title: 'Member', value: ({ member = '' }) => clients.get(member), isMinor: true },
+    {
+      title: 'Offset',
+      value: ({ committed }) => committed,
+      cell: ({ topic, partition, committed }) =>
+        committed === undefined ? '–' : h('a', { href: recordsAt(topic, partition, committed) }, count(committed)),
+      isNumber: true,
+      isMinor: true,
+    },
+    { title: 'End', value: ({ end }) => end, isNumber: true, isMinor: true },
+    { title: 'Moved', value: ({ movedAt }) => movedAt, cell: ({ movedAt }) => ago(movedAt), isNumber: true, isMinor: true },
+    ...lagColumns,
+    {
+      title: 'Actions',
+      isUntitled: true,
+      cell: (row) => h(Button, { look: 'small', label: `Reset ${nameOf(row)}`, onClick: reset(row) }, 'Reset'),
+    },
+  ];
+  return h(Table<PartitionLag>, { label: 'partitions', rows: group.partitions, columns, keyOf: nameOf });
+}
+
+/** `orders 0, 1, 2; audit 0`. */
+function partitionsText(partitions: Member['assigned']): string {
+  const byTopic = Map.groupBy(partitions, ({ topic }) => topic);
+  return Array.from(byTopic, ([topic, own]) => `${topic} ${own.map(({ partition }) => partition).join(', ')}`).join('; ');
+}
+
+function memberState({ connected, revoking, assigned }: Member) {
+  if (!connected) return h(Badge, { tone: 'bad' }, 'disconnected');
+  if (revoking.length > 0) return h(Badge, { tone: 'warn' }, `gives up ${revoking.length}`);
+  return assigned.length === 0 ? h(Badge, null, 'idle') : h(Badge, { tone: 'good' }, 'reading');
+}
+
+function memberTable(members: readonly Member[]) {
+  const columns: Column<Member>[] = [
+    { title: 'Client', value: ({ clientId }) => clientId },
+    { title: 'Host', value: ({ host }) => host },
+    { title: 'Member', value: ({ instanceId, memberId }) => instanceId ?? memberId, isMinor: true },
+    { title: 'State', cell: memberState },
+    { title: 'Partitions', value: ({ assigned }) => partitionsText(assigned) },
+  ];
+  const empty = h(Empty, { title: 'The group has no members.' }, 'Its offsets stay until they expire or you delete them.');
+  return h(Table<Member>, { label: 'members', rows: members, columns, keyOf: ({ memberId }) => memberId, empty });
+}

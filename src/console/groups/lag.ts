@@ -1,0 +1,52 @@
+/** How a lag and a group's state are shown. */
+import { h } from 'preact';
+import type { GroupLag } from '../../http/api/live/shapes.ts';
+import { href } from '../frame/address.ts';
+import { Sparkline } from '../parts/chart.ts';
+import { duration } from '../parts/format.ts';
+import { Badge } from '../parts/layout.ts';
+import type { Column } from '../parts/table.ts';
+
+type Lagging = Pick<GroupLag, 'lag' | 'lagMs' | 'trend'>;
+
+/** As the broker counts groups that are behind. */
+const BEHIND_MS = 10_000;
+
+export function lagTime(lagMs: number | null | undefined): string {
+  return lagMs && lagMs < 1000 ? '< 1 s' : duration(lagMs);
+}
+
+/** Undefined: it is not behind, or there are too few samples. */
+export function directionOf({ lagMs = 0, trend }: Lagging): 'growing' | 'shrinking' | 'steady' | undefined {
+  const known = trend.filter((seconds) => seconds !== null);
+  if (lagMs <= BEHIND_MS || known.length < 2) return undefined;
+  const change = (known.at(-1) ?? 0) - (known[0] ?? 0);
+  return change > 1 ? 'growing' : change < -1 ? 'shrinking' : 'steady';
+}
+
+function trendOf(row: Lagging) {
+  const direction = directionOf(row);
+  const tone = direction === 'growing' ? 'warn' : direction === 'shrinking' ? 'good' : 'plain';
+  return h('span', { class: 'trend' }, h(Sparkline, { values: row.trend }), direction && h('small', { class: `toned ${tone}` }, direction));
+}
+
+export const lagColumns: readonly Column<Lagging>[] = [
+  { title: 'Records', value: ({ lag }) => lag, isNumber: true },
+  {
+    title: 'Behind',
+    value: ({ lagMs }) => lagMs,
+    cell: ({ lagMs }) => h('span', { class: (lagMs ?? 0) > BEHIND_MS ? 'toned warn' : undefined }, lagTime(lagMs)),
+    isNumber: true,
+  },
+  { title: 'Trend', cell: trendOf, isMinor: true },
+];
+
+export const groupColumn: Column<GroupLag> = {
+  title: 'Group',
+  value: ({ group }) => group,
+  cell: ({ group }) => h('a', { href: href(['groups', group]) }, group),
+};
+
+export function StateBadge({ state }: Pick<GroupLag, 'state'>) {
+  return h(Badge, { tone: state === 'stable' ? 'good' : state === 'empty' ? 'plain' : 'warn' }, state);
+}

@@ -1,0 +1,96 @@
+/** Resetting offsets. The offsets that the preview shows are the ones that are set, even if the logs have grown since. */
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { ResetAnswer, ResetRequest } from '../../http/api/admin/groups.ts';
+import type { GroupProgress, PartitionLag } from '../../http/api/live/shapes.ts';
+import { api, path } from '../frame/api.ts';
+import { afterTyping, useLoad } from '../frame/load.ts';
+import { ActionDialog } from '../parts/action.ts';
+import { CheckField, Choice, SelectField, TextField } from '../parts/fields.ts';
+import { count, plural, time } from '../parts/format.ts';
+import { loaded } from '../parts/states.ts';
+import { type Column, Table } from '../parts/table.ts';
+import { topicsOf } from './delete.ts';
+
+type Planned = ResetAnswer['offsets'][number];
+
+const ways = { beginning: 'Beginning', end: 'End', time: 'Time', offset: 'Offset', shift: 'Shift' };
+const nameOf = ({ topic, partition }: Pick<Planned, 'topic' | 'partition'>) => `${topic}/${partition}`;
+const moveOf = ({ offset, committed = offset }: Planned) => offset - committed;
+
+/** Undefined: the field is not filled in yet. */
+function wishOf(way: string, text: string): ResetRequest | undefined {
+  if (way === 'beginning' || way === 'end') return { to: way };
+  if (way === 'time') return Number.isNaN(Date.parse(text)) ? undefined : { to: { time: Date.parse(text) } };
+  // The page prints offsets with commas, and people copy them from there.
+  const digits = /^([+-]?)(\d{1,15}|\d{1,3}(?:,\d{3})+)$/.test(text.trim()) ? Number(text.replaceAll(',', '')) : undefined;
+  if (digits === undefined) return undefined;
+  return way === 'shift' ? { shift: digits } : digits < 0 ? undefined : { to: digits };
+}
+
+function effectOf(planned: Planned): string {
+  const move = moveOf(planned);
+  const effect = move === 0 ? 'no change' : move > 0 ? `skips ${count(move)}` : `reads ${count(-move)} again`;
+  const cut = planned.wanted === planned.offset ? '' : ` (the log holds ${count(planned.start)} to ${count(planned.end)})`;
+  return (planned.committed === undefined ? 'new' : effect) + cut;
+}
+
+const columns: readonly Column<Planned>[] = [
+  { title: 'Partition', cell: nameOf },
+  { title: 'Before', cell: ({ committed }) => count(committed), isNumber: true },
+  { title: 'After', cell: ({ offset }) => h('strong', null, count(offset)), isNumber: true },
+  { title: 'Effect', cell: effectOf },
+];
+
+function lossOf(plan: readonly Planned[]): string {
+  const skipped = plan.reduce((sum, each) => sum + Math.max(0, moveOf(each)), 0);
+  const again = plan.reduce((sum, each) => sum + Math.max(0, -moveOf(each)), 0);
+  return `The present offsets go. The group skips ${plural(skipped, 'record')} and reads ${plural(again, 'record')} again.`;
+}
+
+export function ResetOffsets({ group, only }: { readonly group: GroupProgress; readonly only?: PartitionLag }) {
+  const name = group.group;
+  const [scope, setScope] = useState(only === undefined ? '' : nameOf(only));
+  const [way, setWay] = useState(only === undefined ? 'beginning' : 'offset');
+  const [texts, setTexts] = useState<Record<string, string>>({
+    offset: `${only?.committed ?? ''}`,
+    time: time(Date.now()).replace(' ', 'T'),
+  });
+  const [evictMembers, setEvict] = useState(false);
+  const wish = wishOf(way, texts[way] ?? '');
+  const url = path`api/groups/${name}/reset`;
+  const preview = useLoad(
+    async (signal) => {
+      await afterTyping(signal);
+      return wish && api<ResetAnswer>('POST', url, { body: { ...wish, topics: scope ? [scope] : undefined, validateOnly: true }, signal });
+    },
+    [JSON.stringify(wish), scope],
+  );
+  const plan = preview.data?.offsets ?? [];
+  const members = preview.data?.members ?? group.members.length;
+  const run = async () => {
+    const offsets = plan.map(({ topic, partition, offset }) => ({ topic, partition, offset }));
+    await api('POST', url, { body: { offsets, evictMembers } });
+    return `Reset ${plural(plan.length, 'offset')} of ${name}.`;
+  };
+  const to = typeof wish?.to === 'object' ? `@${new Date(texts['time'] ?? '').toISOString()}` : wish?.to;
+  const command = wish && { words: 'group reset', args: [name], options: { to, shift: wish.shift, topic: scope, evict: evictMembers } };
+  const scopes = [...topicsOf(group), ...(only === undefined ? [] : [nameOf(only)])].map((each) => [each, each]);
+  const field = { value: texts[way] ?? '', onChange: (text: string) => setTexts({ ...texts, [way]: text }) };
+  const destroys = { name, loses: plan.length === 0 ? 'The present offsets go.' : lossOf(plan) };
+  const disabled = plan.length === 0 || (members > 0 && !evictMembers);
+  const table = () =>
+    h(Table<Planned>, { label: 'offsets before and after', rows: plan, columns, keyOf: nameOf, isFixed: true, pageSize: 6 });
+  return h(
+    ActionDialog,
+    { title: `Reset the offsets of ${name}`, verb: 'Reset offsets', command, destroys, disabled, run },
+    h(SelectField, { label: 'Partitions', value: scope, onChange: setScope, options: { '': 'All', ...Object.fromEntries(scopes) } }),
+    h(Choice, { label: 'Move to', value: way, onChange: setWay, options: ways }),
+    way === 'time' && h(TextField, { ...field, label: 'First record at or after', type: 'datetime-local', hint: 'In your time zone.' }),
+    way === 'offset' && h(TextField, { ...field, label: 'Next offset to read', hint: 'A whole number from 0 on.' }),
+    way === 'shift' && h(TextField, { ...field, label: 'Records to skip', hint: 'A whole number. -100 goes back by 100.' }),
+    wish && loaded(preview, table),
+    members > 0 &&
+      h(CheckField, { label: `Make its ${plural(members, 'member')} join again and start there`, value: evictMembers, onChange: setEvict }),
+  );
+}

@@ -1,0 +1,82 @@
+/** The three questions of the first page, each answered in a line. */
+import { type ComponentChildren, h } from 'preact';
+import type { ClusterHealth } from '../../http/api/admin/cluster.ts';
+import type { Overview } from '../../http/api/live/shapes.ts';
+import { href } from '../frame/address.ts';
+import { ApiError } from '../frame/api.ts';
+import type { Loading } from '../frame/load.ts';
+import { directionOf, lagTime } from '../groups/lag.ts';
+import { byteRate, bytes, count, percent, plural } from '../parts/format.ts';
+import type { Tone } from '../parts/layout.ts';
+import { Spinner } from '../parts/states.ts';
+
+interface Answer {
+  readonly tone: Tone;
+  readonly verdict: string;
+  readonly detail: ComponentChildren;
+}
+
+const link = (section: string, name: string) => h('a', { href: href([section, name]) }, name);
+
+function safety({ status, partitions, brokers }: ClusterHealth): Answer {
+  const up = brokers.filter(({ state }) => state !== 'down' && state !== 'silent').length;
+  const whole = `${count(partitions.whole)} of ${plural(partitions.total, 'partition')} ${partitions.total === 1 ? 'has' : 'have'} all replicas in sync.`;
+  const detail = `${partitions.total === 0 ? 'There are no partitions yet.' : whole} ${up} of ${plural(brokers.length, 'broker')} up.`;
+  if (status === 'unavailable') return { tone: 'bad', verdict: 'Some are not served', detail };
+  if (status === 'degraded') return { tone: 'warn', verdict: 'Served, but at risk', detail };
+  return { tone: 'good', verdict: brokers.length === 1 ? 'Yes, on one broker' : 'Yes', detail };
+}
+
+function lag({ groups, groupsBehind, groupsUnknown, furthestBehind: [worst], silent }: Overview): Answer {
+  const unknown = groupsUnknown > 0 && ` The lag of ${plural(groupsUnknown, 'group')} is not known.`;
+  if (worst !== undefined && groupsBehind > 0) {
+    const direction = directionOf(worst);
+    const detail = [
+      link('groups', worst.group),
+      ` is ${lagTime(worst.lagMs)} behind`,
+      direction && `, and that is ${direction}`,
+      '.',
+      unknown,
+    ];
+    return { tone: 'warn', verdict: `${count(groupsBehind)} of ${plural(groups, 'group')}`, detail };
+  }
+  if (unknown || silent.length > 0)
+    return { tone: 'plain', verdict: 'Not as far as is known', detail: unknown || 'A broker did not answer.' };
+  return {
+    tone: 'good',
+    verdict: 'No',
+    detail: groups === 0 ? 'There are no groups yet.' : 'Every group is within 10 seconds of the end.',
+  };
+}
+
+function heat({ producedBytes, sizeBytes, busiest: [top] }: Overview, health: ClusterHealth | undefined): Answer {
+  const hot = health?.findings.find(({ kind }) => kind === 'hot-partition');
+  if (top === undefined || producedBytes === 0)
+    return { tone: 'plain', verdict: 'Nothing', detail: `No records are coming in. The topics hold ${bytes(sizeBytes)}.` };
+  const share = percent(top.producedBytes / producedBytes);
+  const detail = [link('topics', top.topic), ` takes ${share} of it, which is ${bytes(top.producedBytes * 3600)} an hour.`];
+  if (hot !== undefined) return { tone: 'warn', verdict: plural(hot.count, 'hot partition'), detail: hot.named[0] };
+  return { tone: 'info', verdict: `${byteRate(producedBytes)} come in`, detail };
+}
+
+function card<T>(question: string, { data, error }: Loading<T>, answer: (data: T) => Answer) {
+  const isForbidden = error instanceof ApiError && error.isForbidden;
+  const failed: Answer | undefined = error && {
+    tone: isForbidden ? 'plain' : 'bad',
+    verdict: isForbidden ? 'You may not see this' : 'Not known',
+    detail: error.message,
+  };
+  const shown = failed ?? (data && answer(data));
+  const body = shown ? [h('p', { class: 'verdict dot' }, shown.verdict), h('p', { class: 'muted' }, shown.detail)] : h(Spinner, null);
+  return h('section', { class: `card answer ${shown ? shown.tone : ''}` }, h('h2', null, question), body);
+}
+
+export function Answers({ health, activity }: { readonly health: Loading<ClusterHealth>; readonly activity: Loading<Overview> }) {
+  return h(
+    'div',
+    { class: 'answers' },
+    card('Are the data safe?', health, safety),
+    card('Is anybody behind?', activity, lag),
+    card('What grows or runs hot?', activity, (overview) => heat(overview, health.data)),
+  );
+}

@@ -1,0 +1,32 @@
+/** The `curl` line for what the CLI can't do. */
+import { shellArgument } from '../../base/shown.ts';
+import type { Query } from '../frame/address.ts';
+import { authorization, urlOf } from '../frame/api.ts';
+import { session } from '../frame/session.ts';
+
+/** Characters of a body that is shown. */
+const MAX_BODY = 20_000;
+
+interface Request {
+  /** Default: POST with a body, and GET without. */
+  readonly method?: 'PUT' | 'DELETE';
+  readonly query?: Query;
+  readonly json?: string;
+  readonly file?: { readonly name: string; readonly type: string };
+}
+
+/** Undefined: the body is too long for a command line. */
+export function curlLine(to: string, { method, query, json, file }: Request): string | undefined {
+  if ((json?.length ?? 0) > MAX_BODY) return undefined;
+  const { principal, mechanism } = session();
+  const words = [
+    `curl ${shellArgument(urlOf(to, query).href)}`,
+    method && `-X ${method}`,
+    authorization.value?.startsWith('Basic ') && `--user ${shellArgument(principal.replace(/^User:/, ''))}`,
+    authorization.value?.startsWith('Bearer ') && '--oauth2-bearer TOKEN',
+    mechanism === 'certificate' && '--cert CERTIFICATE_FILE --key KEY_FILE',
+    json && `-H 'Content-Type: application/json' -d ${shellArgument(json)}`,
+    file && `-H 'Content-Type: ${file.type}' --data-binary ${shellArgument(`@${file.name}`)}`,
+  ];
+  return words.filter(Boolean).join(' ');
+}

@@ -1,0 +1,76 @@
+/** All Raft groups. The broker pages them, since each row asks all its replicas. */
+import { h } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { RaftGroup, RaftGroupList } from '../../http/api/admin/raft.ts';
+import { href, setParameters, useAddress } from '../frame/address.ts';
+import { reload, useGet } from '../frame/load.ts';
+import { CheckField } from '../parts/fields.ts';
+import { count } from '../parts/format.ts';
+import { Badge, Button, Page } from '../parts/layout.ts';
+import { Empty, loaded } from '../parts/states.ts';
+import { type Column, Table } from '../parts/table.ts';
+
+const PAGE = 50;
+
+export function conditionOf({ problems, leader }: RaftGroup) {
+  const kinds = [...new Set(problems.map(({ kind }) => kind.replaceAll('-', ' ')))];
+  if (kinds.length === 0) return h(Badge, { tone: 'good' }, 'whole');
+  return kinds.map((kind) => [h(Badge, { tone: leader === undefined ? 'bad' : 'warn' }, kind), ' ']);
+}
+
+function replicasOf({ configuration, leader, inSync }: RaftGroup) {
+  const chips = configuration?.voters.map(({ brokerId }) => {
+    const [tone, title] =
+      brokerId === leader?.brokerId ? ['info', 'leads'] : inSync?.includes(brokerId) ? ['plain', 'in sync'] : ['bad', 'not in sync'];
+    return h('span', { class: `chip ${tone}`, title }, brokerId, h('span', { class: 'unseen' }, ` ${title}`));
+  });
+  return h('span', { class: 'nowrap' }, chips);
+}
+
+const columns: readonly Column<RaftGroup>[] = [
+  { title: 'Group', cell: ({ name }) => h('a', { href: href(['raft', ...name.split('/')]) }, name) },
+  { title: 'Condition', cell: conditionOf },
+  { title: 'Voters', cell: replicasOf },
+  { title: 'Leader', value: ({ leader }) => leader?.brokerId, isNumber: true, isMinor: true },
+  { title: 'Term', value: ({ term }) => term, isNumber: true, isMinor: true },
+  { title: 'Committed', value: ({ commitIndex }) => commitIndex, isNumber: true, isMinor: true },
+];
+
+export function RaftGroupsPage() {
+  const { query } = useAddress();
+  const [topic, problems] = [query.get('topic') ?? '', query.has('problems')];
+  const page = Math.max(1, Math.floor(Number(query.get('page'))) || 1);
+  const list = useGet<RaftGroupList>('api/raft', { topic, problems, offset: (page - 1) * PAGE, limit: PAGE });
+  const turn = (by: number) => () => setParameters({ page: page + by });
+  const empty = h(Empty, { title: problems ? 'No group has a problem.' : 'No groups.' });
+  const onChange = (only: boolean) => setParameters({ problems: only || undefined, page: undefined });
+  return h(
+    Page,
+    { title: 'Raft', actions: h(Button, { onClick: reload }, 'Refresh') },
+    h('p', { class: 'muted' }, 'Each partition is a Raft group, and so is the metadata. Open one to watch it live.'),
+    h('div', { class: 'row' }, h(TopicFilter, { topic }), h(CheckField, { label: 'Only with problems', value: problems, onChange })),
+    loaded(list, ({ groups, more }) => [
+      h(Table<RaftGroup>, { label: 'Raft groups', rows: groups, columns, keyOf: ({ name }) => name, isFixed: true, empty }),
+      (more || page > 1) &&
+        h(
+          'div',
+          { class: 'row end' },
+          h('span', { class: 'muted' }, `Page ${count(page)}`),
+          h(Button, { look: 'small', disabled: page === 1, onClick: turn(-1) }, 'Previous'),
+          h(Button, { look: 'small', disabled: !more, onClick: turn(1) }, 'Next'),
+        ),
+    ]),
+  );
+}
+
+function TopicFilter({ topic }: { readonly topic: string }) {
+  const [value, setValue] = useState(topic);
+  useEffect(() => setValue(topic), [topic]);
+  const onSubmit = (event: Event) => {
+    event.preventDefault();
+    setParameters({ topic: value.trim(), page: undefined });
+  };
+  const onInput = (event: Event) => setValue((event.currentTarget as HTMLInputElement).value);
+  const input = h('input', { type: 'search', 'aria-label': 'Topic', placeholder: "A topic's name  ( / )", value, onInput });
+  return h('form', { class: 'row', onSubmit }, input, h('button', { type: 'submit' }, 'Show'));
+}

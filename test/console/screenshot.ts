@@ -1,0 +1,37 @@
+/** Makes docs/console.png: `node test/console/screenshot.ts`. A small shop runs on three brokers for 40 seconds, so that the charts have lines. */
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { startWebCluster } from '../http/web-cluster.ts';
+import { launchChromium, visit } from './chromium.ts';
+
+const SECONDS = 40;
+/** Records a second, and how fast the topic's group reads them. */
+const shop = [
+  { topic: 'clicks', rate: 400, group: 'analytics', pace: 0.5 },
+  { topic: 'orders', rate: 120, group: 'billing', pace: 0.9 },
+  { topic: 'payments', rate: 60, group: 'fraud-check', pace: 0.97 },
+  { topic: 'shipments', rate: 20, group: 'notifications', pace: 0.95 },
+];
+
+await using cluster = await startWebCluster({ brokers: 3 });
+await using browser = await launchChromium();
+const { admin } = cluster.client;
+const partitions = [0, 1, 2];
+await Promise.all(shop.map(({ topic }) => admin.createTopic({ name: topic, partitions: partitions.length, replicas: 3 })));
+const producer = cluster.client.producer();
+await using tab = await visit(browser, cluster.url, { viewport: { width: 1280, height: 860 } });
+await tab.open();
+
+for (let second = 0; second < SECONDS; second++) {
+  const work = shop.map(async ({ topic, rate, group, pace }) => {
+    const length = Math.round(rate * (1 + 0.6 * Math.sin(second / 4)));
+    await Promise.all(Array.from({ length }, (_, at) => producer.send(topic, { partition: at % 3, value: 'x'.repeat(900) })));
+    const ends = await admin.listOffsets(partitions.map((partition) => ({ topic, partition, at: 'end' })));
+    await admin.groups.resetOffsets(
+      group,
+      ends.map((end, partition) => ({ topic, partition, offset: Math.floor(end * pace) })),
+    );
+  });
+  await Promise.all([...work, sleep(1_000)]);
+}
+await tab.page.screenshot({ path: join(import.meta.dirname, '../../docs/console.png') });

@@ -1,0 +1,128 @@
+/** A cluster with logins and ACLs, behind a proxy's prefix, also on a phone. */
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { CLUSTER_SECRET, initialUsers } from '../broker/access/secured-broker.ts';
+import { startWebCluster, type WebCluster } from '../http/web-cluster.ts';
+import { launchChromium, PHONE, visit } from './chromium.ts';
+import { startProxy } from './proxy.ts';
+
+const PASSWORD = 'pässword: 1';
+
+let cluster: WebCluster;
+let browser: Browser;
+let proxy: Awaited<ReturnType<typeof startProxy>>;
+
+beforeAll(async () => {
+  const users = await initialUsers({ admin: PASSWORD, eve: PASSWORD });
+  const settings = ([open, secured]: readonly number[]) => [
+    `listeners=PLAINTEXT://127.0.0.1:${open},SASL_PLAINTEXT://127.0.0.1:${secured}`,
+    ...['sasl.enabled.mechanisms=SCRAM-SHA-256', 'authorizer.class.name=StandardAuthorizer', 'super.users=User:admin;User:ANONYMOUS'],
+    ...[CLUSTER_SECRET, users],
+  ];
+  [cluster, browser] = await Promise.all([startWebCluster({ settings }), launchChromium()]);
+  proxy = await startProxy(cluster.secondUrls[0]!);
+  for (const topic of ['shop-orders', 'salaries']) {
+    await cluster.client.admin.createTopic({ name: topic, partitions: 1, replicas: 1 });
+    await cluster.client.producer().send(topic, { value: 'x', timestamp: Date.now() - 120_000 });
+    await cluster.client.admin.groups.resetOffsets('billing', [{ topic, partition: 0, offset: 0 }]);
+  }
+});
+afterAll(() => Promise.all([browser.close(), proxy[Symbol.asyncDispose](), cluster[Symbol.asyncDispose]()]));
+
+const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click();
+const see = (page: Page, text: string | RegExp) => page.getByText(text).first().waitFor();
+const type = (page: Page, label: string, text: string) => page.getByLabel(label, { exact: true }).fill(text);
+
+async function logIn(page: Page, user: string, password = PASSWORD): Promise<void> {
+  await type(page, 'User', user);
+  await type(page, 'Password', password);
+  await press(page, 'Log in');
+}
+
+async function submit(page: Page): Promise<void> {
+  await page.locator('dialog [type=submit]').click();
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+}
+
+test('an administrator adds a read-only user, who sees what the role allows and changes nothing', async () => {
+  await using admin = await visit(browser, proxy.url);
+  await admin.open('#/access');
+  await logIn(admin.page, 'admin', 'wrong');
+  await admin.page.getByRole('alert').waitFor();
+  await admin.check('login');
+  await logIn(admin.page, 'admin');
+  await press(admin.page, 'Add a user');
+  await type(admin.page, 'Name', 'bob');
+  await type(admin.page, 'Password', PASSWORD);
+  await type(admin.page, 'The same again', PASSWORD);
+  await submit(admin.page);
+  await admin.page.reload();
+  await see(admin.page, 'bob');
+  await admin.check('users');
+  await press(admin.page, 'Grant a role: bob');
+  await type(admin.page, 'Topics', 'shop-*');
+  await see(admin.page, /flotilla acl add User:bob read,describe,describe-configs 'topic:shop-\*' --bootstrap \S+ --user admin/);
+  await admin.check('role');
+  await submit(admin.page);
+  await admin.open('#/access?tab=check&user=bob&name=shop-orders');
+  await see(admin.page, 'No, bob may not write topic:shop-orders.');
+  await admin.page.getByLabel('Operation').selectOption('read');
+  await see(admin.page, 'allow User:bob read topic:shop-*');
+  await admin.check('check');
+
+  await using bob = await visit(browser, proxy.url, { ...PHONE, colorScheme: 'dark' });
+  await bob.open();
+  await logIn(bob.page, 'bob');
+  await see(bob.page, /billing is 2 min.* behind/);
+  await bob.check('phone-overview');
+  expect(await bob.page.content()).not.toContain('salaries');
+  await bob.page.getByRole('link', { name: 'billing' }).first().click();
+  await see(bob.page, 'shop-orders/0');
+  await bob.check('phone-group');
+  expect(await bob.page.content()).not.toContain('salaries');
+  await press(bob.page, 'Delete');
+  await type(bob.page, 'Type billing to confirm', 'billing');
+  await press(bob.page, 'Delete group');
+  await see(bob.page, 'You do not have the right for this.');
+  await bob.check('phone-refused');
+  await bob.open('#/access?tab=acls');
+  await see(bob.page, 'topic:shop-*');
+  await bob.check('phone-acls');
+  await bob.open('#/raft/metadata');
+  await see(bob.page, 'Last entry');
+  await press(bob.page, 'Light theme');
+  await bob.check('phone-raft');
+
+  await admin.open('#/access?tab=acls');
+  await press(admin.page, 'Remove allow User:bob describe group:*');
+  await type(admin.page, 'Type bob to confirm', 'bob');
+  await submit(admin.page);
+  expect(await cluster.client.admin.acls.list({ principal: 'bob' })).toHaveLength(5);
+  await cluster.client.admin.users.remove('bob');
+  await bob.page.getByRole('button', { name: 'Log in' }).waitFor();
+  await press(admin.page, 'Log out');
+  await admin.page.getByRole('button', { name: 'Log in' }).waitFor();
+  expect(await admin.page.evaluate(() => sessionStorage.length)).toBe(0);
+  expect(proxy.strays).toEqual([]);
+});
+
+test('a user without rights gets plain words; a hidden tab pauses, and a lost connection is told and comes back', async () => {
+  await using tab = await visit(browser, proxy.url);
+  const { page } = tab;
+  const sent: string[] = [];
+  page.on('websocket', (socket) => socket.on('framesent', ({ payload }) => sent.push(JSON.parse(String(payload)).type)));
+  await tab.open();
+  await logIn(page, 'eve');
+  await see(page, 'You may not see this');
+  await see(page, 'There are no groups');
+  for (const value of [true, false])
+    await page.evaluate((hidden) => {
+      Object.defineProperty(document, 'hidden', { value: hidden, configurable: true }).dispatchEvent(new Event('visibilitychange'));
+    }, value);
+  await expect.poll(() => sent.join()).toBe('subscribe,subscribe,leave,leave,subscribe,subscribe');
+  proxy.cut(true);
+  await see(page, /These figures are from \d\d:\d\d/);
+  await tab.check('stale');
+  proxy.cut(false);
+  await page.getByRole('alert').waitFor({ state: 'detached' });
+});
