@@ -72,6 +72,7 @@ function manifestOfClient(project: Manifest): unknown {
     exports: {
       '.': entry('client/index'),
       './schemas': entry('client/schemas/index'),
+      './browser': entry('browser/index'),
       './lz4': entry('platform/compression-lz4'),
       './snappy': entry('platform/compression-snappy'),
       './package.json': './package.json',
@@ -105,6 +106,7 @@ function manifestOfWhole({ name, version, description, license, dependencies }: 
       '.': entry('client/index'),
       './client': entry('client/index'),
       './client/schemas': entry('client/schemas/index'),
+      './browser': entry('browser/index'),
       './testing': entry('testing/index'),
       './client/lz4': entry('platform/compression-lz4'),
       './client/snappy': entry('platform/compression-snappy'),

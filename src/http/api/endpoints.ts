@@ -1,6 +1,7 @@
 /** All endpoints of the REST API. */
 import { confluentEndpoints } from '../confluent/endpoints.ts';
 import { adminEndpoints } from './admin/endpoints.ts';
+import { consumeEndpoints } from './consume/endpoints.ts';
 import type { Endpoint } from './endpoint.ts';
 import { liveEndpoints } from './live/endpoints.ts';
 import { openApiEndpoint } from './openapi.ts';
@@ -11,6 +12,7 @@ export const endpoints: readonly Endpoint[] = [
   ...adminEndpoints,
   ...sessionEndpoints,
   ...recordEndpoints,
+  ...consumeEndpoints,
   openApiEndpoint(() => endpoints),
   ...liveEndpoints,
   ...confluentEndpoints,

@@ -27,10 +27,11 @@ export class Router {
     this.#routes = routes.sort((a, b) => b.fixed - a.fixed);
   }
 
-  /** Errors: 404, 405, 426; INVALID_REQUEST for a broken percent-encoding. */
+  /** A GET also finds a WebSocket. Errors: 404, 405, 426; INVALID_REQUEST for a broken percent-encoding. */
   find(method: string, path: string): Match {
     const routes = this.#routes.filter(({ pattern }) => pattern.test(path));
-    const route = routes.find(({ endpoint }) => endpoint.method === method);
+    const withMethod = (wanted: string) => routes.find(({ endpoint }) => endpoint.method === wanted);
+    const route = withMethod(method) ?? (method === 'GET' ? withMethod('WEBSOCKET') : undefined);
     if (route === undefined) throw refusal(method, new Set(routes.map(({ endpoint }) => endpoint.method)));
     const groups = Object.entries(route.pattern.exec(path)?.groups ?? {});
     return { endpoint: route.endpoint, parameters: new Map(groups.map(([name, text]) => [name, decoded(text)])) };
@@ -40,10 +41,13 @@ export class Router {
 function refusal(method: string, methods: Set<string>): HttpError {
   if (methods.size === 0) return new HttpError(404, 'RESOURCE_NOT_FOUND', 'There is no such path. /api/openapi.json lists them all.');
   methods.delete('WEBSOCKET');
-  if (methods.size === 0)
-    return new HttpError(426, 'INVALID_REQUEST', 'Open a WebSocket on this path.', { headers: { upgrade: 'websocket' } });
+  if (methods.size === 0) return upgradeRequired();
   const allow = [...methods].join(', ');
   return new HttpError(405, 'INVALID_REQUEST', `This path takes ${allow}, not ${method}.`, { headers: { allow } });
+}
+
+export function upgradeRequired(): HttpError {
+  return new HttpError(426, 'INVALID_REQUEST', 'Open a WebSocket on this path.', { headers: { upgrade: 'websocket' } });
 }
 
 function decoded(segment: string): string {

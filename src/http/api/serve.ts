@@ -7,7 +7,7 @@ import { Clients } from './clients.ts';
 import { type ApiRequest, Content, type HttpEndpoint } from './endpoint.ts';
 import { endpoints } from './endpoints.ts';
 import { readInput, readJson } from './input.ts';
-import { Router } from './router.ts';
+import { Router, upgradeRequired } from './router.ts';
 
 const NO_FIELDS = v.strictObject({});
 const router = new Router(endpoints);
@@ -20,6 +20,8 @@ export async function serveApi(exchange: Exchange, { caller, login, served }: Vi
   // Confluent's brokers have the REST proxy's paths below /kafka.
   const { endpoint, parameters } = router.find(method, path.replace(/^\/kafka(?=\/v3)/, ''));
   const input = readInput(endpoint.input ?? {}, parameters, search, path.startsWith('/api'));
+  // After the input, since a page can learn only by a plain request why its WebSocket was refused.
+  if (endpoint.method === 'WEBSOCKET' && head === undefined) throw upgradeRequired();
   const clients = clientsOf.get(served) ?? new Clients(served);
   clientsOf.set(served, clients);
   using lease = await clients.lease(caller);

@@ -67,7 +67,8 @@ export const recordEndpoints: readonly Endpoint[] = [
     gives: [EVENT_STREAM],
     handle: (request) => {
       const cursor = request.exchange.request.headers['last-event-id'];
-      const resumed = typeof cursor === 'string' && cursor !== '' && { from: undefined, offset: undefined, time: undefined, cursor };
+      const resumed = typeof cursor === 'string' &&
+        cursor !== '' && { from: undefined, offset: undefined, time: undefined, group: undefined, cursor };
       return eventStream(request, (gateway) => tailEvents(gateway, { ...request.input, ...resumed }));
     },
   }),

@@ -6,7 +6,7 @@ import type { Gateway } from './gateway.ts';
 
 export const EVENT_STREAM = 'text/event-stream';
 /** Proxies close a connection that is silent for a minute, and some after half of that. */
-const KEEP_ALIVE_MS = 15_000;
+export const KEEP_ALIVE_MS = 15_000;
 
 /** Without a name it is a `message`. */
 export function eventText(data: unknown, { name, id }: { readonly name?: string; readonly id?: string | undefined } = {}): string {

@@ -20,9 +20,12 @@ export interface Extent {
   readonly partitions: readonly (Span & { readonly start: number })[];
 }
 
-export type Bounds = Pick<Search, 'partition' | 'from' | 'offset' | 'time' | 'cursor' | 'isolation' | 'untilOffset' | 'untilTime'>;
+export type Bounds = Pick<
+  Search,
+  'partition' | 'from' | 'offset' | 'time' | 'cursor' | 'group' | 'isolation' | 'untilOffset' | 'untilTime'
+>;
 
-const STARTS = ['from', 'offset', 'time', 'cursor'] as const;
+const STARTS = ['from', 'offset', 'time', 'cursor', 'group'] as const;
 
 /** `usual`: where to start if the request does not say. Errors: INVALID_REQUEST, and those of `describeTopic` and `listOffsets`. */
 export async function extentOf(gateway: Gateway, topic: string, bounds: Bounds, usual: 'beginning' | 'end'): Promise<Extent> {
@@ -33,6 +36,7 @@ export async function extentOf(gateway: Gateway, topic: string, bounds: Bounds, 
   const from = starts.length === 0 ? usual : bounds.from;
   const { topicId, partitions: all } = await client.admin.describeTopic(topic, { signal });
   const cursor = bounds.cursor === undefined ? undefined : readCursor(topicId, bounds.cursor);
+  const known = bounds.group === undefined ? cursor?.offsets : await committedBy(gateway, bounds.group, topicId);
   const chosen = choose(topic, all, bounds.partition);
   const offsetsAt = async (name: 'time' | 'untilTime') => {
     if (bounds[name] === undefined) return [];
@@ -46,7 +50,7 @@ export async function extentOf(gateway: Gateway, topic: string, bounds: Bounds, 
     const to = Math.max(logStartOffset, Math.min(end, untilOffset, untilTimed[at] ?? end));
     const asked = from === 'beginning' ? 0 : (bounds.offset ?? timed[at] ?? to);
     // A partition that a cursor does not know was added later.
-    const start = cursor === undefined ? Math.min(asked, to) : (cursor.offsets.get(partition) ?? 0);
+    const start = known === undefined ? Math.min(asked, to) : (known.get(partition) ?? 0);
     return { partition, from: logStartOffset, to, start: Math.max(logStartOffset, start) };
   });
   return { topicId, isBackward: cursor?.isBackward ?? from === 'end', partitions };
@@ -55,6 +59,16 @@ export async function extentOf(gateway: Gateway, topic: string, bounds: Bounds, 
 /** What lies after the start. */
 export function spansAhead({ partitions }: Extent): Span[] {
   return partitions.map(({ partition, start, to }) => ({ partition, from: start, to: Math.max(start, to) }));
+}
+
+async function committedBy({ client, signal }: Gateway, group: string, topicId: string): Promise<ReadonlyMap<number, number>> {
+  try {
+    const { offsets } = await client.admin.groups.describe(group, { signal });
+    return new Map(offsets.filter((each) => each.topicId === topicId).map(({ partition, offset }) => [partition, offset]));
+  } catch (error) {
+    if (error instanceof FlotillaError && error.code === 'GROUP_ID_NOT_FOUND') return new Map();
+    throw error;
+  }
 }
 
 function choose(topic: string, all: readonly PartitionInfo[], wanted: readonly number[] | undefined): readonly PartitionInfo[] {

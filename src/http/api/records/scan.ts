@@ -11,8 +11,12 @@ export const CREDIT_BYTES = 512 * 1024;
 const CHUNK_RECORDS = 500;
 const CHUNK_BYTES = 256 * 1024;
 
-/** What an iterator has at hand, up to a chunk's size. It waits only for the first item of a chunk. */
-export async function* inChunks<Item>(items: AsyncIterable<Item>, bytesOf: (item: Item) => number): AsyncGenerator<Item[]> {
+/** What an iterator has at hand, up to a chunk's size and `room` items. It waits only for the first item of a chunk. */
+export async function* inChunks<Item>(
+  items: AsyncIterable<Item>,
+  bytesOf: (item: Item) => number,
+  room = () => CHUNK_RECORDS,
+): AsyncGenerator<Item[]> {
   const iterator = items[Symbol.asyncIterator]();
   let pending: Promise<IteratorResult<Item>> | undefined;
   for (;;) {
@@ -23,7 +27,7 @@ export async function* inChunks<Item>(items: AsyncIterable<Item>, bytesOf: (item
     while (next !== undefined && !next.done) {
       pending = undefined;
       bytes += bytesOf(next.value);
-      if (chunk.push(next.value) >= CHUNK_RECORDS || bytes >= CHUNK_BYTES) break;
+      if (chunk.push(next.value) >= Math.min(room(), CHUNK_RECORDS) || bytes >= CHUNK_BYTES) break;
       pending = iterator.next();
       // A failure comes out with the next chunk.
       next = await Promise.race([pending, turn]).catch(() => undefined);

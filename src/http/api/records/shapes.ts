@@ -178,10 +178,11 @@ const filterInput = {
 
 const startInput = {
   partition: optional(v.array(partitionNumber), 'Default: all.'),
-  from: optional(v.picklist(['beginning', 'end']), 'Where to start. Give only one of from, offset, time and cursor.'),
+  from: optional(v.picklist(['beginning', 'end']), 'Where to start. Give only one of from, offset, time, cursor and group.'),
   offset: optional(whole(0), 'Start at this offset in each partition.'),
   time: optional(time, `Start at this time: ${TIME}.`),
   cursor: optional(v.string(), 'Go on where an earlier answer stopped. Give the same filters again.'),
+  group: optional(v.string(), 'Start at the offsets that this group has committed, and at the beginning where it has none.'),
   isolation: optional(isolation, 'Default: read_uncommitted.'),
 };
 

@@ -1,0 +1,26 @@
+/** JSON in which a whole number beyond 2^53 is a bigint. An engine without `JSON.rawJSON` rounds such a number, and refuses a bigint. */
+import { FlotillaError } from '../base/errors.ts';
+
+const { rawJSON } = JSON as { readonly rawJSON?: (text: string) => unknown };
+
+export function parse(text: string): unknown {
+  if (!/[:,[]-?\d{16}/.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_, value: unknown, { source = '' }: { readonly source?: string } = {}) =>
+    typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d+$/.test(source) ? BigInt(source) : value,
+  );
+}
+
+/** Errors: INVALID_RECORD for what JSON would turn into null or `{}`. A null value deletes a key. */
+export function stringify(body: unknown): string {
+  return JSON.stringify(body, (name, value: unknown) => {
+    if (typeof value === 'bigint' && rawJSON !== undefined) return rawJSON(String(value));
+    const isLost = typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value));
+    if (!isLost && !ArrayBuffer.isView(value) && ![Map, Set, ArrayBuffer, Blob].some((kind) => value instanceof kind)) return value;
+    const what = isLost ? String(value) : `a ${Object(value).constructor.name}`;
+    throw new FlotillaError('INVALID_RECORD', `The field ${name} is ${what}, which JSON can't hold. Convert it first.`);
+  });
+}
+
+export function base64Of(bytes: Uint8Array): string {
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
+}

@@ -1,0 +1,185 @@
+/** A member of a consumer group for one connection. It sends records within a window, and commits only what is acknowledged. */
+import { randomUUID } from 'node:crypto';
+import { FlotillaError } from '../../../base/errors.ts';
+import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
+import type { RebalanceEvent } from '../../../client/group/ownership.ts';
+import type { Receipt, ReceivedRecord } from '../../../client/group/received.ts';
+import type { Subscription } from '../../../client/group/subscription.ts';
+import { Decoder, sizeOf } from '../records/decoding.ts';
+import type { Gateway } from '../records/gateway.ts';
+import { CREDIT_BYTES, inChunks } from '../records/scan.ts';
+import { DEFAULT_ACK_TIMEOUT_MS, DEFAULT_WINDOW, type MemberInput, type MemberMessage, type Place } from './shapes.ts';
+
+/** A window is also full at this size, since the client has to hold it. */
+const WINDOW_BYTES = 8 * 1024 * 1024;
+
+export class Member implements AsyncDisposable {
+  /** The broker's id, a dot, and a part that nobody can guess. */
+  readonly id: string;
+  readonly #gateway: Gateway;
+  readonly #input: MemberInput;
+  readonly #decoder: Decoder;
+  readonly #subscription: Subscription<ReceivedRecord>;
+  /** Aborts when the client acknowledges nothing for too long. */
+  readonly #late = new AbortController();
+  readonly #signal: AbortSignal;
+  /** Receipts, because a record would keep its whole batch in memory. */
+  readonly #unacknowledged = new Map<string, { readonly receipt: Receipt; readonly bytes: number }>();
+  #unacknowledgedBytes = 0;
+  readonly #notices: MemberMessage[];
+  #timer: NodeJS.Timeout | undefined;
+  #isLeaving = false;
+  #wake = () => {};
+
+  private constructor(gateway: Gateway, input: MemberInput, decoder: Decoder) {
+    const { group, topic: topics, from, isolation } = input;
+    this.id = `${gateway.served.broker.config.nodeId}.${randomUUID()}`;
+    this.#gateway = gateway;
+    this.#input = input;
+    this.#decoder = decoder;
+    this.#notices = [{ type: 'ready', stream: this.id }];
+    this.#signal = AbortSignal.any([gateway.signal, this.#late.signal]);
+    this.#signal.addEventListener('abort', () => this.#wake(), { once: true });
+    this.#subscription = gateway.client.subscribe(topics, {
+      ...{ group, from, isolation, ack: 'manual', creditBytes: CREDIT_BYTES, signal: this.#signal },
+      onRebalance: (event) => this.#rebalanced(event),
+    });
+  }
+
+  /** Errors: INVALID_GROUP_ID, UNKNOWN_TOPIC_OR_PARTITION, TOPIC_AUTHORIZATION_FAILED. */
+  static async join(gateway: Gateway, input: MemberInput): Promise<Member> {
+    const { client, signal } = gateway;
+    // A subscription would wait for a mistyped topic without a word.
+    await Promise.all(input.topic.map((topic) => client.admin.describeTopic(topic, { signal })));
+    return new Member(gateway, input, await Decoder.open(gateway, input));
+  }
+
+  get principal(): string {
+    return this.#gateway.caller.principal;
+  }
+
+  /** Pull it once. It ends after `leave`. Errors: REQUEST_TIMED_OUT if nothing is acknowledged, the signal's reason, and those of a subscription. */
+  async *messages(): AsyncGenerator<MemberMessage> {
+    const room = () => this.#room;
+    const chunks = inChunks(this.#subscription, (record) => sizeOf(plainOf(record)), room);
+    let isFetching = false;
+    let fetched: Promise<IteratorResult<ReceivedRecord[]>> | undefined;
+    while (!this.#isLeaving) {
+      this.#signal.throwIfAborted();
+      const notice = this.#notices.shift();
+      if (notice !== undefined) yield notice;
+      else if (fetched !== undefined) {
+        const next = await fetched;
+        if (next.done) throw new FlotillaError('BROKER_NOT_AVAILABLE', 'This broker is stopping. Connect again.');
+        [fetched, isFetching] = [undefined, false];
+        yield await this.#handOut(next.value);
+      } else if (!isFetching && this.#room > 0) {
+        isFetching = true;
+        const fetching = chunks.next();
+        const settled = () => {
+          fetched = fetching;
+          this.#wake();
+        };
+        fetching.then(settled, settled);
+      } else {
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve;
+        });
+      }
+    }
+  }
+
+  /** Returns how many of them were waiting for it. The next commit tells the group. */
+  acknowledge(places: readonly Place[]): number {
+    let count = 0;
+    for (const place of places) {
+      const receipt = this.#forget(keyOf(place));
+      if (receipt === undefined || receipt.partition.isGone) continue;
+      receipt.partition.acknowledge(receipt.acknowledgements, receipt.first);
+      count++;
+    }
+    this.#watch(count > 0);
+    this.#wake();
+    return count;
+  }
+
+  commit(signal: AbortSignal): Promise<void> {
+    return this.#subscription.commit({ signal });
+  }
+
+  leave(): void {
+    this.#isLeaving = true;
+    this.#wake();
+  }
+
+  /** Commits what is acknowledged, and leaves the group. */
+  [Symbol.asyncDispose](): Promise<void> {
+    this.#unacknowledged.clear();
+    this.#watch(false);
+    return this.#subscription.close();
+  }
+
+  get #room(): number {
+    return this.#unacknowledgedBytes >= WINDOW_BYTES ? 0 : (this.#input.window ?? DEFAULT_WINDOW) - this.#unacknowledged.size;
+  }
+
+  async #handOut(chunk: readonly ReceivedRecord[]): Promise<MemberMessage> {
+    const records = await this.#decoder.show(chunk.map(plainOf));
+    if (this.#input.ack === 'on-send') {
+      for (const record of chunk) record.ack();
+      await this.commit(this.#signal);
+      return { type: 'records', records };
+    }
+    for (const record of chunk) {
+      const bytes = sizeOf(plainOf(record));
+      this.#forget(keyOf(record));
+      this.#unacknowledged.set(keyOf(record), { receipt: record.receipt, bytes });
+      this.#unacknowledgedBytes += bytes;
+    }
+    this.#watch(false);
+    return { type: 'records', records };
+  }
+
+  #forget(key: string): Receipt | undefined {
+    const entry = this.#unacknowledged.get(key);
+    this.#unacknowledged.delete(key);
+    this.#unacknowledgedBytes -= entry?.bytes ?? 0;
+    return entry?.receipt;
+  }
+
+  #rebalanced({ kind, partitions }: RebalanceEvent): void {
+    this.#notices.push({ type: kind, partitions: [...partitions] });
+    this.#forgetGone();
+  }
+
+  /** Records of partitions that are another member's by now take no room. */
+  #forgetGone(): void {
+    for (const [key, { receipt }] of this.#unacknowledged) if (receipt.partition.isGone) this.#forget(key);
+    this.#watch(false);
+    this.#wake();
+  }
+
+  /** The timer runs while records wait, and starts again with each acknowledgement. */
+  #watch(hasProgress: boolean): void {
+    if (hasProgress || this.#unacknowledged.size === 0) {
+      clearTimeout(this.#timer);
+      this.#timer = undefined;
+    }
+    if (this.#unacknowledged.size === 0) return;
+    const { ackTimeoutMs = DEFAULT_ACK_TIMEOUT_MS } = this.#input;
+    this.#timer ??= setTimeout(() => {
+      this.#forgetGone();
+      if (this.#unacknowledged.size === 0) return;
+      const what = `No record was acknowledged for ${ackTimeoutMs} ms, so ${this.#unacknowledged.size} will come again.`;
+      this.#late.abort(new FlotillaError('REQUEST_TIMED_OUT', `${what} Acknowledge each record, raise ackTimeoutMs, or use ack=on-send.`));
+    }, ackTimeoutMs);
+  }
+}
+
+function keyOf({ topic, partition, offset }: Place): string {
+  return `${topic} ${partition} ${offset}`;
+}
+
+function plainOf({ topic, partition, offset, timestamp, keyBytes, valueBytes, headers }: ReceivedRecord): ConsumerRecord {
+  return { topic, partition, offset, timestamp, key: keyBytes, value: valueBytes, headers };
+}

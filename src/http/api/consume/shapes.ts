@@ -1,0 +1,54 @@
+/** What the endpoints for consumer groups take and give. */
+import * as v from 'valibot';
+import { decodingInput, isolation, optional, partitionNumber, shownRecord, whole } from '../records/shapes.ts';
+
+export const DEFAULT_WINDOW = 100;
+const MAX_WINDOW = 5_000;
+export const DEFAULT_ACK_TIMEOUT_MS = 60_000;
+
+export const memberInput = {
+  group: v.string(),
+  topic: v.pipe(v.array(v.string()), v.maxLength(100), v.description('It may be repeated.')),
+  from: optional(v.picklist(['beginning', 'end']), 'Where the group starts if it has no offset. Default: beginning.'),
+  ack: optional(
+    v.picklist(['manual', 'on-send']),
+    'Default: manual, where a record comes again until it is acknowledged. `on-send` commits before it sends: at most once.',
+  ),
+  window: optional(whole(1, MAX_WINDOW), `The most records that are sent and not acknowledged. Default: ${DEFAULT_WINDOW}.`),
+  ackTimeoutMs: optional(
+    whole(10, 3_600_000),
+    `The stream ends if records wait this long and none is acknowledged. Default: ${DEFAULT_ACK_TIMEOUT_MS}.`,
+  ),
+  isolation: optional(isolation, 'Default: read_uncommitted.'),
+  ...decodingInput,
+};
+export type MemberInput = v.InferOutput<v.ObjectSchema<typeof memberInput, undefined>>;
+
+const partition = { topic: v.string(), partition: partitionNumber };
+/** A whole record is one too. */
+const place = v.object({ ...partition, offset: whole(0) });
+export type Place = v.InferOutput<typeof place>;
+
+const records = v.pipe(v.array(place), v.maxLength(MAX_WINDOW));
+export const ackBody = v.strictObject({ records });
+
+export const clientMessage = v.variant('type', [
+  v.strictObject({ type: v.literal('ack'), records }),
+  v.strictObject({ type: v.literal('leave') }),
+]);
+
+export const memberMessage = v.variant('type', [
+  v.object({ type: v.literal('ready'), stream: v.string() }),
+  v.object({ type: v.literal('records'), records: v.array(shownRecord) }),
+  v.object({ type: v.picklist(['assigned', 'revoking', 'lost']), partitions: v.array(v.object(partition)) }),
+  v.object({ type: v.literal('alive') }),
+]);
+export type MemberMessage = v.InferOutput<typeof memberMessage>;
+
+export const commitBody = v.union(
+  [
+    v.strictObject({ topic: v.string(), cursor: v.pipe(v.string(), v.description('`newer` of the answer whose records are done.')) }),
+    v.strictObject({ offsets: v.pipe(v.array(place), v.minLength(1), v.description('Each offset is that of the next record to read.')) }),
+  ],
+  'Give topic and cursor, or offsets with a topic, a partition and an offset each',
+);

@@ -1,0 +1,38 @@
+/** A member whose records go out as server-sent events, and whose acknowledgements come as requests of their own. */
+import { FlotillaError } from '../../../base/errors.ts';
+import { eventText } from '../records/events.ts';
+import type { Gateway } from '../records/gateway.ts';
+import { Member } from './member.ts';
+import type { MemberInput, Place } from './shapes.ts';
+
+/** By broker, since one process may run several. Each entry has an open connection, and those are bounded. */
+const streams = new WeakMap<Gateway['served'], Map<string, Member>>();
+
+export async function* memberEvents(gateway: Gateway, input: MemberInput): AsyncGenerator<string> {
+  await using member = await Member.join(gateway, input);
+  const open = streams.get(gateway.served) ?? new Map<string, Member>();
+  streams.set(gateway.served, open.set(member.id, member));
+  try {
+    for await (const { type, ...data } of member.messages())
+      yield 'records' in data ? data.records.map((record) => eventText(record)).join('') : eventText(data, { name: type });
+  } finally {
+    open.delete(member.id);
+  }
+}
+
+/** Resolves once they are committed, with how many were waiting for it. Errors: RESOURCE_NOT_FOUND, and those of a commit. */
+export async function acknowledge({ served, caller, signal }: Gateway, stream: string, places: readonly Place[]): Promise<number> {
+  const member = streams.get(served)?.get(stream);
+  if (member?.principal !== caller.principal) {
+    const own = served.broker.config.nodeId;
+    const named = Number(/^\d{1,9}(?=\.)/.exec(stream)?.[0] ?? own);
+    const message =
+      named === own
+        ? 'You have no such stream. If it has ended, its records come again.'
+        : `That stream is on broker ${named}, and this is broker ${own}. Send the request there, or use a WebSocket.`;
+    throw new FlotillaError('RESOURCE_NOT_FOUND', message);
+  }
+  const count = member.acknowledge(places);
+  await member.commit(signal);
+  return count;
+}

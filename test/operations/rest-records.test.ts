@@ -1,0 +1,76 @@
+/** Records over HTTP where it takes three brokers, much data or a thread that has to die. */
+import { once } from 'node:events';
+import { connect as dial } from 'node:net';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { connect } from '../../src/browser/index.ts';
+import { FilterThread } from '../../src/platform/filter-thread.ts';
+import { ApiClient } from '../http/api/api-client.ts';
+import { type RecordsRig, startRecordsRig } from '../http/api/records-rig.ts';
+
+let rig: RecordsRig;
+beforeAll(async () => {
+  rig = await startRecordsRig({ brokers: 3 });
+});
+afterAll(() => rig[Symbol.asyncDispose]());
+
+test('a stream of records goes in at one broker, and comes out of the others in order', async () => {
+  const topic = await rig.topic(6);
+  const count = 20_000;
+  const lines = Array.from({ length: count }, (_, n) => `{"key":"k${n % 50}","value":{"n":${n}}}`);
+  expect(await topic.upload('application/x-ndjson', lines.join('\n'))).toMatchObject({ status: 200, sent: count });
+  const file = await new ApiClient(rig.urls[1]!).get<string>(`${topic.path}/download?key=k7`);
+  const numbers = file
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line).value.n);
+  expect(numbers).toEqual(Array.from({ length: count / 50 }, (_, at) => at * 50 + 7));
+  const seen = new Set<number>();
+  const client = await connect({ url: rig.urls[2]! });
+  for await (const { value } of client.subscribe<{ n: number }>(topic.name, { group: 'all', window: 2_000 }))
+    if (seen.add(value.n).size === count) break;
+});
+
+test('a client that reads nothing is sent only what its connection holds', async () => {
+  const topic = await rig.topic();
+  const count = 60;
+  await Promise.all(Array.from({ length: count }, () => topic.upload('text/plain', 'x'.repeat(500_000), { raw: true })));
+  const socket = dial(Number(new URL(rig.url).port), '127.0.0.1');
+  socket.write(`GET /api/groups/deaf/events?topic=${topic.name}&ack=on-send HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n`);
+  await once(socket, 'readable');
+  const group = () => rig.client.admin.groups.describe('deaf').catch(() => undefined);
+  const offsets: number[] = [];
+  const hasSettled = async () =>
+    offsets.push((await group())?.offsets[0]?.offset ?? 0) > 3 && offsets.at(-1)! > 0 && offsets.at(-1) === offsets.at(-4);
+  await expect.poll(hasSettled, { timeout: 20_000 }).toBe(true);
+  expect(offsets.at(-1)).toBeLessThan(count);
+  socket.destroy();
+  await expect.poll(async () => (await group())?.members, { timeout: 5_000 }).toEqual([]);
+});
+
+test('a filter that is too slow or too large fails alone, and the thread ends when it is idle', async () => {
+  const { signal } = new AbortController();
+  const job = (expression: string, value: unknown) => {
+    return { expression, records: JSON.stringify([{ key: null, value, headers: [], partition: 0, offset: 0, timestamp: 0 }]) };
+  };
+  const thread = new FilterThread({ jobMs: 500, idleMs: 1 });
+  const [slow, next] = [job('value.matches("^(a+)+$")', `${'a'.repeat(60)}!`), job('true', 1)].map((each) => thread.run(each, signal));
+  await expect(slow).rejects.toThrow('took more than 500 ms');
+  expect(await next).toMatchObject({ matches: [true] });
+  await expect.poll(() => thread.isRunning).toBe(false);
+  const greedy = job('value.list.map(a, value.text.upperAscii()).size() > 0', { text: 'a'.repeat(3e6), list: Array(200).fill(0) });
+  await expect(new FilterThread({ jobMs: 50_000, idleMs: 1 }).run(greedy, signal)).rejects.toThrow('too much memory');
+});
+
+test('a consumer whose broker stops is told, and another broker gives what it did not acknowledge', async () => {
+  const topic = await rig.topic();
+  await topic.send([{ value: 'a' }]);
+  const failed = Promise.withResolvers<unknown>();
+  const doomed = (await connect({ url: rig.urls[2]! })).subscribe(topic.name, { group: 'moved', ack: 'manual', onRetry: failed.resolve });
+  const loop = doomed[Symbol.asyncIterator]();
+  await loop.next();
+  const ended = loop.next();
+  await rig.brokers.pop()?.[Symbol.asyncDispose]();
+  expect(await failed.promise).toMatchObject({ retriable: true });
+  await Promise.all([doomed.close(), ended]);
+  for await (const { value } of (await connect({ url: rig.url })).subscribe(topic.name, { group: 'moved' })) return expect(value).toBe('a');
+});
