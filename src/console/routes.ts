@@ -20,6 +20,11 @@ function route<Path extends string>(path: Path, load: () => Promise<ComponentTyp
 /** The first that fits is taken. */
 export const routes: readonly Route[] = [
   route('', async () => (await import('./overview/overview.ts')).OverviewPage),
+  route('topics', async () => (await import('./topics/list.ts')).TopicsPage),
+  route('topics/:topic', async () => (await import('./topics/topic.ts')).TopicPage),
+  route('topics/:topic/:partition/:offset', async () => (await import('./records/detail.ts')).RecordPage),
+  route('schemas', async () => (await import('./schemas/subjects.ts')).SubjectsPage),
+  route('schemas/:subject', async () => (await import('./schemas/subject.ts')).SubjectPage),
   route('groups', async () => (await import('./groups/groups.ts')).GroupsPage),
   route('groups/:group', async () => (await import('./groups/group.ts')).GroupPage),
   route('cluster', async () => (await import('./cluster/cluster.ts')).ClusterPage),

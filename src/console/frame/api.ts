@@ -30,6 +30,7 @@ export interface CallOptions {
   /** Sent as it is, in place of `body`. */
   readonly raw?: { readonly type: string; readonly data: BodyInit };
   readonly accept?: string;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -52,10 +53,12 @@ export function urlOf(to: string, query: Query = {}): URL {
 }
 
 /** The answer of a call that succeeded, for streams and files. Errors: ApiError, or the signal's reason. */
-export async function request(method: Method, to: string, { query, body, raw, accept, signal }: CallOptions = {}): Promise<Response> {
+export async function request(method: Method, to: string, options: CallOptions = {}): Promise<Response> {
+  const { query, body, raw, accept, signal } = options;
   const sent = raw ?? (body === undefined ? undefined : { type: 'application/json', data: JSON.stringify(body) });
   const login = authorization.value;
   const headers = {
+    ...options.headers,
     'x-requested-with': 'flotilla-console',
     ...(login !== undefined && { authorization: login }),
     ...(sent !== undefined && { 'content-type': sent.type }),

@@ -24,7 +24,7 @@ changes.listen(() => {
 });
 
 interface FeedHandlers<T> extends Partial<Pick<Subscription, 'onEnd'>> {
-  readonly onData: (data: T) => void;
+  readonly onData: (data: T, message: string) => void;
   /** Added to the input at each subscription, also after a pause or a lost connection. */
   readonly resume?: () => Input;
 }
@@ -38,7 +38,7 @@ export function useFeed<T>(feed: string, input: Input | undefined, handlers: Fee
     return subscribe({
       feed,
       input: () => ({ ...input, ...latest.current.resume?.() }),
-      onData: (data) => latest.current.onData(data as T),
+      onData: (data, message) => latest.current.onData(data as T, message),
       onEnd: (error) => latest.current.onEnd?.(error),
     });
   }, [feed, JSON.stringify(input)]);

@@ -9,7 +9,8 @@ export interface Subscription {
   /** Asked at each subscription, also after a pause or a lost connection: a tail can go on where it was. */
   readonly input: () => Readonly<Record<string, unknown>>;
   readonly fresh?: boolean;
-  readonly onData: (data: unknown) => void;
+  /** `message` is the JSON that holds `data`, with all digits of its numbers. */
+  readonly onData: (data: unknown, message: string) => void;
   /** The feed is over. It is not subscribed to again. */
   readonly onEnd: (error: ApiError | undefined) => void;
 }
@@ -67,17 +68,17 @@ function connect(): void {
     ...(login ? [`flotilla.authorization.${login}`] : []),
   ]);
   socket.onopen = update;
-  socket.onmessage = ({ data }) => receive(JSON.parse(data));
+  socket.onmessage = ({ data }) => receive(JSON.parse(data), data);
   socket.onclose = closed;
 }
 
-function receive(message: LiveMessage | { readonly type: 'error' }): void {
+function receive(message: LiveMessage | { readonly type: 'error' }, text: string): void {
   if (message.type === 'error') return;
   failures = 0;
   outage.set(undefined);
   const [subscription] = [...subscriptions].find(([, id]) => id === message.id) ?? [];
   if (subscription === undefined) return;
-  if (message.type === 'data') subscription.onData(message.data);
+  if (message.type === 'data') subscription.onData(message.data, text);
   else {
     subscriptions.delete(subscription);
     subscription.onEnd(message.type === 'end' ? undefined : new ApiError(0, message.code, message.message));

@@ -1,0 +1,71 @@
+/** Schemas that decode a topic's keys or values without a registry. The browser keeps them. */
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { GivenSchema } from '../../http/api/records/shapes.ts';
+import { api, path } from '../frame/api.ts';
+import { ActionDialog } from '../parts/action.ts';
+import { Choice, FileField, TextField } from '../parts/fields.ts';
+import { cleaned, guessType } from '../schemas/schema-text.ts';
+import { hasTexts, keptList } from '../topics/choices.ts';
+import { textOfFile } from './file-text.ts';
+import { type PartName, partNames } from './record.ts';
+
+interface Decoder {
+  readonly topic: string;
+  readonly part: PartName;
+  readonly schema: string;
+  readonly message: string;
+}
+
+const decoders = keptList<Decoder>('decoders', hasTexts('topic', 'part', 'schema', 'message'));
+
+type GivenSchemas = { readonly [Part in PartName as `${Part}Schema`]?: GivenSchema };
+
+function givenSchemas(chosen: readonly Decoder[]): GivenSchemas {
+  const given = ({ schema, message }: Decoder) => ({
+    type: guessType(schema) === 'PROTOBUF' ? 'PROTOBUF' : 'AVRO',
+    schema,
+    message: message || undefined,
+  });
+  return Object.fromEntries(chosen.map((each) => [`${each.part}Schema`, given(each)]));
+}
+
+/** As the body of a search takes them. */
+export function decodersOf(topic: string): GivenSchemas {
+  return givenSchemas(decoders.value.filter((each) => each.topic === topic));
+}
+
+export function ChooseDecoder({ topic }: { readonly topic: string }) {
+  const [shown, show] = useState('value');
+  const [drafts, setDrafts] = useState(() =>
+    partNames.map(
+      (part): Decoder =>
+        decoders.value.find((each) => each.topic === topic && each.part === part) ?? { topic, part, schema: '', message: '' },
+    ),
+  );
+  const { schema = '', message = '' } = drafts.find(({ part }) => part === shown) ?? {};
+  const change = (fields: Partial<Decoder>) => setDrafts(drafts.map((each) => (each.part === shown ? { ...each, ...fields } : each)));
+  const setSchema = (text: string) => change({ schema: cleaned(text) });
+  const run = async () => {
+    const chosen = drafts.filter((each) => each.schema.trim() !== '');
+    // The broker refuses a schema that it can't parse, and then none is kept.
+    await api('POST', path`api/topics/${topic}/records/search`, { body: { limit: 1, ...givenSchemas(chosen) } });
+    decoders.set([...decoders.value.filter((each) => each.topic !== topic), ...chosen]);
+    return chosen.length === 0 ? `${topic} has no decoder.` : `This browser decodes ${topic} with your schema.`;
+  };
+  const hint = 'Paste an Avro schema or a .proto file. Leave it empty for no decoder.';
+  return h(
+    ActionDialog,
+    { title: `Decoder for ${topic}`, isWide: true, verb: 'Save', command: undefined, run },
+    h('p', { class: 'muted' }, 'For Avro or Protobuf records that name no schema of the registry. Only this browser keeps it.'),
+    h(Choice, { label: 'What to decode', value: shown, onChange: show, options: { value: 'Values', key: 'Keys' } }),
+    h(TextField, { label: 'Schema', rows: 12, value: schema, onChange: setSchema, hint }),
+    h(
+      'div',
+      { class: 'fields' },
+      h(FileField, { label: 'From a file', onChange: (file) => textOfFile(file).then(setSchema) }),
+      guessType(schema) === 'PROTOBUF' &&
+        h(TextField, { label: 'Message', placeholder: 'The first', value: message, onChange: (name) => change({ message: name.trim() }) }),
+    ),
+  );
+}

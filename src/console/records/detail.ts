@@ -1,0 +1,189 @@
+/** One record in full, in a row of the table or on a page of its own. */
+import { h } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import { printable } from '../../base/shown.ts';
+import { href } from '../frame/address.ts';
+import { useLoad } from '../frame/load.ts';
+import { session } from '../frame/session.ts';
+import { CommandLine, CopyButton } from '../parts/command.ts';
+import { openDialog } from '../parts/dialog.ts';
+import { Choice } from '../parts/fields.ts';
+import { bytes, count, plural, time } from '../parts/format.ts';
+import { Badge, Button, Card, Page } from '../parts/layout.ts';
+import { Empty, loaded, Notice } from '../parts/states.ts';
+import { usesOf } from '../schemas/registry.ts';
+import { Code, visible } from './code.ts';
+import { hexDump, toHex } from './hex.ts';
+import { indented } from './json-text.ts';
+import {
+  byteLengthOf,
+  bytesOf,
+  deadLetterOf,
+  failureOf,
+  formatNames,
+  type Header,
+  type HeldRecord,
+  isDeadLetterHeader,
+  type PartName,
+} from './record.ts';
+import { search } from './search.ts';
+import { SendRecord } from './send.ts';
+import { TIME_ZONE } from './view.ts';
+
+/** Bytes that the views of text and hex show. */
+const MAX_BYTES = 256 * 1024;
+/** Longer JSON is not indented. */
+const MAX_INDENTED = 500_000;
+const MAX_HEADERS = 200;
+const MAX_HEADER_LENGTH = 2_000;
+
+/** As the style sheet has it. A cell that spans hidden columns would bring them back. */
+export const isNarrow = (): boolean => matchMedia('(max-width: 760px)').matches;
+
+interface Place {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+export function RecordPage({ topic, partition, offset }: Readonly<Record<keyof Place, string>>) {
+  const parent = { label: topic, href: href(['topics', topic], { tab: 'records', from: 'offset', at: offset, partition }) };
+  const command = { words: 'consume', args: [topic], options: { partition, from: offset, max: 1, 'until-end': true, format: 'json' } };
+  return h(
+    Page,
+    { title: `Partition ${partition}, offset ${offset}`, parent },
+    h(Card, null, h(RecordDetail, { topic, partition: Number(partition), offset: Number(offset) })),
+    h(CommandLine, { command }),
+  );
+}
+
+export function RecordDetail({ topic, partition, offset }: Place) {
+  const asked = { partition: [partition], offset, untilOffset: offset + 1, limit: 1, withBytes: true };
+  const loading = useLoad((signal) => search(topic, asked, signal), [topic, partition, offset]);
+  return loaded(loading, ({ records: [record] }) =>
+    record === undefined
+      ? h(Empty, { title: 'There is no record at this offset.' }, 'It was deleted or compacted away, or is not written yet.')
+      : h(WholeRecord, { record }),
+  );
+}
+
+function WholeRecord({ record }: { readonly record: HeldRecord }) {
+  const { topic, partition, offset, timestamp, size } = record;
+  const link = href(['topics', topic, partition, offset]);
+  const isDeadLetter = deadLetterOf(record) !== undefined;
+  const headers = record.headers.filter((header) => !isDeadLetter || !isDeadLetterHeader(header));
+  return h(
+    'div',
+    { class: 'stack' },
+    h(
+      'div',
+      { class: 'card-head' },
+      h('span', { class: 'muted' }, `${time(timestamp)} (${TIME_ZONE}) · ${bytes(size)}`),
+      h(
+        'div',
+        { class: 'row' },
+        location.hash !== link && h('a', { href: link }, 'Link to this record'),
+        h(Button, { look: 'small', onClick: () => openDialog(h(SendRecord, { topic, like: record })) }, 'Edit and send again'),
+      ),
+    ),
+    isDeadLetter && h(DeadLetter, { record }),
+    h(PartView, { record, name: 'key' }),
+    h(PartView, { record, name: 'value' }),
+    headers.length > 0 && h(Headers, { headers }),
+  );
+}
+
+function DeadLetter({ record }: { readonly record: HeldRecord }) {
+  const { topic = '', partition = '', offset = '', group = '', attempts, stack } = deadLetterOf(record) ?? {};
+  const origin = h(
+    'a',
+    { href: href(['topics', topic, partition, offset]) },
+    printable(`${topic}, partition ${partition}, offset ${offset}`),
+  );
+  return h(
+    Notice,
+    { tone: 'warn' },
+    h('strong', null, visible(failureOf(record))),
+    h(
+      'div',
+      null,
+      'The group ',
+      h('a', { href: href(['groups', group]) }, printable(group)),
+      ` gave up after ${plural(Number(attempts), 'attempt')} on `,
+      origin,
+      '.',
+    ),
+    stack && h('details', null, h('summary', null, 'Stack trace'), h(Code, { text: stack, label: 'Stack trace' })),
+  );
+}
+
+function PartView({ record, name }: { readonly record: HeldRecord; readonly name: PartName }) {
+  const part = record[name];
+  const title = name === 'key' ? 'Key' : 'Value';
+  const base64 = part.base64 ?? '';
+  const options = { ...(part.isJson && { json: 'JSON' }), text: 'Text', hex: 'Hex' };
+  const [chosen, choose] = useState<string>();
+  const view = chosen ?? (part.isJson ? 'json' : part.format === 'text' ? 'text' : 'hex');
+  const text = useMemo(() => {
+    if (view === 'json') return part.text.length > MAX_INDENTED ? part.text : indented(part.text);
+    if (view === 'hex') return hexDump(bytesOf(base64, MAX_BYTES), isNarrow() ? 8 : 16);
+    return part.format === 'text' ? part.text : new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytesOf(base64, MAX_BYTES));
+  }, [view, part]);
+  if (part.format === 'null') return h('div', { class: 'row' }, h('strong', null, title), h('span', { class: 'muted' }, 'none'));
+  const isCut = view !== 'json' && byteLengthOf(base64) > MAX_BYTES && !(view === 'text' && part.format === 'text');
+  return h(
+    'div',
+    { class: 'part' },
+    h(
+      'div',
+      { class: 'card-head' },
+      h(
+        'div',
+        { class: 'row' },
+        h('strong', null, title),
+        h(Badge, null, formatNames[part.format]),
+        part.message && h('code', null, part.message),
+        part.schemaId !== undefined && h(SchemaLink, { id: part.schemaId, subject: `${record.topic}-${name}` }),
+        h('small', null, bytes(byteLengthOf(base64)), isCut && `, of which the first ${bytes(MAX_BYTES)} are shown`),
+      ),
+      h(
+        'div',
+        { class: 'row' },
+        h(Choice, { label: `View of the ${name}`, value: view, onChange: choose, options }),
+        h(CopyButton, { text, label: `Copy the ${name}` }),
+      ),
+    ),
+    part.problem && h(Notice, { tone: 'warn' }, printable(part.problem)),
+    h(Code, { text, label: title, isJson: view === 'json' }),
+  );
+}
+
+function SchemaLink({ id, subject }: { readonly id: number; readonly subject: string }) {
+  const uses = useLoad(async (signal) => (session().hasRegistry ? usesOf(id, subject, signal) : []), [id, subject]).data;
+  const use = uses?.find((each) => each.subject === subject) ?? uses?.[0];
+  if (use === undefined) return h('small', null, `Schema ${id}`);
+  return h('a', { href: href(['schemas', use.subject], { version: use.version }) }, `${printable(use.subject)}, version ${use.version}`);
+}
+
+function Headers({ headers }: { readonly headers: readonly Header[] }) {
+  const cut = (text: string) => [visible(text.slice(0, MAX_HEADER_LENGTH)), text.length > MAX_HEADER_LENGTH && '…'];
+  const shownValue = ({ value, format }: Header) =>
+    value === null ? 'none' : cut(format ? toHex(bytesOf(value, MAX_HEADER_LENGTH)) : value);
+  const rows = headers
+    .slice(0, MAX_HEADERS)
+    .map((header) =>
+      h(
+        'div',
+        null,
+        h('dt', null, cut(header.key)),
+        h('dd', { class: header.format || header.value === null ? 'muted' : undefined }, shownValue(header)),
+      ),
+    );
+  return h(
+    'div',
+    { class: 'part' },
+    h('strong', null, 'Headers'),
+    h('dl', { class: 'facts headers mono' }, rows),
+    headers.length > MAX_HEADERS && h('small', null, `The first ${MAX_HEADERS} of ${count(headers.length)}.`),
+  );
+}

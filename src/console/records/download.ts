@@ -1,0 +1,50 @@
+/** Saving records as a file. */
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Search } from '../../http/api/records/shapes.ts';
+import { path, request } from '../frame/api.ts';
+import { ActionDialog } from '../parts/action.ts';
+import { curlLine } from '../parts/curl.ts';
+import { download } from '../parts/download.ts';
+import { Choice } from '../parts/fields.ts';
+import { bytes, plural } from '../parts/format.ts';
+import { decodersOf } from './decoders.ts';
+import type { Found } from './search.ts';
+import { filtersOf, startOf, type View } from './view.ts';
+
+interface DownloadProps {
+  readonly topic: string;
+  readonly view: View;
+  readonly asked: Search;
+  readonly found: Found;
+}
+
+const hints: Readonly<Record<string, string>> = {
+  jsonl: 'One record on each line, with its exact bytes. Upload and flotilla produce take it back.',
+  csv: 'For spreadsheets. No cell is a formula.',
+};
+
+export function DownloadRecords({ topic, view, asked, found }: DownloadProps) {
+  const [format, setFormat] = useState('jsonl');
+  const [scope, setScope] = useState('shown');
+  // The newest records are others by now. The cursor behind those that are shown, turned round, finds them again.
+  const start = view.from === '' && asked.cursor === undefined ? { cursor: found.newer.replace(/^n/, 'o') } : {};
+  const which =
+    scope === 'shown' ? { ...asked, ...start, limit: found.records.length } : { ...startOf(view, Date.now()), ...filtersOf(view) };
+  const body = { ...which, ...decodersOf(topic), format };
+  const [to, name] = [path`api/topics/${topic}/records/download`, `${topic}.${format}`];
+  const run = async () => {
+    const file = await (await request('POST', to, { body })).blob();
+    download(name, file);
+    return `Saved ${name} (${bytes(file.size)}).`;
+  };
+  const line = curlLine(to, { json: JSON.stringify(body) });
+  const scopes = { shown: `The ${plural(found.records.length, 'record')} shown`, all: 'All that match' };
+  return h(
+    ActionDialog,
+    { title: `Download from ${topic}`, verb: 'Download', command: line && `${line} -o ./${name}`, run },
+    h(Choice, { label: 'Records', value: scope, onChange: setScope, options: scopes }),
+    h(Choice, { label: 'Format', value: format, onChange: setFormat, options: { jsonl: 'JSON', csv: 'CSV' } }),
+    h('small', null, hints[format]),
+  );
+}

@@ -1,0 +1,118 @@
+/** A record while it is written or edited, and what is sent for it. */
+import { toBase64 } from '../../base/base64.ts';
+import type { GivenSchema } from '../../http/api/records/shapes.ts';
+import type { Command } from '../parts/command-text.ts';
+import { fromHex, toHex } from './hex.ts';
+import { compact, indented, jsonProblem, objectOf } from './json-text.ts';
+import { bytesOf, type Header, type Part, type PartName, partNames } from './record.ts';
+
+/** `schema`: the latest version of the topic's subject. `same`: the schema that the original was read with. */
+export type DraftFormat = 'none' | 'text' | 'json' | 'hex' | 'schema' | 'same';
+
+export interface PartDraft {
+  readonly format: DraftFormat;
+  readonly text: string;
+  /** Of Protobuf. Empty: the first message. */
+  readonly message: string;
+  /** What it started from. While format and text are still these, its bytes are sent. */
+  readonly original?: { readonly format: DraftFormat; readonly text: string; readonly part: Part };
+  /** What `same` means for an original without a schema id. */
+  readonly decoder?: GivenSchema | undefined;
+}
+
+export interface Draft {
+  readonly topic: string;
+  readonly partition: string;
+  readonly key: PartDraft;
+  readonly value: PartDraft;
+  /** The value of one with a `format` is base64. */
+  readonly headers: readonly Header[];
+}
+
+/** Characters of base64. A text area with more makes typing slow. */
+const MAX_EDITED = 200_000;
+
+export const isTooLarge = ({ original }: PartDraft): boolean => (original?.part.base64?.length ?? 0) > MAX_EDITED;
+
+/** `part` has its bytes. */
+export function partDraftOf(part: Part, decoder: GivenSchema | undefined): PartDraft {
+  const format = ({ null: 'none', text: 'text', json: 'json', base64: 'hex' } as Record<string, DraftFormat>)[part.format] ?? 'same';
+  const isShown = (part.base64?.length ?? 0) <= MAX_EDITED;
+  const text = !isShown ? '' : part.isJson ? indented(part.text) : format === 'hex' ? toHex(bytesOf(part.text)) : part.text;
+  return { format, text, message: part.message ?? '', original: { format, text, part }, decoder };
+}
+
+export const isUnchanged = ({ format, text, original }: PartDraft): boolean => format === original?.format && text === original.text;
+
+/** Undefined: it can be sent. */
+export function problemOf(draft: PartDraft): string | undefined {
+  const { format, text } = draft;
+  if (isUnchanged(draft) || format === 'none' || format === 'text') return undefined;
+  if (format === 'hex') return fromHex(text) ? undefined : 'Give two hex digits for each byte, such as 00 ff 1a.';
+  const problem = jsonProblem(text);
+  return problem && `This is not JSON. ${problem}`;
+}
+
+/** What the fields mean: an empty key is none, and an empty header is left out. */
+export function finished({ topic, partition, key, value, headers }: Draft): Draft {
+  // A header that names the schema says that the bytes have no prefix, which is not true of new bytes.
+  const stale = Object.entries({ __key_schema_id: key, __value_schema_id: value }).flatMap(([name, part]) =>
+    part.original && !isUnchanged(part) ? [name] : [],
+  );
+  return {
+    ...{ topic: topic.trim(), partition, value },
+    key: key.format === 'text' && key.text === '' && !isUnchanged(key) ? { ...key, format: 'none' } : key,
+    headers: headers.filter((header) => (header.key !== '' || header.value !== '') && !stale.includes(header.key)),
+  };
+}
+
+interface Sent {
+  /** Members of the record, as JSON. */
+  readonly members: Record<string, string>;
+  readonly schema?: object;
+  /** For `--schema`. Undefined with a `schema`: the CLI can't do it. */
+  readonly choice?: string;
+}
+
+function sentOf(name: PartName, draft: PartDraft): Sent {
+  const { format, text, original, decoder } = draft;
+  const bytes = (base64: string | null | undefined) => ({ members: { [`${name}Base64`]: JSON.stringify(base64 ?? null) } });
+  if (isUnchanged(draft)) return bytes(original?.part.base64);
+  if (format === 'hex') return bytes(toBase64(fromHex(text) ?? new Uint8Array()));
+  if (format === 'none') return { members: { [name]: 'null' } };
+  // As a string, JSON is sent as it is written, and `null` is no deletion.
+  if (format === 'text' || format === 'json') return { members: { [name]: JSON.stringify(format === 'json' ? compact(text) : text) } };
+  const [members, message, id] = [{ [name]: compact(text) }, draft.message || undefined, original?.part.schemaId];
+  if (format === 'schema') return { members, schema: { message }, choice: 'latest' };
+  return id === undefined
+    ? { members, schema: { ...decoder, message, isBare: true } }
+    : { members, schema: { id, message }, choice: `id:${id}` };
+}
+
+/** The JSON of a produce request. No part has a problem. */
+export function bodyOf(draft: Draft): string {
+  const [key, value] = [sentOf('key', draft.key), sentOf('value', draft.value)];
+  const partition = draft.partition === '' ? undefined : String(Number(draft.partition));
+  const record = objectOf({ ...key.members, ...value.members, headers: JSON.stringify(draft.headers), partition });
+  return objectOf({ records: `[${record}]`, keySchema: JSON.stringify(key.schema), valueSchema: JSON.stringify(value.schema) });
+}
+
+/** Characters of a record in a command line that is shown. */
+const MAX_INPUT = 20_000;
+
+/** Undefined: the record is too long for a command line, or the CLI can't encode it. No part has a problem. */
+export function produceCommand(draft: Draft): Command | undefined {
+  const [key, value] = partNames.map((name) => sentOf(name, draft[name])) as [Sent, Sent];
+  const inBase64 = ({ key, value, format }: Header) => ({
+    key,
+    value: format || value === null ? value : toBase64(new TextEncoder().encode(value)),
+  });
+  const headers = draft.headers.some(({ format }) => format)
+    ? { headersBase64: JSON.stringify(draft.headers.map(inBase64)) }
+    : { headers: draft.headers.length > 0 ? JSON.stringify(draft.headers) : undefined };
+  const input = objectOf({ ...key.members, ...value.members, ...headers });
+  const isPossible = [key, value].every(({ schema, choice }) => !schema || choice) && !(key.schema && draft.key.message);
+  const schemas = { 'key-schema': key.choice, schema: value.choice, message: value.schema && draft.value.message };
+  if (!isPossible || input.length > MAX_INPUT) return undefined;
+  return { words: 'produce', args: [draft.topic], options: { format: 'json', partition: draft.partition, ...schemas }, input };
+}

@@ -1,0 +1,25 @@
+/** Bytes as hexadecimal text, both ways. */
+
+const pair = (byte: number): string => byte.toString(16).padStart(2, '0');
+
+export function toHex(bytes: Uint8Array): string {
+  return Array.from(bytes, pair).join(' ');
+}
+
+/** Takes blanks, colons, commas, either case and `0x`. Undefined: the text is not whole bytes in hex. */
+export function fromHex(text: string): Uint8Array | undefined {
+  const words = text.split(/[\s:,]+/).map((word) => word.replace(/^0x/i, ''));
+  if (words.some((word) => word.length % 2 === 1 || /[^\da-f]/i.test(word))) return undefined;
+  return Uint8Array.from(words.join('').match(/../g) ?? [], (digits) => Number.parseInt(digits, 16));
+}
+
+/** Lines of position, bytes and their printable characters, as `hexdump -C` has them. */
+export function hexDump(bytes: Uint8Array, perLine = 16): string {
+  const lines: string[] = [];
+  for (let at = 0; at < bytes.length; at += perLine) {
+    const line = bytes.subarray(at, at + perLine);
+    const characters = Array.from(line, (byte) => (byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : '.')).join('');
+    lines.push(`${at.toString(16).padStart(6, '0')}  ${toHex(line).padEnd(3 * perLine - 1)}  ${characters}`);
+  }
+  return lines.join('\n');
+}

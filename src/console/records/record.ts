@@ -1,0 +1,94 @@
+/** Records as the pages hold them. Keys and values stay text, so numbers keep their digits. */
+import type { ShownFormat, ShownRecord } from '../../http/api/records/shapes.ts';
+import { membersOf, partsOf } from './json-text.ts';
+
+export const partNames = ['key', 'value'] as const;
+export type PartName = (typeof partNames)[number];
+
+export interface Part {
+  readonly format: ShownFormat;
+  /** JSON if `isJson`, base64 if that is the format, else the text itself. */
+  readonly text: string;
+  readonly isJson: boolean;
+  readonly schemaId: number | undefined;
+  readonly message: string | undefined;
+  readonly problem: string | undefined;
+  /** The exact bytes, if they were asked for. */
+  readonly base64: string | null | undefined;
+}
+
+export type Header = ShownRecord['headers'][number];
+
+export interface HeldRecord extends Pick<ShownRecord, 'topic' | 'partition' | 'offset' | 'timestamp' | 'headers' | 'size'> {
+  readonly key: Part;
+  readonly value: Part;
+}
+
+export const formatNames: Readonly<Record<ShownFormat, string>> = {
+  null: 'none',
+  text: 'Text',
+  json: 'JSON',
+  base64: 'Binary',
+  avro: 'Avro',
+  'json-schema': 'JSON Schema',
+  protobuf: 'Protobuf',
+};
+
+/** `json` is one record of the API. */
+export function recordOf(json: string): HeldRecord {
+  const shown: ShownRecord = JSON.parse(json);
+  const members = membersOf(json);
+  const part = (name: PartName): Part => {
+    const format = shown[`${name}Format`];
+    const isJson = format !== 'null' && format !== 'text' && format !== 'base64';
+    const text = isJson ? (members.get(name) ?? '') : String(shown[name] ?? '');
+    const [schemaId, message, problem] = [shown[`${name}SchemaId`], shown[`${name}Message`], shown[`${name}Problem`]];
+    return { format, text, isJson, schemaId, message, problem, base64: shown[`${name}Base64`] };
+  };
+  const { topic, partition, offset, timestamp, headers, size } = shown;
+  return { topic, partition, offset, timestamp, headers, size, key: part('key'), value: part('value') };
+}
+
+/** `json` is an answer of the API with the member `records`. */
+export function recordsOf(json: string): HeldRecord[] {
+  return partsOf(membersOf(json).get('records') ?? '[]').map(({ text }) => recordOf(text));
+}
+
+/** The first `most` bytes. */
+export function bytesOf(base64: string, most = base64.length): Uint8Array {
+  return Uint8Array.from(atob(base64.slice(0, 4 * Math.ceil(most / 3))).slice(0, most), (character) => character.charCodeAt(0));
+}
+
+export function byteLengthOf(base64: string): number {
+  return (base64.length / 4) * 3 - (base64.endsWith('==') ? 2 : Number(base64.endsWith('=')));
+}
+
+const DEAD_LETTER = 'dead-letter.';
+
+export const isDeadLetterHeader = ({ key }: Header): boolean => key.startsWith(DEAD_LETTER);
+
+/** The SDK writes no more, but anybody can write such headers. */
+const cut = (text: string | null): string => (text ?? '').slice(0, 4_000).toWellFormed();
+
+type DeadLetterField = 'topic' | 'partition' | 'offset' | 'group' | 'attempts' | 'error' | 'message' | 'stack';
+
+/** What the SDK's `run` wrote of a record that it gave up. Undefined: this is no dead letter. */
+export function deadLetterOf({ headers }: HeldRecord): Partial<Record<DeadLetterField, string>> | undefined {
+  const told = Object.fromEntries(headers.filter(isDeadLetterHeader).map(({ key, value }) => [key.slice(DEAD_LETTER.length), cut(value)]));
+  return 'topic' in told ? told : undefined;
+}
+
+/** What Kafka Connect and Spring name the topic that a dead letter came from, and its error. */
+const FOREIGN_ORIGIN = /^(?:__connect\.errors\.|(?:kafka_dlt-|kafka_|x-)original-)topic$/;
+const FOREIGN_FAILURE = /^(?:__connect\.errors\.exception\.|(?:kafka_dlt-|kafka_|x-)exception-)message$/;
+
+export function hasOrigin({ headers }: HeldRecord): boolean {
+  return headers.some(({ key }) => key === `${DEAD_LETTER}topic` || FOREIGN_ORIGIN.test(key));
+}
+
+/** `RangeError: the total is below 0`. Empty: this is no dead letter. */
+export function failureOf(record: HeldRecord): string {
+  const { error, message = cut(record.headers.findLast(({ key }) => FOREIGN_FAILURE.test(key))?.value ?? null) } =
+    deadLetterOf(record) ?? {};
+  return [error, message].filter(Boolean).join(': ');
+}

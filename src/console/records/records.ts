@@ -1,0 +1,144 @@
+/** The records of a topic: a page of a search, or the live tail. */
+import { type ComponentChildren, Fragment, h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Scanned, Search } from '../../http/api/records/shapes.ts';
+import { go, hrefWith, useAddress } from '../frame/address.ts';
+import { path } from '../frame/api.ts';
+import { useLoad } from '../frame/load.ts';
+import { session } from '../frame/session.ts';
+import { CommandLine } from '../parts/command.ts';
+import { curlLine } from '../parts/curl.ts';
+import { openDialog } from '../parts/dialog.ts';
+import { Choice } from '../parts/fields.ts';
+import { bytes, count, plural } from '../parts/format.ts';
+import { Button } from '../parts/layout.ts';
+import { Empty, loaded, Notice } from '../parts/states.ts';
+import { ChooseDecoder, decodersOf } from './decoders.ts';
+import { DownloadRecords } from './download.ts';
+import { hasOrigin } from './record.ts';
+import { RecordTable } from './record-table.ts';
+import { Redrive } from './redrive.ts';
+import { type Found, search } from './search.ts';
+import { SearchForm } from './search-form.ts';
+import { MAX_KEPT, useTail } from './tail.ts';
+import { consumeCommand, filtersOf, isFiltered, PAGE_RECORDS, startOf, type View, viewOf } from './view.ts';
+
+interface ViewProps {
+  readonly topic: string;
+  readonly view: View;
+}
+
+export function Records({ topic, partitions }: { readonly topic: string; readonly partitions: number }) {
+  const { query } = useAddress();
+  const view = viewOf(query);
+  const isLive = query.has('live');
+  const cursor = query.get('cursor') ?? undefined;
+  const onMode = (mode: string) => go(hrefWith({ live: mode, cursor: undefined }));
+  const hasDecoder = Object.keys(decodersOf(topic)).length > 0;
+  return h(
+    Fragment,
+    null,
+    h(
+      SearchForm,
+      { view, partitions, isLive },
+      h(Button, { look: 'small quiet', onClick: () => openDialog(h(ChooseDecoder, { topic })) }, hasDecoder ? 'Decoder: on' : 'Decoder'),
+      h(Choice, { label: 'Which records', value: isLive ? 'yes' : '', onChange: onMode, options: { '': 'Stored', yes: 'Live' } }),
+    ),
+    isLive ? h(LiveRecords, { key: JSON.stringify([view, decodersOf(topic)]), topic, view }) : h(StoredRecords, { topic, view, cursor }),
+  );
+}
+
+/** Errors: RangeError. */
+function searchFor(view: View, cursor: string | undefined): Search {
+  return { ...(cursor === undefined ? startOf(view, Date.now()) : { cursor }), ...filtersOf(view), limit: PAGE_RECORDS };
+}
+
+function StoredRecords({ topic, view, cursor }: ViewProps & { readonly cursor: string | undefined }) {
+  const loading = useLoad(
+    async (signal) => {
+      const asked = searchFor(view, cursor);
+      return { asked, found: await search(topic, asked, signal) };
+    },
+    [topic, JSON.stringify(view), cursor],
+  );
+  return loaded(loading, ({ asked, found }) => {
+    const { records, scanned, stoppedBy } = found;
+    const isStopped = stoppedBy === 'time' || stoppedBy === 'bytes';
+    const where = isFiltered(view) ? ` among ${count(scanned.records)} (${bytes(scanned.bytes)})` : '';
+    const none = isFiltered(view)
+      ? 'No record matches.'
+      : view.from === '' || view.from === 'beginning'
+        ? 'No records yet.'
+        : 'No records from there on.';
+    const tools = [
+      records.some(hasOrigin) &&
+        h(Button, { look: 'small primary', onClick: () => openDialog(h(Redrive, { topic, view })) }, 'Bring back…'),
+      session().hasDownloads &&
+        records.length > 0 &&
+        h(Button, { look: 'small', onClick: () => openDialog(h(DownloadRecords, { topic, view, asked, found })) }, 'Download'),
+      h(Pager, { found }),
+    ];
+    const command = isFiltered(view)
+      ? curlLine(path`api/topics/${topic}/records`, { query: asked as Record<string, string> })
+      : consumeCommand(topic, view, false, hasSchemas(found));
+    return [
+      h(FilterErrors, { scanned }),
+      isStopped && h(Notice, null, `The search stopped at its limit of ${stoppedBy}. Use Older or Newer to go on from there.`),
+      h(
+        Results,
+        { summary: `${plural(records.length, 'record')}${where}, ${view.from === '' ? 'newest' : 'oldest'} first`, tools },
+        records.length === 0 ? h(Empty, { title: none }) : h(RecordTable, { records: view.from === '' ? records.toReversed() : records }),
+      ),
+      command && h(CommandLine, { command }),
+    ];
+  });
+}
+
+const hasSchemas = ({ records }: Pick<Found, 'records'>) =>
+  records.some(({ key, value }) => (key.schemaId ?? value.schemaId) !== undefined);
+
+function Results(props: { readonly summary: ComponentChildren; readonly tools: ComponentChildren; readonly children?: ComponentChildren }) {
+  const head = h(
+    'div',
+    { class: 'card-head tools' },
+    h('span', { class: 'muted' }, props.summary),
+    h('div', { class: 'row' }, props.tools),
+  );
+  return h('div', { class: 'table' }, head, props.children);
+}
+
+function Pager({ found: { older, newer, hasNewer } }: { readonly found: Found }) {
+  const button = (text: string, cursor: string | null) =>
+    h(Button, { look: 'small', disabled: cursor === null, onClick: () => go(hrefWith({ cursor: cursor ?? undefined })) }, text);
+  return h(Fragment, null, button('Newer', hasNewer ? newer : null), button('Older', older));
+}
+
+function FilterErrors({ scanned }: { readonly scanned: Scanned | undefined }) {
+  if (scanned === undefined || scanned.filterErrors === 0) return null;
+  const title = `The filter failed on ${plural(scanned.filterErrors, 'record')}, so they do not match.`;
+  return h(Notice, { tone: 'warn' }, h('strong', null, title), scanned.filterError);
+}
+
+function LiveRecords({ topic, view }: ViewProps) {
+  const [isPaused, setPaused] = useState(false);
+  const tail = useTail(topic, view, isPaused);
+  return loaded(tail, ({ records, skipped, scanned }) => {
+    const notes = [records.length === MAX_KEPT && `the last ${MAX_KEPT} are kept`, skipped > 0 && `${count(skipped)} skipped to keep up`];
+    const summary = h(
+      'span',
+      { class: `dot ${isPaused ? 'plain' : 'good'}` },
+      [isPaused ? 'Paused' : 'Live', ...notes].filter(Boolean).join(', '),
+    );
+    return [
+      h(FilterErrors, { scanned }),
+      h(
+        Results,
+        { summary, tools: h(Button, { look: 'small', onClick: () => setPaused(!isPaused) }, isPaused ? 'Resume' : 'Pause') },
+        records.length === 0
+          ? h(Empty, { title: 'Waiting for records.' }, 'New ones appear here as they are written.')
+          : h(RecordTable, { records }),
+      ),
+      !isFiltered(view) && h(CommandLine, { command: consumeCommand(topic, view, true, hasSchemas({ records })) }),
+    ];
+  });
+}

@@ -1,0 +1,73 @@
+/** The fields that say which records are shown. Submitting them changes the address. */
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import { go, hrefWith } from '../frame/address.ts';
+import { asError } from '../frame/api.ts';
+import { reload } from '../frame/load.ts';
+import { CheckField, SelectField, TextField } from '../parts/fields.ts';
+import type { Parent } from '../parts/layout.ts';
+import { Notice } from '../parts/states.ts';
+import { NamedFilters } from './named-filters.ts';
+import { pinned, starts, TIME_ZONE, type View } from './view.ts';
+
+interface FormProps extends Parent {
+  readonly view: View;
+  readonly partitions: number;
+  readonly isLive: boolean;
+}
+
+export function SearchForm({ view, partitions, isLive, children }: FormProps) {
+  // Only what was typed is kept here, so the rest follows the address, and the focus stays where it is.
+  const asked = JSON.stringify(view);
+  const [typed, setTyped] = useState<{ asked: string; fields: Partial<View>; problem?: string }>({ asked, fields: {} });
+  const { fields, problem } = typed.asked === asked ? typed : { fields: {}, problem: undefined };
+  const draft = { ...view, ...fields };
+  const type = (changes: Partial<View>) => setTyped({ asked, fields: { ...fields, ...changes } });
+  const apply = (changes: Partial<View> = {}) => {
+    try {
+      const to = hrefWith({ ...pinned({ ...draft, ...changes }, Date.now()), cursor: undefined });
+      setTyped({ asked, fields: {} });
+      if (to === hrefWith({})) reload();
+      else go(to);
+    } catch (error) {
+      setTyped({ asked, fields: { ...fields, ...changes }, problem: asError(error).message });
+    }
+  };
+  const text = (label: string, name: keyof View, more: object = {}) =>
+    h(TextField, { label, value: draft[name], onChange: (value) => type({ [name]: value }), ...more });
+  const onStart = (from: string) => (from === 'offset' || from === 'time' ? type({ from, at: '' }) : apply({ from }));
+  const onSubmit = (event: Event) => {
+    event.preventDefault();
+    apply();
+  };
+  return h(
+    'form',
+    { class: 'card search', role: 'search', onSubmit },
+    h(
+      'div',
+      { class: 'row bottom' },
+      !isLive && h(SelectField, { label: 'Start', value: draft.from, onChange: onStart, options: starts }),
+      !isLive && draft.from === 'offset' && text('Offset', 'at', { placeholder: '0' }),
+      !isLive &&
+        draft.from === 'time' &&
+        h('div', { class: 'grows' }, text(`Time (${TIME_ZONE})`, 'at', { placeholder: '14:02, -15m, 2026-01-31 14:02' })),
+      text('Partition', 'partition', { type: 'number', min: 0, max: partitions - 1, placeholder: 'All' }),
+      text('Key', 'key', { placeholder: 'Exactly' }),
+      text('Text', 'text', { type: 'search', placeholder: 'Anywhere  ( / )' }),
+      h('div', { class: 'grows mono-field' }, text('Filter (CEL)', 'filter', { placeholder: 'value.total > 100' })),
+      h('button', { type: 'submit' }, 'Search'),
+    ),
+    problem && h(Notice, { tone: 'bad' }, problem),
+    h(
+      'div',
+      { class: 'row' },
+      h(CheckField, {
+        label: 'Committed only',
+        value: draft.isolation !== '',
+        onChange: (is) => apply({ isolation: is ? 'read_committed' : '' }),
+      }),
+      h(NamedFilters, { view: draft, apply }),
+      h('div', { class: 'row end grows' }, children),
+    ),
+  );
+}

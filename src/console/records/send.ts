@@ -1,0 +1,162 @@
+/** Producing one record, new or after an existing one. */
+import { Fragment, h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { ProduceAnswer } from '../../http/api/records/shapes.ts';
+import { api, path } from '../frame/api.ts';
+import { session } from '../frame/session.ts';
+import { ActionDialog } from '../parts/action.ts';
+import { curlLine } from '../parts/curl.ts';
+import { Choice, TextField } from '../parts/fields.ts';
+import { count, plural } from '../parts/format.ts';
+import { Button } from '../parts/layout.ts';
+import { decodersOf } from './decoders.ts';
+import {
+  bodyOf,
+  type Draft,
+  type DraftFormat,
+  finished,
+  isTooLarge,
+  isUnchanged,
+  type PartDraft,
+  partDraftOf,
+  problemOf,
+  produceCommand,
+} from './draft.ts';
+import { deadLetterOf, formatNames, type Header, type HeldRecord, isDeadLetterHeader } from './record.ts';
+
+const MAX_EDITED_HEADERS = 50;
+
+interface SendProps {
+  readonly topic: string;
+  /** The record to start from, with its bytes. */
+  readonly like?: HeldRecord;
+}
+
+/** A dead letter goes back to where it came from, without the headers about its failure. */
+function firstDraft({ topic, like }: SendProps): Draft {
+  const empty = (format: DraftFormat) => ({ format, text: '', message: '' });
+  if (like === undefined) return { topic, partition: '', key: empty('text'), value: empty('text'), headers: [] };
+  const origin = deadLetterOf(like)?.topic;
+  const { keySchema, valueSchema } = decodersOf(topic);
+  const headers = like.headers.filter((header) => origin === undefined || !isDeadLetterHeader(header));
+  return {
+    topic: origin ?? topic,
+    partition: '',
+    key: partDraftOf(like.key, keySchema),
+    value: partDraftOf(like.value, valueSchema),
+    headers,
+  };
+}
+
+export function SendRecord(props: SendProps) {
+  const [typed, setDraft] = useState(() => firstDraft(props));
+  const change = (part: Partial<Draft>) => setDraft((before) => ({ ...before, ...part }));
+  const draft = finished(typed);
+  const to = path`api/topics/${draft.topic}/records`;
+  const isReady = draft.topic !== '' && problemOf(draft.key) === undefined && problemOf(draft.value) === undefined;
+  const run = async () => {
+    const { records } = await api<ProduceAnswer>('POST', to, { raw: { type: 'application/json', data: bodyOf(draft) } });
+    return `Sent to ${draft.topic}, partition ${records[0]?.partition}, offset ${count(records[0]?.offset)}.`;
+  };
+  const command = isReady ? (produceCommand(draft) ?? curlLine(to, { json: bodyOf(draft) })) : undefined;
+  return h(
+    ActionDialog,
+    {
+      title: props.like ? 'Edit and send again' : `Produce to ${props.topic}`,
+      isWide: true,
+      verb: 'Send',
+      command,
+      run,
+      disabled: !isReady,
+    },
+    h(
+      'div',
+      { class: 'fields' },
+      props.like && h(TextField, { label: 'Topic', value: typed.topic, onChange: (topic) => change({ topic }) }),
+      h(TextField, {
+        label: 'Partition',
+        type: 'number',
+        min: 0,
+        placeholder: 'By the key',
+        value: typed.partition,
+        onChange: (partition) => change({ partition }),
+      }),
+    ),
+    h(PartFields, { label: 'Key', part: typed.key, onChange: (key) => change({ key }) }),
+    h(PartFields, { label: 'Value', part: typed.value, onChange: (value) => change({ value }) }),
+    h(HeaderFields, { headers: typed.headers, onChange: (headers) => change({ headers }) }),
+  );
+}
+
+interface PartProps {
+  readonly label: 'Key' | 'Value';
+  readonly part: PartDraft;
+  readonly onChange: (part: PartDraft) => void;
+}
+
+function PartFields({ label, part, onChange }: PartProps) {
+  const { original, format } = part;
+  if (isTooLarge(part)) return h('p', { class: 'muted' }, `The ${label.toLowerCase()} is too large to edit here. It keeps its bytes.`);
+  const options = {
+    ...(original?.format === 'same' && { same: `${formatNames[original.part.format]}, as it was` }),
+    ...{ text: 'Text', json: 'JSON', hex: 'Hex' },
+    ...(session().hasRegistry && { schema: 'Latest schema' }),
+    none: 'None',
+  };
+  // In a text area, Enter would add a line feed to a key, which nobody sees there.
+  const isLine = label === 'Key' && ['text', 'hex', 'none'].includes(format) && !/[\r\n]/.test(part.text);
+  const field = {
+    label,
+    ...(!isLine && { rows: label === 'Key' ? 3 : 8 }),
+    value: format === 'none' ? '' : part.text,
+    disabled: format === 'none',
+    hint: hintOf(label, part),
+  };
+  return h(
+    'div',
+    { class: 'part-fields' },
+    h(TextField, { ...field, onChange: (text) => onChange({ ...part, text }) }),
+    h(Choice, {
+      label: `Format of the ${label.toLowerCase()}`,
+      value: format,
+      options,
+      onChange: (next) => onChange({ ...part, format: next as DraftFormat }),
+    }),
+    format === 'schema' &&
+      h(TextField, {
+        label: 'Protobuf message',
+        placeholder: 'The first',
+        value: part.message,
+        onChange: (message) => onChange({ ...part, message }),
+      }),
+  );
+}
+
+function hintOf(label: PartProps['label'], part: PartDraft): string | undefined {
+  if (isUnchanged(part)) return 'Not edited, so it keeps its bytes.';
+  if (part.format === 'none') return label === 'Value' ? 'In a compacted topic, this deletes the key.' : undefined;
+  if (part.text === '' && part.format === 'text') return label === 'Key' ? 'Leave it empty for no key.' : undefined;
+  const encoding = { schema: `the latest schema of the topic’s ${label.toLowerCase()}s`, same: 'the schema that it had' }[
+    part.format as string
+  ];
+  return (part.text !== '' && problemOf(part)) || (encoding && `Write JSON. It is encoded with ${encoding}.`);
+}
+
+function HeaderFields({ headers, onChange }: { readonly headers: readonly Header[]; readonly onChange: (headers: Header[]) => void }) {
+  const rows = headers.slice(0, MAX_EDITED_HEADERS).map((header, at) =>
+    h(
+      'div',
+      { class: 'header-fields' },
+      h(TextField, { label: `Header ${at + 1}`, value: header.key, onChange: (key) => onChange(headers.with(at, { ...header, key })) }),
+      h(TextField, {
+        label: `Value of header ${at + 1}${header.format ? ', in base64' : ''}`,
+        value: header.value ?? '',
+        onChange: (value) => onChange(headers.with(at, { ...header, value })),
+      }),
+      h(Button, { look: 'quiet', label: `Remove header ${at + 1}`, onClick: () => onChange(headers.toSpliced(at, 1)) }, 'Remove'),
+    ),
+  );
+  const add = h(Button, { look: 'small', onClick: () => onChange([...headers, { key: '', value: '' }]) }, 'Add a header');
+  const rest = h('small', null, `${plural(headers.length - MAX_EDITED_HEADERS, 'more header')} will be sent unchanged.`);
+  return h(Fragment, null, rows, headers.length <= MAX_EDITED_HEADERS ? h('div', null, add) : rest);
+}

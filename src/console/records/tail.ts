@@ -1,0 +1,41 @@
+/** The records of a topic as they are written. */
+import { useRef, useState } from 'preact/hooks';
+import type { TailUpdate } from '../../http/api/records/shapes.ts';
+import { asError } from '../frame/api.ts';
+import { useFeed } from '../frame/live.ts';
+import type { Loading } from '../frame/load.ts';
+import { decodersOf } from './decoders.ts';
+import { membersOf } from './json-text.ts';
+import { type HeldRecord, recordsOf } from './record.ts';
+import { filtersOf, type View } from './view.ts';
+
+export const MAX_KEPT = 100;
+/** Nobody reads more. Past it, the broker skips to the end of the topic. */
+const MAX_PER_SECOND = 100;
+
+type Tail = Pick<TailUpdate, 'skipped' | 'scanned'> & { readonly records: readonly HeldRecord[] };
+
+/** The newest first. After a pause or a lost connection it goes on where it was. */
+export function useTail(topic: string, view: View, isPaused: boolean): Loading<Tail> {
+  const [tail, setTail] = useState<Loading<Tail>>({});
+  const cursor = useRef<string | undefined>(undefined);
+  const { input, error } = inputOf(topic, view);
+  useFeed<TailUpdate>('tail', isPaused ? undefined : input, {
+    resume: () => ({ cursor: cursor.current }),
+    onData: ({ skipped, scanned, ...update }, message) => {
+      cursor.current = update.cursor;
+      const fresh = update.records.length === 0 ? [] : recordsOf(membersOf(message).get('data') ?? '').reverse();
+      setTail(({ data }) => ({ data: { skipped, scanned, records: [...fresh, ...(data?.records ?? [])].slice(0, MAX_KEPT) } }));
+    },
+    onEnd: (reason) => setTail(({ data }) => ({ data, error: reason })),
+  });
+  return error === undefined ? tail : { error };
+}
+
+function inputOf(topic: string, view: View) {
+  try {
+    return { input: { topic, ...filtersOf(view), ...decodersOf(topic), maxPerSecond: MAX_PER_SECOND } };
+  } catch (error) {
+    return { error: asError(error) };
+  }
+}

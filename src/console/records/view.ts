@@ -1,0 +1,72 @@
+/** Which records are shown. The address holds it, and the search and the command line follow from it. */
+import { localTime, readTime } from '../../base/typed-time.ts';
+import type { Search } from '../../http/api/records/shapes.ts';
+import type { Command } from '../parts/command-text.ts';
+
+export const starts = { '': 'Newest', beginning: 'Oldest', offset: 'From offset', time: 'From time' } as const;
+
+/** Each is a parameter of the address, and empty if it is not there. `at` is the offset or the time. */
+export type View = Readonly<Record<'from' | 'at' | 'partition' | 'key' | 'text' | 'filter' | 'isolation', string>>;
+
+export const PAGE_RECORDS = 50;
+export const TIME_ZONE = new Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+export function viewOf(query: URLSearchParams): View {
+  const get = (name: keyof View) => query.get(name) ?? '';
+  const from = Object.hasOwn(starts, get('from')) ? get('from') : '';
+  return {
+    from,
+    at: get('at'),
+    partition: get('partition'),
+    key: get('key'),
+    text: get('text'),
+    filter: get('filter'),
+    isolation: get('isolation'),
+  };
+}
+
+export const isFiltered = ({ key, text, filter }: View): boolean => key + text + filter !== '';
+
+/** As the CLI reads times. `14:02` is the last time that the clock showed it. Errors: RangeError. */
+export function momentOf(text: string, nowMs: number): number {
+  if (!/^\s*\d\d?:\d\d/.test(text)) return readTime(text, nowMs);
+  const on = (dayMs: number) => readTime(`${localTime(dayMs).slice(0, 10)} ${text.trim()}`, nowMs);
+  return on(nowMs) <= nowMs ? on(nowMs) : on(nowMs - 86_400_000);
+}
+
+/** With a time that means the same in every zone and on every day. Errors: RangeError. */
+export function pinned(view: View, nowMs: number): View {
+  if (view.from === 'time') return { ...view, at: localTime(momentOf(view.at, nowMs)) };
+  return { ...view, at: view.from === 'offset' ? String(wholeNumber(view.at, 'an offset')) : '' };
+}
+
+/** Also as the pages print it, with commas. */
+function wholeNumber(text: string, what: string): number {
+  if (!/^(?:\d{1,15}|\d{1,3}(?:,\d{3}){1,4})$/.test(text.trim()))
+    throw new RangeError(`'${text}' is not ${what}. Give a whole number from 0 on.`);
+  return Number(text.replaceAll(',', ''));
+}
+
+/** Errors: RangeError. */
+export function filtersOf({ partition, key, text, filter, isolation }: View) {
+  return {
+    ...(partition !== '' && { partition: [wholeNumber(partition, 'a partition')] }),
+    ...(key !== '' && { key }),
+    ...(text !== '' && { text }),
+    ...(filter.trim() !== '' && { filter }),
+    ...(isolation === 'read_committed' && ({ isolation } as const)),
+  } satisfies Search;
+}
+
+/** Errors: RangeError. */
+export function startOf({ from, at }: View, nowMs: number) {
+  if (from === 'offset') return { offset: wholeNumber(at, 'an offset') };
+  if (from === 'time') return { time: momentOf(at, nowMs) };
+  return from === 'beginning' ? ({ from } as const) : {};
+}
+
+/** The CLI has no filters, so they are left out. */
+export function consumeCommand(topic: string, { from, at, partition, isolation }: View, isLive: boolean, hasSchemas: boolean): Command {
+  const range = { from: from === 'time' ? `@${at}` : at || from, max: from === '' ? undefined : PAGE_RECORDS, 'until-end': true };
+  return { words: 'consume', args: [topic], options: { ...(!isLive && range), partition, isolation, schema: hasSchemas, format: 'json' } };
+}

@@ -1,0 +1,125 @@
+/** Calls to the schema registry, in Confluent's API. */
+import { ApiError, api, path } from '../frame/api.ts';
+import type { Reference, Schema, SchemaType } from './schema-text.ts';
+
+export interface Version extends Schema {
+  readonly subject: string;
+  readonly version: number;
+  readonly id: number;
+  /** When it was registered, in milliseconds since the epoch. */
+  readonly ts?: number;
+}
+
+export interface Difference {
+  readonly kind: string;
+  readonly path: string;
+  readonly reason: string;
+  readonly version: number;
+  readonly direction: 'backward' | 'forward';
+}
+
+export interface Verdict {
+  readonly is_compatible: boolean;
+  readonly messages: readonly string[];
+  readonly differences: readonly Difference[];
+}
+
+export interface Setting {
+  readonly value: string;
+  readonly isInherited: boolean;
+}
+
+/** Confluent leaves out the type if it is Avro, and the references if there are none. */
+type Stored = Omit<Version, 'schemaType' | 'references'> & { readonly schemaType?: SchemaType; readonly references?: readonly Reference[] };
+
+const headers = { 'confluent-accept-unknown-properties': 'true' };
+const ALL_CONTEXTS = ':*:';
+
+const whole = (stored: Stored): Version => ({ schemaType: 'AVRO', references: [], ...stored });
+
+export async function unlessMissing<T>(answer: Promise<T>): Promise<T | undefined> {
+  try {
+    return await answer;
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 404) return undefined;
+    throw error;
+  }
+}
+
+export interface SubjectRow {
+  readonly subject: string;
+  readonly isDeleted: boolean;
+  readonly latest: Version | undefined;
+}
+
+export async function listSubjects(signal: AbortSignal): Promise<SubjectRow[]> {
+  const list = <T>(to: string, flag: string) =>
+    api<T[]>('GET', to, { query: { subjectPrefix: ALL_CONTEXTS, [flag]: true }, headers, signal });
+  const [subjects, deleted, versions] = await Promise.all([
+    list<string>('subjects', 'deleted'),
+    list<string>('subjects', 'deletedOnly'),
+    // Too much schema text for one answer leaves a list of names.
+    list<Stored>('schemas', 'latestOnly').catch(() => []),
+  ]);
+  const [gone, latest] = [new Set(deleted), new Map(versions.map((each) => [each.subject, whole(each)]))];
+  return subjects.map((subject) => ({ subject, isDeleted: gone.has(subject), latest: latest.get(subject) }));
+}
+
+/** The oldest first. Soft-deleted versions are negative. */
+export function listVersions(subject: string, signal: AbortSignal): Promise<number[]> {
+  return api('GET', path`subjects/${subject}/versions`, { query: { deletedAsNegative: true }, signal });
+}
+
+export async function getVersion(subject: string, version: number | 'latest', signal: AbortSignal): Promise<Version> {
+  const query = { deleted: version !== 'latest' };
+  return whole(await api<Stored>('GET', path`subjects/${subject}/versions/${version}`, { query, headers, signal }));
+}
+
+type Place = Pick<Version, 'subject' | 'version'>;
+
+/** The versions that have this id, in the context of `subject`. */
+export function usesOf(id: number, subject: string, signal: AbortSignal): Promise<Place[]> {
+  return api('GET', path`schemas/ids/${id}/versions`, { query: { subject }, signal });
+}
+
+/** Referrers that are looked up; each takes a call. */
+const MAX_REFERRERS = 50;
+
+export async function referrersOf({ subject, version }: Place, signal: AbortSignal) {
+  const ids = await api<number[]>('GET', path`subjects/${subject}/versions/${version}/referencedby`, { signal });
+  const places = await Promise.all(ids.slice(0, MAX_REFERRERS).map((id) => usesOf(id, subject, signal)));
+  return { places: places.flat(), more: Math.max(0, ids.length - MAX_REFERRERS) };
+}
+
+export function check(subject: string, body: Schema, signal: AbortSignal): Promise<Verdict> {
+  return api('POST', path`compatibility/subjects/${subject}/versions`, { query: { verbose: true }, body, headers, signal });
+}
+
+export function register(subject: string, body: Schema): Promise<Pick<Version, 'id' | 'version'>> {
+  return api('POST', path`subjects/${subject}/versions`, { body, headers });
+}
+
+export type SettingKind = 'config' | 'mode';
+
+/** An empty subject stands for all. */
+export const settingPath = (kind: SettingKind, subject: string) => (subject === '' ? kind : path`${kind}/${subject}`);
+
+export async function getSetting(kind: SettingKind, subject: string, signal: AbortSignal): Promise<Setting> {
+  const ask = (defaultToGlobal: boolean) =>
+    api<{ compatibilityLevel?: string; mode?: string }>('GET', settingPath(kind, subject), { query: { defaultToGlobal }, signal });
+  const own = await unlessMissing(ask(false));
+  const { compatibilityLevel, mode } = own ?? (await ask(true));
+  return { value: compatibilityLevel ?? mode ?? '', isInherited: own === undefined };
+}
+
+/** An empty value goes back to the default. */
+export async function putSetting(kind: SettingKind, subject: string, value: string): Promise<void> {
+  if (value === '') await unlessMissing(api('DELETE', settingPath(kind, subject)));
+  else await api('PUT', settingPath(kind, subject), { body: kind === 'mode' ? { mode: value } : { compatibility: value } });
+}
+
+export async function remove(subject: string, version: number | undefined, permanent: boolean): Promise<void> {
+  await api('DELETE', version === undefined ? path`subjects/${subject}` : path`subjects/${subject}/versions/${version}`, {
+    query: { permanent },
+  });
+}

@@ -1,0 +1,67 @@
+/** Schemas as people read and paste them. */
+import { lineDiff } from '../../base/line-diff.ts';
+import { quoted } from '../../base/shown.ts';
+import { indented, isJson } from '../records/json-text.ts';
+
+export type SchemaType = 'AVRO' | 'JSON' | 'PROTOBUF';
+
+export const typeNames: Readonly<Record<SchemaType, string>> = { AVRO: 'Avro', JSON: 'JSON Schema', PROTOBUF: 'Protobuf' };
+
+export interface Reference {
+  readonly name: string;
+  readonly subject: string;
+  readonly version: number;
+}
+
+export interface Schema {
+  readonly schemaType: SchemaType;
+  readonly schema: string;
+  readonly references: readonly Reference[];
+}
+
+export function readable({ schema }: Pick<Schema, 'schema'>): string {
+  return isJson(schema) ? indented(schema) : schema.trimEnd();
+}
+
+/** Without what editors add: a byte order mark and carriage returns. */
+export function cleaned(text: string): string {
+  return text.replace(/^\ufeff/, '').replace(/\r\n?/g, '\n');
+}
+
+/** Undefined: the text does not tell. */
+export function guessType(text: string): SchemaType | undefined {
+  if (!isJson(text)) return /^\s*(?:syntax|edition)\s*=|^\s*message\s+\w+\s*\{/m.test(text) ? 'PROTOBUF' : undefined;
+  const parsed = Object(JSON.parse(text));
+  if (['record', 'enum', 'fixed', 'map'].includes(parsed.type) || Array.isArray(parsed)) return 'AVRO';
+  return parsed.type === 'object' || ['$schema', '$ref', 'properties', 'oneOf', 'anyOf'].some((key) => key in parsed) ? 'JSON' : undefined;
+}
+
+/** As `flotilla schema register --reference` takes it. */
+export function referenceLine({ name, subject, version }: Reference): string {
+  return `${name}=${subject}:${version}`;
+}
+
+/** One on each line. `problem` names the first line that is none. */
+export function referencesIn(text: string): { readonly references: Reference[]; readonly problem: string | undefined } {
+  const lines = text.split('\n').filter((line) => line.trim() !== '');
+  const matches = lines.map((line) => /^([^=]+)=(.+):\s*(\d+)\s*$/.exec(line));
+  const wrong = lines[matches.indexOf(null)];
+  const references = matches
+    .filter((match) => match !== null)
+    .map(([, name = '', subject = '', version]) => ({ name: name.trim(), subject: subject.trim(), version: Number(version) }));
+  return { references, problem: wrong && `${quoted(wrong)} is not NAME=SUBJECT:VERSION, such as money.proto=money:1.` };
+}
+
+/** As `lineDiff` gives them. References count as lines. */
+export function schemaDiff(before: Schema, after: Schema): string[] {
+  const linesOf = (schema: Schema) => [
+    ...schema.references.map((each) => `reference ${referenceLine(each)}`),
+    ...readable(schema).split('\n'),
+  ];
+  return lineDiff(linesOf(before), linesOf(after));
+}
+
+/** The topic whose keys or values a subject describes, by Confluent's default naming. */
+export function topicOf(subject: string): string | undefined {
+  return /^([\w.-]+)-(?:key|value)$/.exec(subject)?.[1];
+}

@@ -1,0 +1,81 @@
+/** The compatibility level and the mode, of a subject or of all. */
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import { printable } from '../../base/shown.ts';
+import { useLoad } from '../frame/load.ts';
+import { ActionDialog } from '../parts/action.ts';
+import { curlLine } from '../parts/curl.ts';
+import { openDialog } from '../parts/dialog.ts';
+import { SelectField } from '../parts/fields.ts';
+import { Button } from '../parts/layout.ts';
+import { getSetting, putSetting, type Setting, type SettingKind, settingPath } from './registry.ts';
+
+const names = { config: 'Compatibility', mode: 'Mode' } as const;
+
+const meanings: Readonly<Record<SettingKind, Readonly<Record<string, string>>>> = {
+  config: {
+    BACKWARD: 'A new version must read what the latest one wrote. Update consumers first.',
+    BACKWARD_TRANSITIVE: 'A new version must read what all earlier ones wrote. Update consumers first.',
+    FORWARD: 'The latest version must read what a new one writes. Update producers first.',
+    FORWARD_TRANSITIVE: 'All earlier versions must read what a new one writes. Update producers first.',
+    FULL: 'A new version and the latest one must read each other’s records. Update in any order.',
+    FULL_TRANSITIVE: 'A new version and all earlier ones must read each other’s records. Update in any order.',
+    NONE: 'Nothing is checked. A new version may break every consumer.',
+  },
+  mode: {
+    READWRITE: 'Schemas can be registered and deleted.',
+    READONLY: 'Nothing can be registered, changed or deleted.',
+    IMPORT: 'Callers choose ids and versions, and nothing is checked. It needs a place without schemas.',
+  },
+};
+
+interface SettingProps {
+  readonly kind: SettingKind;
+  /** Empty: all subjects. */
+  readonly subject: string;
+}
+
+export function RegistrySettings({ subject }: Pick<SettingProps, 'subject'>) {
+  return h('div', { class: 'row' }, h(SettingButton, { kind: 'config', subject }), h(SettingButton, { kind: 'mode', subject }));
+}
+
+function SettingButton({ kind, subject }: SettingProps) {
+  const { data: setting } = useLoad((signal) => getSetting(kind, subject, signal), [kind, subject]);
+  if (setting === undefined) return null;
+  return h(
+    Button,
+    { look: 'small', onClick: () => openDialog(h(ChangeSetting, { kind, subject, setting })) },
+    h('span', { class: 'muted' }, `${names[kind]} `),
+    setting.value,
+    (setting.isInherited || subject === '') && h('span', { class: 'muted' }, ' (default)'),
+  );
+}
+
+function ChangeSetting({ kind, subject, setting }: SettingProps & { readonly setting: Setting }) {
+  const [value, setValue] = useState(setting.isInherited ? '' : setting.value);
+  const whose = subject === '' ? 'all subjects' : printable(subject);
+  const own = Object.fromEntries(Object.keys(meanings[kind]).map((each) => [each, each]));
+  const command =
+    kind === 'mode'
+      ? curlLine(settingPath(kind, subject), value === '' ? { method: 'DELETE' } : { method: 'PUT', json: JSON.stringify({ mode: value }) })
+      : {
+          words: 'schema compatibility',
+          args: subject === '' ? [] : [subject],
+          options: { set: value.toLowerCase(), unset: value === '' },
+        };
+  const run = async () => {
+    await putSetting(kind, subject, value);
+    return `${names[kind]} of ${whose}: ${value || 'the default'}.`;
+  };
+  return h(
+    ActionDialog,
+    { title: `${names[kind]} of ${whose}`, verb: 'Save', command, run },
+    h(SelectField, {
+      label: names[kind],
+      value,
+      onChange: setValue,
+      options: subject === '' ? own : { '': 'The default of all subjects', ...own },
+      hint: meanings[kind][value],
+    }),
+  );
+}

@@ -1,0 +1,51 @@
+/** Which topics the list shows, and how it groups them by prefix. */
+import { isInternal, SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
+
+export interface Arrangement {
+  /** Only topics that begin with it are listed. */
+  readonly prefix: string;
+  /** Topics that share their next part after `prefix` become one row. */
+  readonly isGrouped: boolean;
+  readonly favourites: ReadonlySet<string>;
+  readonly hiddenPrefixes: readonly string[];
+  /** Also shows internal topics and those with a hidden prefix. */
+  readonly showsHidden: boolean;
+}
+
+/** One topic, or all that begin with `name`. */
+export interface Entry<Topic> {
+  readonly name: string;
+  readonly isGroup: boolean;
+  readonly topics: readonly Topic[];
+}
+
+/** Up to and with the first `.`, `-` or `_` that follows something else. Empty: the name has none. */
+export function prefixOf(name: string): string {
+  return /^[._-]*[^._-]+[._-]/.exec(name)?.[0] ?? '';
+}
+
+export function isSystemTopic(name: string): boolean {
+  return isInternal(name) || name === SCHEMAS_TOPIC;
+}
+
+/** Prefixes as people type them: separated by commas or blanks, perhaps with a `*` behind. */
+export function prefixesIn(text: string): string[] {
+  return [...new Set(text.split(/[\s,;]+/).map((word) => word.replace(/^["']|\*?["']?$/g, '')))].filter((word) => word !== '');
+}
+
+/** Favourites are never hidden or put into a group. `hidden` counts what is left out. */
+export function arrange<Topic extends { readonly name: string }>(topics: readonly Topic[], how: Arrangement) {
+  const { prefix, favourites } = how;
+  const below = topics.filter(({ name }) => name.startsWith(prefix));
+  const isHidden = (name: string) => isSystemTopic(name) || how.hiddenPrefixes.some((each) => name.startsWith(each));
+  const shown = below.filter(({ name }) => how.showsHidden || favourites.has(name) || !isHidden(name));
+  const groups = Map.groupBy(
+    shown,
+    (topic) => (how.isGrouped && !favourites.has(topic.name) && prefixOf(topic.name.slice(prefix.length))) || topic,
+  );
+  const entries = [...groups].map(([part, members]): Entry<Topic> => {
+    const isGroup = members.length > 1;
+    return { name: isGroup ? prefix + part : (members[0]?.name ?? ''), isGroup, topics: members };
+  });
+  return { entries, hidden: below.length - shown.length };
+}

@@ -1,0 +1,127 @@
+/** The dialogs that resize, purge and delete a topic. */
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { TopicDescription } from '../../http/api/admin/topics.ts';
+import { go, href } from '../frame/address.ts';
+import { api, path } from '../frame/api.ts';
+import { useGet } from '../frame/load.ts';
+import { ActionDialog } from '../parts/action.ts';
+import { TextField } from '../parts/fields.ts';
+import { bytes, count, plural } from '../parts/format.ts';
+import { Notice } from '../parts/states.ts';
+
+export interface TopicProps {
+  readonly topic: TopicDescription;
+}
+
+export type Partition = TopicDescription['partitions'][number];
+
+export function sum<Item>(items: readonly Item[], figure: (item: Item) => number | undefined): number {
+  return items.reduce((total, item) => total + (figure(item) ?? 0), 0);
+}
+
+/** By offsets, so compaction and the markers of transactions make it too high. */
+export function recordsIn({ logStartOffset, highWatermark }: Partition, before = highWatermark): number {
+  return Math.max(0, Math.min(before, highWatermark) - logStartOffset);
+}
+
+export function replicasOf({ partitions }: TopicDescription): number {
+  return partitions.reduce((most, { replicas }) => Math.max(most, replicas.length), 0);
+}
+
+function unknownNote(partitions: readonly Partition[]): string {
+  const silent = partitions.filter(({ error }) => error !== undefined).length;
+  return silent === 0 ? '' : ` This leaves out ${plural(silent, 'partition')} whose leader does not answer.`;
+}
+
+export function AddPartitions({ topic: { name, topicId, partitions: now } }: TopicProps) {
+  const [total, setTotal] = useState(String(now.length + 1));
+  const run = async () => {
+    await api('POST', path`api/topics/${name}/grow`, { body: { partitions: Number(total), topicId } });
+    return `${name} has ${plural(Number(total), 'partition')}.`;
+  };
+  const command = { words: 'topic alter', args: [name], options: { partitions: total } };
+  const hint = `It has ${count(now.length)} now.`;
+  return h(
+    ActionDialog,
+    { title: `Add partitions to ${name}`, verb: 'Add partitions', command, run, disabled: !(Number(total) > now.length) },
+    h(TextField, { label: 'Partitions in all', type: 'number', min: now.length + 1, value: total, onChange: setTotal, hint }),
+    h(
+      Notice,
+      { tone: 'warn' },
+      'Partitions can’t be removed. A key may go to another partition from now on, so its new records may be read before its old ones.',
+    ),
+  );
+}
+
+export function ChangeReplicas({ topic }: TopicProps) {
+  const { name, topicId } = topic;
+  const [replicas, setReplicas] = useState(String(replicasOf(topic)));
+  const run = async () => {
+    await api('POST', path`api/topics/${name}/replication-factor`, { body: { replicas: Number(replicas), topicId } });
+    return `${name} is moving to ${plural(Number(replicas), 'replica')}.`;
+  };
+  const command = { words: 'topic alter', args: [name], options: { replicas } };
+  const spare = Math.max(0, Math.floor((Number(replicas) - 1) / 2));
+  const hint = `A partition then ${spare === 0 ? 'stops when one of its brokers fails' : `goes on when ${count(spare)} of its brokers ${spare === 1 ? 'fails' : 'fail'}`}.`;
+  return h(
+    ActionDialog,
+    { title: `Replicas of ${name}`, verb: 'Change replicas', command, run, disabled: !(Number(replicas) >= 1) },
+    h(TextField, { label: 'Replicas of each partition', type: 'number', min: 1, value: replicas, onChange: setReplicas, hint }),
+  );
+}
+
+interface NameProps {
+  readonly name: string;
+}
+
+/** What will go is counted when the dialog opens: the page may be hours old. */
+function usePartitions(name: string) {
+  const { data, error } = useGet<TopicDescription>(path`api/topics/${name}`);
+  return { partitions: data?.partitions, waiting: error?.message ?? 'Counting what will go…' };
+}
+
+export function PurgeTopic({ name }: NameProps) {
+  const { partitions, waiting } = usePartitions(name);
+  const [only, setOnly] = useState('');
+  const [offset, setOffset] = useState('');
+  const [partition, before] = [only, offset].map((text) => (text === '' ? undefined : Number(text)));
+  const chosen = partitions?.filter((each) => partition === undefined || each.partition === partition) ?? [];
+  const what = `${plural(
+    sum(chosen, (each) => recordsIn(each, before)),
+    'record',
+  )} in ${plural(chosen.length, 'partition')}`;
+  const later = before === undefined ? ', and all that arrive until you confirm' : '';
+  const loses = partitions
+    ? `This deletes up to ${what} for good${later}. The topic and its settings stay.${unknownNote(chosen)}`
+    : waiting;
+  const run = async () => {
+    await api('POST', path`api/topics/${name}/delete-records`, { body: { before: before ?? 'end', partition } });
+    return `Purged ${name}.`;
+  };
+  const command = { words: 'topic delete-records', args: [name], options: { before: before ?? 'end', partition } };
+  return h(
+    ActionDialog,
+    { title: `Purge ${name}`, verb: 'Delete records', command, run, destroys: { name, loses }, disabled: chosen.length === 0 },
+    h(
+      'div',
+      { class: 'fields' },
+      h(TextField, { label: 'Partition', type: 'number', min: 0, placeholder: 'All', value: only, onChange: setOnly }),
+      h(TextField, { label: 'Before offset', type: 'number', min: 0, placeholder: 'The end', value: offset, onChange: setOffset }),
+    ),
+  );
+}
+
+export function DeleteTopic({ name }: NameProps) {
+  const { partitions, waiting } = usePartitions(name);
+  const [records, size] = [sum(partitions ?? [], recordsIn), sum(partitions ?? [], ({ sizeBytes }) => sizeBytes)];
+  const what = `${plural(partitions?.length ?? 0, 'partition')} and up to ${plural(records, 'record')} (${bytes(size)})`;
+  const loses = partitions ? `This deletes ${name} for good, with ${what}. Its schemas stay.${unknownNote(partitions)}` : waiting;
+  const run = async () => {
+    await api('DELETE', path`api/topics/${name}`);
+    go(href(['topics']));
+    return `Deleted ${name}.`;
+  };
+  const command = { words: 'topic delete', args: [name] };
+  return h(ActionDialog, { title: `Delete ${name}`, verb: 'Delete topic', command, run, destroys: { name, loses }, disabled: !partitions });
+}

@@ -1,0 +1,132 @@
+/** The list of topics. */
+import { h } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import type { TopicList, TopicSummary } from '../../http/api/admin/topics.ts';
+import type { TopicLoad, TopicLoads } from '../../http/api/live/shapes.ts';
+import { href, hrefWith, setParameters, useAddress } from '../frame/address.ts';
+import { useLive } from '../frame/live.ts';
+import { useGet } from '../frame/load.ts';
+import { useStore } from '../frame/store.ts';
+import { ActionDialog } from '../parts/action.ts';
+import { Sparkline } from '../parts/chart.ts';
+import { openDialog } from '../parts/dialog.ts';
+import { CheckField, TextField } from '../parts/fields.ts';
+import { byteRate, bytes, count, plural } from '../parts/format.ts';
+import { Badge, Button, Page } from '../parts/layout.ts';
+import { Empty, loaded, Notice } from '../parts/states.ts';
+import { type Column, Table } from '../parts/table.ts';
+import { arrange, type Entry, isSystemTopic, prefixesIn } from './arrange.ts';
+import { sum } from './changes.ts';
+import { favourites, hiddenPrefixes } from './choices.ts';
+import { CreateTopic } from './create.ts';
+import { Star } from './star.ts';
+
+type Figure = 'records' | 'sizeBytes' | 'producedBytes' | 'fetchedBytes';
+type Row = Entry<TopicSummary> & Readonly<Record<Figure, number | undefined>> & { readonly trend: TopicLoad['trend'] };
+
+const quiet = (value: number | undefined, text: string) => (value ? text : h('span', { class: 'muted' }, text));
+
+const figure = (title: string, name: Figure, format: typeof count, isMinor: boolean): Column<Row> => ({
+  ...{ title, isMinor, isNumber: true },
+  value: (row) => row[name],
+  cell: (row) => [
+    name === 'producedBytes' && row.trend.length > 1 && h(Sparkline, { values: row.trend }),
+    ' ',
+    quiet(row[name], format(row[name])),
+  ],
+});
+
+const columns: readonly Column<Row>[] = [
+  { title: 'Topic', value: ({ name }) => name, cell: nameCell },
+  { title: 'Partitions', value: ({ topics }) => sum(topics, ({ partitions }) => partitions), isNumber: true, isMinor: true },
+  { title: 'Replicas', value: ({ isGroup, topics }) => (isGroup ? undefined : topics[0]?.replicas), isNumber: true, isMinor: true },
+  figure('Records', 'records', count, false),
+  figure('Size', 'sizeBytes', bytes, false),
+  figure('In', 'producedBytes', byteRate, true),
+  figure('Out', 'fetchedBytes', byteRate, true),
+];
+
+function nameCell({ name, isGroup, topics }: Row) {
+  const leaderless = sum(topics, (topic) => topic.leaderless);
+  return h(
+    'div',
+    { class: isGroup ? 'topic-name group' : 'topic-name' },
+    !isGroup && h(Star, { topic: name }),
+    h('a', { href: isGroup ? hrefWith({ prefix: name, page: undefined }) : href(['topics', name]) }, name, isGroup && '*'),
+    isGroup && h(Badge, { tone: 'info' }, plural(topics.length, 'topic')),
+    !isGroup && topics[0]?.configs['cleanup.policy']?.includes('compact') && h(Badge, null, 'compacted'),
+    !isGroup && isSystemTopic(name) && h(Badge, null, 'internal'),
+    leaderless > 0 && h(Badge, { tone: 'bad' }, `${count(leaderless)} without a leader`),
+  );
+}
+
+export function TopicsPage() {
+  const actions = h(Button, { look: 'primary', onClick: () => openDialog(h(CreateTopic, null)) }, 'Create a topic');
+  const loads = useLive<TopicLoads>('topics').data;
+  return h(
+    Page,
+    { title: 'Topics', actions },
+    loads !== undefined &&
+      loads.silent.length > 0 &&
+      h(Notice, { tone: 'warn' }, `Sizes and rates lack what broker ${loads.silent.join(', ')} leads: it does not answer.`),
+    loaded(useGet<TopicList>('api/topics', { internal: true }), ({ topics }) => h(Topics, { topics, loads })),
+  );
+}
+
+function Topics({ topics, loads }: { readonly topics: readonly TopicSummary[]; readonly loads: TopicLoads | undefined }) {
+  const { query } = useAddress();
+  const [starred, hiddenBy] = [useStore(favourites), useStore(hiddenPrefixes)];
+  const [prefix, showsHidden] = [query.get('prefix') ?? '', query.has('hidden')];
+  // A search looks at the names of all topics.
+  const isGrouped = query.has('grouped') && !query.has('q');
+  const pinned = useMemo(() => new Set(starred), [starred]);
+  const { entries, hidden } = useMemo(
+    () => arrange(topics, { prefix, isGrouped, showsHidden, favourites: pinned, hiddenPrefixes: hiddenBy }),
+    [topics, prefix, isGrouped, showsHidden, pinned, hiddenBy],
+  );
+  const rows = useMemo(() => withLoads(entries, loads), [entries, loads]);
+  const set = (name: string, value: string) => setParameters({ [name]: value, page: undefined });
+  const check = (label: string, name: string) =>
+    h(CheckField, { label, value: query.has(name), onChange: (is) => set(name, is ? 'yes' : '') });
+  const tools = [
+    prefix !== '' &&
+      h(Button, { look: 'small chip', label: `Leave the prefix ${prefix}`, onClick: () => set('prefix', '') }, `${prefix}* ×`),
+    check('Group by prefix', 'grouped'),
+    check(hidden > 0 ? `Show ${count(hidden)} hidden` : 'Show hidden', 'hidden'),
+    h(Button, { look: 'small quiet', onClick: () => openDialog(h(HidePrefixes, null)) }, 'Hide by prefix…'),
+  ];
+  const isNew = topics.every(({ name }) => isSystemTopic(name));
+  const empty = isNew ? h(Empty, { title: 'No topics yet.' }, 'Create one, and send it a record.') : undefined;
+  const keyOf = ({ name, isGroup }: Row) => (isGroup ? `${name}*` : name);
+  return h(Table<Row>, { label: 'topics', rows, columns, keyOf, sort: 'Topic', tools, empty, isPinned: (row) => pinned.has(keyOf(row)) });
+}
+
+/** The feed leaves out internal topics, and those that never had a record. */
+function withLoads(entries: readonly Entry<TopicSummary>[], loads: TopicLoads | undefined): Row[] {
+  const byTopic = new Map(loads?.topics.map((load) => [load.topic, load]));
+  return entries.map(({ name, isGroup, topics }) => {
+    const isKnown = loads !== undefined && !topics[0]?.internal;
+    const total = (of: Figure) => (isKnown ? sum(topics, (topic) => byTopic.get(topic.name)?.[of]) : undefined);
+    const [records, sizeBytes, producedBytes, fetchedBytes] = [
+      total('records'),
+      total('sizeBytes'),
+      total('producedBytes'),
+      total('fetchedBytes'),
+    ];
+    return { name, isGroup, topics, records, sizeBytes, producedBytes, fetchedBytes, trend: (!isGroup && byTopic.get(name)?.trend) || [] };
+  });
+}
+
+function HidePrefixes() {
+  const [text, setText] = useState(hiddenPrefixes.value.join(', '));
+  const run = async () => {
+    hiddenPrefixes.set(prefixesIn(text));
+    return `This browser hides ${plural(hiddenPrefixes.value.length, 'prefix', 'prefixes')}.`;
+  };
+  const hint = 'Such as tmp-, test. Only this browser keeps them. Favourites are never hidden.';
+  return h(
+    ActionDialog,
+    { title: 'Hide topics by prefix', verb: 'Save', command: undefined, run },
+    h(TextField, { label: 'Prefixes', value: text, onChange: setText, hint }),
+  );
+}

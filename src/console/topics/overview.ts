@@ -1,0 +1,230 @@
+/** What a topic holds and carries: rates, partitions, hot keys, its readers and its schemas. */
+import { Fragment, h } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { TopicDescription } from '../../http/api/admin/topics.ts';
+import type { GroupLag, GroupLags, TopicRates } from '../../http/api/live/shapes.ts';
+import { href } from '../frame/address.ts';
+import { api, path } from '../frame/api.ts';
+import { useLive } from '../frame/live.ts';
+import { useLoad } from '../frame/load.ts';
+import { session } from '../frame/session.ts';
+import { Chart, Meter, type Point } from '../parts/chart.ts';
+import { openDialog } from '../parts/dialog.ts';
+import { byteRate, bytes, count, duration, percent, rate } from '../parts/format.ts';
+import { Badge, Button, Card, Facts, Stats } from '../parts/layout.ts';
+import { Empty, loaded } from '../parts/states.ts';
+import { type Column, Table } from '../parts/table.ts';
+import { RegisterSchema } from '../schemas/register.ts';
+import { getVersion, unlessMissing } from '../schemas/registry.ts';
+import { typeNames } from '../schemas/schema-text.ts';
+import { type Partition, recordsIn, replicasOf, sum, type TopicProps } from './changes.ts';
+
+const REFRESH_MS = 5_000;
+const HOT_KEYS = 5;
+/** The feed names so many topics of a group. */
+const NAMED_TOPICS = 10;
+
+export function TopicOverview({ topic: loadedTopic }: TopicProps) {
+  const rates = useLive<TopicRates>('topic', { topic: loadedTopic.name });
+  const topic = useFresh(loadedTopic, rates.data?.history.at(-1)?.[0] ?? undefined);
+  const { partitions } = topic;
+  const stats = {
+    Records: count(sum(partitions, (each) => recordsIn(each))),
+    Size: bytes(sum(partitions, ({ sizeBytes }) => sizeBytes)),
+    Partitions: count(partitions.length),
+    Replicas: count(replicasOf(topic)),
+  };
+  return h(
+    Fragment,
+    null,
+    h(Stats, { stats }),
+    loaded(rates, (data) => h(Charts, data)),
+    h(HotKeys, { topic }),
+    h(
+      Card,
+      { title: 'Partitions' },
+      h(Table<Partition>, {
+        label: 'partitions',
+        rows: partitions,
+        columns: columnsOf(topic),
+        keyOf: (each) => each.partition,
+        hasSearch: false,
+        pageSize: 25,
+      }),
+    ),
+    h('div', { class: 'columns' }, h(Readers, { topic }), session().hasRegistry && h(Schemas, { topic })),
+  );
+}
+
+/** Describes the topic again as samples come, so it rests while they do: in a hidden tab, and on a busy cluster. */
+function useFresh(topic: TopicDescription, sampledAt: number | undefined): TopicDescription {
+  const [fresh, setFresh] = useState({ after: topic, topic });
+  useEffect(() => {
+    if (sampledAt === undefined) return undefined;
+    const leaving = new AbortController();
+    api<TopicDescription>('GET', path`api/topics/${topic.name}`, { signal: leaving.signal }).then(
+      (described) => setFresh({ after: topic, topic: described }),
+      // The feed tells of an outage.
+      () => undefined,
+    );
+    return () => leaving.abort();
+  }, [topic, sampledAt && Math.floor(sampledAt / REFRESH_MS)]);
+  return fresh.after === topic ? fresh.topic : topic;
+}
+
+function Charts({ history }: Pick<TopicRates, 'history'>) {
+  const series = (label: string, column: number) => ({ label, points: history.map((row): Point => [row[0] ?? 0, row[column] ?? null]) });
+  return h(
+    'div',
+    { class: 'columns' },
+    h(Card, null, h(Chart, { label: 'Throughput', series: [series('In', 1), series('Out', 2)], format: byteRate })),
+    h(Card, null, h(Chart, { label: 'Records in', series: [series('In', 3)], format: rate })),
+  );
+}
+
+function columnsOf({ name, partitions }: TopicDescription): Column<Partition>[] {
+  const largest = partitions.reduce((most, { sizeBytes }) => Math.max(most, sizeBytes), 1);
+  const known = (figure: 'logStartOffset' | 'highWatermark' | 'sizeBytes') => (each: Partition) => (each.error ? undefined : each[figure]);
+  const replicas = ({ replicas: ids, inSync, error }: Partition) =>
+    ids.map((id) => [error || inSync.includes(id) ? h(Badge, null, id) : h(Badge, { tone: 'warn' }, `${id} behind`), ' ']);
+  const leader = ({ leader: id, error }: Partition) =>
+    id === undefined ? h(Badge, { tone: 'bad' }, 'none') : error ? h(Badge, { tone: 'bad' }, `${id} does not answer`) : id;
+  return [
+    {
+      title: 'Partition',
+      value: ({ partition }) => partition,
+      cell: ({ partition }) =>
+        h(
+          'a',
+          { href: href(['topics', name], { tab: 'records', partition }), 'aria-label': `Records of partition ${partition}` },
+          partition,
+        ),
+    },
+    { title: 'Leader', value: (each) => each.leader, cell: leader },
+    { title: 'Replicas', cell: replicas, isMinor: true },
+    { title: 'Start', value: known('logStartOffset'), isNumber: true, isMinor: true },
+    { title: 'End', value: known('highWatermark'), isNumber: true },
+    {
+      title: 'Size',
+      value: known('sizeBytes'),
+      cell: (each) => [
+        bytes(known('sizeBytes')(each)),
+        ' ',
+        h('span', { class: 'wide-only' }, h(Meter, { share: each.sizeBytes / largest })),
+      ],
+      isNumber: true,
+    },
+    {
+      title: 'In',
+      value: ({ load }) => load?.producedBytes,
+      cell: ({ load }) => byteRate(load?.producedBytes),
+      isNumber: true,
+      isMinor: true,
+    },
+    {
+      title: 'Raft group',
+      isUntitled: true,
+      cell: ({ partition }) =>
+        h('a', { href: href(['raft', name, partition]), 'aria-label': `Raft group of partition ${partition}` }, 'Raft'),
+    },
+  ];
+}
+
+function HotKeys({ topic: { partitions } }: TopicProps) {
+  const rows = partitions
+    .flatMap(
+      ({ partition, load }) => load?.hotKeys.map((hot) => ({ ...hot, partition, perSecond: hot.share * load.producedRecords })) ?? [],
+    )
+    .sort((one, other) => other.perSecond - one.perSecond)
+    .slice(0, HOT_KEYS);
+  if (rows.length === 0) return null;
+  const columns: Column<(typeof rows)[number]>[] = [
+    { title: 'Key', cell: ({ key }) => h('code', null, key) },
+    { title: 'Partition', cell: ({ partition }) => partition, isNumber: true },
+    {
+      title: 'Share of it',
+      cell: ({ share }) => [percent(share), ' ', h('span', { class: 'wide-only' }, h(Meter, { share, tone: 'warn' }))],
+      isNumber: true,
+    },
+    { title: 'Records in', cell: ({ perSecond }) => rate(perSecond), isNumber: true, isMinor: true },
+  ];
+  return h(
+    Card,
+    { title: 'Hot keys' },
+    h(
+      'p',
+      { class: 'muted' },
+      'All records of a key go to one partition, so more partitions don’t spread it. If its order does not matter, add a suffix to the key.',
+    ),
+    h(Table<(typeof rows)[number]>, {
+      label: 'hot keys',
+      rows,
+      columns,
+      keyOf: ({ partition, key }) => `${partition}/${key}`,
+      hasSearch: false,
+    }),
+  );
+}
+
+const readerColumns: readonly Column<GroupLag>[] = [
+  { title: 'Group', value: ({ group }) => group, cell: ({ group }) => h('a', { href: href(['groups', group]) }, group) },
+  { title: 'Members', value: ({ members }) => members, isNumber: true, isMinor: true },
+  { title: 'Lag, in all its topics', value: ({ lag }) => lag, isNumber: true },
+  { title: 'Behind', value: ({ lagMs }) => lagMs, cell: ({ lagMs }) => duration(lagMs), isNumber: true },
+];
+
+function Readers({ topic: { name } }: TopicProps) {
+  const empty = h(Empty, { title: 'No group has offsets in this topic.' });
+  return h(
+    Card,
+    { title: 'Read by' },
+    loaded(useLive<GroupLags>('groups'), ({ groups }) => {
+      const rows = groups.filter(({ topics }) => topics.includes(name));
+      const isUnsure = groups.some(({ topics }) => topics.length === NAMED_TOPICS && topics.every((each) => each < name));
+      return [
+        isUnsure && h('small', null, `Groups that read more than ${NAMED_TOPICS} topics may be missing here.`),
+        h(Table<GroupLag>, {
+          label: 'groups',
+          rows,
+          columns: readerColumns,
+          keyOf: ({ group }) => group,
+          prefix: 'groups-',
+          hasSearch: false,
+          pageSize: 10,
+          empty,
+        }),
+      ];
+    }),
+  );
+}
+
+function Schemas({ topic: { name, configs } }: TopicProps) {
+  const subjects = [`${name}-value`, `${name}-key`];
+  const loading = useLoad((signal) => Promise.all(subjects.map((subject) => unlessMissing(getVersion(subject, 'latest', signal)))), [name]);
+  const validation = configs['flotilla.schema.validation'];
+  return h(
+    Card,
+    { title: 'Schemas' },
+    loaded(loading, (versions) => {
+      const [Value, Key] = subjects.map((subject, at) => {
+        const latest = versions[at];
+        if (latest === undefined)
+          return h(
+            Button,
+            { look: 'small', label: `Register ${subject}`, onClick: () => openDialog(h(RegisterSchema, { subject })) },
+            'Register',
+          );
+        return [
+          h('a', { href: href(['schemas', subject]) }, subject),
+          h('span', { class: 'muted' }, ` ${typeNames[latest.schemaType]}, version ${latest.version}`),
+        ];
+      });
+      const checked = h(
+        'a',
+        { href: href(['topics', name], { tab: 'settings', q: 'schema.validation' }) },
+        validation ?? 'The cluster’s default',
+      );
+      return h(Facts, { facts: { Value, Key, Validation: checked } });
+    }),
+  );
+}

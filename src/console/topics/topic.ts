@@ -1,0 +1,68 @@
+/** One topic: its head, its tabs and its actions. */
+import { type ComponentType, h } from 'preact';
+import { isInternal } from '../../base/internal-topics.ts';
+import type { TopicDescription } from '../../http/api/admin/topics.ts';
+import { href } from '../frame/address.ts';
+import { path } from '../frame/api.ts';
+import { useGet } from '../frame/load.ts';
+import { openDialog } from '../parts/dialog.ts';
+import { Badge, Button, Card, Page } from '../parts/layout.ts';
+import { loaded } from '../parts/states.ts';
+import { Tabs } from '../parts/tabs.ts';
+import { Records } from '../records/records.ts';
+import { SendRecord } from '../records/send.ts';
+import { UploadFile } from '../records/upload.ts';
+import { AddPartitions, ChangeReplicas, DeleteTopic, PurgeTopic, replicasOf, type TopicProps } from './changes.ts';
+import { CreateTopic } from './create.ts';
+import { TopicOverview } from './overview.ts';
+import { TopicSettings } from './settings.ts';
+import { Star } from './star.ts';
+
+const parent = { label: 'Topics', href: href(['topics']) };
+
+export function TopicPage({ topic: name }: { readonly topic: string }) {
+  const loading = useGet<TopicDescription>(path`api/topics/${name}`);
+  const hasRecords = !isInternal(name);
+  const badges = loading.data && [h(Star, { topic: name }), !hasRecords && h(Badge, null, 'internal')];
+  const actions = loading.data &&
+    hasRecords && [
+      h(Button, { onClick: () => openDialog(h(UploadFile, { topic: name })) }, 'Upload'),
+      h(Button, { look: 'primary', onClick: () => openDialog(h(SendRecord, { topic: name })) }, 'Produce'),
+    ];
+  return h(
+    Page,
+    { title: name, parent, badges, actions },
+    loaded(loading, (topic) => {
+      const tabs = [
+        { id: 'overview', label: 'Overview', draw: () => h(TopicOverview, { topic }) },
+        { id: 'records', label: 'Records', draw: () => h(Records, { topic: name, partitions: topic.partitions.length }) },
+        { id: 'settings', label: 'Settings', draw: () => [h(Actions, { topic }), h(TopicSettings, { topic: name })] },
+      ];
+      return h(Tabs, { tabs: hasRecords ? tabs : tabs.slice(0, 1) });
+    }),
+  );
+}
+
+function Actions({ topic }: TopicProps) {
+  const { name, partitions, configs } = topic;
+  const like = { name, configs, partitions: partitions.length, replicas: replicasOf(topic) };
+  const button = (text: string, dialog: ComponentType<TopicProps>) => h(Button, { onClick: () => openDialog(h(dialog, { topic })) }, text);
+  const danger = (text: string, dialog: ComponentType<{ name: string }>) =>
+    h(Button, { look: 'danger', onClick: () => openDialog(h(dialog, { name })) }, text);
+  return h(
+    Card,
+    null,
+    h(
+      'div',
+      { class: 'card-head' },
+      h(
+        'div',
+        { class: 'row' },
+        button('Add partitions', AddPartitions),
+        button('Change replicas', ChangeReplicas),
+        h(Button, { onClick: () => openDialog(h(CreateTopic, { like })) }, 'Clone'),
+      ),
+      h('div', { class: 'row' }, danger('Purge', PurgeTopic), danger('Delete', DeleteTopic)),
+    ),
+  );
+}
