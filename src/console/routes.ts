@@ -33,6 +33,8 @@ export const routes: readonly Route[] = [
   route('raft/metadata', async () => (await import('./raft/group.ts')).MetadataGroupPage),
   route('raft/:topic/:partition', async () => (await import('./raft/group.ts')).RaftGroupPage),
   route('access', async () => (await import('./access/access.ts')).AccessPage),
+  route('api', async () => (await import('./api/api.ts')).ApiPage),
+  route('api/:id', async () => (await import('./api/api.ts')).OperationPage),
 ];
 
 /** `icon` is an SVG path on a grid of 16. */
@@ -44,6 +46,7 @@ export const menu = [
   { path: 'cluster', label: 'Cluster', icon: 'M2.5 2.5h11v4.5h-11zM2.5 9h11v4.5h-11zM5 4.75h.1M5 11.25h.1' },
   { path: 'raft', label: 'Raft', icon: 'M6.5 2h3v3h-3zM1.5 11h3v3h-3zM11.5 11h3v3h-3zM7 5l-3.5 6M9 5l3.5 6' },
   { path: 'access', label: 'Access', icon: 'M3.5 7h9v6.5h-9zM5.5 7V5a2.5 2.5 0 0 1 5 0v2' },
+  { path: 'api', label: 'API', icon: 'M5 4.5 1.5 8 5 11.5M11 4.5 14.5 8 11 11.5M9 3 7 13' },
 ];
 
 export function findRoute(path: readonly string[]): { route: Route; parameters: Record<string, string> } | undefined {

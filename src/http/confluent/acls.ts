@@ -23,6 +23,8 @@ const listed = ['resource_type', 'pattern_type', 'operation', 'permission'] as c
 
 const given = v.strictObject(v.entriesFromList(fieldNames, v.string()));
 const filter = v.entriesFromList(fieldNames, v.optional(v.string()));
+/** An empty value selects all, so a variable that was never set would delete more than was meant. */
+const filled = v.pipe(v.string(), v.nonEmpty('It is empty'));
 const acl = resource('KafkaAcl', given.entries);
 
 function filterOf(fields: Readonly<Partial<Record<Field, string | undefined>>>): AclFilter {
@@ -88,7 +90,7 @@ export const aclEndpoints = [
     method: 'DELETE',
     path: '/acls',
     summary: 'Delete the ACLs that match',
-    input: { ...filter, ...v.entriesFromList(listed, v.pipe(v.string(), v.nonEmpty('Give a value, or ANY'))) },
+    input: { ...v.entriesFromList(fieldNames, v.optional(filled)), ...v.entriesFromList(listed, filled) },
     answer: v.object({ data: v.array(acl) }),
     handle: async (view, { input }) => {
       const wanted = filterOf(input);

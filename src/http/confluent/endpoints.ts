@@ -5,6 +5,7 @@ import { clusterEndpoints } from './clusters.ts';
 import { configEndpoints } from './configs.ts';
 import { groupEndpoints } from './groups.ts';
 import { partitionEndpoints } from './partitions.ts';
+import { recordEndpoints } from './records.ts';
 import { topicEndpoints } from './topics.ts';
 
 export const confluentEndpoints: readonly Endpoint[] = [
@@ -14,4 +15,5 @@ export const confluentEndpoints: readonly Endpoint[] = [
   ...configEndpoints,
   ...groupEndpoints,
   ...aclEndpoints,
+  ...recordEndpoints,
 ];

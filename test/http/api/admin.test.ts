@@ -1,4 +1,7 @@
+import { Validator } from '@seriousme/openapi-schema-validator';
+import type { Command } from 'commander';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { defineProgram } from '../../../src/cli/program.ts';
 import type { AclList } from '../../../src/http/api/admin/access.ts';
 import type { ClusterDescription, Features } from '../../../src/http/api/admin/cluster.ts';
 import type { ConfigDescription } from '../../../src/http/api/admin/configs.ts';
@@ -11,6 +14,7 @@ import type { ReplicaPlan } from '../../../src/http/api/admin/replicas.ts';
 import type { TopicDescription, TopicList, TopicOffsets } from '../../../src/http/api/admin/topics.ts';
 import { startWebCluster, type WebCluster } from '../web-cluster.ts';
 import { ApiClient, succeeded } from './api-client.ts';
+import { restOfCommands } from './commands.ts';
 
 let cluster: WebCluster;
 let api: ApiClient;
@@ -267,6 +271,35 @@ describe('definitions', () => {
     expect(await api.get('/api/definitions?only=topics')).toEqual({
       topics: [{ name: 'orders', partitions: 2, replicas: 1, configs: { 'retention.ms': '1000000000' } }],
     });
+  });
+});
+
+describe('the OpenAPI description', () => {
+  const operations = async () =>
+    Object.entries((await api.document()).paths).flatMap(([path, methods]) => Object.values(methods).map((each) => ({ path, ...each })));
+
+  test('is valid, and holds below a prefix', async () => {
+    const document = await api.get<{ servers: [{ url: string }] }>('/api/openapi.json');
+    expect(await new Validator().validate(document)).toEqual({ valid: true });
+    expect(new URL(document.servers[0].url, 'https://example.com/kafka/api/openapi.json').href).toBe('https://example.com/kafka/');
+  });
+
+  test('has each id once, and each parameter of a path', async () => {
+    const all = await operations();
+    expect(new Set(all.map(({ operationId }) => operationId)).size).toBe(all.length);
+    for (const { path, parameters } of all) {
+      const declared = parameters.filter((each) => each.in === 'path' && each.required).map(({ name }) => `{${name}}`);
+      expect(declared.sort(), path).toEqual((path.match(/\{\w+\}/g) ?? []).sort());
+    }
+  });
+
+  test('has operations for each command of the CLI, or a reason why not', async () => {
+    const namesOf = ({ commands }: Command): string[] =>
+      commands.flatMap((each) => (each.commands.length === 0 ? each.name() : namesOf(each).map((rest) => `${each.name()} ${rest}`)));
+    expect(namesOf(defineProgram(process, () => {})).sort()).toEqual(Object.keys(restOfCommands).sort());
+    const ids = (await operations()).map(({ operationId }) => operationId);
+    const named = Object.values(restOfCommands).flatMap((each) => (typeof each === 'string' ? [] : each));
+    expect(named.filter((id) => !ids.includes(id))).toEqual([]);
   });
 });
 

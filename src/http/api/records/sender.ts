@@ -142,7 +142,7 @@ async function sendAll(producer: Producer, topic: string, records: readonly Outg
   return results.map((result) => (result.status === 'fulfilled' ? result.value : (result.reason as FlotillaError)));
 }
 
-function isRefusal(outcome: Outcome): outcome is FlotillaError {
+export function isRefusal(outcome: Outcome): outcome is FlotillaError {
   return outcome instanceof FlotillaError && REFUSALS.includes(outcome.code);
 }
 

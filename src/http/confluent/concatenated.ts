@@ -1,0 +1,81 @@
+/** A body of JSON objects that follow each other, with or without white space between them. */
+import { FlotillaError } from '../../base/errors.ts';
+import { HttpError } from '../errors.ts';
+
+const [QUOTE, BACKSLASH, OPEN, CLOSE] = [0x22, 0x5c, 0x7b, 0x7d];
+/** White space, and the bytes of a byte order mark. */
+const BETWEEN = new Set([0x20, 0x09, 0x0a, 0x0d, 0xef, 0xbb, 0xbf]);
+
+/** Finds where each object ends, without parsing it. */
+class Splitter {
+  readonly #maxBytes: number;
+  /** What earlier chunks had of the present object. */
+  #held: Buffer[] = [];
+  #heldBytes = 0;
+  #depth = 0;
+  #isInString = false;
+  #isEscaped = false;
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+
+  get isInObject(): boolean {
+    return this.#depth > 0;
+  }
+
+  /** Adds the objects that end in this chunk to `found`. */
+  take(chunk: Buffer, found: Buffer[]): void {
+    let start = 0;
+    for (let at = 0; at < chunk.length; at++) {
+      const byte = chunk[at] as number;
+      if (this.#depth === 0 && byte !== OPEN) {
+        if (!BETWEEN.has(byte)) throw notAnObject(byte);
+        start = at + 1;
+      } else if (this.#ends(byte)) {
+        this.#hold(chunk.subarray(start, at + 1));
+        found.push(Buffer.concat(this.#held));
+        this.#held = [];
+        this.#heldBytes = 0;
+        start = at + 1;
+      }
+    }
+    if (start < chunk.length) this.#hold(chunk.subarray(start));
+  }
+
+  #ends(byte: number): boolean {
+    if (this.#isEscaped) this.#isEscaped = false;
+    else if (byte === QUOTE) this.#isInString = !this.#isInString;
+    else if (this.#isInString) this.#isEscaped = byte === BACKSLASH;
+    else if (byte === OPEN) this.#depth++;
+    else if (byte === CLOSE) return --this.#depth === 0;
+    return false;
+  }
+
+  #hold(bytes: Buffer): void {
+    this.#heldBytes += bytes.length;
+    if (this.#heldBytes > this.#maxBytes)
+      throw new FlotillaError('MESSAGE_TOO_LARGE', `A record has more than ${this.#maxBytes} bytes of JSON.`);
+    // Joined now and then, since a client may send a byte at a time.
+    if (this.#held.push(bytes) >= 1_024) this.#held = [Buffer.concat(this.#held)];
+  }
+}
+
+function notAnObject(byte: number): HttpError {
+  const advice = byte >= 0xfe ? 'Send it as UTF-8, not UTF-16.' : 'Send one object after the other, without a list or commas.';
+  return new HttpError(400, 'INVALID_REQUEST', `The body has something that is not a JSON object. ${advice}`);
+}
+
+/** The objects that end in each chunk. Errors, after all objects before the wrong one: 400, MESSAGE_TOO_LARGE. */
+export async function* objectsOf(chunks: AsyncIterable<Buffer>, maxBytes: number): AsyncGenerator<Buffer[], void> {
+  const splitter = new Splitter(maxBytes);
+  for await (const chunk of chunks) {
+    const found: Buffer[] = [];
+    try {
+      splitter.take(chunk, found);
+    } finally {
+      if (found.length > 0) yield found;
+    }
+  }
+  if (splitter.isInObject) throw new HttpError(400, 'INVALID_REQUEST', 'The body ends inside a JSON object.');
+}

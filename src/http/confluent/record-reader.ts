@@ -1,0 +1,131 @@
+/** A record as Confluent's produce request has it, turned into bytes. */
+import * as v from 'valibot';
+import { type RecordPart, subjectOf } from '../../schema/framing.ts';
+import { schemaTypes } from '../../schema/types.ts';
+import { listOf, whole } from '../api/admin/shapes.ts';
+import { type Encode, encoders, schemaEncoder } from '../api/records/encoding.ts';
+import { callOf, type Gateway } from '../api/records/gateway.ts';
+import type { Outgoing } from '../api/records/sender.ts';
+import { readTime } from '../api/records/times.ts';
+import { badRequest, found } from './resource.ts';
+
+/** The schemas that one request remembers. */
+const MAX_SCHEMAS = 16;
+
+const plain = { BINARY: encoders.base64, JSON: encoders.json, STRING: encoders.text };
+const type = v.picklist(['BINARY', 'JSON', 'STRING', 'AVRO', 'JSONSCHEMA', 'PROTOBUF']);
+/** The registry's JSON is JSONSCHEMA here, where JSON has no schema. */
+const typeNames = { AVRO: 'AVRO', JSON: 'JSONSCHEMA', PROTOBUF: 'PROTOBUF' } as const;
+
+const part = v.strictObject({
+  type: v.nullish(type),
+  subject: v.nullish(v.string()),
+  subject_name_strategy: v.nullish(v.picklist(['TOPIC_NAME', 'RECORD_NAME', 'TOPIC_RECORD_NAME'])),
+  schema_id: v.nullish(whole(0)),
+  schema_version: v.nullish(whole(1)),
+  schema: v.nullish(v.string()),
+  data: v.optional(v.unknown()),
+});
+
+export const produceRequest = v.strictObject({
+  partition_id: v.nullish(whole(0)),
+  headers: v.nullish(listOf(v.strictObject({ name: v.string(), value: v.nullish(v.string()) })), []),
+  key: v.nullish(part),
+  value: v.nullish(part),
+  timestamp: v.nullish(v.union([v.string(), v.number()])),
+});
+
+export const partReport = v.object({
+  type,
+  size: v.number(),
+  subject: v.optional(v.string()),
+  schema_id: v.optional(v.number()),
+  schema_version: v.optional(v.number()),
+});
+
+type Part = v.InferOutput<typeof part>;
+type PartReport = v.InferOutput<typeof partReport>;
+export type ProduceRequest = v.InferOutput<typeof produceRequest>;
+
+export interface ReadRecord extends Outgoing {
+  readonly reports: { readonly key: PartReport | undefined; readonly value: PartReport | undefined };
+}
+
+interface Encoding {
+  readonly encode: Encode;
+  readonly report: Omit<PartReport, 'size'>;
+}
+
+export class RecordReader {
+  readonly #gateway: Gateway;
+  readonly #topic: string;
+  readonly #schemas = new Map<string, Encoding>();
+
+  constructor(gateway: Gateway, topic: string) {
+    this.#gateway = gateway;
+    this.#topic = topic;
+  }
+
+  /** Errors: 400, INVALID_RECORD, and those of the registry. */
+  async read(request: ProduceRequest): Promise<ReadRecord> {
+    const key = await this.#encode('key', request.key ?? {});
+    const value = await this.#encode('value', request.value ?? {});
+    const headers = request.headers.map(({ name, value = null }) => ({ key: name, value: value === null ? null : encoders.base64(value) }));
+    const { partition_id: partition, timestamp = null } = request;
+    return {
+      key: key.bytes,
+      value: value.bytes,
+      headers,
+      partition: partition ?? undefined,
+      timestamp: timestamp === null ? undefined : readTime(timestamp, 'timestamp'),
+      reports: { key: key.report, value: value.report },
+    };
+  }
+
+  async #encode(name: RecordPart, { data = null, ...choice }: Part) {
+    if (data === null && Object.values(choice).every((field) => field === null)) return { bytes: null, report: undefined };
+    const { encode, report } = await this.#encoding(name, choice);
+    const bytes = data === null ? null : encode(data);
+    return { bytes, report: { ...report, size: bytes?.length ?? 0 } };
+  }
+
+  async #encoding(name: RecordPart, choice: Part): Promise<Encoding> {
+    const { type, ...ofSchema } = choice;
+    if (type === 'BINARY' || type === 'JSON' || type === 'STRING') {
+      const [extra] = Object.entries(ofSchema).find(([, field]) => field !== null) ?? [];
+      if (extra !== undefined) throw badRequest(`${name}.${extra} does not go with the type ${type}. Remove one of them.`);
+      return { encode: plain[type], report: { type } };
+    }
+    const key = JSON.stringify([name, choice]);
+    const encoding = this.#schemas.get(key) ?? (await this.#withSchema(name, choice));
+    if (this.#schemas.size > MAX_SCHEMAS) this.#schemas.clear();
+    this.#schemas.set(key, encoding);
+    if ((type ?? encoding.report.type) !== encoding.report.type)
+      throw badRequest(`${name}.type is ${type}, but the schema is ${encoding.report.type}.`);
+    return encoding;
+  }
+
+  async #withSchema(name: RecordPart, choice: Part): Promise<Encoding> {
+    const { subject: given = null, schema_id = null, schema_version = null, schema = null } = choice;
+    if ([schema_id, schema_version, schema].filter((field) => field !== null).length > 1)
+      throw badRequest(`${name} has more than one of schema_id, schema_version and schema. Give one.`);
+    if (given === null && (choice.subject_name_strategy ?? 'TOPIC_NAME') !== 'TOPIC_NAME')
+      throw badRequest(`The strategy ${choice.subject_name_strategy} is not supported. Give ${name}.subject instead.`);
+    const subject = given ?? subjectOf(this.#topic, name);
+    const { id, version, type } = await this.#findSchema(subject, choice);
+    const encode = await schemaEncoder(this.#gateway, this.#topic, name, { subject, id });
+    return { encode, report: { type: typeNames[type], subject, schema_id: id, schema_version: version } };
+  }
+
+  async #findSchema(subject: string, { type, schema_id: id = null, schema_version, schema = null }: Part) {
+    const { client, served, signal } = this.#gateway;
+    if (id !== null) {
+      const { parsed, versions } = found(await served.schemas.find({ id }, subject, callOf(this.#gateway)), `schema with the id ${id}`);
+      return { id, type: parsed.type, version: versions.find((each) => each.subject === subject)?.version };
+    }
+    if (schema === null) return client.admin.schemas.get(subject, { version: schema_version ?? undefined, signal });
+    const format = schemaTypes.find((each) => typeNames[each] === type);
+    if (format === undefined) throw badRequest('A schema needs a type: AVRO, JSONSCHEMA or PROTOBUF.');
+    return client.admin.schemas.register(subject, { type: format, schema }, { signal });
+  }
+}

@@ -1,0 +1,161 @@
+/** Producing: a stream of records, or a batch. Each record gets a delivery report of its own. */
+import { isUtf8 } from 'node:buffer';
+import * as v from 'valibot';
+import { FlotillaError } from '../../base/errors.ts';
+import { listOf } from '../api/admin/shapes.ts';
+import { Content } from '../api/endpoint.ts';
+import { checked } from '../api/input.ts';
+import { MAX_JSON_BYTES, parseExact } from '../api/records/exact-json.ts';
+import { type Gateway, nextTurn } from '../api/records/gateway.ts';
+import { inRounds, isRefusal, type Outcome, senderOf } from '../api/records/sender.ts';
+import { confluentErrorBody, HttpError } from '../errors.ts';
+import { objectsOf } from './concatenated.ts';
+import { type ProduceRequest, partReport, produceRequest, type ReadRecord, RecordReader } from './record-reader.ts';
+import { badRequest, clusterEndpoint, inConfluentsTerms, type View } from './resource.ts';
+
+/** The event loop runs after so many records. */
+const SLICE_RECORDS = 500;
+const JSON_TYPE = 'application/json';
+
+const delivered = v.object({
+  cluster_id: v.string(),
+  topic_name: v.string(),
+  partition_id: v.number(),
+  offset: v.number(),
+  timestamp: v.string(),
+  key: v.optional(partReport),
+  value: v.optional(partReport),
+});
+const failed = v.object({ error_code: v.number(), message: v.string() });
+const id = v.pipe(v.string(), v.minLength(1), v.maxLength(80));
+const batch = v.strictObject({ entries: v.pipe(listOf(v.strictObject({ id, ...produceRequest.entries })), v.minLength(1)) });
+
+type Report = v.InferOutput<typeof delivered> | v.InferOutput<typeof failed>;
+
+/** The records of one request. */
+class Delivery {
+  readonly #gateway: Gateway;
+  readonly #names: { readonly cluster_id: string; readonly topic_name: string };
+  readonly #reader: RecordReader;
+
+  constructor({ clusterId }: View, gateway: Gateway, topic: string) {
+    this.#gateway = gateway;
+    this.#names = { cluster_id: clusterId, topic_name: topic };
+    this.#reader = new RecordReader(gateway, topic);
+  }
+
+  /** One report for each item, in their order. */
+  async *reports<Item>(items: readonly Item[], requestOf: (item: Item) => ProduceRequest): AsyncGenerator<Report[]> {
+    for (let from = 0; from < items.length; from += SLICE_RECORDS) {
+      const records: (ReadRecord | FlotillaError)[] = [];
+      for (const item of items.slice(from, from + SLICE_RECORDS)) records.push(await this.#read(() => requestOf(item)));
+      const outcomes = await this.#send(records.filter((record): record is ReadRecord => !(record instanceof FlotillaError)));
+      yield records.map((record) =>
+        record instanceof FlotillaError ? failureOf(record) : this.#report(record, outcomes.shift() as Outcome),
+      );
+      await nextTurn();
+    }
+  }
+
+  async #read(request: () => ProduceRequest): Promise<ReadRecord | FlotillaError> {
+    this.#gateway.signal.throwIfAborted();
+    try {
+      return await this.#reader.read(request());
+    } catch (error) {
+      if (!(error instanceof FlotillaError)) throw error;
+      return ['INVALID_REQUEST', 'INVALID_RECORD'].includes(error.code) ? badRequest(error.message) : error;
+    }
+  }
+
+  async #send(records: readonly ReadRecord[]): Promise<Outcome[]> {
+    const { client, signal } = this.#gateway;
+    const outcomes: Outcome[] = [];
+    for (const round of inRounds(records)) {
+      const together = await senderOf(client).send(this.#names.topic_name, round, signal);
+      for (const [at, outcome] of together.entries()) {
+        // A broker refuses a batch as a whole, and here a record must not fail for another.
+        const isShared = round.length > 1 && isRefusal(outcome);
+        outcomes.push(...(isShared ? await this.#send(round.slice(at, at + 1)) : [outcome]));
+      }
+    }
+    return outcomes;
+  }
+
+  #report({ reports }: ReadRecord, outcome: Outcome): Report {
+    if (outcome instanceof FlotillaError) return failureOf(outcome);
+    const { partition, offset, timestamp } = outcome;
+    return { ...this.#names, partition_id: partition, offset, timestamp: new Date(timestamp).toJSON(), ...reports };
+  }
+}
+
+function failureOf(error: FlotillaError): Report {
+  return confluentErrorBody(inConfluentsTerms(error));
+}
+
+function requestOf(bytes: Buffer): ProduceRequest {
+  if (!isUtf8(bytes)) throw badRequest('The record is not valid UTF-8.');
+  return checked(produceRequest, parseExact(bytes.toString(), 'The record'), 'The record');
+}
+
+function lines(reports: readonly Report[]): string {
+  return reports.map((report) => `${JSON.stringify({ error_code: 200, ...report })}\r\n`).join('');
+}
+
+/** The body is read only as fast as the records are acknowledged. A body that breaks off gets one last report. */
+async function* stream(delivery: Delivery, first: Buffer[], rest: AsyncIterable<Buffer[]>, signal: AbortSignal): AsyncGenerator<string> {
+  try {
+    for await (const reports of delivery.reports(first, requestOf)) yield lines(reports);
+    for await (const objects of rest) for await (const reports of delivery.reports(objects, requestOf)) yield lines(reports);
+  } catch (error) {
+    if (signal.aborted || !(error instanceof FlotillaError)) throw error;
+    yield lines([failureOf(error)]);
+  }
+}
+
+const input = { topic_name: v.string() };
+
+export const recordEndpoints = [
+  clusterEndpoint({
+    id: 'ProduceRecords',
+    method: 'POST',
+    path: '/topics/{topic_name}/records',
+    summary: 'Produce a record, or a stream of them',
+    description:
+      'Send one JSON object after the other. Each gets a delivery report in the same order, with `error_code` 200 if it went in.',
+    takesAnyCluster: true,
+    input,
+    body: produceRequest,
+    takes: [JSON_TYPE],
+    answer: v.union([v.object({ error_code: v.literal(200), ...delivered.entries }), failed]),
+    handle: async (view, request) => {
+      const objects = objectsOf(request.exchange.chunks(), MAX_JSON_BYTES);
+      const first = await objects.next();
+      if (first.done) throw new HttpError(422, 'INVALID_REQUEST', 'The body is empty. Send a record.');
+      return new Content(JSON_TYPE, stream(new Delivery(view, request, request.input.topic_name), first.value, objects, request.signal));
+    },
+  }),
+  clusterEndpoint({
+    id: 'ProduceRecordsBatch',
+    method: 'POST',
+    path: '/topics/{topic_name}/records:batch',
+    summary: 'Produce a batch of records',
+    takesAnyCluster: true,
+    input,
+    body: batch,
+    takes: [JSON_TYPE],
+    answer: v.object({
+      successes: v.array(v.object({ id, ...delivered.entries })),
+      failures: v.array(v.object({ id, ...failed.entries })),
+    }),
+    status: 207,
+    handle: async (view, request) => {
+      const { entries } = checked(batch, parseExact(await request.exchange.text(MAX_JSON_BYTES), 'The body'), 'The body');
+      if (new Set(entries.map(({ id }) => id)).size < entries.length) throw badRequest('Two entries have the same id. Give each its own.');
+      const reports: Report[] = [];
+      for await (const some of new Delivery(view, request, request.input.topic_name).reports(entries, (entry) => entry))
+        reports.push(...some);
+      const named = reports.map((report, at) => ({ id: entries[at]?.id ?? '', ...report }));
+      return { successes: named.filter((each) => 'offset' in each), failures: named.filter((each) => 'error_code' in each) };
+    },
+  }),
+];
