@@ -102,6 +102,7 @@ test.each([
   await expect(api.patch(path, { set: { [key]: 'much' } })).rejects.toMatchObject(refused(400, 'INVALID_CONFIG'));
   await api.patch(path, { set: { [key]: 5_000 } });
   expect(await read()).toMatchObject({ value: '5000', source });
+  await expect(api.patch(path, { remove: [`${key}s`] })).rejects.toMatchObject(refused(400, 'INVALID_CONFIG'));
   await api.patch(path, { remove: [key] });
   expect(await read()).toMatchObject({ source: 'default' });
 });

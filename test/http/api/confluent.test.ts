@@ -125,6 +125,10 @@ describe('records', () => {
     expect((await lines.next()).done).toBe(true);
   });
 
+  test('a topic that does not exist is told in the report', async () => {
+    expect(await produce('nowhere', text('x'))).toMatchObject([{ error_code: 40403 }]);
+  });
+
   test('a body without a record is refused as a whole', async () => {
     await expect(api.post(`${root}/topics/orders/records`)).rejects.toMatchObject({ status: 422 });
     await expect(api.post(`${root}/topics/orders/records`, [text('x')])).rejects.toThrow(/without a list/);

@@ -1,5 +1,7 @@
 /** Settings of topics, brokers and the cluster. */
 import * as v from 'valibot';
+import { FlotillaError } from '../../../base/errors.ts';
+import { quoted } from '../../../base/shown.ts';
 import { alterConfigs } from '../../../client/admin/alter-configs.ts';
 import { type ConfigOwner, configSources } from '../../../client/admin/configs.ts';
 import { type Endpoint, endpoint } from '../endpoint.ts';
@@ -29,6 +31,14 @@ export type DescribedConfig = v.InferOutput<typeof describedConfig>;
 export type ConfigDescription = v.InferOutput<typeof configDescription>;
 export type ConfigChange = v.InferInput<typeof configChange>;
 
+/** Brokers accept the removal of any key, so a misspelt one would look as if it were done. */
+function checkKnown(keys: readonly string[], configs: readonly DescribedConfig[]): void {
+  const known = new Set(configs.map(({ key }) => key));
+  const unknown = keys.find((key) => !known.has(key));
+  if (unknown !== undefined)
+    throw new FlotillaError('INVALID_CONFIG', `There is no setting ${quoted(unknown)}. A GET of this path lists them all.`);
+}
+
 function endpointsOf<Input extends v.ObjectEntries>(
   kind: 'Topic' | 'Broker' | 'Cluster',
   path: string,
@@ -52,7 +62,10 @@ function endpointsOf<Input extends v.ObjectEntries>(
       method: 'PATCH',
       summary: `Set and remove settings of ${whose}, all or none`,
       body: configChange,
-      handle: ({ client, input, body, signal }) => alterConfigs(client.admin, ownerOf(input), body, { signal }),
+      handle: async ({ client: { admin }, input, body, signal }) => {
+        if (body.remove?.length) checkKnown(body.remove, (await admin.describeConfigs(ownerOf(input), { signal })).configs);
+        await alterConfigs(admin, ownerOf(input), body, { signal });
+      },
     }),
   ];
 }

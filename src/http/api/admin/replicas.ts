@@ -15,7 +15,7 @@ import * as s from './shapes.ts';
 const tag = 'Replicas';
 
 /** The planner runs on the broker's event loop, and its time grows with the square of this. */
-export const MAX_PLANNED_REPLICAS = 2_000;
+const MAX_PLANNED_REPLICAS = 2_000;
 
 const partition = { topic: v.string(), partition: s.whole(0) };
 const brokerIds = s.listOf(s.brokerId, 1_000);
@@ -56,7 +56,7 @@ async function layoutToPlan(admin: Admin, topics: readonly string[] | undefined,
   const chosen = (await admin.listTopics({ internal: true, signal })).filter(({ name }) => topics?.includes(name) ?? true);
   const count = chosen.flatMap(({ partitions }) => partitions).reduce((sum, { replicas }) => sum + replicas.length, 0);
   if (count <= MAX_PLANNED_REPLICAS) return readLayout(admin, topics, { signal });
-  const advice = `Name fewer topics, or use \`flotilla cluster balance\` or \`flotilla reassign plan\`.`;
+  const advice = 'Name fewer topics, or use `flotilla cluster balance` or `flotilla reassign plan`.';
   throw new FlotillaError('INVALID_REQUEST', `A broker plans for ${MAX_PLANNED_REPLICAS} replicas at most, not for ${count}. ${advice}`);
 }
 
@@ -143,7 +143,7 @@ export const replicaEndpoints = [
     answer: replicaPlan,
     handle: async ({ client, input, signal }) => {
       const layout = await layoutToPlan(client.admin, input.topic, signal);
-      return planJson(layout, planBalance(...evacuationInput(layout, input.broker), { evacuate: true, byBytes: false }));
+      return planJson(layout, planBalance(...evacuationInput(layout, [...new Set(input.broker)]), { evacuate: true, byBytes: false }));
     },
   }),
   endpoint({
