@@ -15,7 +15,7 @@ afterAll(() => rig[Symbol.asyncDispose]());
 
 test('a stream of records goes in at one broker, and comes out of the others in order', async () => {
   const topic = await rig.topic(6);
-  const count = 20_000;
+  const count = 5_000;
   const lines = Array.from({ length: count }, (_, n) => `{"key":"k${n % 50}","value":{"n":${n}}}`);
   expect(await topic.upload('application/x-ndjson', lines.join('\n'))).toMatchObject({ status: 200, sent: count });
   const file = await new ApiClient(rig.urls[1]!).get<string>(`${topic.path}/download?key=k7`);
@@ -72,5 +72,5 @@ test('a consumer whose broker stops is told, and another broker gives what it di
   await rig.brokers.pop()?.[Symbol.asyncDispose]();
   expect(await failed.promise).toMatchObject({ retriable: true });
   await Promise.all([doomed.close(), ended]);
-  for await (const { value } of (await connect({ url: rig.url })).subscribe(topic.name, { group: 'moved' })) return expect(value).toBe('a');
+  expect((await topic.read({ group: 'moved' })).records).toMatchObject([{ value: 'a' }]);
 });

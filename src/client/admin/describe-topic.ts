@@ -1,5 +1,6 @@
 /** A topic as the leaders of its partitions describe it, with the transactional ids that only the coordinators know. */
 import { create } from '@bufbuild/protobuf';
+import { hex } from '../../base/bytes.ts';
 import { Admin, DescribeTopicRequestSchema } from '../../gen/flotilla/v1/admin_pb.ts';
 import { type CallOptions, callAny } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -12,6 +13,10 @@ import { openTransactionsAt } from './transactions.ts';
 export async function describeTopic(cluster: Cluster, name: string, options: CallOptions): Promise<TopicDescription> {
   const request = (timeoutMs: number) => create(DescribeTopicRequestSchema, { name, timeoutMs });
   const answer = await callAny(cluster, Admin.method.describeTopic, request, ({ error }) => finalAnswer(error), options);
+  const cached = cluster.metadata.cached(name);
+  // Whoever has seen the topic like this may go on to read or write it.
+  if (cached !== undefined && (cached.id !== hex(answer.topicId) || cached.partitions.length < answer.partitions.length))
+    await cluster.metadata.refresh().catch(() => {});
   const hasOpen = answer.partitions.some(({ openTransactions }) => openTransactions.length > 0);
   return topicDescription(answer, hasOpen ? await transactionalIds(cluster, options) : new Map());
 }

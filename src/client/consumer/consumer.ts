@@ -90,8 +90,9 @@ export class Consumer<Received = ConsumerRecord> implements AsyncIterable<Receiv
   ): Promise<void> {
     await this.#started;
     this.#fetcher.assertOpen();
+    const byNumber = new Map(this.#select(topic, undefined).map((each) => [each.partition, each]));
     for (const { partition, from, to } of spans) {
-      const found = this.#find(topic, partition);
+      const found = byNumber.get(partition) ?? this.#find(topic, partition);
       found.end = Math.min(found.end, to);
       this.#fetcher.moveTo(found, from);
     }

@@ -180,6 +180,21 @@ describe('search', () => {
     }
   });
 
+  test('a topic that another client has grown, or created again, is seen as it is now', async () => {
+    const topic = await rig.topic();
+    await topic.send({ value: 'a' });
+    await rig.client.admin.growTopic(topic.name, 2);
+    await topic.send({ value: 'b', partition: 1 });
+    await rig.client.admin.deleteTopic(topic.name);
+    await rig.client.admin.createTopic({ name: topic.name, partitions: 3 });
+    await using producer = rig.client.producer();
+    await producer.sendBatch(topic.name, [
+      { value: 'c', partition: 0 },
+      { value: 'd', partition: 0 },
+    ]);
+    expect((await topic.read({ offset: 1 })).records).toMatchObject([{ value: 'd' }]);
+  });
+
   test('an answer with large records is bounded, and goes on', async () => {
     const topic = await rig.topic();
     for (let count = 0; count < 6; count++) await topic.upload('text/plain', 'x'.repeat(900_000), { raw: true });

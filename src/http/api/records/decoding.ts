@@ -79,7 +79,9 @@ export class Decoder {
   #framed(record: ConsumerRecord, part: RecordPart) {
     const bytes = record[part];
     const format = part === 'key' ? this.#decoding.keyFormat : this.#decoding.valueFormat;
-    return bytes === null || (format ?? 'auto') !== 'auto' ? undefined : unframe(bytes, part, record.headers);
+    const framed = bytes === null || (format ?? 'auto') !== 'auto' ? undefined : unframe(bytes, part, record.headers);
+    // A small binary number begins like the id 0, which no schema has.
+    return framed !== undefined && idOf(framed.name) === 0 ? undefined : framed;
   }
 
   async #find(name: SchemaName, subject: string): Promise<Decode | string> {

@@ -108,8 +108,10 @@ export const recordEndpoints: readonly Endpoint[] = [
     handle: (request) => {
       const { socket, headers } = request.exchange.request;
       const { topic } = request.input;
-      const origin = headers.origin ?? `${socket instanceof TLSSocket ? 'https' : 'http'}://${headers.host}`;
-      return previewRedrive(request, topic, request.body, `${origin}/api/topics/${topic}/redrive`);
+      // Only the address of the console's page shows a proxy's prefix.
+      const base = /^(https?:[^?#]+)\/console\/(?:[?#]|$)/.exec(headers.referer ?? '')?.[1];
+      const own = `${socket instanceof TLSSocket ? 'https' : 'http'}://${headers.host}`;
+      return previewRedrive(request, topic, request.body, `${base ?? own}/api/topics/${topic}/redrive`);
     },
   }),
   endpoint({

@@ -16,6 +16,7 @@ const [QUOTE, BACKSLASH, MINUS, ZERO, NINE] = [0x22, 0x5c, 0x2d, 0x30, 0x39];
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 /** A value may have the full depth inside a record, its list and the request. */
 const MAX_TEXT_DEPTH = MAX_DEPTH + 3;
+const MAX_INEXACT = 50_000;
 /** Stands for a raw number while the text is parsed, because a reviver is ten times slower. No client knows it. */
 const MARK = randomUUID();
 
@@ -43,14 +44,18 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
   return typeof value === 'object' && value !== null && !Array.isArray(value) && !isRawJSON(value);
 }
 
+/** Copies only what changes, since a body may have a million values. */
 function mapLeaves(value: unknown, map: (leaf: unknown) => unknown): unknown {
-  if (Array.isArray(value)) {
-    const items = value.map((item) => mapLeaves(item, map));
-    return items.every((item, at) => item === value[at]) ? value : items;
+  if (typeof value !== 'object' || value === null || isRawJSON(value)) return map(value);
+  const parts = value as Record<string | number, unknown>;
+  let copy: typeof parts | undefined;
+  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
+    const item = mapLeaves(parts[key], map);
+    if (item === parts[key]) continue;
+    copy ??= (Array.isArray(value) ? [...value] : { ...value }) as typeof parts;
+    copy[key] = item;
   }
-  if (!isObject(value)) return map(value);
-  const entries = Object.keys(value).map((key) => [key, mapLeaves(value[key], map)] as const);
-  return entries.every(([key, item]) => item === value[key]) ? value : Object.fromEntries(entries);
+  return copy ?? value;
 }
 
 /** Their starts and ends. It also refuses deep nesting, on which `JSON.stringify` would run out of stack. */
@@ -67,7 +72,11 @@ function inexactNumbers(text: string, what: string): [number, number][] {
       NUMBER.lastIndex = at;
       if (!NUMBER.test(text)) continue;
       const end = NUMBER.lastIndex;
-      if (end - at > 4 && isInexact(text.slice(at, end))) found.push([at, end]);
+      if (end - at > 4 && isInexact(text.slice(at, end)) && found.push([at, end]) > MAX_INEXACT)
+        throw new FlotillaError(
+          'INVALID_REQUEST',
+          `${what} has more than ${MAX_INEXACT} numbers with more digits than a double. Send less at a time.`,
+        );
       at = end - 1;
     }
   }

@@ -84,7 +84,10 @@ export class Scan implements AsyncIterable<ConsumerRecord[]> {
     await using consumer = await consumerAt(this.#gateway, this.#topic, [...this.#open.values()], options);
     this.#consumer = consumer;
     for await (const chunk of inChunks(consumer, sizeOf)) {
-      const within = chunk.filter(({ partition, offset }) => offset < (this.#open.get(partition)?.to ?? 0));
+      const within = chunk.filter(({ partition, offset }) => {
+        const span = this.#open.get(partition);
+        return span !== undefined && offset >= span.from && offset < span.to;
+      });
       for (const { partition, offset } of chunk) if (offset + 1 >= (this.#open.get(partition)?.to ?? 0)) this.drop(partition);
       if (within.length > 0) yield within;
       if (this.#open.size === 0) return;

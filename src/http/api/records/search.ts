@@ -121,24 +121,25 @@ class Searcher {
     for await (const chunk of this.#scan(spans)) {
       for (const record of await this.#matcher.select(chunk, this.#gateway.signal)) windows.get(record.partition)?.add(record);
       for (const { partition, timestamp } of chunk) (windows.get(partition) as Window).oldest ??= timestamp;
-      // Each window may keep a page's size while that is little. Then they share four pages' size.
+      // Together the windows keep at most four pages' size, but each keeps one record.
       const share = Math.min(MAX_PAGE_BYTES, (4 * MAX_PAGE_BYTES) / windows.size);
       for (const window of windows.values()) window.shrink(this.#request.limit ?? DEFAULT_LIMIT, share);
-      for (const { partition, offset } of chunk) if (offset + 1 === windows.get(partition)?.span.to) this.#join(windows, partition);
+      const ended = chunk.filter(({ partition, offset }) => offset + 1 === windows.get(partition)?.span.to);
+      this.#join(ended.map(({ partition }) => windows.get(partition) as Window));
+      for (const { partition } of ended) windows.delete(partition);
     }
-    for (const partition of [...windows.keys()]) this.#join(windows, partition);
-    this.#page.trim();
+    this.#join([...windows.values()]);
   }
 
-  #join(windows: Map<number, Window>, partition: number): void {
-    const { matches, from, span, oldest } = windows.get(partition) as Window;
-    const run = this.#runOf(span);
-    windows.delete(partition);
-    if (run.isCut) return;
-    run.matches.push(...matches.reverse());
-    run.place = from;
-    if (matches.length > 0) this.#page.trim();
-    if (from === span.from && oldest !== undefined && !this.#page.hasRoomFor(oldest)) run.isCut = true;
+  #join(windows: readonly Window[]): void {
+    const open = windows.filter(({ span }) => !this.#runOf(span).isCut);
+    for (const { span, matches, from } of open) {
+      this.#runOf(span).matches.push(...matches.reverse());
+      this.#runOf(span).place = from;
+    }
+    if (open.length > 0) this.#page.trim();
+    for (const { span, from, oldest } of open)
+      if (from === span.from && oldest !== undefined && !this.#page.hasRoomFor(oldest)) this.#runOf(span).isCut = true;
   }
 
   get #isSpent(): boolean {

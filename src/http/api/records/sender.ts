@@ -85,7 +85,11 @@ export class RecordSender {
   ): Promise<Outcome[]> {
     signal.throwIfAborted();
     const outcomes = await abortable(this.#sendShared(topic, round, signal), signal);
-    const refused = outcomes.flatMap((outcome, at) => (isRefusal(outcome) ? at : []));
+    const isUnknown = (outcome: Outcome, at: number) =>
+      outcome instanceof FlotillaError && outcome.code === 'UNKNOWN_TOPIC_OR_PARTITION' && round[at]?.partition !== undefined;
+    // The topic may have grown since the client last looked. Describing it makes the client look again.
+    const grown = outcomes.some(isUnknown) && (await this.#client.admin.describeTopic(topic, { signal }).catch(() => undefined));
+    const refused = outcomes.flatMap((outcome, at) => (isRefusal(outcome) || (grown && isUnknown(outcome, at)) ? at : []));
     if (refused.length === 0) return outcomes;
     const records = refused.map((at) => round[at] as Outgoing);
     const again = await abortable(this.#sendSingle(topic, records, signal), signal);
@@ -100,10 +104,10 @@ export class RecordSender {
     const bytes = round.reduce((sum, record) => sum + sizeOf(record), 0);
     const lane = this.#lanes.get(topic) ?? { bytes: 0, waiting: [] };
     this.#lanes.set(topic, lane);
-    await new Promise<void>((start) => {
-      lane.waiting.push({ bytes, start });
-      admit(lane);
-    });
+    if (!(await enter(lane, bytes))) {
+      const late = new FlotillaError('REQUEST_TIMED_OUT', `Earlier records for ${topic} are not acknowledged, so these were not sent.`);
+      return round.map(() => late);
+    }
     try {
       signal.throwIfAborted();
       return await sendAll(this.#shared, topic, round);
@@ -123,6 +127,23 @@ export class RecordSender {
     this.#singleTurn = sent.catch(() => undefined);
     return sent;
   }
+}
+
+/** False: there was no room in time. */
+function enter(lane: Lane, bytes: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const start = () => {
+      clearTimeout(timer);
+      resolve(true);
+    };
+    const waiting = { bytes, start };
+    const timer = setTimeout(() => {
+      lane.waiting.splice(lane.waiting.indexOf(waiting), 1);
+      resolve(false);
+    }, OPTIONS.deliveryTimeoutMs);
+    lane.waiting.push(waiting);
+    admit(lane);
+  });
 }
 
 function admit(lane: Lane): void {
