@@ -173,7 +173,7 @@ test('producing with a schema and from files, and decoding without a registry', 
   const values = () => person.column('records', 4);
   await tab.open('#/topics/readings?tab=records');
   await person.press('Produce');
-  await person.choose('Format of the value', 'Latest schema');
+  await person.sees('It is encoded with version 1 of readings-value.');
   await person.press('Add a header');
   await person.fill({ Key: "o'brien", Value: '{"at": "soon"}', 'Header 1': 'source', 'Value of header 1': 'console' });
   await person.press('Send');
@@ -207,7 +207,6 @@ test('producing with a schema and from files, and decoding without a registry', 
   await expect.poll(values).toEqual(['{"at":300}']);
 
   await fill('protos', [{ value: Uint8Array.of(0x08, 0x96, 0x01) }]);
-  await tab.open('#/topics/protos/0/0');
   await tab.open('#/topics/protos?tab=records');
   await person.press('Decoder');
   await person.fill({ Schema: 'syntax = "proto3";\nmessage Other {}\nmessage Reading { int32 at = 1; }', Message: 'Reading' });
@@ -274,7 +273,16 @@ test('dead letters of the SDK are read, and brought back after a preview', async
   await person.fill({ 'Send to': '' });
   await person.sees('2 records to payments');
   expect(await stored('payments')).toHaveLength(3);
-  await person.confirm('Send 2 records');
+  // A run that stops answers with the plan for the rest. Here that is all of it.
+  await tab.page.route(
+    '**/redrive',
+    (route) =>
+      route.fulfill({ status: 503, json: { ...route.request().postDataJSON(), message: 'No leader.', sent: 0, destinations: [] } }),
+    { times: 1 },
+  );
+  await person.press('Send 2 records');
+  await person.sees('The run stopped after 0 records.');
+  await person.confirm('Send the rest');
   const [a, , c, ...back] = await stored('payments');
   expect(back.map(({ key, value }) => ({ key, value }))).toEqual(
     expect.arrayContaining([a, c].map((each) => ({ key: each!.key, value: each!.value }))),

@@ -85,6 +85,13 @@ test('an administrator adds a read-only user, who sees what the role allows and 
   await press(bob.page, 'Delete group');
   await see(bob.page, 'You do not have the right for this.');
   await bob.check('phone-refused');
+  await bob.open('#/topics/shop-orders?tab=records');
+  await press(bob.page, 'Download');
+  await Promise.all([bob.page.waitForEvent('download'), submit(bob.page)]);
+  await press(bob.page, 'Produce');
+  await press(bob.page, 'Send');
+  await see(bob.page, 'You do not have the right for this.');
+  await bob.check('phone-produce');
   await bob.open('#/access?tab=acls');
   await see(bob.page, 'topic:shop-*');
   await bob.check('phone-acls');

@@ -46,6 +46,8 @@ test('a topic from its creation to its deletion, and the shown command lines do 
   await person.press('Edit flotilla.schema.validation');
   await person.field('Value').selectOption('id');
   await tab.check('topic-setting');
+  await inShell((await person.command()).replace('orders', 'twin'));
+  expect((await shapeOf('twin')).configs).toMatchObject({ 'flotilla.schema.validation': 'id' });
   await person.confirm('Save');
   await person.press('Edit segment.bytes');
   await person.fill({ Value: 'lots' });

@@ -10,9 +10,9 @@ import { openDialog } from '../parts/dialog.ts';
 import { CheckField } from '../parts/fields.ts';
 import { bytes, count } from '../parts/format.ts';
 import { Button, Page, Stats } from '../parts/layout.ts';
+import { Settings } from '../parts/settings.ts';
 import { Empty, loaded } from '../parts/states.ts';
 import { type Broker, brokerBadges } from './broker-table.ts';
-import { Settings } from './settings.ts';
 
 type State = BrokerInfo['state'];
 
@@ -37,7 +37,7 @@ export function BrokerPage({ id }: { readonly id: string }) {
     Page,
     { title: `Broker ${id}`, parent: { label: 'Cluster', href: '#/cluster' }, badges: broker && brokerBadges(broker), actions },
     loaded(health, () => (broker === undefined ? h(Empty, { title: 'The cluster has no such broker.' }) : details(broker))),
-    asked && h(Settings, { broker: id }),
+    asked && h(Settings, { owner: { kind: 'broker', name: id } }),
   );
 }
 

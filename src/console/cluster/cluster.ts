@@ -4,16 +4,16 @@ import type { ClusterHealth } from '../../http/api/admin/cluster.ts';
 import { useLive } from '../frame/live.ts';
 import { count } from '../parts/format.ts';
 import { Page, Stats } from '../parts/layout.ts';
+import { Settings } from '../parts/settings.ts';
 import { loaded } from '../parts/states.ts';
 import { Tabs } from '../parts/tabs.ts';
 import { BrokerTable } from './broker-table.ts';
 import { Reassignments } from './reassignments.ts';
-import { Settings } from './settings.ts';
 import { Transactions } from './transactions.ts';
 
 const tabs = [
   { id: 'brokers', label: 'Brokers', draw: () => h(Brokers, null) },
-  { id: 'settings', label: 'Settings', draw: () => h(Settings, null) },
+  { id: 'settings', label: 'Settings', draw: () => h(Settings, { owner: { kind: 'cluster' } }) },
   { id: 'reassignments', label: 'Reassignments', draw: () => h(Reassignments, null) },
   { id: 'transactions', label: 'Transactions', draw: () => h(Transactions, null) },
 ];

@@ -53,7 +53,7 @@ export function SearchForm({ view, partitions, isLive, children }: FormProps) {
         h('div', { class: 'grows' }, text(`Time (${TIME_ZONE})`, 'at', { placeholder: '14:02, -15m, 2026-01-31 14:02' })),
       text('Partition', 'partition', { type: 'number', min: 0, max: partitions - 1, placeholder: 'All' }),
       text('Key', 'key', { placeholder: 'Exactly' }),
-      text('Text', 'text', { type: 'search', placeholder: 'Anywhere  ( / )' }),
+      text('Text', 'text', { type: 'search', placeholder: 'Anywhere' }),
       h('div', { class: 'grows mono-field' }, text('Filter (CEL)', 'filter', { placeholder: 'value.total > 100' })),
       h('button', { type: 'submit' }, 'Search'),
     ),

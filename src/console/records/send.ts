@@ -1,14 +1,15 @@
 /** Producing one record, new or after an existing one. */
 import { Fragment, h } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { ProduceAnswer } from '../../http/api/records/shapes.ts';
 import { api, path } from '../frame/api.ts';
-import { session } from '../frame/session.ts';
+import { useLoad } from '../frame/load.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { curlLine } from '../parts/curl.ts';
 import { Choice, TextField } from '../parts/fields.ts';
 import { count, plural } from '../parts/format.ts';
 import { Button } from '../parts/layout.ts';
+import { schemasOf, type Version } from '../schemas/registry.ts';
 import { decodersOf } from './decoders.ts';
 import {
   bodyOf,
@@ -52,6 +53,13 @@ export function SendRecord(props: SendProps) {
   const [typed, setDraft] = useState(() => firstDraft(props));
   const change = (part: Partial<Draft>) => setDraft((before) => ({ ...before, ...part }));
   const draft = finished(typed);
+  const schemas = useLoad((signal) => schemasOf(draft.topic, signal), [draft.topic]).data;
+  const hasValueSchema = schemas?.value !== undefined;
+  // Plain text in a topic with a schema would break its consumers.
+  useEffect(() => {
+    if (hasValueSchema && props.like === undefined && typed.value.format === 'text')
+      change({ value: { ...typed.value, format: 'schema' } });
+  }, [hasValueSchema]);
   const to = path`api/topics/${draft.topic}/records`;
   const isReady = draft.topic !== '' && problemOf(draft.key) === undefined && problemOf(draft.value) === undefined;
   const run = async () => {
@@ -69,6 +77,8 @@ export function SendRecord(props: SendProps) {
       run,
       disabled: !isReady,
     },
+    h(PartFields, { label: 'Key', part: typed.key, schema: schemas?.key, onChange: (key) => change({ key }) }),
+    h(PartFields, { label: 'Value', part: typed.value, schema: schemas?.value, onChange: (value) => change({ value }) }),
     h(
       'div',
       { class: 'fields' },
@@ -82,8 +92,6 @@ export function SendRecord(props: SendProps) {
         onChange: (partition) => change({ partition }),
       }),
     ),
-    h(PartFields, { label: 'Key', part: typed.key, onChange: (key) => change({ key }) }),
-    h(PartFields, { label: 'Value', part: typed.value, onChange: (value) => change({ value }) }),
     h(HeaderFields, { headers: typed.headers, onChange: (headers) => change({ headers }) }),
   );
 }
@@ -91,16 +99,18 @@ export function SendRecord(props: SendProps) {
 interface PartProps {
   readonly label: 'Key' | 'Value';
   readonly part: PartDraft;
+  /** The latest of the topic's subject. */
+  readonly schema: Version | undefined;
   readonly onChange: (part: PartDraft) => void;
 }
 
-function PartFields({ label, part, onChange }: PartProps) {
+function PartFields({ label, part, schema, onChange }: PartProps) {
   const { original, format } = part;
   if (isTooLarge(part)) return h('p', { class: 'muted' }, `The ${label.toLowerCase()} is too large to edit here. It keeps its bytes.`);
   const options = {
     ...(original?.format === 'same' && { same: `${formatNames[original.part.format]}, as it was` }),
     ...{ text: 'Text', json: 'JSON', hex: 'Hex' },
-    ...(session().hasRegistry && { schema: 'Latest schema' }),
+    ...((schema !== undefined || format === 'schema') && { schema: 'Latest schema' }),
     none: 'None',
   };
   // In a text area, Enter would add a line feed to a key, which nobody sees there.
@@ -110,7 +120,7 @@ function PartFields({ label, part, onChange }: PartProps) {
     ...(!isLine && { rows: label === 'Key' ? 3 : 8 }),
     value: format === 'none' ? '' : part.text,
     disabled: format === 'none',
-    hint: hintOf(label, part),
+    hint: hintOf(label, part, schema),
   };
   return h(
     'div',
@@ -123,6 +133,7 @@ function PartFields({ label, part, onChange }: PartProps) {
       onChange: (next) => onChange({ ...part, format: next as DraftFormat }),
     }),
     format === 'schema' &&
+      schema?.schemaType === 'PROTOBUF' &&
       h(TextField, {
         label: 'Protobuf message',
         placeholder: 'The first',
@@ -132,11 +143,11 @@ function PartFields({ label, part, onChange }: PartProps) {
   );
 }
 
-function hintOf(label: PartProps['label'], part: PartDraft): string | undefined {
+function hintOf(label: PartProps['label'], part: PartDraft, schema: Version | undefined): string | undefined {
   if (isUnchanged(part)) return 'Not edited, so it keeps its bytes.';
   if (part.format === 'none') return label === 'Value' ? 'In a compacted topic, this deletes the key.' : undefined;
   if (part.text === '' && part.format === 'text') return label === 'Key' ? 'Leave it empty for no key.' : undefined;
-  const encoding = { schema: `the latest schema of the topic’s ${label.toLowerCase()}s`, same: 'the schema that it had' }[
+  const encoding = { schema: schema && `version ${schema.version} of ${schema.subject}`, same: 'the schema that it had' }[
     part.format as string
   ];
   return (part.text !== '' && problemOf(part)) || (encoding && `Write JSON. It is encoded with ${encoding}.`);

@@ -1,5 +1,6 @@
 /** Calls to the schema registry, in Confluent's API. */
 import { ApiError, api, path } from '../frame/api.ts';
+import { session } from '../frame/session.ts';
 import type { Reference, Schema, SchemaType } from './schema-text.ts';
 
 export interface Version extends Schema {
@@ -73,6 +74,13 @@ export function listVersions(subject: string, signal: AbortSignal): Promise<numb
 export async function getVersion(subject: string, version: number | 'latest', signal: AbortSignal): Promise<Version> {
   const query = { deleted: version !== 'latest' };
   return whole(await api<Stored>('GET', path`subjects/${subject}/versions/${version}`, { query, headers, signal }));
+}
+
+/** The latest versions of a topic's subjects. */
+export async function schemasOf(topic: string, signal: AbortSignal): Promise<Record<'key' | 'value', Version | undefined>> {
+  const latest = (part: string) => (session().hasRegistry ? unlessMissing(getVersion(`${topic}-${part}`, 'latest', signal)) : undefined);
+  const [key, value] = await Promise.all([latest('key'), latest('value')]);
+  return { key, value };
 }
 
 type Place = Pick<Version, 'subject' | 'version'>;

@@ -8,14 +8,14 @@ import { api, path } from '../frame/api.ts';
 import { useLive } from '../frame/live.ts';
 import { useLoad } from '../frame/load.ts';
 import { session } from '../frame/session.ts';
-import { Chart, Meter, type Point } from '../parts/chart.ts';
+import { Chart, column, Meter } from '../parts/chart.ts';
 import { openDialog } from '../parts/dialog.ts';
 import { byteRate, bytes, count, duration, percent, rate } from '../parts/format.ts';
 import { Badge, Button, Card, Facts, Stats } from '../parts/layout.ts';
 import { Empty, loaded } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
 import { RegisterSchema } from '../schemas/register.ts';
-import { getVersion, unlessMissing } from '../schemas/registry.ts';
+import { schemasOf } from '../schemas/registry.ts';
 import { typeNames } from '../schemas/schema-text.ts';
 import { type Partition, recordsIn, replicasOf, sum, type TopicProps } from './changes.ts';
 
@@ -39,7 +39,6 @@ export function TopicOverview({ topic: loadedTopic }: TopicProps) {
     null,
     h(Stats, { stats }),
     loaded(rates, (data) => h(Charts, data)),
-    h(HotKeys, { topic }),
     h(
       Card,
       { title: 'Partitions' },
@@ -53,6 +52,7 @@ export function TopicOverview({ topic: loadedTopic }: TopicProps) {
       }),
     ),
     h('div', { class: 'columns' }, h(Readers, { topic }), session().hasRegistry && h(Schemas, { topic })),
+    h(HotKeys, { topic }),
   );
 }
 
@@ -73,12 +73,11 @@ function useFresh(topic: TopicDescription, sampledAt: number | undefined): Topic
 }
 
 function Charts({ history }: Pick<TopicRates, 'history'>) {
-  const series = (label: string, column: number) => ({ label, points: history.map((row): Point => [row[0] ?? 0, row[column] ?? null]) });
   return h(
     'div',
     { class: 'columns' },
-    h(Card, null, h(Chart, { label: 'Throughput', series: [series('In', 1), series('Out', 2)], format: byteRate })),
-    h(Card, null, h(Chart, { label: 'Records in', series: [series('In', 3)], format: rate })),
+    h(Card, null, h(Chart, { label: 'Throughput', series: [column('In', history, 1), column('Out', history, 2)], format: byteRate })),
+    h(Card, null, h(Chart, { label: 'Records in', series: [column('In', history, 3)], format: rate })),
   );
 }
 
@@ -161,7 +160,7 @@ function HotKeys({ topic: { partitions } }: TopicProps) {
       rows,
       columns,
       keyOf: ({ partition, key }) => `${partition}/${key}`,
-      hasSearch: false,
+      isFixed: true,
     }),
   );
 }
@@ -199,15 +198,14 @@ function Readers({ topic: { name } }: TopicProps) {
 }
 
 function Schemas({ topic: { name, configs } }: TopicProps) {
-  const subjects = [`${name}-value`, `${name}-key`];
-  const loading = useLoad((signal) => Promise.all(subjects.map((subject) => unlessMissing(getVersion(subject, 'latest', signal)))), [name]);
+  const loading = useLoad((signal) => schemasOf(name, signal), [name]);
   const validation = configs['flotilla.schema.validation'];
   return h(
     Card,
     { title: 'Schemas' },
     loaded(loading, (versions) => {
-      const [Value, Key] = subjects.map((subject, at) => {
-        const latest = versions[at];
+      const [Value, Key] = (['value', 'key'] as const).map((part) => {
+        const [subject, latest] = [`${name}-${part}`, versions[part]];
         if (latest === undefined)
           return h(
             Button,

@@ -7,6 +7,7 @@ import { path } from '../frame/api.ts';
 import { useGet } from '../frame/load.ts';
 import { openDialog } from '../parts/dialog.ts';
 import { Badge, Button, Card, Page } from '../parts/layout.ts';
+import { Settings } from '../parts/settings.ts';
 import { loaded } from '../parts/states.ts';
 import { Tabs } from '../parts/tabs.ts';
 import { Records } from '../records/records.ts';
@@ -15,7 +16,6 @@ import { UploadFile } from '../records/upload.ts';
 import { AddPartitions, ChangeReplicas, DeleteTopic, PurgeTopic, replicasOf, type TopicProps } from './changes.ts';
 import { CreateTopic } from './create.ts';
 import { TopicOverview } from './overview.ts';
-import { TopicSettings } from './settings.ts';
 import { Star } from './star.ts';
 
 const parent = { label: 'Topics', href: href(['topics']) };
@@ -36,7 +36,7 @@ export function TopicPage({ topic: name }: { readonly topic: string }) {
       const tabs = [
         { id: 'overview', label: 'Overview', draw: () => h(TopicOverview, { topic }) },
         { id: 'records', label: 'Records', draw: () => h(Records, { topic: name, partitions: topic.partitions.length }) },
-        { id: 'settings', label: 'Settings', draw: () => [h(Actions, { topic }), h(TopicSettings, { topic: name })] },
+        { id: 'settings', label: 'Settings', draw: () => [h(Actions, { topic }), h(Settings, { owner: { kind: 'topic', name } })] },
       ];
       return h(Tabs, { tabs: hasRecords ? tabs : tabs.slice(0, 1) });
     }),

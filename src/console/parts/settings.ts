@@ -1,0 +1,115 @@
+/** The settings of a topic, a broker or the cluster: each value, where it comes from, and changing it. */
+import { type ComponentType, h } from 'preact';
+import { useState } from 'preact/hooks';
+import { unquoted } from '../../base/shown.ts';
+import type { ConfigDescription, DescribedConfig } from '../../http/api/admin/configs.ts';
+import { api, path } from '../frame/api.ts';
+import { useGet } from '../frame/load.ts';
+import { ActionDialog } from './action.ts';
+import { openDialog } from './dialog.ts';
+import { SelectField, TextField } from './fields.ts';
+import { bytes, duration } from './format.ts';
+import { Badge, Button } from './layout.ts';
+import { loaded } from './states.ts';
+import { type Column, Table } from './table.ts';
+
+type Owner = { readonly kind: 'cluster' } | { readonly kind: 'broker' | 'topic'; readonly name: string };
+
+interface SettingProps {
+  readonly owner: Owner;
+  readonly setting: DescribedConfig;
+}
+
+const urlOf = (owner: Owner) => (owner.kind === 'cluster' ? 'api/cluster/configs' : path`api/${owner.kind}s/${owner.name}/configs`);
+const whose = (owner: Owner) => (owner.kind === 'cluster' ? 'cluster' : `${owner.kind}/${owner.name}`);
+
+const fallbacks = {
+  cluster: "each broker's file or the default",
+  broker: "the cluster's setting, the broker's file or the default",
+  topic: "the brokers' setting",
+};
+
+const choices: Readonly<Record<string, readonly string[]>> = {
+  'flotilla.schema.validation': ['off', 'id', 'payload'],
+  'cleanup.policy': ['delete', 'compact', 'compact,delete'],
+  'message.timestamp.type': ['CreateTime', 'LogAppendTime'],
+};
+
+/** `7 d` for 604800000 milliseconds. */
+function inUnits({ key, value = '' }: DescribedConfig): string | undefined {
+  const format = key.endsWith('.ms') ? duration : key.endsWith('.bytes') ? bytes : undefined;
+  return /^\d{4,15}$/.test(value) ? format?.(Number(value)) : undefined;
+}
+
+export function Settings({ owner }: Pick<SettingProps, 'owner'>) {
+  const isOwn = ({ source }: DescribedConfig) => source === owner.kind;
+  const button = (verb: string, dialog: ComponentType<SettingProps>, setting: DescribedConfig) =>
+    h(Button, { look: 'small', label: `${verb} ${setting.key}`, onClick: () => openDialog(h(dialog, { owner, setting })) }, verb);
+  const columns: Column<DescribedConfig>[] = [
+    {
+      title: 'Setting',
+      value: ({ key }) => key,
+      cell: ({ key, doc, noEffect }) => [h('div', { class: 'mono' }, key), h('small', { class: 'wide-only' }, noEffect ?? doc)],
+    },
+    {
+      title: 'Value',
+      value: ({ value }) => value,
+      cell: (row) => [
+        h('div', { class: 'mono value' }, row.value ?? '–'),
+        h('small', null, inUnits(row)),
+        row.problem && h('div', { class: 'toned bad' }, row.problem),
+      ],
+    },
+    {
+      title: 'Source',
+      value: ({ source }) => source,
+      cell: (row) => [
+        h(Badge, { tone: isOwn(row) ? 'info' : 'plain' }, row.source),
+        !isOwn(row) && row.source !== 'default' && h('div', null, h('small', null, row.sourceKey)),
+      ],
+      isMinor: true,
+    },
+    {
+      title: 'Actions',
+      isUntitled: true,
+      cell: (row) =>
+        row.dynamic || owner.kind === 'topic'
+          ? [isOwn(row) && button('Reset', ResetSetting, row), ' ', button('Edit', EditSetting, row)]
+          : h('small', null, 'at start'),
+    },
+  ];
+  return loaded(useGet<ConfigDescription>(urlOf(owner)), ({ configs }) =>
+    h(Table<DescribedConfig>, { label: 'settings', rows: configs, columns, keyOf: ({ key }) => key, isPinned: isOwn }),
+  );
+}
+
+function EditSetting({ owner, setting: { key, doc, value: before = '' } }: SettingProps) {
+  const [typed, onChange] = useState(before);
+  const value = unquoted(typed);
+  const run = async () => {
+    await api('PATCH', urlOf(owner), { body: { set: { [key]: value } } });
+    return `Set ${key}=${value}.`;
+  };
+  const command = { words: 'config set', args: [whose(owner), `${key}=${value}`] };
+  const options = choices[key];
+  const units = key.endsWith('.ms') ? ' Units work: 30s, 12h, 7d.' : key.endsWith('.bytes') ? ' Units work: 64MiB, 10GiB.' : '';
+  const field = { label: 'Value', value: typed, onChange, hint: doc + units };
+  return h(
+    ActionDialog,
+    { title: `Set ${key}`, verb: 'Save', command, run },
+    options?.includes(before) ? h(SelectField, { ...field, options }) : h(TextField, field),
+  );
+}
+
+function ResetSetting({ owner, setting: { key, value } }: SettingProps) {
+  const run = async () => {
+    await api('PATCH', urlOf(owner), { body: { remove: [key] } });
+    return `Reset ${key}.`;
+  };
+  const command = { words: 'config unset', args: [whose(owner), key] };
+  return h(
+    ActionDialog,
+    { title: `Reset ${key}`, verb: 'Reset', command, run },
+    h('p', null, `The value ${value} goes. Then ${fallbacks[owner.kind]} counts.`),
+  );
+}
