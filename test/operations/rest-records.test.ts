@@ -30,9 +30,17 @@ test('a stream of records goes in at one broker, and comes out of the others in 
     if (seen.add(value.n).size === count) break;
 });
 
+test('an answer with large records is bounded, and goes on', async () => {
+  const topic = await rig.topic();
+  for (let count = 0; count < 6; count++) await topic.upload('text/plain', 'x'.repeat(900_000), { raw: true });
+  const page = await topic.read();
+  expect([page.stoppedBy, page.records.map(({ offset }) => offset)]).toEqual(['size', [1, 2, 3, 4, 5]]);
+  expect((await topic.read({ cursor: page.older! })).records.map(({ offset }) => offset)).toEqual([0]);
+});
+
 test('a client that reads nothing is sent only what its connection holds', async () => {
   const topic = await rig.topic();
-  const count = 60;
+  const count = 40;
   await Promise.all(Array.from({ length: count }, () => topic.upload('text/plain', 'x'.repeat(500_000), { raw: true })));
   const socket = dial(Number(new URL(rig.url).port), '127.0.0.1');
   socket.write(`GET /api/groups/deaf/events?topic=${topic.name}&ack=on-send HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n`);

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { readJson } from '../../../src/cli/records/json.ts';
 import type {
   RedriveAnswer,
   RedrivePreview,
@@ -195,14 +196,6 @@ describe('search', () => {
     expect((await topic.read({ offset: 1 })).records).toMatchObject([{ value: 'd' }]);
   });
 
-  test('an answer with large records is bounded, and goes on', async () => {
-    const topic = await rig.topic();
-    for (let count = 0; count < 6; count++) await topic.upload('text/plain', 'x'.repeat(900_000), { raw: true });
-    const page = await topic.read();
-    expect([page.stoppedBy, page.records.map(({ offset }) => offset)]).toEqual(['size', [1, 2, 3, 4, 5]]);
-    expect((await topic.read({ cursor: page.older! })).records.map(({ offset }) => offset)).toEqual([0]);
-  });
-
   test('a filter says what is wrong with it, and on which records it failed', async () => {
     const topic = await rig.topic();
     await topic.send([...numbered(5, () => ({ headers: { from: 'web' } })), { value: 'text' }]);
@@ -248,8 +241,14 @@ test('a download has the matching records: JSON lines go in again exactly, and C
   const [topic, copy] = await Promise.all([rig.topic(), rig.topic()]);
   const binary = { valueBase64: '/wA=', headers: [{ key: 'b', value: '/w==', format: 'base64' }] };
   await topic.send([{ key: '-5', value: '=1+1' }, { value: '{ "a": 1.0 }' }, binary, { key: ' @x', value: null }, { value: 'a;=b' }]);
-  await copy.upload(LINES, await rig.api.get<string>(`${topic.path}/download`));
+  const file = await rig.api.get<string>(`${topic.path}/download`);
+  await copy.upload(LINES, file);
   const { records } = await topic.read({ withBytes: true });
+  const byCli = file
+    .trimEnd()
+    .split('\n')
+    .map((line) => readJson(line, { encoding: 'text', keepPartitions: false })?.value);
+  expect(byCli.map((bytes) => bytes && Buffer.from(bytes).toString('base64'))).toEqual(records.map(({ valueBase64 }) => valueBase64));
   expect((await copy.read({ withBytes: true })).records).toEqual(records.map((record) => ({ ...record, topic: copy.name })));
   const rows = (await rig.api.get<string>(`${topic.path}/download?format=csv`)).split('\r\n');
   expect([rows[1], rows[4], rows[5]]).toEqual([containing(`"-5","'=1+1",`), containing(`"' @x",,`), containing(`"a;'=b"`)]);
