@@ -110,7 +110,9 @@ export class Site {
 
   #fail(exchange: Exchange, thrown: unknown): void {
     const { signal, response, path } = exchange;
-    const error = failureOf({ log: this.#log, fatal: this.#options.fatal }, signal.aborted ? signal.reason : thrown);
+    // Details say how far an interrupted request came.
+    const hasDetails = thrown instanceof HttpError && thrown.more.details !== undefined;
+    const error = failureOf({ log: this.#log, fatal: this.#options.fatal }, signal.aborted && !hasDetails ? signal.reason : thrown);
     if (response.headersSent) return void response.destroy();
     const body = /^\/(?:api|console)(?:\/|$)/.test(path) ? errorBody(error) : confluentErrorBody(error);
     exchange.send(statusOf(error), { ...errorHeaders(error), 'content-type': 'application/json' }, `${JSON.stringify(body)}\n`);

@@ -1,6 +1,8 @@
 /** Records over HTTP where it takes three brokers, much data or a thread that has to die. */
 import { once } from 'node:events';
+import { request } from 'node:http';
 import { connect as dial } from 'node:net';
+import { json } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect } from '../../src/browser/index.ts';
 import { FilterThread } from '../../src/platform/filter-thread.ts';
@@ -69,7 +71,7 @@ test('a filter that is too slow or too large fails alone, and the thread ends wh
   await expect(new FilterThread({ jobMs: 50_000, idleMs: 1 }).run(greedy, signal)).rejects.toThrow('too much memory');
 });
 
-test('a consumer whose broker stops is told, and another broker gives what it did not acknowledge', async () => {
+test('when a broker stops, an upload learns how far it came, and a consumer loses nothing', async () => {
   const topic = await rig.topic();
   await topic.send([{ value: 'a' }]);
   const failed = Promise.withResolvers<unknown>();
@@ -77,8 +79,14 @@ test('a consumer whose broker stops is told, and another broker gives what it di
   const loop = doomed[Symbol.asyncIterator]();
   await loop.next();
   const ended = loop.next();
+  const other = await rig.topic();
+  const upload = request(rig.urls[2] + other.path, { method: 'POST', headers: { 'content-type': 'application/x-ndjson' } });
+  const answer = once(upload, 'response').then(([response]) => json(response));
+  upload.write('{"value":"b"}\n');
+  await expect.poll(other.values, { timeout: 20_000 }).toEqual(['b']);
   await rig.brokers.pop()?.[Symbol.asyncDispose]();
+  expect(await answer).toMatchObject({ code: 'BROKER_NOT_AVAILABLE', tried: 1 });
   expect(await failed.promise).toMatchObject({ retriable: true });
   await Promise.all([doomed.close(), ended]);
-  expect((await topic.read({ group: 'moved' })).records).toMatchObject([{ value: 'a' }]);
+  await expect.poll(async () => (await topic.read({ group: 'moved' })).records, { timeout: 20_000 }).toMatchObject([{ value: 'a' }]);
 });

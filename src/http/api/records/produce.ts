@@ -1,6 +1,7 @@
 /** A produce request: its body by its type, and what is told when only some records went in. */
 import * as v from 'valibot';
 import { FlotillaError } from '../../../base/errors.ts';
+import { toFlotillaError } from '../../../broker/operations/failures.ts';
 import { HttpError, statusOf } from '../../errors.ts';
 import type { Exchange } from '../../exchange.ts';
 import { checked } from '../input.ts';
@@ -173,8 +174,9 @@ class Upload {
     return records as ProduceAnswer['records'];
   }
 
-  stoppedBy(error: unknown): unknown {
-    if (!(error instanceof FlotillaError)) return error;
+  stoppedBy(thrown: unknown): unknown {
+    if (!(thrown instanceof FlotillaError)) return thrown;
+    const error = toFlotillaError(thrown);
     const details = { sent: this.sent, tried: this.#tried, failures: this.#failures } satisfies ProduceProgress;
     const count = this.sent === 0 ? '' : ` Records that went in: ${this.sent}.`;
     return new HttpError(statusOf(error), error.code, `${error.message.replace(/[.?]?$/, (end) => end || '.')}${count}`, { details });

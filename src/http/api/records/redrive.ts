@@ -2,6 +2,7 @@
 import { FlotillaError } from '../../../base/errors.ts';
 import { isTopicName } from '../../../base/group-name.ts';
 import { quoted, shellWord } from '../../../base/shown.ts';
+import { toFlotillaError } from '../../../broker/operations/failures.ts';
 import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
 import { HttpError, statusOf } from '../../errors.ts';
 import { writeCursor } from './cursor.ts';
@@ -110,8 +111,8 @@ export async function runRedrive(gateway: Gateway, topic: string, text: string):
     }
     return run.answer;
   } catch (thrown) {
-    const error: unknown = gateway.signal.aborted && !(thrown instanceof FlotillaError) ? gateway.signal.reason : thrown;
-    if (!(error instanceof FlotillaError)) throw error;
+    if (!(thrown instanceof FlotillaError)) throw thrown;
+    const error = toFlotillaError(thrown);
     const details = { ...run.answer, plan: writePlan(run.rest) } satisfies RedriveProgress;
     const message = `The redrive stopped after ${details.sent} of ${plan.count} records: ${error.message}`;
     throw new HttpError(statusOf(error), error.code, message, { details });

@@ -57,7 +57,8 @@ export async function within<Result>(gateway: Gateway, ms: number, work: (timed:
   try {
     return await work({ ...gateway, signal });
   } catch (error) {
-    if (late.signal.aborted && !gateway.signal.aborted && error instanceof FlotillaError && error.code === 'ABORTED') return 'time';
+    // A consumer that is aborted while it starts says CLOSED, not ABORTED.
+    if (late.signal.aborted && !gateway.signal.aborted && error instanceof FlotillaError) return 'time';
     throw error;
   } finally {
     clearTimeout(timer);
