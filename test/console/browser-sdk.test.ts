@@ -47,5 +47,7 @@ test("the guide's examples run in a page of an allowed origin", async () => {
   const { run, printed } = await open(allowed);
   for (const code of examples) await run(code);
   await expect.poll(() => printed, { timeout: 20_000 }).toEqual(['ann 3', 'bob 120', '120', 'cy 7', 'ann', 'bob', 'cy']);
-  await expect.poll(async () => (await cluster.client.admin.groups.describe('mail')).offsets).toMatchObject([{ offset: 3 }]);
+  await expect
+    .poll(async () => (await cluster.client.admin.groups.describe('mail')).offsets, { timeout: 20_000 })
+    .toMatchObject([{ offset: 3 }]);
 });

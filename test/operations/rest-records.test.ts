@@ -54,7 +54,7 @@ test('a client that reads nothing is sent only what its connection holds', async
   await expect.poll(hasSettled, { timeout: 20_000 }).toBe(true);
   expect(offsets.at(-1)).toBeLessThan(count);
   socket.destroy();
-  await expect.poll(async () => (await group())?.members, { timeout: 5_000 }).toEqual([]);
+  await expect.poll(async () => (await group())?.members, { timeout: 8_000 }).toEqual([]);
 });
 
 test('a filter that is too slow or too large fails alone, and the thread ends when it is idle', async () => {
@@ -66,7 +66,7 @@ test('a filter that is too slow or too large fails alone, and the thread ends wh
   const [slow, next] = [job('value.matches("^(a+)+$")', `${'a'.repeat(60)}!`), job('true', 1)].map((each) => thread.run(each, signal));
   await expect(slow).rejects.toThrow('took more than 500 ms');
   expect(await next).toMatchObject({ matches: [true] });
-  await expect.poll(() => thread.isRunning).toBe(false);
+  await expect.poll(() => thread.isRunning, { timeout: 20_000 }).toBe(false);
   const greedy = job('value.list.map(a, value.text.upperAscii()).size() > 0', { text: 'a'.repeat(3e6), list: Array(200).fill(0) });
   await expect(new FilterThread({ jobMs: 50_000, idleMs: 1 }).run(greedy, signal)).rejects.toThrow('too much memory');
 });

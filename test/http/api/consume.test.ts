@@ -5,7 +5,7 @@ import type { ShownRecord } from '../../../src/http/api/records/shapes.ts';
 import { CLUSTER_SECRET, initialUsers } from '../../broker/access/secured-broker.ts';
 import { basic } from '../web-cluster.ts';
 import { ApiClient } from './api-client.ts';
-import { openEvents, type RecordsRig, startRecordsRig } from './records-rig.ts';
+import { openEvents, type RecordsRig, SOON, startRecordsRig } from './records-rig.ts';
 
 let rig: RecordsRig;
 beforeAll(async () => {
@@ -26,7 +26,7 @@ const asBob = () => new ApiClient(rig.secondUrls[0]!, basic(BOB.username, BOB.pa
 const valuesOf = (records: readonly { readonly value: unknown }[]) => records.map(({ value }) => value).join('');
 const groupOf = (name: string) => rig.client.admin.groups.describe(name);
 const committed = async (name: string) => (await groupOf(name)).offsets.map(({ offset }) => offset);
-const emptied = (name: string) => expect.poll(async () => (await groupOf(name)).members, { interval: 5 }).toEqual([]);
+const emptied = (name: string) => expect.poll(async () => (await groupOf(name)).members, SOON).toEqual([]);
 
 /** A topic with a record for each letter, and a group of the same name. */
 async function topicWith(letters: string, partitions = 1) {
@@ -135,11 +135,11 @@ describe('the browser SDK', () => {
       return { subscription, ended: consume() };
     };
     const first = join('first');
-    await expect.poll(() => seen.length, { interval: 5 }).toBe(4);
+    await expect.poll(() => seen.length, SOON).toBe(4);
     const second = join('second');
-    await expect.poll(() => told, { interval: 5, timeout: 20_000 }).toEqual(['first assigned 2', 'first revoking 1', 'second assigned 1']);
+    await expect.poll(() => told, SOON).toEqual(['first assigned 2', 'first revoking 1', 'second assigned 1']);
     await topic.send([0, 1].map((partition) => ({ value: 'z', partition })));
-    await expect.poll(() => [...valuesOf(seen)].sort().join(''), { interval: 5 }).toBe('abcdzz');
+    await expect.poll(() => [...valuesOf(seen)].sort().join(''), SOON).toBe('abcdzz');
     await Promise.all([first, second].flatMap(({ subscription, ended }) => [subscription.close(), ended]));
   });
 

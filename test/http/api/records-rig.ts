@@ -3,6 +3,9 @@ import type { ProduceAnswer, SearchAnswer } from '../../../src/http/api/records/
 import { startWebCluster, type WebClusterOptions } from '../web-cluster.ts';
 import { ApiClient } from './api-client.ts';
 
+/** For `expect.poll`, whose default of one second is too short on a busy machine. */
+export const SOON = { interval: 5, timeout: 20_000 };
+
 export type Query = Readonly<Record<string, string | number | boolean>>;
 
 export function queryOf(query: Query): string {

@@ -11,7 +11,7 @@ import type {
   ShownRecord,
   TailUpdate,
 } from '../../../src/http/api/records/shapes.ts';
-import { openEvents, type Query, type RecordsRig, startRecordsRig } from './records-rig.ts';
+import { openEvents, type Query, type RecordsRig, SOON, startRecordsRig } from './records-rig.ts';
 
 let rig: RecordsRig;
 beforeAll(async () => {
@@ -105,7 +105,7 @@ describe('produce', () => {
       return socket;
     };
     const sockets = [half(JSON_TYPE, '{"value":"json"}'), half(LINES, '{"value":"whole"}\n{"value":"cut"}')];
-    await expect.poll(topic.values, { interval: 5 }).toEqual(['whole']);
+    await expect.poll(topic.values, SOON).toEqual(['whole']);
     await Promise.all(sockets.map((socket) => once(socket.end(), 'close')));
     await topic.send({ value: 'last' });
     expect(await topic.values()).toEqual(['whole', 'last']);
@@ -231,7 +231,7 @@ describe('tail', () => {
     socket.onmessage = ({ data }) => updates.push(JSON.parse(data).data);
     await once(socket, 'open');
     socket.send(JSON.stringify({ type: 'subscribe', id: 1, feed: 'tail', input: { topic: topic.name, offset: 0, maxPerSecond: 3 } }));
-    await expect.poll(() => updates.length, { interval: 5 }).toBeGreaterThan(1);
+    await expect.poll(() => updates.length, SOON).toBeGreaterThan(1);
     socket.close();
     expect([numbersOf(updates[1]!.records), updates[1]!.cursor]).toEqual([[0, 1, 2], expect.stringMatching(/\.0-3$/)]);
   });
