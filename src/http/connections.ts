@@ -14,11 +14,13 @@ import { Site } from './site.ts';
 const KEEP_ALIVE_MS = 65_000;
 /** Requests of one connection that have no answer yet: a client may send them without reading any. */
 const MAX_PIPELINED = 32;
+/** At a stop, for a client of the API to read its last answer, or to close its WebSocket. */
+const FAREWELL_MS = 500;
 
 interface Connection {
   /** Ends it when the next request does not come in time. Node looks after that only where it listens itself. */
   timer: NodeJS.Timeout | undefined;
-  idleMs: number;
+  hasUsedSite: boolean;
   /** Requests that have no answer yet. */
   waiting: number;
 }
@@ -49,7 +51,7 @@ export class HttpConnections {
       socket.destroy();
       return;
     }
-    const connection: Connection = { timer: undefined, idleMs: REQUEST_TIMEOUT_MS, waiting: 0 };
+    const connection: Connection = { timer: undefined, hasUsedSite: false, waiting: 0 };
     this.#open.set(socket, connection);
     this.#await(socket, connection);
     socket.once('close', () => {
@@ -65,7 +67,10 @@ export class HttpConnections {
   close(): Promise<void> {
     this.#isClosing = true;
     this.#site?.close();
-    for (const [socket, { waiting }] of this.#open) if (waiting === 0) socket.destroy();
+    for (const [socket, connection] of this.#open) {
+      if (connection.waiting === 0) socket.destroy();
+      else if (connection.hasUsedSite) connection.timer = setTimeout(() => socket.destroy(), FAREWELL_MS);
+    }
     this.#closeWhenQuiet();
     return this.#closed.promise;
   }
@@ -86,7 +91,7 @@ export class HttpConnections {
     const { socket, headers, method, url = '/' } = request;
     const connection = this.#open.get(socket);
     if (connection === undefined || connection.waiting >= MAX_PIPELINED) return void socket.destroy();
-    clearTimeout(connection.timer);
+    if (!this.#isClosing) clearTimeout(connection.timer);
     connection.waiting++;
     response.once('close', () => this.#answered(socket, connection));
     const site = this.#site?.has(url) ? this.#site : undefined;
@@ -101,13 +106,13 @@ export class HttpConnections {
     } else if (sharing !== undefined && method === 'OPTIONS') response.writeHead(204, preflightHeaders(headers)).end();
     else if (site === undefined) void respond(request, response, this.#options.routes);
     else {
-      connection.idleMs = KEEP_ALIVE_MS;
+      connection.hasUsedSite = true;
       void site.serve(request, response, head);
     }
   }
 
   #await(socket: Socket, connection: Connection): void {
-    connection.timer = setTimeout(() => socket.destroy(), connection.idleMs);
+    connection.timer = setTimeout(() => socket.destroy(), connection.hasUsedSite ? KEEP_ALIVE_MS : REQUEST_TIMEOUT_MS);
   }
 
   #answered(socket: Socket, connection: Connection): void {
