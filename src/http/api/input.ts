@@ -28,7 +28,18 @@ export async function readJson<Shape extends v.GenericSchema>(exchange: Exchange
   // The second is what `curl -d` says of any body, and the third what `fetch` says of any string.
   const isJson = /^(?:application\/(?:[\w.-]+\+)?json|application\/x-www-form-urlencoded|text\/plain|)$/.test(mediaType);
   if (text !== '' && !isJson) throw new HttpError(415, 'INVALID_REQUEST', `The body has the type ${mediaType}. Send application/json.`);
+  if (hasTooManyValues(text))
+    throw new FlotillaError('MESSAGE_TOO_LARGE', `The body has more than ${MAX_VALUES} commas and brackets. Send less at a time.`);
   return checked(shape, text.trim() === '' ? {} : parseJson(text, 'The body'), 'The body');
+}
+
+/** Parsing 16 MiB of brackets would hold the event loop for seconds. */
+const MAX_VALUES = 500_000;
+
+function hasTooManyValues(text: string): boolean {
+  let count = 0;
+  for (const mark of ',[{') for (let at = text.indexOf(mark); at >= 0 && count <= MAX_VALUES; at = text.indexOf(mark, at + 1)) count++;
+  return count > MAX_VALUES;
 }
 
 /** `what` begins the message: `Line 3`. Errors: INVALID_REQUEST. */

@@ -6,8 +6,8 @@ import { listOf } from '../api/admin/shapes.ts';
 import { Content } from '../api/endpoint.ts';
 import { checked } from '../api/input.ts';
 import { MAX_JSON_BYTES, parseExact } from '../api/records/exact-json.ts';
-import { type Gateway, nextTurn } from '../api/records/gateway.ts';
-import { inRounds, isRefusal, type Outcome, senderOf } from '../api/records/sender.ts';
+import { type Gateway, nextTurn, Turn } from '../api/records/gateway.ts';
+import { inRounds, isRefusal, type Outcome, senderOf, sizeOf } from '../api/records/sender.ts';
 import { confluentErrorBody, HttpError } from '../errors.ts';
 import { objectsOf } from './concatenated.ts';
 import { type ProduceRequest, partReport, produceRequest, type ReadRecord, RecordReader } from './record-reader.ts';
@@ -46,15 +46,30 @@ class Delivery {
 
   /** One report for each item, in their order. */
   async *reports<Item>(items: readonly Item[], requestOf: (item: Item) => ProduceRequest): AsyncGenerator<Report[]> {
-    for (let from = 0; from < items.length; from += SLICE_RECORDS) {
-      const records: (ReadRecord | FlotillaError)[] = [];
-      for (const item of items.slice(from, from + SLICE_RECORDS)) records.push(await this.#read(() => requestOf(item)));
+    for (let from = 0; from < items.length; ) {
+      const records = await this.#readSome(items.slice(from, from + SLICE_RECORDS), requestOf);
+      from += records.length;
       const outcomes = await this.#send(records.filter((record): record is ReadRecord => !(record instanceof FlotillaError)));
       yield records.map((record) =>
         record instanceof FlotillaError ? failureOf(record) : this.#report(record, outcomes.shift() as Outcome),
       );
       await nextTurn();
     }
+  }
+
+  /** It stops early at a size, since a schema's defaults can make a short item a large record. */
+  async #readSome<Item>(items: readonly Item[], requestOf: (item: Item) => ProduceRequest): Promise<(ReadRecord | FlotillaError)[]> {
+    const records: (ReadRecord | FlotillaError)[] = [];
+    const turn = new Turn(this.#gateway.signal);
+    let bytes = 0;
+    for (const item of items) {
+      const record = await this.#read(() => requestOf(item));
+      records.push(record);
+      if (!(record instanceof FlotillaError)) bytes += sizeOf(record);
+      if (bytes >= MAX_JSON_BYTES) break;
+      if (turn.isOver) await turn.next();
+    }
+    return records;
   }
 
   async #read(request: () => ProduceRequest): Promise<ReadRecord | FlotillaError> {

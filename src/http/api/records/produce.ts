@@ -3,21 +3,19 @@ import * as v from 'valibot';
 import { FlotillaError } from '../../../base/errors.ts';
 import { toFlotillaError } from '../../../broker/operations/failures.ts';
 import { HttpError, statusOf } from '../../errors.ts';
-import type { Exchange } from '../../exchange.ts';
+import { type Exchange, MAX_BODY_BYTES } from '../../exchange.ts';
 import { checked } from '../input.ts';
 import { CsvRows } from './csv.ts';
 import { isObject, MAX_JSON_BYTES, parseExact } from './exact-json.ts';
-import { type Gateway, nextTurn } from './gateway.ts';
+import { type Gateway, nextTurn, Turn } from './gateway.ts';
 import { linesOf } from './lines.ts';
 import { type GivenSchemas, RecordReader } from './record-reader.ts';
-import { inDoubt, inRounds, type Outcome, type Outgoing, senderOf } from './sender.ts';
+import { inDoubt, inRounds, type Outcome, type Outgoing, senderOf, sizeOf } from './sender.ts';
 import { type ProduceAnswer, type ProduceInput, type ProduceProgress, recordsToSend } from './shapes.ts';
 
 const LINES = /^application\/(?:x-)?(?:ndjson|jsonl|jsonlines)$/;
 /** The second is what `curl -d` says of any body, and the third what `fetch` says of any string. */
 const ONE_JSON = /^(?:application\/(?:[\w.-]+\+)?json|application\/x-www-form-urlencoded|text\/plain|)$/;
-/** The event loop runs after so many records. */
-const SLICE_RECORDS = 2_000;
 /** In one JSON body. Its answer has an entry for each. */
 const MAX_RECORDS = 50_000;
 
@@ -55,11 +53,18 @@ export async function produceJson(gateway: Gateway, input: ProduceInput, body: u
     throw new FlotillaError('MESSAGE_TOO_LARGE', `The body has more than ${MAX_RECORDS} records. Send them as application/x-ndjson.`);
   const reader = await RecordReader.open(gateway, input, schemas);
   const outgoing: Outgoing[] = [];
+  const turn = new Turn(gateway.signal);
+  let bytes = 0;
   try {
     for (const record of records) {
       const loading = reader.prepare(record);
       if (loading !== undefined) await loading;
-      if (outgoing.push(reader.read(record)) % SLICE_RECORDS === 0) await nextTurn();
+      const read = reader.read(record);
+      bytes += sizeOf(read);
+      if (bytes > MAX_BODY_BYTES)
+        throw new FlotillaError('MESSAGE_TOO_LARGE', `With it, the encoded records have more than ${MAX_BODY_BYTES} bytes. Send fewer.`);
+      outgoing.push(read);
+      if (turn.isOver) await turn.next();
     }
   } catch (error) {
     throw named(error, `Record ${outgoing.length} of the request`, ' Nothing was sent.');
@@ -97,6 +102,8 @@ async function produceStream(gateway: Gateway, input: ProduceInput, exchange: Ex
   try {
     for await (const lines of linesOf(exchange.chunks())) {
       const outgoing: Outgoing[] = [];
+      const turn = new Turn(gateway.signal);
+      let bytes = 0;
       try {
         for (const line of lines) {
           const what = `Line ${++number}`;
@@ -104,7 +111,14 @@ async function produceStream(gateway: Gateway, input: ProduceInput, exchange: Ex
           if (record === undefined) continue;
           const loading = reader.prepare(record);
           if (loading !== undefined) await loading.catch((error: unknown) => Promise.reject(named(error, what)));
-          outgoing.push(readLine(reader, record, what));
+          const read = readLine(reader, record, what);
+          outgoing.push(read);
+          bytes += sizeOf(read);
+          if (turn.isOver) await turn.next();
+          // Column names and a schema's defaults can make a short line a large record.
+          if (bytes < MAX_JSON_BYTES) continue;
+          bytes = 0;
+          await upload.send(outgoing.splice(0));
         }
       } finally {
         await (outgoing.length === 0 ? nextTurn() : upload.send(outgoing));

@@ -154,7 +154,7 @@ function admit(lane: Lane): void {
   }
 }
 
-function sizeOf({ key, value, headers }: Outgoing): number {
+export function sizeOf({ key, value, headers }: Outgoing): number {
   return recordSizeBound(key, value, headers);
 }
 
