@@ -7,7 +7,8 @@
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
+import { withoutTypes } from '../src/platform/web-files.ts';
 import { root, runSteps, tool } from './steps.ts';
 
 interface Manifest {
@@ -38,8 +39,12 @@ function rewriteDeclarations(directory: string): void {
   for (const entry of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
     if (!entry.endsWith('.d.ts')) continue;
     const path = join(directory, entry);
-    writeFileSync(path, readFileSync(path, 'utf8').replaceAll(/((?:from |import\()['"]\.[^'"]*)\.ts(['"])/g, '$1.js$2'));
+    writeFileSync(path, withJsImports(readFileSync(path, 'utf8')));
   }
+}
+
+function withJsImports(text: string): string {
+  return text.replaceAll(/((?:from |import\()['"]\.[^'"]*)\.ts(['"])/g, '$1.js$2');
 }
 
 function bundle(name: string, leftOut: readonly string[]): void {
@@ -141,10 +146,23 @@ function buildClient(): string {
   return client;
 }
 
+/** The console as a clone would serve it: nobody imports it, so it needs no declarations. */
+function copyConsole(): void {
+  const from = join(root, 'src/console');
+  for (const entry of readdirSync(from, { recursive: true, encoding: 'utf8' })) {
+    if (!/\.(?:ts|html|css|svg)$/.test(entry)) continue;
+    const text = readFileSync(join(from, entry), 'utf8');
+    const to = join(whole, 'console', entry.replace(/\.ts$/, '.js'));
+    mkdirSync(dirname(to), { recursive: true });
+    writeFileSync(to, entry.endsWith('.ts') ? withJsImports(withoutTypes(text)) : text);
+  }
+}
+
 /** The package `flotilla`, not packed. Returns its folder. */
 export function buildWhole(): string {
   compile(whole, 'tsconfig.package.json');
   cpSync(join(root, 'bin'), join(whole, 'bin'), { recursive: true });
+  copyConsole();
   writeJson(join(whole, 'package.json'), manifestOfWhole(readManifest(root)));
   writeFileSync(join(whole, 'README.md'), ABOUT);
   return whole;

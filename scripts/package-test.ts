@@ -3,10 +3,12 @@
  * (test/package) is compiled against it and runs, a plain JavaScript one runs, and so do the command and three broker processes. Then older Nodes.
  */
 import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { loadConsole } from '../test/http/load-console.ts';
 import { freePorts } from '../test/processes.ts';
 import { root, SKIPPED, tool } from './steps.ts';
 import { copyTracked } from './tracked.ts';
@@ -41,17 +43,42 @@ function repository(): string {
   return `git+${pathToFileURL(path)}`;
 }
 
-/** `flotilla dev` says that it is ready, and ends when it is told to. */
+/** `flotilla dev` says that it is ready, serves what it loads only on demand, and ends when it is told to. */
 async function serves(project: string, node: string): Promise<void> {
-  const args = [COMMAND, 'dev', '--port', String(await freePorts(3)), '--data', join(project, 'data')];
+  const port = await freePorts(3);
+  const args = [COMMAND, 'dev', '--port', String(port), '--data', join(project, 'data')];
   const child = spawn(node, args, { cwd: project, stdio: ['ignore', 'pipe', 'inherit'], timeout: READY_WITHIN_MS });
+  const closed = once(child, 'close');
+  const ready = Promise.withResolvers<void>();
   let said = '';
   child.stdout.on('data', (chunk: Buffer) => {
     said += chunk.toString();
-    if (/^ready /m.test(said)) child.kill('SIGTERM');
+    if (/^ready /m.test(said)) ready.resolve();
   });
-  await new Promise((resolve) => child.once('close', resolve));
+  await Promise.race([ready.promise, closed]);
   if (!/^ready /m.test(said)) throw new Error(`flotilla dev did not serve:\n${said}`);
+  try {
+    await servesHttp(`http://127.0.0.1:${port}`);
+  } finally {
+    child.kill('SIGTERM');
+    await closed;
+  }
+}
+
+async function servesHttp(url: string): Promise<void> {
+  await loadConsole(url);
+  const topic = `t${Date.now()}`;
+  const requests = [
+    ['/api/topics', { name: topic }, /"topicId"/],
+    [`/subjects/${topic}-value/versions`, { schemaType: 'PROTOBUF', schema: 'syntax = "proto3"; message M { int32 n = 1; }' }, /"id"/],
+    [`/api/topics/${topic}/records`, { valueSchema: { subject: `${topic}-value` }, records: [{ value: { n: 7 } }] }, /"offset"/],
+    [`/api/topics/${topic}/records/search`, { filter: 'value.n == 7' }, /"n":7/],
+  ] as const;
+  for (const [path, body, expected] of requests) {
+    const answer = await fetch(url + path, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
+    const text = await answer.text();
+    if (!answer.ok || !expected.test(text)) throw new Error(`${path}: ${answer.status} ${text}`);
+  }
 }
 
 async function works(project: string): Promise<void> {

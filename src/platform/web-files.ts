@@ -27,7 +27,7 @@ async function textOf(url: URL): Promise<string | undefined> {
 }
 
 /** Node loads the broker itself this way, yet it warns when it is asked by name. That warning would be the one line in a log that is no JSON. */
-function withoutTypes(source: string): string {
+export function withoutTypes(source: string): string {
   const { emitWarning } = process;
   process.emitWarning = () => {};
   try {

@@ -40,7 +40,12 @@ export class SchemaOperations {
     if (found === undefined || !this.#context.rights.isEnforced) return found;
     const access = this.#accessOf(call.caller);
     const versions = found.versions.filter((version) => access.allows('read', version.subject));
-    return versions.length === 0 ? undefined : { id: found.id, parsed: found.parsed, versions };
+    const shown = { id: found.id, parsed: found.parsed, versions };
+    if (versions.length > 0) return shown;
+    // Records outlive their subject, and the registry knows who may read a soft-deleted version.
+    const url = 'id' in name ? `/schemas/ids/${name.id}?subject=${encodeURIComponent(subject)}` : `/schemas/guids/${name.guid}`;
+    const { status } = await this.call({ method: 'GET', url, body: '', acceptsUnknownProperties: false }, call);
+    return status === 200 ? shown : undefined;
   }
 
   /** Everybody who has logged in may read the registry's own settings: serializers do. */

@@ -16,8 +16,8 @@ import { RefusedRecordsError } from '../partition/refused-records.ts';
 import { within } from '../time/deadline.ts';
 import type { TopicSubjects } from './topic-subjects.ts';
 
-/** A check lets the event loop run after so many bytes. */
-const SLICE_BYTES = 256 * 1024;
+/** A check lets the event loop run after so long: a costly pattern makes even small records slow. */
+const SLICE_MS = 5;
 /** It stops at so many refused records, and each unknown id costs a read of the registry's log. */
 const MAX_REFUSED = 20;
 
@@ -83,7 +83,7 @@ export class RecordChecks {
       value: new Map<number | string, FoundSchema | undefined>(),
     };
     const refused = new Map<number, string>();
-    let sliceBytes = 0;
+    let sliceEndMs = environment.monotonicMs() + SLICE_MS;
     for (const [at, record] of records.entries()) {
       for (const part of parts) {
         const bytes = record[part];
@@ -96,13 +96,12 @@ export class RecordChecks {
         const mismatch = framed && schema && schemaValidation === 'payload' ? schema.parsed.codec().mismatch(framed.body) : undefined;
         if (schema === undefined) refused.set(at, withoutSchema(topic, part, id));
         else if (mismatch !== undefined) refused.set(at, `its ${part} does not fit schema ${schema.id}: ${mismatch}`);
-        sliceBytes += bytes.length;
       }
       if (refused.size >= MAX_REFUSED) break;
-      if (sliceBytes < SLICE_BYTES) continue;
-      sliceBytes = 0;
-      await new Promise<void>((resolve) => environment.soon(resolve));
+      if (environment.monotonicMs() < sliceEndMs) continue;
+      await new Promise<void>((resolve) => environment.nextTurn(resolve));
       signal.throwIfAborted();
+      sliceEndMs = environment.monotonicMs() + SLICE_MS;
     }
     return refused.size === 0 ? undefined : refusal(topic, refused);
   }

@@ -54,6 +54,9 @@ test('lists and decoding leave out what the caller may not see', async () => {
   expect((await ask('GET', '/subjects')).body).toBe('["orders-value"]');
   const find = (id: number) => guarded.settle(guarded.served.schemas.find({ id }, 'orders-value', { ...asBob, caller: alice }));
   expect([(await find(1))?.id, await find(2)]).toEqual([1, undefined]);
+  for (const name of ['orders', 'secrets'])
+    await guarded.settle(askRegistry(guarded.cluster, 1, 'DELETE', `/subjects/${name}-value`, undefined, asBob));
+  expect([(await find(1))?.id, await find(2)], 'once their subjects are deleted').toEqual([1, undefined]);
 });
 
 describe('on behalf of a caller', () => {

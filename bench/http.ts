@@ -1,0 +1,187 @@
+/**
+ * `npm run bench:http`: what REST, the schema registry and open consoles do and cost, on three brokers as real processes.
+ *
+ *   --only LIST     of produce, lookups, consoles, memory (default: all)
+ *   --seconds N     of each rate (default 8)
+ *   --pairs N       for `consoles` (default 10)
+ *   --rest N        seconds that brokers rest before their memory is read (default 90)
+ *   --json          one object at the end
+ */
+import { Agent, request } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { type Client, connect } from '../src/client/index.ts';
+import { loadConsole } from '../test/http/load-console.ts';
+import { DevCluster } from './dev-cluster.ts';
+import { chosen, Figures, median, sum } from './figures.ts';
+import { makeTopic, measureProduce, RECORD_BYTES } from './measures.ts';
+
+const { values } = parseArgs({
+  options: {
+    only: { type: 'string' },
+    seconds: { type: 'string', default: '8' },
+    pairs: { type: 'string', default: '10' },
+    rest: { type: 'string', default: '90' },
+    json: { type: 'boolean', default: false },
+  },
+});
+const seconds = Number(values.seconds);
+const figures = new Figures(values.json);
+const agent = new Agent({ keepAlive: true });
+const BROKERS = [1, 2, 3];
+const SCHEMAS = {
+  AVRO: JSON.stringify({ type: 'record', name: 'Order', fields: [{ name: 'total', type: 'int' }] }),
+  JSON: JSON.stringify({ type: 'object', properties: { total: { type: 'integer' } } }),
+  PROTOBUF: 'syntax = "proto3"; message Order { int32 total = 1; }',
+};
+
+/** `fetch` costs this process more than a look-up costs the broker. */
+function ask(port: number, path: string, body?: string): Promise<string> {
+  const options = { host: '127.0.0.1', port, path, agent, method: body === undefined ? 'GET' : 'POST' };
+  return new Promise((resolve, reject) => {
+    const sent = request({ ...options, headers: { 'content-type': 'application/json' } }, (response) => {
+      let text = '';
+      response.on('data', (chunk) => {
+        text += chunk;
+      });
+      response.on('end', () =>
+        response.statusCode === 200 ? resolve(text) : reject(new Error(`${path}: ${response.statusCode} ${text}`)),
+      );
+    });
+    sent.on('error', reject).end(body);
+  });
+}
+
+/** Calls a second, of so many at a time, after a warm-up. */
+async function rateOf(atOnce: number, call: (n: number) => Promise<unknown>): Promise<number> {
+  const run = async (forSeconds: number) => {
+    const started = performance.now();
+    let calls = 0;
+    const loop = async () => {
+      while (performance.now() - started < forSeconds * 1000) await call(calls++);
+    };
+    await Promise.all(Array.from({ length: atOnce }, loop));
+    return (calls * 1000) / (performance.now() - started);
+  };
+  await run(seconds / 2);
+  return run(seconds);
+}
+
+async function produce({ port }: DevCluster, client: Client): Promise<void> {
+  await makeTopic(client, 'rest');
+  const value = 'v'.repeat(100);
+  const body = JSON.stringify(Array.from({ length: 1000 }, () => ({ value })));
+  const overRest = 1000 * (await rateOf(4, () => ask(port, '/api/topics/rest/records', body)));
+  await using producer = client.producer();
+  const bySdk = 1000 * (await rateOf(4, () => Promise.all(Array.from({ length: 1000 }, () => producer.send('rest', { value })))));
+  figures.note('REST produce, records a second', Math.round(overRest), { atLeast: 100_000 });
+  figures.note("  as a share of the SDK's rate", overRest / bySdk);
+}
+
+async function lookups({ port }: DevCluster, client: Client): Promise<void> {
+  const subjects = 200;
+  const bodyOf = (n: number) => JSON.stringify({ schema: SCHEMAS.AVRO.replace('Order', `Order${n % subjects}`) });
+  for (let n = 0; n < subjects; n++) await ask(port, `/subjects/s${n}/versions`, bodyOf(n));
+  const leader = (await client.admin.describeTopic('_schemas')).partitions[0]?.leader ?? 0;
+  // The slower case: a broker that has to ask another one where the log ends.
+  const follower = port + (leader % BROKERS.length);
+  const note = async (name: string, call: (n: number) => Promise<unknown>) =>
+    figures.note(`schema look-ups a second, ${name}`, Math.round(await rateOf(32, call)), { atLeast: 5_000 });
+  await note('by id', (n) => ask(follower, `/schemas/ids/${(n % subjects) + 1}`));
+  await note('latest version', (n) => ask(follower, `/subjects/s${n % subjects}/versions/latest`));
+  await note('by text', (n) => ask(follower, `/subjects/s${n % subjects}`, bodyOf(n)));
+}
+
+/** What the console's first page holds open. Resolves once both feeds have answered. */
+async function openConsole(port: number): Promise<Disposable> {
+  const socket = new WebSocket(`ws://127.0.0.1:${port}/api/live`, 'flotilla');
+  const answered = new Set<number>();
+  await new Promise<void>((resolve, reject) => {
+    socket.onerror = () => reject(new Error('the live socket failed'));
+    socket.onopen = () => {
+      for (const [id, feed] of ['health', 'overview'].entries()) socket.send(JSON.stringify({ type: 'subscribe', id, feed }));
+    };
+    socket.onmessage = ({ data }) => {
+      const { type, id } = JSON.parse(data) as { type: string; id: number };
+      if (type !== 'data') reject(new Error(data));
+      else if (answered.add(id).size === 2) resolve();
+    };
+  });
+  return { [Symbol.dispose]: () => socket.close() };
+}
+
+async function consoles(cluster: DevCluster, client: Client): Promise<void> {
+  await client.admin.createTopic({
+    name: 'load',
+    partitions: 3,
+    replicas: 3,
+    configs: { 'retention.bytes': '256MiB', 'segment.bytes': '64MiB' },
+  });
+  await client.admin.groups.resetOffsets(
+    'behind',
+    [0, 1, 2].map((partition) => ({ topic: 'load', partition, offset: 0 })),
+  );
+  const cpuSeconds = () => sum(BROKERS.map((broker) => cluster.usage(broker)?.cpuSeconds ?? Number.NaN));
+  const perGB = async (count: number) => {
+    using open = new DisposableStack();
+    for (let n = 0; n < count; n++) open.use(await openConsole(cluster.port + (n % BROKERS.length)));
+    const before = cpuSeconds();
+    const { records } = await measureProduce(client, 'load', { seconds });
+    return ((cpuSeconds() - before) / (records * RECORD_BYTES)) * 1e9;
+  };
+  await perGB(10);
+  const ratios: number[] = [];
+  for (let pair = 0; pair < Number(values.pairs); pair++) {
+    const [first = 0, second = 0] = pair % 2 === 0 ? [await perGB(10), await perGB(0)] : [await perGB(0), await perGB(10)];
+    ratios.push(pair % 2 === 0 ? first / second : second / first);
+    figures.say(`pair ${pair + 1}: ${ratios.at(-1)?.toFixed(3)}`);
+  }
+  figures.note("brokers' CPU per GB, ten consoles to none", median(ratios), { atMost: 1.1 });
+}
+
+async function useEverything(port: number): Promise<void> {
+  await loadConsole(`http://127.0.0.1:${port}`);
+  using _console = await openConsole(port);
+  for (const [schemaType, schema] of Object.entries(SCHEMAS)) {
+    await ask(port, `/subjects/${schemaType}/versions`, JSON.stringify({ schemaType, schema }));
+    await ask(
+      port,
+      '/api/topics/used/records',
+      JSON.stringify({ valueSchema: { subject: schemaType }, records: [{ value: { total: 1 } }] }),
+    );
+  }
+  await ask(port, '/api/topics/used/records');
+}
+
+/** Two clusters with the same work by the SDK. Every broker of the second has served the whole console, REST and all three formats as well. */
+async function memory(): Promise<void> {
+  await using plain = await DevCluster.start({ quiet: true });
+  await using used = await DevCluster.start({ quiet: true });
+  for (const { bootstrap } of [plain, used]) {
+    await using client = await connect({ bootstrap });
+    await makeTopic(client, 'used');
+    await measureProduce(client, 'used', { bytes: 1e6 });
+  }
+  for (const broker of BROKERS) await useEverything(used.port + broker - 1);
+  agent.destroy();
+  await sleep(Number(values.rest) * 1000);
+  const megabytes = (cluster: DevCluster) =>
+    median(BROKERS.map((broker) => ((cluster.usage(broker)?.residentKiB ?? Number.NaN) * 1024) / 1e6));
+  figures.note('memory of a broker that nobody asked, MB', megabytes(plain));
+  figures.note('more after use, at rest, MB', megabytes(used) - megabytes(plain), { atMost: 15 });
+}
+
+const wanted = chosen(values.only, ['produce', 'lookups', 'consoles', 'memory'] as const);
+for (const [name, measure] of [
+  ['produce', produce],
+  ['lookups', lookups],
+  ['consoles', consoles],
+] as const) {
+  if (!wanted.has(name)) continue;
+  await using cluster = await DevCluster.start({ quiet: true });
+  await using client = await connect({ bootstrap: cluster.bootstrap });
+  await measure(cluster, client);
+}
+if (wanted.has('memory')) await memory();
+agent.destroy();
+figures.end();
