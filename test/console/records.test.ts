@@ -62,13 +62,12 @@ test('looking for records: pages, time, filters, a link for a colleague, downloa
   await tab.open('#/topics/orders?tab=records');
   await expect.poll(first).toBe('order-119');
 
+  const shown = await keys();
   await fill('orders', [{ key: 'late', value: '=1+1' }]);
   await person.press('Download');
   await tab.check('records-download');
   const lines = (await downloaded(tab.page)).trim().split('\n');
-  expect(lines.map((line) => JSON.parse(line).key).reverse()).toEqual(
-    await keys().then((now) => (now[0] === 'late' ? [...now.slice(1), 'order-70'] : now)),
-  );
+  expect(lines.map((line) => JSON.parse(line).key).reverse()).toEqual(shown);
   await expect.poll(first).toBe('late');
   await person.press('Older');
   await expect.poll(first).toBe('order-70');

@@ -129,6 +129,9 @@ function LiveRecords({ topic, view }: ViewProps) {
       { class: `dot ${isPaused ? 'plain' : 'good'}` },
       [isPaused ? 'Paused' : 'Live', ...notes].filter(Boolean).join(', '),
     );
+    const command = isFiltered(view)
+      ? curlLine(path`api/topics/${topic}/records/tail`, { query: filtersOf(view) })
+      : consumeCommand(topic, view, true, hasSchemas({ records }));
     return [
       h(FilterErrors, { scanned }),
       h(
@@ -138,7 +141,7 @@ function LiveRecords({ topic, view }: ViewProps) {
           ? h(Empty, { title: 'Waiting for records.' }, 'New ones appear here as they are written.')
           : h(RecordTable, { records }),
       ),
-      !isFiltered(view) && h(CommandLine, { command: consumeCommand(topic, view, true, hasSchemas({ records })) }),
+      command && h(CommandLine, { command }),
     ];
   });
 }

@@ -1,9 +1,10 @@
 /** The records of a topic as they are written. */
-import { useRef, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { TailUpdate } from '../../http/api/records/shapes.ts';
 import { asError } from '../frame/api.ts';
 import { useFeed } from '../frame/live.ts';
-import type { Loading } from '../frame/load.ts';
+import { changes, type Loading } from '../frame/load.ts';
+import { useStore } from '../frame/store.ts';
 import { decodersOf } from './decoders.ts';
 import { membersOf } from './json-text.ts';
 import { type HeldRecord, recordsOf } from './record.ts';
@@ -20,7 +21,9 @@ export function useTail(topic: string, view: View, isPaused: boolean): Loading<T
   const [tail, setTail] = useState<Loading<Tail>>({});
   const cursor = useRef<string | undefined>(undefined);
   const { input, error } = inputOf(topic, view);
-  useFeed<TailUpdate>('tail', isPaused ? undefined : input, {
+  // "Try again" drops the error, and that subscribes again.
+  useEffect(() => setTail(({ data }) => ({ data })), [useStore(changes)]);
+  useFeed<TailUpdate>('tail', isPaused || tail.error ? undefined : input, {
     resume: () => ({ cursor: cursor.current }),
     onData: ({ skipped, scanned, ...update }, message) => {
       cursor.current = update.cursor;
