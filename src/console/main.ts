@@ -1,11 +1,17 @@
 /** Starts the console. */
 import { h, render } from 'preact';
-import { followAddress } from './frame/address.ts';
+import { address, followAddress } from './frame/address.ts';
 import { App } from './frame/app.ts';
-import { checkLogin } from './frame/session.ts';
+import { checkLogin, login } from './frame/session.ts';
+import { openSocket } from './frame/socket.ts';
 import { showTheme } from './frame/theme.ts';
+import { findRoute } from './routes.ts';
 
 showTheme();
 followAddress();
-void checkLogin();
+// The page's code, the login and the socket load side by side.
+findRoute(address.value.path)
+  ?.route.load()
+  .catch(() => undefined);
+void checkLogin().then(() => login.value.data && openSocket());
 render(h(App, null), document.getElementById('console') ?? document.body);

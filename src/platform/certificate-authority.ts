@@ -79,7 +79,9 @@ async function sign(
     notBefore,
     notAfter,
     publicKey: publicKeyOf(privateKey),
-    signingKey: await webcrypto.subtle.importKey('pkcs8', signer.export({ type: 'pkcs8', format: 'der' }), ALGORITHM, false, ['sign']),
+    signingKey: (await webcrypto.subtle.importKey('pkcs8', signer.export({ type: 'pkcs8', format: 'der' }), ALGORITHM, false, [
+      'sign',
+    ])) as X509.X509CertificateCreateWithKeyParams['signingKey'],
     signingAlgorithm: ALGORITHM,
     extensions: [
       ...extensions,

@@ -1,12 +1,10 @@
 /** What an operator does on the overview and on the pages of groups, the cluster and Raft. */
-import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startWebCluster, type WebCluster } from '../http/web-cluster.ts';
 import { launchChromium, visit } from './chromium.ts';
+import { inShell, personAt } from './person.ts';
 
 const HOUR_AGO = Date.now() - 3_600_000;
 const ODD = `-it's <img src=x> $(id)/#?%`;
@@ -39,9 +37,7 @@ async function submit(page: Page, name?: string): Promise<void> {
 
 /** Pastes the command that the dialog shows into a shell, and closes the dialog. */
 async function paste(page: Page): Promise<void> {
-  const command = await page.locator('dialog .command pre').innerText();
-  const flotilla = `flotilla() { "${process.execPath}" "${join(import.meta.dirname, '../../bin/flotilla.js')}" "$@"; }`;
-  await promisify(execFile)('bash', ['-ec', `${flotilla}\n${command}`]);
+  await inShell(await personAt(page).command());
   await page.keyboard.press('Escape');
 }
 
@@ -71,7 +67,7 @@ test('the first page is small, and leads to the group that is behind, whose offs
   expect(await offsetsOf('billing')).toEqual(['audit/0@0', 'audit/1@0', 'orders/0@0', 'orders/1@4']);
   expect(await page.locator(':focus').getAttribute('aria-label')).toBe('Reset orders/1');
 
-  await press(page, 'Drop a topic');
+  await press(page, 'Drop offsets');
   await submit(page, 'audit');
   await page.getByRole('link', { name: 'audit/0' }).waitFor({ state: 'detached' });
   await press(page, 'Reset offsets');
@@ -193,4 +189,26 @@ test('quotas are set, and definitions exported and imported', async () => {
   await see(page, 'Create the topic audit-2');
   await submit(page);
   expect((await admin.describeTopic('audit-2')).partitions).toHaveLength(2);
+});
+
+test('members are shown, and a broker that is gone is told', async () => {
+  await using tab = await visit(browser, cluster.url);
+  const { page } = tab;
+  await using member = cluster.client.subscribe('orders', { group: 'shipping', from: 'beginning' });
+  await member[Symbol.asyncIterator]().next();
+  await tab.open('#/groups/shipping?tab=members');
+  await see(page, 'orders 0, 1');
+  await tab.check('group-members');
+  await press(page, 'Reset offsets');
+  await page.getByLabel('Make its 1 member join again').waitFor();
+  await page.keyboard.press('Escape');
+  await member.close();
+
+  await cluster.brokers.pop()?.[Symbol.asyncDispose]();
+  await tab.open();
+  await see(page, 'Served, but at risk');
+  await tab.check('overview-degraded');
+  await page.getByRole('link', { name: 'audit/0' }).first().click();
+  await page.locator('.replica.bad', { hasText: 'Broker 3' }).waitFor();
+  await tab.check('raft-degraded');
 });

@@ -7,11 +7,14 @@ import { launchChromium, visit } from './chromium.ts';
 const SECONDS = 40;
 /** Records a second, and how fast the topic's group reads them. */
 const shop = [
-  { topic: 'clicks', rate: 400, group: 'analytics', pace: 0.5 },
-  { topic: 'orders', rate: 120, group: 'billing', pace: 0.9 },
-  { topic: 'payments', rate: 60, group: 'fraud-check', pace: 0.97 },
-  { topic: 'shipments', rate: 20, group: 'notifications', pace: 0.95 },
+  { topic: 'clicks', rate: 1_600, group: 'analytics', pace: 0.5 },
+  { topic: 'orders', rate: 500, group: 'billing', pace: 0.9 },
+  { topic: 'payments', rate: 200, group: 'fraud-check', pace: 0.97 },
+  { topic: 'shipments', rate: 60, group: 'notifications', pace: 0.95 },
 ];
+const value = 'x'.repeat(300);
+/** A crawler makes most of the clicks. */
+const keyOf = (topic: string, at: number) => (topic === 'clicks' && at % 5 > 0 ? 'crawler' : `customer-${at}`);
 
 await using cluster = await startWebCluster({ brokers: 3 });
 await using browser = await launchChromium();
@@ -19,13 +22,17 @@ const { admin } = cluster.client;
 const partitions = [0, 1, 2];
 await Promise.all(shop.map(({ topic }) => admin.createTopic({ name: topic, partitions: partitions.length, replicas: 3 })));
 const producer = cluster.client.producer();
-await using tab = await visit(browser, cluster.url, { viewport: { width: 1280, height: 860 } });
+await using tab = await visit(browser, cluster.url, { viewport: { width: 1280, height: 746 } });
 await tab.open();
+await using consumer = cluster.client.consumer({ topics: ['orders', 'payments'] });
+void (async () => {
+  for await (const _record of consumer);
+})();
 
 for (let second = 0; second < SECONDS; second++) {
   const work = shop.map(async ({ topic, rate, group, pace }) => {
     const length = Math.round(rate * (1 + 0.6 * Math.sin(second / 4)));
-    await Promise.all(Array.from({ length }, (_, at) => producer.send(topic, { partition: at % 3, value: 'x'.repeat(900) })));
+    await Promise.all(Array.from({ length }, (_, at) => producer.send(topic, { key: keyOf(topic, at), value })));
     const ends = await admin.listOffsets(partitions.map((partition) => ({ topic, partition, at: 'end' })));
     await admin.groups.resetOffsets(
       group,

@@ -13,6 +13,7 @@ export function surveyHandlers(context: BrokerContext): [string, UnaryHandler][]
       return {
         topics: led.map(({ topic }) => topic),
         partitions: led.map(({ partition }) => partition),
+        voters: led.map(({ replica }) => replica.configuration.voters.length),
         starts: led.map(({ logStartOffset }) => logStartOffset),
         ends: led.map(({ highWatermark }) => highWatermark),
         lastStableOffsets: led.map(({ lastStableOffset }) => lastStableOffset),

@@ -14,6 +14,7 @@ import { type GroupPartition, type GroupSummary, summaryOf } from './groups.ts';
 
 export interface SurveyedLog extends GroupPartition {
   readonly leader: number;
+  readonly voters: number;
   readonly start: number;
   readonly end: number;
   readonly lastStableOffset: number;
@@ -67,6 +68,7 @@ export class Survey {
         topic,
         leader,
         partition: told.partitions[at] ?? 0,
+        voters: told.voters[at] ?? 0,
         start: told.starts[at] ?? 0,
         end: told.ends[at] ?? 0,
         lastStableOffset: told.lastStableOffsets[at] ?? 0,

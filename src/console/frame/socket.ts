@@ -1,4 +1,4 @@
-/** The page's one WebSocket, to `/api/live`. It opens with the first subscription, reconnects, and leaves all feeds while the tab is hidden. */
+/** The page's one WebSocket, to `/api/live`. It reconnects, and leaves all feeds while the tab is hidden. */
 import type { LiveMessage, LiveRequest } from '../../http/api/live/socket.ts';
 import { ApiError, api, authorization, urlOf } from './api.ts';
 import { base64 } from './session.ts';
@@ -36,7 +36,13 @@ export function subscribe(subscription: Subscription): () => void {
   return () => {
     leave(subscription);
     subscriptions.delete(subscription);
+    if (subscriptions.size === 0) outage.set(undefined);
   };
+}
+
+/** Unless it is open, or waits to try again. */
+export function openSocket(): void {
+  if (socket === undefined && retry === undefined) connect();
 }
 
 function send(message: LiveRequest): void {
@@ -53,7 +59,7 @@ function leave(subscription: Subscription): void {
 function update(): void {
   for (const [subscription, id] of subscriptions) {
     if (document.hidden) leave(subscription);
-    else if (socket === undefined && retry === undefined) connect();
+    else if (socket === undefined) openSocket();
     else if (id === 0 && socket?.readyState === WebSocket.OPEN) {
       subscriptions.set(subscription, ++lastId);
       send({ type: 'subscribe', id: lastId, feed: subscription.feed, input: subscription.input(), fresh: subscription.fresh });
@@ -94,7 +100,7 @@ function closed(): void {
   };
   retry = setTimeout(again, Math.min(MOST_DELAY_MS, 250 * 2 ** failures++));
   // A browser does not say why a WebSocket failed. A plain call does, and brings the login form back if that is the reason.
-  const tell = (error: Error) => failures > 1 && outage.set(error);
+  const tell = (error: Error) => failures > 1 && subscriptions.size > 0 && outage.set(error);
   api('GET', 'api/session').then(() => tell(new Error(NO_SOCKET)), tell);
 }
 

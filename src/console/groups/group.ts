@@ -26,7 +26,7 @@ export function GroupPage({ group }: { readonly group: string }) {
   const { data } = live;
   const actions = data && [
     h(Button, { onClick: () => openDialog(h(ResetOffsets, { group: data })) }, 'Reset offsets'),
-    data.partitions.length > 0 && h(Button, { onClick: () => openDialog(h(DropOffsets, { group: data })) }, 'Drop a topic'),
+    data.partitions.length > 0 && h(Button, { onClick: () => openDialog(h(DropOffsets, { group: data })) }, 'Drop offsets'),
     h(Button, { look: 'danger', onClick: () => openDialog(h(DeleteGroup, { group: data })) }, 'Delete'),
   ];
   const badges = data && h(StateBadge, { state: data.state });
@@ -110,7 +110,7 @@ function memberState({ connected, revoking, assigned }: Member) {
 
 function memberTable(members: readonly Member[]) {
   const columns: Column<Member>[] = [
-    { title: 'Client', value: ({ clientId }) => clientId },
+    { title: 'Client', value: ({ clientId }) => clientId || undefined },
     { title: 'Host', value: ({ host }) => host },
     { title: 'Member', value: ({ instanceId, memberId }) => instanceId ?? memberId, isMinor: true },
     { title: 'State', cell: memberState },

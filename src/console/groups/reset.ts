@@ -45,7 +45,8 @@ const columns: readonly Column<Planned>[] = [
 function lossOf(plan: readonly Planned[]): string {
   const skipped = plan.reduce((sum, each) => sum + Math.max(0, moveOf(each)), 0);
   const again = plan.reduce((sum, each) => sum + Math.max(0, -moveOf(each)), 0);
-  return `The present offsets go. The group skips ${plural(skipped, 'record')} and reads ${plural(again, 'record')} again.`;
+  const effects = [skipped > 0 && `skips ${plural(skipped, 'record')}`, again > 0 && `reads ${plural(again, 'record')} again`];
+  return `The present offsets go.${skipped + again === 0 ? '' : ` The group ${effects.filter(Boolean).join(' and ')}.`}`;
 }
 
 export function ResetOffsets({ group, only }: { readonly group: GroupProgress; readonly only?: PartitionLag }) {
@@ -77,7 +78,7 @@ export function ResetOffsets({ group, only }: { readonly group: GroupProgress; r
   const command = wish && { words: 'group reset', args: [name], options: { to, shift: wish.shift, topic: scope, evict: evictMembers } };
   const scopes = [...topicsOf(group), ...(only === undefined ? [] : [nameOf(only)])].map((each) => [each, each]);
   const field = { value: texts[way] ?? '', onChange: (text: string) => setTexts({ ...texts, [way]: text }) };
-  const destroys = { name, loses: plan.length === 0 ? 'The present offsets go.' : lossOf(plan) };
+  const destroys = { name, loses: lossOf(plan) };
   const disabled = plan.length === 0 || (members > 0 && !evictMembers);
   const table = () =>
     h(Table<Planned>, { label: 'offsets before and after', rows: plan, columns, keyOf: nameOf, isFixed: true, pageSize: 6 });

@@ -18,13 +18,15 @@ interface Answer {
 
 const link = (section: string, name: string) => h('a', { href: href([section, name]) }, name);
 
-function safety({ status, partitions, brokers }: ClusterHealth): Answer {
+function safety({ status, partitions, brokers }: ClusterHealth, singleCopies = 0): Answer {
   const up = brokers.filter(({ state }) => state !== 'down' && state !== 'silent').length;
   const whole = `${count(partitions.whole)} of ${plural(partitions.total, 'partition')} ${partitions.total === 1 ? 'has' : 'have'} all replicas in sync.`;
   const detail = `${partitions.total === 0 ? 'There are no partitions yet.' : whole} ${up} of ${plural(brokers.length, 'broker')} up.`;
   if (status === 'unavailable') return { tone: 'bad', verdict: 'Some are not served', detail };
   if (status === 'degraded') return { tone: 'warn', verdict: 'Served, but at risk', detail };
-  return { tone: 'good', verdict: brokers.length === 1 ? 'Yes, on one broker' : 'Yes', detail };
+  if (singleCopies === 0) return { tone: 'good', verdict: 'Yes', detail };
+  const single = `${plural(singleCopies, 'partition has', 'partitions have')} only one replica, and would go with its disk.`;
+  return { tone: 'info', verdict: 'While no disk fails', detail: `${single} ${up} of ${plural(brokers.length, 'broker')} up.` };
 }
 
 function lag({ groups, groupsBehind, groupsUnknown, furthestBehind: [worst], silent }: Overview): Answer {
@@ -75,7 +77,7 @@ export function Answers({ health, activity }: { readonly health: Loading<Cluster
   return h(
     'div',
     { class: 'answers' },
-    card('Are the data safe?', health, safety),
+    card('Are the data safe?', health, (cluster) => safety(cluster, activity.data?.singleCopies)),
     card('Is anybody behind?', activity, lag),
     card('What grows or runs hot?', activity, (overview) => heat(overview, health.data)),
   );

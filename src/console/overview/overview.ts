@@ -44,7 +44,9 @@ function finding({ kind, severity, message, mend, named, count: all }: ClusterHe
   };
   const items = [...named.map(linked), ...(all > named.length && named.length > 0 ? [`and ${count(all - named.length)} more`] : [])];
   const list = items.map((item) => h('li', null, item));
-  return h(Finding, { key: kind, tone: tones[severity], message, mend }, items.length > 0 && h('ul', { class: 'named' }, list));
+  // The message of a finding about brokers has their ids already.
+  const addsSomething = named.some((text) => !/^\d+$/.test(text));
+  return h(Finding, { key: kind, tone: tones[severity], message, mend }, addsSomething && h('ul', { class: 'named' }, list));
 }
 
 function figures({ history, furthestBehind, busiest, silent, groups }: Overview) {

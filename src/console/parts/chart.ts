@@ -23,7 +23,19 @@ const BOX = { viewBox: '0 0 100 100', preserveAspectRatio: 'none' };
 function scaleOf(points: readonly Point[]): Scale {
   let [from, to, top] = [Infinity, -Infinity, 0];
   for (const [at, value] of points) [from, to, top] = [Math.min(from, at), Math.max(to, at), Math.max(top, value ?? 0)];
-  return { from, to, top: top * 1.1 || 1 };
+  return { from, to, top: top * 1.05 || 1 };
+}
+
+const UNITS = [1, 1e3, 1e6, 1e9, 1e12, 2 ** 10, 2 ** 20, 2 ** 30, 2 ** 40, 60_000, 3_600_000, 86_400_000];
+const TOPS = UNITS.flatMap((unit) =>
+  [2, 4, 6, 8, 10, 12, 16, 20, 30, 40, 60, 80, 100, 160, 200, 300, 400, 600, 800, 1000].map((each) => each * unit),
+);
+
+/** Of the round values a little above the lines, the one with the fewest digits in its labels: `2 min` for times, `2 MiB` for bytes. */
+function roundTop(least: number, format: ChartProps['format']): number {
+  const digits = (top: number) => (format(top) + format(top / 2)).replace(/[^1-9.]/g, '').length;
+  const near = TOPS.filter((top) => top >= least && top <= 2 * least);
+  return near.sort((a, b) => digits(a) - digits(b) || a - b)[0] ?? least;
 }
 
 const xOf = (at: number, { from, to }: Scale) => (100 * (at - from)) / (to - from || 1);
@@ -60,7 +72,8 @@ interface ChartProps {
 /** The legend shows the latest values, or those under the pointer. */
 export function Chart({ label, series, format }: ChartProps) {
   const [pointed, setPointed] = useState<number>();
-  const scale = scaleOf(series.flatMap(({ points }) => points));
+  const exact = scaleOf(series.flatMap(({ points }) => points));
+  const scale = { ...exact, top: roundTop(exact.top, format) };
   const hasLine = scale.to > scale.from;
   const at = pointed === undefined ? scale.to : scale.from + pointed * (scale.to - scale.from);
   const onPointerMove = (event: PointerEvent) => {

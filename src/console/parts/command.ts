@@ -27,10 +27,14 @@ export function CommandLine({ command }: { readonly command: string | Command | 
     .flat()
     .map((each) => (typeof each === 'string' ? each : commandText(each, connection())))
     .join('\n');
+  // Browsers would break a line after the dashes of an option.
+  const words = text
+    .split(/( --[a-z-]{1,24})/)
+    .map((part, at) => (at % 2 === 0 ? part : [' ', h('span', { class: 'nowrap' }, part.slice(1))]));
   return h(
     'div',
     { class: 'command' },
-    h('pre', { tabIndex: 0, role: 'group', 'aria-label': 'The same on the command line' }, text),
+    h('pre', { tabIndex: 0, role: 'group', 'aria-label': 'The same on the command line' }, words),
     h(CopyButton, { text, label: 'Copy the command' }),
   );
 }

@@ -100,7 +100,6 @@ function replicaCard(replica: Replica, group: RaftGroup) {
     Committed: index(replica.commitIndex),
     Applied: index(replica.appliedIndex),
     'Behind the leader': follower === undefined ? '–' : plural(follower.lag, 'entry', 'entries') + sending[follower.state],
-    'Waits for the disk': bytes(replica.pendingDiskBytes),
     'First entry': count(firstReplicableIndex),
     Snapshot: lastSnapshot === undefined ? '–' : `at ${count(lastSnapshot.index)}, ${bytes(lastSnapshot.bytes)}`,
   };

@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/survey.proto.
  */
 export const file_flotilla_v1_survey: GenFile = /*@__PURE__*/
-  fileDesc("ChhmbG90aWxsYS92MS9zdXJ2ZXkucHJvdG8SC2Zsb3RpbGxhLnYxIiMKEVN1cnZleUxvZ3NSZXF1ZXN0Eg4KBnRvcGljcxgBIAMoCSLzAQoSU3VydmV5TG9nc1Jlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISDgoGdG9waWNzGAIgAygJEhIKCnBhcnRpdGlvbnMYAyADKA0SDgoGc3RhcnRzGAQgAygBEgwKBGVuZHMYBSADKAESGwoTbGFzdF9zdGFibGVfb2Zmc2V0cxgGIAMoARISCgpzaXplX2J5dGVzGAcgAygBEhYKDnByb2R1Y2VkX2J5dGVzGAggAygCEhgKEHByb2R1Y2VkX3JlY29yZHMYCSADKAISFQoNZmV0Y2hlZF9ieXRlcxgKIAMoAiJJChJSZWNvcmRUaW1lc1JlcXVlc3QSDgoGdG9waWNzGAEgAygJEhIKCnBhcnRpdGlvbnMYAiADKA0SDwoHb2Zmc2V0cxgDIAMoASJKChNSZWNvcmRUaW1lc1Jlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISEAoIdGltZXNfbXMYAiADKAFiBnByb3RvMw", [file_flotilla_v1_common]);
+  fileDesc("ChhmbG90aWxsYS92MS9zdXJ2ZXkucHJvdG8SC2Zsb3RpbGxhLnYxIiMKEVN1cnZleUxvZ3NSZXF1ZXN0Eg4KBnRvcGljcxgBIAMoCSKDAgoSU3VydmV5TG9nc1Jlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISDgoGdG9waWNzGAIgAygJEhIKCnBhcnRpdGlvbnMYAyADKA0SDgoGc3RhcnRzGAQgAygBEgwKBGVuZHMYBSADKAESGwoTbGFzdF9zdGFibGVfb2Zmc2V0cxgGIAMoARISCgpzaXplX2J5dGVzGAcgAygBEhYKDnByb2R1Y2VkX2J5dGVzGAggAygCEhgKEHByb2R1Y2VkX3JlY29yZHMYCSADKAISFQoNZmV0Y2hlZF9ieXRlcxgKIAMoAhIOCgZ2b3RlcnMYCyADKA0iSQoSUmVjb3JkVGltZXNSZXF1ZXN0Eg4KBnRvcGljcxgBIAMoCRISCgpwYXJ0aXRpb25zGAIgAygNEg8KB29mZnNldHMYAyADKAEiSgoTUmVjb3JkVGltZXNSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEhAKCHRpbWVzX21zGAIgAygBYgZwcm90bzM", [file_flotilla_v1_common]);
 
 /**
  * @generated from message flotilla.v1.SurveyLogsRequest
@@ -97,6 +97,13 @@ export type SurveyLogsResponse = Message<"flotilla.v1.SurveyLogsResponse"> & {
    * @generated from field: repeated float fetched_bytes = 10;
    */
   fetchedBytes: number[];
+
+  /**
+   * How many replicas vote.
+   *
+   * @generated from field: repeated uint32 voters = 11;
+   */
+  voters: number[];
 };
 
 /**

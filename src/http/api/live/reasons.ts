@@ -20,7 +20,7 @@ interface Rule {
 
 const isBehind = ({ lagMs = 0 }: PartitionLag) => lagMs > BEHIND_MS;
 const titleOf = (member: GroupMember | undefined) =>
-  member === undefined ? 'A member' : `${member.clientId || member.memberId} on ${member.host}`;
+  member === undefined ? 'A member' : `Member ${member.clientId || member.memberId} on ${member.host}`;
 
 /** A partition counts for the first rule that fits it. */
 const rules: readonly Rule[] = [
@@ -91,7 +91,7 @@ function reasonsOfMembers({ state, members }: Group): Reason[] {
   }
   if (state === 'assigning' || state === 'reconciling') {
     const slow = members.find(({ revoking }) => revoking.length > 0);
-    const waits = slow === undefined ? '' : ` It waits for ${titleOf(slow)} to give up ${many(slow.revoking.length, 'partition')}.`;
+    const waits = slow === undefined ? '' : ` ${titleOf(slow)} has yet to give up ${many(slow.revoking.length, 'partition')}.`;
     const mend = 'This takes seconds. If it lasts, a member is stuck in its handler, or members keep restarting.';
     reasons.push({ kind: 'rebalancing', message: `The group is rebalancing.${waits}`, mend });
   }

@@ -36,7 +36,7 @@ export class Sampler<T> {
   readonly #watchers = new Set<() => void>();
   #latest: Sample<T> | undefined;
   #dueMs = 0;
-  #costMs = 0;
+  #pauseMs = 0;
   #timer: Timer | undefined;
   #round: AbortController | undefined;
   /** Somebody wants a sample that began after the round that is under way. */
@@ -56,8 +56,8 @@ export class Sampler<T> {
     let wake = () => {};
     const watcher = () => wake();
     const isDue = !this.isWatched && this.#pace.environment.monotonicMs() >= this.#dueMs;
-    let seen = fresh || isDue ? this.#latest : undefined;
-    if (isDue) this.#latest = seen = undefined;
+    if (isDue) this.#latest = undefined;
+    let seen = fresh ? this.#latest : undefined;
     // Not in `finally` alone: a watcher whose socket is stalled does not get there.
     const leave = () => this.#leave(watcher);
     if (signal.aborted) return;
@@ -116,11 +116,10 @@ export class Sampler<T> {
     );
     if (round.signal.aborted) return;
     this.#round = undefined;
-    const costMs = busyMs() - before;
-    // The cheaper of two rounds counts, since the first loads code, and any may meet a collection of garbage.
-    const pauseMs = (Math.min(costMs, this.#costMs) * this.#pace.watched) / SHARE;
-    this.#costMs = costMs;
-    const nextInMs = this.#isOutdated ? 0 : Math.round(Math.min(MOST_PAUSE_MS, Math.max(LEAST_PAUSE_MS, pauseMs)));
+    const earnedMs = ((busyMs() - before) * this.#pace.watched) / SHARE;
+    // It doubles at most, since one round may be slow only because it loaded code or met a collection of garbage.
+    this.#pauseMs = Math.round(Math.max(LEAST_PAUSE_MS, Math.min(earnedMs, 2 * this.#pauseMs, MOST_PAUSE_MS)));
+    const nextInMs = this.#isOutdated ? 0 : this.#pauseMs;
     this.#latest = { at: Date.now(), nextInMs, ...outcome };
     this.#dueMs = environment.monotonicMs() + nextInMs;
     for (const watcher of this.#watchers) watcher();

@@ -28,6 +28,7 @@ export const groupLags = v.object({ groups: v.array(groupLag), silent });
 export const topicLoads = v.object({ topics: s.noted(v.array(topicLoad), 'Those that hold records.'), silent });
 export const overview = v.object({
   ...load,
+  singleCopies: s.noted(v.number(), 'Partitions that hold records and have only one replica.'),
   groups: v.number(),
   groupsBehind: s.noted(v.number(), 'Groups whose oldest waiting record is older than 10 seconds.'),
   groupsUnknown: s.noted(v.number(), 'Groups whose lag in time is not known.'),
