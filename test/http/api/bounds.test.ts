@@ -1,5 +1,6 @@
 /** Small requests that would cost a broker much, and clients that would hold it up. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { SearchAnswer } from '../../../src/http/api/records/shapes.ts';
 import { Caller } from '../../port/speaking.ts';
 import { type RecordsRig, startRecordsRig } from './records-rig.ts';
 
@@ -31,13 +32,35 @@ test('rows that long column names make large are not all held at once', async ()
   expect(answer).toMatchObject({ status: 413, sent: 0 });
 });
 
+test('records that a schema makes huge are not decoded, and a page of large ones is refused', async () => {
+  const topic = await rig.topic();
+  const nulls = Array.from({ length: 500 }, (_, at) => ({ name: `f${at}`.padEnd(500, 'x'), type: 'null' }));
+  const valueSchema = avro(...nulls, { name: 'b', type: 'bytes' });
+  await topic.send(Array(300).fill({ valueBase64: 'AA==' }));
+  const page = rig.api.post(`${topic.path}/search`, { limit: 300, valueSchema });
+  await expect(page.then(() => 'sent')).rejects.toMatchObject({ status: 413, message: containing('limit') });
+
+  // 100 items of 251,000 characters each, and 8,000 bytes that pay for their values.
+  await topic.send({ valueBase64: Buffer.concat([Buffer.of(200, 1, 0, 128, 125), Buffer.alloc(8_000)]).toString('base64') });
+  const items = { type: 'array', items: { type: 'record', name: 'Item', fields: nulls } };
+  const body = { limit: 1, valueSchema: avro({ name: 'a', type: items }, { name: 'b', type: 'bytes' }) };
+  const { records } = await rig.api.post<SearchAnswer>(`${topic.path}/search`, body);
+  expect(records[0]?.valueProblem).toContain('characters');
+});
+
 // It stops the broker, so it comes last.
-test('a WebSocket that does not answer does not hold up a stop', async () => {
+test('a stop tells an upload how far it came, and does not wait for a WebSocket that does not answer', async () => {
   const upgrade = 'Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==';
-  const caller = new Caller(Number(new URL(rig.url).port), `GET /api/live HTTP/1.1\r\nHost: localhost\r\n${upgrade}\r\n\r\n`);
+  const port = Number(new URL(rig.url).port);
+  const topic = await rig.topic();
+  const lines = 'Content-Type: application/x-ndjson\r\nContent-Length: 1000\r\n\r\n{"value":"a"}\n';
+  const upload = new Caller(port, `POST ${topic.path} HTTP/1.1\r\nHost: localhost\r\n${lines}`);
+  await expect.poll(topic.values, { interval: 5, timeout: 10_000 }).toEqual(['a']);
+  const caller = new Caller(port, `GET /api/live HTTP/1.1\r\nHost: localhost\r\n${upgrade}\r\n\r\n`);
   await caller.hears('101');
   const { broker, logged } = rig.brokers[0]!;
   await broker.stop(600_000);
   expect(await caller.closed).toContain('This broker is stopping');
+  expect(await upload.closed).toMatch(/^HTTP\/1.1 503[\s\S]*"tried":1/);
   expect(logged.filter((line) => line.includes('stop.step-failed'))).toEqual([]);
 });

@@ -7,7 +7,7 @@ import { loadFormat } from '../../../schema/formats.ts';
 import { type RecordPart, type SchemaName, subjectOf, unframe } from '../../../schema/framing.ts';
 import type { ParsedSchema, SchemaType } from '../../../schema/types.ts';
 import { MAX_JSON_BYTES, parseExact } from './exact-json.ts';
-import { callOf, type Gateway } from './gateway.ts';
+import { callOf, type Gateway, Turn } from './gateway.ts';
 import type { GivenSchema, Search, ShownFormat, ShownRecord } from './shapes.ts';
 
 export type Decoding = Pick<Search, 'keyFormat' | 'valueFormat' | 'keySchema' | 'valueSchema' | 'withBytes'>;
@@ -18,6 +18,8 @@ interface Decoded {
   readonly schemaId?: number | undefined;
   readonly message?: string | undefined;
   readonly problem?: string;
+  /** About as many characters as its JSON has, if a schema has added names to it. */
+  readonly length?: number;
 }
 
 type Decode = (body: Uint8Array) => Decoded;
@@ -30,6 +32,9 @@ const MAX_UNKNOWN = 16;
 const MAX_KNOWN = 1_000;
 /** After this long a stream looks up its schemas again. */
 const FORGET_MS = 60_000;
+/** A schema's names can make a few bytes any amount of JSON. In characters: for a key or a value, and for all that are shown together. */
+const MAX_DECODED = 16_000_000;
+const MAX_SHOWN = 64_000_000;
 
 export class Decoder {
   readonly #gateway: Gateway;
@@ -39,6 +44,7 @@ export class Decoder {
   readonly #schemas = new Map<string, Decode | string>();
   readonly #unknown = { key: 0, value: 0 };
   #sinceMs = performance.now();
+  #shownLength = 0;
 
   private constructor(gateway: Gateway, decoding: Decoding, given: Readonly<Record<RecordPart, Decode | undefined>>) {
     this.#gateway = gateway;
@@ -55,7 +61,7 @@ export class Decoder {
     });
   }
 
-  /** What can't be decoded is shown as text or base64, with the reason. Errors: the signal's reason, and retriable ones of the registry. */
+  /** What can't be decoded is shown as text or base64, with the reason. Errors: MESSAGE_TOO_LARGE, the signal's reason, and retriable ones of the registry. */
   async show(records: readonly ConsumerRecord[]): Promise<ShownRecord[]> {
     if (this.#schemas.size > MAX_KNOWN || performance.now() - this.#sinceMs > FORGET_MS) {
       this.#schemas.clear();
@@ -63,6 +69,8 @@ export class Decoder {
       this.#sinceMs = performance.now();
     }
     const shown: ShownRecord[] = [];
+    const turn = new Turn(this.#gateway.signal);
+    this.#shownLength = 0;
     for (const record of records) {
       for (const part of PARTS) {
         const name = this.#framed(record, part)?.name;
@@ -72,6 +80,11 @@ export class Decoder {
         this.#schemas.set(cacheKey(record, part, name), found);
       }
       shown.push(this.#shown(record));
+      if (this.#shownLength > MAX_SHOWN) {
+        const advice = 'Give a lower limit or window, or valueFormat=base64.';
+        throw new FlotillaError('MESSAGE_TOO_LARGE', `Decoded, ${shown.length} records have more than ${MAX_SHOWN} characters. ${advice}`);
+      }
+      if (turn.isOver) await turn.next();
     }
     return shown;
   }
@@ -103,7 +116,8 @@ export class Decoder {
       ...{ keyFormat: key.format, valueFormat: value.format, size: sizeOf(record) },
     };
     for (const part of PARTS) {
-      const { schemaId, message, problem } = part === 'key' ? key : value;
+      const { schemaId, message, problem, length = 0 } = part === 'key' ? key : value;
+      this.#shownLength += length;
       if (schemaId !== undefined) shown[`${part}SchemaId`] = schemaId;
       if (message !== undefined) shown[`${part}Message`] = message;
       if (problem !== undefined) shown[`${part}Problem`] = problem;
@@ -213,8 +227,19 @@ function schemaDecoder(parsed: ParsedSchema, schemaId?: number): Decode {
   const codec = parsed.codec();
   return (body) => {
     if (body.length > MAX_JSON_BYTES) throw tooLarge();
-    return { value: codec.toJson(body), format, schemaId, message: codec.messageOf?.(body) };
+    const value = codec.toJson(body);
+    const length = lengthOf(value);
+    if (length > MAX_DECODED) throw new FlotillaError('MESSAGE_TOO_LARGE', `Decoded, it has more than ${MAX_DECODED} characters.`);
+    return { value, format, schemaId, message: codec.messageOf?.(body), length };
   };
+}
+
+function lengthOf(value: unknown): number {
+  if (typeof value !== 'object' || value === null) return typeof value === 'string' ? value.length + 3 : 4;
+  let length = 2;
+  if (Array.isArray(value)) for (const item of value) length += lengthOf(item);
+  else for (const name in value) length += name.length + 3 + lengthOf((value as Record<string, unknown>)[name]);
+  return length;
 }
 
 async function givenDecoder({ type, schema, message }: GivenSchema): Promise<Decode> {
