@@ -1,6 +1,6 @@
 /**
- * `npm run ci:extra [-- --all] [-- PART-OF-A-NAME …]`: what takes longer than the tests do. It needs nothing but Node: a step that needs more
- * says what it leaves out. It takes 20 to 25 minutes on two slow cores, and 10 more with `--all`.
+ * `npm run ci:extra [-- --all] [-- PART-OF-A-NAME …]`: what takes longer than the tests do. It needs Node and Chromium: a step that needs more
+ * says what it leaves out. It takes under 20 minutes on two slow cores, since commits take turns at the longest steps. `--all` runs everything.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,10 +15,16 @@ const npm = (name: string, run: string, file: string, ...args: string[]): Step =
   alone: `npm run ${run}${args.length === 0 ? '' : ` -- ${args.join(' ')}`}`,
 });
 
+const options = { all: { type: 'boolean', default: false }, computing: { type: 'boolean', default: false } } as const;
+const { values, positionals: wanted } = parseArgs({ options, allowPositionals: true });
+const isWhole = values.all || wanted.length > 0;
+
 /** Differs with each commit; those of 1 are always the same. */
 const seed = String(SEED);
 /** There is time for one run of jepsen-lite, so commits take turns. */
 const workload = ['log', 'txn', 'process'][SEED % 3] ?? 'log';
+/** A third of the operations, by the commit. */
+const share = isWhole ? [] : [`--shard=${(SEED % 3) + 1}/3`];
 const storm = ['--nemesis', 'kill,pause,power,partition', '--seconds', workload === 'log' ? '45' : '35', '--seed', seed];
 
 /** These only compute, so they run beside the others at a lower priority, while those wait for processes and timeouts. */
@@ -39,7 +45,7 @@ const computing: readonly Step[] = [
     'sim',
     'test/sim/main.ts',
     '--seeds',
-    '20',
+    isWhole ? '20' : '8',
     '--from',
     seed,
     '--without',
@@ -47,6 +53,12 @@ const computing: readonly Step[] = [
     '--transactions',
     'off',
   ),
+];
+
+/** Commits take turns at these. */
+const installs: readonly Step[] = [
+  npm('install on a bare machine', 'test:install', 'scripts/install-test.ts'),
+  npm('the package, from an archive and from git', 'test:package', 'scripts/package-test.ts'),
 ];
 
 const steps: readonly Step[] = [
@@ -58,14 +70,18 @@ const steps: readonly Step[] = [
   npm('clients in Python and Go', 'test:languages', 'scripts/languages-test.ts'),
   npm("people's Kafka clients and tools, a case of each", 'test:interop', 'scripts/interop-test.ts', '--quick'),
   {
-    name: 'operations on real processes',
-    command: [...tool('vitest', 'vitest'), 'run', '--config', 'test/operations/vitest.config.ts'],
+    name: `operations on real processes${isWhole ? '' : ', a third of them'}`,
+    command: [...tool('vitest', 'vitest'), 'run', '--config', 'test/operations/vitest.config.ts', ...share],
     alone: 'npm run test:operations',
   },
+  {
+    name: 'the console in Chromium',
+    command: [...tool('vitest', 'vitest'), 'run', '--config', 'test/console/vitest.config.ts'],
+    alone: 'npm run test:console',
+  },
   npm('demo', 'demo', 'src/cli/demo/proof.ts'),
-  npm('install on a bare machine', 'test:install', 'scripts/install-test.ts'),
   npm('API reference', 'reference', 'scripts/reference.ts'),
-  npm('the package, from an archive and from git', 'test:package', 'scripts/package-test.ts'),
+  ...installs.filter((_, at) => isWhole || at === SEED % installs.length),
   npm('image and compose file, short', 'test:docker', 'scripts/docker-test.ts', '-t', 'serves|reach|killed'),
   npm('chart on a real Kubernetes', 'test:kubernetes', 'scripts/kubernetes-test.ts', '--changed'),
   { ...script('manifests for Kubernetes, rendered anew', 'scripts/kubernetes.ts', '--check'), alone: 'node scripts/kubernetes.ts' },
@@ -105,12 +121,11 @@ const further: readonly Step[] = [
     alone: 'node bench/cost.ts --beside . --pairs 1',
   },
   npm('bench of transactions, short', 'bench:transactions', 'bench/transactions.ts', '--smoke', '--only', 'share,latency,kill'),
+  npm('bench of HTTP, short', 'bench:http', 'bench/http.ts', ...'--seconds 0.5 --pairs 1 --rest 0'.split(' ')),
   npm('bench of a cluster that runs itself, short', 'bench', 'bench/main.ts', '--smoke', '--only', 'timeline,planned,partitions,replace'),
 ];
 
 const LOW_PRIORITY = 5;
-const options = { all: { type: 'boolean', default: false }, computing: { type: 'boolean', default: false } } as const;
-const { values, positionals: wanted } = parseArgs({ options, allowPositionals: true });
 const keepGoing = { keepGoing: true };
 
 if (wanted.length > 0) {
@@ -120,7 +135,7 @@ if (wanted.length > 0) {
   setPriority(Math.max(getPriority(), LOW_PRIORITY));
   runSteps(computing, keepGoing);
 } else {
-  const beside = once(spawn(process.execPath, [import.meta.filename, '--computing'], { stdio: 'inherit' }), 'exit');
+  const beside = once(spawn(process.execPath, [...process.argv.slice(1), '--computing'], { stdio: 'inherit' }), 'exit');
   runSteps(values.all ? [...steps, ...further] : steps, keepGoing);
   const [code] = await beside;
   if (code !== 0) {
