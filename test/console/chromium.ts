@@ -7,6 +7,16 @@ import { type Browser, type BrowserContextOptions, chromium } from 'playwright-c
 
 export const PHONE = { viewport: { width: 390, height: 800 }, hasTouch: true } satisfies BrowserContextOptions;
 
+/** The first two cost a second of CPU for each window. The list replaces Playwright's own, so the rest repeats what matters of that. */
+const UNWANTED = [
+  'WebUIOmniboxPopup',
+  'WebUIOmniboxAimPopup',
+  'Translate',
+  'MediaRouter',
+  'OptimizationHints',
+  'PaintHolding',
+  'HttpsUpgrades',
+];
 const SCREENSHOTS = join(import.meta.dirname, 'screenshots');
 const AXE = readFileSync(fileURLToPath(import.meta.resolve('axe-core/axe.min.js')), 'utf8');
 
@@ -18,7 +28,7 @@ export function launchChromium(): Promise<Browser> {
   const executablePath = places.find((place) => existsSync(place));
   if (executablePath === undefined)
     throw new Error('Chromium was not found. Install it (apt-get install chromium), or set CHROMIUM to the path of Chromium or Chrome.');
-  return chromium.launch({ executablePath });
+  return chromium.launch({ executablePath, args: ['--disable-gpu', `--disable-features=${UNWANTED.join()}`] });
 }
 
 /** A fresh profile for the console of the broker at `url`. Use it with `await using`: it throws at the end what went wrong. */

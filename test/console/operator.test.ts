@@ -208,7 +208,7 @@ test('members are shown, and a broker that is gone is told', async () => {
   await tab.open();
   await see(page, 'Served, but at risk');
   await tab.check('overview-degraded');
-  await page.getByRole('link', { name: 'audit/0' }).first().click();
+  await page.locator('.named a').first().click();
   await page.locator('.replica.bad', { hasText: 'Broker 3' }).waitFor();
   await tab.check('raft-degraded');
 });
