@@ -1,10 +1,14 @@
-/** The bounds of one request: its body's size and time, and a client that reads nothing. */
+/** The bounds of one request: its body's size and time, its login's end, and a client that reads nothing. */
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
+import type { ServedOperations } from '../../src/broker/operations/served.ts';
 import { type Bounds, Exchange } from '../../src/http/exchange.ts';
+import { HttpGuard } from '../../src/http/guard.ts';
+import { admit } from '../../src/http/visitor.ts';
+import { basic, LoginRig, ORIGIN } from '../broker/access/login-rig.ts';
 import { Caller } from '../port/speaking.ts';
 
 let server: Server;
@@ -85,4 +89,21 @@ it('a stream that fails half way does not end like a whole one', async () => {
   }
   await expect(exchange.stream(200, {}, failing())).rejects.toThrow('late');
   expect(await caller.closed).toMatch(/first\r\n$/);
+});
+
+it.each([
+  ['LOGIN_EXPIRED', (rig: LoginRig) => rig.environment.advance(1)],
+  ['SASL_AUTHENTICATION_FAILED', (rig: LoginRig) => rig.removeUser('alice')],
+])('a request ends with its login: %s', async (code, end) => {
+  const rig = new LoginRig(['connections.max.reauth.ms=5000']);
+  const { config, environment, logins } = rig;
+  await rig.setUser('alice', 'secret');
+  const guard = Object.assign(new HttpGuard(config.security), { logins });
+  const served = () => ({ logins, broker: { environment } }) as unknown as ServedOperations;
+  const { exchange } = await requested(`GET / HTTP/1.1\r\nHost: a\r\nAuthorization: ${basic('alice', 'secret')}\r\n\r\n`);
+  using _visitor = await admit(exchange, { listener: ORIGIN.listener, config, guard, served, fatal() {} });
+  environment.advance(4_999);
+  expect(exchange.signal.aborted).toBe(false);
+  end(rig);
+  await expect.poll(() => exchange.signal.reason, { interval: 5 }).toMatchObject({ code });
 });

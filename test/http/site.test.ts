@@ -1,6 +1,7 @@
 /** What a listener serves besides its probes: to which pages, with which login, and how it takes bad requests. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { loadConfig } from '../../src/broker/config/config.ts';
+import { Exchange } from '../../src/http/exchange.ts';
 import { CLUSTER_SECRET, initialUsers } from '../broker/access/secured-broker.ts';
 import { Caller } from '../port/speaking.ts';
 import { basic, startWebCluster, type WebCluster } from './web-cluster.ts';
@@ -151,4 +152,10 @@ describe('a bad body for the registry', () => {
   it('is not one with a byte order mark', async () => {
     expect(await (await post('\ufeff{"schema":"\\"string\\""}')).json()).toMatchObject({ id: 1 });
   });
+});
+
+it('a body that is refused no longer counts against the bound on all bodies', async () => {
+  using release = vi.spyOn(Exchange.prototype, 'release');
+  expect(await status('POST /subjects/a/versions', ['Content-Length: 1'], '{')).toBe('400');
+  expect(release).toHaveBeenCalled();
 });

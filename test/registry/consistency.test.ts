@@ -177,6 +177,12 @@ describe('a log that is away', () => {
     });
   });
 
+  test('writes that are done no longer count against the bound on waiting text', async () => {
+    const api = new Caller();
+    const body = '{"compatibility":"NONE"}'.padEnd(3_000_000);
+    for (const _ of upTo(11)) expect(await api.ok('PUT /config', body)).toEqual({ compatibility: 'NONE' });
+  });
+
   test('a write that never gets in gives up, and one that is too large says so', async () => {
     const { log, broker, run } = world();
     const read = log.read.bind(log);

@@ -1,15 +1,19 @@
 /** Who may do what in the registry, and who may call in somebody else's name. */
 import { create } from '@bufbuild/protobuf';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ON_BEHALF_HEADER } from '../../../src/broker/access/brokers/on-behalf.ts';
+import { CallerChannels, ON_BEHALF_HEADER } from '../../../src/broker/access/brokers/on-behalf.ts';
 import { topicOfSubject } from '../../../src/broker/operations/schemas.ts';
+import { createAcls } from '../../../src/broker/operations/security/acls.ts';
 import { Client } from '../../../src/client/client.ts';
 import { Logins, RenewRequestSchema } from '../../../src/gen/flotilla/v1/login_pb.ts';
 import { Schemas } from '../../../src/gen/flotilla/v1/schema_pb.ts';
 import { ReadSchemasRequestSchema, SchemaPeers } from '../../../src/gen/flotilla/v1/schema_peers_pb.ts';
+import { Clients } from '../../../src/http/api/clients.ts';
+import { SCHEMAS_LEVEL } from '../../../src/metadata/records.ts';
+import type { RpcChannel } from '../../../src/rpc/types.ts';
 import { askRegistry, recordSchema } from '../schemas/schema-world.ts';
 import { ALICE, basic } from './closed-cluster.ts';
-import { asBob, GuardedCluster } from './guarded-cluster.ts';
+import { aclOf, asBob, GuardedCluster } from './guarded-cluster.ts';
 
 let guarded: GuardedCluster;
 beforeAll(async () => {
@@ -89,5 +93,51 @@ describe('on behalf of a caller', () => {
     const { bootstrap, connect } = guarded.served.callerChannels.of(asBob.caller);
     const call = connect(bootstrap).unary(SchemaPeers.method.readSchemas, create(ReadSchemasRequestSchema), { timeoutMs: 1_000 });
     await expect(guarded.settle(call)).rejects.toThrow(/only with calls of clients/);
+  });
+
+  test('streams that have ended leave room on the shared connection', () => {
+    let connections = 0;
+    const connect = (address: string): RpcChannel => {
+      connections++;
+      return {
+        address,
+        unary: () => expect.unreachable(),
+        stream: (_method, receiver) => ({ send: () => true, end() {}, cancel: () => receiver.closed(undefined) }),
+        close() {},
+      };
+    };
+    const route = new CallerChannels({ ...guarded.served.broker, connect }).of(alice);
+    const channel = route.connect(route.bootstrap);
+    const receiver = { message() {}, closed() {}, drained() {} };
+    for (let n = 0; n < 1_000; n++) channel.stream(Logins.method.renew, receiver, {}).cancel();
+    expect(connections).toBe(1);
+  });
+});
+
+describe('the client that a broker runs for a caller over HTTP', () => {
+  test('has the rights of the caller’s host', async () => {
+    await guarded.topic('near');
+    const items = [{ ...aclOf('describe topic near'), host: alice.host }];
+    await guarded.settle(createAcls(guarded.served, asBob, { items, allOrNothing: true }));
+    const clients = new Clients(guarded.served);
+    using near = await guarded.settle(clients.lease(alice));
+    using far = await guarded.settle(clients.lease({ ...alice, host: '192.0.2.1' }));
+    expect(await guarded.settle(near.client.admin.describeTopic('near'))).toMatchObject({ name: 'near' });
+    await expect(guarded.settle(far.client.admin.describeTopic('near'))).rejects.toMatchObject({ code: 'TOPIC_AUTHORIZATION_FAILED' });
+  });
+
+  test('stays open for a request that outlasts the idle time of the one before', async () => {
+    const clients = new Clients(guarded.served);
+    (await guarded.settle(clients.lease(alice)))[Symbol.dispose]();
+    using long = await guarded.settle(clients.lease(alice));
+    await guarded.cluster.time.run(61_000);
+    expect(await guarded.settle(long.client.admin.whoAmI())).toEqual({ principal: 'User:alice' });
+  });
+
+  test('is refused while an older broker could take its calls for a broker’s own', async () => {
+    const { broker } = guarded.served;
+    const metadata = Object.create(broker.metadata, { image: { value: { ...broker.metadata.image, featureLevel: SCHEMAS_LEVEL - 1 } } });
+    const clients = new Clients({ ...guarded.served, broker: { ...broker, metadata } });
+    await expect(guarded.settle(clients.lease(alice))).rejects.toMatchObject({ code: 'UNSUPPORTED_VERSION' });
   });
 });

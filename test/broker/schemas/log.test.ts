@@ -1,6 +1,9 @@
 /** The registries of three brokers on one `_schemas`: no leader of their own, and yet one order. */
 import { expect, test } from 'vitest';
 import { pause } from '../../../src/base/pause.ts';
+import type { ServedOperations } from '../../../src/broker/operations/served.ts';
+import { LocalLeader } from '../../../src/broker/schemas/leader.ts';
+import { BatchBuilder } from '../../../src/record/builder.ts';
 import { hostOf } from '../../../src/testing/world/cluster.ts';
 import { SEED } from '../../seeds.ts';
 import { SimWorld } from '../sim-world.ts';
@@ -31,6 +34,33 @@ test('a broker that is cut off never says that a schema does not exist', async (
   heal();
   await cluster.time.run(5_000);
   expect(await world.settle(askRegistry(cluster, away, 'GET', '/schemas/ids/1'))).toMatchObject({ status: 200 });
+});
+
+test('a leader that is cut off acknowledges no append', async () => {
+  await using world = await SimWorld.start();
+  const { cluster } = world;
+  await world.settle(askRegistry(cluster, 1, 'POST', '/subjects/a/versions', recordSchema('A')));
+  const leader = await world.leaderOf(SCHEMAS);
+  const { broker } = await (cluster.machine(leader).operations as Promise<ServedOperations>);
+  const topicId = broker.metadata.image.topicIds.get(SCHEMAS.name)!;
+  const end = { topicId, offset: broker.partitions.find(topicId, 0).logEndOffset };
+  const builder = new BatchBuilder({ crc32c: broker.crc32c });
+  builder.append(Uint8Array.of(1), null, [], broker.environment.wallMs());
+  const heal = cluster.network.isolate(hostOf(leader));
+  const allowance = { signal: new AbortController().signal, timeoutMs: 100 };
+  const appended = new LocalLeader(broker.partitions, broker.environment).append(end, builder.build(), allowance);
+  await expect(world.settle(appended)).rejects.toMatchObject({ code: 'REQUEST_TIMED_OUT' });
+  heal();
+});
+
+test('a _schemas that was created again is read from its beginning', async () => {
+  await using world = await SimWorld.start();
+  const { cluster, client } = world;
+  await world.settle(askRegistry(cluster, 1, 'POST', '/subjects/old/versions', recordSchema('A')));
+  await world.settle(client.admin.deleteTopic(SCHEMAS.name));
+  await cluster.time.run(100);
+  await world.settle(askRegistry(cluster, 2, 'POST', '/subjects/new/versions', recordSchema('B')));
+  expect(await world.settle(askRegistry(cluster, 1, 'GET', '/subjects'))).toEqual({ status: 200, body: ['new'] });
 });
 
 test('brokers that register at once, while leaders are cut off, give each schema one id that all of them know', async () => {

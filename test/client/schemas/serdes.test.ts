@@ -304,6 +304,21 @@ describe('reading', () => {
     expect([handled, away.registry.calls, await cluster.records(deadLetter)]).toEqual([3, calls, []]);
   });
 
+  test('a consumer asks again for a schema that was missing, since it may have been imported', async () => {
+    const name = await newTopic();
+    const { id: last } = await client.admin.schemas.register(name, { schema: { ...v1, name: 'Last' } });
+    await using consumer = client.consumer({ topics: [typed(name, avro(v1))], from: 'beginning' });
+    const records = consumer[Symbol.asyncIterator]();
+    const next = async () => {
+      await client.producer().send(name, { value: frame(last + 1, Uint8Array.of(2, 0x61)) });
+      return (await records.next()).value.value;
+    };
+    await expect(next()).rejects.toMatchObject({ cause: { code: 'SCHEMA_NOT_FOUND' } });
+    await client.admin.schemas.register(`${name}-value`, { schema: { ...v1, doc: 'late' } });
+    await cluster.clock.advance('30s');
+    expect(await next()).toEqual({ id: 'a' });
+  });
+
   test('a refused schema ends process, and a missing right ends a subscription: neither makes a dead letter', async () => {
     const [from, deadLetter] = [typed(await newTopic(), avro(v1)), await newTopic()];
     await client.producer().send(from, { value: { id: 'a' } });

@@ -122,6 +122,14 @@ describe('the browser SDK', () => {
     expect([retries[0]?.code, await committed(topic.name)]).toEqual(['REQUEST_TIMED_OUT', [3]]);
   });
 
+  test('acknowledgements make room in a window that is full of bytes', async () => {
+    const [topic, client] = await Promise.all([rig.topic(), connect({ url: rig.url })]);
+    await using producer = rig.client.producer({ compression: 'gzip' });
+    await producer.sendBatch(topic.name, Array(11).fill({ value: 'x'.repeat(900_000) }));
+    for await (const { offset } of client.subscribe(topic.name, { group: topic.name })) if (offset === 10) break;
+    expect(await committed(topic.name)).toEqual([10]);
+  });
+
   test('two members share the partitions, are told, and get each record once', async () => {
     const [topic, client] = await Promise.all([topicWith('abcd', 2), connect({ url: rig.url })]);
     const seen: { readonly value: unknown }[] = [];

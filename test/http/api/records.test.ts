@@ -181,6 +181,20 @@ describe('search', () => {
     }
   });
 
+  test('a cursor of read_committed stays before an open transaction', async () => {
+    const topic = await rig.topic();
+    await topic.send({ value: 'before' });
+    await using producer = rig.client.producer();
+    const isolation = 'read_committed';
+    const page = await producer.transaction(async (tx) => {
+      await tx.send(topic.name, { value: 'open' });
+      return topic.read({ isolation });
+    });
+    expect(page.records).toMatchObject([{ value: 'before' }]);
+    const rest = async () => (await topic.read({ isolation, cursor: page.newer })).records;
+    await expect.poll(rest, { interval: 5, timeout: 20_000 }).toMatchObject([{ value: 'open' }]);
+  });
+
   test('a topic that another client has grown, or created again, is seen as it is now', async () => {
     const topic = await rig.topic();
     await topic.send({ value: 'a' });
@@ -281,11 +295,14 @@ describe('redrive', () => {
 
   test('a run that stops says what it sent, and its plan sends only the rest', async () => {
     const [letters, home] = await Promise.all([rig.topic(), rig.topic()]);
-    await letters.send([home.name, 'later', home.name].map((to, n) => ({ value: { n }, headers: { 'dead-letter.topic': to } })));
+    // More than one chunk, so that the plan of the rest starts in the middle.
+    await letters.send(
+      [...Array<string>(501).fill(home.name), 'later', home.name].map((to, n) => ({ value: { n }, headers: { 'dead-letter.topic': to } })),
+    );
     const shown = await preview(letters.name, {});
     expect(shown.destinations[1]).toMatchObject({ topic: 'later', problem: containing('later') });
     const stopped = (await run(letters.name, shown.plan).catch((error: unknown) => error)) as RedriveProgress;
-    expect(stopped).toMatchObject({ status: 404, sent: 2, message: containing('after 2 of 3') });
+    expect(stopped).toMatchObject({ status: 404, sent: 502, message: containing('after 502 of 503') });
     await rig.client.admin.createTopic({ name: 'later' });
     expect(await run(letters.name, stopped.plan)).toEqual({ sent: 1, destinations: [{ topic: 'later', count: 1 }] });
   });
