@@ -121,7 +121,7 @@ test('a user without rights gets plain words; a hidden tab pauses, and a lost co
   await tab.open();
   await logIn(page, 'eve');
   await see(page, 'You may not see this');
-  await see(page, 'There are no groups');
+  await see(page, 'There are no groups that you may see.');
   for (const value of [true, false])
     await page.evaluate((hidden) => {
       Object.defineProperty(document, 'hidden', { value: hidden, configurable: true }).dispatchEvent(new Event('visibilitychange'));

@@ -47,7 +47,7 @@ function details({ address, rack, release, leaders, replicas, disk }: Broker) {
     Replicas: count(replicas),
     'Disk free': bytes(disk?.freeBytes),
     'Disk size': bytes(disk?.totalBytes),
-    'Refuses records below': bytes(disk?.watermarkBytes),
+    'Keeps free': bytes(disk?.watermarkBytes),
     Release: release,
   };
   return [h('p', { class: 'muted' }, h('code', null, address), rack !== undefined && ` in the rack ${rack}`), h(Stats, { stats })];

@@ -5,6 +5,7 @@ import type { Overview } from '../../http/api/live/shapes.ts';
 import { href } from '../frame/address.ts';
 import { ApiError } from '../frame/api.ts';
 import type { Loading } from '../frame/load.ts';
+import { session } from '../frame/session.ts';
 import { directionOf, lagTime } from '../groups/lag.ts';
 import { byteRate, bytes, count, percent, plural } from '../parts/format.ts';
 import type { Tone } from '../parts/layout.ts';
@@ -16,6 +17,8 @@ interface Answer {
   readonly detail: ComponentChildren;
 }
 
+/** Others may be behind or busy, and the user is not told. */
+const ofYours = () => (session().hasAuthorizer ? ' that you may see' : '');
 const link = (section: string, name: string) => h('a', { href: href([section, name]) }, name);
 
 function safety({ status, partitions, brokers }: ClusterHealth, singleCopies = 0): Answer {
@@ -47,14 +50,14 @@ function lag({ groups, groupsBehind, groupsUnknown, furthestBehind: [worst], sil
   return {
     tone: 'good',
     verdict: 'No',
-    detail: groups === 0 ? 'There are no groups yet.' : 'Every group is within 10 seconds of the end.',
+    detail: groups === 0 ? `There are no groups${ofYours()}.` : `Every group${ofYours()} is within 10 seconds of the end.`,
   };
 }
 
 function heat({ producedBytes, sizeBytes, busiest: [top] }: Overview, health: ClusterHealth | undefined): Answer {
   const hot = health?.findings.find(({ kind }) => kind === 'hot-partition');
   if (top === undefined || producedBytes === 0)
-    return { tone: 'plain', verdict: 'Nothing', detail: `No records are coming in. The topics hold ${bytes(sizeBytes)}.` };
+    return { tone: 'plain', verdict: 'Nothing', detail: `No records are coming in. The topics${ofYours()} hold ${bytes(sizeBytes)}.` };
   const share = percent(top.producedBytes / producedBytes);
   const detail = [link('topics', top.topic), ` takes ${share} of it, which is ${bytes(top.producedBytes * 3600)} an hour.`];
   if (hot !== undefined) return { tone: 'warn', verdict: plural(hot.count, 'hot partition'), detail: hot.named[0] };

@@ -67,7 +67,7 @@ function figures({ history, furthestBehind, busiest, silent, groups }: Overview)
           columns: groupColumns,
           keyOf: ({ group }) => group,
           isFixed: true,
-          empty: h(Empty, { title: groups === 0 ? 'No groups yet.' : 'No records are waiting.' }),
+          empty: h(Empty, { title: groups === 0 ? 'No groups to show.' : 'No records are waiting.' }),
         }),
       ),
       h(
@@ -80,7 +80,7 @@ function figures({ history, furthestBehind, busiest, silent, groups }: Overview)
           columns: topicColumns,
           keyOf: ({ topic }) => topic,
           isFixed: true,
-          empty: h(Empty, { title: 'No records yet.' }),
+          empty: h(Empty, { title: 'No topics with records to show.' }),
         }),
       ),
     ),
