@@ -1,6 +1,7 @@
 import { once } from 'node:events';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { connect, type FlotillaError, type RebalanceEvent, RefusedError } from '../../../src/browser/index.ts';
+import { Subscription } from '../../../src/client/group/subscription.ts';
 import type { ShownRecord } from '../../../src/http/api/records/shapes.ts';
 import { CLUSTER_SECRET, initialUsers } from '../../broker/access/secured-broker.ts';
 import { basic } from '../web-cluster.ts';
@@ -60,6 +61,15 @@ describe('server-sent events', () => {
     expect((await silent.next('failure')).data).toMatchObject({ message: expect.stringContaining('2 will come again') });
     using events = await openEvents(rig.api, `${topic.events}&ack=on-send`);
     expect([valuesOf(await events.take(2)), await committed(topic.name)]).toEqual(['ab', [2]]);
+  });
+
+  test('on-send holds back a record whose commit stored nothing, as when its partition is another’s by now', async () => {
+    const topic = await topicWith('a');
+    using commit = vi.spyOn(Subscription.prototype, 'commit').mockResolvedValueOnce();
+    using events = await openEvents(rig.api, `${topic.events}&ack=on-send`);
+    await expect.poll(() => commit.mock.calls.length, { interval: 5, timeout: 10_000 }).toBe(1);
+    await topic.send({ value: 'b' });
+    expect(valuesOf(await events.take(1))).toBe('b');
   });
 });
 

@@ -128,7 +128,9 @@ export class Member implements AsyncDisposable {
     if (this.#input.ack === 'on-send') {
       for (const record of chunk) record.ack();
       await this.commit(this.#signal);
-      return { type: 'records', records };
+      // A commit passes over a partition that is another member's by now, and that member gets these records.
+      const isCommitted = chunk.map(({ receipt, offset }) => receipt.partition.committed > offset);
+      return { type: 'records', records: records.filter((_, at) => isCommitted[at]) };
     }
     for (const record of chunk) {
       const bytes = sizeOf(plainOf(record));
