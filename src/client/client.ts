@@ -38,6 +38,8 @@ export interface ClientPlatform {
   readonly compression?: CompressionTable | undefined;
   /** Default: JavaScript. */
   readonly crc32c?: Crc32c | undefined;
+  /** The most bytes that one batch may have when it is decompressed. Default: 256 MiB. */
+  readonly maxDecompressedBytes?: number | undefined;
   /** Salts passwords for `admin.users.set`. Default: none, and that call is refused. */
   readonly cryptography?: Cryptography | undefined;
   /** Where warnings go that the application gives no logger for. Default: nowhere. */
@@ -75,7 +77,7 @@ export class Client implements AsyncDisposable {
    * @throws FlotillaError BROKER_NOT_AVAILABLE (no broker answered within connectTimeoutMs), INVALID_REQUEST, UNSUPPORTED_VERSION, ABORTED
    */
   static async open(platform: ClientPlatform, options: ClientOptions): Promise<Client> {
-    const { environment, confidential = false, cryptography } = platform;
+    const { environment, confidential = false, cryptography, maxDecompressedBytes } = platform;
     const settings = checkConnect(options);
     const { bootstrap, signal, connectTimeoutMs = DEFAULT_CONNECT_TIMEOUT_MS, logger, openTelemetry, warnings } = settings;
     if (settings.tls !== undefined && !confidential) throw new FlotillaError('INVALID_REQUEST', 'this platform has no TLS: use connect()');
@@ -85,7 +87,7 @@ export class Client implements AsyncDisposable {
     const identity = { ...settings, environment, confidential, log: observer.log, closing: closing.signal };
     const channels = new Channels(withIdentity(platform.connect, identity));
     const metadata = new MetadataCache(environment, channels, bootstrap, closing.signal);
-    const codecs = { compression: platform.compression ?? new CompressionTable(), crc32c: platform.crc32c ?? crc32c };
+    const codecs = { compression: platform.compression ?? new CompressionTable(), crc32c: platform.crc32c ?? crc32c, maxDecompressedBytes };
     for (const warning of warnings) observer.warnOnce(...warning);
     const tracing = openTelemetry && new Tracing(openTelemetry);
     const reach = new Reach({ environment, channels, metadata, log: observer.log, closing: closing.signal });

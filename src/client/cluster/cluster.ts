@@ -28,4 +28,5 @@ export interface Cluster {
 export interface Codecs {
   readonly compression: CompressionTable;
   readonly crc32c: Crc32c;
+  readonly maxDecompressedBytes?: number | undefined;
 }

@@ -120,9 +120,9 @@ export class FetchBuffer {
   #records: readonly Record[] = [];
   #record = 0;
 
-  constructor({ compression, crc32c }: Codecs, checkCrcs: boolean, counts: Counts) {
+  constructor({ compression, crc32c, maxDecompressedBytes = MAX_DECOMPRESSED_BYTES }: Codecs, checkCrcs: boolean, counts: Counts) {
     this.#counts = counts;
-    this.#options = { compression, maxBytes: MAX_DECOMPRESSED_BYTES, crc32c: checkCrcs ? crc32c : undefined };
+    this.#options = { compression, maxBytes: maxDecompressedBytes, crc32c: checkCrcs ? crc32c : undefined };
   }
 
   add(

@@ -6,6 +6,7 @@ import { isSecured } from '../../broker/config/security.ts';
 import type { ServedOperations } from '../../broker/operations/served.ts';
 import { checkSchemasLevel } from '../../broker/schemas/level.ts';
 import { Client } from '../../client/client.ts';
+import { MAX_LOOKED_INTO_BYTES } from '../../record/cleaning.ts';
 
 export const MAX_CLIENTS = 1_024;
 const IDLE_MS = 60_000;
@@ -56,7 +57,15 @@ export class Clients {
     if (isSecured(config.security)) checkSchemasLevel(metadata.image, 'On a cluster with security, the REST API');
     if (this.#entries.size >= MAX_CLIENTS) this.#makeRoom();
     const { bootstrap, connect } = callerChannels.of(caller);
-    const platform = { environment, connect, compression, crc32c, cryptography, confidential: true };
+    const platform = {
+      environment,
+      connect,
+      compression,
+      crc32c,
+      cryptography,
+      confidential: true,
+      maxDecompressedBytes: MAX_LOOKED_INTO_BYTES,
+    };
     return { opened: Client.open(platform, { bootstrap, clientId: caller.clientId }), leases: 0, idle: undefined };
   }
 
