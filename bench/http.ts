@@ -7,7 +7,7 @@
  *   --rest N        seconds that brokers rest before their memory is read (default 90)
  *   --json          one object at the end
  */
-import { Agent, request } from 'node:http';
+import { createConnection, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { type Client, connect } from '../src/client/index.ts';
@@ -27,7 +27,6 @@ const { values } = parseArgs({
 });
 const seconds = Number(values.seconds);
 const figures = new Figures(values.json);
-const agent = new Agent({ keepAlive: true });
 const BROKERS = [1, 2, 3];
 const SCHEMAS = {
   AVRO: JSON.stringify({ type: 'record', name: 'Order', fields: [{ name: 'total', type: 'int' }] }),
@@ -35,21 +34,37 @@ const SCHEMAS = {
   PROTOBUF: 'syntax = "proto3"; message Order { int32 total = 1; }',
 };
 
-/** `fetch` costs this process more than a look-up costs the broker. */
-function ask(port: number, path: string, body?: string): Promise<string> {
-  const options = { host: '127.0.0.1', port, path, agent, method: body === undefined ? 'GET' : 'POST' };
+/** Open connections without a request, by port. */
+const idle = new Map<number, Socket[]>();
+
+/** On a plain socket: Node's HTTP client costs this process more than a look-up costs the broker, and they share the cores. */
+function ask(port: number, path: string, body = ''): Promise<void> {
+  const sockets = idle.get(port) ?? [];
+  idle.set(port, sockets);
+  const socket = sockets.pop() ?? createConnection({ host: '127.0.0.1', port, noDelay: true }).unref();
+  const head = [`${body === '' ? 'GET' : 'POST'} ${path} HTTP/1.1`, 'Host: 127.0.0.1', 'Content-Type: application/json'];
   return new Promise((resolve, reject) => {
-    const sent = request({ ...options, headers: { 'content-type': 'application/json' } }, (response) => {
-      let text = '';
-      response.on('data', (chunk) => {
-        text += chunk;
-      });
-      response.on('end', () =>
-        response.statusCode === 200 ? resolve(text) : reject(new Error(`${path}: ${response.statusCode} ${text}`)),
-      );
-    });
-    sent.on('error', reject).end(body);
+    let missing: number | undefined;
+    const take = (chunk: Buffer) => {
+      if (missing === undefined) {
+        const start = chunk.indexOf('\r\n\r\n') + 4;
+        const length = /^HTTP\/1.1 200 [\s\S]*?content-length: (\d+)/.exec(chunk.toString('latin1', 0, start))?.[1];
+        if (length === undefined) return reject(new Error(`${path}: ${chunk}`));
+        missing = start + Number(length);
+      }
+      missing -= chunk.length;
+      if (missing > 0) return;
+      sockets.push(socket.off('data', take).off('error', reject).unref());
+      resolve();
+    };
+    socket.ref().on('data', take).on('error', reject);
+    socket.write([...head, `Content-Length: ${Buffer.byteLength(body)}`, '', body].join('\r\n'));
   });
+}
+
+function hangUp(): void {
+  for (const socket of [...idle.values()].flat()) socket.destroy();
+  idle.clear();
 }
 
 /** Calls a second, of so many at a time, after a warm-up. */
@@ -163,7 +178,7 @@ async function memory(): Promise<void> {
     await measureProduce(client, 'used', { bytes: 1e6 });
   }
   for (const broker of BROKERS) await useEverything(used.port + broker - 1);
-  agent.destroy();
+  hangUp();
   await sleep(Number(values.rest) * 1000);
   const megabytes = (cluster: DevCluster) =>
     median(BROKERS.map((broker) => ((cluster.usage(broker)?.residentKiB ?? Number.NaN) * 1024) / 1e6));
@@ -181,7 +196,7 @@ for (const [name, measure] of [
   await using cluster = await DevCluster.start({ quiet: true });
   await using client = await connect({ bootstrap: cluster.bootstrap });
   await measure(cluster, client);
+  hangUp();
 }
 if (wanted.has('memory')) await memory();
-agent.destroy();
 figures.end();

@@ -17,6 +17,8 @@ export interface Bounds {
   readonly stallTimeoutMs: number;
 }
 
+const utf8 = new TextDecoder('utf-8', { fatal: true });
+
 const ALWAYS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
 
 export class Exchange {
@@ -50,6 +52,11 @@ export class Exchange {
     return (this.request.headers['content-type']?.split(';')[0] ?? '').trim().toLowerCase();
   }
 
+  get hasBody(): boolean {
+    const { headers } = this.request;
+    return Number(headers['content-length']) > 0 || headers['transfer-encoding'] !== undefined;
+  }
+
   abort(reason: FlotillaError): void {
     this.#ending.abort(reason);
   }
@@ -77,8 +84,16 @@ export class Exchange {
   /** The whole body. Errors: 408, 413, 415, 429; the signal's reason. */
   async bytes(maxBytes = MAX_BODY_BYTES): Promise<Buffer> {
     const { request } = this;
-    if (Number(request.headers['content-length']) > maxBytes) throw tooLarge(maxBytes);
-    if (request.headers['content-length'] === undefined && request.headers['transfer-encoding'] === undefined) return Buffer.alloc(0);
+    const length = Number(request.headers['content-length'] ?? 0);
+    if (length > maxBytes) throw tooLarge(maxBytes);
+    if (!this.hasBody) return Buffer.alloc(0);
+    // A small body has mostly come with its headers.
+    if (length > 0 && length === request.readableLength && request.headers['content-encoding'] === undefined) {
+      this.#hold(length, maxBytes);
+      const whole = request.read(length) as Buffer;
+      request.resume();
+      return whole;
+    }
     const { stallTimeoutMs } = this.#bounds;
     const late = () =>
       this.abort(new HttpError(408, 'REQUEST_TIMED_OUT', `The body did not arrive in ${stallTimeoutMs} ms. Send all of it.`));
@@ -99,7 +114,7 @@ export class Exchange {
   async text(maxBytes?: number): Promise<string> {
     const bytes = await this.bytes(maxBytes);
     try {
-      return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+      return utf8.decode(bytes);
     } catch {
       const found = /^(?:fffe|feff)$/.test(bytes.toString('hex', 0, 2)) ? 'UTF-16' : 'not valid UTF-8';
       throw new FlotillaError('INVALID_REQUEST', `The body is ${found}. Send it as UTF-8.`);
@@ -110,8 +125,7 @@ export class Exchange {
   send(status: number, headers: OutgoingHttpHeaders, body: string | Uint8Array = ''): void {
     const { request, response } = this;
     // The rest of a body that nobody reads may be endless.
-    if (!request.complete && Number(request.headers['content-length'] ?? 0) + (request.headers['transfer-encoding']?.length ?? 0) > 0)
-      response.shouldKeepAlive = false;
+    if (!request.complete && this.hasBody) response.shouldKeepAlive = false;
     const length = status === 204 || status === 304 ? {} : { 'content-length': Buffer.byteLength(body) };
     response.writeHead(status, { ...ALWAYS, ...headers, ...length });
     this.#end(body);

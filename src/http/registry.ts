@@ -13,7 +13,7 @@ const MAX_BYTES = 4 * MAX_SCHEMA_LENGTH;
 
 export async function serveRegistry(exchange: Exchange, { caller, served }: Visitor): Promise<void> {
   const { method, request, signal, mediaType } = exchange;
-  const body = await exchange.text(MAX_BYTES).catch((error: unknown) => Promise.reject(explained(error)));
+  const body = exchange.hasBody ? await exchange.text(MAX_BYTES).catch((error: unknown) => Promise.reject(explained(error))) : '';
   if (body !== '' && !TAKEN.has(mediaType))
     throw new HttpError(415, 'INVALID_REQUEST', `The body has the type ${mediaType}. Send it with Content-Type: application/json.`);
   const acceptsUnknownProperties = request.headers['confluent-accept-unknown-properties'] !== undefined;

@@ -27,6 +27,8 @@ export class SchemaOperations {
   async call(request: RegistryRequest, call: Call): Promise<RegistryAnswer> {
     const registry = await this.#registry();
     const access = this.#accessOf(call.caller);
+    // The registry bounds its own waits, and a deadline costs a look-up more than the rest of it.
+    if (call.timeoutMs === 0 && call.signal !== undefined) return registry.handle(request, access, call.signal);
     return inTime(this.#context, call, 'asking the schema registry', ({ signal }) => registry.handle(request, access, signal));
   }
 

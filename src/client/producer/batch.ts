@@ -14,10 +14,10 @@ export interface RecordMetadata {
   readonly timestamp: number;
 }
 
-/** The ends of one record's promise. */
+/** Where one record's outcome goes. */
 export interface Waiting {
-  readonly resolve: (metadata: RecordMetadata) => void;
-  readonly reject: (error: unknown) => void;
+  resolve(metadata: RecordMetadata): void;
+  reject(error: unknown): void;
   index: number;
   timestamp: number;
 }
@@ -62,9 +62,9 @@ export class ProducerBatch {
   succeed(partition: number, baseOffset: number, logAppendTimeMs: number): void {
     if (this.settled) return;
     this.settled = true;
-    for (const { resolve, index, timestamp } of this.waiting) {
-      const offset = baseOffset < 0 ? -1 : baseOffset + index;
-      resolve({ partition, offset, timestamp: logAppendTimeMs >= 0 ? logAppendTimeMs : timestamp });
+    for (const waiting of this.waiting) {
+      const offset = baseOffset < 0 ? -1 : baseOffset + waiting.index;
+      waiting.resolve({ partition, offset, timestamp: logAppendTimeMs >= 0 ? logAppendTimeMs : waiting.timestamp });
     }
     this.#done?.resolve();
   }
@@ -72,7 +72,7 @@ export class ProducerBatch {
   fail(error: FlotillaError): void {
     if (this.settled) return;
     this.settled = true;
-    for (const { reject } of this.waiting) reject(error);
+    for (const waiting of this.waiting) waiting.reject(error);
     this.#done?.resolve();
   }
 

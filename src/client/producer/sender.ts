@@ -12,6 +12,7 @@ import { SchemaIds, usesRegistry } from '../topics/schema-ids.ts';
 import { encodeRecord, type SendableTopic, type TypedRecord, wrongTopic } from '../topics/topic.ts';
 import { abortable, abortError, sleep, throwIfAborted } from '../wait.ts';
 import type { ProducerBatch, RecordMetadata, Waiting } from './batch.ts';
+import { BatchResults } from './batch-results.ts';
 import { intercepted, type Send, traced } from './interceptors.ts';
 import type { ProducerSettings } from './options.ts';
 import { PartitionQueue, type QueueOwner, type QueueSettings } from './partition-queue.ts';
@@ -83,6 +84,8 @@ export abstract class Sender implements QueueOwner {
   readonly #streams: ProduceStreams;
   readonly #unsubscribe: () => void;
   readonly #send: Send;
+  /** @internal True: each record of a batch must pass `send`, which a subclass overrides. */
+  protected readonly watchesSends: boolean = false;
   /** Undefined: there are no interceptors. */
   readonly #intercepted: Send | undefined;
   readonly #followed = new Map<Promise<void>, Followed>();
@@ -153,6 +156,8 @@ export abstract class Sender implements QueueOwner {
   ): Promise<PromiseSettledResult<RecordMetadata>[]>;
   async sendBatch(topic: string | SendableTopic, records: readonly TypedRecord[], options?: SendOptions) {
     if (!Array.isArray(records)) throw new FlotillaError('INVALID_RECORD', `sendBatch takes an array of records, not ${shown(records)}`);
+    const isPlain = typeof topic === 'string' && options === undefined && !this.#intercepted && !this.#schemaWaits;
+    if (isPlain && !this.watchesSends) return this.#deliverAll(topic, records as readonly RecordToSend[]);
     return Promise.allSettled(Array.from(records, (record) => this.send(topic as SendableTopic, record, options)));
   }
 
@@ -298,6 +303,25 @@ export abstract class Sender implements QueueOwner {
       return Promise.reject(error);
     }
     return options?.signal ? abortable(promise, options.signal) : promise;
+  }
+
+  #deliverAll(topic: string, records: readonly RecordToSend[]): Promise<PromiseSettledResult<RecordMetadata>[]> {
+    const { length } = records;
+    const results = new BatchResults(length);
+    for (let at = 0; at < length; at++) {
+      const waiting = results.waitingAt(at);
+      try {
+        this.assertOpen();
+        const made = encoded(records[at] as RecordToSend);
+        const size = recordSizeBound(made.key, made.value, made.headers);
+        this.#buffer.assertFits(size);
+        if (this.#buffer.hasSpace(size)) this.#accept(topic, made, size, waiting);
+        else this.#deliver(topic, made, undefined).then(waiting.resolve.bind(waiting), waiting.reject.bind(waiting));
+      } catch (error) {
+        waiting.reject(error);
+      }
+    }
+    return results.settled;
   }
 
   /** An enqueued record that interceptors look after: it has its room from now on, and `flush` waits for it, too. */

@@ -21,6 +21,8 @@ const ENDED = new FlotillaError('INVALID_TXN_STATE', 'the transaction has ended'
  */
 export class Transaction extends Sender {
   /** @internal */
+  protected override readonly watchesSends = true;
+  /** @internal */
   readonly offsets: PendingOffsets;
   readonly #session: ProducerSession;
   #identity: ProducerIdentity | undefined;

@@ -118,7 +118,7 @@ function segmentsOf(path: string): string[] {
   const segments = path.replace(/^\/+/, '').split('/');
   if (segments.at(-1) === '') segments.pop();
   try {
-    return segments.map(decodeURIComponent);
+    return path.includes('%') ? segments.map(decodeURIComponent) : segments;
   } catch {
     throw new Refusal('BAD_REQUEST', `The path ${quoted(path)} is not percent-encoded UTF-8. Write a % in a subject as %25.`);
   }
