@@ -1,5 +1,5 @@
 /**
- * `node bench/console.ts`: the console on a cluster of three with many topics and groups, in Chromium.
+ * `npm run bench:console`: the console on a cluster of three with many topics and groups, in Chromium.
  *
  *   --topics N, --groups N   default: 10,000 and 2,000. Each group is behind in a topic of its own
  *   --replicas N             of each topic (1)

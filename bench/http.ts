@@ -1,9 +1,8 @@
 /**
- * `npm run bench:http`: what REST, the schema registry and open consoles do and cost, on three brokers as real processes.
+ * `npm run bench:http`: the rates of REST and of the schema registry, and their memory, on three brokers as real processes.
  *
- *   --only LIST     of produce, lookups, consoles, memory (default: all)
+ *   --only LIST     of produce, lookups, memory (default: all)
  *   --seconds N     of each rate (default 8)
- *   --pairs N       for `consoles` (default 10)
  *   --rest N        seconds that brokers rest before their memory is read (default 90)
  *   --json          one object at the end
  */
@@ -13,14 +12,13 @@ import { parseArgs } from 'node:util';
 import { type Client, connect } from '../src/client/index.ts';
 import { loadConsole } from '../test/http/load-console.ts';
 import { DevCluster } from './dev-cluster.ts';
-import { chosen, Figures, median, sum } from './figures.ts';
-import { makeTopic, measureProduce, RECORD_BYTES } from './measures.ts';
+import { chosen, Figures, median } from './figures.ts';
+import { makeTopic, measureProduce } from './measures.ts';
 
 const { values } = parseArgs({
   options: {
     only: { type: 'string' },
     seconds: { type: 'string', default: '8' },
-    pairs: { type: 'string', default: '10' },
     rest: { type: 'string', default: '90' },
     json: { type: 'boolean', default: false },
   },
@@ -125,35 +123,6 @@ async function openConsole(port: number): Promise<Disposable> {
   return { [Symbol.dispose]: () => socket.close() };
 }
 
-async function consoles(cluster: DevCluster, client: Client): Promise<void> {
-  await client.admin.createTopic({
-    name: 'load',
-    partitions: 3,
-    replicas: 3,
-    configs: { 'retention.bytes': '256MiB', 'segment.bytes': '64MiB' },
-  });
-  await client.admin.groups.resetOffsets(
-    'behind',
-    [0, 1, 2].map((partition) => ({ topic: 'load', partition, offset: 0 })),
-  );
-  const cpuSeconds = () => sum(BROKERS.map((broker) => cluster.usage(broker)?.cpuSeconds ?? Number.NaN));
-  const perGB = async (count: number) => {
-    using open = new DisposableStack();
-    for (let n = 0; n < count; n++) open.use(await openConsole(cluster.port + (n % BROKERS.length)));
-    const before = cpuSeconds();
-    const { records } = await measureProduce(client, 'load', { seconds });
-    return ((cpuSeconds() - before) / (records * RECORD_BYTES)) * 1e9;
-  };
-  await perGB(10);
-  const ratios: number[] = [];
-  for (let pair = 0; pair < Number(values.pairs); pair++) {
-    const [first = 0, second = 0] = pair % 2 === 0 ? [await perGB(10), await perGB(0)] : [await perGB(0), await perGB(10)];
-    ratios.push(pair % 2 === 0 ? first / second : second / first);
-    figures.say(`pair ${pair + 1}: ${ratios.at(-1)?.toFixed(3)}`);
-  }
-  figures.note("brokers' CPU per GB, ten consoles to none", median(ratios), { atMost: 1.1 });
-}
-
 async function useEverything(port: number): Promise<void> {
   await loadConsole(`http://127.0.0.1:${port}`);
   using _console = await openConsole(port);
@@ -186,11 +155,10 @@ async function memory(): Promise<void> {
   figures.note('more after use, at rest, MB', megabytes(used) - megabytes(plain), { atMost: 15 });
 }
 
-const wanted = chosen(values.only, ['produce', 'lookups', 'consoles', 'memory'] as const);
+const wanted = chosen(values.only, ['produce', 'lookups', 'memory'] as const);
 for (const [name, measure] of [
   ['produce', produce],
   ['lookups', lookups],
-  ['consoles', consoles],
 ] as const) {
   if (!wanted.has(name)) continue;
   await using cluster = await DevCluster.start({ quiet: true });

@@ -85,6 +85,7 @@ test('when a broker stops, an upload learns how far it came, and a consumer lose
   upload.write('{"value":"b"}\n');
   await expect.poll(other.values, { timeout: 20_000 }).toEqual(['b']);
   await rig.brokers.pop()?.[Symbol.asyncDispose]();
+  expect((await rig.client.admin.groups.describe('moved')).members, 'it has left, and did not time out').toEqual([]);
   expect(await answer).toMatchObject({ code: 'BROKER_NOT_AVAILABLE', tried: 1 });
   expect(await failed.promise).toMatchObject({ retriable: true });
   await Promise.all([doomed.close(), ended]);

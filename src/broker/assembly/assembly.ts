@@ -67,7 +67,6 @@ function addParts({ ground, held, membership, upkeep, security, schemas, callerC
   parts.add('orphaned transactions', held.orphans);
   parts.add('calls to transaction coordinators', held.router);
   parts.add("the schemas' topic", schemas);
-  parts.add('channels for HTTP callers', { stop: () => callerChannels.close() });
   parts.add('retention', upkeep.retention);
   parts.add('initial users', security.initialUsers);
   parts.add('expired tokens', security.tokenSweeper);
@@ -75,6 +74,7 @@ function addParts({ ground, held, membership, upkeep, security, schemas, callerC
   parts.add('registration', membership.registration);
   parts.add('leaderships', membership.leaderships);
   parts.add('drain', membership.drain);
+  parts.add('channels for HTTP callers', callerChannels);
 }
 
 /** What is read at each use needs nothing: only those that wait must be told. */

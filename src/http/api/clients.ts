@@ -1,6 +1,7 @@
 /** The SDK clients that a broker runs for those who call it over HTTP: one for each caller, closed after a minute without a request. */
 import type { Timer } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { DRAIN_MS } from '../../broker/access/brokers/on-behalf.ts';
 import type { Caller } from '../../broker/access/caller.ts';
 import { isSecured } from '../../broker/config/security.ts';
 import type { ServedOperations } from '../../broker/operations/served.ts';
@@ -29,7 +30,7 @@ export class Clients {
   constructor(served: ServedOperations) {
     this.#served = served;
     served.stopping.addEventListener('abort', () => {
-      for (const [key, entry] of this.#entries) this.#close(key, entry);
+      for (const [key, entry] of this.#entries) this.#close(key, entry, DRAIN_MS);
     });
   }
 
@@ -81,10 +82,10 @@ export class Clients {
     entry.idle = this.#served.broker.environment.after(IDLE_MS, () => this.#close(key, entry));
   }
 
-  #close(key: string, entry: Entry): void {
+  #close(key: string, entry: Entry, deadlineMs = 0): void {
     entry.idle?.cancel();
     if (this.#entries.get(key) === entry) this.#entries.delete(key);
     // Whoever waited for a record has been told of its fate.
-    entry.opened.then((client) => client.close({ deadlineMs: 0 })).catch(() => undefined);
+    entry.opened.then((client) => client.close({ deadlineMs })).catch(() => undefined);
   }
 }

@@ -4,7 +4,9 @@
  *
  *   flotilla-on-behalf-of: percent-encoded JSON [principal, host, listener, byDelegationToken]
  */
+import type { Environment } from '../../../base/environment.ts';
 import { FlotillaError } from '../../../base/errors.ts';
+import { pause } from '../../../base/pause.ts';
 import type { MetadataView } from '../../../metadata/image.ts';
 import type { CallContext, Connect, RpcChannel, RpcStream, StreamOptions } from '../../../rpc/types.ts';
 import { BROKER } from '../../../security/principal.ts';
@@ -45,6 +47,9 @@ export interface CallerRoute {
 /** Half of what a broker takes on one connection, so that calls have room beside the streams. */
 const STREAMS_PER_CONNECTION = 500;
 
+/** When a broker stops, its callers' clients have so long to deliver their records and to leave their groups. */
+export const DRAIN_MS = 2_000;
+
 interface Shared {
   readonly channel: RpcChannel;
   streams: number;
@@ -54,12 +59,16 @@ export interface CallerChannelsOptions {
   readonly config: BrokerConfig;
   readonly metadata: Pick<MetadataView, 'image'>;
   readonly connect: Connect;
+  readonly environment: Environment;
 }
 
 /** Connections to each broker, this one included, which all callers share. */
 export class CallerChannels {
   readonly #options: CallerChannelsOptions;
   readonly #shared = new Map<string, Shared[]>();
+  /** The channels that clients have opened and not closed. */
+  readonly #inUse = new Set<RpcChannel>();
+  #whenUnused = () => {};
   #isClosed = false;
 
   constructor(options: CallerChannelsOptions) {
@@ -75,11 +84,22 @@ export class CallerChannels {
     const header = encodeURIComponent(JSON.stringify([caller.principal, caller.host, listener, caller.byDelegationToken === true]));
     return {
       bootstrap: own.listeners.get(listener) ?? own.peerAddress,
-      connect: (address) => callerChannel(address, header, () => this.#channelTo(address, listener)),
+      connect: (address) => {
+        const closed = () => {
+          if (this.#inUse.delete(channel) && this.#inUse.size === 0) this.#whenUnused();
+        };
+        const channel = callerChannel(address, header, () => this.#channelTo(address, listener), closed);
+        this.#inUse.add(channel);
+        return channel;
+      },
     };
   }
 
-  close(): void {
+  /** Waits for the clients to close, for at most {@link DRAIN_MS} and a share of `leftMs`. */
+  async stop(leftMs: number): Promise<void> {
+    const unused = new AbortController();
+    this.#whenUnused = () => unused.abort();
+    if (this.#inUse.size > 0) await pause(this.#options.environment, Math.min(DRAIN_MS, leftMs / 4), unused.signal);
     this.#isClosed = true;
     for (const { channel } of [...this.#shared.values()].flat()) channel.close();
     this.#shared.clear();
@@ -117,7 +137,7 @@ function ownAddress({ listeners, interBrokerListener, security }: BrokerConfig):
 }
 
 /** Closing it ends its own streams, and leaves the connection open. */
-function callerChannel(address: string, header: string, shared: () => Shared | undefined): RpcChannel {
+function callerChannel(address: string, header: string, shared: () => Shared | undefined, onClosed: () => void): RpcChannel {
   const streams = new Set<Pick<RpcStream<never>, 'cancel'>>();
   const named = <O extends StreamOptions>(options: O): O => ({ ...options, headers: { ...options.headers, [ON_BEHALF_HEADER]: header } });
   const gone = () => new FlotillaError('NETWORK_EXCEPTION', `No broker is at ${address} any more. Try again.`);
@@ -146,6 +166,7 @@ function callerChannel(address: string, header: string, shared: () => Shared | u
     },
     close() {
       for (const stream of streams) stream.cancel();
+      onClosed();
     },
   };
 }
