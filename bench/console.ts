@@ -57,24 +57,30 @@ async function fill(client: Client): Promise<void> {
   });
 }
 
-/** Each in a browser with an empty cache. The broker has no sample for it yet. */
+/** Each in a browser with an empty cache, and no sample at the broker yet; then reloaded. */
 async function notePages(figures: Figures, url: string): Promise<void> {
   await using browser = await launchChromium();
   for (const [hash, selector] of Object.entries(pages)) {
     const times: number[] = [];
+    const reloads: number[] = [];
     for (let round = 0; round < 3; round++) {
       // Another client id is another viewer, who shares no sample.
       await using tab = await visit(browser, url, { extraHTTPHeaders: { 'flotilla-client-id': `bench ${hash} ${round}` } });
       await tab.open(hash);
-      const shownAt = await tab.page.waitForFunction((wanted) => document.querySelector(wanted) && performance.now(), selector);
-      times.push(Number(await shownAt.jsonValue()));
-      if (hash !== '#/' || round > 0) continue;
+      const shownMs = async () =>
+        Number(
+          await (await tab.page.waitForFunction((wanted) => document.querySelector(wanted) && performance.now(), selector)).jsonValue(),
+        );
+      times.push(await shownMs());
       const sizes = await tab.page.evaluate(() =>
         performance.getEntries().map((each) => (each as PerformanceResourceTiming).transferSize ?? 0),
       );
-      figures.note('first page, kB on the wire', sum(sizes) / 1000, { atMost: 150 });
+      if (hash === '#/' && round === 0) figures.note('first page, kB on the wire', sum(sizes) / 1000, { atMost: 150 });
+      await tab.page.reload();
+      reloads.push(await shownMs());
     }
     figures.note(`${hash} with an empty cache, ms`, median(times), { atMost: 1000 });
+    figures.note(`${hash} reloaded, ms`, median(reloads), { atMost: 1000 });
   }
 }
 

@@ -2,33 +2,28 @@
 import { create } from '@bufbuild/protobuf';
 import { topicIdToBytes } from '../../base/ids.ts';
 import { stateToWire } from '../../controller/wire.ts';
-import {
-  PartitionMetadataSchema,
-  type PartitionRecovery,
-  PartitionRecoverySchema,
-  type TopicMetadata,
-  TopicMetadataSchema,
-} from '../../gen/flotilla/v1/admin_pb.ts';
+import { type PartitionRecovery, PartitionRecoverySchema, type TopicMetadata } from '../../gen/flotilla/v1/admin_pb.ts';
 import { type BrokerNode, BrokerNodeSchema, type ConfigEntry, ConfigEntrySchema } from '../../gen/flotilla/v1/common_pb.ts';
 import type { TopicImage } from '../../metadata/image.ts';
 import type { KnownBroker } from '../operations/cluster.ts';
 import type { PartitionDescription } from '../operations/other-brokers.ts';
 
+/** Without `create`, which takes longer than encoding does when there are thousands of topics. */
 export function topicToWire({ name, topicId, partitions, configs }: TopicImage): TopicMetadata {
-  return create(TopicMetadataSchema, {
+  return {
+    $typeName: 'flotilla.v1.TopicMetadata',
     name,
     topicId: topicIdToBytes(topicId),
-    partitions: partitions.map(({ partition, leader = 0, leaderEpoch, replicas, recoveries }) =>
-      create(PartitionMetadataSchema, {
-        partition,
-        leader,
-        leaderEpoch,
-        replicas: replicas.map(({ brokerId }) => brokerId),
-        recoveries: recoveriesToWire(recoveries),
-      }),
-    ),
+    partitions: partitions.map(({ partition, leader = 0, leaderEpoch, replicas, recoveries }) => ({
+      $typeName: 'flotilla.v1.PartitionMetadata',
+      partition,
+      leader,
+      leaderEpoch,
+      replicas: replicas.map(({ brokerId }) => brokerId),
+      recoveries: recoveriesToWire(recoveries),
+    })),
     configs: configEntries(configs),
-  });
+  };
 }
 
 export function recoveriesToWire(recoveries: PartitionDescription['recoveries']): PartitionRecovery[] {
