@@ -23,6 +23,11 @@ const slow = [
   'test/broker/leader-spread.test.ts',
   'test/storage/corruption/corruption.test.ts',
   'test/storage/cleaning-crashes.test.ts',
+  'test/sim/compacted.test.ts',
+  'test/mutants/generated/generated.test.ts',
+  'test/client/package.e2e.test.ts',
+  'test/http/api/{bounds,confluent,rights}.test.ts',
+  'test/schema/protobuf/{bounds,compiler}.test.ts',
 ];
 const byNode = { experimental: { viteModuleRunner: false, nodeLoader: false } };
 

@@ -9,6 +9,7 @@ import { Controller } from '../../../src/gen/flotilla/v1/controller_pb.ts';
 import { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { Logins, RenewRequestSchema } from '../../../src/gen/flotilla/v1/login_pb.ts';
 import { Raft } from '../../../src/gen/flotilla/v1/raft_pb.ts';
+import { SchemaPeers } from '../../../src/gen/flotilla/v1/schema_peers_pb.ts';
 import { TransactionPeers } from '../../../src/gen/flotilla/v1/transaction_peers_pb.ts';
 import { LOGIN_ID_HEADER, type RpcStream, type StreamHandler } from '../../../src/rpc/types.ts';
 import { ALICE, basic, CLOSED, ClosedCluster } from '../access/closed-cluster.ts';
@@ -49,7 +50,7 @@ describe('on a SASL listener', () => {
     const methods = (await allServices()).flatMap((service) => service.methods);
     expect(methods.length).toBeGreaterThan(40);
     for (const method of methods) {
-      const isOfBrokers = method.parent === Raft || method.parent === Controller || method.parent === TransactionPeers;
+      const isOfBrokers = [Raft, Controller, TransactionPeers, SchemaPeers].some((service) => service === method.parent);
       const outcomes = [];
       for (const headers of [{}, { authorization: 'Cluster' }, { authorization: 'Cluster AAAA' }, ...(isOfBrokers ? [alice] : [])])
         outcomes.push(await world.ask(world.channel(1), method, create(method.input), headers));
