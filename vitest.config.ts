@@ -11,6 +11,8 @@ export const shared = {
   // No module keeps state that a test could leave to the next; loading them anew for each file took a third of the time.
   isolate: false,
   maxWorkers: 3,
+  // A worker runs hundreds of files. By default V8 lets its heap grow to four times what is alive, and fresh memory is slow on virtual machines.
+  execArgv: ['--heap-growing-percent=50'],
 } satisfies InlineConfig;
 
 /** These replace a module, which needs Vite's module runner. Node loads all others itself, which is a fifth faster. */
