@@ -141,7 +141,7 @@ describe.each(['CLIENT', 'INTERNAL'])('a connection to %s', (listener) => {
   };
 
   it('that speaks HTTP/1.1 is told what there is, and closed', async () => {
-    expect(await heard(port(), 'GET / HTTP/1.1\r\nHost: localhost\r\n\r\n')).toMatch(/^HTTP\/1.1 404 [\s\S]*there are \/livez/);
+    expect(await heard(port(), 'GET /none HTTP/1.1\r\nHost: localhost\r\n\r\n')).toMatch(/^HTTP\/1.1 404 [\s\S]*there are \/livez/);
   });
 
   it('that speaks nonsense is closed', async () => {

@@ -23,7 +23,7 @@ export async function startRecordsRig(options?: WebClusterOptions) {
     async topic(partitions = 1, configs: Readonly<Record<string, string>> = {}) {
       const name = `t${++topics}`;
       const path = `/api/topics/${name}/records`;
-      await cluster.client.admin.createTopic({ name, partitions, configs });
+      await cluster.client.admin.createTopic({ name, partitions, configs, replicas: cluster.brokers.length });
       return {
         name,
         path,
