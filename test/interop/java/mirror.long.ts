@@ -37,7 +37,8 @@ test('a topic moves with its settings, and a consumer that moves goes on where i
   const [topic, groupId] = [fresh('moving'), fresh('group')];
   const produce = (kafka: typeof old, from: number, to: number) => {
     const messages = Array.from({ length: to - from }, (_, at) => ({ key: String((from + at) % 5), value: String(from + at) }));
-    return connected(kafka.producer(), (producer) => producer.send({ topic, messages }));
+    // On a busy machine kafkajs sends a request again, and the source would have its records twice.
+    return connected(kafka.producer({ idempotent: true }), (producer) => producer.send({ topic, messages }));
   };
   const configEntries = [{ name: 'retention.ms', value: '86400000' }];
   await connected(old.admin(), (admin) => admin.createTopics({ topics: [{ topic, numPartitions: 3, configEntries }] }));
