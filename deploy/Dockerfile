@@ -6,7 +6,9 @@ FROM ${BASE} AS modules
 WORKDIR /flotilla
 COPY package.json package-lock.json ./
 # The base image has Node 24 already, so the pinned one stays out. Types and source maps are 8 MB that nothing runs.
+# npm also installs TypeScript, 25 MB, as an optional peer of valibot.
 RUN npm ci --omit=dev --no-audit --no-fund && rm -rf node_modules/node-linux-* node_modules/node-bin-* node_modules/.bin/node \
+  && rm -rf node_modules/typescript node_modules/@typescript node_modules/.bin/tsc \
   && find node_modules -type f \( -name '*.d.ts' -o -name '*.d.[cm]ts' -o -name '*.map' \) -delete
 
 FROM ${BASE} AS root
