@@ -46,8 +46,6 @@ export interface SiteOptions {
   readonly served: () => ServedOperations | undefined;
   /** Ends the process: an invariant is broken. */
   readonly fatal: (error: Error) => void;
-  /** Default: STALL_TIMEOUT_MS of exchange.ts. */
-  readonly stallTimeoutMs?: number;
 }
 
 export interface HttpOptions {

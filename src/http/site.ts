@@ -45,7 +45,7 @@ export class Site {
   constructor(options: SiteOptions, log: Logger) {
     this.#options = options;
     this.#log = log;
-    this.#bounds = { heldBytes: 0, stallTimeoutMs: options.stallTimeoutMs ?? STALL_TIMEOUT_MS };
+    this.#bounds = { heldBytes: 0, stallTimeoutMs: STALL_TIMEOUT_MS };
   }
 
   has(url: string): boolean {

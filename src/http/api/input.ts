@@ -6,6 +6,9 @@ import { quoted } from '../../base/shown.ts';
 import { HttpError } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 
+/** The media types of a body that is read as JSON. The second is what `curl -d` says of any body, and the third what `fetch` says of any string. */
+export const JSON_TYPES = /^(?:application\/(?:[\w.-]+\+)?json|application\/x-www-form-urlencoded|text\/plain|)$/;
+
 /** Errors: INVALID_REQUEST. `isStrict`: parameters that have no shape are refused. */
 export function readInput(shapes: v.ObjectEntries, fromPath: ReadonlyMap<string, string>, search: string, isStrict: boolean) {
   const query = new URLSearchParams(search);
@@ -25,9 +28,8 @@ export function readInput(shapes: v.ObjectEntries, fromPath: ReadonlyMap<string,
 export async function readJson<Shape extends v.GenericSchema>(exchange: Exchange, shape: Shape): Promise<v.InferOutput<Shape>> {
   const text = await exchange.text();
   const { mediaType } = exchange;
-  // The second is what `curl -d` says of any body, and the third what `fetch` says of any string.
-  const isJson = /^(?:application\/(?:[\w.-]+\+)?json|application\/x-www-form-urlencoded|text\/plain|)$/.test(mediaType);
-  if (text !== '' && !isJson) throw new HttpError(415, 'INVALID_REQUEST', `The body has the type ${mediaType}. Send application/json.`);
+  if (text !== '' && !JSON_TYPES.test(mediaType))
+    throw new HttpError(415, 'INVALID_REQUEST', `The body has the type ${mediaType}. Send application/json.`);
   if (hasTooManyValues(text))
     throw new FlotillaError('MESSAGE_TOO_LARGE', `The body has more than ${MAX_VALUES} commas and brackets. Send less at a time.`);
   return checked(shape, text.trim() === '' ? {} : parseJson(text, 'The body'), 'The body');

@@ -4,7 +4,7 @@ import { FlotillaError } from '../../../base/errors.ts';
 import { toFlotillaError } from '../../../broker/operations/failures.ts';
 import { HttpError, statusOf } from '../../errors.ts';
 import { type Exchange, MAX_BODY_BYTES } from '../../exchange.ts';
-import { checked } from '../input.ts';
+import { checked, JSON_TYPES } from '../input.ts';
 import { CsvRows } from './csv.ts';
 import { isObject, MAX_JSON_BYTES, parseExact } from './exact-json.ts';
 import { type Gateway, nextTurn, Turn } from './gateway.ts';
@@ -14,8 +14,6 @@ import { inDoubt, inRounds, type Outcome, type Outgoing, senderOf, sizeOf } from
 import { type ProduceAnswer, type ProduceInput, type ProduceProgress, recordsToSend } from './shapes.ts';
 
 const LINES = /^application\/(?:x-)?(?:ndjson|jsonl|jsonlines)$/;
-/** The second is what `curl -d` says of any body, and the third what `fetch` says of any string. */
-const ONE_JSON = /^(?:application\/(?:[\w.-]+\+)?json|application\/x-www-form-urlencoded|text\/plain|)$/;
 /** In one JSON body. Its answer has an entry for each. */
 const MAX_RECORDS = 50_000;
 
@@ -28,7 +26,7 @@ export async function produce(gateway: Gateway, input: ProduceInput, exchange: E
     throw new FlotillaError('INVALID_REQUEST', 'The parameter keyColumn is for a CSV file. Send Content-Type: text/csv.');
   if (input.raw ?? mediaType === 'application/octet-stream') return produceRaw(gateway, input, exchange);
   if (LINES.test(mediaType) || mediaType === 'text/csv') return produceStream(gateway, input, exchange);
-  if (ONE_JSON.test(mediaType)) return produceJson(gateway, input, parseBody(await exchange.text(MAX_JSON_BYTES)));
+  if (JSON_TYPES.test(mediaType)) return produceJson(gateway, input, parseBody(await exchange.text(MAX_JSON_BYTES)));
   const advice = 'Send application/json, application/x-ndjson or text/csv, or add ?raw=true to send the body as one value.';
   throw new HttpError(415, 'INVALID_REQUEST', `The body has the type ${mediaType}. ${advice}`);
 }
