@@ -201,6 +201,8 @@ export const SECURITY_LEVEL = 5;
 export const TRANSACTIONS_LEVEL = 6;
 /** From this level on every broker serves the registry's log, checks records against schemas, and knows calls on behalf of an HTTP caller. No file changes. */
 export const SCHEMAS_LEVEL = 7;
+/** From this level on the metadata say on which machine a broker runs: record 35, and format 5 of the image. */
+export const MACHINES_LEVEL = 8;
 /** The feature level that a new cluster starts at, and the highest that this build reads. */
 export const FEATURE_LEVEL = SCHEMAS_LEVEL;
 /** The lowest that this build runs at. */

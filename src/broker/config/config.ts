@@ -24,6 +24,7 @@ import {
   parseVoter,
   type QuorumVoter,
 } from './listeners.ts';
+import { machineOf } from './machine.ts';
 import { allOf, unknownTopicKeys } from './names.ts';
 import { checkProtection, listenerOfProtocol } from './protection.ts';
 import { type SecurityConfig, type SecurityValues, securityConfig } from './security.ts';
@@ -89,6 +90,8 @@ export interface BrokerConfig {
   readonly bootstrapServers: readonly string[];
   readonly dataDirectory: string;
   readonly rack: string | undefined;
+  /** In lower case. Undefined: the broker is a machine of its own. */
+  readonly machine: string | undefined;
   readonly numPartitions: number;
   readonly defaultReplicationFactor: number;
   /** A topic is made when one of Kafka's clients uses it first. */
@@ -329,6 +332,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[]): Broker
       clusterId: text('cluster.id') as ClusterId | undefined,
       dataDirectory: dataDirectory(list('log.dirs'), text('log.dir')),
       rack: text('broker.rack') || undefined,
+      machine: machineOf(text('broker.machine')),
       numPartitions: number('num.partitions'),
       defaultReplicationFactor: number('default.replication.factor'),
       autoCreateTopics: text('auto.create.topics.enable') === 'true',

@@ -7,6 +7,7 @@
 import { connectionKeys } from './connections.ts';
 import { groupKeys } from './groups.ts';
 import { httpKeys, schemaValidations } from './http.ts';
+import { machineKeys } from './machine.ts';
 import { securityKeys } from './security-keys.ts';
 import { transactionKeys } from './transactions.ts';
 import type { ConfigKey } from './value.ts';
@@ -115,6 +116,7 @@ export const brokerKeys = [
     dynamic: false,
     doc: 'Failure domain: replicas of a partition are spread over racks. Empty: none.',
   },
+  ...machineKeys,
   {
     key: 'num.partitions',
     type: 'int',
