@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { writeInt32, writeInt64 } from '../base/big-endian.ts';
 import { BATCH_CRC_START, BATCH_HEADER_BYTES, BATCH_MAGIC, BATCH_OVERHEAD_BYTES, BatchAttribute, BatchField } from './batch.ts';
-import { type Compression, CompressionCodec, type Crc32c, type RecordHeader } from './types.ts';
+import { type Compression, CompressionCodec, type CompressionName, type Crc32c, type RecordHeader } from './types.ts';
 import { utf8Size, writeUtf8 } from './utf8.ts';
 import { varintSize, varlongSize, writeVarint, writeVarlong } from './varint.ts';
 
@@ -21,6 +21,8 @@ export interface BatchBuilderOptions {
   readonly isTransactional?: boolean | undefined;
   /** Only brokers write control batches: see marker.ts. */
   readonly isControl?: boolean | undefined;
+  /** Of its buffer, for who knows that the batch will be large. Default: 16 KiB. */
+  readonly initialBytes?: number | undefined;
 }
 
 /** At most how many bytes a record adds to a batch before compression. */
@@ -49,7 +51,7 @@ export class BatchBuilder {
 
   constructor(options: BatchBuilderOptions) {
     this.crc32c = options.crc32c;
-    this.buffer = new Uint8Array(options.isControl ? INITIAL_CONTROL_BYTES : INITIAL_BYTES);
+    this.buffer = new Uint8Array(options.initialBytes ?? (options.isControl ? INITIAL_CONTROL_BYTES : INITIAL_BYTES));
     this.compression = options.compression;
     this.kind = (options.isTransactional ? BatchAttribute.transactional : 0) | (options.isControl ? BatchAttribute.control : 0);
   }
@@ -57,6 +59,11 @@ export class BatchBuilder {
   /** Bytes of the batch so far, before compression, its header included. */
   get sizeBytes(): number {
     return this.position;
+  }
+
+  /** Bytes of its buffer. */
+  get capacityBytes(): number {
+    return this.buffer.length;
   }
 
   /** Records in the batch so far. */
@@ -105,14 +112,24 @@ export class BatchBuilder {
 
   /** The finished batch, owned by the caller; the builder is empty again, with no producer. At least one record must be in it. */
   build(): Uint8Array {
+    const { compression } = this;
+    const plain = this.view();
+    const isPlain = compression === undefined || compression.name === 'none';
+    const batch = isPlain ? plain.slice() : compressedBatch(plain, compression.name, compression.compress(recordsOf(plain)));
+    writeInt32(batch, BatchField.crc, this.crc32c(batch.subarray(BATCH_CRC_START)));
+    this.reset();
+    return batch;
+  }
+
+  /** The batch where it stands, not compressed and without a checksum. It is valid until the builder is reset. At least one record must be in it. */
+  view(): Uint8Array {
     assert(this.records > 0, 'a batch has at least one record');
-    const batch = this.payload();
-    const attributes = CompressionCodec[this.compression?.name ?? 'none'] | this.kind;
+    const batch = this.buffer.subarray(0, this.position);
     writeInt32(batch, BatchField.batchLength, batch.length - BATCH_OVERHEAD_BYTES);
     writeInt32(batch, BatchField.leaderEpoch, -1);
     batch[BatchField.magic] = BATCH_MAGIC;
     batch[BatchField.attributes] = 0;
-    batch[BatchField.attributes + 1] = attributes;
+    batch[BatchField.attributes + 1] = this.kind;
     writeInt32(batch, BatchField.lastOffsetDelta, this.records - 1);
     writeInt64(batch, BatchField.baseTimestamp, this.baseTimestamp);
     writeInt64(batch, BatchField.maxTimestamp, this.maxTimestamp);
@@ -121,8 +138,6 @@ export class BatchBuilder {
     batch[BatchField.producerEpoch + 1] = this.producerEpoch;
     writeInt32(batch, BatchField.baseSequence, this.baseSequence);
     writeInt32(batch, BatchField.recordCount, this.records);
-    writeInt32(batch, BatchField.crc, this.crc32c(batch.subarray(BATCH_CRC_START)));
-    this.reset();
     return batch;
   }
 
@@ -133,15 +148,6 @@ export class BatchBuilder {
     this.setProducer(-1, -1, -1);
   }
 
-  /** The batch with its records, behind a header of zeros. */
-  private payload(): Uint8Array {
-    if (this.compression === undefined || this.compression.name === 'none') return this.buffer.slice(0, this.position);
-    const compressed = this.compression.compress(this.buffer.subarray(BATCH_HEADER_BYTES, this.position));
-    const batch = new Uint8Array(BATCH_HEADER_BYTES + compressed.length);
-    batch.set(compressed, BATCH_HEADER_BYTES);
-    return batch;
-  }
-
   private reserve(bytes: number): void {
     const needed = this.position + bytes;
     if (needed <= this.buffer.length) return;
@@ -150,6 +156,21 @@ export class BatchBuilder {
     grown.set(this.buffer.subarray(0, this.position));
     this.buffer = grown;
   }
+}
+
+/** What a codec compresses of a batch. */
+export function recordsOf(batch: Uint8Array): Uint8Array {
+  return batch.subarray(BATCH_HEADER_BYTES);
+}
+
+/** A new batch with the header of `plain`, and with `records`, which are its records compressed. Its checksum is still to be written. */
+export function compressedBatch(plain: Uint8Array, codec: CompressionName, records: Uint8Array): Uint8Array {
+  const batch = new Uint8Array(BATCH_HEADER_BYTES + records.length);
+  batch.set(plain.subarray(0, BATCH_HEADER_BYTES));
+  batch.set(records, BATCH_HEADER_BYTES);
+  writeInt32(batch, BatchField.batchLength, batch.length - BATCH_OVERHEAD_BYTES);
+  batch[BatchField.attributes + 1] = (plain[BatchField.attributes + 1] as number) | CompressionCodec[codec];
+  return batch;
 }
 
 function nullableSize(bytes: Uint8Array | null): number {

@@ -28,9 +28,11 @@ export class ProducerBatch {
   builder: BatchBuilder | undefined;
   /** Once it is built. */
   bytes: Uint8Array | undefined;
+  /** The builder whose buffer `bytes` is a part of, if they are no copy. */
+  lender: BatchBuilder | undefined;
   count = 0;
-  /** What it takes of the producer's buffer. */
   readonly createdAtMs: number;
+  /** What it takes of the producer's buffer. */
   bufferedBytes = 0;
   /** -1: none yet. */
   baseSequence = -1;

@@ -12,8 +12,7 @@ import type { Environment, Timer } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import type { ProduceResult } from '../../gen/flotilla/v1/data_pb.ts';
 import { stampProducer } from '../../record/batch.ts';
-import { BatchBuilder } from '../../record/builder.ts';
-import type { Compression, Crc32c, RecordHeader } from '../../record/types.ts';
+import type { RecordHeader } from '../../record/types.ts';
 import { fromWire, isRetriable } from '../cluster/calls.ts';
 import { failureOf, neverConnected } from '../cluster/connection-failure.ts';
 import { type MetadataCache, noSuchPartition, type TopicState } from '../cluster/metadata-cache.ts';
@@ -21,6 +20,7 @@ import { type Reach, UnreachableBrokerError } from '../cluster/reach.ts';
 import { deniedAt, isDenied, isFinalRefusal, isRefusal } from '../cluster/refusals.ts';
 import { retryDelayMs } from '../wait.ts';
 import { halves, ProducerBatch, type Waiting } from './batch.ts';
+import { BatchSealer, type SealerOptions } from './batch-sealer.ts';
 import type { ProduceStream, StreamedQueue } from './produce-stream.ts';
 
 /** A batch of this size is sent though the broker is busy; while it can't be sent, it grows up to `maxBatchBytes`. */
@@ -41,17 +41,11 @@ export interface QueueOwner {
   settled(batch: ProducerBatch, error: FlotillaError | undefined, queue: PartitionQueue): void;
 }
 
-export interface QueueSettings {
+export interface QueueSettings extends SealerOptions {
   readonly idempotent: boolean;
   readonly maxInFlight: number;
   readonly maxBatchBytes: number;
   readonly deliveryTimeoutMs: number;
-  readonly compression: Compression | undefined;
-  readonly crc32c: Crc32c;
-  /** Buffers to build in, shared by the producer's partitions. */
-  readonly builders: BatchBuilder[];
-  /** Set for the queues of a transaction. */
-  readonly transactionalId?: string | undefined;
 }
 
 const sequenceErrors = new Set(['OUT_OF_ORDER_SEQUENCE_NUMBER', 'UNKNOWN_PRODUCER_ID', 'INVALID_PRODUCER_EPOCH']);
@@ -65,6 +59,7 @@ export class PartitionQueue implements StreamedQueue {
   readonly #owner: QueueOwner;
   readonly #environment: Environment;
   readonly #settings: QueueSettings;
+  readonly #sealer: BatchSealer;
   #id: string;
   #open: ProducerBatch | undefined;
   /** Built and unresolved, in order. */
@@ -96,6 +91,7 @@ export class PartitionQueue implements StreamedQueue {
     this.#owner = owner;
     this.#environment = owner.environment;
     this.#settings = owner.settings;
+    this.#sealer = new BatchSealer(owner.settings);
     this.#maxBatchBytes = owner.settings.maxBatchBytes;
     this.topic = topic.name;
     this.topicId = topic.topicId;
@@ -118,11 +114,11 @@ export class PartitionQueue implements StreamedQueue {
   ): void {
     let open = this.#open;
     if (open?.builder && open.builder.sizeBytes + size > this.#maxBatchBytes) {
-      this.#build(open, false);
+      this.#build(open);
       open = this.#open;
     }
     if (open === undefined) {
-      open = new ProducerBatch(this.#builder(), sinceMs ?? this.#environment.monotonicMs());
+      open = new ProducerBatch(this.#sealer.open(), sinceMs ?? this.#environment.monotonicMs());
       this.#open = open;
     }
     open.builder?.append(key, value, headers, timestamp);
@@ -142,10 +138,11 @@ export class PartitionQueue implements StreamedQueue {
     if (batch === undefined) {
       const open = this.#open;
       if (open?.builder === undefined || (!idle && open.builder.sizeBytes < TARGET_BATCH_BYTES)) return undefined;
-      batch = this.#build(open, true);
+      batch = this.#build(open);
       if (batch === undefined) return undefined;
     }
-    if (batch.baseSequence < 0 && this.#settings.idempotent) this.#number(batch);
+    if (this.#settings.idempotent) this.#number(batch);
+    else if (batch.attempts === 0) this.#stamp(batch, -1, -1);
     batch.inFlight = true;
     batch.attempts++;
     this.#inFlight++;
@@ -193,6 +190,7 @@ export class PartitionQueue implements StreamedQueue {
       this.#attempt = 0;
       this.#worked = true;
       this.#remove(batch);
+      this.#sealer.acknowledged(batch);
       if (!batch.settled) {
         batch.succeed(this.partition, error ? -1 : Number(result.baseOffset), Number(result.logAppendTimeMs));
         this.#owner.settled(batch, undefined, this);
@@ -269,32 +267,18 @@ export class PartitionQueue implements StreamedQueue {
 
   // Batches
 
-  /** With its sequence, if it is `sent` now. Undefined: the codec failed, and so have its records. */
-  #build(batch: ProducerBatch, sent: boolean): ProducerBatch | undefined {
-    const builder = batch.builder;
-    if (builder === undefined) return batch;
+  /** Undefined: the codec failed, and so have its records. */
+  #build(batch: ProducerBatch): ProducerBatch | undefined {
     this.#open = undefined;
-    const numbered = sent && this.#settings.idempotent;
-    if (numbered) builder.setProducer(this.#producerId, this.#epoch, this.#nextSequence);
     try {
-      batch.bytes = builder.build();
+      this.#sealer.seal(batch);
     } catch (error) {
-      builder.reset();
       this.#settle(batch, new FlotillaError('INVALID_RECORD', `the batch can't be compressed: ${messageOf(error)}`, { cause: error }));
       return undefined;
-    } finally {
-      batch.builder = undefined;
-      this.#settings.builders.push(builder);
     }
-    if (numbered) this.#takeSequence(batch);
     batch.ordinal = this.#nextOrdinal++;
     this.#batches.push(batch);
     return batch;
-  }
-
-  #builder(): BatchBuilder {
-    const { compression, crc32c, builders } = this.#settings;
-    return builders.pop() ?? new BatchBuilder({ compression, crc32c, isTransactional: this.transactionalId !== '' });
   }
 
   /**
@@ -303,23 +287,18 @@ export class PartitionQueue implements StreamedQueue {
    * the broker refuses the halves' sequences, and they fail as what may have been appended.)
    */
   #split(batch: ProducerBatch): void {
-    const parts = halves(batch, this.#settings.compression, () => this.#builder());
+    const parts = halves(batch, this.#settings.compression, () => this.#sealer.open());
     let sequence = batch.baseSequence;
     let largest = 0;
     for (const [at, part] of parts.entries()) {
-      const { builder } = part;
-      if (builder === undefined) continue;
-      largest = Math.max(largest, builder.sizeBytes);
+      largest = Math.max(largest, part.builder?.sizeBytes ?? 0);
+      this.#sealer.seal(part);
       part.ordinal = batch.ordinal + at;
       part.maybeAppended = batch.maybeAppended;
-      if (sequence >= 0) {
-        part.baseSequence = sequence;
-        builder.setProducer(this.#producerId, this.#epoch, sequence);
-        sequence = (sequence + part.count) % SEQUENCE_LIMIT;
-      }
-      part.bytes = builder.build();
-      part.builder = undefined;
-      this.#settings.builders.push(builder);
+      if (sequence < 0) continue;
+      part.baseSequence = sequence;
+      this.#stamp(part, this.#producerId, this.#epoch);
+      sequence = (sequence + part.count) % SEQUENCE_LIMIT;
     }
     // More than half of what it takes: the batch was more than that, and this is its larger half.
     this.#maxBatchBytes = Math.min(this.#maxBatchBytes, largest);
@@ -332,15 +311,17 @@ export class PartitionQueue implements StreamedQueue {
     this.#rewindAtOnce = true;
   }
 
-  #takeSequence(batch: ProducerBatch): void {
+  /** Gives a built batch that has none the next sequence, under the producer id of now. */
+  #number(batch: ProducerBatch): void {
+    if (batch.baseSequence >= 0) return;
     batch.baseSequence = this.#nextSequence;
     this.#nextSequence = (this.#nextSequence + batch.count) % SEQUENCE_LIMIT;
+    this.#stamp(batch, this.#producerId, this.#epoch);
   }
 
-  /** Gives a built batch the next sequence, under the producer id of now. */
-  #number(batch: ProducerBatch): void {
-    this.#takeSequence(batch);
-    if (batch.bytes) stampProducer(batch.bytes, this.#producerId, this.#epoch, batch.baseSequence, this.#settings.crc32c);
+  /** Writes the producer, the sequence and the checksum into the batch. */
+  #stamp(batch: ProducerBatch, producerId: number, epoch: number): void {
+    stampProducer(this.bytesOf(batch), producerId, epoch, batch.baseSequence, this.#settings.crc32c);
   }
 
   #remove(batch: ProducerBatch): void {
@@ -359,10 +340,7 @@ export class PartitionQueue implements StreamedQueue {
   #giveUp(batch: ProducerBatch, error: FlotillaError): void {
     if (batch === this.#open) {
       this.#open = undefined;
-      if (batch.builder) {
-        batch.builder.reset();
-        this.#settings.builders.push(batch.builder);
-      }
+      this.#sealer.discard(batch);
     } else {
       this.#remove(batch);
       if (batch.baseSequence >= 0) this.#resetting = true;

@@ -1,0 +1,76 @@
+/**
+ * From a batch's records to its bytes: the buffers that batches are built in, and their compression.
+ * New memory costs ten times as much as a copy, so a large batch is sent from the buffer that it was built in, and that buffer is used again.
+ */
+import { BatchBuilder, compressedBatch, recordsOf } from '../../record/builder.ts';
+import type { Compression, Crc32c } from '../../record/types.ts';
+import type { ProducerBatch } from './batch.ts';
+
+/** Buffers that come back from sent batches are kept up to this number: a burst must not hold its memory for ever. */
+export const MAX_SPARE_BUILDERS = 16;
+
+export interface SealerOptions {
+  readonly compression: Compression | undefined;
+  readonly crc32c: Crc32c;
+  /** Buffers to build in, shared by the producer's partitions. */
+  readonly builders: BatchBuilder[];
+  /** Set for the queues of a transaction. */
+  readonly transactionalId?: string | undefined;
+}
+
+/** One for each partition. The bytes that it makes have no producer and no checksum yet: both are stamped when they are first sent. */
+export class BatchSealer {
+  readonly #options: SealerOptions;
+  /** Of the batch before, if that filled its buffer: the next one is likely to be as large. */
+  #initialBytes: number | undefined;
+
+  constructor(options: SealerOptions) {
+    this.#options = options;
+  }
+
+  /** An empty builder. */
+  open(): BatchBuilder {
+    const { crc32c, builders, transactionalId } = this.#options;
+    return builders.pop() ?? new BatchBuilder({ crc32c, isTransactional: Boolean(transactionalId), initialBytes: this.#initialBytes });
+  }
+
+  /** Gives an open batch its bytes. @throws what the codec throws */
+  seal(batch: ProducerBatch): void {
+    const { builder } = batch;
+    if (builder === undefined) return;
+    const { compression } = this.#options;
+    const plain = builder.view();
+    // A batch in a buffer of more than twice its size would take more memory than maxBufferedBytes counts on.
+    const fills = plain.length * 2 >= builder.capacityBytes;
+    this.#initialBytes = fills ? builder.capacityBytes : undefined;
+    if (compression === undefined && fills) {
+      batch.bytes = plain;
+      batch.lender = builder;
+      batch.builder = undefined;
+      return;
+    }
+    try {
+      batch.bytes = compression ? compressedBatch(plain, compression.name, compression.compress(recordsOf(plain))) : plain.slice();
+    } finally {
+      this.discard(batch);
+    }
+  }
+
+  /** Takes back the builder of an open batch. */
+  discard(batch: ProducerBatch): void {
+    if (batch.builder === undefined) return;
+    batch.builder.reset();
+    this.#options.builders.push(batch.builder);
+    batch.builder = undefined;
+  }
+
+  /** The broker has the batch. If it was sent more than once, a stream that broke may still be writing it, so its buffer is left alone. */
+  acknowledged(batch: ProducerBatch): void {
+    const { lender } = batch;
+    const { builders } = this.#options;
+    batch.lender = undefined;
+    if (lender === undefined || batch.attempts > 1 || builders.length >= MAX_SPARE_BUILDERS) return;
+    lender.reset();
+    builders.push(lender);
+  }
+}

@@ -1,0 +1,58 @@
+/** The buffers of a partition's batches: when they are used again, and when they must not be. */
+import { beforeEach, expect, it, vi } from 'vitest';
+import { MAX_SPARE_BUILDERS } from '../../../src/client/producer/batch-sealer.ts';
+import { validateBatch } from '../../../src/record/batch.ts';
+import type { BatchBuilder } from '../../../src/record/builder.ts';
+import { crc32c } from '../../../src/record/crc32c.ts';
+import { append, done, FakeOwner, refused, send } from './queue-owner.ts';
+
+const LARGE = 10_000;
+
+let owner: FakeOwner;
+beforeEach(() => {
+  owner = new FakeOwner();
+});
+
+it('builds in the buffer of a large batch again once it is acknowledged, and not before', async () => {
+  const queue = await owner.queueOf();
+  append(queue, 2, LARGE);
+  const [first, second] = send(queue);
+  expect(second!.bytes!.buffer).not.toBe(first!.bytes!.buffer);
+  queue.receive(first!, done(0));
+  append(queue, 1, LARGE);
+  expect(send(queue)[0]!.bytes!.buffer).toBe(first!.bytes!.buffer);
+});
+
+it('leaves the buffer of a batch alone that was sent twice', async () => {
+  const builders: BatchBuilder[] = [];
+  const queue = await owner.queueOf({ builders });
+  append(queue, 1, LARGE);
+  queue.receive(send(queue)[0]!, refused('NOT_LEADER_OR_FOLLOWER', 2));
+  await owner.brokers.time.run(0);
+  queue.receive(send(queue)[0]!, done(0));
+  expect([owner.ended.length, builders]).toEqual([1, []]);
+});
+
+it('copies a small batch, so that it does not hold a large buffer', async () => {
+  const queue = await owner.queueOf();
+  append(queue, 1, 500);
+  const { bytes } = send(queue)[0]!;
+  expect(bytes!.buffer.byteLength).toBe(bytes!.length);
+});
+
+it('keeps only some buffers of a burst', async () => {
+  const builders: BatchBuilder[] = [];
+  const queue = await owner.queueOf({ builders, maxInFlight: 1 });
+  append(queue, 2 * MAX_SPARE_BUILDERS, LARGE);
+  for (let [batch] = send(queue); batch; [batch] = send(queue)) queue.receive(batch, done(0));
+  expect(builders).toHaveLength(MAX_SPARE_BUILDERS);
+});
+
+it.each([true, false])('sums each batch once, idempotent: %s', async (idempotent) => {
+  const counted = vi.fn(crc32c);
+  const queue = await owner.queueOf({ idempotent, crc32c: counted });
+  append(queue, 3, LARGE);
+  const batches = send(queue);
+  for (const { bytes } of batches) validateBatch(bytes!, { crc32c, maxBytes: 2 * LARGE });
+  expect([batches.length, counted.mock.calls.length]).toEqual([3, 3]);
+});
