@@ -110,6 +110,7 @@ function registrationOf(request: RegisterBrokerRequest) {
     directoryId: request.directoryId as DirectoryId,
     incarnation: Number(request.incarnation),
     rack: request.rack === '' ? undefined : request.rack,
+    machine: request.machine === '' ? undefined : request.machine,
     listeners: new Map(request.listeners.map(({ name, address }) => [name, address])),
     peerAddress: request.peerAddress,
     roles:

@@ -2,11 +2,13 @@
  * Which process speaks for a broker (docs/adr/0016). Two can show the same data directory, since disks are copied. The one that is
  * registered speaks for the broker as long as it answers at its address; after that, the next one that registers.
  */
+
 import { FlotillaError } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
 import type { BrokerRegistration, MetadataImage } from '../metadata/image.ts';
-import { type MetadataRecord, OPERATIONS_LEVEL } from '../metadata/records.ts';
+import { MACHINES_LEVEL, type MetadataRecord, OPERATIONS_LEVEL } from '../metadata/records.ts';
 import type { DirectoryIdentity } from './forming.ts';
+import { checkLevel } from './operations.ts';
 import type { RegisterBroker } from './types.ts';
 
 /** Raft.Identify at an address; undefined: nobody answers there within a moment. */
@@ -41,10 +43,12 @@ export async function checkRegistered(
 /**
  * The records that register the process.
  * @throws DUPLICATE_BROKER_REGISTRATION while another disk is live under this id; DATA_DIRECTORY for one that was removed;
- * INVALID_CONFIG while another live broker has the same address; BROKER_NOT_AVAILABLE when another process registered meanwhile.
+ * INVALID_CONFIG while another live broker has the same address; BROKER_NOT_AVAILABLE when another process registered meanwhile;
+ * UNSUPPORTED_VERSION for a machine below its feature level.
  */
 export function registrationRecords(image: MetadataImage, asks: RegisterBroker, { asked, isLive }: RegistrationCheck): MetadataRecord[] {
   checkNotRemoved(image, asks);
+  if (asks.machine !== undefined) checkLevel(image, MACHINES_LEVEL);
   const known = image.brokers.get(asks.brokerId);
   if (known !== undefined && known.directoryId !== asks.directoryId) {
     if (!known.fenced && isLive(known.brokerId)) throw duplicate(known, `the data directory ${known.directoryId}`);
@@ -67,10 +71,11 @@ function checkAddress({ brokers }: MetadataImage, { brokerId, peerAddress }: Reg
 }
 
 function registered(process: RegisterBroker, featureLevel: number): MetadataRecord[] {
-  const { brokerId, directoryId, incarnation, rack, listeners, peerAddress, roles } = process;
-  const record = { type: 'registerBroker', brokerId, directoryId, incarnation, rack, listeners, peerAddress } as const;
-  if ((roles.broker && roles.controller) || featureLevel < OPERATIONS_LEVEL) return [record];
-  return [record, { type: 'processRoles', brokerId, roles }];
+  const { brokerId, directoryId, incarnation, rack, machine, listeners, peerAddress, roles } = process;
+  const records: MetadataRecord[] = [{ type: 'registerBroker', brokerId, directoryId, incarnation, rack, listeners, peerAddress }];
+  if (!(roles.broker && roles.controller) && featureLevel >= OPERATIONS_LEVEL) records.push({ type: 'processRoles', brokerId, roles });
+  if (machine !== undefined) records.push({ type: 'brokerMachine', brokerId, machine });
+  return records;
 }
 
 /** Where a broker is now. */

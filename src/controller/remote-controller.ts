@@ -357,12 +357,13 @@ class RemoteController implements Controller {
   }
 
   async registerBroker(registration: RegisterBroker, signal: AbortSignal): Promise<void> {
-    const { brokerId, directoryId, incarnation, rack, listeners, peerAddress, roles } = registration;
+    const { brokerId, directoryId, incarnation, rack, machine, listeners, peerAddress, roles } = registration;
     const message = create(RegisterBrokerRequestSchema, {
       brokerId,
       directoryId,
       incarnation: BigInt(incarnation),
       rack: rack ?? '',
+      machine: machine ?? '',
       listeners: Array.from(listeners, ([name, address]) => ({ name, address })),
       peerAddress,
       roles: processRoles.filter((role) => roles[role]),

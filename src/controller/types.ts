@@ -187,6 +187,8 @@ export interface RegisterBroker {
   readonly directoryId: DirectoryId;
   readonly incarnation: number;
   readonly rack: string | undefined;
+  /** Only from feature level 8 on. Absent: it is a machine of its own. */
+  readonly machine?: string | undefined;
   readonly listeners: ReadonlyMap<string, string>;
   readonly peerAddress: string;
   readonly roles: ProcessRoles;

@@ -135,6 +135,9 @@ class Draft {
       case 'processRoles':
         this.#changeBroker(record.brokerId, { roles: record.roles });
         return;
+      case 'brokerMachine':
+        this.#changeBroker(record.brokerId, { machine: record.machine });
+        return;
       case 'removeBroker':
         this.#removeBroker(record.brokerId);
         return;
@@ -268,7 +271,7 @@ class Draft {
     this.#changedBrokers.add(registration.brokerId);
   }
 
-  #changeBroker(brokerId: BrokerId, change: Partial<Pick<BrokerRegistration, 'fenced' | 'state' | 'roles'>>): void {
+  #changeBroker(brokerId: BrokerId, change: Partial<Pick<BrokerRegistration, 'fenced' | 'state' | 'roles' | 'machine'>>): void {
     const before = must(this.#brokers.get(brokerId), 'broker of a record', brokerId);
     const after = { ...before, ...change };
     if (after.fenced !== before.fenced || after.state !== before.state || after.roles !== before.roles) this.#setBroker(after);

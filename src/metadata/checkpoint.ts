@@ -1,8 +1,8 @@
 /**
  * A whole image in bytes: for the StateStore, and for brokers that follow from further back than the log reaches.
  *
- *   u8 format (4; 3 below feature level 5, 2 below level 3, 1 below level 2), varint index, u8 formed, [uuid clusterId], varint featureLevel, varint nextReplicaId, varint nextProducerId,
- *   varint brokers, for each by id: a registerBroker record's body, u8 fenced, and from format 3 on: u8 state, u8 roles
+ *   u8 format (5; 4 below feature level 8, 3 below level 5, 2 below level 3, 1 below level 2), varint index, u8 formed, [uuid clusterId], varint featureLevel, varint nextReplicaId, varint nextProducerId,
+ *   varint brokers, for each by id: a registerBroker record's body, u8 fenced, and from format 3 on: u8 state, u8 roles; from format 5 on: u8 hasMachine, [string machine]
  *   from format 3 on: varint brokers that are configured, for each by id: varint brokerId (0: the cluster), strings configs,
  *     varint removed directories, for each: uuid directoryId
  *   varint topics, for each by id: uuid topicId, string name, strings configs, varint d, d × (varint brokerId, uuid directoryId),
@@ -35,15 +35,18 @@ import {
 import { asCreated } from './partition-replicas.ts';
 import { PersistentMap } from './persistent-map.ts';
 import {
+  MACHINES_LEVEL,
   MOVING_REPLICAS_LEVEL,
   OPERATIONS_LEVEL,
   readBrokerState,
   readIntroduction,
+  readOptional,
   readRecovery,
   readReplicas as readReplicasWithDisks,
   readRoles,
   SECURITY_LEVEL,
   writeIntroduction,
+  writeOptional,
   writeRecovery,
   writeReplicas as writeReplicasWithDisks,
   writeRoles,
@@ -55,13 +58,15 @@ import { readSecurity, writeSecurity } from './security-checkpoint.ts';
 const FIRST_FORMAT = 1;
 const MOVES_FORMAT = 2;
 const OPERATIONS_FORMAT = 3;
-const FORMAT = 4;
+const SECURITY_FORMAT = 4;
+const MACHINES_FORMAT = 5;
 
 function formatOf(featureLevel: number): number {
   // Brokers of the release before read no later format, and there may be some until the feature level is raised.
   if (featureLevel < MOVING_REPLICAS_LEVEL) return FIRST_FORMAT;
   if (featureLevel < OPERATIONS_LEVEL) return MOVES_FORMAT;
-  return featureLevel < SECURITY_LEVEL ? OPERATIONS_FORMAT : FORMAT;
+  if (featureLevel < SECURITY_LEVEL) return OPERATIONS_FORMAT;
+  return featureLevel < MACHINES_LEVEL ? SECURITY_FORMAT : MACHINES_FORMAT;
 }
 
 export function encodeImage(image: MetadataImage): Uint8Array {
@@ -80,14 +85,14 @@ export function encodeImage(image: MetadataImage): Uint8Array {
   w.varint(image.topics.size);
   for (const topicId of [...image.topics.keys()].sort()) writeTopic(w, must(image.topics.get(topicId), 'topic', topicId), format);
   if (format >= OPERATIONS_FORMAT) writeQuorum(w, image);
-  if (format === FORMAT) writeSecurity(w, image.security);
+  if (format >= SECURITY_FORMAT) writeSecurity(w, image.security);
   return w.finish();
 }
 
 export function decodeImage(bytes: Uint8Array): MetadataImage {
   const r = new ByteReader(bytes);
   const format = r.u8();
-  if (format < FIRST_FORMAT || format > FORMAT)
+  if (format < FIRST_FORMAT || format > MACHINES_FORMAT)
     throw new MalformedRecordError(`metadata checkpoint format ${format}: this broker is older than it, upgrade the broker`);
   const index = r.varint();
   const clusterId = r.u8() === 0 ? undefined : (r.uuid() as ClusterId);
@@ -110,7 +115,7 @@ export function decodeImage(bytes: Uint8Array): MetadataImage {
     topicIds = topicIds.with(topic.name, topic.topicId);
   }
   const quorum = format >= OPERATIONS_FORMAT ? readQuorum(r) : { controllers: undefined, recovery: undefined };
-  const security = format === FORMAT ? readSecurity(r) : emptySecurity;
+  const security = format >= SECURITY_FORMAT ? readSecurity(r) : emptySecurity;
   r.end();
   const numbers = { index, featureLevel, nextReplicaId, nextProducerId };
   return { ...numbers, clusterId, brokers, brokerConfigs, removedDirectories, topics, topicIds, ...quorum, security };
@@ -135,6 +140,7 @@ function writeBroker(w: ByteWriter, broker: BrokerRegistration, format: number):
   writeIntroduction(w, broker);
   w.u8(broker.fenced ? 1 : 0);
   if (format >= OPERATIONS_FORMAT) writeRoles(w.u8(brokerStates.indexOf(broker.state)), broker.roles);
+  if (format >= MACHINES_FORMAT) writeOptional(w, broker.machine);
 }
 
 function writeBrokerConfigs(w: ByteWriter, brokerConfigs: MetadataImage['brokerConfigs']): void {
@@ -152,12 +158,14 @@ function readBrokerConfigs(r: ByteReader): MetadataImage['brokerConfigs'] {
 }
 
 function readBroker(r: ByteReader, format: number): BrokerRegistration {
-  return {
+  const broker: BrokerRegistration = {
     ...readIntroduction(r),
     fenced: r.u8() === 1,
     state: format >= OPERATIONS_FORMAT ? readBrokerState(r) : 'active',
     roles: format >= OPERATIONS_FORMAT ? readRoles(r) : ALL_ROLES,
   };
+  const machine = format >= MACHINES_FORMAT ? readOptional(r) : undefined;
+  return machine === undefined ? broker : { ...broker, machine };
 }
 
 function writeTopic(w: ByteWriter, topic: TopicImage, format: number): void {

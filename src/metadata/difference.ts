@@ -47,7 +47,8 @@ function sameConfigs(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, stri
 
 function sameBroker(a: BrokerRegistration | undefined, b: BrokerRegistration): boolean {
   if (a === undefined) return false;
-  const same = a.directoryId === b.directoryId && a.incarnation === b.incarnation && a.rack === b.rack && a.fenced === b.fenced;
+  const same = a.directoryId === b.directoryId && a.incarnation === b.incarnation && a.fenced === b.fenced;
+  const samePlace = a.rack === b.rack && a.machine === b.machine && a.peerAddress === b.peerAddress;
   const sameRoles = a.roles.broker === b.roles.broker && a.roles.controller === b.roles.controller;
-  return a === b || (same && sameRoles && a.state === b.state && a.peerAddress === b.peerAddress && sameConfigs(a.listeners, b.listeners));
+  return a === b || (same && sameRoles && samePlace && a.state === b.state && sameConfigs(a.listeners, b.listeners));
 }

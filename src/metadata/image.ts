@@ -81,6 +81,8 @@ export interface BrokerRegistration extends BrokerIntroduction {
   readonly fenced: boolean;
   readonly state: BrokerState;
   readonly roles: ProcessRoles;
+  /** Its `broker.machine`. Absent: it is a machine of its own. */
+  readonly machine?: string | undefined;
 }
 
 /** New replicas of partitions may be put on it. */

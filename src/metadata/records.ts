@@ -40,6 +40,7 @@
  *                                The partition's group is another from here on: its generation is one more, and the survivor is its only replica.
  *   26    clusterSeparated       uuid clusterId. This log was copied, and the copy is a cluster of its own from here on.
  *   27 to 34                     users, ACLs, quotas and delegation tokens: security-records.ts
+ *   35    brokerMachine          varint brokerId, string machine. Follows the registerBroker of a broker that has one, from feature level 8 on.
  *
  * `replicas`: varint how many, for each varint replicaId, varint brokerId, uuid directoryId. Types 12 to 15 are written from feature level 2 on, 16 to 25
  * from 3 on. Type 26 is written at any level: only into a copy, on whose directories no release starts that does not read it.
@@ -92,6 +93,7 @@ export type MetadataRecord =
   | { readonly type: 'setControllers'; readonly replicas: readonly ReplicaAssignment[] }
   | ControllerMembersRecord
   | { readonly type: 'processRoles'; readonly brokerId: BrokerId; readonly roles: ProcessRoles }
+  | { readonly type: 'brokerMachine'; readonly brokerId: BrokerId; readonly machine: string }
   | QuorumRecoveredRecord
   | RecoverPartitionRecord
   | SecurityRecord;
@@ -204,7 +206,7 @@ export const SCHEMAS_LEVEL = 7;
 /** From this level on the metadata say on which machine a broker runs: record 35, and format 5 of the image. */
 export const MACHINES_LEVEL = 8;
 /** The feature level that a new cluster starts at, and the highest that this build reads. */
-export const FEATURE_LEVEL = SCHEMAS_LEVEL;
+export const FEATURE_LEVEL = MACHINES_LEVEL;
 /** The lowest that this build runs at. */
 export const LEAST_FEATURE_LEVEL = 1;
 
@@ -382,6 +384,11 @@ const bodies: BodyCodecs<MetadataRecord> = {
     read: (r) => ({ type: 'clusterSeparated', clusterId: r.uuid() as ClusterId }),
   },
   ...securityBodies,
+  brokerMachine: {
+    number: 35,
+    write: (w, r) => w.varint(r.brokerId).string(r.machine),
+    read: (r) => ({ type: 'brokerMachine', brokerId: r.varint() as BrokerId, machine: r.string() }),
+  },
 };
 
 const VERSION = 0;

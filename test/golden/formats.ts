@@ -8,7 +8,7 @@ import { groupCodec } from '../../src/coordinator/group/records.ts';
 import { applyRecords } from '../../src/metadata/apply.ts';
 import { decodeImage, encodeImage } from '../../src/metadata/checkpoint.ts';
 import type { MetadataImage } from '../../src/metadata/image.ts';
-import { metadataCodec } from '../../src/metadata/records.ts';
+import { type MetadataRecord, metadataCodec } from '../../src/metadata/records.ts';
 import { decodeFrame, encodeFrames, type GroupMessage } from '../../src/raft/codec.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../src/raft/core/configuration.ts';
 import type { Entry } from '../../src/raft/core/entry.ts';
@@ -127,6 +127,12 @@ const imageText = ({ index, clusterId, featureLevel, brokers, topics, nextReplic
 
 const securedImage = applyRecords(movedImage, movedImage.index + 1, [{ type: 'featureLevel', level: 5 }, ...securityRecords]).image;
 const securedText = (secured: MetadataImage) => ({ ...imageText(secured), security: securityText(secured.security) });
+
+const machineRecords: readonly MetadataRecord[] = [
+  { type: 'featureLevel', level: 8 },
+  ...[...securedImage.brokers.keys()].slice(0, 2).map((brokerId) => ({ type: 'brokerMachine', brokerId, machine: 'big-1' }) as const),
+];
+const machinesImage = applyRecords(securedImage, securedImage.index + 1, machineRecords).image;
 
 const groupsText = ({ groups: all, transactions, markers }: GroupsImage) => ({
   groups: [...all.values()].map(({ members, classic, offsets, pending, ...group }) => ({
@@ -444,6 +450,20 @@ export const formats: readonly Format[] = [
     write: () => encodeRecords(metadataCodec, securityRecords),
     read: (bytes) => decodeRecords(metadataCodec, bytes),
     says: securityRecords,
+    uncovered: 'all',
+  },
+  {
+    name: 'metadata-machines-v0',
+    write: () => encodeRecords(metadataCodec, machineRecords),
+    read: (bytes) => decodeRecords(metadataCodec, bytes),
+    says: machineRecords,
+    uncovered: 'all',
+  },
+  {
+    name: 'metadata-image-v5',
+    write: () => encodeImage(machinesImage),
+    read: (bytes) => securedText(decodeImage(bytes)),
+    says: securedText(machinesImage),
     uncovered: 'all',
   },
   {

@@ -37,7 +37,7 @@ export function topicRecord(image: MetadataImage, number: number, partitions: re
 }
 
 export const formed: readonly MetadataRecord[] = [
-  { type: 'featureLevel', level: 5 },
+  { type: 'featureLevel', level: 8 },
   { type: 'clusterFormed', clusterId: uuid<ClusterId>(0xc1), nextReplicaId: 4 },
   brokerRecord(1),
   brokerRecord(2, 1, 'rack-b'),
@@ -84,6 +84,7 @@ const FOURTH = 4 as BrokerId;
 /** The next record for a random choice, one that fits the image. */
 function recordFor(image: MetadataImage, choice: Choice): MetadataRecord {
   const { kind, a, b, c } = choice;
+  if (kind === 25) return { type: 'brokerMachine', brokerId: ((b % 3) + 1) as BrokerId, machine: `machine-${c % 2}` };
   if (kind > 20) return securityRecordFor(a, b, c);
   const topics = [...image.topics.keys()].sort();
   const topicId = topics[a % Math.max(1, topics.length)];
@@ -128,7 +129,7 @@ function recordFor(image: MetadataImage, choice: Choice): MetadataRecord {
   return { type: 'partitionLeader', topicId, partition, leader: broker, leaderEpoch: c % 20 };
 }
 
-const choice = fc.record({ kind: fc.nat(24), a: fc.nat(1000), b: fc.nat(1000), c: fc.nat(1000) });
+const choice = fc.record({ kind: fc.nat(25), a: fc.nat(1000), b: fc.nat(1000), c: fc.nat(1000) });
 const choices = (entries: number) => fc.array(fc.array(choice, { maxLength: 6 }), { maxLength: entries });
 
 /** Entries of a metadata log, each with its records. */
@@ -159,11 +160,11 @@ export function imagesOf(log: readonly (readonly MetadataRecord[])[]): MetadataI
 const LEVELS: Partial<Record<MetadataRecord['type'], number>> = {
   ...{ setTarget: 2, clearTarget: 2, replicasCommitted: 2, replicaFailed: 2 },
   ...{ brokerConfig: 3, brokerState: 3, removeBroker: 3, addPartitions: 3, setTargets: 3, setControllers: 3, controllerMembers: 3 },
-  ...{ processRoles: 3, quorumRecovered: 3, recoverPartition: 3 },
+  ...{ processRoles: 3, quorumRecovered: 3, recoverPartition: 3, brokerMachine: 8 },
 };
 
 /** `branch`: no two logs give the same id to a topic. */
-function continued(before: MetadataRecord[][], entries: readonly Choice[][], { branch = 0, level = 5 } = {}): MetadataRecord[][] {
+function continued(before: MetadataRecord[][], entries: readonly Choice[][], { branch = 0, level = 8 } = {}): MetadataRecord[][] {
   const log = [...before];
   let image = imagesOf(log).at(-1) ?? emptyImage;
   for (const choices of entries) {

@@ -8,12 +8,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /**
- * The last commit at feature level 6: the newest from which there is a way to here, and back until level 7 is finalized. To be moved on with the feature level, to
+ * The last commit at feature level 7: the newest from which there is a way to here, and back until level 8 is finalized. To be moved on with the feature level, to
  * the last commit before it; the node_modules of today must do for it.
  */
-export const BASE = '6965d6e20bbe9c1eefebc8aef1eb1b1d540bc892';
+export const BASE = '36dbfcc393aa58f25df2f1df4a1d82c359aa9825';
 /** Its feature level. */
-export const BASE_LEVEL = 6;
+export const BASE_LEVEL = 7;
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 

@@ -61,8 +61,8 @@ export class MixedCluster implements AsyncDisposable {
   }
 
   /** Without waiting for it. */
-  launch(id: number, release: Release): BrokerUnderTest {
-    const broker = new BrokerUnderTest(['--config', this.#configOf(id)], { main: this.#mains[release] });
+  launch(id: number, release: Release, options: readonly string[] = []): BrokerUnderTest {
+    const broker = new BrokerUnderTest(['--config', this.#configOf(id), ...options], { main: this.#mains[release] });
     this.#brokers.set(id, broker);
     return broker;
   }

@@ -99,7 +99,6 @@ async function upgrade(): Promise<void> {
   await phase(`broker ${first} runs the new release beside two older ones`, async () => {
     await cluster.roll('newer', [first]);
     await operate('one-newer');
-    await schemasWait();
     await refused(
       'a level that not all read',
       client.admin.raiseFeatureLevel(FEATURE_LEVEL),
@@ -117,9 +116,9 @@ async function upgrade(): Promise<void> {
     await cluster.roll('newer', [first, controller]);
     assert.deepEqual(await features(), { finalized: BASE_LEVEL, available: FEATURE_LEVEL });
     await operate('all-newer');
-    await schemasWait();
+    await machineWaits(first);
   });
-  await phase(`feature level ${FEATURE_LEVEL} is finalized, and used`, finalize);
+  await phase(`feature level ${FEATURE_LEVEL} is finalized, and used`, () => finalize(first));
   if (!values.short) await phase(`a broker of the older release refuses to start at level ${FEATURE_LEVEL}`, () => noWayBack(second));
   await cluster.whole();
 }
@@ -133,7 +132,7 @@ async function mixedQuorum(second: number, controller: number): Promise<void> {
   await refused('a level that not all read', client.admin.raiseFeatureLevel(FEATURE_LEVEL), 'FEATURE_UPDATE_FAILED');
 }
 
-async function finalize(): Promise<void> {
+async function finalize(id: number): Promise<void> {
   const { code, err } = await cluster.flotilla('feature', 'upgrade');
   assert.equal(code, 0, err);
   assert.deepEqual(await features(), { finalized: FEATURE_LEVEL, available: FEATURE_LEVEL });
@@ -141,13 +140,32 @@ async function finalize(): Promise<void> {
   await transact('gone-back');
   await checkRecords('gone-back');
   await cluster.whole();
+  await nameMachine(id);
 }
 
-/** Whichever release the client reaches. */
-async function schemasWait(): Promise<void> {
-  await refused('a schema before its level', client.admin.schemas.register('too-early', { schema: '"string"' }), 'UNSUPPORTED_VERSION');
-  const checking = client.admin.alterTopicConfigs('one-newer', { set: { 'flotilla.schema.validation': 'id' } });
-  await refused('a check of records before its level', checking, 'UNSUPPORTED_VERSION', 'INVALID_CONFIG');
+/** The broker says what to do, and stays out until it is started without the setting. */
+async function machineWaits(id: number): Promise<void> {
+  await cluster.stop(id);
+  const broker = cluster.launch(id, 'newer', ['--set', 'broker.machine=big-1']);
+  const deadline = performance.now() + PASS_MS;
+  while (!broker.log.includes('broker.machine-too-early')) {
+    assert.ok(performance.now() < deadline, `a broker with a machine says nothing of the feature level: ${broker.log.slice(-2_000)}`);
+    await new Promise((resolve) => setTimeout(resolve, 100));
+  }
+  await cluster.stop(id);
+  await cluster.start(id, 'newer');
+  await cluster.whole();
+}
+
+/** A broker from before the upgrade gets a machine, and an older client still reads the cluster's description. */
+async function nameMachine(id: number): Promise<void> {
+  await cluster.stop(id);
+  await cluster.launch(id, 'newer', ['--set', 'broker.machine=big-1']).ready();
+  await cluster.whole();
+  const { brokers } = await client.admin.describeCluster();
+  assert.equal(brokers.find(({ brokerId }) => brokerId === id)?.machine, 'big-1');
+  await using older = await olderConnect({ bootstrap: cluster.bootstrap });
+  assert.equal((await older.admin.describeCluster()).brokers.length, IDS.length);
 }
 
 /** A topic from before the upgrade gets a schema, and refuses an older client's record that lacks it. */

@@ -78,6 +78,7 @@ function register(ground: Ground, partitions: Held['broker']['partitions'], cont
       directoryId: home.directoryId,
       incarnation: storage.incarnation,
       rack: config.rack,
+      machine: config.machine,
       listeners: advertised,
       peerAddress: here.peerAddress,
       roles: config.roles,

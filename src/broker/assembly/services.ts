@@ -1,7 +1,9 @@
 /** What a broker answers, over each protocol that it speaks. */
+
 import type { CallerChannels } from '../access/brokers/on-behalf.ts';
 import type { Logins } from '../access/logins/logins.ts';
 import { controllerIds } from '../membership/controllers.ts';
+import { machineTooEarly } from '../membership/machine-level.ts';
 import { LEADERS_WITHIN_MS, type Readiness, readinessOf } from '../membership/readiness.ts';
 import { type ObservedRooms, observe } from '../metrics/observation.ts';
 import { replicationOf } from '../metrics/replication.ts';
@@ -143,6 +145,7 @@ export function readinessOfRooms({ ground, held }: Rooms): () => Readiness {
       leaderless: isStarting ? replicationOf(assignedReplicas, host).leaderless : 0,
       stopping: stopping(),
       awaitsUsers: awaitsInitialUsers(config.security, metadata.image),
+      heldBack: machineTooEarly(config.machine, metadata.image.featureLevel),
     });
     wasReady ||= now.ready;
     return now;

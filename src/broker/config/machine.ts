@@ -1,5 +1,7 @@
 /** The setting that says which brokers fail together: part of the table in keys.ts. */
+
 import { FlotillaError } from '../../base/errors.ts';
+import { isMachineName, machineName } from '../../base/failure-domains.ts';
 import type { ConfigKey } from './value.ts';
 
 export const machineKeys = [
@@ -12,14 +14,11 @@ export const machineKeys = [
   },
 ] as const satisfies readonly ConfigKey[];
 
-/**
- * The name in lower case, as with host names: two spellings must not count as two machines.
- * Errors: INVALID_CONFIG.
- */
+/** Errors: INVALID_CONFIG. */
 export function machineOf(text: string | undefined): string | undefined {
-  const name = text?.trim().toLowerCase() ?? '';
+  const name = machineName(text ?? '');
   if (name === '') return undefined;
-  if (/^[a-z\d_][a-z\d._:-]{0,254}$/.test(name)) return name;
+  if (isMachineName(name)) return name;
   throw new FlotillaError(
     'INVALID_CONFIG',
     `broker.machine is ${text}, which is not a name. Use up to 255 letters, digits and . _ : - without quotes, such as the host name.`,

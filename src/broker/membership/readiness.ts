@@ -20,6 +20,8 @@ export interface ReadinessInput {
   readonly stopping: boolean;
   /** It has initial users, and the cluster has yet to take them: nobody could log in. */
   readonly awaitsUsers?: boolean;
+  /** Why it does not ask to be registered. */
+  readonly heldBack?: string | undefined;
 }
 
 /**
@@ -29,10 +31,12 @@ export interface ReadinessInput {
 export const LEADERS_WITHIN_MS = 60_000;
 
 /** Ready: registered and heard, every own replica open, with a leader, or known to be broken, and not on its way out. */
-export function readinessOf({ image, brokerId, incarnation, opening, leaderless, stopping, awaitsUsers }: ReadinessInput): Readiness {
+export function readinessOf(input: ReadinessInput): Readiness {
+  const { image, brokerId, incarnation, opening, leaderless, stopping, awaitsUsers, heldBack } = input;
   const reasons: string[] = [];
   if (stopping) reasons.push('it is stopping');
   if (image === undefined) reasons.push('it has not joined its cluster: a new cluster forms when all its controllers answer');
+  else if (heldBack !== undefined) reasons.push(heldBack);
   else reasons.push(...standing(image.brokers.get(brokerId), incarnation));
   if (awaitsUsers === true) reasons.push('the cluster has not taken its flotilla.initial.users yet');
   if (opening > 0) reasons.push(`${opening} of its replicas ${opening === 1 ? 'is' : 'are'} being opened`);

@@ -8,11 +8,13 @@ import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import type { BrokerHeartbeat, Controller, RegisterBroker } from '../../controller/types.ts';
 import type { MetadataView } from '../../metadata/image.ts';
-import { FEATURE_LEVEL } from '../../metadata/records.ts';
+import { FEATURE_LEVEL, MACHINES_LEVEL } from '../../metadata/records.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { Partitions } from '../partition/partitions.ts';
 import { within } from '../time/deadline.ts';
+import { until } from '../time/image-wait.ts';
 import { leaderLoad } from './leader-load.ts';
+import { machineTooEarly } from './machine-level.ts';
 
 /** Leaderships in one heartbeat; the rest follows in the next, at once. */
 export const MAX_REPORTED_LEADERS = 10_000;
@@ -22,11 +24,14 @@ export const LOAD_INTERVAL_MS = 10_000;
 
 const FIRST_RETRY_MS = 50;
 const MAX_RETRY_MS = 2000;
+/** A broker that reads the metadata log from its start passes through older feature levels. */
+const LEVEL_PATIENCE_MS = 3000;
 
 /** What a person has to see to, by the code of the refusal: told once as an error, and tried again. */
 const REFUSALS: ReadonlyMap<string, string> = new Map([
   ['DUPLICATE_BROKER_REGISTRATION', 'broker.duplicate'],
   ['INVALID_CONFIG', 'broker.address-taken'],
+  ['UNSUPPORTED_VERSION', 'broker.machine-too-early'],
 ]);
 
 export interface RegistrationOptions {
@@ -145,6 +150,7 @@ export class Registration {
     const { registration, controller, environment, requestTimeoutMs } = this.#options;
     const stopped = this.#stop.signal;
     if (!this.#registered) {
+      if (registration.machine !== undefined) await this.#untilMachinesCount(registration.machine);
       await within(environment, requestTimeoutMs, stopped, 'registering with the controller', (signal) =>
         controller.registerBroker(registration, signal),
       );
@@ -160,6 +166,18 @@ export class Registration {
     if (heartbeat.load !== undefined) this.#loadDueMs = environment.monotonicMs() + LOAD_INTERVAL_MS;
     for (const [partition, epoch] of reported) if (partition.leaderEpoch === epoch) this.#unreported.delete(partition);
     if (reported.length === MAX_REPORTED_LEADERS) this.#changed = true;
+  }
+
+  /** The broker checks the level itself, since a controller of an older release would register it and ignore the machine. */
+  async #untilMachinesCount(machine: string): Promise<void> {
+    const { metadata, environment } = this.#options;
+    const wait = (signal: AbortSignal) => until(metadata, ({ featureLevel }) => featureLevel >= MACHINES_LEVEL, signal);
+    try {
+      await within(environment, LEVEL_PATIENCE_MS, this.#stop.signal, 'waiting for the feature level', wait);
+    } catch (error) {
+      const reason = machineTooEarly(machine, metadata.image.featureLevel);
+      throw reason === undefined ? error : new FlotillaError('UNSUPPORTED_VERSION', reason);
+    }
   }
 
   #compose(): { heartbeat: BrokerHeartbeat; reported: readonly (readonly [Partition, number])[] } {

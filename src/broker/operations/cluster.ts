@@ -28,7 +28,7 @@ export interface ClusterDescription {
   readonly index: number;
 }
 
-export interface KnownBroker extends Pick<BrokerRegistration, 'brokerId' | 'rack' | 'fenced' | 'directoryId' | 'state'> {
+export interface KnownBroker extends Pick<BrokerRegistration, 'brokerId' | 'rack' | 'machine' | 'fenced' | 'directoryId' | 'state'> {
   /** For the caller; empty: there is none. */
   readonly address: string;
 }
@@ -52,10 +52,11 @@ export function describeCluster({ broker, hint }: Pick<ControllerContext, 'broke
  * often have a single listener, with a name of its own: then it is the one for brokers.
  */
 export function knownBrokers({ brokers }: Pick<MetadataImage, 'brokers'>, listener: string): readonly KnownBroker[] {
-  return Array.from(brokers.values(), ({ brokerId, listeners, rack, fenced, directoryId, state, roles, peerAddress }) => ({
+  return Array.from(brokers.values(), ({ brokerId, listeners, rack, machine, fenced, directoryId, state, roles, peerAddress }) => ({
     brokerId,
     address: listeners.get(listener) ?? (roles.broker ? '' : peerAddress),
     rack,
+    machine,
     fenced,
     directoryId,
     state,

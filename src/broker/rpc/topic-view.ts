@@ -36,7 +36,8 @@ export function configEntries(configs: ReadonlyMap<string, string>): ConfigEntry
   return Array.from(configs, ([key, value]) => create(ConfigEntrySchema, { key, value }));
 }
 
-export function brokerToWire({ brokerId, address, rack = '', fenced, directoryId, state }: KnownBroker, controllerId: number): BrokerNode {
+export function brokerToWire(broker: KnownBroker, controllerId: number): BrokerNode {
+  const { brokerId, address, rack = '', machine = '', fenced, directoryId, state } = broker;
   const controller = brokerId === controllerId;
-  return create(BrokerNodeSchema, { brokerId, address, rack, alive: !fenced, directoryId, controller, state: stateToWire(state) });
+  return create(BrokerNodeSchema, { brokerId, address, rack, machine, alive: !fenced, directoryId, controller, state: stateToWire(state) });
 }

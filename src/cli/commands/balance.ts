@@ -1,9 +1,11 @@
 /** `flotilla cluster balance`: evens what brokers hold and lead, after a plan that is shown first. */
+
 import { balanceInput, brokerLoads } from '../../client/admin/balance.ts';
 import { type Layout, readLayout } from '../../client/admin/layout.ts';
 import { preferredTransfers, transferAll } from '../../client/admin/preferred-leaders.ts';
 import { LEAST_LOAD } from '../../controller/leader-spread.ts';
 import { type BalanceMove, planBalance } from '../../controller/replica-balance.ts';
+import { machineColumn } from '../cluster/brokers.ts';
 import { carryOut, type Move, nameOf } from '../cluster/moves.ts';
 import { Failure } from '../failures.ts';
 import { byteSize, count } from '../output/format.ts';
@@ -58,13 +60,15 @@ async function tell(session: Session, layout: Layout, moves: readonly BalanceMov
     return void (await session.out.json({ brokers: rows, moves: told }));
   }
   const change = <T>(before: T, after: T): string => (before === after ? `${before}` : `${before} → ${after}`);
-  const cells = rows.map(({ id, rack, before, after }) => [
+  const machines = machineColumn(rows);
+  const cells = rows.map(({ id, rack, machine, before, after }) => [
     id,
     rack ?? '-',
+    ...machines.cell(machine),
     change(before.replicas, after.replicas),
     change(before.leaders, after.leaders),
     change(byteSize(before.bytes), byteSize(after.bytes)),
   ]);
-  await session.out.line(table(['BROKER', 'RACK', 'REPLICAS', 'LEADS BY PREFERENCE', 'SIZE'], cells, session.colour));
+  await session.out.line(table(['BROKER', 'RACK', ...machines.heading, 'REPLICAS', 'LEADS BY PREFERENCE', 'SIZE'], cells, session.colour));
   await session.out.line(moves.length === 0 ? '\nbalanced: nothing to move' : `\n${movesText(moves, session.colour)}`);
 }

@@ -4,7 +4,7 @@ import { createColors } from 'picocolors';
 import { FlotillaError } from '../../base/errors.ts';
 import { byId, unknownBroker } from '../../client/admin/cluster-info.ts';
 import type { Admin, BrokerInfo, BrokerStateName, ClusterDescription, OngoingReassignment } from '../../client/index.ts';
-import { brokerJson } from '../cluster/brokers.ts';
+import { brokerJson, machineColumn } from '../cluster/brokers.ts';
 import { Failure } from '../failures.ts';
 import { byteSize, count } from '../output/format.ts';
 import { table } from '../output/table.ts';
@@ -41,16 +41,19 @@ export async function listBrokers(session: Session): Promise<void> {
   const ongoing = await client.admin.listReassignments([], session.call);
   const brokers = byId(cluster.brokers).map((broker) => holdingsOf(cluster, ongoing, broker));
   if (session.json) return void (await session.out.json(brokers.map(brokerJson)));
+  const machines = machineColumn(brokers);
   const rows = brokers.map((broker) => [
     broker.brokerId,
     broker.address,
     broker.rack ?? '-',
+    ...machines.cell(broker.machine),
     stateText(broker, session.colour),
     broker.voter ? (broker.controller ? 'leader' : 'voter') : '-',
     broker.leads,
     broker.replicas,
   ]);
-  await session.out.line(table(['BROKER', 'ADDRESS', 'RACK', 'STATE', 'QUORUM', 'LEADS', 'REPLICAS'], rows, session.colour));
+  const headings = ['BROKER', 'ADDRESS', 'RACK', ...machines.heading, 'STATE', 'QUORUM', 'LEADS', 'REPLICAS'];
+  await session.out.line(table(headings, rows, session.colour));
 }
 
 export async function describeBroker(session: Session, id: number): Promise<void> {
@@ -61,8 +64,9 @@ export async function describeBroker(session: Session, id: number): Promise<void
   if (session.json) return void (await session.out.json({ ...brokerJson(broker), bytes, bytesUnknown: unknown }));
   const quorum = broker.controller ? 'leads it' : broker.voter ? 'a voter' : 'no voter';
   const unasked = unknown === 0 ? '' : `, and ${count(unknown, 'partition')} whose leader could not be asked`;
+  const place = [broker.address, broker.rack && `rack ${broker.rack}`, broker.machine && `machine ${broker.machine}`].filter(Boolean);
   const lines = [
-    `broker ${id} at ${broker.address}${broker.rack === undefined ? '' : `, rack ${broker.rack}`}: ${stateText(broker, session.colour)}`,
+    `broker ${id} at ${place.join(', ')}: ${stateText(broker, session.colour)}`,
     `metadata quorum: ${quorum}`,
     `leads ${count(broker.leads, 'partition')}, holds ${count(broker.replicas, 'replica')} of ${byteSize(bytes)}${unasked}`,
   ];

@@ -3,7 +3,7 @@
 import { byId } from '../../client/admin/cluster-info.ts';
 import { UnreachableBrokerError } from '../../client/cluster/reach.ts';
 import type { Admin, ClusterDescription, TopicPartitionInfo } from '../../client/index.ts';
-import { brokerJson } from '../cluster/brokers.ts';
+import { brokerJson, machineColumn } from '../cluster/brokers.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
 
@@ -27,15 +27,17 @@ export async function describeCluster(session: Session): Promise<void> {
   const epoch = cluster.controllerEpoch === 0 ? '' : ` in epoch ${cluster.controllerEpoch}`;
   const controller = cluster.controllerId === undefined ? 'nobody' : `broker ${cluster.controllerId}${epoch}`;
   await session.out.line(`cluster ${cluster.clusterId}; ${controller} leads the metadata quorum of ${cluster.voters.join(', ')}\n`);
-  const brokers = byId(cluster.brokers).map(({ brokerId: id, address, rack, alive }) => [
+  const machines = machineColumn(cluster.brokers);
+  const brokers = byId(cluster.brokers).map(({ brokerId: id, address, rack, machine, alive }) => [
     id,
     address,
     rack ?? '-',
+    ...machines.cell(machine),
     alive ? 'alive' : 'dead',
     partitions.filter(({ leader }) => leader === id).length,
     partitions.filter(({ replicas }) => replicas.includes(id)).length,
   ]);
-  await session.out.line(table(['BROKER', 'ADDRESS', 'RACK', 'STATE', 'LEADS', 'REPLICAS'], brokers, session.colour));
+  await session.out.line(table(['BROKER', 'ADDRESS', 'RACK', ...machines.heading, 'STATE', 'LEADS', 'REPLICAS'], brokers, session.colour));
   const rows = partitions.map((partition) => [
     partition.topic,
     partition.partition,

@@ -2,11 +2,13 @@
  * `flotilla cluster health [--watch] [--wait [--timeout S]]`: what is wrong with the cluster, on one screen. Exit 0: healthy. 1: degraded: all is served, and
  * something that protects it is missing. 2: unavailable: something is not served, or nobody answers.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createColors } from 'picocolors';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { UnreachableBrokerError } from '../../client/cluster/reach.ts';
 import type { Admin, ClusterHealth, HealthFinding, HealthStatus } from '../../client/index.ts';
+import { machineColumn } from '../cluster/brokers.ts';
 import { byteSize, count } from '../output/format.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
@@ -127,8 +129,10 @@ export function healthScreen(look: Look, colour: boolean): string {
   const { status, findings, brokers } = look;
   const lines = [`${paint(bold(status))}  ${summary(look)}`];
   for (const finding of findings) lines.push('', ...findingLines(finding, colour));
-  const rows = brokers.map(({ brokerId, state, release, features, leaders, replicas, disk, controller }) => [
+  const machines = machineColumn(brokers);
+  const rows = brokers.map(({ brokerId, machine, state, release, features, leaders, replicas, disk, controller }) => [
     `${brokerId}${controller ? '*' : ''}`,
+    ...machines.cell(machine),
     state === 'ready' ? state : state === 'down' ? red(state) : yellow(state),
     release ?? '-',
     features === undefined ? '-' : `${features.min} to ${features.max}`,
@@ -136,7 +140,7 @@ export function healthScreen(look: Look, colour: boolean): string {
     replicas,
     disk === undefined ? '-' : `${byteSize(disk.freeBytes)} of ${byteSize(disk.totalBytes)}`,
   ]);
-  lines.push('', table(['BROKER', 'STATE', 'RELEASE', 'READS LEVELS', 'LEADS', 'REPLICAS', 'FREE'], rows, colour));
+  lines.push('', table(['BROKER', ...machines.heading, 'STATE', 'RELEASE', 'READS LEVELS', 'LEADS', 'REPLICAS', 'FREE'], rows, colour));
   return lines.join('\n');
 }
 

@@ -68,9 +68,10 @@ export function brokerLoads(
     const leaders = held.filter((each) => replicasOf(each)[0] === id).length;
     return { replicas: held.length, leaders, bytes: held.reduce((sum, { bytes = 0 }) => sum + bytes, 0) };
   };
-  return brokers.map(({ brokerId: id, rack, alive, state }) => ({
+  return brokers.map(({ brokerId: id, rack, machine, alive, state }) => ({
     id,
     rack,
+    machine,
     takesPart: alive && state === 'active',
     before: loadOf(id, ({ replicas }) => replicas),
     after: loadOf(id, (each) => targets.get(nameOf(each)) ?? each.replicas),

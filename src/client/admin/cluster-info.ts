@@ -9,6 +9,8 @@ export interface BrokerInfo {
   /** host:port */
   readonly address: string;
   readonly rack: string | undefined;
+  /** Its `broker.machine`: brokers with the same one fail together. Absent: it is a machine of its own. */
+  readonly machine?: string | undefined;
   /** Its heartbeats reach the controller. */
   readonly alive: boolean;
   readonly controller: boolean;
@@ -55,9 +57,9 @@ export function clusterDescription(answer: DescribeClusterResponse): ClusterDesc
   };
 }
 
-export function brokerInfo({ brokerId, address, rack, alive, controller, state }: BrokerNode): BrokerInfo {
+export function brokerInfo({ brokerId, address, rack, machine, alive, controller, state }: BrokerNode): BrokerInfo {
   const named = (Object.keys(wireStates) as BrokerStateName[]).find((name) => wireStates[name] === state);
-  return { brokerId, address, rack: rack === '' ? undefined : rack, alive, controller, state: named ?? 'active' };
+  return { brokerId, address, rack: rack || undefined, ...(machine !== '' && { machine }), alive, controller, state: named ?? 'active' };
 }
 
 export const wireStates = {

@@ -41,10 +41,11 @@ export async function askHealth(
     });
     answered.sort((one, other) => other.report.metadataIndex - one.report.metadataIndex);
     const alive = new Map((answered[0]?.report.brokers ?? []).map((broker) => [broker.brokerId, broker.alive]));
-    const brokers = nodes.map(({ brokerId, address, rack, alive: wasAlive }, at) => ({
+    const brokers = nodes.map(({ brokerId, address, rack, machine, alive: wasAlive }, at) => ({
       brokerId,
       address,
       rack: rack === '' ? undefined : rack,
+      machine: machine === '' ? undefined : machine,
       alive: alive.get(brokerId) ?? wasAlive,
       told: told[at] as BrokerReport | FlotillaError,
     }));

@@ -128,6 +128,8 @@ export interface BrokerAnswer {
   /** host:port */
   readonly address: string;
   readonly rack: string | undefined;
+  /** Its `broker.machine`: brokers with the same one fail together. Absent: it is a machine of its own. */
+  readonly machine?: string | undefined;
   /** Its heartbeats reach the controller, as the newest metadata know that were found. */
   readonly alive: boolean;
   readonly told: BrokerReport | FlotillaError;

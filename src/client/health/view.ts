@@ -9,6 +9,8 @@ export interface BrokerHealth {
   /** host:port */
   readonly address: string;
   readonly rack: string | undefined;
+  /** Its `broker.machine`: brokers with the same one fail together. Absent: it is a machine of its own. */
+  readonly machine?: string | undefined;
   /** `down`: it did not answer, and the controller does not hear it. `silent`: it did not answer. Else ready, not ready, draining or decommissioning. */
   readonly state: string;
   /** Undefined: it did not answer, or is of a release that does not say. */
@@ -81,10 +83,18 @@ export class HealthView {
     return newest?.brokers.find((broker) => broker.brokerId === brokerId)?.state ?? 'active';
   }
 
-  brokerHealth({ brokerId, address, rack, alive, told }: BrokerAnswer): BrokerHealth {
+  brokerHealth({ brokerId, address, rack, machine, alive, told }: BrokerAnswer): BrokerHealth {
     const leaders = this.leaders.get(brokerId) ?? 0;
     const replicas = this.replicas.get(brokerId) ?? 0;
-    const broker = { brokerId, address, rack, leaders, replicas, controller: brokerId === this.controllerId };
+    const broker = {
+      brokerId,
+      address,
+      rack,
+      ...(machine !== undefined && { machine }),
+      leaders,
+      replicas,
+      controller: brokerId === this.controllerId,
+    };
     if (told instanceof FlotillaError) {
       return { ...broker, state: alive ? 'silent' : 'down', release: undefined, features: undefined, disk: undefined };
     }

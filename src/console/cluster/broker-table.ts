@@ -21,6 +21,11 @@ function diskOf({ disk }: Broker) {
   return [`${bytes(disk.freeBytes)} `, h('span', { class: 'wide-only' }, h(Meter, { share: 1 - disk.freeBytes / disk.totalBytes, tone }))];
 }
 
+function addressOf({ address, rack, machine }: Broker): string {
+  const place = [rack, machine && `machine ${machine}`].filter(Boolean).join(', ');
+  return place === '' ? address : `${address} (${place})`;
+}
+
 const columns: readonly Column<Broker>[] = [
   {
     title: 'Broker',
@@ -28,7 +33,7 @@ const columns: readonly Column<Broker>[] = [
     cell: ({ brokerId }) => h('a', { class: 'nowrap', href: href(['cluster', 'brokers', brokerId]) }, `Broker ${brokerId}`),
   },
   { title: 'State', value: ({ state }) => state, cell: brokerBadges },
-  { title: 'Address', value: ({ address, rack }) => (rack === undefined ? address : `${address} (${rack})`), isMinor: true },
+  { title: 'Address', value: addressOf, isMinor: true },
   { title: 'Release', value: ({ release }) => release, isMinor: true },
   { title: 'Leads', value: ({ leaders }) => leaders, isNumber: true, isMinor: true },
   { title: 'Replicas', value: ({ replicas }) => replicas, isNumber: true, isMinor: true },

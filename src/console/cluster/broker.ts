@@ -41,7 +41,7 @@ export function BrokerPage({ id }: { readonly id: string }) {
   );
 }
 
-function details({ address, rack, release, leaders, replicas, disk }: Broker) {
+function details({ address, rack, machine, release, leaders, replicas, disk }: Broker) {
   const stats = {
     Leads: count(leaders),
     Replicas: count(replicas),
@@ -50,7 +50,8 @@ function details({ address, rack, release, leaders, replicas, disk }: Broker) {
     'Keeps free': bytes(disk?.watermarkBytes),
     Release: release,
   };
-  return [h('p', { class: 'muted' }, h('code', null, address), rack !== undefined && ` in the rack ${rack}`), h(Stats, { stats })];
+  const place = [machine !== undefined && ` on the machine ${machine}`, rack !== undefined && ` in the rack ${rack}`];
+  return [h('p', { class: 'muted' }, h('code', null, address), ...place), h(Stats, { stats })];
 }
 
 function ChangeState({ id, state }: { readonly id: string; readonly state: State }) {

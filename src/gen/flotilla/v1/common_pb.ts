@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/common.proto.
  */
 export const file_flotilla_v1_common: GenFile = /*@__PURE__*/
-  fileDesc("ChhmbG90aWxsYS92MS9jb21tb24ucHJvdG8SC2Zsb3RpbGxhLnYxImIKBUVycm9yEgwKBGNvZGUYASABKAUSDwoHbWVzc2FnZRgCIAEoCRIRCglyZXRyaWFibGUYAyABKAgSJwoGbGVhZGVyGAQgASgLMhcuZmxvdGlsbGEudjEuTGVhZGVySGludCJGCgpMZWFkZXJIaW50EhEKCWJyb2tlcl9pZBgBIAEoDRIPCgdhZGRyZXNzGAIgASgJEhQKDGxlYWRlcl9lcG9jaBgDIAEoBSI1Cg5Ub3BpY1BhcnRpdGlvbhIQCgh0b3BpY19pZBgBIAEoDBIRCglwYXJ0aXRpb24YAiABKA0ioAEKCkJyb2tlck5vZGUSEQoJYnJva2VyX2lkGAEgASgNEg8KB2FkZHJlc3MYAiABKAkSDAoEcmFjaxgDIAEoCRINCgVhbGl2ZRgEIAEoCBIUCgxkaXJlY3RvcnlfaWQYBSABKAkSEgoKY29udHJvbGxlchgGIAEoCBInCgVzdGF0ZRgHIAEoDjIYLmZsb3RpbGxhLnYxLkJyb2tlclN0YXRlIikKC0NvbmZpZ0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCSqBAQoLQnJva2VyU3RhdGUSHAoYQlJPS0VSX1NUQVRFX1VOU1BFQ0lGSUVEEAASFwoTQlJPS0VSX1NUQVRFX0FDVElWRRABEhkKFUJST0tFUl9TVEFURV9EUkFJTklORxACEiAKHEJST0tFUl9TVEFURV9ERUNPTU1JU1NJT05JTkcQA2IGcHJvdG8z");
+  fileDesc("ChhmbG90aWxsYS92MS9jb21tb24ucHJvdG8SC2Zsb3RpbGxhLnYxImIKBUVycm9yEgwKBGNvZGUYASABKAUSDwoHbWVzc2FnZRgCIAEoCRIRCglyZXRyaWFibGUYAyABKAgSJwoGbGVhZGVyGAQgASgLMhcuZmxvdGlsbGEudjEuTGVhZGVySGludCJGCgpMZWFkZXJIaW50EhEKCWJyb2tlcl9pZBgBIAEoDRIPCgdhZGRyZXNzGAIgASgJEhQKDGxlYWRlcl9lcG9jaBgDIAEoBSI1Cg5Ub3BpY1BhcnRpdGlvbhIQCgh0b3BpY19pZBgBIAEoDBIRCglwYXJ0aXRpb24YAiABKA0isQEKCkJyb2tlck5vZGUSEQoJYnJva2VyX2lkGAEgASgNEg8KB2FkZHJlc3MYAiABKAkSDAoEcmFjaxgDIAEoCRINCgVhbGl2ZRgEIAEoCBIUCgxkaXJlY3RvcnlfaWQYBSABKAkSEgoKY29udHJvbGxlchgGIAEoCBInCgVzdGF0ZRgHIAEoDjIYLmZsb3RpbGxhLnYxLkJyb2tlclN0YXRlEg8KB21hY2hpbmUYCCABKAkiKQoLQ29uZmlnRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJKoEBCgtCcm9rZXJTdGF0ZRIcChhCUk9LRVJfU1RBVEVfVU5TUEVDSUZJRUQQABIXChNCUk9LRVJfU1RBVEVfQUNUSVZFEAESGQoVQlJPS0VSX1NUQVRFX0RSQUlOSU5HEAISIAocQlJPS0VSX1NUQVRFX0RFQ09NTUlTU0lPTklORxADYgZwcm90bzM");
 
 /**
  * An error of one call or one item. `code` is Kafka's error code (or Flotilla's own, from 1000 up); 0 never appears here.
@@ -147,6 +147,13 @@ export type BrokerNode = Message<"flotilla.v1.BrokerNode"> & {
    * @generated from field: flotilla.v1.BrokerState state = 7;
    */
   state: BrokerState;
+
+  /**
+   * broker.machine: brokers with the same one fail together. Empty: it is a machine of its own.
+   *
+   * @generated from field: string machine = 8;
+   */
+  machine: string;
 };
 
 /**

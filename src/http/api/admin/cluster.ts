@@ -9,7 +9,7 @@ import * as s from './shapes.ts';
 const tag = 'Cluster';
 
 const brokerState = v.picklist(['active', 'draining', 'decommissioning']);
-const broker = { brokerId: v.number(), address: v.string(), rack: s.maybeString, controller: v.boolean() };
+const broker = { brokerId: v.number(), address: v.string(), rack: s.maybeString, machine: s.maybeString, controller: v.boolean() };
 export const brokerInfo = v.object({ ...broker, alive: s.noted(v.boolean(), 'Its heartbeats reach the controller.'), state: brokerState });
 export const brokerList = v.object({ brokers: v.array(brokerInfo) });
 

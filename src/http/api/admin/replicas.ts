@@ -38,7 +38,9 @@ export const reassignmentList = v.object({
 
 const load = v.object({ replicas: v.number(), leaders: v.number(), bytes: v.number() });
 export const replicaPlan = v.object({
-  brokers: v.array(v.object({ id: v.number(), rack: s.maybeString, takesPart: v.boolean(), before: load, after: load })),
+  brokers: v.array(
+    v.object({ id: v.number(), rack: s.maybeString, machine: s.maybeString, takesPart: v.boolean(), before: load, after: load }),
+  ),
   moves: v.array(v.object({ ...partition, from: s.numbers, to: s.numbers, bytes: s.noted(v.number(), 'Of one replica.') })),
   partitions: s.noted(v.array(reassignment), 'The same moves, as `POST /api/reassignments` takes them.'),
 });
