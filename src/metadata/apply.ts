@@ -274,7 +274,7 @@ class Draft {
   #changeBroker(brokerId: BrokerId, change: Partial<Pick<BrokerRegistration, 'fenced' | 'state' | 'roles' | 'machine'>>): void {
     const before = must(this.#brokers.get(brokerId), 'broker of a record', brokerId);
     const after = { ...before, ...change };
-    if (after.fenced !== before.fenced || after.state !== before.state || after.roles !== before.roles) this.#setBroker(after);
+    if ((Object.keys(change) as (keyof typeof change)[]).some((key) => after[key] !== before[key])) this.#setBroker(after);
   }
 
   /** The first time, the controller says who has been keeping the log since it began. */
