@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 09360ebb79428f25: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, f556100d0a10062a: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition of three replicas bears the loss of one broker.

@@ -31,6 +31,9 @@ import type { Scrubber } from './upkeep/scrubber.ts';
 
 export type { BrokerOptions, Serve, Served, ServedTransport } from './assembly/options.ts';
 
+/** DATA_DIRECTORY of a broker that the cluster had removed before this process started. */
+export class RemovedDirectory extends FlotillaError {}
+
 export interface Broker {
   readonly brokerId: BrokerId;
   /** `host:port` that others are told, by listener name. */
@@ -257,8 +260,9 @@ class RunningBroker implements Broker {
 
   /** The controller does not take this process: the broker was removed, just now or before it started, or another process speaks for it. */
   #refused(error: FlotillaError): void {
-    if (this.#hasJoined && error.code === 'DATA_DIRECTORY') this.#wasRemoved();
-    else this.#listening.options.fatal(error);
+    if (error.code !== 'DATA_DIRECTORY') this.#listening.options.fatal(error);
+    else if (this.#hasJoined) this.#wasRemoved();
+    else this.#listening.options.fatal(new RemovedDirectory(error.code, error.message));
   }
 
   #wasRemoved(): void {

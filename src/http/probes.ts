@@ -16,21 +16,24 @@ type Settings = Pick<BrokerConfig, 'nodeId' | 'httpListener' | 'httpProfiles' | 
 export class Probes {
   readonly #config: Settings;
   readonly #guard: HttpGuard;
+  readonly #others: () => readonly string[];
   #broker: Watched | undefined;
   #served: ServedOperations | undefined;
   #server: HttpServer | undefined;
   #page: Promise<MetricsPage> | undefined;
   #profiles: Profiles | undefined;
 
-  constructor(config: Settings) {
+  /** `others`: why other processes of this machine are not ready. */
+  constructor(config: Settings, others: () => readonly string[] = () => []) {
+    this.#others = others;
     this.#config = config;
     this.#guard = new HttpGuard(config.security);
   }
 
   /** Listens where `flotilla.http.listener` says so, from before the broker's directory is taken until it has ended. Errors: LISTENER. */
-  static async open(config: Settings): Promise<Probes> {
+  static async open(config: Settings, others?: () => readonly string[]): Promise<Probes> {
     const { httpListener, httpProfiles } = config;
-    const probes = new Probes(config);
+    const probes = new Probes(config, others);
     if (httpListener === undefined) return probes;
     // Loaded where somebody is sure to ask: a broker starts without it.
     const [{ serveHttp }, { forThisMachine }] = await Promise.all([import('./server.ts'), import('./profiles.ts'), probes.#loadPage()]);
@@ -86,7 +89,9 @@ export class Probes {
   }
 
   #ready(isBrief: boolean): HttpAnswer {
-    const { ready, reasons } = this.#broker?.readiness ?? { ready: false, reasons: ['its data directory is being opened'] };
+    const own = this.#broker?.readiness ?? { ready: false, reasons: ['its data directory is being opened'] };
+    const others = this.#others();
+    const [ready, reasons] = [own.ready && others.length === 0, [...own.reasons, ...others]];
     const body = { status: ready ? 'ready' : 'not ready', ...(!isBrief && { brokerId: this.#config.nodeId, reasons }) };
     return { status: ready ? 200 : 503, body };
   }

@@ -12,16 +12,18 @@ export interface ProcessLogger extends Logger {
 
 /**
  * A logger to stderr: `json` is pino's, one object a line, for machines; `text` is one readable line an event, for people.
- * Default: text on a terminal, json otherwise.
+ * Default: text on a terminal, json otherwise. Every line has `fields`.
  */
-export function openLogger(options: { level?: LogLevel; format?: LogFormat; write?: (line: string) => void } = {}): ProcessLogger {
+export function openLogger(
+  options: { level?: LogLevel; format?: LogFormat; fields?: LogFields; write?: (line: string) => void } = {},
+): ProcessLogger {
   const write = options.write ?? ((line: string) => void process.stderr.write(line));
   const format = options.format ?? (process.stderr.isTTY ? 'text' : 'json');
   const destination = { write: format === 'json' ? write : (line: string) => write(textLine(line)) };
   const root = pino(
     {
       level: 'debug',
-      base: null,
+      base: options.fields ?? null,
       messageKey: 'event',
       timestamp: pino.stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },

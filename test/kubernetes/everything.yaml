@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 7cac78fd0691b276: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 8bef2b81817ed097: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition of three replicas bears the loss of one broker.

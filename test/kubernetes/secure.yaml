@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, c174db89b5608ff3: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 288b6fca9ec17778: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition of three replicas bears the loss of one broker.

@@ -26,6 +26,7 @@ import {
 } from './listeners.ts';
 import { machineOf } from './machine.ts';
 import { allOf, unknownTopicKeys } from './names.ts';
+import { processesOf } from './processes.ts';
 import { checkProtection, listenerOfProtocol } from './protection.ts';
 import { type SecurityConfig, type SecurityValues, securityConfig } from './security.ts';
 import { listenerSetting } from './security-keys.ts';
@@ -92,6 +93,8 @@ export interface BrokerConfig {
   readonly rack: string | undefined;
   /** In lower case. Undefined: the broker is a machine of its own. */
   readonly machine: string | undefined;
+  /** How many brokers `flotilla start` runs from this configuration. */
+  readonly processes: number | 'auto';
   readonly numPartitions: number;
   readonly defaultReplicationFactor: number;
   /** A topic is made when one of Kafka's clients uses it first. */
@@ -333,6 +336,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[]): Broker
       dataDirectory: dataDirectory(list('log.dirs'), text('log.dir')),
       rack: text('broker.rack') || undefined,
       machine: machineOf(text('broker.machine')),
+      processes: processesOf(text('broker.processes')),
       numPartitions: number('num.partitions'),
       defaultReplicationFactor: number('default.replication.factor'),
       autoCreateTopics: text('auto.create.topics.enable') === 'true',

@@ -8,6 +8,7 @@ import { connectionKeys } from './connections.ts';
 import { groupKeys } from './groups.ts';
 import { httpKeys, schemaValidations } from './http.ts';
 import { machineKeys } from './machine.ts';
+import { processKeys } from './processes.ts';
 import { securityKeys } from './security-keys.ts';
 import { transactionKeys } from './transactions.ts';
 import type { ConfigKey } from './value.ts';
@@ -117,6 +118,7 @@ export const brokerKeys = [
     doc: 'Failure domain: replicas of a partition are spread over racks. Empty: none.',
   },
   ...machineKeys,
+  ...processKeys,
   {
     key: 'num.partitions',
     type: 'int',

@@ -1,5 +1,5 @@
 /** The commands that run brokers on this machine, their arguments and options: part of program.ts's tree. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { type Choose, examples } from './choose.ts';
 import * as value from './options.ts';
 
@@ -39,21 +39,29 @@ export function defineDev(program: Command, choose: Choose): void {
 export function defineStart(program: Command, choose: Choose): void {
   program
     .command('start')
-    .description('one broker, as production runs it')
+    .description('one broker, as production runs it; with broker.processes, several as one')
     .option(
       '--config <file>',
       'YAML with Kafka’s configuration keys, or Kafka’s own server.properties; without it, the environment and --set say it all',
     )
     .option('--set <key=value>', 'overrides a key; may be repeated', value.assignment)
+    .addOption(new Option('--supervised <id>').argParser(Number).hideHelp())
     .addHelpText(
       'after',
       examples(
         'flotilla start --config broker.yaml',
+        'flotilla start --config broker.yaml --set broker.processes=auto   # on a machine with many cores',
         'flotilla start --config broker.yaml --set log.retention.ms=3600000',
         'FLOTILLA_LOG_RETENTION_MS=3600000 flotilla start --config broker.yaml',
       ),
     )
-    .action((options) => choose(async (session) => (await import('../commands/start.ts')).start(session, options)));
+    .action(({ supervised, ...options }) =>
+      choose(async (session) =>
+        supervised === undefined
+          ? (await import('../commands/start.ts')).start(session, options)
+          : (await import('../processes/supervised.ts')).startSupervised(session, supervised),
+      ),
+    );
 
   program
     .command('format')

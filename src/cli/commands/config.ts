@@ -6,6 +6,7 @@ import { crc32 } from '../../platform/crc32.ts';
 import { NodeDisk } from '../../platform/disk.ts';
 import { type ConfigOptions, readSources } from '../files/config.ts';
 import { table } from '../output/table.ts';
+import { configOf, planThisMachine } from '../processes/this-machine.ts';
 import type { Session } from '../session.ts';
 
 export async function config(session: Session, options: ConfigOptions): Promise<void> {
@@ -13,9 +14,16 @@ export async function config(session: Session, options: ConfigOptions): Promise<
   const { settings, warnings } = readSettings(sources);
   // What a start would refuse is refused here too; only a broker's id may be missing.
   const hasId = settings.some(({ key, value }) => key === 'node.id' && value !== undefined);
-  const checked = loadConfig(hasId ? sources : { ...sources, set: [...(sources.set ?? []), 'node.id=1'] });
+  const withId = hasId ? sources : { ...sources, set: [...(sources.set ?? []), 'node.id=1'] };
+  const checked = loadConfig(withId);
+  const plan = planThisMachine(checked);
+  for (const planned of plan.processes) configOf(withId, planned);
   await checkRetention({ disk: new NodeDisk(), path: checked.dataDirectory, crc32 }, checked, (reason) => session.note(reason));
-  for (const { reason } of warnings) session.note(reason);
+  for (const { reason } of [...warnings, ...plan.warnings]) session.note(reason);
+  if (plan.isSupervised || checked.processes !== 1) {
+    const lines = plan.processes.map(({ id, address, directory }) => `\n  broker ${id} at ${address}, in ${directory}`);
+    session.note(`broker.processes: here, ${plan.machine} runs${lines.join('')}`);
+  }
   if (session.json) {
     return void (await session.out.json(
       settings.map(({ key, value, source, dynamic }) => ({ key, value: value ?? null, source, dynamic })),

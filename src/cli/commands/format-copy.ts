@@ -1,7 +1,7 @@
 /** `flotilla format --from-backup`: a copied data directory gets a cluster id of its own, so that it can run beside its original. */
 import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { type ClusterId, isUuid } from '../../base/ids.ts';
+import { type BrokerId, type ClusterId, isUuid } from '../../base/ids.ts';
 import { type BrokerConfig, loadConfig } from '../../broker/config/config.ts';
 import { crc32 } from '../../platform/crc32.ts';
 import { NodeDisk } from '../../platform/disk.ts';
@@ -10,6 +10,7 @@ import { usingDirectory } from '../data-directory.ts';
 import { newClusterId } from '../dev/cluster.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { type ConfigOptions, readSources } from '../files/config.ts';
+import { directoryOf, findProcesses } from '../processes/directories.ts';
 import type { Session } from '../session.ts';
 
 export interface FormatCopyOptions extends ConfigOptions {
@@ -33,6 +34,7 @@ async function separate(session: Session, options: FormatCopyOptions, config: Br
     if (given === undefined && !isAlone) throw new UsageError(sameIdForAll(options));
     const clusterId = given ?? (isNewCopy(before) ? before?.clusterId : undefined) ?? newClusterId();
     const { directoryId, brokerId } = await separateCopy(access, { brokerId: config.nodeId, clusterId });
+    await separateProcesses(access, clusterId);
     if (session.json) return void (await session.out.json({ clusterId, brokerId, directoryId, directory: access.path }));
     await session.out.line(clusterId);
     const was = before?.clusterId === clusterId ? 'already; nothing was changed' : `now, and to cluster ${before?.clusterId} before`;
@@ -40,6 +42,19 @@ async function separate(session: Session, options: FormatCopyOptions, config: Br
     if (given === undefined) session.note(`If the copy has other brokers, they need the same: --cluster-id ${clusterId}`);
   } finally {
     await lock.release();
+  }
+}
+
+/** The machine's other processes are part of the copy. */
+async function separateProcesses(access: Access, clusterId: ClusterId): Promise<void> {
+  for (const id of findProcesses(access.path).withData) {
+    const path = directoryOf(access.path, id);
+    const lock = await access.disk.lock(path);
+    try {
+      await separateCopy({ ...access, path }, { brokerId: id as BrokerId, clusterId });
+    } finally {
+      await lock.release();
+    }
   }
 }
 

@@ -20,6 +20,7 @@ import { Failure, UsageError } from '../failures.ts';
 import { byteSize, count, integerText } from '../output/format.ts';
 import { Progress } from '../output/progress.ts';
 import { table } from '../output/table.ts';
+import { directoryOf, findProcesses } from '../processes/directories.ts';
 import { lineFormat } from '../records/formats.ts';
 import type { Session } from '../session.ts';
 
@@ -41,10 +42,12 @@ interface Opened extends StoredDirectory {
   readonly nameOf: (replica: StoredReplica) => string;
 }
 
-async function opened<T>(directory: string, work: (opened: Opened) => Promise<T>): Promise<T> {
+async function opened<T>(session: Session, directory: string, work: (opened: Opened) => Promise<T>): Promise<T> {
   const access = { disk: new ReadOnlyDisk(), path: directory, crc32, crc32c: nativeCrc32c };
   const release = await lock(access);
   try {
+    const others = findProcesses(directory).withData.map((id) => directoryOf(directory, id));
+    if (others.length > 0) session.note(`This reads one broker. Run it also for the machine's other brokers: ${others.join(', ')}`);
     const stored = await readStored(access);
     const topics = await topicNames(access, stored);
     const nameOf = ({ group }: StoredReplica) => {
@@ -97,7 +100,7 @@ function entriesOf(
 }
 
 export async function describeLogs(session: Session, directory: string): Promise<void> {
-  await opened(directory, async ({ identity, wal, replicas, aside, quarantine, nameOf }) => {
+  await opened(session, directory, async ({ identity, wal, replicas, aside, quarantine, nameOf }) => {
     const rows = replicas.map((replica) => describeReplica(replica, nameOf(replica)));
     rows.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
     if (session.json) {
@@ -167,7 +170,7 @@ function replicaTable(rows: readonly ReturnType<typeof describeReplica>[], colou
 }
 
 export async function verifyLogs(session: Session, directory: string): Promise<void> {
-  await opened(directory, async ({ access, replicas, wal, damage, nameOf }) => {
+  await opened(session, directory, async ({ access, replicas, wal, damage, nameOf }) => {
     const found: Damage[] = [];
     const report = async (wrong: Damage): Promise<void> => {
       found.push(wrong);
@@ -234,7 +237,7 @@ function invalidMarker({ directory }: StoredReplica, { row }: StoredEntry | WalE
 }
 
 export async function dumpLog(session: Session, directory: string, options: DumpOptions): Promise<void> {
-  await opened(directory, async ({ access, replicas, aside, nameOf }) => {
+  await opened(session, directory, async ({ access, replicas, aside, nameOf }) => {
     const replica = chosen(options.aside === true ? aside : replicas, nameOf, options.partition);
     const { offset, timeMs } = startOf(options.from, replica);
     const toLine = lineFormat({ format: session.json ? 'json' : 'key-value', encoding: options.encoding });

@@ -1,20 +1,22 @@
-/** One broker process of `flotilla dev`: started, killed, watched. */
+/** One broker process of `flotilla dev`, or of a machine's supervisor: started, killed, watched. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { isAlive } from '../../platform/alive.ts';
 import { brokerHeapFlags, brokerMallocSettings } from '../../platform/heap.ts';
 import { Failure } from '../failures.ts';
-import type { ChildMessage } from './parent.ts';
+import type { ChildMessage, ParentMessage } from './parent.ts';
 
 const MAIN = fileURLToPath(new URL(`../main.${import.meta.url.endsWith('.ts') ? 'ts' : 'js'}`, import.meta.url));
 
 export type BrokerState = 'starting' | 'serving' | 'stopping' | 'dead';
 
 export interface BrokerFiles {
-  readonly config: string;
-  readonly pid: string;
-  readonly log: string;
+  /** Absent: the process waits for its settings, which {@link BrokerProcess.send} gives it. */
+  readonly config?: string;
+  readonly pid?: string;
+  /** Absent: it logs to this process's stderr. */
+  readonly log?: string;
   /** The directory with one for each replica; there is none before the first start. */
   readonly groups: string;
 }
@@ -24,6 +26,8 @@ export interface BrokerSurroundings {
   readonly environment?: Readonly<Record<string, string>> | undefined;
   /** A command that runs the command behind it, and is replaced by it. */
   readonly within?: readonly string[] | undefined;
+  /** Hears all that the process says. */
+  readonly onMessage?: (message: ChildMessage) => void;
 }
 
 export interface BrokerEvent {
@@ -66,23 +70,30 @@ export class BrokerProcess {
     // One that was killed a moment ago may still be ending, or be dead before this process is told.
     if (this.#child?.pid !== undefined && (this.#child.killed || !isAlive(this.#child.pid))) await this.#exited;
     if (this.#child !== undefined) return;
-    const log = openSync(this.#files.log, 'a');
-    // A group of its own: Ctrl-C in the terminal reaches only the parent, which ends the brokers in its own way.
+    const { config, pid } = this.#files;
     const replicas = existsSync(this.#files.groups) ? readdirSync(this.#files.groups).length : 0;
     const { within = [], environment } = this.#surroundings;
-    const command = [process.execPath, ...brokerHeapFlags(replicas), MAIN, 'start', '--config', this.#files.config];
+    const settings = config === undefined ? ['--supervised', String(this.id)] : ['--config', config];
+    const command = [process.execPath, ...brokerHeapFlags(replicas), MAIN, 'start', ...settings];
     const [file = '', ...args] = [...within, ...command];
+    const log = this.#files.log === undefined ? 'inherit' : openSync(this.#files.log, 'a');
+    // A group of its own: Ctrl-C in the terminal reaches only the parent, which ends the brokers in its own way.
     const child = spawn(file, args, {
       env: { ...brokerMallocSettings, ...process.env, ...environment },
       stdio: ['ignore', log, log, 'ipc'],
       detached: true,
     });
-    closeSync(log);
+    if (log !== 'inherit') closeSync(log);
     this.#child = child;
     this.state = 'starting';
-    if (child.pid !== undefined) writeFileSync(this.#files.pid, `${child.pid}\n`);
+    if (child.pid !== undefined && pid !== undefined) writeFileSync(pid, `${child.pid}\n`);
     this.#onEvent({ id: this.id, what: 'started', detail: `pid ${child.pid}` });
     await this.#serving(child);
+  }
+
+  /** A process that does not run misses it. */
+  send(message: ParentMessage): void {
+    if (this.#child?.connected === true) this.#child.send(message, () => {});
   }
 
   /** kill -9. It stays dead until {@link start}. */
@@ -102,6 +113,10 @@ export class BrokerProcess {
     clearTimeout(timer);
   }
 
+  get #seeLog(): string {
+    return `see ${this.#files.log ?? 'the log'}`;
+  }
+
   #serving(child: ChildProcess): Promise<void> {
     let lastWords: string | undefined;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -112,7 +127,7 @@ export class BrokerProcess {
       child.once('close', (code, signal) => {
         this.#ended(child, code, signal, lastWords);
         exited();
-        reject(new Failure(`Broker ${this.id} ended before it served: ${lastWords ?? `see ${this.#files.log}`}`));
+        reject(new Failure(`Broker ${this.id} ended before it served: ${lastWords ?? this.#seeLog}`));
       });
     });
     child.on('message', (message: ChildMessage) => {
@@ -121,7 +136,8 @@ export class BrokerProcess {
         this.#onEvent({ id: this.id, what: 'serving' });
         resolve();
       } else if (message.type === 'memory') this.residentBytes = message.residentBytes;
-      else lastWords = message.message;
+      else if (message.type === 'failed') lastWords = message.message;
+      this.#surroundings.onMessage?.(message);
     });
     return promise;
   }
@@ -134,8 +150,8 @@ export class BrokerProcess {
     this.#child = undefined;
     this.state = 'dead';
     this.residentBytes = 0;
-    rmSync(this.#files.pid, { force: true });
-    const detail = signal ?? (code === 0 ? undefined : (lastWords ?? `exit ${code}, see ${this.#files.log}`));
+    if (this.#files.pid !== undefined) rmSync(this.#files.pid, { force: true });
+    const detail = signal ?? (code === 0 ? undefined : (lastWords ?? `exit ${code}, ${this.#seeLog}`));
     this.#onEvent({ id: this.id, what, ...(detail !== undefined && { detail }) });
   }
 }

@@ -1,0 +1,26 @@
+/** The setting that says how many brokers `flotilla start` runs: part of the table in keys.ts. */
+import { FlotillaError } from '../../base/errors.ts';
+import type { ConfigKey } from './value.ts';
+
+export const MAX_PROCESSES = 32;
+
+export const processKeys = [
+  {
+    key: 'broker.processes',
+    type: 'string',
+    default: '1',
+    dynamic: false,
+    doc: `How many broker processes \`flotilla start\` runs on this machine: 1 to ${MAX_PROCESSES}, or auto, which is one for every two cores and each GiB of memory.`,
+  },
+] as const satisfies readonly ConfigKey[];
+
+/** An empty value is the default. Errors: INVALID_CONFIG. */
+export function processesOf(text = '1'): number | 'auto' {
+  if (text.toLowerCase() === 'auto') return 'auto';
+  const count = /^\d+$/.test(text) ? Number(text) : 0;
+  if (count >= 1 && count <= MAX_PROCESSES) return count;
+  throw new FlotillaError(
+    'INVALID_CONFIG',
+    `broker.processes=${text} is not valid. Set broker.processes to auto, or to a whole number, 1 to ${MAX_PROCESSES}.`,
+  );
+}

@@ -1,0 +1,49 @@
+/**
+ * What a data directory says of a machine's other processes. `processes/ID/` is the data directory of broker ID.
+ * The file `processes/ID.removed` says that the cluster has removed that broker.
+ */
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+
+const FOLDER = 'processes';
+
+/** Broker ids. */
+export interface Found {
+  /** Their directories may hold replicas. */
+  readonly withData: readonly number[];
+  readonly removed: readonly number[];
+}
+
+export function directoryOf(dataDirectory: string, id: number): string {
+  return join(dataDirectory, FOLDER, String(id));
+}
+
+export function removalFile(dataDirectory: string, id: number): string {
+  return `${directoryOf(dataDirectory, id)}.removed`;
+}
+
+/** Errors: DATA_DIRECTORY. */
+export function findProcesses(dataDirectory: string): Found {
+  const names = list(join(dataDirectory, FOLDER));
+  const ids = (pattern: RegExp) => names.filter((name) => pattern.test(name)).map((name) => Number.parseInt(name, 10));
+  const removed = ids(/^\d+\.removed$/);
+  // A process that could not even listen leaves a directory with nothing but its identity.
+  const hasData = (id: number) => list(directoryOf(dataDirectory, id)).some((name) => name === 'wal' || name === 'groups');
+  const withData = ids(/^\d+$/).filter((id) => !removed.includes(id) && hasData(id));
+  return { withData: withData.sort((a, b) => a - b), removed };
+}
+
+/** It needs no sync: without the file, the cluster refuses the directory again at the next start. */
+export function noteRemoved(dataDirectory: string, id: number): void {
+  mkdirSync(join(dataDirectory, FOLDER), { recursive: true });
+  writeFileSync(removalFile(dataDirectory, id), '');
+}
+
+function list(path: string): string[] {
+  try {
+    return existsSync(path) ? readdirSync(path) : [];
+  } catch (error) {
+    throw new FlotillaError('DATA_DIRECTORY', `cannot read ${path}: ${messageOf(error)}; let this user read it`, { cause: error });
+  }
+}

@@ -1,0 +1,137 @@
+/** Which broker processes a machine runs, and how the settings of each differ from the configuration (docs/adr/0023). Pure. */
+import { format, parse } from 'node:path';
+import { FlotillaError } from '../../base/errors.ts';
+import type { BrokerConfig } from '../../broker/config/config.ts';
+import type { Endpoint } from '../../broker/config/listeners.ts';
+import { MAX_PROCESSES } from '../../broker/config/processes.ts';
+import type { ConfigWarning } from '../../broker/config/sources.ts';
+import { directoryOf, type Found, removalFile } from './directories.ts';
+import { checkPorts } from './ports.ts';
+
+/** Between the ids of one machine's processes. Kafka hands out ids from 1001 on, and those must stay free. */
+export const ID_STEP = 10_000;
+/** One for the event loop, and one for the kernel, the collector and the threads that write files. */
+const CORES_EACH = 2;
+/** Most of it is page cache. */
+const MEMORY_EACH = 2 ** 30;
+
+/** What this process may use. */
+export interface Resources {
+  readonly cores: number;
+  readonly memoryBytes: number;
+}
+
+export interface PlannedProcess {
+  readonly id: number;
+  /** Where other brokers reach it. */
+  readonly address: string;
+  readonly directory: string;
+  /** It is a further process that has never been in the cluster. */
+  readonly isNew: boolean;
+  /** `key=value`, over the configuration. None is a secret. */
+  readonly set: readonly string[];
+}
+
+export interface Plan {
+  /** One at least. The configured broker comes first, unless the cluster has removed it. */
+  readonly processes: readonly PlannedProcess[];
+  /** The `broker.machine` of all of them. */
+  readonly machine: string | undefined;
+  /** False: the configured broker is the only process, and runs without a supervisor. */
+  readonly isSupervised: boolean;
+  readonly warnings: readonly ConfigWarning[];
+}
+
+export function automaticCount({ cores, memoryBytes }: Resources): number {
+  // A machine of 8 GiB tells a little less.
+  return Math.max(1, Math.min(Math.floor(cores / CORES_EACH), Math.floor(memoryBytes / MEMORY_EACH + 0.25), MAX_PROCESSES));
+}
+
+/** Errors: INVALID_CONFIG; DATA_DIRECTORY for directories of another machine, and when the cluster has removed all processes. */
+export function planProcesses(config: BrokerConfig, resources: Resources, found: Found): Plan {
+  const { nodeId, dataDirectory } = config;
+  const wanted = config.processes !== 'auto' ? config.processes : config.roles.broker ? automaticCount(resources) : 1;
+  checkOwner(config, found);
+  const asked = Array.from({ length: wanted }, (_, step) => nodeId + step * ID_STEP);
+  const surplus = found.withData.filter((id) => !asked.includes(id));
+  // A machine whose first process was removed is on its way out, and gets no new ones.
+  const ids = found.removed.includes(nodeId) ? found.withData : [...asked, ...surplus].filter((id) => !found.removed.includes(id));
+  const last = ids.at(-1);
+  if (last === undefined) {
+    const advice = 'For them to join as new ones, empty it and start again.';
+    throw new FlotillaError('DATA_DIRECTORY', `The cluster has removed all brokers of the data directory ${dataDirectory}. ${advice}`);
+  }
+  const isSupervised = last !== nodeId;
+  if (isSupervised) {
+    checkIds(config, ids);
+    checkPorts(config, (last - nodeId) / ID_STEP + 1);
+  }
+  const machine = config.machine ?? (isSupervised || config.processes !== 1 ? `machine-${nodeId}` : undefined);
+  const processes = ids.map((id) => ({
+    id,
+    address: peerAddress(config, (id - nodeId) / ID_STEP),
+    directory: id === nodeId ? dataDirectory : directoryOf(dataDirectory, id),
+    isNew: id !== nodeId && !found.withData.includes(id),
+    set: [...(machine === config.machine ? [] : [`broker.machine=${machine}`]), ...(id === nodeId ? [] : settingsOf(config, id))],
+  }));
+  const warnings = [
+    ...surplus.map((id) => ({
+      event: 'processes.surplus',
+      reason: `broker.processes asks for ${wanted}, but broker ${id} has data here, so it runs too. To stop it for good: flotilla broker decommission ${id} --wait`,
+    })),
+    ...asked
+      .filter((id) => found.removed.includes(id))
+      .map((id) => ({
+        event: 'processes.left-out',
+        reason: `The cluster has removed broker ${id}, so it does not run: see ${removalFile(dataDirectory, id)}`,
+      })),
+  ];
+  return { processes, machine, isSupervised, warnings };
+}
+
+function settingsOf(config: BrokerConfig, id: number): string[] {
+  const { listeners, advertisedListeners, httpListener, bootstrapServers, dataDirectory, nodeId, security } = config;
+  const step = (id - nodeId) / ID_STEP;
+  const shifted = (endpoints: readonly Endpoint[]) => endpoints.map(({ name, host, port }) => `${name}://${host}:${port + step}`).join();
+  const audit = security.audit.file === undefined ? undefined : parse(security.audit.file);
+  return [
+    `node.id=${id}`,
+    'process.roles=broker',
+    // Not log.dirs: that is a list, and a path may have a comma.
+    `log.dir=${directoryOf(dataDirectory, id)}`,
+    'log.dirs=',
+    `listeners=${shifted(listeners)}`,
+    `advertised.listeners=${shifted(advertisedListeners)}`,
+    // The first process knows the cluster also when all configured addresses are out of date.
+    `controller.quorum.bootstrap.servers=${[...new Set([...bootstrapServers, peerAddress(config, 0)])].join()}`,
+    ...(httpListener === undefined ? [] : [`flotilla.http.listener=${httpListener.host}:${httpListener.port + step}`]),
+    ...(audit === undefined ? [] : [`flotilla.audit.log.file=${format({ dir: audit.dir, name: `${audit.name}-${id}`, ext: audit.ext })}`]),
+  ];
+}
+
+function peerAddress({ advertisedListeners, listeners, interBrokerListener }: BrokerConfig, step: number): string {
+  const endpoint = [...advertisedListeners, ...listeners].find(({ name }) => name === interBrokerListener);
+  return `${endpoint?.host}:${(endpoint?.port ?? 0) + step}`;
+}
+
+function checkOwner({ nodeId, dataDirectory }: BrokerConfig, { withData }: Found): void {
+  const foreign = withData.find((id) => id <= nodeId || (id - nodeId) % ID_STEP !== 0);
+  if (foreign === undefined) return;
+  throw new FlotillaError(
+    'DATA_DIRECTORY',
+    `${directoryOf(dataDirectory, foreign)} belongs to the machine with node.id=${foreign % ID_STEP}, not ${nodeId}. Correct node.id or log.dirs.`,
+  );
+}
+
+function checkIds({ nodeId, roles, voters }: BrokerConfig, ids: readonly number[]): void {
+  const refuse = (why: string): never => {
+    throw new FlotillaError('INVALID_CONFIG', why);
+  };
+  if (!roles.broker) refuse('process.roles has no broker, and a controller needs only one process. Set broker.processes=1.');
+  const rule = `Further broker processes get the ids node.id + ${ID_STEP}, + ${2 * ID_STEP} and so on`;
+  if (nodeId >= ID_STEP) {
+    refuse(`${rule}, so node.id=${nodeId} could meet those of another machine. Use a node.id below ${ID_STEP}, or set broker.processes=1.`);
+  }
+  const voter = voters.find(({ brokerId }) => brokerId !== nodeId && ids.includes(brokerId));
+  if (voter !== undefined) refuse(`${rule}, and controller.quorum.voters has ${voter.brokerId} already. Set broker.processes=1.`);
+}

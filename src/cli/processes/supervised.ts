@@ -1,0 +1,46 @@
+/** `flotilla start --supervised ID`: one broker process of a machine. Its supervisor sends the settings, and is told how it does. */
+import type { Broker } from '../../broker/broker.ts';
+import { type BrokerConfig, loadConfig } from '../../broker/config/config.ts';
+import type { ConfigSources } from '../../broker/config/sources.ts';
+import { tuneHeap } from '../../platform/heap.ts';
+import { openLogger } from '../../platform/logger.ts';
+import { Parent } from '../dev/parent.ts';
+import { UsageError } from '../failures.ts';
+import { endWith, runBroker, type Supervision } from '../run-broker.ts';
+import type { Session } from '../session.ts';
+import { ID_STEP } from './plan.ts';
+
+const STATUS_MS = 250;
+
+export async function startSupervised({ signal }: Session, id: number): Promise<void> {
+  tuneHeap();
+  const parent = Parent.find();
+  if (parent === undefined) throw new UsageError('--supervised is for the processes that broker.processes starts. Leave it out.');
+  const log = openLogger({ fields: { nodeId: id } });
+  const settings = Promise.withResolvers<ConfigSources | undefined>();
+  let others: readonly string[] = [];
+  parent.listen((message) => {
+    others = message.others;
+    if (message.type === 'settings') settings.resolve(message.sources);
+  });
+  signal.addEventListener('abort', () => settings.resolve(undefined), { once: true });
+  const sources = signal.aborted ? undefined : await settings.promise;
+  if (sources === undefined) return;
+  try {
+    const config = loadConfig(sources);
+    const supervision: Supervision = {
+      others: () => others,
+      started: (broker) => void setInterval(() => tellStatus(parent, broker, config), STATUS_MS).unref(),
+      removed: () => parent.tell({ type: 'removed' }),
+    };
+    await runBroker({ config, log, parent, signal, supervision });
+  } catch (error) {
+    endWith(error, { log, parent });
+  }
+}
+
+function tellStatus(parent: Parent, { readiness, metadata }: Broker, { nodeId, machine }: BrokerConfig): void {
+  const brokers = [...(metadata?.brokers.values() ?? [])];
+  const taken = brokers.filter((other) => (other.brokerId - nodeId) % ID_STEP === 0 && other.machine !== machine);
+  parent.tell({ type: 'status', reasons: readiness.reasons, takenIds: taken.map(({ brokerId }) => brokerId) });
+}

@@ -1,0 +1,122 @@
+/** Runs the broker processes of a machine as one: starts them, knows when all are ready, and stops them together. */
+import type { Logger } from '../../base/environment.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { BrokerConfig } from '../../broker/config/config.ts';
+import type { ConfigSources } from '../../broker/config/sources.ts';
+import { Failure } from '../failures.ts';
+import { noteRemoved } from './directories.ts';
+import type { Plan, PlannedProcess } from './plan.ts';
+import { sourcesOf } from './this-machine.ts';
+import { type MakeChild, makeProcess, Watched } from './watched.ts';
+
+/** After shutdown.timeout.ms, by which a broker ends by itself. */
+const KILL_AFTER_MS = 1_000;
+
+export interface SupervisorOptions {
+  readonly plan: Plan;
+  readonly config: Pick<BrokerConfig, 'nodeId' | 'dataDirectory' | 'shutdownTimeoutMs'>;
+  readonly sources: ConfigSources;
+  readonly log: Logger;
+  /** Called once, when all processes are ready. */
+  readonly ready: () => void;
+  /** Default: a real process. */
+  readonly makeChild?: MakeChild;
+}
+
+export class Supervisor {
+  readonly #options: SupervisorOptions;
+  readonly #running = new Map<number, Watched>();
+  readonly #over = Promise.withResolvers<void>();
+  /** New processes, which wait until the first one has joined the cluster. */
+  #waiting: readonly PlannedProcess[];
+  #wasReady = false;
+  #isOver = false;
+  #failure: string | undefined;
+
+  constructor(options: SupervisorOptions) {
+    this.#options = options;
+    this.#waiting = options.plan.processes.filter(({ isNew }) => isNew);
+  }
+
+  /**
+   * Resolves when all processes have ended: after `signal`, or since the cluster has removed them all.
+   * Errors: {@link Failure} when one can't start, keeps failing or does not stop cleanly. The others have been stopped then.
+   */
+  async run(signal: AbortSignal): Promise<void> {
+    const { plan, config, log } = this.#options;
+    if (signal.aborted) return;
+    signal.addEventListener('abort', () => this.#end(), { once: true });
+    log.info('machine.starting', { machine: plan.machine, brokers: plan.processes.map(({ id }) => id), pid: process.pid });
+    for (const planned of plan.processes) if (!planned.isNew) this.#start(planned);
+    const ticks = setInterval(() => {
+      for (const watched of this.#running.values()) watched.tick();
+      this.#changed();
+    }, 1000);
+    await this.#over.promise;
+    clearInterval(ticks);
+    await Promise.all([...this.#running.values()].map((watched) => watched.stop(config.shutdownTimeoutMs + KILL_AFTER_MS)));
+    if (this.#failure !== undefined) throw new Failure(this.#failure);
+    log.info('machine.stopped', { machine: plan.machine });
+  }
+
+  #start(planned: PlannedProcess): void {
+    const { sources, log, makeChild = makeProcess } = this.#options;
+    const watched = new Watched({
+      planned,
+      sources: sourcesOf(sources, planned),
+      log,
+      makeChild,
+      changed: () => this.#changed(),
+      removed: () => this.#removed(planned.id),
+      failed: (why) => this.#end(why),
+    });
+    this.#running.set(planned.id, watched);
+    watched.start();
+  }
+
+  #changed(): void {
+    const { config, plan, log, ready } = this.#options;
+    const first = this.#running.get(config.nodeId);
+    if (!this.#isOver && first?.takenIds !== undefined) this.#addWaiting(first.takenIds);
+    if (this.#isOver) return;
+    const waiting = this.#waiting.map(({ id }) => ({ id, reasons: ['it waits for the first process'] }));
+    const others = [...this.#running.values(), ...waiting]
+      .filter((each) => each !== first)
+      .flatMap(({ id, reasons }) => reasons.map((reason) => `broker ${id}: ${reason}`));
+    first?.tellOthers(others);
+    if (this.#wasReady || others.length > 0 || (first?.reasons.length ?? 0) > 0) return;
+    this.#wasReady = true;
+    log.info('machine.ready', { machine: plan.machine, brokers: [...this.#running.keys()] });
+    ready();
+  }
+
+  #addWaiting(takenIds: readonly number[]): void {
+    // The cluster would take an empty directory under that id for a lost disk, and replace the other broker's replicas.
+    const taken = this.#waiting.find(({ id }) => takenIds.includes(id))?.id;
+    if (taken !== undefined) {
+      const what = `A process of ${this.#options.plan.machine} would be broker ${taken}, but the cluster has that broker on another machine.`;
+      this.#end(`${what} Decommission that broker, or lower broker.processes.`);
+      return;
+    }
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const planned of waiting) this.#start(planned);
+  }
+
+  #removed(id: number): void {
+    const { config, log } = this.#options;
+    this.#running.delete(id);
+    try {
+      noteRemoved(config.dataDirectory, id);
+    } catch (error) {
+      log.warn('process.removal-not-noted', { brokerId: id, reason: messageOf(error) });
+    }
+    if (this.#running.size === 0) this.#end();
+  }
+
+  #end(failure?: string): void {
+    this.#failure ??= failure;
+    this.#isOver = true;
+    this.#over.resolve();
+  }
+}

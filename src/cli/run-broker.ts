@@ -1,0 +1,77 @@
+/** The life of one broker in this process: start, serve until told to stop or removed, stop. */
+import nodeModule from 'node:module';
+import { FlotillaError, messageOf } from '../base/errors.ts';
+import { type Broker, RemovedDirectory } from '../broker/broker.ts';
+import type { BrokerConfig } from '../broker/config/config.ts';
+import { Probes } from '../http/probes.ts';
+import type { ProcessLogger } from '../platform/logger.ts';
+import { composeBroker } from './compose.ts';
+import { explainDirectory } from './data-directory.ts';
+import type { Parent } from './dev/parent.ts';
+import { Exit } from './failures.ts';
+
+/** After the broker is ready, when it has time for it. */
+const SAVE_COMPILED_MS = 2_000;
+
+export interface BrokerRun {
+  readonly config: BrokerConfig;
+  readonly log: ProcessLogger;
+  readonly parent: Parent | undefined;
+  /** Fires when the broker is to stop. */
+  readonly signal: AbortSignal;
+  /** Absent: there is no supervisor. */
+  readonly supervision?: Supervision;
+}
+
+export interface Supervision {
+  /** Why other processes of the machine are not ready. */
+  others(): readonly string[];
+  started(broker: Broker): void;
+  removed(): void;
+}
+
+/** Resolves after a clean stop. Rejects with what keeps the broker from listening; a later error ends the process. */
+export async function runBroker(run: BrokerRun): Promise<void> {
+  const { config, log, parent, signal, supervision } = run;
+  const fatal = (thrown: unknown) => endWith(explainDirectory(thrown, config.dataDirectory), run);
+  process.on('uncaughtException', fatal);
+  process.on('unhandledRejection', fatal);
+  try {
+    const probes = await Probes.open(config, supervision?.others);
+    const broker = await composeBroker(config, log, fatal, probes);
+    supervision?.started(broker);
+    const ready = broker.ready(signal).then(
+      () => {
+        log.info('broker.ready', { brokerId: broker.brokerId, addresses: [...broker.addresses.values()], pid: process.pid });
+        parent?.ready();
+        // Node saves it at a clean end only; a broker that is killed shall be back as fast. Node has this since 22.10.
+        setTimeout(() => nodeModule.flushCompileCache?.(), SAVE_COMPILED_MS).unref();
+      },
+      (error: unknown) => (signal.aborted ? undefined : fatal(error)),
+    );
+    // A broker that was removed from its cluster has nothing more to do, and that is no failure.
+    await Promise.race([interrupted(signal), broker.removed.then(() => supervision?.removed())]);
+    await broker.stop(config.shutdownTimeoutMs);
+    await ready;
+    await probes.close();
+  } catch (thrown) {
+    throw explainDirectory(thrown, config.dataDirectory);
+  }
+}
+
+/** Logs the error, tells the parent, and ends the process. */
+export function endWith(error: unknown, { log, parent, supervision }: Pick<BrokerRun, 'log' | 'parent' | 'supervision'>): never {
+  if (supervision !== undefined && error instanceof RemovedDirectory) {
+    log.info('broker.removed', { reason: 'it was decommissioned while it did not run' });
+    supervision.removed();
+    process.exit(Exit.done);
+  }
+  parent?.failed(messageOf(error), error instanceof FlotillaError ? error.code : undefined);
+  log.error('broker.failed', error instanceof FlotillaError ? { reason: error.message, code: error.code } : { error });
+  process.exit(Exit.failed);
+}
+
+function interrupted(signal: AbortSignal): Promise<void> {
+  if (signal.aborted) return Promise.resolve();
+  return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
+}
