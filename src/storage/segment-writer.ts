@@ -38,6 +38,8 @@ export class SegmentWriter {
   readonly #dirty = new Set<WritableLog>();
   readonly #due: WritableLog[] = [];
   readonly #reclaimable = new Set<WritableLog>();
+  readonly #unsynced = new Set<WritableLog>();
+  #isSyncing = false;
   #pendingBytes = 0;
   #writing = 0;
   #timer: Timer | undefined;
@@ -82,6 +84,7 @@ export class SegmentWriter {
     this.#timer = undefined;
     this.#reclaimTimer?.cancel();
     this.#reclaimable.clear();
+    this.#unsynced.clear();
     this.#dirty.clear();
     this.#due.length = 0;
   }
@@ -114,12 +117,31 @@ export class SegmentWriter {
     this.#reclaiming = false;
   }
 
+  /** Writes go on during a sync. Otherwise records would pile up in memory for as long as the disk takes. */
+  #syncSoon(log: WritableLog): void {
+    this.#unsynced.add(log);
+    if (!this.#isSyncing) void this.#syncAll();
+  }
+
+  async #syncAll(): Promise<void> {
+    this.#isSyncing = true;
+    try {
+      for (const log of this.#unsynced) {
+        this.#unsynced.delete(log);
+        if (log.unsyncedBytes >= SYNC_AT_BYTES) await log.flush();
+      }
+    } catch (error) {
+      this.failed(error);
+    }
+    this.#isSyncing = false;
+  }
+
   async #next(): Promise<void> {
     this.#writing++;
     try {
       for (let log = this.#due.shift(); log !== undefined; log = this.#due.shift()) {
         await log.write();
-        if (log.unsyncedBytes >= SYNC_AT_BYTES) await log.flush();
+        if (log.unsyncedBytes >= SYNC_AT_BYTES) this.#syncSoon(log);
       }
     } catch (error) {
       this.failed(error);

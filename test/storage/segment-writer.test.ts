@@ -118,6 +118,39 @@ describe('logs with something to write', () => {
     expect(done).toEqual(['a writes', 'b writes', 'b flushes']);
   });
 
+  it('are synced one at a time, and written meanwhile', async () => {
+    const { done, log, add, turn } = world();
+    const sync = Promise.withResolvers<void>();
+    const flush = (name: string) => () => {
+      done.push(`${name} flushes`);
+      return sync.promise;
+    };
+    const [a, b, c] = ['a', 'b', 'c'].map((name) => log(name, { unsyncedBytes: 8 * MIB, flush: flush(name) })) as [
+      FakeLog,
+      FakeLog,
+      FakeLog,
+    ];
+    for (const each of [a, b, c, a]) {
+      add(each, MIB);
+      await turn();
+    }
+    expect(done.splice(0)).toEqual(['a writes', 'a flushes', 'b writes', 'c writes', 'a writes']);
+    // Somebody else has synced these by now.
+    a.unsyncedBytes = 0;
+    b.unsyncedBytes = 0;
+    sync.resolve();
+    await turn();
+    expect(done).toEqual(['c flushes']);
+  });
+
+  it('that can’t be synced end the process (B25)', async () => {
+    const { failures, log, add, turn } = world();
+    const error = new Error('EIO');
+    add(log('a', { unsyncedBytes: 8 * MIB, flush: () => Promise.reject(error) }), MIB);
+    await turn();
+    expect(failures).toEqual([error]);
+  });
+
   it('that can’t be written end the process: it is told why (B25)', async () => {
     const { environment, failures, log, add, turn } = world();
     const error = new Error('EIO');
