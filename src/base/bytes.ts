@@ -30,3 +30,13 @@ export function hex(bytes: Uint8Array): string {
 export function copyOf(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   return new Uint8Array(bytes);
 }
+
+/** Zeros that start on a page of memory, so that a disk can take them without a copy. V8 maps whole pages for a buffer that is resizable. */
+export function pageAligned(length: number): Uint8Array<ArrayBuffer> {
+  return new Uint8Array(new ArrayBuffer(length, { maxByteLength: length }), 0, length);
+}
+
+/** Whether the bytes start where a buffer from {@link pageAligned} starts. */
+export function isPageAligned({ buffer, byteOffset }: Uint8Array): boolean {
+  return byteOffset === 0 && buffer instanceof ArrayBuffer && buffer.resizable;
+}

@@ -4,10 +4,11 @@
  */
 import fs from 'node:fs';
 import { promisify } from 'node:util';
+import { isPageAligned, pageAligned } from '../base/bytes.ts';
 
 const PAGE_BYTES = 4096;
-/** Twice the usual limit of a frame. The system commits only the pages that are used. */
-const STAGE_BYTES = 8 << 20;
+/** Bytes that are not aligned in memory are copied first, up to this many. */
+const STAGE_BYTES = 64 << 10;
 
 /** Undefined: the file system does not support it. */
 export function openDirect(path: string): Promise<number | undefined> {
@@ -16,22 +17,22 @@ export function openDirect(path: string): Promise<number | undefined> {
 }
 
 export class DirectWrites {
-  /** Aligned buffers that no write uses now. A broker needs two: one for a frame, and one for the zeros of its next file. */
+  /** Aligned buffers that no write uses now. */
   readonly #stages: Uint8Array[] = [];
   #isSupported = true;
 
   /** Calls `done` with the number of bytes that are durable. That may be none: the caller writes the rest in the ordinary way. */
   write(fd: number, position: number, bytes: Uint8Array, done: (error: Error | null, count: number) => void): void {
-    const fits = position % PAGE_BYTES === 0 && bytes.length % PAGE_BYTES === 0 && bytes.length <= STAGE_BYTES;
+    const isAligned = isPageAligned(bytes);
+    const fits = position % PAGE_BYTES === 0 && bytes.length % PAGE_BYTES === 0 && (isAligned || bytes.length <= STAGE_BYTES);
     if (!fits || !this.#isSupported) {
       done(null, 0);
       return;
     }
-    // V8 maps whole pages for a buffer that is resizable.
-    const stage = this.#stages.pop() ?? new Uint8Array(new ArrayBuffer(STAGE_BYTES, { maxByteLength: STAGE_BYTES }), 0, STAGE_BYTES);
-    stage.set(bytes);
-    fs.write(fd, stage, 0, bytes.length, position, (error, count) => {
-      this.#stages.push(stage);
+    const stage = isAligned ? undefined : (this.#stages.pop() ?? pageAligned(STAGE_BYTES));
+    stage?.set(bytes);
+    fs.write(fd, stage ?? bytes, 0, bytes.length, position, (error, count) => {
+      if (stage !== undefined) this.#stages.push(stage);
       // The disk needs another alignment, and nothing was written. Every other error is final (hazard B25).
       if (error?.code === 'EINVAL') {
         this.#isSupported = false;

@@ -1,5 +1,6 @@
 /** The files of the write-ahead log: a few of equal size, each overwritten in place from its start under the next generation. */
 import { assert, must } from '../base/assert.ts';
+import { pageAligned } from '../base/bytes.ts';
 import type { Disk, DiskFile } from '../base/environment.ts';
 import { closeAll, withFile } from './files.ts';
 import { PAGE_BYTES } from './wal-frame.ts';
@@ -113,7 +114,7 @@ export class WalFiles {
   }
 
   async #allocate(file: DiskFile, inPieces: boolean): Promise<void> {
-    const zeros = new Uint8Array(Math.min(ZERO_FILL_BYTES, this.#fileBytes));
+    const zeros = pageAligned(Math.min(ZERO_FILL_BYTES, this.#fileBytes));
     for (let at = 0; at < this.#fileBytes; at += zeros.length) {
       const piece = [zeros.subarray(0, Math.min(zeros.length, this.#fileBytes - at))];
       await (inPieces ? file.writeSynced(at, piece) : file.write(at, piece));

@@ -34,6 +34,7 @@
  *   60  u32  bytes             of its entries
  */
 import { assert } from '../base/assert.ts';
+import { pageAligned } from '../base/bytes.ts';
 import { type GroupKey, readGroupKey, writeGroupKey } from '../base/ids.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import { ENTRY_HEADER_BYTES } from '../raft/core/entry.ts';
@@ -151,8 +152,8 @@ export class FrameBuffer {
 
   #reserve(length: number): void {
     if (this.#bytes.length >= length) return;
-    this.#bytes = new Uint8Array(Math.max(length, 2 * this.#bytes.length));
-    this.#view = new DataView(this.#bytes.buffer);
+    this.#bytes = pageAligned(Math.max(length, 2 * this.#bytes.length));
+    this.#view = new DataView(this.#bytes.buffer, 0, this.#bytes.length);
   }
 
   #copyEntries(start: number, entries: readonly Entry[] | undefined): number {
