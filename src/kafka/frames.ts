@@ -1,4 +1,5 @@
 /** Frames out of a stream of bytes: an int32 length, and so many bytes. Memory is taken for what has come, and not for what is announced. */
+import { countReferences, MIN_COUNTED_BYTES } from '../base/counted-buffers.ts';
 import { MalformedMessageError } from './wire/reader.ts';
 
 const LENGTH_BYTES = 4;
@@ -38,6 +39,7 @@ export class Frames {
       if (this.#held === this.#size()) {
         this.#frame = NOTHING;
         this.#held = 0;
+        if (frame.length >= MIN_COUNTED_BYTES) countReferences(frame);
         if (!receive(frame.subarray(LENGTH_BYTES))) return at;
       } else if (this.#held >= HEAD_BYTES) this.#check(frame.subarray(LENGTH_BYTES, HEAD_BYTES), this.#size() - LENGTH_BYTES);
     }

@@ -2,8 +2,10 @@
  * The Raft host: all Raft groups of a broker on one turn loop, over one write-ahead log, and one stream and one heartbeat a peer.
  * README.md tells how the parts fit together.
  */
+
 import { assert } from '../base/assert.ts';
 import { ByteRate } from '../base/byte-rate.ts';
+import { release } from '../base/counted-buffers.ts';
 import { type Environment, type Logger, randomBelow, type Timer } from '../base/environment.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { type BrokerId, type DirectoryId, formatGroupKey, type GroupKey, METADATA_GROUP, type ReplicaId } from '../base/ids.ts';
@@ -390,8 +392,10 @@ class GroupHost implements RaftHost, ReplicaHost {
   #frame(from: BrokerId, lane: Lane, frame: Uint8Array): void {
     if (this.#stopped) return;
     try {
-      if (lane === 'raft') this.#receive(from, decodeFrame(frame));
-      else if (lane === 'bulk' && frame[0] === REPAIR_MAGIC) this.#repairs.frame(from, frame);
+      if (lane === 'raft') {
+        this.#receive(from, decodeFrame(frame));
+        release(frame);
+      } else if (lane === 'bulk' && frame[0] === REPAIR_MAGIC) this.#repairs.frame(from, frame);
       else if (lane === 'bulk') this.#snapshots.frame(from, frame);
       else this.#heartbeat(from, decodeHeartbeat(frame));
     } catch (error) {

@@ -7,12 +7,13 @@
  */
 
 import { must } from '../base/assert.ts';
+import { release, retain } from '../base/counted-buffers.ts';
 import type { Clock } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { type BrokerId, formatGroupKey, type GroupKey, type ReplicaId } from '../base/ids.ts';
 import type { PartitionLog } from '../storage/types.ts';
 import { membersOf } from './core/configuration.ts';
-import type { Entry } from './core/entry.ts';
+import { type Entry, EntryKind } from './core/entry.ts';
 import type { Members } from './core/membership.ts';
 import { Quorum } from './core/quorum.ts';
 import type { RaftCore } from './core/raft.ts';
@@ -190,6 +191,7 @@ export class RaftReplica implements Replica {
       throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', 'the disk is slower than what is produced. Send again later.');
     }
     const { firstIndex, term } = this.core.propose([proposal]);
+    retain(proposal.payload);
     this.#host.schedule(this);
     this.#tellAppended(must(this.core.entriesBetween(this.#appendedIndex + 1, this.core.lastIndex), 'what was just proposed is in memory'));
     return { index: firstIndex, term, nextOffset: this.core.lastNextOffset };
@@ -252,6 +254,7 @@ export class RaftReplica implements Replica {
     if (known === undefined) this.#learnBroker(message.from, from);
     if (message.type === 'appendResponse') this.#progressed = true;
     this.#holdVote(message);
+    if ('entries' in message) for (const { payload } of message.entries) retain(payload);
     this.core.step(message);
     this.#host.schedule(this);
   }
@@ -354,7 +357,9 @@ export class RaftReplica implements Replica {
   /** Lets what segments hold leave memory. False: not all of the log is in them yet. */
   release(): boolean {
     const { writtenIndex, firstReplicableIndex } = this.log;
-    this.core.release(writtenIndex, firstReplicableIndex);
+    const dropped = this.core.release(writtenIndex, firstReplicableIndex);
+    // The log keeps the payloads of some other kinds.
+    if (this.#owner.keepsNoPayloads) for (const { kind, payload } of dropped) if (kind === EntryKind.batch) release(payload);
     return writtenIndex >= this.core.lastIndex;
   }
 

@@ -59,7 +59,7 @@ export interface RaftHostSettings {
   readonly maxInflightBytes: number;
   readonly maxInflightMessages: number;
   readonly maxUncommittedBytes: number;
-  /** Bytes that each group keeps in memory, though they are in segments, for followers that are a little behind. */
+  /** Bytes that a leader keeps in memory, though they are in segments, while a follower has not acknowledged them. */
   readonly maxWindowBytes: number;
 }
 

@@ -11,6 +11,8 @@ import type { Configuration, Proposal, RaftOptions, Role } from './core/types.ts
 
 /** What the host runs a replica for: a partition, or a replicated state machine. All calls are synchronous and in log order. */
 export interface ReplicaOwner {
+  /** True: it reads a batch's payload only during these calls, or retains it (base/counted-buffers.ts). Then the replica may free it. Default: false. */
+  readonly keepsNoPayloads?: boolean;
   /** Newly committed entries, consecutive, each exactly once per process life. */
   apply(entries: readonly Entry[]): void;
   /** Role, term or leader changed. As leader, `ready` is false until the own-term no-op has committed (hazard B21), then this is called again. */

@@ -1,5 +1,6 @@
 import type { MessageShape } from '@bufbuild/protobuf';
 import { lengthOf } from '../base/bytes.ts';
+import { release, retain } from '../base/counted-buffers.ts';
 import type { Environment, Logger, Timer } from '../base/environment.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { backoffMs } from '../base/pause.ts';
@@ -108,8 +109,9 @@ export class PeerLane {
   /** See PeerTransport.send. */
   send(parts: readonly Uint8Array[]): boolean {
     if (this.stream === undefined || !this.isConnected) return false;
+    for (const part of parts) retain(part);
     if (!this.isBlocked) {
-      this.isBlocked = !this.stream.send(partedFrame(parts));
+      this.isBlocked = !write(this.stream, parts);
       return true;
     }
     const length = lengthOf(parts);
@@ -172,7 +174,7 @@ export class PeerLane {
       if (this.isBlocked) break;
       sent++;
       this.queuedBytes -= length;
-      this.isBlocked = !stream.send(partedFrame(parts));
+      this.isBlocked = !write(stream, parts);
     }
     this.queue = sent === queue.length ? [] : queue.slice(sent);
   }
@@ -207,4 +209,11 @@ export class PeerLane {
     if (refused) log.warn('peer-refused', fields);
     else log.info('peer-lost', fields);
   }
+}
+
+/** The system reads the parts until the stream says that they are sent. */
+function write(stream: RpcStream<Frame>, parts: readonly Uint8Array[]): boolean {
+  return stream.send(partedFrame(parts), () => {
+    for (const part of parts) release(part);
+  });
 }

@@ -1,5 +1,7 @@
 /** Committed entries of one log that are in no segment yet, in their order. Reads see them as they see what is written. */
+
 import { must } from '../base/assert.ts';
+import { pin, release, retain } from '../base/counted-buffers.ts';
 import type { FlotillaError } from '../base/errors.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import { entrySize } from '../raft/core/entry-codec.ts';
@@ -80,11 +82,12 @@ export class LogTail {
       if (entry === undefined || entry.nextOffset > untilOffset) break;
       if (!isRecordBatch(entry)) continue;
       if (bytes > 0 && bytes + entry.payload.length > maxBytes) break;
+      retain(entry.payload);
       chunks.push(entry.payload);
       bytes += entry.payload.length;
       nextOffset = entry.nextOffset;
     }
-    return { chunks, bytes, nextOffset };
+    return { chunks, bytes, nextOffset, release: releaseOnce(chunks) };
   }
 
   /** Of the batches from an offset on, until `visit` says that it has seen enough. */
@@ -104,6 +107,7 @@ export class LogTail {
     for (let i = index - this.firstIndex; i < this.#entries.length; i++) {
       const entry = this.#entries[i];
       if (entry === undefined || (bytes > 0 && bytes + entrySize(entry) > maxBytes)) break;
+      pin(entry.payload);
       entries.push(entry);
       bytes += entrySize(entry);
     }
@@ -130,4 +134,11 @@ export class LogTail {
     }
     return low;
   }
+}
+
+function releaseOnce(chunks: readonly Uint8Array[]): () => void {
+  const held = [...chunks];
+  return () => {
+    for (const chunk of held.splice(0)) release(chunk);
+  };
 }

@@ -8,7 +8,9 @@
  * A cleaned segment (cleaned-segment.ts) has what compaction left of the batches, rows of these alone, and one of the last entry in any case; it is never written to.
  * It has no `.control`: Raft does not read it any more, and the snapshot above it says what its entries did.
  */
+
 import { assert, must } from '../base/assert.ts';
+import { assertNotFreed } from '../base/counted-buffers.ts';
 import type { Disk } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
 import type { Entry } from '../raft/core/entry.ts';
@@ -113,6 +115,7 @@ export class Segment {
     for (let i = 0; i < entries.length; i++) {
       const entry = must(entries[i], 'an entry is there');
       assert(entry.index === this.lastIndex + 1 + i, 'a segment takes consecutive entries', { index: entry.index, last: this.lastIndex });
+      assertNotFreed(entry.payload);
       const inLog = payloadFileOf(entry) === PayloadFile.log;
       const position = inLog ? logEnd : controlEnd;
       timestampBefore = putIndexRow(rows, i * INDEX_ROW_BYTES, entry, { position, timestampBefore }, this.#checksums.crc32);

@@ -1,5 +1,7 @@
 /** What the write-ahead log knows of each group: its newest HardState and the entries that are not yet in segments. */
+
 import { assert, must } from '../base/assert.ts';
+import { pin, release, retain } from '../base/counted-buffers.ts';
 import type { GroupKey } from '../base/ids.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import type { HardState } from '../raft/core/types.ts';
@@ -49,6 +51,7 @@ export class WalGroup {
       index: entry.index,
       last: last?.index,
     });
+    retain(entry.payload);
     this.#entries.push(entry);
     this.#generations.push(generation);
   }
@@ -69,7 +72,7 @@ export class WalGroup {
     let count = 0;
     while (count < limit && this.#generations[count] !== kept) count++;
     this.#released = count < limit ? must(first, 'there is one to keep').index + count - 1 : index;
-    this.#entries.splice(0, count);
+    for (const { payload } of this.#entries.splice(0, count)) release(payload);
     this.#generations.splice(0, count);
   }
 
@@ -87,6 +90,8 @@ export class WalGroup {
         run = [];
         runs.push(run);
       }
+      // Segments may take it while it waits for its new frame.
+      pin(entry.payload);
       run.push(entry);
     }
     return runs;

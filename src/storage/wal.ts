@@ -2,7 +2,9 @@
  * The write-ahead log: one for all groups of a broker, and one fdatasync for all that is queued, since a disk could not do one for each of thousands of groups.
  * What is said of a group becomes a row of the queue, which wal-writer.ts writes.
  */
+
 import { assert } from '../base/assert.ts';
+import { pin } from '../base/counted-buffers.ts';
 import { FlotillaError } from '../base/errors.ts';
 import type { GroupKey } from '../base/ids.ts';
 import type { Entry } from '../raft/core/entry.ts';
@@ -108,6 +110,7 @@ export class Wal implements WriteAheadLog {
   /** A group as the log now has it, for a replica that is opened again in one process life; undefined: the log has no record of it. */
   stateOf(key: GroupKey): RecoveredGroup | undefined {
     const group = this.#groups.get(key);
+    for (const { payload } of group?.liveEntries ?? []) pin(payload);
     return group && { hardState: group.hardState, entries: [...group.liveEntries], whole: !group.damaged };
   }
 

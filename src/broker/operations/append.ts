@@ -1,5 +1,6 @@
 /** Appending record batches: what one connection has in flight, and where each batch goes. */
 
+import { release, retain } from '../../base/counted-buffers.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { partitionKey } from '../../coordinator/group/partition-key.ts';
@@ -18,6 +19,8 @@ export const MAX_BATCHES_IN_FLIGHT = 65_536;
 
 /** A client that goes on sending while it reads no answers is cut off here: answers that say "too much" take memory as well. */
 export const MAX_BATCHES_HELD = 2 * MAX_BATCHES_IN_FLIGHT;
+
+const NO_BYTES = new Uint8Array(0);
 
 export interface AppendRequest {
   /** A topic without an id is meant by its name. */
@@ -80,10 +83,11 @@ export class Appends {
    * Errors: TOPIC_AUTHORIZATION_FAILED, TRANSACTIONAL_ID_AUTHORIZATION_FAILED, those of Partition.produce, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REQUEST, THROTTLING_QUOTA_EXCEEDED; ABORTED after {@link close}.
    */
   append(request: AppendRequest): Promise<ProduceResult> {
-    const bytes = request.records instanceof Uint8Array ? request.records.length : 0;
+    const bytes = request.records instanceof Uint8Array ? request.records : NO_BYTES;
+    retain(bytes);
     this.#batches++;
-    this.#bytes += bytes;
-    this.#context.produceLoad.began(bytes);
+    this.#bytes += bytes.length;
+    this.#context.produceLoad.began(bytes.length);
     try {
       const { rights } = this.#context;
       if (request.transactionalId !== '') this.#checkTransactional(request);
@@ -98,13 +102,13 @@ export class Appends {
     }
   }
 
-  #opened(request: AppendRequest, topicId: TopicId, bytes: number): Promise<ProduceResult> {
+  #opened(request: AppendRequest, topicId: TopicId, bytes: Uint8Array): Promise<ProduceResult> {
     if (!this.#closed) return this.#propose(request, topicId, bytes);
     // It sends the batch again, with the same sequence, wherever it finds the leader then.
     return this.#refused(bytes, new FlotillaError('ABORTED', 'The client went away before its batch could be appended.'));
   }
 
-  #propose(request: AppendRequest, topicId: TopicId, bytes: number): Promise<ProduceResult> {
+  #propose(request: AppendRequest, topicId: TopicId, bytes: Uint8Array): Promise<ProduceResult> {
     const { environment, requests, partitions, recordChecks } = this.#context;
     const { records, acks, leaderEpoch } = request;
     const sinceMs = environment.monotonicMs();
@@ -131,15 +135,16 @@ export class Appends {
     return produced;
   }
 
-  #refused(bytes: number, error: unknown): Promise<never> {
+  #refused(bytes: Uint8Array, error: unknown): Promise<never> {
     this.#ended(bytes);
     return Promise.reject(error);
   }
 
-  #ended(bytes: number): void {
+  #ended(bytes: Uint8Array): void {
     this.#batches--;
-    this.#bytes -= bytes;
-    this.#context.produceLoad.ended(bytes);
+    this.#bytes -= bytes.length;
+    this.#context.produceLoad.ended(bytes.length);
+    release(bytes);
   }
 
   #checkRoom(): void {

@@ -2,8 +2,10 @@
  * Which keys heat a partition: from a sample of the batches that are produced to it, looked into after the turn that appended them. What that may cost is bounded in
  * bytes a second over all partitions, so busy ones are sampled often and idle ones hardly; a batch that was not looked into costs a comparison.
  */
+
 import { must } from '../../base/assert.ts';
 import { hex } from '../../base/bytes.ts';
+import { release, retain } from '../../base/counted-buffers.ts';
 import { type Environment, randomBelow } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
@@ -74,7 +76,7 @@ export class KeySketch {
       this.#counted.delete(rarest);
       error = count;
     }
-    this.#counted.set(id, { key: start.slice(), keyBytes: key.length, count: error + 1, error });
+    this.#counted.set(id, { key: new Uint8Array(start), keyBytes: key.length, count: error + 1, error });
   }
 
   /** What was counted long ago counts less and less. */
@@ -142,7 +144,10 @@ export class HotKeys {
       environment.nextTurn(() => this.#sample());
     }
     this.#candidates++;
-    if (randomBelow(environment, this.#candidates) === 0) this.#chosen = { of, batch };
+    if (randomBelow(environment, this.#candidates) !== 0) return;
+    retain(batch);
+    if (this.#chosen !== undefined) release(this.#chosen.batch);
+    this.#chosen = { of, batch };
   }
 
   /** The hottest first; none where too little was seen, or no key stands out. */
@@ -169,6 +174,7 @@ export class HotKeys {
       // A codec that this broker lacks, or too much: nobody asked for it to be looked into.
       if (!(error instanceof FlotillaError)) throw error;
     }
+    release(batch);
     this.#sketches.delete(name);
     this.#sketches.set(name, sketch);
     const [oldest] = this.#sketches.keys();

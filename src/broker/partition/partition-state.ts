@@ -2,6 +2,7 @@
  * What a partition keeps in step with its replica's log: the high watermark, the last stable offset, producer state, and who waits for what to commit.
  * All calls from the replica are synchronous and in log order.
  */
+import { pin } from '../../base/counted-buffers.ts';
 import type { Environment, Timer } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { type Entry, EntryKind } from '../../raft/core/entry.ts';
@@ -44,6 +45,7 @@ export interface PartitionSubscriber {
 export const MAX_SUBSCRIBERS = 10_000;
 
 export class PartitionState implements ReplicaOwner {
+  readonly keepsNoPayloads = true;
   readonly #replica: Replica;
   readonly #environment: Environment;
   readonly #minInsync: () => number;
@@ -175,7 +177,10 @@ export class PartitionState implements ReplicaOwner {
   appended(entries: readonly Entry[]): void {
     const producers = this.#producers;
     if (producers === undefined) {
-      for (const entry of entries) this.#unrecorded.push(entry);
+      for (const entry of entries) {
+        pin(entry.payload);
+        this.#unrecorded.push(entry);
+      }
       return;
     }
     for (const entry of entries) {

@@ -1,5 +1,7 @@
 /** Data.Produce: a stream of batches in, a stream of results out. Results of one turn leave in one message. */
+
 import { create } from '@bufbuild/protobuf';
+import { release } from '../../base/counted-buffers.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { topicIdFromBytes } from '../../base/ids.ts';
 import {
@@ -58,6 +60,9 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
         this.#append(batch);
       }
     });
+    // Each append of a record batch has taken its own reference to the message's buffer. Plain records take none.
+    const [first] = request.batches;
+    if (first !== undefined && request.batches.every(({ records }) => records.length === 0)) release(first.recordBatch);
     this.#obeyQuota();
   }
 

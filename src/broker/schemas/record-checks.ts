@@ -2,6 +2,7 @@
  * `flotilla.schema.validation`: a leader checks each batch against the registry before its partition takes it. A check may have to wait for a
  * schema, so the batches of one partition go through it one after the other, and keep their order.
  */
+import { release, retain } from '../../base/counted-buffers.ts';
 import type { Environment } from '../../base/environment.ts';
 import type { FlotillaError } from '../../base/errors.ts';
 import { decodeBatch, validateBatch } from '../../record/batch.ts';
@@ -68,7 +69,11 @@ export class RecordChecks {
     const records = decodeBatch(batch, { compression, maxBytes: MAX_LOOKED_INTO_BYTES }, header);
     const leftMs = Math.max(0, deadlineMs - environment.monotonicMs());
     const what = `checking records against the schemas of ${partition.topic}`;
-    return within(environment, leftMs, undefined, what, (signal) => this.#refusalOf(partition, records, signal));
+    return within(environment, leftMs, undefined, what, (signal) => {
+      // A check that timed out goes on until it next looks at the signal.
+      retain(batch);
+      return this.#refusalOf(partition, records, signal).finally(() => release(batch));
+    });
   }
 
   async #refusalOf(

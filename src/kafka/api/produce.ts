@@ -1,5 +1,6 @@
 /** Produce: record batches, appended as they are. */
 
+import { release } from '../../base/counted-buffers.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { topicTarget } from '../../broker/access/rights/rights.ts';
@@ -67,6 +68,9 @@ export const produce = defineApi({
       const partitions = all.map((data) => appended(data, { acks, timeoutMs, transactionalId, topic }, leaders, call));
       return Promise.all(partitions).then((partitionResponses) => ({ name, topicId, partitionResponses }));
     });
+    // Each append has taken its own reference to the request's buffer.
+    const first = topicData[0]?.partitionData[0]?.records?.[0];
+    if (first !== undefined) release(first);
     const responses = await Promise.all(appending);
     if (acks !== 0) return { responses, nodeEndpoints: leaders.endpoints };
     const refused = responses.flatMap(({ partitionResponses }) => partitionResponses).find(({ errorCode }) => errorCode !== NO_ERROR);

@@ -74,6 +74,12 @@ export class Leader {
   get isReady(): boolean {
     return this.#log.termAt(this.#log.commitIndex) === this.#term;
   }
+  /** The first index that some follower has not acknowledged. */
+  get firstUnacknowledged(): number {
+    let least = this.#log.lastIndex;
+    for (const { matchIndex } of this.#progress.values()) least = Math.min(least, matchIndex);
+    return least + 1;
+  }
   get followers(): readonly Progress[] {
     return [...this.#progress.values()];
   }

@@ -7,6 +7,8 @@ import { TermTable } from './term-table.ts';
 import type { Configuration, InitialLog, LogPosition } from './types.ts';
 
 const DEFAULT_WINDOW_BYTES = 16 * 1024 * 1024;
+/** Replicas compare their logs at an index that may have left the window by then (divergence.ts). So this many positions stay, or up to twice as many. */
+const EARLIER_POSITIONS = 1024;
 
 /**
  * A replica's log as Raft sees it: all of it by term, its newest part (the window) in memory. What is below the window is
@@ -25,6 +27,8 @@ export class RaftLog {
   #ring = new Array<Entry | undefined>(1);
   /** The position before the window's first entry. */
   #base: LogPosition;
+  /** The positions just before the base, oldest first. Undefined: none are kept. */
+  #earlier: LogPosition[] | undefined;
   #last: LogPosition;
   #windowBytes = 0;
   #commitIndex: number;
@@ -114,8 +118,9 @@ export class RaftLog {
     return this.#ring[index & (this.#ring.length - 1)];
   }
 
-  /** The position at an index from the window's base to the end. */
+  /** The position at an index from the window's base to the end, or shortly before the base. */
   positionAt(index: number): LogPosition | undefined {
+    if (index < this.#base.index) return this.#earlier?.at(index - this.#base.index);
     return index === this.#base.index ? this.#base : this.get(index);
   }
 
@@ -213,24 +218,34 @@ export class RaftLog {
     return entries;
   }
 
-  /** Entries up to `index` are in segments: the window drops them, keeping about `keepBytes` of the newest for followers. */
-  release(index: number, keepBytes = DEFAULT_WINDOW_BYTES): void {
+  /** Entries up to `index` are in segments: the window drops them, and returns them. From `neededFrom` on, it keeps about `keepBytes` for followers. */
+  release(index: number, neededFrom: number, keepBytes = DEFAULT_WINDOW_BYTES): Entry[] {
     this.#releasedIndex = Math.max(this.#releasedIndex, Math.min(index, this.#surfacedIndex, this.#durableIndex));
-    let dropped: Entry | undefined;
-    while (this.#windowBytes > keepBytes) {
-      const at = (dropped ?? this.#base).index + 1;
-      if (at > this.#releasedIndex) break;
+    const dropped: Entry[] = [];
+    for (let at = this.firstWindowIndex; at <= this.#releasedIndex; at++) {
+      if (at >= neededFrom && this.#windowBytes <= keepBytes) break;
       const slot = at & (this.#ring.length - 1);
-      dropped = this.#ring[slot] as Entry;
+      const entry = this.#ring[slot] as Entry;
       this.#ring[slot] = undefined;
-      this.#windowBytes -= entrySize(dropped);
+      this.#windowBytes -= entrySize(entry);
+      dropped.push(entry);
     }
-    if (dropped === undefined) return;
-    const end = this.#last === dropped;
-    this.#base = positionOf(dropped);
-    if (!end) return;
-    this.#last = this.#base;
-    this.#ring = new Array(1);
+    if (dropped.length > 0) this.#moveBase(dropped);
+    if (keepBytes === 0) this.#earlier = undefined;
+    return dropped;
+  }
+
+  #moveBase(dropped: readonly Entry[]): void {
+    this.#earlier ??= [];
+    for (const entry of dropped) {
+      this.#earlier.push(this.#base);
+      this.#base = positionOf(entry);
+    }
+    if (this.#earlier.length > 2 * EARLIER_POSITIONS) this.#earlier = this.#earlier.slice(-EARLIER_POSITIONS);
+    if (this.#last.index === this.#base.index) {
+      this.#last = this.#base;
+      this.#ring = new Array(1);
+    }
   }
 
   #grow(): void {

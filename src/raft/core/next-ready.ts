@@ -13,6 +13,10 @@ export class NextReady {
     return messages.length + afterPersist.length + reads.length + snapshots.length + readStates.length === 0;
   }
 
+  get carriesEntries(): boolean {
+    return this.messages.some((message) => 'entries' in message && message.entries.length > 0);
+  }
+
   /** A response that waits for persistence. Of consecutive acknowledgements only the last is kept: it says it all. */
   afterPersisted(message: Message): void {
     const last = this.afterPersist.at(-1);

@@ -297,11 +297,16 @@ export class RaftCore {
     return has;
   }
 
-  /** Entries up to `index` can be read from segments, so they may leave memory; whoever needs one below `firstIndex` gets a snapshot. */
-  release(index: number, firstIndex: number): void {
+  /**
+   * Entries up to `index` can be read from segments, so they may leave memory; whoever needs one below `firstIndex` gets a snapshot.
+   * Returns the entries that left. No later Ready refers to them.
+   */
+  release(index: number, firstIndex: number): readonly Entry[] {
     this.#log.startAt(firstIndex);
-    // Of a group at rest everybody has everything.
-    this.#log.release(index, this.#quiesced ? 0 : this.#options.maxWindowBytes);
+    if (this.#next.carriesEntries) return [];
+    const neededFrom = this.#leader?.firstUnacknowledged ?? Number.POSITIVE_INFINITY;
+    // A group rests only when every follower has everything.
+    return this.#log.release(index, neededFrom, this.#quiesced ? 0 : this.#options.maxWindowBytes);
   }
 
   /** Leader: the highest index that is durable on at least `count` voters. */

@@ -1,5 +1,6 @@
 /** A call over the simulated network: the caller's end, as gRPC's client has it, and the far end, which runs the service's handler as gRPC's server does. */
 import { create, type DescMessage, type DescMethod, type Message, type MessageShape } from '@bufbuild/protobuf';
+import { countReferences } from '../../base/counted-buffers.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { codecFor } from '../../rpc/grpc-codec.ts';
 import { MessageParts } from '../../rpc/message-parts.ts';
@@ -146,9 +147,10 @@ export class SimChannel implements RpcChannel {
       pipe.tell('up', told);
     };
     return {
-      send: (message) => {
+      send: (message, sent) => {
         if (ended) return false;
         const bytes = encoded(method.input, message as Message);
+        sent?.();
         return pipe.push('up', bytes.length, () => server.message(bytes));
       },
       end: () => {
@@ -231,6 +233,8 @@ class ServerSide {
   }
 
   message(bytes: Uint8Array): void {
+    // Whatever its size, so that every simulation frees buffers as a loaded broker does.
+    countReferences(bytes);
     const message = codecFor(this.#method.input).deserialize(bytes);
     const pipe = this.#pipe;
     this.#network.onMessage?.(pipe.clientHost, pipe.serverHost, this.#method.name, message);

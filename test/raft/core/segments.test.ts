@@ -149,18 +149,40 @@ describe('a follower that needs what is no longer in memory', () => {
 });
 
 describe('what is in segments', () => {
-  test('stays in memory for followers that are a little behind, and leaves it when the group rests', () => {
-    const one = new OneCore({ terms: TERMS, hardState: { term: 3, vote: 0, commit: 8 }, maxWindowBytes: 96 });
+  const hardState = { term: 3, vote: 0, commit: 8 } as const;
+
+  test("stays in a leader's memory, up to a limit, until every follower has it", () => {
+    const one = new OneCore({ terms: TERMS, hardState, maxWindowBytes: 144 });
     one.settle();
-    one.core.release(8, 1);
-    expect([one.core.entriesBetween(6, 8), one.core.entriesBetween(7, 8)]).toEqual([undefined, LOG.slice(6)]);
+    one.lead();
+    one.acknowledge(3);
+    expect(one.core.release(8, 1)).toEqual(LOG.slice(0, 6));
+    one.acknowledge(2, 7);
+    expect(one.core.release(8, 1)).toEqual([LOG[6]]);
+    one.acknowledge(2);
+    expect([one.core.release(8, 1), one.core.entriesBetween(9, 9)?.length]).toEqual([[LOG[7]], 1]);
+  });
+
+  test("leaves a follower's memory at once; its chain can be compared until the group rests", () => {
+    const one = new OneCore({ terms: TERMS, hardState });
+    one.settle();
+    expect([one.core.release(8, 1), one.core.release(8, 1), one.core.termAt(8)]).toEqual([LOG, [], 3]);
+    const checks = LOG.map(({ index, chainHigh, chainLow }) => ({ index, chainHigh, chainLow }));
+    const answerTo = (check: (typeof checks)[number]) =>
+      sent(one.hear({ type: 'heartbeat', from: 2, commit: 8, check: { ...check, chainLow: 0 } }), 'heartbeatResponse')[0]?.check;
+    expect(checks.map(answerTo)).toEqual(checks);
     one.hear({ type: 'heartbeat', from: 2, quiesce: true, commit: 8 });
     one.core.release(8, 1);
-    expect([one.core.quiesced, one.core.entriesBetween(8, 8), one.core.termAt(8)]).toEqual([true, undefined, 3]);
-    const usual = new OneCore({ terms: TERMS, hardState: { term: 3, vote: 0, commit: 8 } });
-    usual.settle();
-    usual.core.release(8, 1);
-    expect(usual.core.entriesBetween(1, 8)).toEqual(LOG);
+    expect(checks.slice(6).map(answerTo)).toEqual([undefined, checks[7]]);
+  });
+
+  test('stays while a message that carries it waits for the next Ready', () => {
+    const one = new OneCore({ terms: TERMS, hardState });
+    one.settle();
+    one.tell({ type: 'pull', from: 2, prevIndex: 2, prevTerm: 1 });
+    expect(one.core.release(8, 1)).toEqual([]);
+    one.settle();
+    expect(one.core.release(8, 1)).toEqual(LOG);
   });
 
   test('need not be brought as a snapshot to who has its last entry: that one learns that it is committed', () => {
@@ -175,10 +197,10 @@ describe('what is in segments', () => {
 
 describe('a replica that pulls', () => {
   /** Replica 3, whose log is LOG, answers replica 2. */
-  const source = (firstIndex: number, maxWindowBytes = 0) => {
-    const one = new OneCore({ id: id(3), terms: TERMS, hardState: { term: 3, vote: 0, commit: 8 }, maxWindowBytes, maxAppendBytes: 150 });
+  const source = (firstIndex: number, written = 8) => {
+    const one = new OneCore({ id: id(3), terms: TERMS, hardState: { term: 3, vote: 0, commit: 8 }, maxAppendBytes: 150 });
     one.settle();
-    one.core.release(8, firstIndex);
+    one.core.release(written, firstIndex);
     return one;
   };
   const pull = (one: OneCore, prevIndex: number, prevTerm = TERMS[prevIndex - 1] ?? 0) =>
@@ -196,7 +218,7 @@ describe('a replica that pulls', () => {
       lastIndex: 8,
       lastTerm: 3,
     };
-    expect(pull(source(1, 1e6), 2).messages).toEqual([answer]);
+    expect(pull(source(1, 0), 2).messages).toEqual([answer]);
   });
 
   test('gets what is in segments once the host has read it, and once', () => {
@@ -223,11 +245,11 @@ describe('a replica that pulls', () => {
       [8, 3],
       [9, 3],
     ] as const)
-      expect(pull(source(1, 1e6), index, term)).toMatchObject({ messages: [], reads: [], snapshots: [] });
+      expect(pull(source(1, 0), index, term)).toMatchObject({ messages: [], reads: [], snapshots: [] });
   });
 
   test('gets nothing where a leader is heard; else also in an older term', () => {
-    const one = source(1, 1e6);
+    const one = source(1, 0);
     expect(sent(one.hear({ type: 'pull', from: 2, term: 1 }), 'pullResponse')).toMatchObject([{ term: 3, prevIndex: 0 }]);
     one.hear({ type: 'heartbeat', from: 1 });
     expect(pull(one, 2).messages).toEqual([]);
