@@ -5,7 +5,7 @@ import { nodeEnvironment } from '../platform/environment.ts';
 import { CompressionTable } from '../record/compression.ts';
 import { crc32c } from '../record/crc32c.ts';
 import type { Crc32c } from '../record/types.ts';
-import { grpcConnectWith } from '../rpc/grpc-channel.ts';
+import { clientConnect } from '../rpc/single-stream/channel.ts';
 import { Client } from './client.ts';
 import { type ConnectOptions, checkConnect } from './connect-options.ts';
 
@@ -23,7 +23,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   const { codecs = [], tls } = checkConnect(options);
   const compression = new CompressionTable([...nodeCompressions, ...codecs]);
   const crc32c = await fastestCrc32c();
-  const transport = { connect: grpcConnectWith(tls), confidential: tls !== undefined };
+  const transport = { connect: clientConnect(tls), confidential: tls !== undefined };
   return Client.open(
     { environment: nodeEnvironment, ...transport, compression, crc32c, cryptography, openChannel, logger: processWarnings },
     options,

@@ -3,7 +3,7 @@ import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import type { DescMethod, Message, MessageShape } from '@bufbuild/protobuf';
 import { Client, type ClientDuplexStream, connectivityState, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { FlotillaError } from '../base/errors.ts';
-import { type Dialing, dialingWith, handshakeError, handshakeFailure, startTls } from './client-tls.ts';
+import { type Dialing, handshakeError, handshakeFailure, startTls } from './client-tls.ts';
 import { codecFor, FLOW_CONTROL_WINDOW_BYTES, MAX_MESSAGE_BYTES } from './grpc-codec.ts';
 import { crashOnInvariant, fromServiceError } from './grpc-errors.ts';
 import { FirstWord } from './grpc-first-word.ts';
@@ -28,15 +28,6 @@ const endedStream: RpcStream<never> = { send: () => true, end() {}, cancel() {} 
 
 /** Opens gRPC channels, without TLS, each on a connection of its own. Addresses are `host:port`. */
 export const grpcConnect: Connect = (address) => new GrpcChannel(address, {});
-
-/**
- * The same with TLS, if `tls` is given. Calls fail with SSL_HANDSHAKE_FAILED if one side refuses the other.
- * Errors: INVALID_CONFIG, if the certificates or the key can't be used.
- */
-export function grpcConnectWith(tls: ClientTls | undefined): Connect {
-  const dialing = tls === undefined ? {} : dialingWith(tls);
-  return (address) => new GrpcChannel(address, dialing);
-}
 
 export class GrpcChannel implements RpcChannel {
   readonly address: string;

@@ -8,7 +8,7 @@ import { Raft } from '../../src/gen/flotilla/v1/raft_pb.ts';
 import { grpcConnect } from '../../src/rpc/grpc-channel.ts';
 import { LOGIN_DEADLINE_MS } from '../../src/rpc/grpc-login-deadlines.ts';
 import { singleStreamChannel } from '../../src/rpc/single-stream/channel.ts';
-import { CALLER_GREETING } from '../../src/rpc/single-stream/connection.ts';
+import { RAFT_GREETING } from '../../src/rpc/single-stream/greeting.ts';
 import { type CallContext, streamHandler, unaryHandler } from '../../src/rpc/types.ts';
 import { until } from '../processes.ts';
 import { Collector, closeLoopbacks, loopback, serviceOf } from './loopback.ts';
@@ -48,7 +48,7 @@ it('a connection is closed at its deadline unless a call or a stream has logged 
     other.stream(Raft.method.exchange, new Collector(), {});
     onTestFinished(() => other.close());
   }
-  const greetings = [CALLER_GREETING, 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0'];
+  const greetings = [RAFT_GREETING.ofCaller, 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0'];
   const strangers = greetings.map((greeting) => {
     const socket = connect(port, '127.0.0.1', () => socket.write(greeting));
     return once(socket.resume(), 'close');

@@ -12,8 +12,9 @@ import { grpcConnect } from '../../src/rpc/grpc-channel.ts';
 import { codecFor } from '../../src/rpc/grpc-codec.ts';
 import { type GrpcOptions, GrpcProtocol } from '../../src/rpc/grpc-server.ts';
 import { singleStreamChannel } from '../../src/rpc/single-stream/channel.ts';
-import { MAX_SILENT_PINGS, PING_MS, PREFACE, SETTINGS } from '../../src/rpc/single-stream/connection.ts';
+import { MAX_SILENT_PINGS, PING_MS } from '../../src/rpc/single-stream/connection.ts';
 import { encodeFrame, encodeMessage, Flag, FrameDecoder, FrameType } from '../../src/rpc/single-stream/frames.ts';
+import { PREFACE, RAFT_GREETING } from '../../src/rpc/single-stream/greeting.ts';
 import { encodeHeaders } from '../../src/rpc/single-stream/headers.ts';
 import { SingleStreamProtocol } from '../../src/rpc/single-stream/protocol.ts';
 import { type CallContext, type Connect, streamHandler } from '../../src/rpc/types.ts';
@@ -24,6 +25,7 @@ const lean: Protocols = (options) => [new SingleStreamProtocol(options)];
 const older: Protocols = (options) => [new GrpcProtocol(options)];
 const both: Protocols = (options) => [...lean(options), ...older(options)];
 
+const SETTINGS = RAFT_GREETING.settings;
 const REFUSAL = `Träume: 100 % ${'x'.repeat(300)}`;
 const frameOf = (size: number): PeerFrame => create(PeerFrameSchema, { payload: Buffer.alloc(size, `${size};`) });
 const isClosed = ({ closes }: Collector<PeerFrame>) => closes.length > 0;
@@ -155,7 +157,7 @@ test('a handler that filled the socket is told to go on', async () => {
   expect(served.drains).toBe(1);
 });
 
-test("only Raft's streams are served", async () => {
+test('a connection for Raft serves no other stream', async () => {
   const { channel } = await serve(both);
   const got = new Collector<unknown>();
   channel.stream(Data.method.produce, got, {});

@@ -4,7 +4,7 @@ import type { FlotillaError } from '../../src/base/errors.ts';
 import type { TlsSettings } from '../../src/broker/config/security.ts';
 import { IdentifyRequestSchema, IdentifyResponseSchema, type PeerFrame, PeerFrameSchema, Raft } from '../../src/gen/flotilla/v1/raft_pb.ts';
 import { brokerDials } from '../../src/rpc/broker-dials.ts';
-import { grpcConnectWith } from '../../src/rpc/grpc-channel.ts';
+import { clientConnect } from '../../src/rpc/single-stream/channel.ts';
 import { type CallContext, type ClientTls, type RpcChannel, type RpcStream, streamHandler, unaryHandler } from '../../src/rpc/types.ts';
 import { brokerTls, settingsOf } from '../port/secured.ts';
 import { Heard } from '../port/speaking.ts';
@@ -63,7 +63,7 @@ async function dials(settings: TlsSettings | undefined) {
 describe('a client with TLS', () => {
   test('has each call carry the certificate of its own connection, whatever its headers say', async () => {
     const { address, contexts } = await serve(requested);
-    const [alice, nobody] = [{ ca, ...client }, { ca }].map((tls) => closing(grpcConnectWith(tls)(address))) as [RpcChannel, RpcChannel];
+    const [alice, nobody] = [{ ca, ...client }, { ca }].map((tls) => closing(clientConnect(tls)(address))) as [RpcChannel, RpcChannel];
     await identify(alice);
     await identify(nobody, { certificate: 'CN=alice' });
     await exchange(alice, [1]);
@@ -89,7 +89,7 @@ describe('a client with TLS', () => {
     ['plain text to a port with TLS', required, undefined, 'requires TLS, and the client sent plain text. Use https://'],
   ])('is told the cause, for good: %s', async (_, settings, tls, cause) => {
     const { address, contexts } = await serve(settings);
-    const channel = closing(grpcConnectWith(tls)(address));
+    const channel = closing(clientConnect(tls)(address));
     const expected = { code: 'SSL_HANDSHAKE_FAILED', retriable: false, message: expect.stringContaining(cause) };
     await expect(identify(channel)).rejects.toMatchObject(expected);
     expect((await exchange(channel, [1])).closes).toMatchObject([expected]);
@@ -102,13 +102,13 @@ describe('a client with TLS', () => {
     { rejectUnauthorized: false },
   ])('can accept a certificate for another host: %#', async (tls) => {
     const { address } = await serve(settingsOf(wrongHost, ca));
-    await identify(closing(grpcConnectWith(tls)(address)));
+    await identify(closing(clientConnect(tls)(address)));
   });
 
   test('refuses options that can never work', () => {
-    expect(refusalOf(() => grpcConnectWith({ ca: '/etc/ca.pem' }))).toContain('INVALID_CONFIG: The TLS option ca is not PEM');
-    expect(refusalOf(() => grpcConnectWith({ cert: client.cert }))).toContain('both TLS options');
-    expect(refusalOf(() => grpcConnectWith({ cert: client.cert, key: broker.key }))).toContain('the key belongs to the certificate');
+    expect(refusalOf(() => clientConnect({ ca: '/etc/ca.pem' }))).toContain('INVALID_CONFIG: The TLS option ca is not PEM');
+    expect(refusalOf(() => clientConnect({ cert: client.cert }))).toContain('both TLS options');
+    expect(refusalOf(() => clientConnect({ cert: client.cert, key: broker.key }))).toContain('the key belongs to the certificate');
   });
 });
 
@@ -153,7 +153,7 @@ test("a server's stream that is paused holds messages back until it resumes", as
     responder.pause?.();
     opened.resolve(responder);
   });
-  const channel = closing(grpcConnectWith(undefined)(address));
+  const channel = closing(clientConnect(undefined)(address));
   const got = new Collector<PeerFrame>();
   channel.stream(Raft.method.exchange, got, {}).send(frameOf(1));
   const responder = await opened.promise;

@@ -1,21 +1,20 @@
-/** The caller's side: a connection for each stream. If the other side is an ordinary gRPC server or a proxy, the stream goes over grpc-js. */
-import type { Socket } from 'node:net';
-import type { DescMethod, Message } from '@bufbuild/protobuf';
-import { FlotillaError } from '../../base/errors.ts';
-import type { Dialing } from '../client-tls.ts';
+/** Channels that give some streams a connection of their own. All other calls share one connection of grpc-js. */
+import type { Message } from '@bufbuild/protobuf';
+import { type Dialing, dialingWith } from '../client-tls.ts';
 import { GrpcChannel } from '../grpc-channel.ts';
-import { codecFor, type MessageCodec } from '../grpc-codec.ts';
-import { fromTrailers } from '../grpc-errors.ts';
-import { methodKey, type RpcChannel, type RpcStream, type StreamOptions, type StreamReceiver } from '../types.ts';
-import { Connection } from './connection.ts';
+import type { ClientTls, Connect, RpcChannel, StreamReceiver } from '../types.ts';
+import { CallerStream } from './caller-stream.ts';
 import { Dialer } from './dialer.ts';
-import { malformed } from './frames.ts';
+import { RAFT_GREETING, RECORDS_GREETING } from './greeting.ts';
+
+/** A client with hundreds of consumers must not use up a broker's connections. */
+export const MAX_OWN_CONNECTIONS = 4;
 
 /** A channel for Raft's streams, which open one at a time. `address`: `host:port`. */
 export function singleStreamChannel(address: string, dialing: Dialing = {}): RpcChannel {
   const grpc = new GrpcChannel(address, dialing);
   const streams = new Set<CallerStream>();
-  let dialer = Dialer.to(address, dialing);
+  let dialer = Dialer.to(address, dialing, RAFT_GREETING);
   return {
     address,
     unary: (method, request, options) => grpc.unary(method, request, options),
@@ -23,7 +22,15 @@ export function singleStreamChannel(address: string, dialing: Dialing = {}): Rpc
       // The channel is closed, or its address is bad: grpc-js says which.
       if (dialer === undefined) return grpc.stream(method, receiver, options);
       const released = (): void => void streams.delete(stream);
-      const stream = new CallerStream({ dialer, grpc, method, receiver: receiver as StreamReceiver<Message>, options, released });
+      const stream = new CallerStream({
+        dialer,
+        grpc,
+        method,
+        receiver: receiver as StreamReceiver<Message>,
+        options,
+        released,
+        isOptional: false,
+      });
       streams.add(stream);
       return stream;
     },
@@ -36,94 +43,46 @@ export function singleStreamChannel(address: string, dialing: Dialing = {}): Rpc
   };
 }
 
-interface Call {
-  readonly dialer: Dialer;
-  readonly grpc: RpcChannel;
-  readonly method: DescMethod;
-  readonly receiver: StreamReceiver<Message>;
-  readonly options: StreamOptions;
-  /** Called once, when its connection is closed. */
-  readonly released: () => void;
+/**
+ * Opens the SDK's channels, with TLS if `tls` is given. Calls fail with SSL_HANDSHAKE_FAILED if one side refuses the other.
+ * Errors: INVALID_CONFIG, if the certificates or the key can't be used.
+ */
+export function clientConnect(tls: ClientTls | undefined): Connect {
+  const dialing = tls === undefined ? {} : dialingWith(tls);
+  return (address) => clientChannel(address, dialing);
 }
 
-class CallerStream implements RpcStream<Message> {
-  readonly #call: Call;
-  readonly #input: MessageCodec;
-  #connection: Connection | undefined;
-  /** What the caller asked for before the other side sent its settings. */
-  #early: (() => void)[] | undefined = [];
-  #overGrpc: RpcStream<Message> | undefined;
-  #isEnded = false;
-  #isClosed = false;
-
-  constructor(call: Call) {
-    this.#call = call;
-    this.#input = codecFor(call.method.input);
-    call.dialer.dial({
-      answered: (socket) => (this.#isClosed ? socket.destroy() : this.#read(socket)),
-      failed: (error) => this.#close(error),
-    });
-  }
-
-  #read(socket: Socket): void {
-    const { grpc, method, receiver } = this.#call;
-    const output = codecFor(method.output);
-    this.#connection = new Connection(socket, grpc.address, {
-      settings: (isSingleStream) => this.#begin(isSingleStream),
-      headers: (headers, isLast) => isLast && this.#close(fromTrailers(headers, grpc.address)),
-      message: (bytes) => receiver.message(output.deserialize(bytes)),
-      ended: () => this.#close(malformed('no status at the end of its stream')),
-      drained: () => receiver.drained(),
-      failed: (error) => this.#close(error),
-    });
-    this.#connection.start();
-  }
-
-  send(message: Message, sent?: () => void): boolean {
-    if (this.#overGrpc !== undefined) return this.#overGrpc.send(message, sent);
-    if (this.#isEnded || this.#isClosed) return true;
-    if (this.#early === undefined) return this.#connection?.sendMessage(this.#input, message, sent) ?? true;
-    this.#early.push(() => this.send(message, sent));
-    return false;
-  }
-
-  end(): void {
-    if (this.#early !== undefined) this.#early.push(() => this.end());
-    else if (this.#overGrpc !== undefined) this.#overGrpc.end();
-    else if (!this.#isEnded) {
-      this.#isEnded = true;
-      this.#connection?.sendEnd();
-    }
-  }
-
-  cancel(): void {
-    if (this.#overGrpc !== undefined) this.#overGrpc.cancel();
-    else this.#close(new FlotillaError('NETWORK_EXCEPTION', `The stream to ${this.#call.grpc.address} was cancelled.`));
-  }
-
-  #begin(isSingleStream: boolean): void {
-    const early = this.#early;
-    if (early === undefined) return;
-    this.#early = undefined;
-    const { grpc, method, receiver, options, released } = this.#call;
-    if (isSingleStream) {
-      const request = { ':method': 'POST', ':scheme': 'http', ':path': `/${methodKey(method)}`, ':authority': grpc.address };
-      this.#connection?.sendHeaders({ ...request, 'content-type': 'application/grpc', te: 'trailers', ...options.headers }, false);
-    } else {
-      this.#connection?.destroy();
-      released();
-      this.#overGrpc = grpc.stream(method, receiver, options);
-    }
-    for (const task of early) task();
-    if (early.length > 0) receiver.drained();
-  }
-
-  #close(error: Error | undefined): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
-    this.#connection?.destroy();
-    this.#call.released();
-    // Not from within the receiver's own call of `cancel`.
-    queueMicrotask(() => this.#call.receiver.closed(error));
-  }
+function clientChannel(address: string, dialing: Dialing): RpcChannel {
+  const grpc = new GrpcChannel(address, dialing);
+  const streams = new Set<CallerStream>();
+  let isClosed = false;
+  return {
+    address,
+    unary: (method, request, options) => grpc.unary(method, request, options),
+    stream(method, receiver, options) {
+      const isOwn = !isClosed && streams.size < MAX_OWN_CONNECTIONS && RECORDS_GREETING.carries(method);
+      const dialer = isOwn ? Dialer.to(address, dialing, RECORDS_GREETING) : undefined;
+      if (dialer === undefined) return grpc.stream(method, receiver, options);
+      const released = (): void => {
+        streams.delete(stream);
+        dialer.close();
+      };
+      const stream = new CallerStream({
+        dialer,
+        grpc,
+        method,
+        receiver: receiver as StreamReceiver<Message>,
+        options,
+        released,
+        isOptional: true,
+      });
+      streams.add(stream);
+      return stream;
+    },
+    close() {
+      isClosed = true;
+      for (const stream of streams) stream.cancel();
+      grpc.close();
+    },
+  };
 }

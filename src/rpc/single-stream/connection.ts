@@ -1,57 +1,24 @@
-/**
- * Either end of an HTTP/2 connection that carries one gRPC stream: settings, pings and flow control.
- *
- * Both ends begin with {@link SETTINGS}. Its first setting is Flotilla's own, which other implementations ignore (RFC 9113, 6.5.2). It promises one
- * stream, plain headers, and no padding or compression. The windows are 2 GiB, far more than TCP holds in flight, so a sender never has to count.
- */
+/** Either end of an HTTP/2 connection that carries one gRPC stream, after its greeting: settings, pings and flow control. */
 import type { Socket } from 'node:net';
 import type { Message } from '@bufbuild/protobuf';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { borrowReads } from '../../port/borrowed-reads.ts';
-import type { MessageCodec } from '../grpc-codec.ts';
+import { MAX_MESSAGE_BYTES, type MessageCodec } from '../grpc-codec.ts';
 import { crashOnInvariant } from '../grpc-errors.ts';
 import { MessageParts } from '../message-parts.ts';
-import {
-  encodeFrame,
-  encodeMessage,
-  Flag,
-  FrameDecoder,
-  FrameType,
-  HEADER_BYTES,
-  MAX_DATA_BYTES,
-  PREFIX_BYTES,
-  StreamId,
-} from './frames.ts';
+import { encodeFrame, encodeMessage, Flag, FrameDecoder, FrameType, PREFIX_BYTES, StreamId, tooLarge, windowUpdate } from './frames.ts';
 import { decodeHeaders, encodeHeaders, type Headers } from './headers.ts';
 
-const Setting = { singleStream: 0xf107, initialWindowSize: 4, maxFrameSize: 5 } as const;
-const DEFAULT_WINDOW_BYTES = 65_535;
-const WINDOW_BYTES = 2 ** 31 - 1;
 /** The windows are opened again after this many bytes. */
 const WINDOW_STEP_BYTES = 16 << 20;
-
-/** What a client sends before its first frame. */
-export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
-export const SETTINGS = encodeFrame(
-  FrameType.settings,
-  0,
-  StreamId.connection,
-  Buffer.concat([
-    setting(Setting.singleStream, 1),
-    setting(Setting.initialWindowSize, WINDOW_BYTES),
-    setting(Setting.maxFrameSize, MAX_DATA_BYTES),
-  ]),
-);
-export const SERVER_GREETING = Buffer.concat([SETTINGS, windowUpdate(StreamId.connection, WINDOW_BYTES - DEFAULT_WINDOW_BYTES)]);
-export const CALLER_GREETING = Buffer.concat([PREFACE, SERVER_GREETING]);
 
 export const PING_MS = 2_000;
 /** A connection ends after so many pings without a byte (hazard B18). Counting pings, not time, keeps a pause of this process from ending it. */
 export const MAX_SILENT_PINGS = 3;
 
 export interface ConnectionEvents {
-  /** The other side sent its settings. False: it is an ordinary HTTP/2 peer. */
-  settings?(isSingleStream: boolean): void;
+  /** The payload of the other side's SETTINGS frame. */
+  settings?(payload: Buffer): void;
   /** `isLast`: they end the other side's half of the stream. */
   headers(headers: Headers, isLast: boolean): void;
   message(bytes: Uint8Array): void;
@@ -112,6 +79,10 @@ export class Connection {
     const socket = this.#socket;
     if (!socket.writable) return true;
     const serialized = codec.serialize(message);
+    if (serialized.length > MAX_MESSAGE_BYTES) {
+      this.#fail(tooLarge(serialized.length));
+      return true;
+    }
     const buffers = encodeMessage(serialized instanceof MessageParts ? serialized.parts : [serialized]);
     if (buffers.length === 1) return socket.write(buffers[0] as Uint8Array, sent);
     socket.cork();
@@ -124,10 +95,19 @@ export class Connection {
     this.#write(encodeFrame(FrameType.data, Flag.endStream, StreamId.call));
   }
 
+  /** Reads nothing more until {@link resume}. The rest of the last read still comes. */
+  pause(): void {
+    this.#socket.pause();
+  }
+
+  resume(): void {
+    this.#socket.resume();
+  }
+
   /** Closes after what was sent. If the other side does not close too, the pings run out. No event follows. */
   close(): void {
     this.#events = undefined;
-    this.#socket.end();
+    this.#socket.resume().end();
   }
 
   /** Closes at once. No event follows. */
@@ -150,7 +130,7 @@ export class Connection {
     else if (type === FrameType.ping && flags !== Flag.ack) this.#acknowledge(type, payload);
     else if (type === FrameType.settings && flags !== Flag.ack) {
       this.#acknowledge(type);
-      this.#events?.settings?.(payload.equals(SETTINGS.subarray(HEADER_BYTES)));
+      this.#events?.settings?.(payload);
     }
   }
 
@@ -160,7 +140,9 @@ export class Connection {
   }
 
   #ping(): void {
-    if (++this.#silentPings > MAX_SILENT_PINGS) this.#lost('it does not answer');
+    // Answers can't arrive while nothing is read. The pings still tell the other side that this one is alive.
+    if (!this.#socket.isPaused()) this.#silentPings++;
+    if (this.#silentPings > MAX_SILENT_PINGS) this.#lost('it does not answer');
     else this.#write(encodeFrame(FrameType.ping, 0, StreamId.connection, Buffer.alloc(8)));
   }
 
@@ -181,17 +163,4 @@ export class Connection {
 
 export function outOfReach(peer: string, why: string): FlotillaError {
   return new FlotillaError('NETWORK_EXCEPTION', `${peer} can't be reached: ${why}`);
-}
-
-function setting(id: number, value: number): Buffer {
-  const bytes = Buffer.alloc(6);
-  bytes.writeUint16BE(id);
-  bytes.writeUint32BE(value, 2);
-  return bytes;
-}
-
-function windowUpdate(stream: number, bytes: number): Buffer {
-  const increment = Buffer.alloc(4);
-  increment.writeUint32BE(bytes);
-  return encodeFrame(FrameType.windowUpdate, 0, stream, increment);
 }

@@ -7,7 +7,8 @@ import type { FlotillaError } from '../../base/errors.ts';
 import { type Dialing, handshakeFailure, startTls } from '../client-tls.ts';
 import { CONNECT_TIMEOUT_MS } from '../grpc-channel.ts';
 import { FirstWord } from '../grpc-first-word.ts';
-import { CALLER_GREETING, outOfReach } from './connection.ts';
+import { outOfReach } from './connection.ts';
+import type { Greeting } from './greeting.ts';
 
 export interface Dialed {
   /** The peer's first bytes wait in the socket. */
@@ -16,22 +17,24 @@ export interface Dialed {
 }
 
 export class Dialer {
+  readonly greeting: Greeting;
   readonly #address: string;
   readonly #target: { readonly host: string; readonly port: number };
   readonly #dialing: Dialing;
   readonly #firstWord = new FirstWord();
   #pending: { readonly socket: Socket; waiter: Dialed } | undefined;
 
-  private constructor(address: string, host: string, port: number, dialing: Dialing) {
+  private constructor(address: string, host: string, port: number, dialing: Dialing, greeting: Greeting) {
+    this.greeting = greeting;
     this.#dialing = dialing;
     this.#address = address;
     this.#target = { host, port };
   }
 
   /** Undefined: the address is not `host:port`. */
-  static to(address: string, dialing: Dialing): Dialer | undefined {
+  static to(address: string, dialing: Dialing, greeting: Greeting): Dialer | undefined {
     const [, host, port] = /^\[?([\w.:%-]+?)\]?:(\d+)$/.exec(address) ?? [];
-    return host !== undefined && Number(port) < 2 ** 16 ? new Dialer(address, host, Number(port), dialing) : undefined;
+    return host !== undefined && Number(port) < 2 ** 16 ? new Dialer(address, host, Number(port), dialing, greeting) : undefined;
   }
 
   /** Calls one method of `waiter`, once. An earlier one that still waits fails. */
@@ -76,7 +79,7 @@ export class Dialer {
 
   /** `socket` is `plain`, or the TLS on it, which sends the greeting after its handshake. */
   #greet(plain: Socket, socket: Socket): void {
-    socket.write(CALLER_GREETING);
+    socket.write(this.greeting.ofCaller);
     this.#firstWord.await(socket);
     socket.once('data', (first: Buffer) => {
       socket.pause().unshift(first);

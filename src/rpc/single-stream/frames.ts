@@ -5,8 +5,10 @@
  *
  * The payloads of DATA frames, joined, are gRPC messages: u8 compressed (0) | u32 length | message.
  */
+
 import { readUint32, writeInt32 } from '../../base/big-endian.ts';
 import { concat, lengthOf } from '../../base/bytes.ts';
+import { countReferences, MIN_COUNTED_BYTES } from '../../base/counted-buffers.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { MAX_MESSAGE_BYTES } from '../grpc-codec.ts';
 
@@ -29,6 +31,12 @@ export function encodeFrame(type: number, flags: number, stream: number, payload
   writeHeader(frame, payload.length, type, flags, stream);
   frame.set(payload, HEADER_BYTES);
   return frame;
+}
+
+export function windowUpdate(stream: number, bytes: number): Buffer {
+  const increment = Buffer.alloc(4);
+  increment.writeUint32BE(bytes);
+  return encodeFrame(FrameType.windowUpdate, 0, stream, increment);
 }
 
 /** The DATA frames of one message, as buffers to write in order. Large parts are not copied. */
@@ -132,6 +140,7 @@ export class FrameDecoder {
       this.#message = message.isWhole ? undefined : message;
       if (!message.isWhole) break;
       this.#prefix.filled = 0;
+      if (message.bytes.length >= MIN_COUNTED_BYTES) countReferences(message.bytes);
       this.#receiver.message(message.bytes);
     }
     return end;
@@ -165,7 +174,11 @@ function messageLength(prefix: Uint8Array): number {
   if (prefix[0] !== 0) throw malformed('a compressed message');
   const length = readUint32(prefix, 1);
   if (length <= MAX_MESSAGE_BYTES) return length;
-  throw new FlotillaError('MESSAGE_TOO_LARGE', `The peer sent a message of ${length} bytes. The limit is ${MAX_MESSAGE_BYTES}.`);
+  throw tooLarge(length);
+}
+
+export function tooLarge(bytes: number): FlotillaError {
+  return new FlotillaError('MESSAGE_TOO_LARGE', `A message has ${bytes} bytes. The limit is ${MAX_MESSAGE_BYTES}.`);
 }
 
 export function malformed(what: string): FlotillaError {

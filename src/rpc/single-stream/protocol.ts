@@ -1,9 +1,8 @@
-/** The server's side: takes the HTTP/2 connections that promise a single stream, and serves Raft's streams on them. */
+/** The server's side: takes the HTTP/2 connections that promise a single stream, and serves that stream. */
 import type { Socket } from 'node:net';
 import type { Message } from '@bufbuild/protobuf';
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { Raft } from '../../gen/flotilla/v1/raft_pb.ts';
 import { beginsWith, type Protocol } from '../../port/protocol.ts';
 import { certificateSubjectOf } from '../../port/tls.ts';
 import { codecFor, type MessageCodec } from '../grpc-codec.ts';
@@ -11,15 +10,18 @@ import { crashOnInvariant, logFailedCall, toTrailers } from '../grpc-errors.ts';
 import { LoginDeadlines } from '../grpc-login-deadlines.ts';
 import type { GrpcOptions } from '../grpc-server.ts';
 import type { CallContext, RpcStream, StreamReceiver } from '../types.ts';
-import { Connection, PREFACE, SERVER_GREETING, SETTINGS } from './connection.ts';
+import { Connection } from './connection.ts';
 import { malformed } from './frames.ts';
+import { type Greeting, PREFACE, RAFT_GREETING, RECORDS_GREETING } from './greeting.ts';
 import type { Headers } from './headers.ts';
 
-const GREETING = Buffer.concat([PREFACE, SETTINGS]).toString('latin1');
+const GREETINGS = new Map(
+  [RAFT_GREETING, RECORDS_GREETING].map((each) => [Buffer.concat([PREFACE, each.settings]).toString('latin1'), each]),
+);
 
 /** Must stand before GrpcProtocol, which takes every other HTTP/2 connection, and one whose greeting comes in pieces. */
 export class SingleStreamProtocol implements Protocol {
-  readonly name = 'gRPC between brokers';
+  readonly name = 'gRPC with one stream';
   readonly #options: GrpcOptions;
   readonly #streams = new Set<ServedStream>();
   /** Undefined: the listener lets everybody in. */
@@ -31,14 +33,16 @@ export class SingleStreamProtocol implements Protocol {
   }
 
   recognizes(first: Buffer): boolean | undefined {
-    return beginsWith(first, [GREETING]);
+    return beginsWith(first, [...GREETINGS.keys()]);
   }
 
   take(socket: Socket): void {
-    socket.read(PREFACE.length);
-    socket.write(SERVER_GREETING);
+    const first: Buffer = socket.read(PREFACE.length + RAFT_GREETING.settings.length);
+    const greeting = must(GREETINGS.get(first.toString('latin1')), 'the greeting was recognized');
+    socket.unshift(first.subarray(PREFACE.length));
+    socket.write(greeting.ofServer);
     this.#deadlines?.add(socket);
-    const stream = new ServedStream(socket, { ...this.#options, loggedIn: this.#deadlines?.lift });
+    const stream = new ServedStream(socket, { ...this.#options, greeting, loggedIn: this.#deadlines?.lift });
     this.#streams.add(stream);
     socket.once('close', () => this.#streams.delete(stream));
   }
@@ -48,7 +52,7 @@ export class SingleStreamProtocol implements Protocol {
   }
 }
 
-type StreamOptions = GrpcOptions & Pick<CallContext, 'loggedIn'>;
+type StreamOptions = GrpcOptions & Pick<CallContext, 'loggedIn'> & { readonly greeting: Greeting };
 
 class ServedStream implements RpcStream<Message> {
   readonly #options: StreamOptions;
@@ -61,6 +65,9 @@ class ServedStream implements RpcStream<Message> {
   #codecs: { readonly input: MessageCodec; readonly output: MessageCodec } | undefined;
   /** Undefined before the stream is open, and after it was told of the end. */
   #receiver: StreamReceiver<Message> | undefined;
+  #isPaused = false;
+  /** What the last read brought after the pause began. */
+  readonly #held: (() => void)[] = [];
 
   constructor(socket: Socket, options: StreamOptions) {
     this.#options = options;
@@ -68,8 +75,8 @@ class ServedStream implements RpcStream<Message> {
     this.#certificate = certificateSubjectOf(socket);
     this.#connection = new Connection(socket, this.#peer, {
       headers: (headers) => this.#guard(() => this.#open(headers)),
-      message: (bytes) => this.#guard(() => this.#receive(bytes)),
-      ended: () => this.#tellClosed(undefined),
+      message: (bytes) => this.#deliver(() => this.#receive(bytes)),
+      ended: () => this.#deliver(() => this.#tellClosed(undefined)),
       drained: () => this.#guard(() => this.#receiver?.drained()),
       failed: (error) => {
         options.log.debug('session-error', { listener: options.listener, error: error.message });
@@ -91,13 +98,36 @@ class ServedStream implements RpcStream<Message> {
     this.#finish(reason);
   }
 
+  pause(): void {
+    if (this.#abort.signal.aborted) return;
+    this.#isPaused = true;
+    this.#connection.pause();
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    // Not from within the handler's own call.
+    queueMicrotask(() => {
+      let done = 0;
+      while (!this.#isPaused && !this.#abort.signal.aborted && done < this.#held.length) this.#guard(this.#held[done++] as () => void);
+      this.#held.splice(0, done);
+      if (!this.#isPaused) this.#connection.resume();
+    });
+  }
+
+  #deliver(task: () => void): void {
+    if (this.#isPaused || this.#held.length > 0) this.#held.push(task);
+    else this.#guard(task);
+  }
+
   #open(headers: Headers): void {
     if (this.#method !== undefined) throw malformed('its headers twice');
     this.#method = headers[':path']?.slice(1) ?? '';
     this.#connection.sendHeaders({ ':status': '200', 'content-type': 'application/grpc' }, false);
-    const { service, listener, loggedIn } = this.#options;
+    const { service, listener, loggedIn, greeting } = this.#options;
     const handler = service.streams.get(this.#method);
-    if (handler?.method.parent !== Raft) throw new FlotillaError('UNSUPPORTED_VERSION', "This connection serves only Raft's streams.");
+    if (handler === undefined || !greeting.carries(handler.method))
+      throw new FlotillaError('UNSUPPORTED_VERSION', 'This connection does not serve that stream.');
     this.#codecs = { input: codecFor(handler.method.input), output: codecFor(handler.method.output) };
     const context = { listener, headers, peer: this.#peer, certificate: this.#certificate, loggedIn, signal: this.#abort.signal };
     this.#receiver = handler.open(this as RpcStream<never>, context) as StreamReceiver<Message>;

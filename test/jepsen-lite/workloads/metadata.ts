@@ -9,7 +9,7 @@ import { hex } from '../../../src/base/bytes.ts';
 import { messageOf } from '../../../src/base/errors.ts';
 import { type Client, connect, type ErrorCode, FlotillaError } from '../../../src/client/index.ts';
 import { Admin, MetadataRequestSchema } from '../../../src/gen/flotilla/v1/admin_pb.ts';
-import { grpcConnectWith } from '../../../src/rpc/grpc-channel.ts';
+import { clientConnect } from '../../../src/rpc/single-stream/channel.ts';
 import { AUTHORIZATION_HEADER } from '../../../src/rpc/types.ts';
 import type { SeededRandom } from '../../../src/testing/world/random.ts';
 import type { TopicCall } from '../history.ts';
@@ -179,7 +179,7 @@ export class MetadataWorkload implements Workload {
 
 /** As this one broker knows them: a client would ask any. */
 async function topicsOf(address: string, login: ClientLogin | undefined): Promise<string[]> {
-  const channel = grpcConnectWith(login?.tls)(address);
+  const channel = clientConnect(login?.tls)(address);
   const headers = login && { [AUTHORIZATION_HEADER]: `Basic ${btoa(`${login.sasl.username}:${login.sasl.password}`)}` };
   try {
     const { topics } = await channel.unary(Admin.method.metadata, create(MetadataRequestSchema), { timeoutMs: CALL_MS, headers });

@@ -1,0 +1,109 @@
+/** The caller's side of one stream. If the other side is an ordinary gRPC server or a proxy, the stream goes over grpc-js. */
+import type { Socket } from 'node:net';
+import type { DescMethod, Message } from '@bufbuild/protobuf';
+import { FlotillaError } from '../../base/errors.ts';
+import { codecFor, type MessageCodec } from '../grpc-codec.ts';
+import { fromTrailers } from '../grpc-errors.ts';
+import { methodKey, type RpcChannel, type RpcStream, type StreamOptions, type StreamReceiver } from '../types.ts';
+import { Connection } from './connection.ts';
+import type { Dialer } from './dialer.ts';
+import { HEADER_BYTES, malformed } from './frames.ts';
+
+interface Call {
+  readonly dialer: Dialer;
+  readonly grpc: RpcChannel;
+  readonly method: DescMethod;
+  readonly receiver: StreamReceiver<Message>;
+  readonly options: StreamOptions;
+  /** If its own connection fails before the other side has answered, grpc-js takes the stream. A broker may allow this client no more connections. */
+  readonly isOptional: boolean;
+  /** Called once, when its connection is closed. */
+  readonly released: () => void;
+}
+
+export class CallerStream implements RpcStream<Message> {
+  readonly #call: Call;
+  readonly #input: MessageCodec;
+  #connection: Connection | undefined;
+  /** What the caller asked for before the other side sent its settings. */
+  #early: (() => void)[] | undefined = [];
+  #overGrpc: RpcStream<Message> | undefined;
+  #isEnded = false;
+  #isClosed = false;
+
+  constructor(call: Call) {
+    this.#call = call;
+    this.#input = codecFor(call.method.input);
+    call.dialer.dial({
+      answered: (socket) => (this.#isClosed ? socket.destroy() : this.#read(socket)),
+      failed: (error) => this.#failed(error),
+    });
+  }
+
+  #read(socket: Socket): void {
+    const { dialer, grpc, method, receiver } = this.#call;
+    const output = codecFor(method.output);
+    this.#connection = new Connection(socket, grpc.address, {
+      settings: (payload) => this.#begin(payload.equals(dialer.greeting.settings.subarray(HEADER_BYTES))),
+      headers: (headers, isLast) => isLast && this.#close(fromTrailers(headers, grpc.address)),
+      message: (bytes) => receiver.message(output.deserialize(bytes)),
+      ended: () => this.#close(malformed('no status at the end of its stream')),
+      drained: () => receiver.drained(),
+      failed: (error) => this.#failed(error),
+    });
+    this.#connection.start();
+  }
+
+  send(message: Message, sent?: () => void): boolean {
+    if (this.#overGrpc !== undefined) return this.#overGrpc.send(message, sent);
+    if (this.#isEnded || this.#isClosed) return true;
+    if (this.#early === undefined) return this.#connection?.sendMessage(this.#input, message, sent) ?? true;
+    this.#early.push(() => this.send(message, sent));
+    return false;
+  }
+
+  end(): void {
+    if (this.#early !== undefined) this.#early.push(() => this.end());
+    else if (this.#overGrpc !== undefined) this.#overGrpc.end();
+    else if (!this.#isEnded) {
+      this.#isEnded = true;
+      this.#connection?.sendEnd();
+    }
+  }
+
+  cancel(): void {
+    if (this.#overGrpc !== undefined) this.#overGrpc.cancel();
+    else this.#close(new FlotillaError('NETWORK_EXCEPTION', `The stream to ${this.#call.grpc.address} was cancelled.`));
+  }
+
+  #failed(error: Error): void {
+    if (this.#call.isOptional && this.#early !== undefined && !this.#isClosed) this.#begin(false);
+    else this.#close(error);
+  }
+
+  #begin(isSingleStream: boolean): void {
+    const early = this.#early;
+    if (early === undefined) return;
+    this.#early = undefined;
+    const { grpc, method, receiver, options, released } = this.#call;
+    if (isSingleStream) {
+      const request = { ':method': 'POST', ':scheme': 'http', ':path': `/${methodKey(method)}`, ':authority': grpc.address };
+      this.#connection?.sendHeaders({ ...request, 'content-type': 'application/grpc', te: 'trailers', ...options.headers }, false);
+    } else {
+      this.#connection?.destroy();
+      released();
+      this.#overGrpc = grpc.stream(method, receiver, options);
+    }
+    for (const task of early) task();
+    if (early.length > 0) receiver.drained();
+  }
+
+  #close(error: Error | undefined): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#connection?.destroy();
+    this.#call.released();
+    // Not from within the receiver's own call of `cancel`.
+    queueMicrotask(() => this.#call.receiver.closed(error));
+  }
+}

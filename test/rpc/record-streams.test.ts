@@ -1,0 +1,153 @@
+/** The SDK's Produce and Fetch streams, each on a connection of its own where the broker allows it. */
+import { create } from '@bufbuild/protobuf';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { silentLogger } from '../../src/base/environment.ts';
+import { Data, type ProduceRequest, ProduceRequestSchema, ProduceResponseSchema } from '../../src/gen/flotilla/v1/data_pb.ts';
+import { openPorts } from '../../src/port/port.ts';
+import type { Protocol } from '../../src/port/protocol.ts';
+import { MAX_MESSAGE_BYTES } from '../../src/rpc/grpc-codec.ts';
+import { type GrpcOptions, GrpcProtocol } from '../../src/rpc/grpc-server.ts';
+import { clientConnect, MAX_OWN_CONNECTIONS } from '../../src/rpc/single-stream/channel.ts';
+import { MAX_SILENT_PINGS, PING_MS } from '../../src/rpc/single-stream/connection.ts';
+import { SingleStreamProtocol } from '../../src/rpc/single-stream/protocol.ts';
+import { type RpcStream, streamHandler } from '../../src/rpc/types.ts';
+import { Collector, serviceOf } from './loopback.ts';
+
+type Protocols = (options: GrpcOptions) => Protocol[];
+const current: Protocols = (options) => [new SingleStreamProtocol(options), new GrpcProtocol(options)];
+const older: Protocols = (options) => [new GrpcProtocol(options)];
+/** As at a limit of connections. */
+const closing: Protocols = (options) => {
+  const single = new SingleStreamProtocol(options);
+  const closer = { name: 'closer', recognizes: (first: Buffer) => single.recognizes(first), close: async () => {} };
+  return [{ ...closer, take: (socket) => void socket.destroy() }, new GrpcProtocol(options)];
+};
+
+const requestOf = (correlation: number, bytes = 1) =>
+  create(ProduceRequestSchema, { batches: [{ correlation, recordBatch: new Uint8Array(bytes) }] });
+const correlationsOf = ({ messages }: Collector<ProduceRequest>) => messages.map(({ batches }) => batches[0]?.correlation);
+
+/** A server that answers each request, and pauses the stream at every correlation in `pausesAt`. */
+async function serve(protocols: Protocols, pausesAt: readonly number[] = []) {
+  const served = new Collector<ProduceRequest>();
+  const responders: RpcStream<never>[] = [];
+  const produce = streamHandler(Data.method.produce, (responder) => {
+    responders.push(responder);
+    return {
+      message(request) {
+        if (pausesAt.includes(request.batches[0]?.correlation ?? -1)) responder.pause?.();
+        served.message(request);
+        responder.send(create(ProduceResponseSchema));
+      },
+      closed(error) {
+        served.closed(error);
+        responder.end();
+      },
+      drained() {},
+    };
+  });
+  const options = { listener: 'client', service: serviceOf([], [produce]), log: silentLogger };
+  const listeners = [{ name: 'client', host: '127.0.0.1', port: 0 }];
+  const server = await openPorts({ listeners, log: silentLogger, protocols: () => protocols(options) });
+  const channel = clientConnect(undefined)(server.addresses.get('client') as string);
+  onTestFinished(async () => {
+    channel.close();
+    await server.close(0);
+  });
+  const got = new Collector<unknown>();
+  const open = async () => {
+    const stream = channel.stream(Data.method.produce, got, {});
+    const before = got.messages.length;
+    stream.send(requestOf(0));
+    await got.until(({ messages }) => messages.length > before);
+    return stream;
+  };
+  return { server, channel, served, responders, got, open };
+}
+
+describe.each([
+  ['a broker of this release', current],
+  ['an older broker or a proxy', older],
+  ['a broker that allows no more connections', closing],
+])('to %s', (_, protocols) => {
+  test('what is sent before the connection is there arrives once, in order', async () => {
+    const { channel, got, served } = await serve(protocols);
+    const stream = channel.stream(Data.method.produce, got, {});
+    for (const [at, bytes] of [1, 5000, 2 << 20, 1].entries()) stream.send(requestOf(at, bytes));
+    stream.end();
+    await got.until(({ closes }) => closes.length > 0);
+    expect([correlationsOf(served), got.messages.length, got.closes]).toEqual([[0, 1, 2, 3], 4, [undefined]]);
+  });
+
+  test('a stream that is cancelled at once ends once, and the next one works', async () => {
+    const { channel, got, open, responders } = await serve(protocols);
+    channel.stream(Data.method.produce, got, {}).cancel();
+    await open();
+    expect([got.closes, responders.length]).toMatchObject([[{ code: 'NETWORK_EXCEPTION' }], 1]);
+  });
+});
+
+test('streams beyond the limit share one connection, and one that ends makes room', async () => {
+  const { server, open, channel, got } = await serve(current);
+  const first = await open();
+  for (let count = 1; count < MAX_OWN_CONNECTIONS + 3; count++) await open();
+  expect(server.connections).toBe(MAX_OWN_CONNECTIONS + 1);
+  first.end();
+  await vi.waitUntil(() => server.connections === MAX_OWN_CONNECTIONS);
+  await open();
+  expect(server.connections).toBe(MAX_OWN_CONNECTIONS + 1);
+  channel.close();
+  channel.stream(Data.method.produce, got, {});
+  await vi.waitUntil(() => server.connections === 0, 20_000);
+  expect(got.closes).toContainEqual(expect.objectContaining({ code: 'CLOSED' }));
+});
+
+test('a message that is too large says so, and is not sent', async () => {
+  const { open, got, served } = await serve(current);
+  (await open()).send(requestOf(1, MAX_MESSAGE_BYTES));
+  await got.until(({ closes }) => closes.length > 0);
+  expect([got.closes, correlationsOf(served)]).toMatchObject([[{ code: 'MESSAGE_TOO_LARGE' }], [0]]);
+});
+
+describe('a paused stream', () => {
+  test('delivers nothing more, not even what came in the same read; then all in order, and its end last', async () => {
+    const { open, served, responders, got } = await serve(current, [1, 30]);
+    const stream = await open();
+    for (let correlation = 1; correlation < 100; correlation++) stream.send(requestOf(correlation));
+    stream.end();
+    for (const count of [2, 31]) {
+      await got.until(({ messages }) => messages.length >= count);
+      expect([served.messages.length, served.closes]).toEqual([count, []]);
+      responders[0]?.resume?.();
+    }
+    await got.until(({ closes }) => closes.length > 0);
+    expect([correlationsOf(served), served.closes]).toEqual([[...Array(100).keys()], [undefined]]);
+  });
+
+  test('makes the client wait, and is not taken for dead', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { open, served, responders, got } = await serve(current, [0]);
+    const stream = await open();
+    expect(stream.send(requestOf(1, 16 << 20))).toBe(false);
+    for (let round = 2; round < 5; round++) {
+      vi.advanceTimersByTime(MAX_SILENT_PINGS * PING_MS);
+      responders[0]?.send(create(ProduceResponseSchema) as never);
+      await got.until(({ messages }) => messages.length === round);
+    }
+    responders[0]?.resume?.();
+    await served.until(({ messages }) => messages.length === 2);
+    expect([served.closes, got.closes]).toEqual([[], []]);
+  });
+
+  test('that is cancelled tells the client why, delivers nothing more, and closes', async () => {
+    const { open, served, responders, got, server } = await serve(current, [1]);
+    const stream = await open();
+    for (const correlation of [1, 2, 3]) stream.send(requestOf(correlation));
+    await served.until(({ messages }) => messages.length === 2);
+    responders[0]?.resume?.();
+    responders[0]?.cancel();
+    await vi.waitUntil(() => server.connections === 0, 20_000);
+    expect([correlationsOf(served), got.closes]).toMatchObject([[0, 1], [{ code: 'ABORTED' }]]);
+  });
+});
