@@ -36,10 +36,10 @@ export class ReservedDisk extends DiskLayer {
     this.openFileLimit = disk.openFileLimit;
   }
 
-  /** Writes the reserve unless it is there. False: there was no room for it. To be called where there is plenty. */
-  async prepare(): Promise<boolean> {
+  /** Writes the reserve unless it is there. False: there was no room for it, or it is larger than `atMostBytes`. To be called where there is plenty. */
+  async prepare(atMostBytes = Number.POSITIVE_INFINITY): Promise<boolean> {
     if (this.#isWhole || this.#options.bytes === 0) return true;
-    this.#preparing ??= this.#write()
+    this.#preparing ??= this.#write(atMostBytes)
       .catch((error: unknown) => {
         this.#options.log.warn('reserve not written', { path: this.#options.path, error: messageOf(error) });
         return false;
@@ -98,7 +98,7 @@ export class ReservedDisk extends DiskLayer {
   }
 
   /** Without a sync: a file system takes room from others when it takes bytes, and what a crash cuts off is written at the next start. */
-  async #write(): Promise<boolean> {
+  async #write(atMostBytes: number): Promise<boolean> {
     const { path, bytes } = this.#options;
     // First: who meets a full disk while the file is being opened counts as well.
     this.#isWanted = false;
@@ -108,7 +108,7 @@ export class ReservedDisk extends DiskLayer {
     try {
       const zeros = new Uint8Array(Math.min(bytes, CHUNK_BYTES));
       let at = await file.size();
-      for (; at < bytes && !this.#isWanted; at += zeros.length)
+      for (; at < Math.min(bytes, atMostBytes) && !this.#isWanted; at += zeros.length)
         await file.write(at, [zeros.subarray(0, Math.min(zeros.length, bytes - at))]);
       this.#isWhole = at >= bytes;
       return this.#isWhole;

@@ -152,8 +152,8 @@ export class BrokerStorage implements Storage {
   }
 
   /** Writes what is kept back for a full disk, unless it is there. False: there was no room. */
-  prepareReserve(): Promise<boolean> {
-    return this.#reservedDisk.prepare();
+  prepareReserve(atMostBytes?: number): Promise<boolean> {
+    return this.#reservedDisk.prepare(atMostBytes);
   }
 
   get unwrittenBytes(): number {

@@ -6,6 +6,8 @@ import { closeAll, withFile } from './files.ts';
 import { PAGE_BYTES } from './wal-frame.ts';
 
 const ZERO_FILL_BYTES = 1 << 20;
+/** The first file of a new log whose files are more than twice as large: the start waits for it. It is removed when it has been used. */
+export const FIRST_FILE_BYTES = 8 << 20;
 
 export interface WalFile {
   readonly name: string;
@@ -105,18 +107,19 @@ export class WalFiles {
    * synced piece by piece. One sync of the whole file would hold them up for a tenth of a second.
    */
   async create({ inBackground = false } = {}): Promise<void> {
+    const size = this.#lastNumber === 0 && this.#fileBytes > 2 * FIRST_FILE_BYTES ? FIRST_FILE_BYTES : this.#fileBytes;
     const name = `${String(++this.#lastNumber).padStart(8, '0')}.wal`;
     const path = `${this.#path}/${name}`;
-    await withFile(this.#disk, path, (file) => this.#allocate(file, inBackground), { create: true, synced: inBackground });
+    await withFile(this.#disk, path, (file) => this.#allocate(file, size, inBackground), { create: true, synced: inBackground });
     await this.#disk.syncDirectory(this.#path);
     const file = await this.#disk.open(path, { create: false, synced: true });
-    this.#free.push({ name, file, size: this.#fileBytes, generation: 0 });
+    this.#free.push({ name, file, size, generation: 0 });
   }
 
-  async #allocate(file: DiskFile, inPieces: boolean): Promise<void> {
+  async #allocate(file: DiskFile, size: number, inPieces: boolean): Promise<void> {
     const zeros = pageAligned(Math.min(ZERO_FILL_BYTES, this.#fileBytes));
-    for (let at = 0; at < this.#fileBytes; at += zeros.length) {
-      const piece = [zeros.subarray(0, Math.min(zeros.length, this.#fileBytes - at))];
+    for (let at = 0; at < size; at += zeros.length) {
+      const piece = [zeros.subarray(0, Math.min(zeros.length, size - at))];
       await (inPieces ? file.writeSynced(at, piece) : file.write(at, piece));
     }
     await file.sync();

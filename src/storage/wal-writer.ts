@@ -21,6 +21,8 @@ import { WalQueue, type WalRecord } from './wal-queue.ts';
 
 /** Idle time after which a mark-only frame closes the window in which rot of the last frame would pass for a torn tail. */
 const IDLE_MARK_MS = 50;
+/** After a start in a short first file, the next one is made so much later: the start is over, and a load does not wait for it. */
+export const SECOND_FILE_MS = 500;
 /** A sixteenth of each file, or so much, is kept for what recycling appends again. */
 const MIN_RESERVE_BYTES = 4 * PAGE_BYTES;
 
@@ -84,6 +86,7 @@ export class WalWriter {
   #flushStartedMs = 0;
   #lastFlushMs = 0;
   #idleTimer: Timer | undefined;
+  #secondFileTimer: Timer | undefined;
   /** The last frame is mark-only: no window to close. */
   #marked = false;
   /** The generation in which records last became void, or a file was found to hold little that is live. All that files begun after it hold is live: to move it on would free nothing. */
@@ -143,6 +146,8 @@ export class WalWriter {
     // All of the start counts by what its last frame says, though that has no rows.
     this.#marked = false;
     this.flushWhenIdle();
+    if (this.#isInShortFile)
+      this.#secondFileTimer = this.#options.environment.after(SECOND_FILE_MS, () => this.#prepare(this.#isInShortFile));
   }
 
   /** What was in these files stands in the present one. The disk may not have them, so it is said that they don't count before one is overwritten. */
@@ -186,6 +191,7 @@ export class WalWriter {
     if (this.#closed) return;
     this.#closed = true;
     this.#idleTimer?.cancel();
+    this.#secondFileTimer?.cancel();
     while (this.#failure === undefined && (this.#preparing === 'syncing' || this.#preparing === 'creating')) await this.#preparation;
     while (
       this.#failure === undefined &&
@@ -323,15 +329,19 @@ export class WalWriter {
   }
 
   /** Sees to it that a free file is there when the current one is full, and that no more files are in use than wanted. */
-  #prepare(): void {
+  #prepare(isEarly = false): void {
     // A start that dies before it has written all again counts for nothing: until then, nothing may stand in its frames alone.
     if (this.#preparing !== 'no' || this.#rewriting || this.#closed || this.#failure !== undefined) return;
     const excess = this.#files.usedCount - this.#options.settings.files;
-    const soonFull = this.#files.freeCount === 0 && this.#position > this.#files.current.size / 2;
+    const soonFull = this.#files.freeCount === 0 && (isEarly || this.#position > this.#files.current.size / 2);
     if (!soonFull && (excess <= 0 || this.#isDense)) return;
     const create = excess < 0 || this.#isDense;
     this.#preparing = create ? 'creating' : 'syncing';
     this.#preparation = (create ? this.#create() : this.#syncOldest()).catch((error: unknown) => this.#fail(error));
+  }
+
+  get #isInShortFile(): boolean {
+    return !this.#files.isReusable(this.#files.current);
   }
 
   get #isDense(): boolean {

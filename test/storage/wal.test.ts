@@ -4,9 +4,10 @@ import { silentLogger } from '../../src/base/environment.ts';
 import type { GroupKey, ReplicaId } from '../../src/base/ids.ts';
 import { type Entry, EntryKind } from '../../src/raft/core/entry.ts';
 import { Wal } from '../../src/storage/wal.ts';
+import { FIRST_FILE_BYTES } from '../../src/storage/wal-files.ts';
 import { type FrameHeader, readHeader } from '../../src/storage/wal-frame.ts';
 import { recoverWal } from '../../src/storage/wal-recovery.ts';
-import type { WalSettings } from '../../src/storage/wal-writer.ts';
+import { SECOND_FILE_MS, type WalSettings } from '../../src/storage/wal-writer.ts';
 import { SimDisk } from '../../src/testing/world/disk.ts';
 import { A, chainOf, checksums, groupKey, last, nextEntry, seeded, TestEnvironment } from './fixture.ts';
 
@@ -67,6 +68,30 @@ const turn = () => new Promise<void>((resolve) => void setImmediate(resolve));
 async function idle(): Promise<void> {
   for (let turns = 0; turns < 20; turns++) await turn();
 }
+
+describe('the short first file of a new log', () => {
+  const settings = { fileBytes: 2 * FIRST_FILE_BYTES + (1 << 20), files: 2, maxFrameBytes: 1 << 20 };
+  const sizes = () => Promise.all(disk.files().map(async (path) => (await disk.open(path, { create: false })).size()));
+
+  it('gets a successor of the full size soon after the start', async () => {
+    const { wal } = await start(settings);
+    expect(await sizes()).toEqual([FIRST_FILE_BYTES]);
+    environment.advance(SECOND_FILE_MS);
+    await wal.close();
+    expect(await sizes()).toEqual([FIRST_FILE_BYTES, settings.fileBytes]);
+  });
+
+  it('is left for an entry that is larger than it, and nothing is lost', async () => {
+    const { wal } = await start(settings);
+    const first = nextEntry(undefined);
+    await wal.append(write(A, [first]));
+    await wal.append(write(A, [nextEntry(first, { payload: new Uint8Array(FIRST_FILE_BYTES) })]));
+    disk.crash();
+    disk.restart();
+    const { recovered } = await recoverWal({ disk, path: 'wal', fileBytes: settings.fileBytes, checksums, log: silentLogger });
+    expect(recovered.get(A)).toMatchObject({ whole: true, entries: [{ index: 1 }, { index: 2 }] });
+  });
+});
 
 describe('who writes to the write-ahead log', () => {
   it('hears of it when it is durable; all who come while a frame is on its way share the next', async () => {

@@ -87,7 +87,7 @@ function watchDisk({ options, dynamic, storage, host, news }: Ground): DiskRoom 
     get minFreePercent() {
       return dynamic.now.diskMinFreePercent;
     },
-    prepareReserve: () => storage.prepareReserve(),
+    prepareReserve: (atMostBytes) => storage.prepareReserve(atMostBytes),
     changed: (room) => host.setRoom(room),
   });
   news.reserveReleased = () => diskRoom.reserveReleased();

@@ -11,6 +11,9 @@ import { Rounds } from '../time/rounds.ts';
 export const LOOK_EVERY_MS = 1_000;
 /** Room must come back to so many times the watermark: else service would go to and fro at it. */
 const ENOUGH_FACTOR = 1.25;
+/** With so much room above the watermark, the first look writes only {@link FIRST_RESERVE_BYTES}: all of the reserve would slow the start. */
+const PLENTY_BYTES = 4 * 2 ** 30;
+export const FIRST_RESERVE_BYTES = 4 * 2 ** 20;
 
 export interface DiskRoomOptions {
   readonly disk: Pick<Disk, 'freeSpace'>;
@@ -20,8 +23,8 @@ export interface DiskRoomOptions {
   /** Whichever asks for more is the watermark; read at use. */
   readonly minFreeBytes: number;
   readonly minFreePercent: number;
-  /** Writes the reserve unless it is there. */
-  readonly prepareReserve: () => Promise<boolean>;
+  /** Writes the reserve unless it is there, or so much of it. */
+  readonly prepareReserve: (atMostBytes?: number) => Promise<boolean>;
   readonly changed: (room: Room) => void;
 }
 
@@ -75,6 +78,7 @@ export class DiskRoom {
 
   async #look(): Promise<void> {
     const { disk, directory, log, prepareReserve } = this.#options;
+    const isFirst = this.#space === undefined;
     try {
       this.#space = await disk.freeSpace(directory);
     } catch (error) {
@@ -85,7 +89,7 @@ export class DiskRoom {
     const watermark = this.#watermark(this.#space);
     if (this.#room === 'ample') {
       if (freeBytes < watermark) this.#become('low');
-      else await prepareReserve();
+      else await prepareReserve(isFirst && freeBytes >= watermark + PLENTY_BYTES ? FIRST_RESERVE_BYTES : undefined);
     } else if (freeBytes >= watermark * ENOUGH_FACTOR) {
       if (this.#room === 'none') this.#become('low');
       // Without a reserve, the next full disk would be the end.

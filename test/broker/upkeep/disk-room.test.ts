@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it, test } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
-import { DiskRoom, LOOK_EVERY_MS } from '../../../src/broker/upkeep/disk-room.ts';
+import { DiskRoom, FIRST_RESERVE_BYTES, LOOK_EVERY_MS } from '../../../src/broker/upkeep/disk-room.ts';
 import { ManualEnvironment, settled } from '../manual-environment.ts';
 import { SimWorld } from '../sim-world.ts';
 
@@ -9,14 +9,14 @@ describe('room on a disk', () => {
   let environment: ManualEnvironment;
   let freeBytes: number;
   let failing: boolean;
-  let reserves: number;
+  let reserves: (number | undefined)[];
   let reserveFits: boolean;
   let rooms: string[];
   let room: DiskRoom;
 
   beforeEach(() => {
     environment = new ManualEnvironment();
-    [freeBytes, failing, reserves, reserveFits, rooms] = [50 * GIB, false, 0, true, []];
+    [freeBytes, failing, reserves, reserveFits, rooms] = [50 * GIB, false, [], true, []];
     room = new DiskRoom({
       disk: {
         freeSpace: async () => {
@@ -29,8 +29,8 @@ describe('room on a disk', () => {
       log: silentLogger,
       minFreeBytes: GIB / 4,
       minFreePercent: 1,
-      prepareReserve: async () => {
-        reserves++;
+      prepareReserve: async (atMostBytes) => {
+        reserves.push(atMostBytes);
         return reserveFits;
       },
       changed: (now) => void rooms.push(now),
@@ -45,9 +45,15 @@ describe('room on a disk', () => {
     return room.room;
   }
 
+  it('with plenty of it, the first look writes a part of the reserve, and the second all', async () => {
+    await settled();
+    await see(50 * GIB);
+    expect(reserves).toEqual([FIRST_RESERVE_BYTES, undefined]);
+  });
+
   it('is low below the watermark, bytes or per cent, and ample again well above it', async () => {
     expect(await see(1.01 * GIB)).toBe('ample');
-    expect(reserves).toBeGreaterThan(0);
+    expect(reserves.length).toBeGreaterThan(0);
     room.checkRecords();
     expect(await see(0.99 * GIB)).toBe('low');
     expect(() => room.checkRecords()).toThrow(/nearly full \(1013\.8 MiB free below \/data\).*make room/);
