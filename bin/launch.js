@@ -1,6 +1,7 @@
 // Runs the command line on a Node that can, whatever Node started this: nothing here, syntax and imports included, is newer than Node 16.
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import nodeModule from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { pinnedNode } from './pinned-node.js';
 
@@ -35,6 +36,8 @@ if (runsSources && /[\\/]node_modules[\\/]/.test(fileURLToPath(main))) {
     'This copy of flotilla has only its sources, and Node runs none below node_modules. Install it with npm from its git URL, without --ignore-scripts, or from the package that `npm run pack` makes.',
   );
 } else if (parseInt(process.versions.node, 10) >= needed) {
+  // Before main.ts, so that a later start needs no compiler for TypeScript. Node has it since 22.1.
+  nodeModule.enableCompileCache?.();
   import(main.href).then(({ run }) => run(process.argv.slice(2)));
 } else {
   const node = pinnedNode();

@@ -10,6 +10,18 @@ COPY package.json package-lock.json ./
 RUN npm ci --omit=dev --no-audit --no-fund && rm -rf node_modules/node-linux-* node_modules/node-bin-* node_modules/.bin/node \
   && rm -rf node_modules/typescript node_modules/@typescript node_modules/.bin/tsc \
   && find node_modules -type f \( -name '*.d.ts' -o -name '*.d.[cm]ts' -o -name '*.map' \) -delete
+# LevelDB's sources, and its binaries for other systems.
+RUN rm -rf node_modules/classic-level/deps node_modules/classic-level/prebuilds/android-* node_modules/classic-level/prebuilds/darwin-* \
+  node_modules/classic-level/prebuilds/win32-*
+
+# What `flotilla start` runs from (src/cli/README.md). The bundler stays in this stage.
+FROM ${BASE} AS bundle
+WORKDIR /build
+COPY package.json ./flotilla/
+RUN npm install --prefix /build --ignore-scripts --no-audit --no-fund "rolldown@$(node -p "require('./flotilla/package.json').devDependencies.rolldown")"
+COPY --from=modules /flotilla/node_modules ./flotilla/node_modules
+COPY src ./flotilla/src
+RUN node flotilla/src/cli/bundle/build.ts start
 
 FROM ${BASE} AS root
 # A broker needs neither npm nor headers nor manuals: with them the image is 90 MB larger.
@@ -20,6 +32,7 @@ COPY --from=modules /flotilla/node_modules ./node_modules
 COPY package.json LICENSE ./
 COPY bin ./bin
 COPY src ./src
+COPY --from=bundle /build/flotilla/src/cli/bundle/start.bundle ./src/cli/bundle/
 # V8 takes compiled code only where its options are the same.
 ENV NODE_COMPILE_CACHE=/flotilla/compiled NODE_OPTIONS=--max-semi-space-size=2
 RUN ln -s /flotilla/bin/flotilla.js /usr/local/bin/flotilla && install -d -o node -g node /var/lib/flotilla "$NODE_COMPILE_CACHE"

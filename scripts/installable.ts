@@ -8,7 +8,7 @@ const path = join(root, 'package.json');
 const read = () => JSON.parse(readFileSync(path, 'utf8')) as Record<string, unknown>;
 
 const { optionalDependencies } = read();
-const built = buildWhole();
+const built = await buildWhole();
 cpSync(built, root, { recursive: true });
 // npm has resolved the dependencies already, Node 24 among them.
 writeFileSync(path, JSON.stringify({ ...read(), optionalDependencies, files: readdirSync(built) }, null, 2));

@@ -7,7 +7,9 @@
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
+import { buildBundle } from '../src/cli/bundle/build.ts';
+import { BUNDLED_COMMANDS, shippedBundle } from '../src/cli/bundle/layout.ts';
 import { withoutTypes } from '../src/platform/web-files.ts';
 import { root, runSteps, tool } from './steps.ts';
 
@@ -158,13 +160,29 @@ function copyConsole(): void {
   }
 }
 
-/** The package `flotilla`, not packed. Returns its folder. */
-export function buildWhole(): string {
+/** What `flotilla start` and `flotilla dev` run from, and the licenses of the packages that are copied into it. */
+async function shipBundles(): Promise<void> {
+  const code = whole + sep;
+  const packages = new Set<string>();
+  for (const command of BUNDLED_COMMANDS) {
+    for (const each of await buildBundle({ root: code, command, path: shippedBundle(code, command), isShipped: true })) packages.add(each);
+  }
+  const notices = [...packages].sort().map((folder) => {
+    const { name, version, license } = readManifest(folder);
+    const texts = readdirSync(folder).filter((file) => /^(?:licen[cs]e|notice)/i.test(file));
+    return [`# ${name} ${version} (${license})`, ...texts.map((file) => readFileSync(join(folder, file), 'utf8'))].join('\n\n');
+  });
+  writeFileSync(join(whole, 'cli/bundle/LICENSES'), notices.join('\n\n'));
+}
+
+/** The package `flotilla`, not packed. Resolves with its folder. */
+export async function buildWhole(): Promise<string> {
   compile(whole, 'tsconfig.package.json');
   cpSync(join(root, 'bin'), join(whole, 'bin'), { recursive: true });
   copyConsole();
   writeJson(join(whole, 'package.json'), manifestOfWhole(readManifest(root)));
   writeFileSync(join(whole, 'README.md'), ABOUT);
+  await shipBundles();
   return whole;
 }
 
@@ -186,5 +204,5 @@ function pack(directory: string): void {
 if (import.meta.main) {
   const [wanted] = process.argv.slice(2);
   if (wanted !== 'flotilla') pack(buildClient());
-  if (wanted !== 'client') pack(buildWhole());
+  if (wanted !== 'client') pack(await buildWhole());
 }

@@ -4,7 +4,7 @@
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -47,7 +47,12 @@ function repository(): string {
 async function serves(project: string, node: string): Promise<void> {
   const port = await freePorts(3);
   const args = [COMMAND, 'dev', '--port', String(port), '--data', join(project, 'data')];
-  const child = spawn(node, args, { cwd: project, stdio: ['ignore', 'pipe', 'inherit'], timeout: READY_WITHIN_MS });
+  const child = spawn(node, args, {
+    cwd: project,
+    env: { ...process.env, NODE_COMPILE_CACHE: join(project, 'cache') },
+    stdio: ['ignore', 'pipe', 'inherit'],
+    timeout: READY_WITHIN_MS,
+  });
   const closed = once(child, 'close');
   const ready = Promise.withResolvers<void>();
   let said = '';
@@ -89,6 +94,9 @@ async function works(project: string): Promise<void> {
   holds(project, /flotilla topic create/, ['npx', 'flotilla', '--help']);
   holds(project, /^password: \w+$/m, [process.execPath, COMMAND, 'security', 'init']);
   await serves(project, process.execPath);
+  // Only a broker that ran from its bundle leaves compiled code of it.
+  const saved = readdirSync(join(project, 'cache'), { recursive: true, encoding: 'utf8' });
+  if (!saved.some((name) => /start-.*\.compiled$/.test(name))) throw new Error('The brokers did not run from the bundle of the package.');
 }
 
 /** That release of Node, from the npm registry. */

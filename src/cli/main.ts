@@ -11,6 +11,12 @@ nodeModule.enableCompileCache?.();
 
 /** Runs one command and ends the process with its exit code. `argv` is without the executable and the script. */
 export async function run(argv: readonly string[]): Promise<never> {
+  const { loadBundle } = await import('./bundle/launch.ts');
+  return ((await loadBundle(argv)) ?? runLoaded)(argv);
+}
+
+/** {@link run} with the code that this function is part of: these modules, or a bundle of them. */
+export async function runLoaded(argv: readonly string[]): Promise<never> {
   const { stdin, stdout, stderr, env } = process;
   stderr.on('error', () => {}); // Nobody listens: there is nobody to tell.
   const code = await execute(argv, { stdin, stdout, stderr, env }, connectSdk, (interrupt) => {

@@ -4,7 +4,7 @@
  *
  * The library does not bound its output, so the sizes are added up from the compressed bytes first.
  */
-import * as snappy from 'snappy';
+import { compressSync, uncompressSync } from 'snappy';
 import type { Compression } from '../record/types.ts';
 import { damaged, tooLarge } from './compression.ts';
 
@@ -23,7 +23,7 @@ function compressXerial(bytes: Uint8Array): Uint8Array {
   const blocks: Uint8Array[] = [];
   let size = XERIAL_HEADER_BYTES;
   for (let at = 0; at < bytes.length; at += XERIAL_BLOCK_BYTES) {
-    const block = snappy.compressSync(bytes.subarray(at, at + XERIAL_BLOCK_BYTES));
+    const block = compressSync(bytes.subarray(at, at + XERIAL_BLOCK_BYTES));
     blocks.push(block);
     size += 4 + block.length;
   }
@@ -88,5 +88,5 @@ function rawSize(block: Uint8Array): number {
 }
 
 function uncompress(block: Uint8Array): Uint8Array {
-  return snappy.uncompressSync(block, { asBuffer: true }) as Buffer;
+  return uncompressSync(block, { asBuffer: true }) as Buffer;
 }

@@ -17,7 +17,7 @@ const MANY_REPLICAS = 1_000;
 
 /** For the command line of a process that is a broker and nothing else. `replicas`: those that its directory holds. The young generation can't be changed later. */
 export function brokerHeapFlags(replicas: number): readonly string[] {
-  return [LATE_MARKING, replicas < MANY_REPLICAS ? SMALL_YOUNG_GENERATION : LARGE_YOUNG_GENERATION];
+  return [replicas < MANY_REPLICAS ? SMALL_YOUNG_GENERATION : LARGE_YOUNG_GENERATION];
 }
 
 /**
@@ -26,7 +26,7 @@ export function brokerHeapFlags(replicas: number): readonly string[] {
  */
 export const brokerMallocSettings: Readonly<Record<string, string>> = { MALLOC_MMAP_THRESHOLD_: '262144', MALLOC_ARENA_MAX: '1' };
 
-/** What can be set in a running process, for brokers started without {@link brokerHeapFlags}. */
+/** What can be set in a running process. On the command line, a flag that changes `v8.cachedDataVersionTag()` makes Node compile its own modules anew. */
 export function tuneHeap(): void {
   setFlagsFromString(LATE_MARKING);
 }

@@ -132,7 +132,7 @@ test('the processes of a secure machine share its certificate and secret, and sh
   expect(health).toMatchObject({ code: 0, out: expect.stringContaining('2 brokers') });
   if (process.platform === 'linux')
     expect(readFileSync(`/proc/${machine.pids(10_001)[0]}/cmdline`, 'utf8')).toContain(
-      ['main.ts', 'start', '--supervised', '10001', ''].join('\0'),
+      ['flotilla.js', 'start', '--supervised', '10001', ''].join('\0'),
     );
   await machine.stop();
 });

@@ -7,7 +7,8 @@ import { brokerHeapFlags, brokerMallocSettings } from '../../platform/heap.ts';
 import { Failure } from '../failures.ts';
 import type { ChildMessage, ParentMessage } from './parent.ts';
 
-const MAIN = fileURLToPath(new URL(`../main.${import.meta.url.endsWith('.ts') ? 'ts' : 'js'}`, import.meta.url));
+/** JavaScript: for main.ts each process would load Node's compiler for TypeScript. */
+const MAIN = fileURLToPath(new URL(`../../${import.meta.url.endsWith('.ts') ? '../' : ''}bin/flotilla.js`, import.meta.url));
 
 export type BrokerState = 'starting' | 'serving' | 'stopping' | 'dead';
 

@@ -1,0 +1,121 @@
+/** Finds or makes the bundle of a command, and loads it. Wherever that fails, the command runs from its modules. */
+import { existsSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { cachedDataVersionTag } from 'node:v8';
+import { tuneHeap } from '../../platform/heap.ts';
+import { Archive, checksum, writeArchive } from './archive.ts';
+import { cacheDirectory, isWritable, prune, USER } from './cache.ts';
+import { areUnchanged, type Input } from './inputs.ts';
+import { BUNDLED_COMMANDS, type BundledCommand, EXTENSION, INPUTS_PART, ROOT, shippedBundle } from './layout.ts';
+import { BundledProgram } from './program.ts';
+
+type Run = (argv: readonly string[]) => Promise<never>;
+
+/** Whoever hooks into modules, patches them, debugs them or counts their lines needs the modules themselves. */
+const NEEDS_MODULES =
+  /(?:^|[\s"])(?:-r|--(?:import|require|loader|experimental[-_]loader|inspect[\w-]*|watch[\w-]*|permission))(?:[=\s"]|$)/;
+
+/** The large modules of Node that each broker loads. */
+const BUILT_INTO_NODE = ['crypto', 'dns', 'fs/promises', 'http2', 'perf_hooks', 'timers/promises', 'tls', 'worker_threads'];
+
+/** A build takes 2 s on an idle machine. */
+const BUILD_TIMEOUT_MS = 60_000;
+/** By then a start has run, so the compiled code has its functions. */
+const SAVE_COMPILED_MS = 3_000;
+const COMPILED_PART = 'compiled';
+
+/** The command that is to run from its bundle, if any. */
+export function bundledCommand(
+  argv: readonly string[],
+  { env, execArgv }: Pick<NodeJS.Process, 'env' | 'execArgv'>,
+): BundledCommand | undefined {
+  const isOff = Boolean(env['NODE_DISABLE_COMPILE_CACHE'] || env['NODE_V8_COVERAGE']);
+  if (isOff || NEEDS_MODULES.test([env['NODE_OPTIONS'], ...execArgv].join(' '))) return undefined;
+  return argv.includes('--help') || argv.includes('-h') ? undefined : BUNDLED_COMMANDS.find((command) => command === argv[0]);
+}
+
+/** `runLoaded` of main.ts, out of the command's bundle. Undefined: there is none. */
+export async function loadBundle(argv: readonly string[]): Promise<Run | undefined> {
+  const command = bundledCommand(argv, process);
+  // Bundled code requires ES modules, which Node can since 22.12.
+  if (command === undefined || !process.features.require_module) return undefined;
+  const cache = cacheDirectory();
+  // `dev` makes the bundle of its brokers too, or each of them would.
+  const [archive, ofBrokers] = await Promise.all([obtain(command, cache), command === 'dev' ? obtain('start', cache) : undefined]);
+  ofBrokers?.close();
+  if (archive === undefined) return undefined;
+  if (command === 'start') {
+    // V8 takes compiled code only under the flags that it was saved with: Node's own under the defaults, the bundle's under the broker's.
+    for (const name of BUILT_INTO_NODE) process.getBuiltinModule(name);
+    tuneHeap();
+  }
+  const path = cache && join(cache, `${command}-${archive.id}-${cachedDataVersionTag()}.compiled`);
+  const program = new BundledProgram(archive, path === undefined ? undefined : readCompiled(path));
+  if (cache !== undefined && path !== undefined && !program.wasCompiled) saveLater(program, cache, path);
+  const format = Error.prepareStackTrace;
+  Error.prepareStackTrace = (error, frames) => program.withSources(format(error, frames));
+  return (program.load() as { runLoaded: Run }).runLoaded;
+}
+
+function cachedBundle(cache: string, command: BundledCommand): string {
+  return join(cache, `${command}-${checksum(Buffer.from(ROOT))}.bundle`);
+}
+
+function openFresh(command: BundledCommand, cache: string | undefined): Archive | undefined {
+  const shipped = ifFresh(Archive.open(shippedBundle(ROOT, command)));
+  return shipped ?? (cache === undefined ? undefined : ifFresh(Archive.open(cachedBundle(cache, command), USER)));
+}
+
+function ifFresh(archive: Archive | undefined): Archive | undefined {
+  const inputs = archive?.isWhole() ? archive.read(INPUTS_PART) : undefined;
+  if (inputs !== undefined && areUnchanged(ROOT, JSON.parse(inputs.toString()) as Input[])) return archive;
+  archive?.close();
+  return undefined;
+}
+
+/** A build runs in a process of its own, which takes rolldown's memory with it. */
+async function obtain(command: BundledCommand, cache: string | undefined): Promise<Archive | undefined> {
+  const fresh = openFresh(command, cache);
+  if (fresh !== undefined || cache === undefined || !isWritable(cache) || !canBuild()) return fresh;
+  const { spawn } = await import('node:child_process');
+  const args = [`${ROOT}cli/bundle/build.ts`, command, cachedBundle(cache, command)];
+  // A mistake in the sources fails again when the modules are loaded, with Node's own message.
+  const child = spawn(process.execPath, args, { stdio: 'ignore', timeout: BUILD_TIMEOUT_MS, env: { ...process.env, NODE_OPTIONS: '' } });
+  await new Promise((ended) => child.once('error', ended).once('close', ended));
+  return openFresh(command, cache);
+}
+
+function canBuild(): boolean {
+  try {
+    return EXTENSION === 'ts' && existsSync(createRequire(import.meta.url).resolve('rolldown'));
+  } catch {
+    return false;
+  }
+}
+
+function readCompiled(path: string): Buffer | undefined {
+  const archive = Archive.open(path, USER);
+  const compiled = archive?.find(COMPILED_PART);
+  archive?.close();
+  return compiled;
+}
+
+/** Not at an end with a failure, when little may have run. */
+function saveLater(program: BundledProgram, cache: string, path: string): void {
+  const save = (exitCode = 0) => {
+    clearTimeout(timer);
+    process.off('exit', save);
+    if (exitCode !== 0 || !isWritable(cache)) return;
+    try {
+      const compiled = program.compiled();
+      // A supervisor runs the same bundle as its brokers, and less of it.
+      if (compiled.length >= (readCompiled(path)?.length ?? 0)) writeArchive(path, new Map([[COMPILED_PART, compiled]]));
+      prune(cache);
+    } catch {
+      // The disk is full, or the directory is gone: the next start compiles again.
+    }
+  };
+  const timer = setTimeout(save, SAVE_COMPILED_MS).unref();
+  process.on('exit', save);
+}

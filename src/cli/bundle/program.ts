@@ -1,0 +1,103 @@
+/** Runs the code of a bundle, from V8's compiled code where that was kept. */
+import { isAscii } from 'node:buffer';
+import { createRequire } from 'node:module';
+import { resolve } from 'node:path';
+import { Script } from 'node:vm';
+import type { Archive } from './archive.ts';
+import { filesPart, LINE_BYTES, linesPart, MAIN_PART, ROOT, ROOT_URL } from './layout.ts';
+
+/** The parts are named so in profiles. */
+const PREFIX = 'flotilla-bundle/';
+const FRAME = /flotilla-bundle\/([^:\s]+):(\d+):\d+/g;
+
+/** Many brokers never use these, and no module touches them while it loads. */
+const LOADED_AT_FIRST_USE = new Set(['lz4-napi', 're2js', 'snappy']);
+
+const requireNow = createRequire(import.meta.url);
+
+/** The bundler reads each import of a package from its exports where it is used. */
+function requirePackage(name: string): unknown {
+  if (!LOADED_AT_FIRST_USE.has(name)) return requireNow(name);
+  let exports: object | undefined;
+  const get = (_: object, key: PropertyKey) => {
+    exports ??= requireNow(name) as object;
+    return Reflect.get(exports, key);
+  };
+  return new Proxy({}, { get });
+}
+
+interface Origins {
+  readonly files: readonly string[];
+  readonly lines: Buffer;
+}
+
+export class BundledProgram {
+  /** V8 took the compiled code that was given. */
+  readonly wasCompiled: boolean;
+  readonly #archive: Archive;
+  readonly #main: Script;
+  readonly #modules = new Map<string, { exports: unknown }>();
+  readonly #origins = new Map<string, Origins>();
+
+  /** Compiles the main part, and runs nothing. `archive` stays open for the other parts. Errors: the main part is damaged. */
+  constructor(archive: Archive, compiled: Buffer | undefined) {
+    this.#archive = archive;
+    this.#main = this.#compile(MAIN_PART, compiled);
+    this.wasCompiled = this.#main.cachedDataRejected === false;
+  }
+
+  /** What the main part exports. */
+  load(): unknown {
+    return this.#load(MAIN_PART);
+  }
+
+  /** The main part with all functions that have run so far. */
+  compiled(): Buffer {
+    return this.#main.createCachedData();
+  }
+
+  /** The stack trace with the files and lines of the sources. */
+  withSources(stack: string): string {
+    return stack.replaceAll(FRAME, (frame, part: string, number: string) => {
+      const { files, lines } = this.#originsOf(part);
+      const at = (Number(number) - 1) * LINE_BYTES;
+      const line = at >= 0 && at < lines.length ? lines.readUInt16LE(at + 2) : 0;
+      const file = line === 0 ? undefined : files[lines.readUInt16LE(at)];
+      return file === undefined ? frame : `${resolve(ROOT, file)}:${line}`;
+    });
+  }
+
+  #originsOf(part: string): Origins {
+    const origins = this.#origins.get(part) ?? {
+      files: this.#archive.find(filesPart(part))?.toString().split('\n') ?? [],
+      lines: this.#archive.find(linesPart(part)) ?? Buffer.alloc(0),
+    };
+    // The message of an error may hold anything that looks like a frame.
+    if (origins.files.length > 0) this.#origins.set(part, origins);
+    return origins;
+  }
+
+  #compile(part: string, cachedData?: Buffer): Script {
+    const bytes = this.#archive.read(part);
+    // Node keeps a long text in Latin-1 outside of the heap.
+    return new Script(bytes.toString(isAscii(bytes) ? 'latin1' : 'utf8'), { filename: PREFIX + part, cachedData });
+  }
+
+  #load(part: string): unknown {
+    let module = this.#modules.get(part);
+    if (module === undefined) {
+      const script = part === MAIN_PART ? this.#main : this.#compile(part);
+      module = { exports: {} };
+      this.#modules.set(part, module);
+      const require = (id: string) => (id.startsWith('./') ? this.#load(id.slice(2)) : requirePackage(id));
+      const meta = (path: string) => ({ url: ROOT_URL + path, resolve: import.meta.resolve });
+      try {
+        script.runInThisContext()(module.exports, require, module, meta);
+      } catch (error) {
+        this.#modules.delete(part);
+        throw error;
+      }
+    }
+    return module.exports;
+  }
+}

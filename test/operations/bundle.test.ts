@@ -1,0 +1,70 @@
+/** Brokers of a copy of this clone, whose sources change between their starts. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, readdirSync, readFileSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { root } from '../../scripts/steps.ts';
+import { cacheDirectory } from '../../src/cli/bundle/cache.ts';
+import { freePorts, TemporaryDirectory } from '../processes.ts';
+
+const PATCHED = 'src/cli/compose.ts';
+const BEFORE = '  probes.watch(broker);';
+
+let directory: TemporaryDirectory;
+beforeAll(() => {
+  directory = new TemporaryDirectory();
+  for (const part of ['bin', 'src', 'package.json']) cpSync(join(root, part), directory.join(part), { recursive: true });
+  symlinkSync(join(root, 'node_modules'), directory.join('node_modules'), 'junction');
+});
+afterAll(() => directory[Symbol.dispose]());
+
+/** The broker is to log this word, a stack trace and the name of its script. Returns the line where it does. */
+function patch(word: string): number {
+  const text = readFileSync(join(root, PATCHED), 'utf8');
+  const fields = `word: '${word}', stack: new Error().stack, script: process.getBuiltinModule('util').getCallSites()[0].scriptName`;
+  writeFileSync(directory.join(PATCHED), text.replace(BEFORE, `  log.info('patched', { ${fields} });\n${BEFORE}`));
+  return text.slice(0, text.indexOf(BEFORE)).split('\n').length;
+}
+
+/** Starts a broker, and stops it when it is ready. Resolves with what the patch logged. */
+async function patched(cache: string): Promise<unknown> {
+  using data = new TemporaryDirectory();
+  const settings = ['node.id=1', `log.dirs=${data.path}`, `listeners=PLAINTEXT://127.0.0.1:${await freePorts(1)}`];
+  const child = spawn(process.execPath, [directory.join('bin/flotilla.js'), 'start', ...settings.flatMap((each) => ['--set', each])], {
+    env: { ...process.env, NODE_COMPILE_CACHE: cache },
+    stdio: ['ignore', 'ignore', 'pipe'],
+    timeout: 50_000,
+  });
+  const closed = once(child, 'close');
+  const log: string[] = [];
+  for await (const line of createInterface({ input: child.stderr })) {
+    log.push(line);
+    if (line.includes('"broker.ready"')) child.kill('SIGTERM');
+  }
+  expect(await closed, log.join('\n')).toEqual([0, null]);
+  return JSON.parse(log.find((line) => line.includes('"patched"')) ?? '{}');
+}
+
+test('a broker runs from a bundle of the sources as they are now, whatever is in the cache', async () => {
+  const parent = directory.join('cache');
+  const cache = cacheDirectory(parent) ?? '';
+  const stack = expect.stringContaining(`${directory.join(PATCHED)}:${patch('one')})`);
+  const one = { word: 'one', stack, script: 'flotilla-bundle/main.js' };
+  expect(await Promise.all([patched(parent), patched(parent)])).toMatchObject([one, one]);
+  const names = readdirSync(cache).sort();
+  expect(names.map((name) => name.split('.').at(-1)).sort()).toEqual(['bundle', 'compiled']);
+
+  for (const name of names.filter((each) => each.endsWith('.compiled'))) truncateSync(join(cache, name), 100_000);
+  expect(await patched(parent)).toMatchObject(one);
+
+  // Of the same length: V8 itself compares no more than that before it takes compiled code.
+  patch('two');
+  expect(await patched(parent)).toMatchObject({ ...one, word: 'two' });
+}, 120_000);
+
+test('without a cache it runs from its modules', async () => {
+  patch('three');
+  expect(await patched(directory.join('package.json'))).toMatchObject({ word: 'three', script: expect.stringContaining(PATCHED) });
+});
