@@ -4,6 +4,7 @@
  * - A partition gets no second replica on a machine ({@link mayHold}). Where no other machine is free, the request is refused or the replica waits.
  * - Of the brokers that are left, one on the rack with the fewest replicas of the partition is best ({@link bySharing}).
  */
+import { FlotillaError } from './errors.ts';
 
 /** Where a broker runs: its `broker.rack` and `broker.machine`. */
 export interface Location {
@@ -56,6 +57,15 @@ export function byMachine<Broker extends Location>(brokers: Iterable<Broker>): B
 
 export function onOneMachine(a: Location | undefined, b: Location | undefined): boolean {
   return a !== undefined && b !== undefined && (a.brokerId === b.brokerId || (a.machine !== undefined && a.machine === b.machine));
+}
+
+/** The brokers of the machine with this name, as a person typed it. Errors: BROKER_ID_NOT_REGISTERED where it has none. */
+export function brokersOn<Broker extends Location>(typed: string, brokers: readonly Broker[]): Broker[] {
+  const found = brokers.filter(({ machine }) => machine === machineName(typed));
+  if (found.length > 0) return found;
+  const names = [...new Set(brokers.flatMap(({ machine }) => machine ?? []))].sort().join(', ');
+  const known = names === '' ? 'no broker has a broker.machine' : `there are ${names}`;
+  throw new FlotillaError('BROKER_ID_NOT_REGISTERED', `There is no machine '${typed}': ${known}.`);
 }
 
 /** A name as it is stored. Like a host name it has no case, so that two spellings are not two machines. */

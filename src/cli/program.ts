@@ -102,6 +102,11 @@ function defineBroker(program: Command, choose: Choose): void {
   const broker = program.command('broker').description('the brokers of a running cluster: who they are, and taking them out of service');
   const id = () => program.createArgument('<id>', 'broker.id of the broker').argParser(value.integer(1, 2 ** 31 - 1));
   const load = () => import('./commands/broker.ts');
+  const changing = (name: string) =>
+    broker
+      .command(name)
+      .addArgument(id().argOptional())
+      .option('--machine <name>', 'instead of an id: all brokers with this broker.machine');
   broker
     .command('list')
     .description('all brokers, what they lead and hold')
@@ -113,26 +118,24 @@ function defineBroker(program: Command, choose: Choose): void {
     .description('a broker, and how much it leads and holds')
     .addHelpText('after', examples('flotilla broker describe 2', 'flotilla broker describe 2 --json | jq .replicas'))
     .action((brokerId) => choose(async (session) => (await load()).describeBroker(session, brokerId)));
-  broker
-    .command('drain')
-    .addArgument(id())
+  changing('drain')
     .description('for maintenance: the broker leads nothing and gets no new replicas, until it is undrained; the replicas that it has stay')
     .option('--force', 'also where partitions would be without a majority if it was stopped')
     .option('--wait', 'ends when it leads nothing')
     .addHelpText(
       'after',
-      examples('flotilla broker drain 2 --wait   # then stop it; its state outlives restarts', 'flotilla broker undrain 2'),
+      examples(
+        'flotilla broker drain 2 --wait   # then stop it; its state outlives restarts',
+        'flotilla broker undrain 2',
+        'flotilla broker drain --machine big-1 --wait',
+      ),
     )
     .action((brokerId, options) => choose(async (session) => (await load()).drain(session, brokerId, options)));
-  broker
-    .command('undrain')
-    .addArgument(id())
+  changing('undrain')
     .description('takes a drain back, or a decommission before its end')
     .addHelpText('after', examples('flotilla broker undrain 2'))
-    .action((brokerId) => choose(async (session) => (await load()).undrain(session, brokerId)));
-  broker
-    .command('decommission')
-    .addArgument(id())
+    .action((brokerId, options) => choose(async (session) => (await load()).undrain(session, brokerId, options)));
+  changing('decommission')
     .description('for good: its replicas go to others; then it is removed, and its process ends')
     .option('--force', 'also where some of its replicas have no place now')
     .option('--wait', 'ends when it is removed; run again, it goes on watching')

@@ -3,9 +3,11 @@
  * is the state alone. The broker hands its leaderships over (broker/drain.ts), and the controller moves its replicas and removes it (evacuation.ts).
  *
  * Refused where the cluster would bear less than before: a broker is drained so that it can be stopped, and it leaves for good only where its replicas have a
- * place. `force` does it all the same, as far as it goes.
+ * place. `force` does it all the same, as far as it goes. The brokers of a machine stop together, so a drain of one is checked as a drain of all.
  */
+
 import { FlotillaError } from '../base/errors.ts';
+import { brokersOn, byMachine, onOneMachine } from '../base/failure-domains.ts';
 import type { BrokerId } from '../base/ids.ts';
 import {
   type BrokerRegistration,
@@ -18,6 +20,7 @@ import {
   takesReplicas,
 } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
+import { ONE_A_MACHINE } from './policy.ts';
 import { wantedReplicas } from './reassignment.ts';
 import { bearable, isWhole } from './repair.ts';
 
@@ -30,6 +33,10 @@ export interface BrokerStateChange {
   readonly force: boolean;
 }
 
+export interface MachineStateChange extends Omit<BrokerStateChange, 'brokerId'> {
+  readonly machine: string;
+}
+
 /** Throws BROKER_ID_NOT_REGISTERED, INELIGIBLE_REPLICA (what `force` overrides), INVALID_REQUEST (a controller can't leave). */
 export function brokerStateRecords(image: MetadataImage, { brokerId, state, force }: BrokerStateChange): MetadataRecord[] {
   const broker = image.brokers.get(brokerId);
@@ -37,37 +44,60 @@ export function brokerStateRecords(image: MetadataImage, { brokerId, state, forc
     const known = [...image.brokers.keys()].sort((a, b) => a - b).join(', ');
     throw new FlotillaError('BROKER_ID_NOT_REGISTERED', `there is no broker ${brokerId}, or no more: ${known} are there`);
   }
-  if (broker.state === state) return [];
-  if (state === 'decommissioning' && isController(image, brokerId)) {
-    const advice = `remove it as one first, with flotilla controller remove ${brokerId}, or drain it`;
-    throw new FlotillaError('INVALID_REQUEST', `broker ${brokerId} is a controller and can't leave: ${advice}`);
+  return stateRecords(image, [broker], state, force);
+}
+
+/** For all brokers of the machine in one decision, so that nothing moves from one of them to another. Throws as {@link brokerStateRecords}. */
+export function machineStateRecords(image: MetadataImage, { machine, state, force }: MachineStateChange): MetadataRecord[] {
+  return stateRecords(image, brokersOn(machine, [...image.brokers.values()]), state, force);
+}
+
+/** `brokers` are on one machine. */
+function stateRecords(image: MetadataImage, brokers: readonly BrokerRegistration[], state: BrokerState, force: boolean): MetadataRecord[] {
+  const changing = brokers.filter((broker) => broker.state !== state);
+  if (changing.length === 0) return [];
+  const controller = state === 'decommissioning' ? changing.find(({ brokerId }) => isController(image, brokerId))?.brokerId : undefined;
+  if (controller !== undefined) {
+    const advice = `remove it as one first, with flotilla controller remove ${controller}, or drain it`;
+    throw new FlotillaError('INVALID_REQUEST', `broker ${controller} is a controller and can't leave: ${advice}`);
   }
-  if (!force && state === 'decommissioning') checkReplicasHavePlace(image, broker);
+  if (!force && state === 'decommissioning') checkReplicasHavePlace(image, new Set(changing.map(({ brokerId }) => brokerId)));
   // One that is down leads nothing, and one that was to leave leads nothing already.
-  if (!force && state === 'draining' && broker.state === 'active' && !broker.fenced) checkOthersSuffice(image, broker);
-  return [{ type: 'brokerState', brokerId, state }];
+  const serving = changing.find((broker) => broker.state === 'active' && !broker.fenced);
+  if (!force && state === 'draining' && serving !== undefined) checkOthersSuffice(image, serving);
+  return changing.map(({ brokerId }) => ({ type: 'brokerState', brokerId, state }));
 }
 
 function isController({ controllers }: MetadataImage, brokerId: BrokerId): boolean {
   return controllers !== undefined && namedControllers(controllers).some((replica) => replica.brokerId === brokerId);
 }
 
-/** Without the broker, each of its partitions must have a majority, and a broker to lead it: those that drain may be stopped as well. */
-function checkOthersSuffice(image: MetadataImage, { brokerId }: BrokerRegistration): void {
+/** Without the broker's machine, each of its partitions must have a majority, and a broker to lead it: those that drain may be stopped as well. */
+function checkOthersSuffice(image: MetadataImage, broker: BrokerRegistration): void {
+  const stopping = new Set([...image.brokers.values()].filter((other) => onOneMachine(broker, other)).map(({ brokerId }) => brokerId));
+  const who = broker.machine === undefined ? `broker ${broker.brokerId}` : `machine ${broker.machine}`;
   const stateOf = (replica: ReplicaAssignment) => image.brokers.get(replica.brokerId)?.state;
-  const short = partitionsOn(image, brokerId).filter(({ partition }) => {
-    const others = partition.replicas.filter((replica) => replica.brokerId !== brokerId && isWhole(image, partition, replica));
+  const stopped = (replicas: readonly ReplicaAssignment[]) => replicas.filter(({ brokerId }) => stopping.has(brokerId)).length;
+  const voters = image.controllers?.voters ?? [];
+  if (stopped(voters) >= Math.max(2, voters.length / 2))
+    refuse(
+      `without ${who}, the metadata quorum would have no majority: move controllers to other machines with flotilla controller add and remove`,
+    );
+  const short = partitionsOn(image, stopping).filter(({ partition }) => {
+    const others = partition.replicas.filter((replica) => !stopping.has(replica.brokerId) && isWhole(image, partition, replica));
     const staying = others.filter((replica) => stateOf(replica) !== 'draining');
     return staying.length <= partition.replicas.length / 2 || !staying.some((replica) => stateOf(replica) === 'active');
   });
   if (short.length === 0) return;
   const brokers = new Set(
-    short.flatMap(({ partition }) => partition.replicas.map((replica) => replica.brokerId)).filter((id) => id !== brokerId),
+    short.flatMap(({ partition }) => partition.replicas.map((replica) => replica.brokerId)).filter((id) => !stopping.has(id)),
   );
   const help = [...brokers].sort((a, b) => a - b).flatMap((id) => helpOf(id, image.brokers.get(id)));
   if (short.some(({ partition }) => partition.replicas.length < 3)) help.push('give topics three replicas or more');
+  if (short.some(({ partition }) => stopped(partition.replicas) > 1))
+    help.push('move replicas to other machines with flotilla cluster balance');
   if (help.length === 0) help.push('wait until their lost replicas are replaced');
-  refuse(`without broker ${brokerId}, ${named(short)} would have no majority of replicas to lead and write to: ${help.join(', ')}`);
+  refuse(`without ${who}, ${named(short)} would have no majority of replicas to lead and write to: ${help.join(', ')}`);
 }
 
 function helpOf(brokerId: BrokerId, broker: BrokerRegistration | undefined): string[] {
@@ -75,11 +105,11 @@ function helpOf(brokerId: BrokerId, broker: BrokerRegistration | undefined): str
   return broker?.state === 'draining' ? [`undrain broker ${brokerId}`] : [];
 }
 
-/** As many others that take replicas as any of its partitions has, and of each partition enough to move it. */
-function checkReplicasHavePlace(image: MetadataImage, { brokerId }: BrokerRegistration): void {
-  let takers = 0;
-  for (const other of image.brokers.values()) if (other.brokerId !== brokerId && takesReplicas(other)) takers++;
-  const on = partitionsOn(image, brokerId);
+/** As many machines that take replicas as any partition of the leaving brokers has, and of each partition enough to move it. */
+function checkReplicasHavePlace(image: MetadataImage, leaving: ReadonlySet<BrokerId>): void {
+  const staying = [...image.brokers.values()].filter((other) => !leaving.has(other.brokerId) && takesReplicas(other));
+  const takers = byMachine(staying).length;
+  const on = partitionsOn(image, leaving);
   const tooMany = new Map<string, number>();
   for (const { topic, partition } of on) {
     const { length } = wantedReplicas(partition);
@@ -90,9 +120,10 @@ function checkReplicasHavePlace(image: MetadataImage, { brokerId }: BrokerRegist
       [...tooMany].map(([name, replicas]) => `${name} (${replicas} replicas)`),
       'topics',
     );
+    const [what, why] = takers === staying.length ? ['broker', ''] : ['machine', ` (${ONE_A_MACHINE})`];
     const others =
-      takers === 1 ? 'only 1 other broker is live and takes replicas' : `only ${takers} other brokers are live and take replicas`;
-    refuse(`${others}, too few for ${topics}: start or undrain others, add a broker, or give the topics fewer replicas`);
+      takers === 1 ? `only 1 other ${what} is live and takes replicas` : `only ${takers} other ${what}s are live and take replicas`;
+    refuse(`${others}, too few for ${topics}${why}: start or undrain others, add a ${what}, or give the topics fewer replicas`);
   }
   const immovable = on.filter(({ partition }) => !bearable(image, partition));
   if (immovable.length === 0) return;
@@ -104,9 +135,9 @@ interface Place {
   readonly partition: PartitionImage;
 }
 
-/** Partitions with a voter on the broker, and those that are to have one. */
-function partitionsOn(image: MetadataImage, brokerId: BrokerId): Place[] {
-  const isHere = (replica: ReplicaAssignment) => replica.brokerId === brokerId;
+/** Partitions with a voter on one of the brokers, and those that are to have one. */
+function partitionsOn(image: MetadataImage, brokers: ReadonlySet<BrokerId>): Place[] {
+  const isHere = (replica: ReplicaAssignment) => brokers.has(replica.brokerId);
   return [...image.topics.values()].flatMap((topic) =>
     topic.partitions
       .filter((partition) => partition.replicas.some(isHere) || wantedReplicas(partition).some(isHere))

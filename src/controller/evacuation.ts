@@ -7,10 +7,12 @@
  * Never beyond what a group can bear (see repair.ts), a few partitions at a time, those first that would miss another replica most. Where no broker is free to
  * take a replica, it stays where it is.
  */
+import { bySharing, type Domains, domainsOf, mayHold } from '../base/failure-domains.ts';
 import type { BrokerId } from '../base/ids.ts';
 import { isInternal } from '../base/internal-topics.ts';
 import {
   type BrokerRegistration,
+  domainsIn,
   type MetadataImage,
   namedReplicas,
   type PartitionImage,
@@ -112,6 +114,7 @@ function survey(image: MetadataImage, leaving: ReadonlySet<BrokerId>): { readonl
 
 interface Taker {
   readonly broker: BrokerRegistration;
+  readonly domains: Domains;
   replicas: number;
 }
 
@@ -123,7 +126,8 @@ export class Takers {
   constructor(image: MetadataImage, leaving: ReadonlySet<BrokerId>) {
     this.#image = image;
     for (const broker of image.brokers.values()) {
-      if (takesReplicas(broker) && !leaving.has(broker.brokerId)) this.#takers.set(broker.brokerId, { broker, replicas: 0 });
+      if (takesReplicas(broker) && !leaving.has(broker.brokerId))
+        this.#takers.set(broker.brokerId, { broker, domains: domainsOf(broker), replicas: 0 });
     }
     for (const { partitions } of image.topics.values()) {
       for (const partition of partitions) {
@@ -135,19 +139,14 @@ export class Takers {
     }
   }
 
-  /** One that is not in `taken`, in the place of `leaver` there, if there is one: on the rack with the fewest others of these, and of those the one with the fewest replicas. */
+  /** One that is not in `taken`, in the place of `leaver` there, if there is one: the best by failure-domains.ts, and of those the one with the fewest replicas. */
   take(taken: Set<BrokerId>, leaver?: BrokerId): BrokerRegistration | undefined {
-    const others = new Map<string, number>();
-    for (const brokerId of taken) {
-      const rack = brokerId === leaver ? undefined : this.#image.brokers.get(brokerId)?.rack;
-      if (rack !== undefined) others.set(rack, (others.get(rack) ?? 0) + 1);
-    }
-    // A broker without a rack is a rack of its own.
-    const sharing = ({ broker: { rack } }: Taker) => (rack === undefined ? 0 : (others.get(rack) ?? 0));
+    const others = [...taken].filter((brokerId) => brokerId !== leaver).map((brokerId) => domainsIn(this.#image, brokerId));
+    const from = leaver === undefined ? undefined : domainsIn(this.#image, leaver);
     let best: Taker | undefined;
     for (const taker of this.#takers.values()) {
-      if (taken.has(taker.broker.brokerId)) continue;
-      const order = best === undefined ? -1 : sharing(taker) - sharing(best) || taker.replicas - best.replicas;
+      if (taken.has(taker.broker.brokerId) || !mayHold(taker.domains, others, from)) continue;
+      const order = best === undefined ? -1 : bySharing(taker.domains, best.domains, others) || taker.replicas - best.replicas;
       if (order < 0) best = taker;
     }
     if (best === undefined) return undefined;

@@ -70,7 +70,7 @@ export class LeaderSpread {
     this.#checkedMs = nowMs;
     for (const [key, chosenMs] of this.#chosenMs) if (nowMs - chosenMs >= REST_MS) this.#chosenMs.delete(key);
     const partitions = this.#partitionsOf(image);
-    const brokers = [...image.brokers.values()].map(({ brokerId, rack }) => ({ brokerId, rack, takes: settled.has(brokerId) }));
+    const brokers = [...image.brokers.keys()].map((brokerId) => ({ brokerId, takes: settled.has(brokerId) }));
     const moves = this.#begun || isUneven(partitions, settled) ? planLeaders(brokers, partitions, MOST_PER_CHECK) : [];
     this.#begun &&= moves.length > 0;
     this.#uneven = moves.length === 0 ? 0 : this.#uneven + 1;

@@ -11,7 +11,7 @@ import type { MetadataImage } from '../metadata/image.ts';
 import { FEATURE_LEVEL, type MetadataRecord, OPERATIONS_LEVEL, SECURITY_LEVEL, TRANSACTIONS_LEVEL } from '../metadata/records.ts';
 import type { Configuration } from '../raft/core/types.ts';
 import { brokerConfigRecords, type ValidateBrokerConfigs } from './broker-configs.ts';
-import { brokerStateRecords } from './broker-state.ts';
+import { brokerStateRecords, machineStateRecords } from './broker-state.ts';
 import { placePartitionsRecords, placeTopicRecords } from './manual-placement.ts';
 import { recoverPartitionRecords } from './partition-recovery.ts';
 import { controllersRecords } from './quorum-members.ts';
@@ -51,6 +51,8 @@ export function operationRecords(image: MetadataImage, operation: Operation, inp
       return replicationFactorRecords(image, operation, input.seed);
     case 'changeBrokerState':
       return brokerStateRecords(image, operation);
+    case 'changeMachineState':
+      return machineStateRecords(image, operation);
     case 'changeControllers':
       return controllersRecords(image, operation, input.configuration);
     case 'recoverPartition':

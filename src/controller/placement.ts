@@ -1,22 +1,22 @@
 /**
  * Where the replicas of a new topic go, and those that a topic gets more of. Deterministic given the seed.
  *
- * - No two replicas of a partition on one broker.
- * - On as many racks as there are, and evenly over them; a broker without a rack is a rack of its own.
- * - Racks of equal size (or no racks): replicas a broker differ by at most one, and so do preferred leaders, unless they differed by more
- *   before. Racks of unequal size: spreading over racks comes first, so the brokers of small racks hold more.
+ * - By the rule of failure-domains.ts: no two replicas of a partition on one machine; on as many racks as there are, and evenly over them.
+ * - Racks and machines of equal size (or none): replicas a broker differ by at most one, and so do preferred leaders, unless they differed by more
+ *   before. Of unequal size: spreading comes first, so the brokers of small racks and machines hold more.
  *
- * A replica goes to the rack with the fewest of this partition's replicas, then the least load, and there to the least loaded broker.
+ * A replica goes to the rack with the fewest of this partition's replicas, then the least load, and there to the least loaded broker of the least loaded machine.
  * With the replicas in place, the first of each (the preferred leader) is chosen so that leaderships are even: partitions are edges
  * along which leaderships move from brokers with more to brokers with fewer, until no path is left. As long as replicas
  * are even within one, so can leaders be (a flow with capacities d/R has an integral rounding).
  */
+
 import { assert, must } from '../base/assert.ts';
+import { byMachine, type Domains, domainsOf, type Location, mayHold, sharing } from '../base/failure-domains.ts';
 import type { BrokerId } from '../base/ids.ts';
 
-export interface PlacementBroker {
+export interface PlacementBroker extends Location {
   readonly brokerId: BrokerId;
-  readonly rack: string | undefined;
   /** Replicas and preferred leaderships that it has already. */
   readonly replicas: number;
   readonly leaders: number;
@@ -24,19 +24,22 @@ export interface PlacementBroker {
 
 interface Candidate {
   readonly brokerId: BrokerId;
-  readonly rack: Rack;
+  readonly domains: Domains;
+  readonly machine: Group;
   replicas: number;
   leaders: number;
 }
 
-interface Rack {
+/** The brokers of a rack or of a machine. */
+interface Group {
   readonly brokers: Candidate[];
   replicas: number;
 }
 
-/** For each partition its brokers, the preferred leader first. `replicas` is at most the number of brokers. */
+/** For each partition its brokers, the preferred leader first. `replicas` is at most the number of machines. */
 export function placeReplicas(brokers: readonly PlacementBroker[], partitions: number, replicas: number, seed: number): BrokerId[][] {
-  assert(replicas >= 1 && replicas <= brokers.length, 'replicas fit on the brokers', { replicas, brokers: brokers.length });
+  const machines = byMachine(brokers).length;
+  assert(replicas >= 1 && replicas <= machines, 'replicas fit on the machines', { replicas, machines });
   const draw = generator(seed);
   const { racks, candidates } = candidatesOf(brokers);
   const placed = Array.from({ length: partitions }, () => placeOne(racks, [], replicas, draw));
@@ -45,8 +48,8 @@ export function placeReplicas(brokers: readonly PlacementBroker[], partitions: n
 }
 
 /**
- * For each partition the brokers that its replicas go to beside those that `held` names, so that there are `replicas` of them: as many as that at least
- * are held, or among the brokers that take any. One that is held and unknown counts, and stands on no rack.
+ * For each partition the brokers that its replicas go to beside those that `held` names, so that there are `replicas` of them: enough machines without one
+ * have a broker that takes any. One that is held and unknown counts, and stands on no rack.
  */
 export function addReplicas(
   brokers: readonly PlacementBroker[],
@@ -65,52 +68,70 @@ export function addReplicas(
   });
 }
 
-function candidatesOf(brokers: readonly PlacementBroker[]): { readonly racks: readonly Rack[]; readonly candidates: readonly Candidate[] } {
-  // Only differences count: an old imbalance of thousands is worked off over the next topics, not by this one alone.
-  const leastReplicas = Math.min(...brokers.map((broker) => broker.replicas));
-  const leastLeaders = Math.min(...brokers.map((broker) => broker.leaders));
-  const carried = (load: number): number => Math.min(load, 1);
-  const racks = new Map<string, Rack>();
+function candidatesOf(brokers: readonly PlacementBroker[]): {
+  readonly racks: readonly Group[];
+  readonly candidates: readonly Candidate[];
+} {
+  const racks = new Map<string, Group>();
   const candidates: Candidate[] = [];
-  for (const { brokerId, rack, ...load } of [...brokers].sort((a, b) => a.brokerId - b.brokerId)) {
-    const key = rack === undefined ? `broker ${brokerId}` : `rack ${rack}`;
-    const members = racks.get(key) ?? { brokers: [], replicas: 0 };
-    const replicas = carried(load.replicas - leastReplicas);
-    const candidate = { brokerId, rack: members, replicas, leaders: carried(load.leaders - leastLeaders) };
-    candidates.push(candidate);
-    members.brokers.push(candidate);
-    members.replicas += candidate.replicas;
-    racks.set(key, members);
+  for (const siblings of byMachine([...brokers].sort((a, b) => a.brokerId - b.brokerId))) {
+    const machine: Group = { brokers: [], replicas: 0 };
+    for (const broker of siblings) {
+      const domains = domainsOf(broker);
+      const rack = racks.get(domains.rack) ?? { brokers: [], replicas: 0 };
+      racks.set(domains.rack, rack);
+      const replicas = carried('replicas', broker, siblings, brokers);
+      const candidate = { brokerId: broker.brokerId, domains, machine, replicas, leaders: carried('leaders', broker, siblings, brokers) };
+      candidates.push(candidate);
+      for (const group of [rack, machine]) {
+        group.brokers.push(candidate);
+        group.replicas += replicas;
+      }
+    }
   }
   return { racks: [...racks.values()], candidates };
 }
 
+/**
+ * One if the broker's machine has more than the least loaded one, and one if the broker has more than another of its machine.
+ * Only that counts: an old imbalance of thousands is worked off over the next topics, not by this one alone.
+ */
+function carried(
+  load: 'replicas' | 'leaders',
+  broker: PlacementBroker,
+  siblings: readonly PlacementBroker[],
+  all: readonly PlacementBroker[],
+): number {
+  const leastOf = (brokers: readonly PlacementBroker[]) => Math.min(...brokers.map((each) => each[load]));
+  return Number(leastOf(siblings) > leastOf(all)) + Number(broker[load] > leastOf(siblings));
+}
+
 /** The candidates that are chosen already, and others behind them. */
 function placeOne(
-  racks: readonly Rack[],
+  racks: readonly Group[],
   held: readonly Candidate[],
   replicas: number,
   draw: () => number,
   takes: (candidate: Candidate) => boolean = () => true,
 ): Candidate[] {
   const chosen = [...held];
-  const used = new Map<Rack, number>();
-  for (const { rack } of held) used.set(rack, (used.get(rack) ?? 0) + 1);
-  const isFree = (candidate: Candidate): boolean => !chosen.includes(candidate) && takes(candidate);
   while (chosen.length < replicas) {
+    const others = chosen.map(({ domains }) => domains);
+    const isFree = (candidate: Candidate): boolean => mayHold(candidate.domains, others) && takes(candidate);
+    const used = ({ brokers }: Group): number => sharing('rack', must(brokers[0], 'a rack has brokers').domains, others);
     const open = racks.filter((rack) => rack.brokers.some(isFree));
-    const rack = least(
-      open,
-      draw,
-      (a, b) => (used.get(a) ?? 0) - (used.get(b) ?? 0) || a.replicas / a.brokers.length - b.replicas / b.brokers.length,
-    );
-    const broker = least(rack.brokers.filter(isFree), draw, (a, b) => a.replicas - b.replicas);
-    used.set(rack, (used.get(rack) ?? 0) + 1);
+    const rack = least(open, draw, (a, b) => used(a) - used(b) || meanOf(a) - meanOf(b));
+    const broker = least(rack.brokers.filter(isFree), draw, (a, b) => meanOf(a.machine) - meanOf(b.machine) || a.replicas - b.replicas);
     rack.replicas++;
+    broker.machine.replicas++;
     broker.replicas++;
     chosen.push(broker);
   }
   return chosen;
+}
+
+function meanOf({ replicas, brokers }: Group): number {
+  return replicas / brokers.length;
 }
 
 /** The least by the comparison; one of several equals by lot. */
@@ -136,10 +157,12 @@ function chooseLeaders(placed: readonly Candidate[][], candidates: readonly Cand
     leader.leaders++;
     led.get(leader)?.add(partition);
   };
+  // The brokers of a machine share its network, so a topic with few partitions should not be led by one machine.
+  const ledOn = ({ machine: { brokers } }: Candidate) => brokers.reduce((sum, { leaders }) => sum + leaders, 0) / brokers.length;
   for (const partition of placed) {
     lead(
       partition,
-      least(partition, draw, (a, b) => a.leaders - b.leaders),
+      least(partition, draw, (a, b) => a.leaders - b.leaders || ledOn(a) - ledOn(b)),
     );
   }
   const fewest = (): number => Math.min(...candidates.map((candidate) => candidate.leaders));

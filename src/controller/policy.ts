@@ -1,11 +1,16 @@
 /** What a topic may be: names, numbers of partitions and replicas. Kafka's rules and error codes. */
+
 import { FlotillaError } from '../base/errors.ts';
+import { byMachine, type Location } from '../base/failure-domains.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 
 /** The most partitions that one topic may have. */
 export const MAX_PARTITIONS = 100_000;
 /** The longest topic name: Kafka's, whose directories were called `name-partition` within 255 bytes. */
 export const MAX_TOPIC_NAME = 249;
+
+/** For messages where the brokers would be enough, and their machines are not. */
+export const ONE_A_MACHINE = 'the brokers of a machine fail together, so they hold only one replica of a partition';
 
 const legalName = /^[a-zA-Z0-9._-]+$/;
 
@@ -25,13 +30,19 @@ export function checkPartitions(partitions: number): void {
   throw new FlotillaError('INVALID_PARTITIONS', `a topic has 1 to ${MAX_PARTITIONS} partitions, not ${partitions}`);
 }
 
-export function checkReplicas(replicas: number, liveBrokers: number): void {
-  if (!Number.isInteger(replicas) || replicas < 1) {
-    throw new FlotillaError('INVALID_REPLICATION_FACTOR', `the replication factor is at least 1, not ${replicas}`);
-  }
-  if (replicas <= liveBrokers) return;
-  const brokers = liveBrokers === 1 ? 'there is 1 live broker' : `there are ${liveBrokers} live brokers`;
-  throw new FlotillaError('INVALID_REPLICATION_FACTOR', `a replication factor of ${replicas} needs as many live brokers, ${brokers}`);
+export function checkReplicas(replicas: number): void {
+  if (Number.isInteger(replicas) && replicas >= 1) return;
+  throw new FlotillaError('INVALID_REPLICATION_FACTOR', `the replication factor is at least 1, not ${replicas}`);
+}
+
+/** Throws INVALID_REPLICATION_FACTOR unless the live brokers have a machine for each replica. */
+export function checkMachines(replicas: number, live: readonly Location[]): void {
+  const machines = byMachine(live).length;
+  if (replicas <= machines) return;
+  const what = machines === live.length ? 'broker' : 'machine';
+  const there = machines === 1 ? `there is 1 live ${what}` : `there are ${machines} live ${what}s`;
+  const why = what === 'broker' ? '' : `: ${ONE_A_MACHINE}`;
+  throw new FlotillaError('INVALID_REPLICATION_FACTOR', `a replication factor of ${replicas} needs as many live ${what}s, ${there}${why}`);
 }
 
 /** Throws INVALID_TOPIC_EXCEPTION where a topic has a name that collides, see {@link collidingTopic}. */

@@ -6,10 +6,12 @@
  * appended on the state that all entries before it make ({@link StateMachineRuntime.newest}), so none after that point has the replica; and an id that was let go is never
  * wanted again: who returns gets a new one.
  */
+
 import type { Environment, Logger, Timer } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
+import { domainsOf, mayHold } from '../base/failure-domains.ts';
 import type { BrokerId } from '../base/ids.ts';
-import type { ControllersImage, MetadataImage, ReplicaAssignment } from '../metadata/image.ts';
+import { type ControllersImage, domainsIn, type MetadataImage, type ReplicaAssignment } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import { membersOf } from '../raft/core/configuration.ts';
 import { isJoint, nextMembers } from '../raft/core/membership.ts';
@@ -34,7 +36,8 @@ export type MetadataReplica = Pick<Replica, 'configuration' | 'configurationInde
 
 /**
  * The decision that the change asks for; none where it is so already. `inForce`: the log's last configuration, committed or not.
- * Throws BROKER_ID_NOT_REGISTERED, INELIGIBLE_REPLICA (a broker that is down, or whose process keeps no metadata), INVALID_REQUEST (none, or too many, would be left).
+ * Throws BROKER_ID_NOT_REGISTERED, INELIGIBLE_REPLICA (a broker that is down, whose process keeps no metadata, or whose machine has a controller while another has
+ * none), INVALID_REQUEST (none, or too many, would be left).
  */
 export function controllersRecords(image: MetadataImage, { add, remove }: ControllersChange, inForce: Configuration): MetadataRecord[] {
   const { controllers } = image;
@@ -51,6 +54,7 @@ export function controllersRecords(image: MetadataImage, { add, remove }: Contro
   const wanted = [...stays, ...added];
   if (wanted.length === controllers.wanted.length && added.length === 0) return [];
   checkSuffices(image, wanted);
+  for (const { brokerId } of added) checkOwnMachine(image, brokerId, wanted);
   return [{ type: 'setControllers', replicas: wanted }];
 }
 
@@ -95,6 +99,20 @@ function eligible(image: MetadataImage, brokerId: BrokerId): Pick<ReplicaAssignm
   if (!broker.roles.controller) refuse('its process.roles has no controller; add that and restart it');
   if (broker.state === 'decommissioning') refuse('it is about to leave the cluster');
   return { brokerId, directoryId: broker.directoryId };
+}
+
+/** Two controllers fail with their machine, so a second one goes there only when no other machine could take it. */
+function checkOwnMachine(image: MetadataImage, added: BrokerId, wanted: readonly ReplicaAssignment[]): void {
+  const others = wanted.filter(({ brokerId }) => brokerId !== added).map(({ brokerId }) => domainsIn(image, brokerId));
+  if (mayHold(domainsIn(image, added), others)) return;
+  const free = [...image.brokers.values()].find(
+    (broker) => !broker.fenced && broker.roles.controller && broker.state === 'active' && mayHold(domainsOf(broker), others),
+  );
+  if (free === undefined) return;
+  throw new FlotillaError(
+    'INELIGIBLE_REPLICA',
+    `broker ${added} can't become a controller: its machine ${image.brokers.get(added)?.machine} would have two. Add broker ${free.brokerId}, whose machine has none`,
+  );
 }
 
 function checkKnown(image: MetadataImage, { wanted }: ControllersImage, brokerId: BrokerId): void {

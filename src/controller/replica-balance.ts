@@ -2,8 +2,9 @@
  * Which replicas and preferred leaderships of a cluster would have to go where, so that its brokers hold as much each: a plan, which somebody applies as reassignments.
  * A pure function; equal arguments, equal plan.
  *
- * - No two replicas of a partition on a broker, and no partition on fewer racks than before.
- * - Brokers that take replicas hold equally many, within one, as far as racks allow: a replica goes from a broker with more to one with at least two fewer,
+ * - No two replicas of a partition on a broker, and no partition on fewer racks than before. Replicas that share a machine go to others, as far as
+ *   there are any (failure-domains.ts).
+ * - Brokers that take replicas hold equally many, within one, as far as racks and machines allow: a replica goes from a broker with more to one with at least two fewer,
  *   where needed by way of others (a shortest path; see placement.ts, which moves leaderships the same way).
  * - Then they hold about as many bytes: a large replica goes one way and a small one the other, so the counts stay. It begins above {@link BYTES_BEGIN} of the
  *   mean between the fullest and the emptiest and ends below {@link BYTES_END}: what was balanced is not moved again for a little growth.
@@ -12,12 +13,13 @@
  *
  * In a cluster that is balanced nothing moves. A plan that was applied in part is gone on with by making another: what is left of it comes out again.
  */
+
 import { must } from '../base/assert.ts';
+import { bySharing, type Domains, domainsOf, type Location, mayHold, sharing } from '../base/failure-domains.ts';
 import type { BrokerId } from '../base/ids.ts';
 
-export interface BalanceBroker {
+export interface BalanceBroker extends Location {
   readonly brokerId: BrokerId;
-  readonly rack: string | undefined;
   /** It takes part: it is live, and may get replicas and give some away. */
   readonly takes: boolean;
 }
@@ -67,7 +69,7 @@ export function planBalance(
 ): BalanceMove[] {
   const plan = new Plan(brokers, partitions);
   if (evacuate) plan.evacuate();
-  plan.spreadOverRacks();
+  plan.spread();
   plan.evenCounts(byBytes);
   if (byBytes) plan.evenBytes();
   plan.evenLeaders();
@@ -87,9 +89,8 @@ interface Placed {
   readonly replicas: Broker[];
 }
 
-interface Broker {
+interface Broker extends Domains {
   readonly brokerId: BrokerId;
-  readonly rack: string;
   readonly takes: boolean;
   /** In the order in which they came. */
   readonly holds: Set<Placed>;
@@ -111,15 +112,15 @@ class Plan {
 
   constructor(brokers: readonly BalanceBroker[], partitions: readonly BalancePartition[]) {
     const known = new Map<BrokerId, Broker>();
-    const add = (brokerId: BrokerId, rack: string | undefined, takes: boolean): Broker => {
-      const name = rack === undefined ? `broker ${brokerId}` : `rack ${rack}`;
-      const broker = { brokerId, rack: name, takes, holds: new Set<Placed>(), bytes: 0, leads: new Set<Placed>(), loadLed: 0 };
+    const add = (given: BalanceBroker): Broker => {
+      const { brokerId, takes } = given;
+      const broker = { brokerId, ...domainsOf(given), takes, holds: new Set<Placed>(), bytes: 0, leads: new Set<Placed>(), loadLed: 0 };
       known.set(brokerId, broker);
       return broker;
     };
-    for (const { brokerId, rack, takes } of [...brokers].sort((a, b) => a.brokerId - b.brokerId)) add(brokerId, rack, takes);
+    for (const broker of [...brokers].sort((a, b) => a.brokerId - b.brokerId)) add(broker);
     this.#partitions = partitions.map((of) => {
-      const placed: Placed = { of, replicas: of.replicas.map((brokerId) => known.get(brokerId) ?? add(brokerId, undefined, false)) };
+      const placed: Placed = { of, replicas: of.replicas.map((brokerId) => known.get(brokerId) ?? add({ brokerId, takes: false })) };
       for (const broker of placed.replicas) hold(broker, placed);
       lead(placed);
       return placed;
@@ -137,23 +138,24 @@ class Plan {
     }
   }
 
-  /** A partition with two replicas on a rack, and none on another, uses that. */
-  spreadOverRacks(): void {
+  /** A partition with two replicas on a rack, and none on another, uses that. So does one with two more on a machine than on another. */
+  spread(): void {
     for (const placed of this.#partitions) {
       for (const from of [...placed.replicas].reverse()) {
-        const shares = placed.replicas.some((other) => other !== from && other.rack === from.rack);
-        const to = shares && from.takes ? this.#best(placed, from) : undefined;
-        if (to !== undefined && rackGain({ placed, from, to }) > 0) move({ placed, from, to });
+        const others = othersOf(placed, from);
+        const onMachine = sharing('machine', from, others);
+        const to = from.takes && onMachine + sharing('rack', from, others) > 0 ? this.#best(placed, from) : undefined;
+        if (to !== undefined && (sharing('machine', to, others) < onMachine || rackGain(from, to, others) > 0)) move({ placed, from, to });
       }
     }
   }
 
-  /** Where a replica goes that must leave: on the most racks, then to where the least is. */
+  /** Where a replica goes that must leave: where it shares the least, then to where the least is. */
   #best(placed: Placed, from: Broker): Broker | undefined {
     if (placed.of.fixed === true) return undefined;
-    const able = this.#takers.filter((to) => !placed.replicas.includes(to));
-    const order = (a: Broker, b: Broker): number =>
-      rackGain({ placed, from, to: b }) - rackGain({ placed, from, to: a }) || a.holds.size - b.holds.size || a.bytes - b.bytes;
+    const others = othersOf(placed, from);
+    const able = this.#takers.filter((to) => !placed.replicas.includes(to) && mayHold(to, others, from));
+    const order = (a: Broker, b: Broker): number => bySharing(a, b, others) || a.holds.size - b.holds.size || a.bytes - b.bytes;
     return able.reduce<Broker | undefined>((best, to) => (best === undefined || order(to, best) < 0 ? to : best), undefined);
   }
 
@@ -339,16 +341,19 @@ function pathTo(end: Broker, reachedBy: ReadonlyMap<Broker, Step | undefined>): 
   return path;
 }
 
-function mayMove(step: Step): boolean {
-  const { placed, to } = step;
-  return placed.of.fixed !== true && !placed.replicas.includes(to) && rackGain(step) >= 0;
+function mayMove({ placed, from, to }: Step): boolean {
+  if (placed.of.fixed === true || placed.replicas.includes(to)) return false;
+  const others = othersOf(placed, from);
+  return mayHold(to, others, from) && rackGain(from, to, others) >= 0;
+}
+
+function othersOf({ replicas }: Placed, one: Broker): Broker[] {
+  return replicas.filter((broker) => broker !== one);
 }
 
 /** How many racks more the partition stands on afterwards. */
-function rackGain({ placed, from, to }: Step): number {
-  const others = placed.replicas.filter((broker) => broker !== from);
-  const has = (rack: string): boolean => others.some((broker) => broker.rack === rack);
-  return (has(to.rack) ? 0 : 1) - (has(from.rack) ? 0 : 1);
+function rackGain(from: Broker, to: Broker, others: readonly Broker[]): number {
+  return Number(sharing('rack', to, others) === 0) - Number(sharing('rack', from, others) === 0);
 }
 
 function move({ placed, from, to }: Step): void {

@@ -3,20 +3,30 @@
  * the runtime on the leading controller. One entry decides for the whole topic, however many partitions it has; the partitions' leaders get there
  * each in its own time (reassignment.ts).
  */
+
 import { must } from '../base/assert.ts';
 import { FlotillaError } from '../base/errors.ts';
+import { byMachine, domainsOf, mayHold, sharing } from '../base/failure-domains.ts';
 import type { BrokerId, TopicId } from '../base/ids.ts';
-import { type MetadataImage, namedReplicas, type PartitionImage, type ReplicaAssignment } from '../metadata/image.ts';
+import {
+  type BrokerRegistration,
+  domainsIn,
+  type MetadataImage,
+  namedReplicas,
+  type PartitionImage,
+  type ReplicaAssignment,
+  takesReplicas,
+} from '../metadata/image.ts';
 import type { MetadataRecord, ReplicaReference, SetTargetsRecord } from '../metadata/records.ts';
 import { addReplicas, type PlacementBroker } from './placement.ts';
-import { checkReplicas } from './policy.ts';
+import { checkReplicas, ONE_A_MACHINE } from './policy.ts';
 import { checkFree, heldOn, isLost } from './reassignment.ts';
 import { findTopic, withLoads } from './topics.ts';
 
 /**
- * None where each partition has as many, or is on its way there. More: on brokers that are live and active, on other racks first, then where the least is.
+ * None where each partition has as many, or is on its way there. More: on brokers that are live and active, on other machines, on other racks first, then where the least is.
  * Fewer: those that are live and whole stay, the preferred leader among them; of the others those go first that are on brokers which drain or leave, then on a
- * rack that has another, then where the most is.
+ * machine or rack that has another, then where the most is.
  * Throws UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REPLICATION_FACTOR, REASSIGNMENT_IN_PROGRESS.
  */
 export function replicationFactorRecords(
@@ -25,19 +35,18 @@ export function replicationFactorRecords(
   seed: number,
 ): MetadataRecord[] {
   const { topic: name, topicId, replicas } = request;
-  checkReplicas(replicas, Number.POSITIVE_INFINITY);
+  checkReplicas(replicas);
   const topic = findTopic(image, { name, topicId });
-  const takers = new Set(
-    [...image.brokers.values()].flatMap(({ brokerId, fenced, state }) => (fenced || state !== 'active' ? [] : brokerId)),
-  );
+  const takers = [...image.brokers.values()].filter(takesReplicas);
   const changing = topic.partitions.filter((partition) => assigned(partition).length !== replicas);
   if (changing.length === 0) return [];
   for (const partition of changing) checkFree(topic, partition);
   const brokers = withLoads(image, [...image.brokers.values()]);
   const growing = changing.filter((partition) => assigned(partition).length < replicas);
-  for (const partition of growing) checkRoom(name, partition, replicas, takers);
+  for (const partition of growing) checkRoom(image, name, partition, replicas, takers);
   const held = growing.map((partition) => assigned(partition).map(({ brokerId }) => brokerId));
-  const added = addReplicas(brokers, held, replicas, { seed, takes: (brokerId) => takers.has(brokerId) });
+  const takerIds = new Set(takers.map(({ brokerId }) => brokerId));
+  const added = addReplicas(brokers, held, replicas, { seed, takes: (brokerId) => takerIds.has(brokerId) });
   const addedTo = new Map(growing.map((partition, at) => [partition, added[at] ?? []]));
   const shrinking = new Shrinking(image, brokers);
   const disks = new Disks(image);
@@ -68,12 +77,20 @@ function assigned({ replicas, target }: PartitionImage): readonly ReplicaAssignm
   return target?.replicas ?? replicas;
 }
 
-function checkRoom(topic: string, partition: PartitionImage, replicas: number, takers: ReadonlySet<BrokerId>): void {
-  const able = new Set([...takers, ...assigned(partition).map(({ brokerId }) => brokerId)]).size;
+function checkRoom(
+  image: MetadataImage,
+  topic: string,
+  partition: PartitionImage,
+  replicas: number,
+  takers: readonly BrokerRegistration[],
+): void {
+  const held = assigned(partition).map(({ brokerId }) => domainsIn(image, brokerId));
+  const able = held.length + byMachine(takers.filter((broker) => mayHold(domainsOf(broker), held))).length;
   if (able >= replicas) return;
+  const [what, why] = takers.some(({ machine }) => machine !== undefined) ? ['machines', `; ${ONE_A_MACHINE}`] : ['brokers', ''];
   throw new FlotillaError(
     'INVALID_REPLICATION_FACTOR',
-    `${topic}-${partition.partition} can have ${able} replicas, not ${replicas}: it takes as many brokers that are live and neither drained nor leaving`,
+    `${topic}-${partition.partition} can have ${able} replicas, not ${replicas}: it takes as many ${what} that are live and neither drained nor leaving${why}`,
   );
 }
 
@@ -124,25 +141,23 @@ class Shrinking {
   }
 
   #worst(partition: PartitionImage, kept: readonly ReplicaAssignment[], leader: ReplicaAssignment | undefined): ReplicaAssignment {
-    const racks = kept.map((replica) => this.#rackOf(replica));
+    const all = kept.map(({ brokerId }) => domainsIn(this.#image, brokerId));
     const ranked = kept.flatMap((replica, at) => {
       if (replica === leader) return [];
-      const sharesRack = racks.indexOf(racks[at] ?? '') !== racks.lastIndexOf(racks[at] ?? '');
+      const own = domainsIn(this.#image, replica.brokerId);
+      const [onMachine, alone] = [sharing('machine', own, all), sharing('rack', own, all) === 1 ? 1 : 0];
       const able = this.#isAble(partition, replica) ? 1 : 0;
       const stays = this.#image.brokers.get(replica.brokerId)?.state === 'active' ? 1 : 0;
-      return { replica, able, stays, alone: sharesRack ? 0 : 1, load: this.#loadOf(replica), at };
+      return { replica, able, stays, onMachine, alone, load: this.#loadOf(replica), at };
     });
-    ranked.sort((a, b) => a.able - b.able || a.stays - b.stays || a.alone - b.alone || b.load - a.load || b.at - a.at);
+    ranked.sort(
+      (a, b) => a.able - b.able || a.stays - b.stays || b.onMachine - a.onMachine || a.alone - b.alone || b.load - a.load || b.at - a.at,
+    );
     return must(ranked[0], 'another replica than the leader').replica;
   }
 
   #isAble(partition: PartitionImage, replica: ReplicaAssignment): boolean {
     return this.#image.brokers.get(replica.brokerId)?.fenced === false && !isLost(this.#image, partition, replica);
-  }
-
-  #rackOf({ brokerId }: ReplicaAssignment): string {
-    const rack = this.#image.brokers.get(brokerId)?.rack;
-    return rack === undefined ? `broker ${brokerId}` : `rack ${rack}`;
   }
 
   #loadOf({ brokerId }: ReplicaAssignment): number {

@@ -5,7 +5,7 @@ import type { BrokerId, TopicId } from '../base/ids.ts';
 import { type BrokerRegistration, type MetadataImage, type TopicImage, takesReplicas } from '../metadata/image.ts';
 import type { CreateTopicRecord, MetadataRecord } from '../metadata/records.ts';
 import { type PlacementBroker, placeReplicas } from './placement.ts';
-import { checkPartitions, checkReplicas, refuseColliding } from './policy.ts';
+import { checkMachines, checkPartitions, checkReplicas, refuseColliding } from './policy.ts';
 import type { AlterTopicConfigs, CreateTopic } from './types.ts';
 
 export interface TopicDraw {
@@ -60,7 +60,8 @@ function place(
   seed: number,
 ): Pick<CreateTopicRecord, 'firstReplicaId' | 'disks' | 'partitions'> {
   const takers = [...image.brokers.values()].filter(takesReplicas);
-  checkReplicas(replicas, takers.length);
+  checkReplicas(replicas);
+  checkMachines(replicas, takers);
   const placed = placeReplicas(withLoads(image, takers), partitions, replicas, seed);
   const indexOf = new Map(takers.map((broker, index) => [broker.brokerId, index]));
   return {
@@ -140,5 +141,5 @@ export function withLoads(image: MetadataImage, brokers: readonly BrokerRegistra
       });
     }
   }
-  return brokers.map(({ brokerId, rack }) => ({ brokerId, rack, ...must(loads.get(brokerId), 'load', brokerId) }));
+  return brokers.map(({ brokerId, rack, machine }) => ({ brokerId, rack, machine, ...must(loads.get(brokerId), 'load', brokerId) }));
 }

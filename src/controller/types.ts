@@ -50,6 +50,8 @@ export type Operation =
   | { readonly type: 'raiseFeatureLevel'; readonly level: number }
   /** `force`: also where partitions would be without a leader, or replicas without a place. */
   | { readonly type: 'changeBrokerState'; readonly brokerId: BrokerId; readonly state: BrokerState; readonly force: boolean }
+  /** The same for all brokers of a machine. */
+  | { readonly type: 'changeMachineState'; readonly machine: string; readonly state: BrokerState; readonly force: boolean }
   /** Who keeps the metadata log: brokers that are to, and brokers that are to no more. */
   | { readonly type: 'changeControllers'; readonly add: readonly BrokerId[]; readonly remove: readonly BrokerId[] }
   | RecoverPartition

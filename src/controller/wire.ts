@@ -90,6 +90,10 @@ export function operationToWire(operation: Operation): NonNullable<MessageInitSh
       const { brokerId, state, force } = operation;
       return { case: 'changeBrokerState', value: { brokerId, state: stateToWire(state), force } };
     }
+    case 'changeMachineState': {
+      const { machine, state, force } = operation;
+      return { case: 'changeMachineState', value: { machine, state: stateToWire(state), force } };
+    }
     case 'changeControllers':
       return { case: 'changeControllers', value: { add: [...operation.add], remove: [...operation.remove] } };
     case 'recoverPartition': {
@@ -162,6 +166,10 @@ export function operationFromWire({ operation }: OperateRequest): Operation {
     case 'changeBrokerState': {
       const { brokerId, state, force } = operation.value;
       return { type: 'changeBrokerState', brokerId: brokerId as BrokerId, state: stateFromWire(state), force };
+    }
+    case 'changeMachineState': {
+      const { machine, state, force } = operation.value;
+      return { type: 'changeMachineState', machine, state: stateFromWire(state), force };
     }
     case 'changeControllers': {
       const { add, remove } = operation.value;

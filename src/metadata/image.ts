@@ -2,6 +2,7 @@
  * What the cluster knows of itself: an immutable image, made by applying the records of the metadata log (records.ts) in order.
  * Every broker holds one and follows it by deltas. After Kafka's MetadataImage / MetadataDelta.
  */
+import { type Domains, domainsOf } from '../base/failure-domains.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import type { SecurityImage } from './security.ts';
 
@@ -88,6 +89,11 @@ export interface BrokerRegistration extends BrokerIntroduction {
 /** New replicas of partitions may be put on it. */
 export function takesReplicas({ fenced, state, roles }: BrokerRegistration): boolean {
   return !fenced && state === 'active' && roles.broker;
+}
+
+/** The rack and the machine of a broker. One that is not registered stands alone. */
+export function domainsIn({ brokers }: MetadataImage, brokerId: BrokerId): Domains {
+  return domainsOf(brokers.get(brokerId) ?? { brokerId });
 }
 
 /** All replicas of the metadata log that are, or may yet be, members of its group; see {@link namedReplicas}. */

@@ -99,6 +99,7 @@ export class FakeCluster {
   wantedControllers = this.controllers;
   deadBrokers: number[] = [];
   brokerIds = [1, 2, 3];
+  machines: readonly (string | undefined)[] = [];
   racks: readonly (string | undefined)[] = [];
   /** By `TOPIC/PARTITION`: where its replicas are, who leads it, how large it is. The others follow from their numbers. */
   readonly placed = new Map<string, readonly number[]>();
@@ -398,6 +399,7 @@ export class FakeCluster {
             brokerId: id,
             address: `127.0.0.1:${7100 + id}`,
             rack: this.racks[id - 1],
+            machine: this.machines[id - 1],
             alive: !this.deadBrokers.includes(id),
             controller: id === 2,
             state: this.brokerStates.get(id) ?? 'active',
@@ -407,6 +409,10 @@ export class FakeCluster {
       changeBrokerState: async (id, state, { force } = {}) => {
         if (this.risk !== undefined && !force) throw new FlotillaError('INELIGIBLE_REPLICA', this.risk);
         this.brokerStates.set(id, state);
+        this.onStateChange();
+      },
+      changeMachineState: async (machine, state) => {
+        for (const [at, each] of this.machines.entries()) if (each === machine) this.brokerStates.set(at + 1, state);
         this.onStateChange();
       },
       changeControllers: async ({ add = [], remove = [] }) => {

@@ -98,8 +98,8 @@ describe('the feature level', () => {
     });
     const refused = (level: number, input: OperationInput) => refusalOf(() => operationRecords(before, raise(level), input));
     expect(refused(1, allRead(3))).toBe("FEATURE_UPDATE_FAILED: the cluster is at feature level 2 and can't go back to 1");
-    expect(refused(8, allRead(9))).toBe(
-      'FEATURE_UPDATE_FAILED: level 8 is not known to this controller, which reads up to 7: upgrade all brokers first',
+    expect(refused(9, allRead(10))).toBe(
+      'FEATURE_UPDATE_FAILED: level 9 is not known to this controller, which reads up to 8: upgrade all brokers first',
     );
     expect(refused(3, one(2))).toBe('FEATURE_UPDATE_FAILED: broker 4 reads up to level 2: upgrade it first');
     expect(refused(3, one(undefined))).toBe(

@@ -3,7 +3,14 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { BrokerId, TopicId } from '../../src/base/ids.ts';
 import { brokerConfigRecords } from '../../src/controller/broker-configs.ts';
-import { checkPartitions, checkReplicas, checkTopicName, collidingTopic, MAX_PARTITIONS } from '../../src/controller/policy.ts';
+import {
+  checkMachines,
+  checkPartitions,
+  checkReplicas,
+  checkTopicName,
+  collidingTopic,
+  MAX_PARTITIONS,
+} from '../../src/controller/policy.ts';
 import { alterConfigs, createTopicRecord, findTopic, growTopicRecords, leaderRecords, withLoads } from '../../src/controller/topics.ts';
 import { uuid } from '../metadata/arbitrary.ts';
 import { Quorum, refusalOf, topic, topicId } from './quorum.ts';
@@ -46,14 +53,13 @@ describe('the size of a topic', () => {
   });
 
   test('is a whole number of replicas, each on a live broker of its own', () => {
-    expect(refusalOf(() => checkReplicas(3, 3))).toBe('none');
+    const live = (length: number) => Array.from({ length }, (_, at) => ({ brokerId: at + 1 }));
+    expect(refusalOf(() => checkMachines(3, live(3)))).toBe('none');
     for (const count of [0, 1.5])
-      expect(refusalOf(() => checkReplicas(count, 3))).toBe(
-        `INVALID_REPLICATION_FACTOR: the replication factor is at least 1, not ${count}`,
-      );
+      expect(refusalOf(() => checkReplicas(count))).toBe(`INVALID_REPLICATION_FACTOR: the replication factor is at least 1, not ${count}`);
     const needs = 'INVALID_REPLICATION_FACTOR: a replication factor of 3 needs as many live brokers,';
-    expect(refusalOf(() => checkReplicas(3, 2))).toBe(`${needs} there are 2 live brokers`);
-    expect(refusalOf(() => checkReplicas(3, 1))).toBe(`${needs} there is 1 live broker`);
+    expect(refusalOf(() => checkMachines(3, live(2)))).toBe(`${needs} there are 2 live brokers`);
+    expect(refusalOf(() => checkMachines(3, live(1)))).toBe(`${needs} there is 1 live broker`);
   });
 
   test('can only grow, by as many partitions as are missing', () => {

@@ -1,4 +1,6 @@
 /** This broker as a member of its cluster: what it reports, moves and leads, and how it leaves. */
+import { onOneMachine } from '../../base/failure-domains.ts';
+import type { BrokerId } from '../../base/ids.ts';
 import type { CoordinatorTopic } from '../coordinators/topic.ts';
 import { OffsetsTopic } from '../groups/offsets-topic.ts';
 import { Drain, takesLeaderships } from '../membership/drain.ts';
@@ -66,7 +68,9 @@ export function takePart(ground: Ground, { broker, coordinators, transactionCoor
 
 export function handOverOptions({ options, host, metadata }: Ground): HandOverOptions {
   const { config, environment, log } = options;
-  return { host, brokerId: config.nodeId, environment, log, takes: takesLeaderships(metadata) };
+  const own = { brokerId: config.nodeId, machine: config.machine };
+  const sharesMachine = (brokerId: BrokerId) => onOneMachine(own, metadata.image.brokers.get(brokerId));
+  return { host, brokerId: config.nodeId, environment, log, takes: takesLeaderships(metadata), sharesMachine };
 }
 
 function register(ground: Ground, partitions: Held['broker']['partitions'], controller: Quorum['controller']): Registration {

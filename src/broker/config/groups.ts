@@ -20,7 +20,7 @@ export const groupKeys = [
     min: 1,
     max: 7,
     dynamic: true,
-    doc: 'Replicas of __consumer_offsets; fewer as long as there are fewer brokers.',
+    doc: 'Replicas of __consumer_offsets; fewer as long as there are fewer machines.',
   },
   {
     key: 'offsets.retention.minutes',

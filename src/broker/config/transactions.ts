@@ -20,7 +20,7 @@ export const transactionKeys = [
     min: 1,
     max: 7,
     dynamic: true,
-    doc: 'Number of replicas of __transaction_state. A cluster with fewer brokers uses fewer until it grows.',
+    doc: 'Number of replicas of __transaction_state. A cluster with fewer machines uses fewer until it grows.',
   },
   {
     key: 'transaction.max.timeout.ms',

@@ -1,9 +1,11 @@
 /**
- * The topic that coordinators have their logs in: made when the first of them is needed, and given more replicas as there are more brokers. Which partition coordinates a key is
+ * The topic that coordinators have their logs in: made when the first of them is needed, and given more replicas as there are more machines. Which partition coordinates a key is
  * Kafka's choice, so that its number of partitions never changes.
  */
+
 import type { Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { byMachine } from '../../base/failure-domains.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { Controller } from '../../controller/types.ts';
 import { type MetadataImage, type MetadataView, type TopicImage, takesReplicas } from '../../metadata/image.ts';
@@ -26,7 +28,7 @@ export interface CoordinatorTopicSettings {
   readonly name: string;
   /** What is coordinated, as messages call it: `groups`. */
   readonly coordinated: string;
-  /** As configured, read at use: there are fewer replicas as long as there are fewer brokers. */
+  /** As configured, read at use: there are fewer replicas as long as there are fewer machines. */
   readonly size: () => { readonly partitions: number; readonly replicas: number };
   /** @throws UNSUPPORTED_VERSION some broker would not know what the topic's log is */
   readonly checkLevel: (featureLevel: number) => void;
@@ -106,10 +108,12 @@ export class CoordinatorTopic {
     const { name, coordinated, size, checkLevel, configs = TOPIC_CONFIGS } = this.#settings;
     const { image } = metadata;
     checkLevel(image.featureLevel);
-    const live = liveBrokers(image);
+    const live = liveMachines(image);
     const expected = this.#rooms.voters.filter((brokerId) => !image.brokers.has(brokerId));
-    const known = [...image.brokers.values()].filter(({ roles }) => roles.broker).length + expected.length;
-    if (live <= known / 2) throw this.#notYet(`${live} of ${known} brokers are live`);
+    const registered = [...image.brokers.values()].filter(({ roles }) => roles.broker);
+    const known = byMachine(registered).length + expected.length;
+    const what = registered.some(({ machine }) => machine !== undefined) ? 'machines' : 'brokers';
+    if (live <= known / 2) throw this.#notYet(`${live} of ${known} ${what} are live`);
     const { partitions, replicas: wanted } = size();
     const replicas = Math.min(wanted, live);
     log.info(`the topic of the ${coordinated} is made`, { topic: name, partitions, replicas });
@@ -127,13 +131,13 @@ export class CoordinatorTopic {
     }
   }
 
-  /** Level-triggered: a cluster that began with one broker has three replicas of it once it has three brokers. */
+  /** Level-triggered: a cluster that began with one machine has three replicas of it once it has three machines. */
   async #widen(): Promise<void> {
     const { controller, metadata, environment, requestTimeoutMs, log, isKeeper } = this.#rooms;
     const { name, coordinated, size } = this.#settings;
     const topic = this.#topic;
     if (topic === undefined || !isKeeper()) return;
-    const replicas = Math.min(size().replicas, liveBrokers(metadata.image));
+    const replicas = Math.min(size().replicas, liveMachines(metadata.image));
     const isNarrow = topic.partitions.some(({ replicas: present, target }) => (target?.replicas ?? present).length < replicas);
     if (!isNarrow || topic.partitions.some(({ target }) => target !== undefined)) return;
     log.info(`the topic of the ${coordinated} gets more replicas`, { topic: name, replicas });
@@ -159,8 +163,8 @@ export function imageOfTopic({ topicIds, topics }: MetadataImage, name: string):
   return topicId === undefined ? undefined : topics.get(topicId);
 }
 
-function liveBrokers({ brokers }: MetadataImage): number {
-  return [...brokers.values()].filter(takesReplicas).length;
+function liveMachines({ brokers }: MetadataImage): number {
+  return byMachine([...brokers.values()].filter(takesReplicas)).length;
 }
 
 function isThere(error: unknown): void {

@@ -18,6 +18,8 @@ export interface HandOverOptions {
   readonly log: Logger;
   /** Whether a broker takes leaderships, as the metadata say. */
   readonly takes: (brokerId: BrokerId) => boolean;
+  /** Whether a broker runs on this one's machine, and so may be about to stop as well. */
+  readonly sharesMachine: (brokerId: BrokerId) => boolean;
 }
 
 export interface HandOverLimits {
@@ -96,5 +98,7 @@ function targetsOf(replica: Replica, options: HandOverOptions, { toAnyone }: Han
   const inSync = new Set(replica.inSync());
   const able = replica.configuration.voters.filter(({ brokerId }) => inSync.has(brokerId) && isOther(brokerId, options));
   const willing = able.filter(({ brokerId }) => options.host.mayLead(brokerId) && options.takes(brokerId));
-  return willing.length === 0 && toAnyone ? able : willing;
+  const targets = willing.length === 0 && toAnyone ? able : willing;
+  const elsewhere = targets.filter(({ brokerId }) => !options.sharesMachine(brokerId));
+  return elsewhere.length > 0 ? elsewhere : targets;
 }

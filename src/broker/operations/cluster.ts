@@ -145,6 +145,7 @@ const actionOf: Readonly<Record<Operation['type'], Action>> = {
   recoverPartition: 'recover-partition',
   raiseFeatureLevel: 'raise-feature-level',
   changeBrokerState: 'change-broker-state',
+  changeMachineState: 'change-broker-state',
   changeControllers: 'change-controllers',
   alterBrokerConfigs: 'alter-broker-configs',
   changeSecurity: 'act-as-broker',

@@ -1,5 +1,5 @@
 /** The commands about the cluster as a whole, their arguments and options: part of program.ts's tree. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { type Choose, examples } from './choose.ts';
 import * as value from './options.ts';
 
@@ -31,17 +31,21 @@ function defineHealth(cluster: Command, choose: Choose): void {
     .action((options) => choose(async (session) => (await import('../commands/health.ts')).clusterHealth(session, options)));
   cluster
     .command('roll')
-    .description('restarts all brokers one by one; before and after each, every partition is whole')
-    .requiredOption('--command <command>', 'run in a shell to restart a broker; {id} is its id')
+    .description('restarts all brokers, one machine at a time; before and after each, every partition is whole')
+    .requiredOption('--command <command>', 'run in a shell to restart a broker; {id} is its id, {machine} its broker.machine')
     .option('--timeout <seconds>', 'for a broker to come back, and for partitions to be whole', value.integer(1, 86_400), 300)
     .option('--from <id>', 'begin with this broker, where an earlier roll stopped', value.integer(1, 2 ** 31 - 1))
-    .option('--brokers <id,…>', 'these alone, in this order', value.brokerIds)
+    .option('--brokers <id,…>', 'these alone, each with its whole machine, in this order', value.brokerIds)
+    .addOption(
+      new Option('--machine <name,…>', 'these machines alone, in this order').argParser(value.names).conflicts(['brokers', 'from']),
+    )
     .addHelpText(
       'after',
       examples(
         "flotilla cluster roll --command 'ssh broker-{id} sudo systemctl restart flotilla'",
         "flotilla cluster roll --command 'docker compose restart flotilla-{id}' --timeout 120",
         "flotilla cluster roll --command './upgrade {id}' --brokers 3,1",
+        "flotilla cluster roll --command 'ssh {machine} sudo systemctl restart flotilla'",
       ),
     )
     .action((options) => choose(async (session) => (await import('../commands/roll.ts')).rollCluster(session, options)));

@@ -1,16 +1,19 @@
-/** `flotilla broker list | describe ID | drain ID | undrain ID | decommission ID`. */
+/** `flotilla broker list | describe ID | drain ID | undrain ID | decommission ID`; the last three also with `--machine NAME` for the ID. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createColors } from 'picocolors';
 import { FlotillaError } from '../../base/errors.ts';
+import { machineName } from '../../base/failure-domains.ts';
 import { byId, unknownBroker } from '../../client/admin/cluster-info.ts';
 import type { Admin, BrokerInfo, BrokerStateName, ClusterDescription, OngoingReassignment } from '../../client/index.ts';
 import { brokerJson, machineColumn } from '../cluster/brokers.ts';
-import { Failure } from '../failures.ts';
+import { Failure, UsageError } from '../failures.ts';
 import { byteSize, count } from '../output/format.ts';
 import { table } from '../output/table.ts';
 import type { Call, Session } from '../session.ts';
 
 export interface ChangeOptions {
+  readonly machine?: string;
   readonly force?: boolean;
   readonly wait?: boolean;
 }
@@ -58,9 +61,12 @@ export async function listBrokers(session: Session): Promise<void> {
 
 export async function describeBroker(session: Session, id: number): Promise<void> {
   await using client = await session.connect();
-  const { cluster, broker } = await look(client.admin, id, session.call);
+  const {
+    cluster,
+    brokers: [broker],
+  } = await look(client.admin, { id }, session.call);
   if (broker === undefined) throw unknownBroker(id, cluster.brokers);
-  const { bytes, unknown } = await bytesOn(client.admin, cluster, id, session.call);
+  const { bytes, unknown } = await bytesOn(client.admin, cluster, [id], session.call);
   if (session.json) return void (await session.out.json({ ...brokerJson(broker), bytes, bytesUnknown: unknown }));
   const quorum = broker.controller ? 'leads it' : broker.voter ? 'a voter' : 'no voter';
   const unasked = unknown === 0 ? '' : `, and ${count(unknown, 'partition')} whose leader could not be asked`;
@@ -74,71 +80,95 @@ export async function describeBroker(session: Session, id: number): Promise<void
   await session.out.line(lines.join('\n'));
 }
 
-export async function drain(session: Session, id: number, options: ChangeOptions): Promise<void> {
-  const stops = 'a stop of the broker makes these partitions unavailable until it is back';
-  await change(session, { id, state: 'draining', risk: stops, ...options }, (broker) => {
-    if (broker === undefined) throw new Failure(`Broker ${id} was removed from the cluster meanwhile.`);
-    const left = leadershipsOf(broker);
-    return {
-      left,
-      text: left === 0 ? `broker ${id} is drained: it leads nothing` : `broker ${id} drains: ${count(left, 'leadership')} left`,
-    };
+/** One broker, or all of a machine. */
+type Subject = { readonly id: number } | { readonly machine: string };
+
+function subjectOf(id: number | undefined, { machine }: ChangeOptions): Subject {
+  if (id !== undefined && machine === undefined) return { id };
+  if (id === undefined && machine !== undefined) return { machine: machineName(machine) };
+  throw new UsageError('Give either the id of a broker or --machine NAME.');
+}
+
+function nameOf(subject: Subject): string {
+  return 'id' in subject ? `broker ${subject.id}` : `machine ${subject.machine}`;
+}
+
+function capitalName(subject: Subject): string {
+  return nameOf(subject).replace(/^./, (first) => first.toUpperCase());
+}
+
+export async function drain(session: Session, id: number | undefined, options: ChangeOptions): Promise<void> {
+  const subject = subjectOf(id, options);
+  const name = nameOf(subject);
+  const stops = `a stop of the ${id === undefined ? 'machine' : 'broker'} makes these partitions unavailable until it is back`;
+  await change(session, { subject, state: 'draining', risk: stops, ...options }, (brokers) => {
+    if (brokers.length === 0) throw new Failure(`${capitalName(subject)} was removed from the cluster meanwhile.`);
+    const left = leadershipsOf(brokers);
+    return { left, text: left === 0 ? `${name} is drained: it leads nothing` : `${name} drains: ${count(left, 'leadership')} left` };
   });
 }
 
-export async function decommission(session: Session, id: number, options: ChangeOptions): Promise<void> {
+export async function decommission(session: Session, id: number | undefined, options: ChangeOptions): Promise<void> {
+  const subject = subjectOf(id, options);
+  const name = nameOf(subject);
   const stay = 'what can not move stays on the broker, which leaves when it can; stopping it before loses these replicas';
-  await change(session, { id, state: 'decommissioning', risk: stay, ...options }, (broker, bytes) => {
-    if (broker === undefined) return { left: 0, text: `broker ${id} has left the cluster` };
+  await change(session, { subject, state: 'decommissioning', risk: stay, ...options }, (brokers, bytes) => {
+    if (brokers.length === 0) return { left: 0, text: `${name} has left the cluster` };
     const size = bytes === undefined ? '' : ` of ${byteSize(bytes)}`;
-    const replicas = `${count(broker.replicas, 'replica')}${size} (${broker.leaving} on their way)`;
-    return { left: 1, text: `broker ${id} leaves: ${count(leadershipsOf(broker), 'leadership')} and ${replicas} left` };
+    const replicas = `${count(sum(brokers, 'replicas'), 'replica')}${size} (${sum(brokers, 'leaving')} on their way)`;
+    return { left: 1, text: `${name} leaves: ${count(leadershipsOf(brokers), 'leadership')} and ${replicas} left` };
   });
 }
 
-export async function undrain(session: Session, id: number): Promise<void> {
+export async function undrain(session: Session, id: number | undefined, options: ChangeOptions): Promise<void> {
+  const subject = subjectOf(id, options);
   await using client = await session.connect();
-  await client.admin.changeBrokerState(id, 'active', session.call);
-  const { broker } = await look(client.admin, id, session.call);
-  const leaving = broker?.leaving ?? 0;
-  if (session.json) return void (await session.out.json({ id, state: 'active', leaving }));
+  await changeState(client.admin, subject, 'active', session.call);
+  const leaving = sum((await look(client.admin, subject, session.call)).brokers, 'leaving');
+  if (session.json) return void (await session.out.json({ ...subject, state: 'active', leaving }));
   const moves = leaving === 0 ? '' : `; ${count(leaving, 'move')} off it, under way already, will be finished`;
-  await session.out.line(`broker ${id} is active${moves}`);
+  await session.out.line(`${nameOf(subject)} is active${moves}`);
+}
+
+function changeState(admin: Admin, subject: Subject, state: BrokerStateName, options: Call & { readonly force?: boolean }): Promise<void> {
+  return 'id' in subject ? admin.changeBrokerState(subject.id, state, options) : admin.changeMachineState(subject.machine, state, options);
 }
 
 interface Change extends ChangeOptions {
-  readonly id: number;
+  readonly subject: Subject;
   readonly state: BrokerStateName;
   /** What `force` brings about, where it was needed. */
   readonly risk: string;
 }
 
-type Tell = (broker: Holdings | undefined, bytes: number | undefined) => { readonly left: number; readonly text: string };
+/** `brokers`: those of the subject that are still in the cluster. */
+type Tell = (brokers: readonly Holdings[], bytes: number | undefined) => { readonly left: number; readonly text: string };
 
-async function change(session: Session, { id, state, risk, force, wait }: Change, tell: Tell): Promise<void> {
+async function change(session: Session, { subject, state, risk, force, wait }: Change, tell: Tell): Promise<void> {
   const { call } = session;
   await using client = await session.connect();
   const { admin } = client;
   try {
-    await admin.changeBrokerState(id, state, call);
+    await changeState(admin, subject, state, call);
   } catch (error) {
     if (!(error instanceof FlotillaError) || error.code !== 'INELIGIBLE_REPLICA') throw error;
     if (force !== true) throw new Failure(`Refused: ${error.message}.\n  --force does it all the same: ${risk}.`);
-    await admin.changeBrokerState(id, state, { ...call, force: true });
+    await changeState(admin, subject, state, { ...call, force: true });
     session.note(`forced although ${error.message}\n  ${risk}`);
   }
   let told = '';
   let bytes: number | undefined;
   for (let looks = 0; ; looks++) {
-    const { cluster, broker } = await look(admin, id, call);
-    if (broker !== undefined && state === 'decommissioning' && looks % LOOKS_A_SIZE === 0)
-      bytes = (await bytesOn(admin, cluster, id, call)).bytes;
-    const { left, text } = tell(broker, bytes);
-    if (broker !== undefined && broker.state !== state)
-      throw new Failure(`Broker ${id} is ${broker.state}: somebody changed that meanwhile.`);
+    const { cluster, brokers } = await look(admin, subject, call);
+    const ids = brokers.map(({ brokerId }) => brokerId);
+    if (state === 'decommissioning' && looks % LOOKS_A_SIZE === 0) bytes = (await bytesOn(admin, cluster, ids, call)).bytes;
+    const { left, text } = tell(brokers, bytes);
+    const other = brokers.find((broker) => broker.state !== state);
+    if (other !== undefined) throw new Failure(`Broker ${other.brokerId} is ${other.state}: somebody changed that meanwhile.`);
     if (left === 0 || wait !== true) {
-      if (session.json)
-        return void (await session.out.json({ id, state, done: left === 0, leads: 0, replicas: 0, ...(broker && brokerJson(broker)) }));
+      const totals = { ...subject, state, done: left === 0, leads: sum(brokers, 'leads'), replicas: sum(brokers, 'replicas') };
+      const each = brokers.map(brokerJson);
+      if (session.json) return void (await session.out.json({ ...totals, ...('id' in subject ? each[0] : { brokers: each }) }));
       return void (await session.out.line(left === 0 ? text : `${text}; it goes on by itself, and --wait watches`));
     }
     if (text !== told) session.note(text);
@@ -152,14 +182,20 @@ async function change(session: Session, { id, state, risk, force, wait }: Change
 }
 
 /** A broker that is down leads nothing, whatever was last heard. */
-function leadershipsOf({ leads, controller }: Holdings): number {
-  return leads + (controller ? 1 : 0);
+function leadershipsOf(brokers: readonly Holdings[]): number {
+  return sum(brokers, 'leads') + (brokers.some(({ controller }) => controller) ? 1 : 0);
 }
 
-async function look(admin: Admin, id: number, call: Call) {
+function sum(brokers: readonly Holdings[], what: 'leads' | 'replicas' | 'leaving'): number {
+  return brokers.reduce((total, broker) => total + broker[what], 0);
+}
+
+async function look(admin: Admin, subject: Subject, call: Call) {
   const [cluster, ongoing] = await Promise.all([admin.describeCluster(call), admin.listReassignments([], call)]);
-  const found = cluster.brokers.find(({ brokerId }) => brokerId === id);
-  return { cluster, broker: found && holdingsOf(cluster, ongoing, found) };
+  const found = byId(cluster.brokers).filter(({ brokerId, machine }) =>
+    'id' in subject ? brokerId === subject.id : machine === subject.machine,
+  );
+  return { cluster, brokers: found.map((broker) => holdingsOf(cluster, ongoing, broker)) };
 }
 
 function holdingsOf(cluster: ClusterDescription, ongoing: readonly OngoingReassignment[], broker: BrokerInfo): Holdings {
@@ -175,17 +211,18 @@ function holdingsOf(cluster: ClusterDescription, ongoing: readonly OngoingReassi
   };
 }
 
-/** Bytes of the partitions that the broker is a voter of, as their leaders say; `unknown`: partitions whose leader could not be asked. */
-async function bytesOn(admin: Admin, cluster: ClusterDescription, id: number, call: Call) {
-  const names = cluster.topics.filter(({ partitions }) => partitions.some(({ replicas }) => replicas.includes(id))).map(({ name }) => name);
+/** Bytes of the partitions that the brokers are voters of, as their leaders say; `unknown`: partitions whose leader could not be asked. */
+async function bytesOn(admin: Admin, cluster: ClusterDescription, ids: readonly number[], call: Call) {
+  const held = (replicas: readonly number[]) => replicas.filter((id) => ids.includes(id)).length;
+  const names = cluster.topics.filter(({ partitions }) => partitions.some(({ replicas }) => held(replicas) > 0)).map(({ name }) => name);
   let bytes = 0;
   let unknown = 0;
   const worker = async (): Promise<void> => {
     for (let name = names.pop(); name !== undefined; name = names.pop()) {
       const topic = await admin.describeTopic(name, call).catch(unlessDeleted);
       for (const { replicas, sizeBytes, error } of topic?.partitions ?? []) {
-        if (!replicas.includes(id)) continue;
-        if (error === undefined) bytes += sizeBytes;
+        if (held(replicas) === 0) continue;
+        if (error === undefined) bytes += sizeBytes * held(replicas);
         else unknown++;
       }
     }

@@ -1,25 +1,23 @@
 /**
- * `flotilla cluster roll --command 'CMD {id}'`: restarts all brokers, one by one, through a command that a person gives. Before and after each every group is
+ * `flotilla cluster roll --command 'CMD {id}'`: restarts all brokers, machine by machine, through a command that a person gives. Before and after each every group is
  * whole, so that the next one may go. The broker goes without leaderships; the controller goes last, so that it moves once. What does not heal stops the roll.
  */
+
 import { spawn } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import type { Admin, BrokerReport, ClusterHealth } from '../../client/index.ts';
+import { commandOf, type RollChoice, type RollStep, stepsOf } from '../cluster/roll-steps.ts';
 import { Failure } from '../failures.ts';
 import { count, seconds } from '../output/format.ts';
 import { callUntil, type Session } from '../session.ts';
 import { headline, Looking } from './health.ts';
 
-export interface RollOptions {
-  /** For a shell; `{id}` is the broker's. */
+export interface RollOptions extends RollChoice {
+  /** For a shell; `{id}` is the broker's, `{machine}` its machine's name. */
   readonly command: string;
   /** Seconds that the cluster gets to be whole again, each time. */
   readonly timeout: number;
-  /** Begins there. */
-  readonly from?: number;
-  /** These, in this order. */
-  readonly brokers?: readonly number[];
 }
 
 const LOOK_MS = 500;
@@ -31,14 +29,20 @@ const DRAIN_MS = 15_000;
 export async function rollCluster(session: Session, options: RollOptions): Promise<void> {
   await using cluster = new Looking(session);
   const roll = new Roll(session, cluster, options);
-  const order = orderOf(await roll.whole('before the roll'), options);
-  session.note(`the order is ${order.join(', ')}`);
+  const { brokers, controllerId } = await roll.whole('before the roll');
+  const steps = stepsOf(brokers, controllerId, options);
+  // A command that does not fit one of the steps fails before anything is restarted.
+  for (const step of steps) commandOf(options.command, step, 0);
+  const order = steps.flatMap(({ ids }) => ids);
+  session.note(
+    `the order is ${steps.map(({ name, machine, ids }) => (machine === undefined ? ids : `${name} (${ids.join(', ')})`)).join(', ')}`,
+  );
   const begunMs = performance.now();
-  for (const [at, id] of order.entries()) {
+  for (const [at, step] of steps.entries()) {
     try {
-      await roll.restart(id);
+      await roll.restart(step);
     } catch (error) {
-      if (session.signal.aborted || error instanceof Failure) throw stopped(error, order.slice(at));
+      if (session.signal.aborted || error instanceof Failure) throw stopped(error, steps.slice(at));
       throw error;
     }
   }
@@ -47,22 +51,9 @@ export async function rollCluster(session: Session, options: RollOptions): Promi
   else await session.out.line(`${count(order.length, 'broker')} restarted in ${seconds(took)}, and every group is whole`);
 }
 
-function stopped(error: unknown, left: readonly number[]): Failure {
+function stopped(error: unknown, steps: readonly RollStep[]): Failure {
+  const left = steps.flatMap(({ ids }) => ids);
   return new Failure(`${messageOf(error)}\n  The roll stopped. Go on with: flotilla cluster roll --brokers ${left.join(',')} --command …`);
-}
-
-/** By id, the controller last. */
-export function orderOf(
-  { brokers, controllerId }: Pick<ClusterHealth, 'brokers' | 'controllerId'>,
-  { from, brokers: given }: Pick<RollOptions, 'from' | 'brokers'>,
-): number[] {
-  const ids = brokers.map(({ brokerId }) => brokerId);
-  for (const id of [...(given ?? []), ...(from === undefined ? [] : [from])]) {
-    if (!ids.includes(id)) throw new Failure(`There is no broker ${id}: there are ${ids.join(', ')}.`);
-  }
-  if (given !== undefined) return [...given];
-  const order = [...ids.filter((id) => id !== controllerId), ...ids.filter((id) => id === controllerId)];
-  return from === undefined ? order : order.slice(order.indexOf(from));
 }
 
 class Roll {
@@ -76,16 +67,25 @@ class Roll {
     this.#options = options;
   }
 
-  async restart(id: number): Promise<void> {
-    await this.whole(`before broker ${id}`);
+  /** The command may restart all brokers of the machine, or the one that `{id}` names: then it runs again for the next. */
+  async restart(step: RollStep): Promise<void> {
+    const { name, ids } = step;
+    const { command } = this.#options;
+    await this.whole(`before ${name}`);
     const admin = await this.#cluster.admin();
-    const before = await this.#process(admin, id);
-    await this.#drain(admin, id);
-    this.#say(id, 'restarting');
-    await this.#run(this.#options.command.replaceAll('{id}', String(id)), id);
-    await this.#isBack(admin, id, before);
-    await this.whole(`after broker ${id}`);
-    this.#say(id, 'is back, and every group is whole');
+    const before = await Promise.all(ids.map((id) => this.#process(admin, id)));
+    await this.#drain(admin, step);
+    for (const [at, id] of ids.entries()) {
+      const isLeft = at > 0 && command.includes('{id}') && (await this.#process(admin, id)) === before[at];
+      if (isLeft) await this.whole(`before broker ${id}`);
+      if (at === 0 || isLeft) {
+        this.#say(step, isLeft ? `restarting broker ${id}` : 'restarting');
+        await this.#run(commandOf(command, step, id), name);
+      }
+      await this.#isBack(admin, id, before[at]);
+    }
+    await this.whole(`after ${name}`);
+    this.#say(step, 'is back, and every group is whole');
   }
 
   /** Errors: {@link Failure} with what is wrong when the time is over. */
@@ -99,17 +99,18 @@ class Roll {
   }
 
   /** By transfers, which every release and every feature level knows, and which leave nothing behind when a roll is interrupted. */
-  async #drain(admin: Admin, id: number): Promise<void> {
+  async #drain(admin: Admin, step: RollStep): Promise<void> {
+    const stops = (id: number | undefined) => step.ids.some((each) => each === id);
     const { brokers, topics } = await admin.describeCluster(this.#session.call);
-    const alive = new Set(brokers.filter((broker) => broker.alive && broker.brokerId !== id).map(({ brokerId }) => brokerId));
+    const alive = new Set(brokers.filter((broker) => broker.alive && !stops(broker.brokerId)).map(({ brokerId }) => brokerId));
     const led = topics.flatMap(({ name, partitions }) =>
       partitions.flatMap(({ partition, leader, replicas }) => {
         const others = replicas.filter((replica) => alive.has(replica));
         const to = others[partition % Math.max(1, others.length)];
-        return leader === id && to !== undefined ? [{ name, partition, to }] : [];
+        return stops(leader) && to !== undefined ? [{ name, partition, to }] : [];
       }),
     );
-    this.#say(id, `handing over ${count(led.length, 'leadership')}`);
+    this.#say(step, `handing over ${count(led.length, 'leadership')}`);
     const call = callUntil(AbortSignal.any([this.#session.signal, AbortSignal.timeout(DRAIN_MS)]));
     const worker = async (): Promise<void> => {
       for (let next = led.pop(); next !== undefined && !call.signal.aborted; next = led.pop()) {
@@ -120,15 +121,15 @@ class Roll {
     await Promise.all(Array.from({ length: TRANSFERS_AT_ONCE }, worker));
   }
 
-  #run(command: string, id: number): Promise<void> {
+  #run(command: string, name: string): Promise<void> {
     const { signal } = this.#session;
     return new Promise((resolve, reject) => {
       // Results alone go to stdout.
       const child = spawn(command, { shell: true, stdio: ['ignore', 2, 2], signal });
-      child.once('error', (error) => reject(new Failure(`The command for broker ${id} could not be run: ${error.message}`)));
+      child.once('error', (error) => reject(new Failure(`The command for ${name} could not be run: ${error.message}`)));
       child.once('close', (code, killed) => {
         if (code === 0) resolve();
-        else reject(new Failure(`The command for broker ${id} ended with ${killed ?? `exit ${code}`}: ${command}`));
+        else reject(new Failure(`The command for ${name} ended with ${killed ?? `exit ${code}`}: ${command}`));
       });
     });
   }
@@ -145,9 +146,12 @@ class Roll {
     });
   }
 
-  async #process(admin: Admin, id: number): Promise<number | undefined> {
-    const told = await this.#report(admin, id);
-    return told instanceof FlotillaError ? undefined : told.incarnation;
+  /** Waits for an answer: a broker that is silent may be restarting or only slow. */
+  #process(admin: Admin, id: number): Promise<number | undefined> {
+    return this.#until(`Broker ${id} did not answer`, async () => {
+      const told = await this.#report(admin, id);
+      return told instanceof FlotillaError ? { why: told.message } : { done: told.incarnation };
+    });
   }
 
   async #report(admin: Admin, id: number): Promise<BrokerReport | FlotillaError> {
@@ -171,7 +175,7 @@ class Roll {
     }
   }
 
-  #say(id: number, what: string): void {
-    this.#session.note(`broker ${id}: ${what}`);
+  #say({ name }: RollStep, what: string): void {
+    this.#session.note(`${name}: ${what}`);
   }
 }

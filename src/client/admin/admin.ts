@@ -252,6 +252,20 @@ export class Admin {
   }
 
   /**
+   * As {@link changeBrokerState}, for all brokers whose `broker.machine` is `machine`, in one decision. The name's case does not matter.
+   * @throws BROKER_ID_NOT_REGISTERED (no broker has this machine), and the others of {@link changeBrokerState}
+   */
+  async changeMachineState(
+    machine: string,
+    state: BrokerStateName,
+    options?: OperateOptions & { readonly force?: boolean | undefined },
+  ): Promise<void> {
+    const { force = false, ...call } = this.#read('changeMachineState', options, { ...operateReads, force: flag });
+    const value = { machine: filledText(machine, 'machine'), state: wireStates[brokerState(state, 'state')], force };
+    await operate(this.#changes, { case: 'changeMachineState', value }, call);
+  }
+
+  /**
    * Changes who keeps the metadata, while the cluster runs. Resolves once it is decided; it is done when {@link describeCluster} shows `voters` as `wantedControllers`. Kafka: AddRaftVoter,
    * RemoveRaftVoter (KIP-853).
    * @throws INELIGIBLE_REPLICA (a broker that is down or may be no controller, or too few would be left), BROKER_ID_NOT_REGISTERED, INVALID_REQUEST (none would be left)

@@ -1,5 +1,7 @@
 /** What the controller's planner (replica-balance.ts) needs to know of a layout, and what its moves come to. */
+
 import { FlotillaError } from '../../base/errors.ts';
+import { byMachine } from '../../base/failure-domains.ts';
 import { formatGroupName as nameOf } from '../../base/group-name.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import { many } from '../health/findings.ts';
@@ -27,16 +29,16 @@ export function balanceInput({ brokers, partitions }: Layout, only: readonly num
 export function evacuationInput({ brokers, partitions }: Layout, onto: readonly number[]) {
   checkBrokers(onto, brokers);
   const largest = partitions.reduce((most, { replicas }) => Math.max(most, replicas.length), 0);
-  if (largest > onto.length)
-    throw new FlotillaError(
-      'INVALID_REQUEST',
-      `${largest} replicas of a partition don't fit on ${many(onto.length, 'broker')}: name more.`,
-    );
+  const machines = byMachine(brokers.filter(({ brokerId }) => onto.includes(brokerId))).length;
+  if (largest > machines) {
+    const room = many(machines, machines < onto.length ? 'machine' : 'broker');
+    throw new FlotillaError('INVALID_REQUEST', `${largest} replicas of a partition don't fit on ${room}: name more.`);
+  }
   return [brokers.map((each) => taker(each, onto.includes(each.brokerId))), partitions.map(planned)] as const;
 }
 
-function taker({ brokerId, rack }: BrokerInfo, takes: boolean) {
-  return { brokerId: brokerId as BrokerId, rack, takes };
+function taker({ brokerId, rack, machine }: BrokerInfo, takes: boolean) {
+  return { brokerId: brokerId as BrokerId, rack, machine, takes };
 }
 
 function planned({ topic, partition, replicas, bytes = 0, moving }: LayoutPartition) {

@@ -1,5 +1,7 @@
 /** Findings about brokers: who is down, what is short, what differs, what is under way. */
+
 import { FlotillaError } from '../../base/errors.ts';
+import { byMachine } from '../../base/failure-domains.ts';
 import { UnreachableBrokerError } from '../cluster/reach.ts';
 import { finding, type HealthFinding, isOrAre, many, Tally } from './findings.ts';
 import type { BrokerReport } from './reports.ts';
@@ -12,7 +14,7 @@ const UNEVEN_SHARE = 0.2;
 const UNEVEN_LEAST = 2;
 /** Clocks that are further apart than that disagree: more than asking can take. */
 const CLOCKS_AGREE_MS = 60_000;
-/** Fewer brokers can't have three controllers, and two are no better than one. */
+/** Fewer machines can't have three controllers, and two are no better than one. */
 const WORTH_THREE_CONTROLLERS = 3;
 
 export function brokerFindings(view: HealthView): HealthFinding[] {
@@ -40,10 +42,11 @@ function controllerFindings({ reports, report }: HealthView): HealthFinding[] {
     findings.push({ kind: 'controllers-even', severity: 'notice', message, mend, count, named: controllers.map(String) });
   }
   const { length: brokers } = report.brokers;
+  const machines = byMachine(report.brokers);
   const isKnownToBeAlone = told.some(({ quorumRecoveredOn }) => quorumRecoveredOn !== undefined);
-  if (count === 1 && brokers >= WORTH_THREE_CONTROLLERS && !isKnownToBeAlone) {
+  if (count === 1 && machines.length >= WORTH_THREE_CONTROLLERS && !isKnownToBeAlone) {
     const message = `broker ${controllers[0]} alone keeps the metadata of ${brokers} brokers: without it nothing can be decided, and its disk has the only copy`;
-    const others = report.brokers.filter(({ brokerId }) => brokerId !== controllers[0]).slice(0, 2);
+    const others = machines.flatMap((on) => (on.some(({ brokerId }) => brokerId === controllers[0]) ? [] : on.slice(0, 1))).slice(0, 2);
     const mend = `\`flotilla controller add ${others.map(({ brokerId }) => brokerId).join(' ')}\` gives it company`;
     findings.push({ kind: 'controllers-few', severity: 'notice', message, mend, count: 1, named: controllers.map(String) });
   }
@@ -104,10 +107,11 @@ function wrongAddressFindings({ report }: HealthView): HealthFinding[] {
 function rebuilding({ report, reports, mostReplicas, replicas }: HealthView, down: number): string {
   const affected = report.brokers.some(({ brokerId, told }) => told instanceof FlotillaError && (replicas.get(brokerId) ?? 0) > 0);
   if (!affected) return '';
-  const lacking = mostReplicas - reports.size;
+  const lacking = mostReplicas - byMachine(report.brokers.filter(({ brokerId }) => reports.has(brokerId))).length;
   const theirs = down === 1 ? 'its replicas' : 'their replicas';
   if (lacking <= 0) return `, or others take ${theirs} over after broker.replace.after.ms`;
-  const more = lacking === 1 ? 'another broker' : `${lacking} more brokers`;
+  const what = report.brokers.some(({ machine }) => machine !== undefined) ? 'machine' : 'broker';
+  const more = lacking === 1 ? `another ${what}` : `${lacking} more ${what}s`;
   return `; with ${more} in the cluster, ${theirs} would be rebuilt there`;
 }
 
@@ -175,8 +179,17 @@ function clockFindings({ reports }: HealthView): HealthFinding[] {
   return finding('clock-wrong', 'degraded', wrong, message, 'set the clock right, and keep it so with NTP');
 }
 
+/** A machine holds one replica of a partition however many brokers it has, so only brokers on machines of one size are compared. */
 function balanceFindings(view: HealthView): HealthFinding[] {
-  const ids = [...view.reports.keys()].filter((brokerId) => view.stateOf(brokerId) === 'active');
+  const machines = byMachine(
+    view.report.brokers.filter(({ brokerId }) => view.reports.has(brokerId) && view.stateOf(brokerId) === 'active'),
+  );
+  const sizes = new Set(machines.map(({ length }) => length));
+  const idsOf = (size: number) => machines.flatMap((on) => (on.length === size ? on.map(({ brokerId }) => brokerId) : []));
+  return [...sizes].flatMap((size) => unevenFindings(view, idsOf(size)));
+}
+
+function unevenFindings(view: HealthView, ids: readonly number[]): HealthFinding[] {
   const counts = ids.map((brokerId) => view.replicas.get(brokerId) ?? 0);
   const mean = counts.reduce((sum, count) => sum + count, 0) / Math.max(1, counts.length);
   const uneven = new Tally();

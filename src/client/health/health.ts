@@ -2,9 +2,11 @@
  * What is wrong with a cluster, and what would mend it: a function of what its brokers say (reports.ts) and of nothing else, so that the command line, a
  * console and tests judge alike. Its size is bounded: of each kind of finding the first are named, and all are counted.
  */
+import { byMachine } from '../../base/failure-domains.ts';
 import { brokerFindings } from './brokers.ts';
 import { type HealthFinding, isOrAre, MAX_NAMED, many, type Severity, Tally } from './findings.ts';
 import { loadFindings } from './load.ts';
+import { machineFindings } from './machines.ts';
 import type { PartitionCondition } from './partitions.ts';
 import type { ClusterReport, ReplicaTroubleKind } from './reports.ts';
 import { securityFindings } from './security.ts';
@@ -37,6 +39,7 @@ export function assessHealth(report: ClusterReport): ClusterHealth {
     ...conditionFindings(view),
     ...troubleFindings(view),
     ...brokerFindings(view),
+    ...machineFindings(view),
     ...securityFindings(view),
     ...transactionFindings(view),
     ...loadFindings(view),
@@ -87,7 +90,8 @@ function unwritableFindings({ unwritable, report }: HealthView): HealthFinding[]
   const { count, named } = tally;
   const message = `${many(count, 'topic')} can take no records: min.insync.replicas asks for more copies than ${count === 1 ? 'it has' : 'they have'} replicas`;
   const lower = `\`flotilla config set topic/${topic} min.insync.replicas=${replicas}\``;
-  const mend = report.brokers.length < minInsync ? lower : `\`flotilla topic alter ${topic} --replicas ${minInsync}\`, or ${lower}`;
+  const mend =
+    byMachine(report.brokers).length < minInsync ? lower : `\`flotilla topic alter ${topic} --replicas ${minInsync}\`, or ${lower}`;
   return [{ kind: 'unwritable', severity: 'unavailable', message, mend, count, named }];
 }
 

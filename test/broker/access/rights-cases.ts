@@ -354,6 +354,14 @@ const operations: Readonly<Record<NonNullable<Operation['case']>, RightsCase>> =
   ),
   setReplicationFactor: operate('alter cluster', ({ name: topic }) => ({ case: 'setReplicationFactor', value: { topic, replicas: 1 } })),
   raiseFeatureLevel: operate('alter cluster', () => ({ case: 'raiseFeatureLevel', value: { level: FEATURE_LEVEL } })),
+  changeMachineState: operate(
+    'alter cluster',
+    () => ({
+      case: 'changeMachineState',
+      value: { machine: 'big-1', state: BrokerState.ACTIVE },
+    }),
+    { gets: 'BROKER_ID_NOT_REGISTERED' },
+  ),
   changeBrokerState: operate('alter cluster', () => ({ case: 'changeBrokerState', value: { brokerId: 1, state: BrokerState.ACTIVE } })),
   changeControllers: operate('alter cluster', () => ({ case: 'changeControllers', value: { add: [1] } })),
   alterBrokerConfigs: operate('alter-configs cluster', () => ({ case: 'alterBrokerConfigs', value: {} })),

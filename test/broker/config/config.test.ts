@@ -21,6 +21,12 @@ describe('loadConfig', () => {
     expect(loadConfig({ set: ['node.id=3', 'controller.quorum.voters=1@a:1,2@b:1'] }).roles).toEqual({ broker: true, controller: true });
   });
 
+  it('reads a machine without its case and blanks, and refuses what is no name', () => {
+    const machineOf = (name: string) => loadConfig({ set: minimal, environment: { FLOTILLA_BROKER_MACHINE: name } }).machine;
+    expect([machineOf(' Big-1.example.com '), machineOf('')]).toEqual(['big-1.example.com', undefined]);
+    expect(() => machineOf('big 1')).toThrow(/broker.machine is big 1, which is not a name/);
+  });
+
   it('takes an empty rack for none, as Kubernetes gives it where a node has no zone', () => {
     expect(loadConfig({ set: minimal, environment: { FLOTILLA_BROKER_RACK: '' } }).rack).toBeUndefined();
   });

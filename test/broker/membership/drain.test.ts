@@ -39,7 +39,14 @@ function drainingBroker() {
     metadata.publish(
       applyRecords(metadata.image, metadata.image.index + 1, [{ type: 'brokerState', brokerId: brokerId as BrokerId, state: to }]),
     );
-  const options = { host, brokerId: 1 as BrokerId, environment, log: silentLogger, takes: takesLeaderships(metadata) };
+  const options = {
+    host,
+    brokerId: 1 as BrokerId,
+    environment,
+    log: silentLogger,
+    takes: takesLeaderships(metadata),
+    sharesMachine: () => false,
+  };
   const drain = new Drain({ ...options, metadata });
   const settled = () => new Promise((resolve) => setImmediate(resolve));
   const pass = async (ms: number) => {

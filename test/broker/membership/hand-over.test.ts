@@ -30,7 +30,14 @@ it('a broker that does not get to join passes on what it leads, except the metad
     mayLead: () => false,
   } as unknown as RaftHost;
   const joined = new AbortController();
-  void passOnUntil(joined.signal, { host, brokerId: 1 as BrokerId, environment, log: silentLogger, takes: () => true });
+  void passOnUntil(joined.signal, {
+    host,
+    brokerId: 1 as BrokerId,
+    environment,
+    log: silentLogger,
+    takes: () => true,
+    sharesMachine: () => false,
+  });
   const pass = async (ms: number) => {
     environment.advance(ms);
     await new Promise((resolve) => setImmediate(resolve));
@@ -64,7 +71,12 @@ function leaderOf(count: number, transfer: (at: number, signal: AbortSignal) => 
     return Object.assign(fake, { transferLeadership });
   });
   const host = { replicas: fakes.map(({ replica }) => replica), isAlive: () => true, mayLead: () => true } as unknown as RaftHost;
-  return { tried, environment, fakes, options: { host, brokerId: 1 as BrokerId, environment, log: silentLogger, takes: () => true } };
+  return {
+    tried,
+    environment,
+    fakes,
+    options: { host, brokerId: 1 as BrokerId, environment, log: silentLogger, takes: () => true, sharesMachine: () => false },
+  };
 }
 
 it('hands over all that it leads, so many at a time, whatever becomes of some of them', async () => {
@@ -79,6 +91,20 @@ it('hands over all that it leads, so many at a time, whatever becomes of some of
   expect(await handOver(options, 1_000)).toBe(MAX_CONCURRENT_TRANSFERS + 1);
   expect(new Set(tried).size).toBe(fakes.length);
   expect([tried.length, most, environment.timers]).toEqual([fakes.length, MAX_CONCURRENT_TRANSFERS, 0]);
+});
+
+it.each([
+  [[2], [3]],
+  [
+    [2, 3],
+    [2, 3],
+  ],
+])('with brokers %j on its own machine, it hands over to %j', async (siblings, expected) => {
+  const { options, fakes } = leaderOf(4, async () => {});
+  const targets = new Set<number>();
+  for (const fake of fakes) fake.transferLeadership = async (to) => void targets.add(to);
+  await handOver({ ...options, sharesMachine: (brokerId) => siblings.includes(brokerId) }, 1_000);
+  expect([...targets].sort()).toEqual(expected);
 });
 
 it.each(['its time is over', 'it is told to keep what it leads'])('begins no other transfer once %s', async (why) => {

@@ -6,13 +6,15 @@ import { LOAD_INTERVAL_MS, MAX_REPORTED_LEADERS, Registration } from '../../../s
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import type { Partitions } from '../../../src/broker/partition/partitions.ts';
 import type { BrokerHeartbeat, Controller } from '../../../src/controller/types.ts';
+import { applyRecords } from '../../../src/metadata/apply.ts';
 import { ALL_ROLES } from '../../../src/metadata/image.ts';
 import { MetadataStore } from '../../../src/metadata/view.ts';
 import { topicId } from '../fake-replica.ts';
 import { ManualEnvironment, settled } from '../manual-environment.ts';
 
 /** A broker with so many open partitions, none of which leads, and what the controller hears of it. */
-function broker(count: number) {
+function broker(count: number, machine?: string) {
+  const metadata = new MetadataStore();
   let looks = 0;
   let term = 0;
   const refusals: FlotillaError[] = [];
@@ -55,13 +57,14 @@ function broker(count: number) {
       directoryId: 'd'.repeat(32) as DirectoryId,
       incarnation: 1,
       rack: undefined,
+      machine,
       listeners: new Map(),
       peerAddress: 'here:1',
       roles: ALL_ROLES,
     },
     controller,
     partitions,
-    metadata: new MetadataStore(),
+    metadata,
     environment,
     log: { ...silentLogger, error: (event) => void errors.push(event) },
     get heartbeatIntervalMs() {
@@ -77,7 +80,7 @@ function broker(count: number) {
     Object.assign(one, { leaderEpoch: term, replica: { leadership: { ready, term } } });
     registration.leadershipChanged(one as unknown as Partition);
   };
-  return { registration, environment, heard, sent, answers, interval, refused, errors, open, refusals, lead, looks: () => looks };
+  return { registration, environment, metadata, heard, sent, answers, interval, refused, errors, open, refusals, lead, looks: () => looks };
 }
 
 it('looks only at partitions whose leadership changed: thousands begin to lead at a start', async () => {
@@ -227,4 +230,22 @@ it('beats at its interval, at another one as soon as it is told, and tries again
   expect([await beats(350), await beats(2_800), await beats(8_000)]).toEqual([3, 3, 4]);
   await registration.stop();
   expect([environment.timers, await beats(10_000)]).toEqual([0, 0]);
+});
+
+it('with a machine, it does not register below feature level 8, whatever the controller would say, and tells why once', async () => {
+  const { registration, environment, metadata, errors } = broker(0, 'big-1');
+  const reach = (level: number) => metadata.publish(applyRecords(metadata.image, level, [{ type: 'featureLevel', level }]));
+  reach(7);
+  registration.start();
+  for (let seconds = 0; seconds < 10; seconds++) {
+    environment.advance(1_000);
+    await settled();
+  }
+  expect([registration.registered, errors]).toEqual([false, ['broker.machine-too-early']]);
+  reach(8);
+  await settled();
+  environment.advance(1_000);
+  await settled();
+  expect(registration.registered).toBe(true);
+  await registration.stop();
 });

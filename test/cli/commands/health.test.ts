@@ -198,6 +198,34 @@ describe('cluster roll', () => {
     for (const { to } of cluster.transfers.slice(0, 2)) expect([1, 3]).toContain(to);
   });
 
+  describe('with brokers 1 and 3 on one machine', () => {
+    beforeEach(() => {
+      follow();
+      const machines = ['big', 'small', 'big'];
+      cluster.health = [{ ...cluster.whole, brokers: cluster.whole.brokers.map((broker, at) => ({ ...broker, machine: machines[at] })) }];
+    });
+
+    it('runs a command that restarts the whole machine once, after its leaderships went to other machines', async () => {
+      cluster.add('orders', 6);
+      const whole = `test {machine} = big && printf '{id}\\n3\\n' >> ${file()}`;
+      expect(await flotilla(['cluster', 'roll', '--command', whole, '--machine', 'BIG'], { cluster })).toMatchObject({ code: 0 });
+      expect(restarted()).toEqual(['1', '3']);
+      expect(cluster.transfers.map(({ to }) => to)).toEqual([2, 2, 2, 2]);
+    });
+
+    it('runs a command that restarts one broker for each, the machine of the controller last', async () => {
+      const { code, err } = await flotilla(['cluster', 'roll', '--command', command()], { cluster });
+      expect([code, err.split('\n')[0]]).toEqual([0, 'the order is machine small (2), machine big (1, 3)']);
+      expect(restarted()).toEqual(['2', '1', '3']);
+    });
+  });
+
+  it('restarts nothing with {machine} for a broker that has none', async () => {
+    const { code, err } = await flotilla(['cluster', 'roll', '--command', `echo {machine} >> ${file()}`], { cluster });
+    expect({ code, err }).toMatchObject({ code: 1, err: expect.stringContaining('broker 2 has no broker.machine') });
+    expect(restarted).toThrow(/ENOENT/);
+  });
+
   it('goes on where it stopped', async () => {
     follow();
     expect(await flotilla(['cluster', 'roll', '--command', command(), '--from', '3'], { cluster })).toMatchObject({ code: 0 });

@@ -150,6 +150,11 @@ const cases: Readonly<Record<string, Case>> = {
     method: method.operate,
     asks: { changeBrokerState: { brokerId: 3, state: 'BROKER_STATE_DECOMMISSIONING', force: true }, timeoutMs },
   }),
+  'drains a machine': given({
+    call: (admin) => admin.changeMachineState('big-1', 'draining', { force: true }),
+    method: method.operate,
+    asks: { changeMachineState: { machine: 'big-1', state: 'BROKER_STATE_DRAINING', force: true }, timeoutMs },
+  }),
   'takes a broker back': given({
     call: (admin) => admin.changeBrokerState(3, 'active'),
     method: method.operate,

@@ -33,7 +33,9 @@ async function fill(name: string): Promise<void> {
 }
 
 beforeAll(async () => {
-  cluster = await startWebCluster({ settings: ['offsets.topic.num.partitions=1', 'transaction.state.log.num.partitions=1'] });
+  cluster = await startWebCluster({
+    settings: ['offsets.topic.num.partitions=1', 'transaction.state.log.num.partitions=1', 'broker.machine=big-1'],
+  });
   api = new ApiClient(cluster.url);
   await fill('orders');
 });
@@ -176,6 +178,9 @@ describe('the cluster', () => {
     await api.put('/api/brokers/1/state', { state: 'active' });
     await expect(api.put('/api/brokers/1/state', { state: 'draining' })).rejects.toMatchObject(refused(409, 'INELIGIBLE_REPLICA'));
     await expect(api.put('/api/brokers/9/state', { state: 'active' })).rejects.toMatchObject({ status: 404 });
+    expect(await api.get('/api/brokers')).toMatchObject({ brokers: [{ machine: 'big-1' }] });
+    await api.put('/api/machines/big-1/state', { state: 'active' });
+    await expect(api.put('/api/machines/other/state', { state: 'active' })).rejects.toMatchObject({ status: 404 });
     await api.patch('/api/controllers', { add: [1] });
     await expect(api.patch('/api/controllers', { remove: [1] })).rejects.toMatchObject({ status: 400 });
   });

@@ -78,6 +78,11 @@ export type ClusterHealth = v.InferOutput<typeof clusterHealth>;
 export type Features = v.InferOutput<typeof features>;
 
 const brokerIds = v.optional(s.listOf(s.brokerId), []);
+const stateChange = v.strictObject({
+  state: brokerState,
+  force: s.noted(s.flag, 'Also if partitions would have no majority without it.'),
+  validateOnly: s.validateOnly,
+});
 
 export const clusterEndpoints = [
   endpoint({
@@ -127,13 +132,20 @@ export const clusterEndpoints = [
     summary: 'Drain a broker, decommission it, or make it active again',
     description: 'A draining broker leads nothing. A decommissioning one also gives its replicas away and then leaves the cluster.',
     input: { brokerId: s.brokerId },
-    body: v.strictObject({
-      state: brokerState,
-      force: s.noted(s.flag, 'Also if partitions would have no majority without it.'),
-      validateOnly: s.validateOnly,
-    }),
+    body: stateChange,
     handle: ({ client, input, body: { state, ...options }, signal }) =>
       client.admin.changeBrokerState(input.brokerId, state, { ...options, signal }),
+  }),
+  endpoint({
+    id: 'changeMachineState',
+    method: 'PUT',
+    path: '/api/machines/{machine}/state',
+    tag,
+    summary: 'Drain all brokers of a machine, decommission them, or make them active again',
+    input: { machine: s.noted(v.string(), 'Their `broker.machine`.') },
+    body: stateChange,
+    handle: ({ client, input, body: { state, ...options }, signal }) =>
+      client.admin.changeMachineState(input.machine, state, { ...options, signal }),
   }),
   endpoint({
     id: 'changeControllers',

@@ -1,0 +1,74 @@
+/** Findings about machines: groups that would lose their majority with one machine, though another machine could help. */
+import { bySharing, type Domains, domainsOf, sharing } from '../../base/failure-domains.ts';
+import { finding, type HealthFinding, many, Tally } from './findings.ts';
+import type { HealthView } from './view.ts';
+
+interface Broker extends Domains {
+  readonly brokerId: number;
+  readonly name: string | undefined;
+  /** It is live and active. */
+  readonly takes: boolean;
+}
+
+/** A replica too many on a machine, and a broker that would be a better place for it. */
+interface Crowding {
+  readonly from: Broker;
+  readonly to: Broker;
+}
+
+export function machineFindings(view: HealthView): HealthFinding[] {
+  const { brokers: all } = view.report;
+  if (all.every(({ machine }) => machine === undefined)) return [];
+  const brokers = all.map((broker) => {
+    const { brokerId, machine: name, alive } = broker;
+    return { ...domainsOf(broker), brokerId, name, takes: alive && view.stateOf(brokerId) === 'active' };
+  });
+  return [...partitionFindings(view, brokers), ...quorumFindings(view, brokers)];
+}
+
+function partitionFindings({ report }: HealthView, brokers: readonly Broker[]): HealthFinding[] {
+  const tally = new Tally();
+  for (const { name, partitions } of report.topics) {
+    for (const { partition, replicas } of partitions) {
+      const crowding = crowdingOf(replicas, brokers);
+      if (crowding !== undefined) tally.add(() => `${name}/${partition} (machine ${crowding.from.name})`);
+    }
+  }
+  const message = `${many(tally.count, 'partition')} would have no majority without one machine, which holds several of the replicas`;
+  return finding('replicas-on-one-machine', 'degraded', tally, message, '`flotilla cluster balance` moves them to other machines');
+}
+
+function quorumFindings({ metadata }: HealthView, brokers: readonly Broker[]): HealthFinding[] {
+  const before = metadata?.replicas ?? [];
+  const first = crowdingOf(before, brokers);
+  if (first === undefined) return [];
+  let after = before;
+  // Each move makes the machines more even, so this ends.
+  for (let next: Crowding | undefined = first; next !== undefined; next = crowdingOf(after, brokers)) {
+    const { from, to } = next;
+    after = after.map((brokerId) => (brokerId === from.brokerId ? to.brokerId : brokerId));
+  }
+  const added = after.filter((brokerId) => !before.includes(brokerId)).join(' ');
+  const removed = before.filter((brokerId) => !after.includes(brokerId)).join(' ');
+  const named = brokers.filter(({ brokerId, machine }) => machine === first.from.machine && before.includes(brokerId));
+  return [
+    {
+      kind: 'controllers-on-one-machine',
+      severity: 'degraded',
+      message: `the metadata quorum would have no majority without machine ${first.from.name}, which has ${named.length} of ${before.length} controllers`,
+      mend: `\`flotilla controller add ${added} --wait\`, then \`flotilla controller remove ${removed}\``,
+      count: named.length,
+      named: named.map(({ brokerId }) => String(brokerId)),
+    },
+  ];
+}
+
+/** Undefined: the group bears the loss of any machine, or no broker is a better place for one of its replicas. */
+function crowdingOf(replicas: readonly number[], brokers: readonly Broker[]): Crowding | undefined {
+  const held = brokers.filter(({ brokerId }) => replicas.includes(brokerId));
+  const from = held.findLast((broker) => sharing('machine', broker, held) >= Math.max(2, replicas.length / 2));
+  if (from === undefined) return undefined;
+  const others = held.filter((broker) => broker !== from);
+  const [to] = brokers.filter((broker) => broker.takes && !held.includes(broker)).sort((a, b) => bySharing(a, b, others));
+  return to !== undefined && sharing('machine', to, others) < sharing('machine', from, others) ? { from, to } : undefined;
+}

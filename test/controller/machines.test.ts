@@ -1,0 +1,292 @@
+/** No path that chooses brokers puts two replicas of a partition on one machine. Racks alone: racks.test.ts. */
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import type { BrokerId, ClusterId, TopicId } from '../../src/base/ids.ts';
+import { evacuate, leavers } from '../../src/controller/evacuation.ts';
+import { operationRecords } from '../../src/controller/operations.ts';
+import { restoreReplicas } from '../../src/controller/partition-recovery.ts';
+import { wantedReplicas } from '../../src/controller/reassignment.ts';
+import { forgottenAddresses, registrationRecords } from '../../src/controller/registrations.ts';
+import { planBalance } from '../../src/controller/replica-balance.ts';
+import { createTopicRecord } from '../../src/controller/topics.ts';
+import type { Operation, RegisterBroker } from '../../src/controller/types.ts';
+import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
+import { ALL_ROLES, type BrokerState, type MetadataImage } from '../../src/metadata/image.ts';
+import type { MetadataRecord } from '../../src/metadata/records.ts';
+import { brokerRecord, replica, uuid } from '../metadata/arbitrary.ts';
+import { refusalOf } from './quorum.ts';
+
+const topicId = uuid<TopicId>(7);
+const topic = 'orders';
+const ids = (...all: number[]) => all as BrokerId[];
+
+/** Machines `m1`, `m2`, … with so many brokers each, whose ids count up from 1. */
+class Cluster {
+  image: MetadataImage;
+
+  constructor(sizes: readonly number[], racks: readonly (string | undefined)[] = [], level = 8) {
+    this.image = emptyImage;
+    this.apply([
+      { type: 'featureLevel', level },
+      { type: 'clusterFormed', clusterId: uuid<ClusterId>(1), nextReplicaId: 4 },
+    ]);
+    for (const [at, size] of sizes.entries())
+      for (let left = size; left > 0; left--) this.register(this.image.brokers.size + 1, `m${at + 1}`, racks[at]);
+  }
+
+  apply(records: readonly MetadataRecord[]): void {
+    this.image = applyRecords(this.image, this.image.index + 1, records).image;
+  }
+
+  register(brokerId: number, machine: string | undefined, rack?: string): void {
+    const asks = { ...brokerRecord(brokerId, 1, rack), machine, roles: ALL_ROLES } as RegisterBroker;
+    this.apply(registrationRecords(this.image, asks, { asked: undefined, isLive: () => true }));
+  }
+
+  create(partitions: number, replicas: number, seed = 1, name = topic): void {
+    const request = { name, partitions, replicas, configs: new Map(), validateOnly: false };
+    this.apply([createTopicRecord(this.image, request, { topicId: name === topic ? topicId : uuid(100 + seed), seed })]);
+  }
+
+  place(...partitions: number[][]): void {
+    this.operate({ type: 'placeTopic', topicId, name: topic, configs: {}, partitions: partitions as BrokerId[][] });
+  }
+
+  operate(operation: Operation, seed = 1): void {
+    const [validateBrokerConfigs, validateTopicConfig] = [() => undefined, () => undefined];
+    const input = { seed, atMs: 0, maxFeatureLevel: () => 8, configuration: { voters: [], outgoing: [], learners: [] } };
+    this.apply(operationRecords(this.image, operation, { ...input, validateBrokerConfigs, validateTopicConfig }));
+  }
+
+  fence(...brokers: number[]): void {
+    this.apply(ids(...brokers).map((brokerId) => ({ type: 'fenceBroker', brokerId })));
+  }
+
+  setControllers(...brokers: number[]): void {
+    const replicas = brokers.map((brokerId, at) => replica(at + 1, brokerId));
+    this.apply([
+      { type: 'setControllers', replicas },
+      { type: 'controllerMembers', voters: replicas, others: [] },
+    ]);
+  }
+
+  /** Brokers that are down count as gone. */
+  evacuate(): void {
+    const leaving = leavers(this.image, () => true);
+    this.apply(evacuate(this.image, leaving).records);
+  }
+
+  /** Of each partition of all topics, where it is to be. */
+  get placed(): BrokerId[][] {
+    const partitions = [...this.image.topics.values()].flatMap((each) => each.partitions);
+    return partitions.map((partition) => wantedReplicas(partition).map(({ brokerId }) => brokerId));
+  }
+
+  machinesOf(brokers: readonly BrokerId[]): (string | undefined)[] {
+    return brokers.map((brokerId) => this.image.brokers.get(brokerId)?.machine);
+  }
+
+  racksOf(brokers: Iterable<BrokerId>): number {
+    const all = [...brokers].map((brokerId) => this.image.brokers.get(brokerId));
+    return new Set(all.map((broker) => broker?.rack ?? broker?.machine)).size;
+  }
+
+  expectApart(replicas: number): void {
+    const sizes = this.placed.flatMap((brokers) => [brokers.length, new Set(this.machinesOf(brokers)).size]);
+    expect(new Set(sizes)).toEqual(new Set([replicas]));
+  }
+}
+
+const spread = (counts: readonly number[]) => Math.max(...counts) - Math.min(...counts);
+const countsOf = <T>(keys: Iterable<T>, all: readonly T[]) => [...new Set(keys)].map((key) => all.filter((each) => each === key).length);
+
+const layout = fc.record({
+  sizes: fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 1, maxLength: 5 }),
+  racks: fc.array(fc.constantFrom('a', 'b', 'c', undefined), { minLength: 5, maxLength: 5 }),
+  partitions: fc.integer({ min: 1, max: 12 }),
+  draws: fc.array(fc.nat(1000), { minLength: 4, maxLength: 4 }),
+});
+
+function forAll(check: (cluster: Cluster, given: { machines: number; partitions: number; draws: number[] }) => void): void {
+  const property = fc.property(layout, ({ sizes, racks, ...given }) =>
+    check(new Cluster(sizes, racks), { machines: sizes.length, ...given }),
+  );
+  fc.assert(property, { numRuns: 60 });
+}
+
+describe('on any machines and racks', () => {
+  test('a new topic, more partitions, and more or fewer replicas stay apart and use all racks', () => {
+    forAll((cluster, { machines, partitions, draws: [first = 0, second = 0, seed = 0] }) => {
+      const check = (replicas: number) => {
+        cluster.expectApart(replicas);
+        const racks = Math.min(replicas, cluster.racksOf(cluster.image.brokers.keys()));
+        expect(new Set(cluster.placed.map((brokers) => cluster.racksOf(brokers)))).toEqual(new Set([racks]));
+      };
+      const [before, after] = [(first % machines) + 1, (second % machines) + 1];
+      cluster.create(partitions, before, seed);
+      cluster.operate({ type: 'growTopic', topic, partitions: partitions + 3 }, seed);
+      check(before);
+      cluster.operate({ type: 'setReplicationFactor', topic, replicas: after }, seed);
+      check(after);
+    });
+  });
+
+  test('replicas of brokers that are gone, and those that a recovery owes, stay apart', () => {
+    forAll((cluster, { machines, partitions, draws }) => {
+      const replicas = Math.min(3, machines);
+      cluster.create(partitions, replicas, draws[0]);
+      const { replicaId } = cluster.image.topics.get(topicId)!.partitions[0]!.replicas[0]!;
+      cluster.apply([{ type: 'recoverPartition', topicId, partition: 0, replicaId, leaderEpoch: 9, endOffset: 0, lastTerm: 0, atMs: 0 }]);
+      cluster.apply(restoreReplicas(cluster.image).records);
+      cluster.expectApart(replicas);
+      cluster.fence(...draws.slice(1).map((draw) => (draw % cluster.image.brokers.size) + 1));
+      cluster.evacuate();
+      cluster.expectApart(replicas);
+    });
+  });
+
+  test('a balance spreads any placement over the machines as evenly as they allow, and then has nothing to do', () => {
+    forAll((cluster, { partitions, draws }) => {
+      const brokers = [...cluster.image.brokers.values()].map((broker) => ({ ...broker, takes: true }));
+      const all = brokers.map(({ brokerId }) => brokerId);
+      const planned = Array.from({ length: partitions }, (_, partition) => {
+        const from = (partition * draws[0]!) % all.length;
+        return { topic, partition, replicas: [...all, ...all].slice(from, from + Math.min(all.length, (draws[1]! % 5) + 1)), bytes: 1 };
+      });
+      const targets = new Map(planBalance(brokers, planned).map(({ partition, target }) => [partition, target]));
+      const after = planned.map((each) => ({ ...each, replicas: [...(targets.get(each.partition) ?? each.replicas)] }));
+      for (const { replicas } of after) {
+        const held = cluster.machinesOf(replicas);
+        const withRoom = cluster.machinesOf(all.filter((brokerId) => !replicas.includes(brokerId)));
+        expect(Math.max(...countsOf(held, held)) - Math.min(...countsOf(withRoom, held))).toBeLessThanOrEqual(1);
+      }
+      expect(planBalance(brokers, after)).toEqual([]);
+    });
+  });
+});
+
+test('on equal machines every process holds and leads as much, within one', () => {
+  const few = fc.integer({ min: 1, max: 4 });
+  const property = fc.property(
+    few,
+    few,
+    few,
+    fc.integer({ min: 1, max: 30 }),
+    fc.boolean(),
+    (machines, size, replicas, partitions, oneRack) => {
+      const cluster = new Cluster(Array(machines).fill(size), oneRack ? Array(machines).fill('a') : []);
+      cluster.create(partitions, Math.min(replicas, machines), partitions);
+      const leaders = cluster.placed.flatMap((brokers) => brokers.slice(0, 1));
+      for (const all of [cluster.placed.flat(), leaders])
+        expect(spread(countsOf(cluster.image.brokers.keys(), all))).toBeLessThanOrEqual(1);
+    },
+  );
+  fc.assert(property, { numRuns: 60 });
+});
+
+test('three partitions on three machines are led by three machines', () => {
+  for (let seed = 0; seed < 10; seed++) {
+    const cluster = new Cluster([4, 4, 4]);
+    cluster.create(3, 3, seed);
+    expect(cluster.machinesOf(cluster.placed.flatMap((brokers) => brokers.slice(0, 1))).sort()).toEqual(['m1', 'm2', 'm3']);
+  }
+});
+
+test('topics of one partition fill the processes of a small machine evenly, beside large ones', () => {
+  const cluster = new Cluster([2, 6, 6]);
+  for (let seed = 0; seed < 30; seed++) cluster.create(1, 3, seed, `topic-${seed}`);
+  expect(countsOf(cluster.image.brokers.keys(), cluster.placed.flat())).toEqual([15, 15, ...Array(12).fill(5)]);
+});
+
+describe('three machines with two brokers each', () => {
+  const three = (...partitions: number[][]) => {
+    const cluster = new Cluster([2, 2, 2]);
+    if (partitions.length > 0) cluster.place(...partitions);
+    return cluster;
+  };
+  const change = (cluster: Cluster, machine: string, state: BrokerState) =>
+    refusalOf(() => cluster.operate({ type: 'changeMachineState', machine, state, force: false }));
+  const states = ({ image }: Cluster) => [...image.brokers.values()].map(({ state }) => state[0]).join('');
+
+  test('while one is down, nothing gets three replicas, and its replicas wait for it', () => {
+    const cluster = three([1, 3, 5]);
+    cluster.fence(5, 6);
+    const tooFew = /^INVALID_REPLICATION_FACTOR: a replication factor of 3 needs as many live machines, there are 2 live machines: /;
+    expect(refusalOf(() => cluster.create(1, 3, 1, 'other'))).toMatch(tooFew);
+    expect(refusalOf(() => cluster.operate({ type: 'growTopic', topic, partitions: 2 }))).toMatch(tooFew);
+    expect(refusalOf(() => cluster.operate({ type: 'setReplicationFactor', topic, replicas: 4 }))).toMatch(
+      /3 replicas, not 4: .* machines/,
+    );
+    cluster.evacuate();
+    expect(cluster.placed).toEqual([[1, 3, 5]]);
+  });
+
+  test('the replicas of one process that is gone go to the other one of its machine', () => {
+    const cluster = three([1, 3, 5]);
+    cluster.fence(5);
+    cluster.evacuate();
+    expect(cluster.placed).toEqual([[1, 3, 6]]);
+  });
+
+  test('of too many replicas, one that shares its machine goes first', () => {
+    const cluster = new Cluster([2, 2, 2], ['a', 'a', 'a']);
+    cluster.place([1, 2, 3, 5]);
+    cluster.operate({ type: 'setReplicationFactor', topic, replicas: 3 });
+    expect(cluster.placed).toEqual([[1, 3, 5]]);
+  });
+
+  test('one is drained at a time, by its name in any case', () => {
+    const cluster = three([1, 3, 5], [2, 4, 6]);
+    expect([change(cluster, ' M1', 'draining'), states(cluster)]).toEqual(['none', 'ddaaaa']);
+    expect(change(cluster, 'm2', 'draining')).toMatch(/^INELIGIBLE_REPLICA: without machine m2, orders-0, orders-1 .*undrain broker 1/);
+    expect(change(cluster, 'm7', 'draining')).toBe("BROKER_ID_NOT_REGISTERED: There is no machine 'm7': there are m1, m2, m3.");
+    expect([change(cluster, 'm1', 'active'), states(cluster)]).toEqual(['none', 'aaaaaa']);
+  });
+
+  test('the drain of one broker counts the others of its machine', () => {
+    const drain = (cluster: Cluster) =>
+      refusalOf(() => cluster.operate({ type: 'changeBrokerState', brokerId: 1 as BrokerId, state: 'draining', force: false }));
+    expect(drain(three([1, 2, 3]))).toMatch(/without machine m1, orders-0 .*flotilla cluster balance$/);
+    const lacking = three([2, 4, 6]);
+    lacking.fence(4);
+    expect(drain(lacking)).toMatch(/start broker 4/);
+    const quorum = three();
+    quorum.setControllers(1, 2, 3);
+    expect(drain(quorum)).toMatch(/without machine m1, the metadata quorum would have no majority/);
+  });
+
+  test('one leaves when a fourth is there, and nothing moves between its brokers', () => {
+    const cluster = three([1, 3, 5], [2, 4, 6]);
+    expect(change(cluster, 'm3', 'decommissioning')).toMatch(/only 2 other machines are live .* add a machine/);
+    cluster.register(7, 'm4');
+    cluster.setControllers(1, 3, 6);
+    expect([change(cluster, 'm3', 'decommissioning'), states(cluster)]).toEqual([
+      expect.stringMatching(/broker 6 is a controller/),
+      'aaaaaaa',
+    ]);
+    cluster.setControllers(1, 3, 7);
+    expect(change(cluster, 'm3', 'decommissioning')).toBe('none');
+    cluster.evacuate();
+    expect(cluster.placed.join(' ')).toBe('1,3,7 2,4,7');
+  });
+
+  test('a machine gets a second controller only when every machine has one', () => {
+    const cluster = three();
+    cluster.setControllers(1);
+    const add = (...brokers: number[]) => refusalOf(() => cluster.operate({ type: 'changeControllers', add: ids(...brokers), remove: [] }));
+    expect(add(2, 3)).toMatch(/broker 2 .* its machine m1 would have two. Add broker 5/);
+    expect(add(3, 4)).toMatch(/its machine m2 would have two/);
+    expect([add(3, 5), add(2, 4)]).toEqual(['none', 'none']);
+  });
+});
+
+test('a registration sets, changes and removes the machine, which outlives a move of the cluster', () => {
+  const cluster = new Cluster([1]);
+  cluster.register(1, 'other');
+  cluster.apply(forgottenAddresses(cluster.image, { brokerId: 1 as BrokerId, peerAddress: 'elsewhere:1' }));
+  expect(cluster.image.brokers.get(1 as BrokerId)).toMatchObject({ machine: 'other', peerAddress: '' });
+  const plain = new Cluster([1]);
+  plain.register(1, undefined);
+  expect(plain.machinesOf(ids(1))).toEqual([undefined]);
+  expect(refusalOf(() => new Cluster([1], [], 7))).toMatch(/^UNSUPPORTED_VERSION: this needs feature level 8/);
+});
