@@ -20,7 +20,7 @@ export interface ProducerOptions {
   readonly idempotent?: boolean | undefined;
   /** Default: none. Codecs that are not at hand are refused here (UNSUPPORTED_COMPRESSION_TYPE). */
   readonly compression?: CompressionName | undefined;
-  /** Default: Kafka's murmur2 of the key; records without a key stay with a partition for 16 KiB, then go to the next. */
+  /** Default: Kafka's murmur2 of the key; records without a key stay with a partition for 16 KiB (with a backlog, for up to one batch), then go to the next. */
   readonly partitioner?: Partitioner | undefined;
   /** Milliseconds from `send` to REQUEST_TIMED_OUT, retries included. Default 120,000. */
   readonly deliveryTimeoutMs?: number | undefined;

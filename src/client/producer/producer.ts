@@ -36,7 +36,12 @@ export class Producer extends Sender implements AsyncDisposable {
   constructor(cluster: Cluster, options: ProducerOptions, onClosed: (producer: Producer) => void) {
     const settings = checkOptions(cluster.observer, options, cluster.codecs);
     const streams = new ProduceStreams(cluster, settings.streams);
-    const parts = { cluster, settings, streams, defaultPartitioner: new DefaultPartitioner(cluster.environment.uint32()) };
+    const parts = {
+      cluster,
+      settings,
+      streams,
+      defaultPartitioner: new DefaultPartitioner(cluster.environment.uint32(), settings.maxBatchBytes),
+    };
     super(parts, settings.queues);
     this.#parts = parts;
     this.#onClosed = onClosed;

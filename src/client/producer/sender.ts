@@ -391,7 +391,7 @@ export abstract class Sender implements QueueOwner {
     let partition: number;
     try {
       const chosen = record.partition ?? this.#partitioner?.(name, record.key, count);
-      partition = chosen ?? this.#defaultPartitioner.partition(name, record.key, size, count);
+      partition = chosen ?? this.#defaultPartitioner.partition(name, record.key, size, count, this.#buffer.bytes);
       if (typeof partition !== 'number') throw new TypeError(`it gives a number, not ${shown(partition)}`);
       if (!(Number.isInteger(partition) && partition >= 0 && partition < count)) throw noSuchPartition(topic.state, partition);
     } catch (error) {
