@@ -61,7 +61,8 @@ ENV PATH=/usr/local/bin:/usr/bin:/bin \
   NODE_COMPILE_CACHE=/flotilla/compiled \
   # What `flotilla dev` gives its brokers as well (src/platform/heap.ts): a small young generation, and freed buffers go back to the system.
   NODE_OPTIONS=--max-semi-space-size=2 \
-  MALLOC_MMAP_THRESHOLD_=262144 \
+  MALLOC_MMAP_THRESHOLD_=4194304 \
+  MALLOC_TRIM_THRESHOLD_=16777216 \
   MALLOC_ARENA_MAX=1 \
   FLOTILLA_LOG_DIRS=/var/lib/flotilla \
   # /livez and /readyz, for whatever runs the container.

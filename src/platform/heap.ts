@@ -1,7 +1,6 @@
 /**
- * How V8 collects in a broker, whose heap is small (20 MB) while what passes through it are buffers outside of the heap. V8 counts those bytes
- * against the heap's next limit, which is near for a small heap: it marked all of the heap for every 8 MB received, on four threads, for 40%
- * of a broker's CPU time.
+ * How V8 collects in a broker, whose heap is small while many buffers pass through it. V8 counts those bytes against the heap's next limit, so by default
+ * it marks the whole heap for every 8 MB that the broker has not freed itself (base/counted-buffers.ts).
  */
 import { setFlagsFromString } from 'node:v8';
 
@@ -21,10 +20,14 @@ export function brokerHeapFlags(replicas: number): readonly string[] {
 }
 
 /**
- * For the environment of a broker's process, where its C library is glibc: buffers from 256 KiB on are given back to the system when they are freed.
- * By default glibc keeps what it has seen freed, up to 32 MiB a buffer and with an arena for each thread: 40 MB more resident under load.
+ * For the environment of a broker's process, where its C library is glibc. The buffer of a message is used again once it is freed, since fresh memory
+ * costs a page fault for each 4 KiB. Buffers from 4 MiB on, and free memory beyond 16 MiB, go back to the system. All threads share one arena.
  */
-export const brokerMallocSettings: Readonly<Record<string, string>> = { MALLOC_MMAP_THRESHOLD_: '262144', MALLOC_ARENA_MAX: '1' };
+export const brokerMallocSettings: Readonly<Record<string, string>> = {
+  MALLOC_MMAP_THRESHOLD_: '4194304',
+  MALLOC_TRIM_THRESHOLD_: '16777216',
+  MALLOC_ARENA_MAX: '1',
+};
 
 /** What can be set in a running process. On the command line, a flag that changes `v8.cachedDataVersionTag()` makes Node compile its own modules anew. */
 export function tuneHeap(): void {
