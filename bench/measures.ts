@@ -4,10 +4,12 @@ import type { connect } from '../src/client/index.ts';
 type Client = Awaited<ReturnType<typeof connect>>;
 
 export const RECORD_BYTES = 1024;
+/** Enough for 10,000 partitions on a slow machine. */
+const CREATE_WITHIN_MS = 240_000;
 
 /** A topic with a leader for every partition. */
 export async function makeTopic(client: Client, name: string, partitions = 3, replicas = 3): Promise<void> {
-  await client.admin.createTopic({ name, partitions, replicas });
+  await client.admin.createTopic({ name, partitions, replicas }, { timeoutMs: CREATE_WITHIN_MS });
 }
 
 export interface Throughput {
@@ -24,6 +26,8 @@ export interface Amount {
   readonly seconds?: number;
   readonly bytes?: number;
   readonly atMostSeconds?: number;
+  /** True: each record has another key, so a topic's partitions fill evenly at every moment. Default: no keys. */
+  readonly keyed?: boolean;
 }
 
 const SAMPLE_MS = 500;
@@ -32,7 +36,7 @@ const SAMPLE_MS = 500;
 export async function measureProduce(
   client: Client,
   topic: string,
-  { seconds = 0, bytes = 0, atMostSeconds = Number.POSITIVE_INFINITY }: Amount,
+  { seconds = 0, bytes = 0, atMostSeconds = Number.POSITIVE_INFINITY, keyed = false }: Amount,
 ): Promise<Throughput & { readonly samples: readonly Point[] }> {
   const producer = client.producer();
   const value = new Uint8Array(RECORD_BYTES).map((_, i) => (i * 131) & 0xff);
@@ -47,7 +51,7 @@ export async function measureProduce(
       samples.push([elapsed, ((sent - sample.sent) * RECORD_BYTES) / 1e3 / (now - sample.ms)]);
       sample = { ms: now, sent };
     }
-    for (let i = 0; i < 256; i++) producer.enqueue(topic, { value });
+    for (let i = 0; i < 256; i++) producer.enqueue(topic, keyed ? { key: String(sent + i), value } : { value });
     sent += 256;
     await producer.ready();
   }

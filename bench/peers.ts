@@ -5,14 +5,14 @@
  *   --peers DIR              where the peers' scripts are, or $FLOTILLA_PEERS: see MISSING below for what is expected there
  *   --rounds N               default 3
  *   --only produce,gap       some parts: ready (always), produce, latency, consume, gap
- *   --systems flotilla,nats  some systems
+ *   --systems flotilla,nats  some systems: flotilla, kafka (its producer's default batches), kafka-256k (batches of 256 KiB), nats
  *   --megabytes N            to produce and to consume in a round, after a warm-up; default 600
  *   --json                   one object at the end: every round, the medians and the ratios
  */
 import { parseArgs } from 'node:util';
 import { chosen, median } from './figures.ts';
 import { measureFlotilla } from './peers/flotilla.ts';
-import { measureKafka } from './peers/kafka.ts';
+import { LARGE_BATCHES, measureKafka } from './peers/kafka.ts';
 import { measureNats } from './peers/nats.ts';
 import { PARTS, Peer, PeerError, type Plan, RECORD_BYTES, type Result } from './peers/system.ts';
 
@@ -27,7 +27,8 @@ Flotilla alone: --systems flotilla.`;
 
 const PID_FILES = { kafka: 'data/pids', nats: 'pids' } as const;
 
-const SYSTEMS = ['flotilla', 'kafka', 'nats'] as const;
+const OTHERS = ['kafka', 'kafka-256k', 'nats'] as const;
+const SYSTEMS = ['flotilla', ...OTHERS] as const;
 type SystemName = (typeof SYSTEMS)[number];
 
 interface Figure {
@@ -39,11 +40,12 @@ interface Figure {
 
 const FIGURES: readonly Figure[] = [
   { name: 'start to ready, ms', of: 'readyMs', goals: {} },
-  { name: 'produce, MB/s', of: 'produceMBs', goals: { kafka: { atLeast: 2 }, nats: { atLeast: 1.3 } } },
+  { name: 'produce, MB/s', of: 'produceMBs', goals: { kafka: { atLeast: 2.5 }, 'kafka-256k': { atLeast: 2.5 }, nats: { atLeast: 1.3 } } },
+  { name: 'CPU seconds of the brokers a GB', of: 'cpuSecondsPerGB', goals: {} },
   { name: 'resident, MB a broker (largest)', of: 'residentMB', goals: {} },
   { name: 'one in flight, p50 ms', of: 'p50Ms', goals: { nats: { atMost: 1 } } },
   { name: 'one in flight, p99 ms', of: 'p99Ms', goals: { nats: { atMost: 0.8 } } },
-  { name: 'consume, MB/s', of: 'consumeMBs', goals: { kafka: { atLeast: 0.65 } } },
+  { name: 'consume, MB/s', of: 'consumeMBs', goals: { kafka: { atLeast: 2.5 }, 'kafka-256k': { atLeast: 2.5 } } },
   { name: 'longest gap after kill -9, ms', of: 'gapMs', goals: {} },
 ];
 
@@ -90,9 +92,10 @@ function peersFor(systems: ReadonlySet<SystemName>): ReadonlyMap<SystemName, Pee
   const peers = new Map<SystemName, Peer>();
   for (const system of systems) {
     if (system === 'flotilla') continue;
-    const peer = directory === undefined ? undefined : new Peer(directory, system, PID_FILES[system]);
+    const script = system === 'nats' ? 'nats' : 'kafka';
+    const peer = directory === undefined ? undefined : new Peer(directory, script, PID_FILES[script]);
     if (peer === undefined) throw new PeerError(MISSING);
-    if (!peer.isThere) throw new PeerError(`${directory} holds no ${system}/${system}.\n\n${MISSING}`);
+    if (!peer.isThere) throw new PeerError(`${directory} holds no ${script}/${script}.\n\n${MISSING}`);
     peers.set(system, peer);
   }
   return peers;
@@ -101,7 +104,7 @@ function peersFor(systems: ReadonlySet<SystemName>): ReadonlyMap<SystemName, Pee
 async function measure(system: SystemName, plan: Plan, peers: ReadonlyMap<SystemName, Peer>): Promise<Result> {
   const peer = peers.get(system);
   if (peer === undefined) return measureFlotilla(plan);
-  return system === 'kafka' ? measureKafka(peer, plan) : measureNats(peer, plan);
+  return system === 'nats' ? measureNats(peer, plan) : measureKafka(peer, plan, system === 'kafka' ? [] : LARGE_BATCHES);
 }
 
 interface Row {
@@ -117,7 +120,7 @@ function row({ name, of, goals }: Figure, rounds: readonly { readonly [system in
     if (numbers.length > 0) medians[system] = rounded(median(numbers));
   }
   const ratios: { [system in SystemName]?: { ratio: number; goal?: string; reached?: boolean } } = {};
-  for (const other of ['kafka', 'nats'] as const) {
+  for (const other of OTHERS) {
     const [mine, theirs] = [medians.flotilla, medians[other]];
     if (mine === undefined || theirs === undefined || theirs === 0) continue;
     const ratio = rounded(mine / theirs);
@@ -130,11 +133,11 @@ function row({ name, of, goals }: Figure, rounds: readonly { readonly [system in
 }
 
 function print(rows: readonly Row[]): void {
-  const columns = ['median of the rounds', 'flotilla', 'kafka', 'nats', 'to kafka', 'to nats'];
+  const columns = ['median of the rounds', ...SYSTEMS, ...OTHERS.map((other) => `to ${other}`)];
   console.log(`\n${line(columns)}`);
   for (const { name, medians, ratios } of rows) {
     if (Object.keys(medians).length === 0) continue;
-    const shares = (['kafka', 'nats'] as const).map((other) => {
+    const shares = OTHERS.map((other) => {
       const share = ratios[other];
       if (share === undefined) return '-';
       return share.goal === undefined ? `${share.ratio}` : `${share.ratio} (${share.goal}: ${share.reached ? 'yes' : 'no'})`;
@@ -145,7 +148,7 @@ function print(rows: readonly Row[]): void {
 
 function line(cells: readonly string[]): string {
   return cells
-    .map((cell, i) => (i === 0 ? cell.padEnd(34) : cell.padEnd(i <= SYSTEMS.length ? 11 : 22)))
+    .map((cell, i) => (i === 0 ? cell.padEnd(34) : cell.padEnd(i <= SYSTEMS.length ? 12 : 22)))
     .join('')
     .trimEnd();
 }

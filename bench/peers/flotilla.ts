@@ -1,7 +1,7 @@
 import { connect } from '../../src/client/index.ts';
 import { DevCluster } from '../dev-cluster.ts';
 import { makeTopic, measureConsume, measureGap, measureLatency, measureProduce } from '../measures.ts';
-import { largestResident, type Plan, RECORD_BYTES, type Result } from './system.ts';
+import { cpuSecondsOf, largestResident, type Plan, RECORD_BYTES, type Result, recordsToMB } from './system.ts';
 
 const LATENCY_RECORDS = 2000;
 const WARM_UP_SHARE = 1 / 3;
@@ -14,9 +14,11 @@ export async function measureFlotilla({ parts, records }: Plan): Promise<Result>
   let result: Result = { readyMs: cluster.readyMs };
   if (parts.has('produce') || parts.has('consume')) {
     await measureProduce(client, 'warm', { bytes: records * RECORD_BYTES * WARM_UP_SHARE });
+    const pids = [1, 2, 3].map((broker) => cluster.pid(broker));
+    const before = cpuSecondsOf(pids);
     const { megabytesPerSecond } = await measureProduce(client, 'load', { bytes: records * RECORD_BYTES });
-    const residentMB = largestResident([1, 2, 3].map((broker) => cluster.pid(broker)));
-    result = { ...result, produceMBs: megabytesPerSecond, residentMB };
+    const cpuSecondsPerGB = (1000 * (cpuSecondsOf(pids) - before)) / recordsToMB(records);
+    result = { ...result, produceMBs: megabytesPerSecond, cpuSecondsPerGB, residentMB: largestResident(pids) };
   }
   if (parts.has('latency')) {
     // NATS gets the same warm-up.

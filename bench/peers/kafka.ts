@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { JavaClient, numberIn } from './java-client.ts';
 import {
+  cpuSecondsOf,
   GAP_RECORDS_PER_SECOND,
   largestResident,
   PARTITIONS,
@@ -11,6 +12,7 @@ import {
   pause,
   type Result,
   readyAfter,
+  recordsToMB,
 } from './system.ts';
 
 const BROKERS = 3;
@@ -22,15 +24,18 @@ const GAP_SECONDS = 30;
 /** Until the load's JVM has started and sends. */
 const KILL_AFTER_MS = 8000;
 
-/** Apache Kafka with its defaults: acks=all, its own batches, the page cache. */
-export async function measureKafka(peer: Peer, { parts, records }: Plan): Promise<Result> {
+/** A producer that is tuned for throughput. Its buffer is as large as that of Flotilla's SDK. */
+export const LARGE_BATCHES = ['batch.size=262144', 'linger.ms=5', 'buffer.memory=67108864', 'max.request.size=8388608'];
+
+/** Apache Kafka with acks=all, in the page cache. `producer`: the settings that differ from its defaults. */
+export async function measureKafka(peer: Peer, { parts, records }: Plan, producer: readonly string[] = []): Promise<Result> {
   await peer.install();
   try {
     const ready = readyAfter(async () => (await brokersKnown()) === BROKERS);
     const [readyMs] = await Promise.all([ready, peer.run('up', String(BROKERS))]);
     const client = new JavaClient(peer, BOOTSTRAP);
     let result: Result = { readyMs };
-    if (parts.has('produce') || parts.has('consume')) result = { ...result, ...(await produce(client, peer, records)) };
+    if (parts.has('produce') || parts.has('consume')) result = { ...result, ...(await produce(client, peer, records, producer)) };
     if (parts.has('latency')) result = { ...result, ...(await latency(client)) };
     if (parts.has('consume')) result = { ...result, consumeMBs: await client.consumeMBs('load', records) };
     if (parts.has('gap')) result = { ...result, gapMs: await gap(client, peer) };
@@ -40,11 +45,14 @@ export async function measureKafka(peer: Peer, { parts, records }: Plan): Promis
   }
 }
 
-async function produce(client: JavaClient, peer: Peer, records: number): Promise<Result> {
+async function produce(client: JavaClient, peer: Peer, records: number, settings: readonly string[]): Promise<Result> {
   await client.createTopic('warm', PARTITIONS);
   await client.createTopic('load', PARTITIONS);
-  await client.produceMBs('warm', Math.ceil(records * WARM_UP_SHARE));
-  return { produceMBs: await client.produceMBs('load', records), residentMB: largestResident(peer.pids()) };
+  await client.produceMBs('warm', Math.ceil(records * WARM_UP_SHARE), ...settings);
+  const before = cpuSecondsOf(peer.pids());
+  const produceMBs = await client.produceMBs('load', records, ...settings);
+  const cpuSecondsPerGB = (1000 * (cpuSecondsOf(peer.pids()) - before)) / recordsToMB(records);
+  return { produceMBs, cpuSecondsPerGB, residentMB: largestResident(peer.pids()) };
 }
 
 async function latency(client: JavaClient): Promise<Result> {

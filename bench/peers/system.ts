@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { usageOf } from '../dev-cluster.ts';
+import { sum } from '../figures.ts';
 
 export const PARTS = ['ready', 'produce', 'latency', 'consume', 'gap'] as const;
 export type Part = (typeof PARTS)[number];
@@ -19,6 +20,8 @@ const STOP_WITHIN_MS = 15_000;
 export interface Result {
   readonly readyMs?: number | undefined;
   readonly produceMBs?: number | undefined;
+  /** Of the three brokers together, while they took what was produced. */
+  readonly cpuSecondsPerGB?: number | undefined;
   readonly residentMB?: number | undefined;
   readonly p50Ms?: number | undefined;
   readonly p99Ms?: number | undefined;
@@ -108,6 +111,11 @@ function kill(pid: number): void {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
   }
+}
+
+/** All that these processes have used so far. */
+export function cpuSecondsOf(pids: readonly number[]): number {
+  return sum(pids.map((pid) => usageOf(pid)?.cpuSeconds ?? Number.NaN));
 }
 
 /** MB of the largest. */
