@@ -1,7 +1,7 @@
 /** Simulated clusters whose brokers share machines. */
 import { expect, test } from 'vitest';
 import { OFFSETS_TOPIC } from '../../src/base/internal-topics.ts';
-import { SimWorld } from './sim-world.ts';
+import { SimWorld } from '../broker/sim-world.ts';
 
 const settings = { 'offsets.topic.num.partitions': 2, 'broker.replace.after.ms': 1_000 };
 
