@@ -88,6 +88,7 @@ class RoutedController implements ControllerRouter {
   #closed = false;
   /** Each ends a pause or a repeatable try that another leader has made pointless. */
   readonly #waiting = new Set<AbortController>();
+  #leaderChanges = 0;
 
   constructor(route: ControllerRoute) {
     this.#route = route;
@@ -152,6 +153,7 @@ class RoutedController implements ControllerRouter {
   }
 
   leaderChanged(): void {
+    this.#leaderChanges++;
     this.#hint = undefined;
     this.#turn = 0;
     for (const waiting of this.#waiting) waiting.abort();
@@ -173,11 +175,15 @@ class RoutedController implements ControllerRouter {
     done: readonly ErrorCode[] = [],
   ): Promise<T> {
     let failures = 0;
+    let leaderChanges = this.#leaderChanges;
     let mayBeDone = false;
     let last = 'no controller was asked';
     for (;;) {
       if (signal.aborted) throw new FlotillaError('REQUEST_TIMED_OUT', `no controller answered in time; the last try: ${last}`);
       if (this.#closed) throw new FlotillaError('BROKER_NOT_AVAILABLE', 'this broker is stopping: ask another');
+      // The failures before an election say nothing about how long the new leader takes.
+      if (leaderChanges !== this.#leaderChanges) failures = 0;
+      leaderChanges = this.#leaderChanges;
       const target = this.#target();
       if (target !== undefined) {
         try {
