@@ -26,6 +26,12 @@ const ALWAYS_LOADED: Readonly<Record<BundledCommand, readonly string[]>> = {
   dev: ['cli/program', 'cli/session', 'cli/commands/dev'],
 };
 
+/** What the tree of commands may choose for a command. */
+const CHOSEN: Readonly<Record<BundledCommand, readonly string[]>> = {
+  start: ['commands/start', 'processes/supervised'],
+  dev: ['commands/dev'],
+};
+
 /** The packages that a start needs, with all that they need. Others are loaded from node_modules when they are used, as native code must be. */
 const BUNDLED_PACKAGES = /^(?:@bufbuild\/protobuf|@grpc\/grpc-js|commander|picocolors|pino|yaml)(?:\/|$)/;
 /** gRPC loads it for channelz and ORCA alone. */
@@ -111,8 +117,8 @@ function isLeftOut(id: string, importer: string, command: BundledCommand): boole
   if (id === ENTRY || isAbsolute(id)) return false;
   if (!id.startsWith('.')) return !BUNDLED_PACKAGES.test(id);
   // The tree of commands names all the others, and none of them can be chosen.
-  const [, other] = /^\.\.?\/((?:commands|demo|security)\/[\w-]+)\./.exec(id) ?? [];
-  return /^cli\/(?:program\.|arguments\/)/.test(importer) && other !== undefined && other !== `commands/${command}`;
+  const [, other] = /^\.\.?\/((?:commands|demo|processes|security)\/[\w-]+)\./.exec(id) ?? [];
+  return /^cli\/(?:program\.|arguments\/)/.test(importer) && other !== undefined && !CHOSEN[command].includes(other);
 }
 
 /** Reads each file for rolldown, so that `inputs` has the checksum of exactly what was bundled. */
