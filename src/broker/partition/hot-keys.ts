@@ -9,7 +9,7 @@ import { release, retain } from '../../base/counted-buffers.ts';
 import { type Environment, randomBelow } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
-import { decodeBatch } from '../../record/batch.ts';
+import { decodeRecordsOf, readBatchHeader } from '../../record/batch.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import { murmur2 } from '../../record/partitioner.ts';
 
@@ -164,16 +164,21 @@ export class HotKeys {
     this.#chosen = undefined;
     this.#candidates = 0;
     const nowMs = environment.monotonicMs();
-    this.#paidMs = nowMs + (1000 * Math.max(LEAST_SAMPLED_BYTES, batch.length)) / SAMPLED_BYTES_PER_SECOND;
     const name = keyOf(of.topicId, of.partition);
     const sketch = this.#sketches.get(name) ?? new KeySketch(nowMs);
     sketch.age(nowMs);
+    // The work goes by the bytes decompressed.
+    let bytes = 0;
     try {
-      for (const { key } of decodeBatch(batch, { compression, maxBytes: MAX_DECOMPRESSED_BYTES })) sketch.add(key);
+      const { payload, records } = decodeRecordsOf(batch, { compression, maxBytes: MAX_DECOMPRESSED_BYTES }, readBatchHeader(batch));
+      bytes = payload.length;
+      for (const { key } of records) sketch.add(key);
     } catch (error) {
       // A codec that this broker lacks, or too much: nobody asked for it to be looked into.
       if (!(error instanceof FlotillaError)) throw error;
+      if (error.code === 'MESSAGE_TOO_LARGE') bytes = MAX_DECOMPRESSED_BYTES;
     }
+    this.#paidMs = nowMs + (1000 * Math.max(LEAST_SAMPLED_BYTES, batch.length, bytes)) / SAMPLED_BYTES_PER_SECOND;
     release(batch);
     this.#sketches.delete(name);
     this.#sketches.set(name, sketch);

@@ -125,6 +125,16 @@ describe('hot keys of a broker', () => {
     expect(looked).toBeLessThanOrEqual((10 * SAMPLED_BYTES_PER_SECOND) / LEAST_SAMPLED_BYTES + 1);
   });
 
+  it('count a compressed batch by what it takes decompressed', async () => {
+    const batch = batchOf(Array(32).fill('a'), 'gzip', new Uint8Array(SAMPLED_BYTES_PER_SECOND / 64));
+    for (const partition of [0, 1, 2]) {
+      hotKeys.appended(at(partition), batch);
+      await settled();
+      environment.advance(300);
+    }
+    expect([0, 1, 2].map((partition) => hotKeys.of(topicId, partition).length)).toEqual([1, 0, 1]);
+  });
+
   it('are known of the partitions that were sampled last, however many there are', async () => {
     const batch = batchOf(Array.from({ length: 100 }, () => 'a'));
     const sample = async (partition: number) => {
