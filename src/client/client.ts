@@ -1,7 +1,7 @@
 import type { Cryptography } from '../base/cryptography.ts';
 import { type Environment, silentLogger } from '../base/environment.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
-import { CompressionTable } from '../record/compression.ts';
+import { type BackgroundCompression, CompressionTable } from '../record/compression.ts';
 import { crc32c } from '../record/crc32c.ts';
 import type { Crc32c } from '../record/types.ts';
 import type { Connect } from '../rpc/types.ts';
@@ -36,6 +36,8 @@ export interface ClientPlatform {
   readonly confidential?: boolean | undefined;
   /** Default: none. */
   readonly compression?: CompressionTable | undefined;
+  /** @internal What `compression: 'auto'` compresses with. Default: zstd or else gzip of `compression`, on this thread. */
+  readonly autoCodec?: BackgroundCompression | undefined;
   /** Default: JavaScript. */
   readonly crc32c?: Crc32c | undefined;
   /** The most bytes that one batch may have when it is decompressed. Default: 256 MiB. */
@@ -77,7 +79,14 @@ export class Client implements AsyncDisposable {
    * @throws FlotillaError BROKER_NOT_AVAILABLE (no broker answered within connectTimeoutMs), INVALID_REQUEST, UNSUPPORTED_VERSION, ABORTED
    */
   static async open(platform: ClientPlatform, options: ClientOptions): Promise<Client> {
-    const { environment, confidential = false, cryptography, maxDecompressedBytes } = platform;
+    const {
+      environment,
+      confidential = false,
+      cryptography,
+      compression = new CompressionTable(),
+      autoCodec,
+      maxDecompressedBytes,
+    } = platform;
     const settings = checkConnect(options);
     const { bootstrap, signal, connectTimeoutMs = DEFAULT_CONNECT_TIMEOUT_MS, logger, openTelemetry, warnings } = settings;
     if (settings.tls !== undefined && !confidential) throw new FlotillaError('INVALID_REQUEST', 'this platform has no TLS: use connect()');
@@ -87,7 +96,7 @@ export class Client implements AsyncDisposable {
     const identity = { ...settings, environment, confidential, log: observer.log, closing: closing.signal };
     const channels = new Channels(withIdentity(platform.connect, identity));
     const metadata = new MetadataCache(environment, channels, bootstrap, closing.signal);
-    const codecs = { compression: platform.compression ?? new CompressionTable(), crc32c: platform.crc32c ?? crc32c, maxDecompressedBytes };
+    const codecs = { compression, autoCodec, crc32c: platform.crc32c ?? crc32c, maxDecompressedBytes };
     for (const warning of warnings) observer.warnOnce(...warning);
     const tracing = openTelemetry && new Tracing(openTelemetry);
     const reach = new Reach({ environment, channels, metadata, log: observer.log, closing: closing.signal });

@@ -1,10 +1,11 @@
-import { nodeCompressions } from '../platform/compression.ts';
+import { nodeCompressions, quickGzip, quickZstd } from '../platform/compression.ts';
 import { nodeCryptography as cryptography } from '../platform/cryptography.ts';
 import { openChannel, processWarnings } from '../platform/diagnostics.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 import { CompressionTable } from '../record/compression.ts';
 import { crc32c } from '../record/crc32c.ts';
 import type { Crc32c } from '../record/types.ts';
+import { zstdInJavaScript } from '../record/zstd/frames.ts';
 import { clientConnect } from '../rpc/single-stream/channel.ts';
 import { Client } from './client.ts';
 import { type ConnectOptions, checkConnect } from './connect-options.ts';
@@ -21,11 +22,11 @@ import { type ConnectOptions, checkConnect } from './connect-options.ts';
  */
 export async function connect(options: ConnectOptions): Promise<Client> {
   const { codecs = [], tls } = checkConnect(options);
-  const compression = new CompressionTable([...nodeCompressions, ...codecs]);
-  const crc32c = await fastestCrc32c();
+  const compression = new CompressionTable([...nodeCompressions, ...codecs], [zstdInJavaScript]);
+  const batches = { compression, autoCodec: quickZstd ?? quickGzip, crc32c: await fastestCrc32c() };
   const transport = { connect: clientConnect(tls), confidential: tls !== undefined };
   return Client.open(
-    { environment: nodeEnvironment, ...transport, compression, crc32c, cryptography, openChannel, logger: processWarnings },
+    { environment: nodeEnvironment, ...transport, ...batches, cryptography, openChannel, logger: processWarnings },
     options,
   );
 }

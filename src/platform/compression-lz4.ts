@@ -5,8 +5,9 @@
  * The library does not bound its output, so the sizes are added up from the compressed bytes first.
  */
 import { compressFrameSync, decompressFrameSync } from 'lz4-napi';
+import { tooLarge } from '../record/compression.ts';
 import type { Compression } from '../record/types.ts';
-import { damaged, tooLarge } from './compression.ts';
+import { damaged } from './compression.ts';
 
 const LZ4_MAGIC = 0x184d2204;
 /** No block of a frame is larger decompressed; indexed by the block size id in the frame descriptor. */

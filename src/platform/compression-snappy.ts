@@ -5,8 +5,9 @@
  * The library does not bound its output, so the sizes are added up from the compressed bytes first.
  */
 import { compressSync, uncompressSync } from 'snappy';
+import { tooLarge } from '../record/compression.ts';
 import type { Compression } from '../record/types.ts';
-import { damaged, tooLarge } from './compression.ts';
+import { damaged } from './compression.ts';
 
 const XERIAL_MAGIC = Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00);
 const XERIAL_HEADER_BYTES = 16;

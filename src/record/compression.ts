@@ -10,11 +10,28 @@ const remedies: Readonly<Record<CompressionName, string>> = {
   zstd: 'It comes with Node from 22.15 on; run a newer Node.',
 };
 
+/** A codec that can only read. */
+export type Decompression = Pick<Compression, 'name' | 'decompress'>;
+
+/** A codec that may have other threads to work on. One for a simulation has none. */
+export interface BackgroundCompression extends Compression {
+  /** As `compress`. It rejects and never throws. `bytes` must not change until it is done. */
+  compressInBackground?(bytes: Uint8Array): Promise<Uint8Array>;
+}
+
+/** The error for records that take more than `maxBytes` decompressed. */
+export function tooLarge(maxBytes: number): FlotillaError {
+  return new FlotillaError('MESSAGE_TOO_LARGE', `The record batch takes more than ${maxBytes} bytes decompressed, which is the limit.`);
+}
+
 /** The codecs at hand, by name: injected, because they are native or asynchronous and differ between broker, client and simulation. */
 export class CompressionTable {
   private readonly codecs = new Map<CompressionName, Compression>();
+  private readonly fallbacks: readonly Decompression[];
 
-  constructor(codecs: Iterable<Compression> = []) {
+  /** `fallbacks` read what no codec is there for. */
+  constructor(codecs: Iterable<Compression> = [], fallbacks: readonly Decompression[] = []) {
+    this.fallbacks = fallbacks;
     for (const codec of codecs) this.register(codec);
   }
 
@@ -26,6 +43,11 @@ export class CompressionTable {
 
   has(name: CompressionName): boolean {
     return name === 'none' || this.codecs.has(name);
+  }
+
+  /** What reads this type. @throws as {@link get} */
+  reader(name: CompressionName): Decompression {
+    return this.codecs.get(name) ?? this.fallbacks.find((fallback) => fallback.name === name) ?? this.get(name);
   }
 
   /** @throws FlotillaError UNSUPPORTED_COMPRESSION_TYPE that says what to install. */

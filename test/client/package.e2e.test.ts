@@ -115,6 +115,36 @@ test.each([...nodes()])('produces and consumes on Node %i', (major, node) => {
   expect(stdout).toMatch(new RegExp(`^${major}\\..*: 200\n$`));
 });
 
+const autoProgram = `
+import { connect } from '@flotilla/client';
+
+const [bootstrap, topic, task] = process.argv.slice(2);
+const client = await connect({ bootstrap });
+const values = Array.from({ length: 5000 }, (_, at) => JSON.stringify({ flight: at, origin: 'ATL', destination: 'BOS' }));
+if (task === 'write') {
+  await client.admin.createTopic({ name: topic, partitions: 1 });
+  await client.producer({ compression: 'auto' }).sendBatch(topic, values.map((value) => ({ value })));
+  if (client.statistics.sent.bytes > values.join('').length / 2) throw new Error('it is not compressed');
+} else {
+  for await (const { offset, value } of client.consumer({ topics: [topic], from: 'beginning' })) {
+    if (Buffer.from(value).toString() !== values[offset]) throw new Error(offset + ' is another record');
+    if (offset === values.length - 1) break;
+  }
+}
+await client.close();
+`;
+
+test('reads on the oldest Node what compression auto writes on the newest, and the other way round', () => {
+  writeFileSync(app.join('auto.js'), autoProgram);
+  const all = new Map(nodes());
+  const oldest = all.get(Math.min(...all.keys()))!;
+  const run = (node: string, ...args: string[]) => execFileSync(node, ['auto.js', cluster.bootstrap, ...args], { cwd: app.path });
+  run(process.execPath, 'auto-new', 'write');
+  run(oldest, 'auto-new', 'read');
+  run(oldest, 'auto-old', 'write');
+  run(process.execPath, 'auto-old', 'read');
+});
+
 test('has types that any TypeScript program can be checked with', () => {
   const typed = `
 import { type Client, connect, type ConsumerRecord } from '@flotilla/client';

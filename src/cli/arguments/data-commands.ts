@@ -79,7 +79,7 @@ export function defineLog(program: Command, choose: Choose): void {
 }
 
 const ACKS = ['none', 'leader', 'quorum'] as const;
-const CODECS = ['none', 'gzip', 'zstd', 'lz4', 'snappy'] as const;
+const CODECS = ['none', 'auto', 'gzip', 'zstd', 'lz4', 'snappy'] as const;
 const ENCODINGS = ['text', 'base64'] as const;
 const FORMATS = ['value', 'key-value', 'json'] as const;
 
@@ -89,7 +89,10 @@ const acks = () =>
     .argParser(value.word(ACKS, { all: 'quorum', '-1': 'quorum', '1': 'leader', '0': 'none' }))
     .default('quorum');
 const compression = () =>
-  new Option('--compression <codec>', 'of record batches').choices(CODECS).argParser(value.word(CODECS)).default('none');
+  new Option('--compression <codec>', 'of record batches; auto: zstd where it pays')
+    .choices(CODECS)
+    .argParser(value.word(CODECS))
+    .default('none');
 const encoding = () =>
   new Option('--encoding <encoding>', 'of keys and values in the lines')
     .choices(ENCODINGS)

@@ -16,7 +16,7 @@ export interface BenchOptions {
   readonly batchBytes?: number;
   readonly seconds: number;
   readonly acks: ProducerOptions['acks'];
-  readonly compression: CompressionName;
+  readonly compression: CompressionName | 'auto';
   /** Records a second; 0: as fast as it goes. */
   readonly rate?: number;
   /** Bytes written before reading is measured. */

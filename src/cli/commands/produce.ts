@@ -25,7 +25,7 @@ export interface ProduceOptions extends EncodingOptions {
   readonly partition?: number;
   readonly keepPartitions?: boolean;
   readonly acks: ProducerOptions['acks'];
-  readonly compression: CompressionName;
+  readonly compression: CompressionName | 'auto';
   readonly encoding: RecordEncoding;
 }
 

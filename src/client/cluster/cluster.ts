@@ -1,6 +1,6 @@
 import type { Cryptography } from '../../base/cryptography.ts';
 import type { Environment } from '../../base/environment.ts';
-import type { CompressionTable } from '../../record/compression.ts';
+import type { BackgroundCompression, CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
 import type { Observer } from '../telemetry/observer.ts';
 import type { Tracing } from '../telemetry/open-telemetry.ts';
@@ -27,6 +27,7 @@ export interface Cluster {
 /** What batches are summed and compressed with. */
 export interface Codecs {
   readonly compression: CompressionTable;
+  readonly autoCodec?: BackgroundCompression | undefined;
   readonly crc32c: Crc32c;
   readonly maxDecompressedBytes?: number | undefined;
 }

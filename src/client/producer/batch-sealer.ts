@@ -4,13 +4,17 @@
  */
 import { BatchBuilder, compressedBatch, recordsOf } from '../../record/builder.ts';
 import type { Compression, Crc32c } from '../../record/types.ts';
+import type { AutoCompression } from './auto-compression.ts';
 import type { ProducerBatch } from './batch.ts';
 
 /** Buffers that come back from sent batches are kept up to this number: a burst must not hold its memory for ever. */
 export const MAX_SPARE_BUILDERS = 16;
 
 export interface SealerOptions {
+  /** For every batch. */
   readonly compression: Compression | undefined;
+  /** Instead of `compression`. */
+  readonly auto?: AutoCompression | undefined;
   readonly crc32c: Crc32c;
   /** Buffers to build in, shared by the producer's partitions. */
   readonly builders: BatchBuilder[];
@@ -21,11 +25,18 @@ export interface SealerOptions {
 /** One for each partition. The bytes that it makes have no producer and no checksum yet: both are stamped when they are first sent. */
 export class BatchSealer {
   readonly #options: SealerOptions;
+  readonly #topic: string;
   /** Of the batch before, if that filled its buffer: the next one is likely to be as large. */
   #initialBytes: number | undefined;
 
-  constructor(options: SealerOptions) {
+  constructor(options: SealerOptions, topic: string) {
     this.#options = options;
+    this.#topic = topic;
+  }
+
+  /** What its batches may be compressed with. */
+  get codec(): Compression | undefined {
+    return this.#options.compression ?? this.#options.auto?.codec;
   }
 
   /** An empty builder. */
@@ -34,8 +45,33 @@ export class BatchSealer {
     return builders.pop() ?? new BatchBuilder({ crc32c, isTransactional: Boolean(transactionalId), initialBytes: this.#initialBytes });
   }
 
-  /** Gives an open batch its bytes. @throws what the codec throws */
-  seal(batch: ProducerBatch): void {
+  /**
+   * Gives an open batch its bytes. With `ready`, the batch may be left `compressing`, and `ready` is called when that is over.
+   * @throws what the codec of `compression` throws
+   */
+  seal(batch: ProducerBatch, ready?: () => void): void {
+    this.#takeBytes(batch);
+    const { auto } = this.#options;
+    const plain = batch.bytes;
+    if (auto === undefined || plain === undefined) return;
+    if (ready === undefined || !auto.isForLater(plain)) {
+      this.#replace(batch, auto.now(this.#topic, plain));
+      return;
+    }
+    batch.compressing = auto.later(this.#topic, plain, (compressed) => {
+      batch.compressing = false;
+      this.#replace(batch, compressed);
+      ready();
+    });
+  }
+
+  #replace(batch: ProducerBatch, compressed: Uint8Array | undefined): void {
+    if (compressed === undefined) return;
+    batch.bytes = compressed;
+    this.#takeBackBuffer(batch);
+  }
+
+  #takeBytes(batch: ProducerBatch): void {
     const { builder } = batch;
     if (builder === undefined) return;
     const { compression } = this.#options;
@@ -66,10 +102,14 @@ export class BatchSealer {
 
   /** The broker has the batch. If it was sent more than once, a stream that broke may still be writing it, so its buffer is left alone. */
   acknowledged(batch: ProducerBatch): void {
+    if (batch.attempts === 1) this.#takeBackBuffer(batch);
+  }
+
+  #takeBackBuffer(batch: ProducerBatch): void {
     const { lender } = batch;
     const { builders } = this.#options;
     batch.lender = undefined;
-    if (lender === undefined || batch.attempts > 1 || builders.length >= MAX_SPARE_BUILDERS) return;
+    if (lender === undefined || builders.length >= MAX_SPARE_BUILDERS) return;
     lender.reset();
     builders.push(lender);
   }

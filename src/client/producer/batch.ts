@@ -30,6 +30,8 @@ export class ProducerBatch {
   bytes: Uint8Array | undefined;
   /** The builder whose buffer `bytes` is a part of, if they are no copy. */
   lender: BatchBuilder | undefined;
+  /** Another thread has its bytes: it can't be sent yet, nor can those behind it. */
+  compressing = false;
   count = 0;
   readonly createdAtMs: number;
   /** What it takes of the producer's buffer. */

@@ -5,6 +5,7 @@ import { CompressionCodec, type CompressionName } from '../../record/types.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { callback, filledText, flag, listOf, type Read, type Reads, readOptions, refused, whole } from '../options/values.ts';
 import type { Observer } from '../telemetry/observer.ts';
+import { AutoCompression } from './auto-compression.ts';
 import type { SendInterceptor } from './interceptors.ts';
 import { MAX_IN_FLIGHT, type QueueSettings } from './partition-queue.ts';
 import type { Partitioner } from './partitioner.ts';
@@ -18,8 +19,12 @@ export interface ProducerOptions {
   readonly acks?: 'quorum' | 'leader' | 'none' | 'all' | -1 | 1 | 0 | undefined;
   /** No duplicates and no reordering by retries. Default: true with `acks: 'quorum'`; other acks exclude it (INVALID_REQUIRED_ACKS). */
   readonly idempotent?: boolean | undefined;
-  /** Default: none. Codecs that are not at hand are refused here (UNSUPPORTED_COMPRESSION_TYPE). */
-  readonly compression?: CompressionName | undefined;
+  /**
+   * Default: none. `auto` compresses where that pays, for each topic: batches from 4 KiB on that shrink by a fifth, with zstd (gzip before Node 22.15),
+   * large ones on Node's thread pool. Data that does not shrink is sent as it is, and tried again now and then.
+   * A codec by its name compresses every batch; one that is not at hand is refused here (UNSUPPORTED_COMPRESSION_TYPE).
+   */
+  readonly compression?: CompressionName | 'auto' | undefined;
   /** Default: Kafka's murmur2 of the key; records without a key stay with a partition for 16 KiB (with a backlog, for up to one batch), then go to the next. */
   readonly partitioner?: Partitioner | undefined;
   /** Milliseconds from `send` to REQUEST_TIMED_OUT, retries included. Default 120,000. */
@@ -68,11 +73,7 @@ export interface ProducerSettings {
 }
 
 /** @throws FlotillaError INVALID_REQUIRED_ACKS, INVALID_REQUEST, UNSUPPORTED_COMPRESSION_TYPE */
-export function checkOptions(
-  observer: Pick<Observer, 'warnOnce'>,
-  options: unknown,
-  { compression, crc32c }: Cluster['codecs'],
-): ProducerSettings {
+export function checkOptions(observer: Pick<Observer, 'warnOnce'>, options: unknown, codecs: Cluster['codecs']): ProducerSettings {
   const read = readOptions<ProducerOptions>(observer, 'producer', options, producerReads);
   const acks = (read.acks ?? 'quorum') as keyof typeof onWire;
   const { idempotent = acks === 'quorum', compression: codec = 'none', partitioner, interceptors = [] } = read;
@@ -90,12 +91,20 @@ export function checkOptions(
     maxInFlight: read.maxInFlight ?? MAX_IN_FLIGHT,
     maxBatchBytes: Math.min(read.maxBatchBytes ?? DEFAULT_MAX_BATCH_BYTES, MAX_RECORD_BYTES),
     deliveryTimeoutMs,
-    compression: codec === 'none' ? undefined : compression.get(codec),
-    crc32c,
+    compression: codec === 'none' || codec === 'auto' ? undefined : codecs.compression.get(codec),
+    auto: codec === 'auto' ? autoCompression(codecs) : undefined,
+    crc32c: codecs.crc32c,
     builders: [],
   };
   const streams = { acks: onWire[acks], requestTimeoutMs: Math.ceil(Math.min(requestTimeoutMs, MAX_REQUEST_TIMEOUT_MS)) };
   return { queues, streams, maxBufferedBytes, partitioner, interceptors, transactionalId, transactionTimeoutMs };
+}
+
+/** Only codecs that every consumer of the SDK reads without a package. Undefined: this platform has neither. */
+function autoCompression({ autoCodec, compression }: Cluster['codecs']): AutoCompression | undefined {
+  const name = (['zstd', 'gzip'] as const).find((each) => compression.has(each));
+  const codec = autoCodec ?? (name && compression.get(name));
+  return codec && new AutoCompression(codec);
 }
 
 export function notIdempotent(): FlotillaError {
@@ -117,8 +126,8 @@ const acks: Read<ProducerOptions['acks']> = (value, name) => {
   throw refused(name, "'quorum' (or 'all', -1), 'leader' (or 1) or 'none' (or 0)", value, 'INVALID_REQUIRED_ACKS');
 };
 
-const compression: Read<CompressionName> = (value, name) => {
-  const names = Object.keys(CompressionCodec) as CompressionName[];
+const compression: Read<ProducerOptions['compression']> = (value, name) => {
+  const names = [...(Object.keys(CompressionCodec) as CompressionName[]), 'auto' as const];
   const found = names.find((each) => typeof value === 'string' && each === value.trim().toLowerCase());
   if (found !== undefined) return found;
   throw refused(name, `one of ${names.map((each) => `'${each}'`).join(', ')}`, value, 'UNSUPPORTED_COMPRESSION_TYPE');

@@ -91,7 +91,7 @@ export class PartitionQueue implements StreamedQueue {
     this.#owner = owner;
     this.#environment = owner.environment;
     this.#settings = owner.settings;
-    this.#sealer = new BatchSealer(owner.settings);
+    this.#sealer = new BatchSealer(owner.settings, topic.name);
     this.#maxBatchBytes = owner.settings.maxBatchBytes;
     this.topic = topic.name;
     this.topicId = topic.topicId;
@@ -139,7 +139,7 @@ export class PartitionQueue implements StreamedQueue {
       const open = this.#open;
       if (open?.builder === undefined || (!idle && open.builder.sizeBytes < TARGET_BATCH_BYTES)) return undefined;
       batch = this.#build(open);
-      if (batch === undefined) return undefined;
+      if (batch === undefined || batch.compressing) return undefined;
     }
     if (this.#settings.idempotent) this.#number(batch);
     else if (batch.attempts === 0) this.#stamp(batch, -1, -1);
@@ -152,7 +152,7 @@ export class PartitionQueue implements StreamedQueue {
   get sendable(): boolean {
     if (this.#rewinding || this.#routing || this.#retryTimer || this.#closed) return false;
     const unsent = this.#firstUnsent();
-    if (unsent) return this.#inWindow(unsent.ordinal);
+    if (unsent) return !unsent.compressing && this.#inWindow(unsent.ordinal);
     return this.#open !== undefined && !this.#resetting && this.#inWindow(this.#nextOrdinal);
   }
 
@@ -271,7 +271,7 @@ export class PartitionQueue implements StreamedQueue {
   #build(batch: ProducerBatch): ProducerBatch | undefined {
     this.#open = undefined;
     try {
-      this.#sealer.seal(batch);
+      this.#sealer.seal(batch, () => this.#wake());
     } catch (error) {
       this.#settle(batch, new FlotillaError('INVALID_RECORD', `the batch can't be compressed: ${messageOf(error)}`, { cause: error }));
       return undefined;
@@ -287,7 +287,7 @@ export class PartitionQueue implements StreamedQueue {
    * the broker refuses the halves' sequences, and they fail as what may have been appended.)
    */
   #split(batch: ProducerBatch): void {
-    const parts = halves(batch, this.#settings.compression, () => this.#sealer.open());
+    const parts = halves(batch, this.#sealer.codec, () => this.#sealer.open());
     let sequence = batch.baseSequence;
     let largest = 0;
     for (const [at, part] of parts.entries()) {

@@ -50,7 +50,7 @@ describe.each(shells)('in %s', (shell) => {
     ['flotilla raft list --pr', ['--problems', '--profile']],
     ['flotilla topic create orders --par', ['--partitions']],
     ['flotilla topic create produce --co', ['--config']],
-    ['flotilla produce orders --compression ', ['gzip', 'lz4', 'none', 'snappy', 'zstd']],
+    ['flotilla produce orders --compression ', ['auto', 'gzip', 'lz4', 'none', 'snappy', 'zstd']],
     ['flotilla produce orders --compression z', ['zstd']],
     ['flotilla completion ', ['bash', 'fish', 'zsh']],
     ['flotilla bench p', ['produce']],

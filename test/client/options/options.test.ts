@@ -93,7 +93,7 @@ describe('a producer', () => {
     [{ idempotent: 'false' }, "INVALID_REQUEST: idempotent is true or false, not 'false' (a string)"],
     [
       { compression: 'brotli' },
-      "UNSUPPORTED_COMPRESSION_TYPE: compression is one of 'none', 'gzip', 'snappy', 'lz4', 'zstd', not 'brotli' (a string)",
+      "UNSUPPORTED_COMPRESSION_TYPE: compression is one of 'none', 'gzip', 'snappy', 'lz4', 'zstd', 'auto', not 'brotli' (a string)",
     ],
     [{ maxInFlight: 0 }, 'INVALID_REQUEST: maxInFlight is a whole number from 1 on, not 0 (a number)'],
     [{ maxInFlight: 6 }, 'INVALID_REQUEST: maxInFlight is a whole number from 1 to 5, not 6 (a number)'],

@@ -1,0 +1,73 @@
+/** The two ways in which zstd's bytes are read. Nobody vouches for them, so every read is bounded. */
+
+/** @throws Error, which the reader of a batch reports as CORRUPT_MESSAGE */
+export function check(holds: boolean, what: string): asserts holds {
+  if (!holds) throw new Error(what);
+}
+
+/** The place of the highest bit that is set. */
+export function highBit(value: number): number {
+  return 31 - Math.clz32(value);
+}
+
+/** Up to 24 bits from bit `from` on, low bits first; zeros beyond the end. */
+export function bitsAt(bytes: Uint8Array, from: number, count: number): number {
+  const at = from >> 3;
+  const word = (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8) | ((bytes[at + 2] ?? 0) << 16) | ((bytes[at + 3] ?? 0) << 24);
+  return (word >>> (from & 7)) & ((1 << count) - 1);
+}
+
+/** Headers: whole bytes, from the first on. */
+export class ByteReader {
+  readonly #bytes: Uint8Array;
+  #at = 0;
+
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes;
+  }
+
+  /** What is not read yet. */
+  get rest(): Uint8Array {
+    return this.#bytes.subarray(this.#at);
+  }
+
+  take(length: number): Uint8Array {
+    check(length <= this.#bytes.length - this.#at, 'it is cut off');
+    this.#at += length;
+    return this.#bytes.subarray(this.#at - length, this.#at);
+  }
+
+  /** Little-endian. */
+  number(length: number): number {
+    return this.take(length).reduceRight((value, byte) => value * 256 + byte, 0);
+  }
+}
+
+/** Coded data: from the last byte's highest bit, which marks the end, down to the first byte. */
+export class BackwardBits {
+  /** Below zero: more was read than there is, as zeros. */
+  left: number;
+  readonly #bytes: Uint8Array;
+
+  constructor(bytes: Uint8Array) {
+    const last = bytes.at(-1) ?? 0;
+    check(last !== 0, 'a bit stream has no end mark');
+    this.#bytes = bytes;
+    this.left = (bytes.length - 1) * 8 + highBit(last);
+  }
+
+  /** Up to 24 bits. */
+  peek(count: number): number {
+    const from = this.left - count;
+    if (from >= 0) return bitsAt(this.#bytes, from, count);
+    return this.left > 0 ? bitsAt(this.#bytes, 0, this.left) << -from : 0;
+  }
+
+  /** Up to 31 bits. */
+  read(count: number): number {
+    if (count > 24) return this.read(count - 16) * 65_536 + this.read(16);
+    const value = this.peek(count);
+    this.left -= count;
+    return value;
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * Reads zstd (RFC 8878) in JavaScript, for a Node that has none (before 22.15): producers with `compression: 'auto'` write it, and every
+ * consumer must be able to read them. It takes no dictionaries, and leaves a frame's checksum to that of the batch.
+ */
+import type { Decompression } from '../compression.ts';
+import { ByteReader, check } from './bits.ts';
+import { LiteralsReader, MAX_BLOCK_BYTES } from './literals.ts';
+import { Output } from './output.ts';
+import { SequencesReader } from './sequences.ts';
+
+const MAGIC = 0xfd2fb528;
+/** With any lowest four bits. */
+const SKIPPABLE_MAGIC = 0x184d2a50;
+const Flag = { singleSegment: 0x20, reserved: 0x08, checksum: 0x04 } as const;
+const Block = { raw: 0, repeated: 1, compressed: 2 } as const;
+/** About what JSON shrinks by. */
+const LIKELY_RATIO = 6;
+
+export const zstdInJavaScript: Decompression = {
+  name: 'zstd',
+  decompress(bytes, maxBytes) {
+    const input = new ByteReader(bytes);
+    const output = new Output(bytes.length * LIKELY_RATIO, maxBytes);
+    do {
+      const magic = input.number(4);
+      if (magic === MAGIC) readFrame(input, output);
+      else {
+        check(magic >>> 4 === SKIPPABLE_MAGIC >>> 4, 'it is no zstd frame');
+        input.take(input.number(4));
+      }
+    } while (input.rest.length > 0);
+    return output.bytes;
+  },
+};
+
+function readFrame(input: ByteReader, output: Output): void {
+  const flags = input.number(1);
+  check((flags & Flag.reserved) === 0, 'a reserved bit is set');
+  const isSingleSegment = (flags & Flag.singleSegment) !== 0;
+  // The size of the window does not matter: all of the output is kept.
+  if (!isSingleSegment) input.take(1);
+  check(input.number((1 << (flags & 3)) >> 1) === 0, 'it needs a dictionary');
+  const sizeBytes = flags >> 6 === 0 && !isSingleSegment ? 0 : 1 << (flags >> 6);
+  const size = input.number(sizeBytes) + (sizeBytes === 2 ? 256 : 0);
+  output.beginFrame();
+  readBlocks(input, output);
+  check(sizeBytes === 0 || output.frameBytes === size, 'a frame has not the size that it tells');
+  if (flags & Flag.checksum) input.take(4);
+}
+
+function readBlocks(input: ByteReader, output: Output): void {
+  const literals = new LiteralsReader();
+  const sequences = new SequencesReader();
+  for (let isLast = false; !isLast; ) {
+    const header = input.number(3);
+    const kind = (header >> 1) & 3;
+    const size = header >> 3;
+    isLast = (header & 1) === 1;
+    check(kind <= Block.compressed && size <= MAX_BLOCK_BYTES, 'the header of a block is damaged');
+    if (kind === Block.raw) output.append(input.take(size), 0, size);
+    else if (kind === Block.repeated) output.fill(input.number(1), size);
+    else {
+      const block = new ByteReader(input.take(size));
+      sequences.run(block, literals.read(block), output);
+    }
+  }
+}

@@ -1,0 +1,72 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import {
+  ALWAYS_TRIED_BYTES,
+  CompressionChooser,
+  MAX_PAUSE_FACTOR,
+  MIN_COMPRESSED_BYTES,
+} from '../../../src/client/producer/compression-chooser.ts';
+
+const LARGEST = 512 * 1024;
+const SHRINKS = 0.2;
+const size = fc.integer({ min: MIN_COMPRESSED_BYTES, max: LARGEST });
+const sizes = fc.array(size, { minLength: 100, maxLength: 300 });
+const past = fc.array(fc.tuple(size, fc.constantFrom(SHRINKS, 1)), { maxLength: 100, size: 'max' });
+const runs = { seed: 29, numRuns: 40 };
+const total = (numbers: readonly number[]) => numbers.reduce((sum, number) => sum + number, 0);
+
+/** True: it was tried. */
+function offer(chooser: CompressionChooser, bytes: number, shareLeft: number): boolean {
+  const isTried = chooser.tries(bytes);
+  if (isTried) chooser.keeps(bytes, bytes * shareLeft);
+  return isTried;
+}
+
+function after(batches: readonly (readonly [number, number])[]): CompressionChooser {
+  const chooser = new CompressionChooser();
+  for (const [bytes, shareLeft] of batches) offer(chooser, bytes, shareLeft);
+  return chooser;
+}
+
+it('keeps what shrinks by a fifth', () => {
+  expect([8_000, 8_001, 10_010].map((left) => new CompressionChooser().keeps(10_000, left))).toEqual([true, false, false]);
+});
+
+it('never tries a small batch, and always one that brokers take only compressed', () => {
+  const property = fc.property(past, (batches) => {
+    const chooser = after(batches);
+    expect([chooser.tries(MIN_COMPRESSED_BYTES - 1), chooser.tries(ALWAYS_TRIED_BYTES + 1)]).toEqual([false, true]);
+  });
+  fc.assert(property, runs);
+});
+
+it('tries a bounded share of data that does not shrink', () => {
+  const property = fc.property(past, sizes, (batches, next) => {
+    const chooser = after(batches);
+    const tried = next.filter((bytes) => offer(chooser, bytes, 1));
+    // Six tries bring the pause to its longest, and the last try's pause may not be over.
+    expect(total(tried.slice(6, -1))).toBeLessThanOrEqual(total(next) / (MAX_PAUSE_FACTOR + 1));
+  });
+  fc.assert(property, runs);
+});
+
+it('finds out within a bounded amount that data shrinks again, and then tries every batch', () => {
+  const property = fc.property(past, sizes, (batches, next) => {
+    const chooser = after(batches);
+    const tried = next.map((bytes) => offer(chooser, bytes, SHRINKS));
+    const first = tried.includes(true) ? tried.indexOf(true) : tried.length;
+    expect(total(next.slice(0, first))).toBeLessThanOrEqual((MAX_PAUSE_FACTOR + 1) * LARGEST);
+    expect(tried.slice(first)).not.toContain(false);
+  });
+  fc.assert(property, runs);
+});
+
+it('is not put off by one batch that does not shrink', () => {
+  const chooser = after([[LARGEST, 1]]);
+  expect([1, 2, 3].map(() => offer(chooser, LARGEST, SHRINKS))).toEqual([true, true, true]);
+});
+
+it('tries one batch after a pause, though its outcome is not known yet', () => {
+  const chooser = after([[LARGEST, 1]]);
+  expect([chooser.tries(LARGEST), chooser.tries(LARGEST)]).toEqual([true, false]);
+});

@@ -1,0 +1,83 @@
+/** The JavaScript reader of zstd, held to what Node's own writes. */
+import { constants, zstdCompressSync } from 'node:zlib';
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { FlotillaError } from '../../src/base/errors.ts';
+import { quickZstd } from '../../src/platform/compression.ts';
+import { decodeBatch } from '../../src/record/batch.ts';
+import { CompressionTable } from '../../src/record/compression.ts';
+import { zstdInJavaScript } from '../../src/record/zstd/frames.ts';
+import { MAX_BYTES, sampleBatch } from './fixtures.ts';
+
+const read = (bytes: Uint8Array, maxBytes = MAX_BYTES) => Buffer.from(zstdInJavaScript.decompress(bytes, maxBytes));
+
+/** Bytes of so many kinds, the low ones more often, with repeats of what came before: each mix makes zstd choose other modes. */
+function made(seed: number, length: number, kinds: number, repeatShare: number, longest: number): Buffer {
+  let state = seed;
+  const random = () => {
+    state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
+    return state / 2 ** 32;
+  };
+  const bytes = Buffer.alloc(length);
+  for (let at = 0; at < length; ) {
+    const back = Math.ceil(at * random() ** 8);
+    if (back === 0 || random() >= repeatShare) bytes[at++] = kinds * random() ** 2;
+    else for (const end = Math.min(length, at + 3 + longest * random()); at < end; at++) bytes[at] = bytes[at - back]!;
+  }
+  return bytes;
+}
+
+const data = (...lengths: number[]) =>
+  fc
+    .tuple(
+      fc.nat(),
+      fc.constantFrom(...lengths),
+      fc.constantFrom(1, 3, 16, 100, 256),
+      fc.constantFrom(0, 0.02, 0.5),
+      fc.constantFrom(1, 40, 5_000),
+    )
+    .map((how) => made(...how));
+const level = fc.constantFrom(-5, 1, 3, 9);
+
+it('reads what Node writes, at any level, with or without a size and a checksum', () => {
+  const flag = fc.constantFrom(0, 1);
+  const property = fc.property(data(0, 1, 30, 300, 3_000, 20_000, 140_000), level, flag, flag, (plain, level, hasSize, hasChecksum) => {
+    const { ZSTD_c_compressionLevel: levelOf, ZSTD_c_contentSizeFlag: sizeOf, ZSTD_c_checksumFlag: checksumOf } = constants;
+    const params = { [levelOf]: level, [sizeOf]: hasSize, [checksumOf]: hasChecksum };
+    expect(read(zstdCompressSync(plain, { params }), plain.length).equals(plain)).toBe(true);
+  });
+  fc.assert(property, { seed: 29, numRuns: 35 });
+});
+
+it('reads frames one after the other, and passes over skippable ones', () => {
+  const skippable = Buffer.from('532a4d1802000000ffff', 'hex');
+  expect(read(Buffer.concat([zstdCompressSync('one '), skippable, zstdCompressSync('two')])).toString()).toBe('one two');
+});
+
+it('stops at the limit', () => {
+  const bomb = zstdCompressSync(Buffer.alloc(MAX_BYTES + 1));
+  expect(() => read(bomb)).toThrow(expect.objectContaining({ code: 'MESSAGE_TOO_LARGE' }));
+});
+
+it('refuses a frame that is cut off, and reads or refuses one that is damaged', () => {
+  const property = fc.property(data(300, 3_000), fc.nat(), fc.integer({ min: 1, max: 255 }), (plain, place, flips) => {
+    const frame = zstdCompressSync(plain);
+    const at = place % frame.length;
+    expect(() => read(frame.subarray(0, at))).toThrow('it is cut off');
+    frame[at]! ^= flips;
+    try {
+      expect(read(frame).length).toBeLessThanOrEqual(MAX_BYTES);
+    } catch (error) {
+      expect([Error, FlotillaError]).toContain((error as Error).constructor);
+    }
+  });
+  fc.assert(property, { seed: 29, numRuns: 60 });
+});
+
+it('lets a table without the codec read batches, but not write them', () => {
+  const compression = new CompressionTable([], [zstdInJavaScript]);
+  const options = { compression, maxBytes: MAX_BYTES };
+  expect(decodeBatch(sampleBatch({ compression: quickZstd }), options)).toEqual(decodeBatch(sampleBatch(), options));
+  expect(compression.has('zstd')).toBe(false);
+  expect(() => compression.reader('lz4')).toThrow('npm install lz4-napi');
+});
