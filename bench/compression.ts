@@ -1,0 +1,99 @@
+/**
+ * `npm run bench:compression`: what each compression of a producer brings on three brokers, in turns, as medians of some rounds.
+ * The data: `flights` are the demo's records as they are, `documents` hold eleven flights each (1 KiB), `random` does not shrink (1 KiB).
+ *
+ *   --peers DIR              also Apache Kafka, whose script is DIR/kafka/kafka, as for bench/peers.ts
+ *   --rounds N               default 3
+ *   --seconds N              of producing, for each figure and round; default 2
+ *   --only documents,random  some of the data
+ *   --json                   one array at the end: the medians and every round
+ */
+import { parseArgs } from 'node:util';
+import { DATA, dataSets, type Measured, type Note } from './compression/data.ts';
+import { measureFlotilla } from './compression/flotilla.ts';
+import { measureKafka } from './compression/kafka.ts';
+import { chosen, judged, median } from './figures.ts';
+import { Peer, PeerError } from './peers/system.ts';
+
+const COLUMNS: readonly (readonly [keyof Measured, string])[] = [
+  ['produceMBs', 'produce MB/s'],
+  ['wirePercent', 'wire %'],
+  ['clientSecondsPerGB', 'client s/GB'],
+  ['brokerSecondsPerGB', 'brokers s/GB'],
+  ['consumeMBs', 'consume MB/s'],
+];
+
+interface Row {
+  readonly system: string;
+  readonly data: string;
+  readonly valueBytes: number;
+  readonly compression: string;
+  readonly rounds: Measured[];
+}
+
+const { values } = parseArgs({
+  options: {
+    peers: { type: 'string' },
+    rounds: { type: 'string', default: '3' },
+    seconds: { type: 'string', default: '2' },
+    only: { type: 'string' },
+    json: { type: 'boolean', default: false },
+  },
+});
+const rows = new Map<string, Row>();
+
+try {
+  await main();
+} catch (error) {
+  if (!(error instanceof PeerError)) throw error;
+  console.error(error.message);
+  process.exitCode = 1;
+}
+
+async function main(): Promise<void> {
+  const names = chosen(values.only, DATA);
+  const [rounds, seconds] = [Number(values.rounds), Number(values.seconds)];
+  if (!(rounds >= 1 && seconds > 0)) throw new PeerError('--rounds takes a number from 1 on, --seconds one above 0');
+  const kafka = values.peers === undefined ? undefined : new Peer(values.peers, 'kafka', 'data/pids');
+  if (kafka?.isThere === false) throw new PeerError(`${values.peers} holds no kafka/kafka: bench/peers.ts says what is expected there`);
+  const sets = (await dataSets()).filter(({ name }) => names.has(name));
+  await measureFlotilla(sets, rounds, seconds, noteFor('flotilla'));
+  // Kafka's JVMs are busy even without a load, so it runs after Flotilla and not beside it.
+  if (kafka) await measureKafka(kafka, sets, rounds, seconds, noteFor('kafka'));
+  if (values.json) console.log(JSON.stringify([...rows.values()].map((row) => ({ ...row, medians: mediansOf(row) }))));
+  else print();
+}
+
+function noteFor(system: string): Note {
+  return ({ name: data, valueBytes }, compression, measured) => {
+    const name = `${system} ${data} ${compression}`;
+    const row = rows.get(name) ?? { system, data, valueBytes: Math.round(valueBytes), compression, rounds: [] };
+    rows.set(name, row);
+    row.rounds.push(measured);
+    if (!values.json) console.log(`round ${row.rounds.length}: ${name} ${measured.produceMBs.toFixed(1)} MB/s`);
+  };
+}
+
+function mediansOf({ rounds }: Row): Partial<Measured> {
+  const measured = COLUMNS.filter(([of]) => rounds[0]?.[of] !== undefined);
+  return Object.fromEntries(measured.map(([of]) => [of, median(rounds.flatMap((round) => round[of] ?? []))]));
+}
+
+function print(): void {
+  const line = (name: string, cells: readonly string[]) => console.log(name.padEnd(36) + cells.map((cell) => cell.padStart(14)).join(''));
+  console.log();
+  line('medians, of the bytes of values', [...COLUMNS.map(([, title]) => title), 'to none']);
+  const verdicts: string[] = [];
+  for (const row of rows.values()) {
+    const { system, data, valueBytes, compression } = row;
+    const medians = mediansOf(row);
+    const ratio = Number(medians.produceMBs) / Number(mediansOf(rows.get(`${system} ${data} none`) ?? row).produceMBs);
+    line(`${system} ${data} (${valueBytes} B) ${compression}`, [
+      ...COLUMNS.map(([of]) => medians[of]?.toFixed(1) ?? '-'),
+      ratio.toFixed(2),
+    ]);
+    if (compression === 'auto' && data !== 'random')
+      verdicts.push(`${data}, auto to none: ${ratio.toFixed(2)} (${judged(ratio, { atLeast: 2 })})`);
+  }
+  console.log(`\n${verdicts.join('\n')}`);
+}

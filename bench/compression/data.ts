@@ -1,0 +1,47 @@
+/** What is produced, and what is measured of it. */
+import { randomBytes } from 'node:crypto';
+import { loadFlights } from '../../src/cli/demo/flights.ts';
+import { sum } from '../figures.ts';
+import { RECORD_BYTES } from '../measures.ts';
+
+export const DATA = ['flights', 'documents', 'random'] as const;
+export type DataName = (typeof DATA)[number];
+
+/** So many flights make about 1 KiB. */
+const FLIGHTS_PER_DOCUMENT = 11;
+const RANDOM_RECORDS = 4096;
+
+/** Its records are sent again and again. They are more than the open batches of three partitions hold, so that no batch has one twice. */
+export interface DataSet {
+  readonly name: DataName;
+  readonly records: readonly { readonly key?: string; readonly value: string | Uint8Array }[];
+  /** Of a value, on average. */
+  readonly valueBytes: number;
+}
+
+/** Of one data set with one compression. Bytes are those of the values before compression. Undefined: not measured. */
+export interface Measured {
+  readonly produceMBs: number;
+  /** Bytes that the producer sent for each 100 bytes of values. */
+  readonly wirePercent: number;
+  readonly clientSecondsPerGB?: number;
+  readonly brokerSecondsPerGB: number;
+  readonly consumeMBs?: number;
+}
+
+/** Takes the figures of one round. */
+export type Note = (data: DataSet, compression: string, measured: Measured) => void;
+
+export async function dataSets(): Promise<DataSet[]> {
+  const flights = await loadFlights();
+  const documents = Array.from({ length: Math.floor(flights.length / FLIGHTS_PER_DOCUMENT) }, (_, at) => {
+    const some = flights.slice(at * FLIGHTS_PER_DOCUMENT, (at + 1) * FLIGHTS_PER_DOCUMENT);
+    return { value: JSON.stringify({ flights: some.map(({ value }) => JSON.parse(value) as unknown) }) };
+  });
+  const random = Array.from({ length: RANDOM_RECORDS }, () => ({ value: randomBytes(RECORD_BYTES) }));
+  return [dataSet('flights', flights), dataSet('documents', documents), dataSet('random', random)];
+}
+
+function dataSet(name: DataName, records: DataSet['records']): DataSet {
+  return { name, records, valueBytes: sum(records.map(({ value }) => Buffer.byteLength(value))) / records.length };
+}

@@ -1,0 +1,85 @@
+/** Three brokers of this repository and its SDK, with their defaults but for the compression. */
+import { type Client, connect, type ProducerOptions } from '../../src/client/index.ts';
+import { lz4Compression } from '../../src/platform/compression-lz4.ts';
+import { DevCluster, usageOf } from '../dev-cluster.ts';
+import { sum } from '../figures.ts';
+import { makeTopic, measureConsume } from '../measures.ts';
+import { pause } from '../peers/system.ts';
+import type { DataSet, Measured, Note } from './data.ts';
+
+type Choice = NonNullable<ProducerOptions['compression']>;
+
+const WARM_UP_SECONDS = 1;
+/** V8 compiles the brokers' code after so many batches, not bytes: with large compressed ones that would take most of the run. */
+const WARM_UP_SMALL_BATCHES = { seconds: 4, maxBatchBytes: 16 * 1024 };
+/** The records between two looks at the clock and at the producer's buffer. */
+const STEP_BYTES = 256 * 1024;
+/** For the brokers to remove a topic's files, which must not count for the next. */
+const CLEAN_UP_MS = 300;
+
+export async function measureFlotilla(sets: readonly DataSet[], rounds: number, seconds: number, note: Note): Promise<void> {
+  await using cluster = await DevCluster.start({ quiet: true });
+  await using client = await connect({ bootstrap: cluster.bootstrap, codecs: [lz4Compression] });
+  const pids = [1, 2, 3].map((broker) => cluster.pid(broker));
+  await makeTopic(client, 'warm');
+  for (const data of sets) {
+    const { seconds, maxBatchBytes } = WARM_UP_SMALL_BATCHES;
+    await produce(client, 'warm', data, { maxBatchBytes, maxBufferedBytes: 4 * STEP_BYTES }, seconds / sets.length);
+    await produce(client, 'warm', data, { compression: 'auto' }, WARM_UP_SECONDS);
+  }
+  for (let round = 0; round < rounds; round++) {
+    for (const data of sets) {
+      const choices: Choice[] = data.name === 'random' ? ['none', 'auto'] : ['none', 'auto', 'lz4', 'zstd'];
+      for (const choice of round % 2 === 0 ? choices : choices.toReversed())
+        note(data, choice, await measure(client, pids, data, choice, seconds));
+    }
+  }
+}
+
+export function cpuSecondsOf(pids: readonly number[]): number {
+  return sum(pids.map((pid) => usageOf(pid)?.cpuSeconds ?? Number.NaN));
+}
+
+let topics = 0;
+
+async function measure(client: Client, brokers: readonly number[], data: DataSet, compression: Choice, seconds: number): Promise<Measured> {
+  const topic = `load-${++topics}`;
+  await makeTopic(client, topic);
+  const counts = () => ({
+    ms: performance.now(),
+    wire: client.statistics.sent.bytes,
+    client: cpuSecondsOf([process.pid]),
+    brokers: cpuSecondsOf(brokers),
+  });
+  const before = counts();
+  const records = await produce(client, topic, data, { compression }, seconds);
+  const after = counts();
+  const { megabytesPerSecond: consumeMBs } = await measureConsume(client, topic, records);
+  await client.admin.deleteTopic(topic);
+  await pause(CLEAN_UP_MS);
+  const bytes = records * data.valueBytes;
+  return {
+    produceMBs: bytes / 1e3 / (after.ms - before.ms),
+    wirePercent: (100 * (after.wire - before.wire)) / bytes,
+    clientSecondsPerGB: (1e9 * (after.client - before.client)) / bytes,
+    brokerSecondsPerGB: (1e9 * (after.brokers - before.brokers)) / bytes,
+    consumeMBs,
+  };
+}
+
+/** Returns the number of records, when all are acknowledged. */
+async function produce(client: Client, topic: string, data: DataSet, options: ProducerOptions, seconds: number): Promise<number> {
+  await using producer = client.producer(options);
+  const endMs = performance.now() + seconds * 1000;
+  const recordAt = (at: number) => data.records[at % data.records.length] as DataSet['records'][number];
+  // Otherwise the buffer fills with records that wait for the producer's id.
+  await producer.send(topic, recordAt(0));
+  let sent = 1;
+  while (performance.now() < endMs) {
+    const until = sent + STEP_BYTES / data.valueBytes;
+    while (sent < until && producer.enqueue(topic, recordAt(sent))) sent++;
+    await producer.ready();
+  }
+  await producer.flush();
+  return sent;
+}
