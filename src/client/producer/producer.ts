@@ -40,7 +40,7 @@ export class Producer extends Sender implements AsyncDisposable {
       cluster,
       settings,
       streams,
-      defaultPartitioner: new DefaultPartitioner(cluster.environment.uint32(), settings.maxBatchBytes),
+      defaultPartitioner: new DefaultPartitioner(cluster.environment.uint32(), settings.queues.maxBatchBytes),
     };
     super(parts, settings.queues);
     this.#parts = parts;
