@@ -158,7 +158,8 @@ it('delivers data that changes its nature, once and in order, in a transaction t
   expect(await world.settle(share(producer, 50, (at) => noise(at, 10_000)))).toBeGreaterThan(1);
   const leader = await world.leaderOf(topic);
   environment.after(3, () => world.cluster.kill(leader));
-  expect(await world.settle(share(producer, 150, json))).toBeLessThan(0.5);
+  // The first of these go plain, until the pause after the noise is over.
+  expect(await world.settle(share(producer, 150, json))).toBeLessThan(0.9);
   expect(await world.settle(producer.transaction((tx) => share(tx, 30, json)))).toBeLessThan(0.1);
   await world.settle(client.close());
 
