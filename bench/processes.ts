@@ -8,6 +8,7 @@
  *   --json          one object at the end
  */
 import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { connect } from '../src/client/index.ts';
 import { brokerHeapFlags, brokerMallocSettings } from '../src/platform/heap.ts';
@@ -78,7 +79,7 @@ async function round(count: number): Promise<Record<string, number>> {
   };
   const machine = new BrokerUnderTest(
     settings.flatMap((setting) => ['--set', setting]),
-    { environment },
+    { environment, main: fileURLToPath(new URL('../bin/flotilla.js', import.meta.url)) },
   );
   try {
     return await measure(machine, port, count);
