@@ -4,7 +4,7 @@
  *
  *   --processes N   default 2
  *   --rounds N      default 3
- *   --seconds N     of each measurement, after 2 s of warming up (default 4)
+ *   --seconds N     of each measurement, after 2 s of warming up (default 8)
  *   --json          one object at the end
  */
 import { readFileSync } from 'node:fs';
@@ -23,7 +23,7 @@ const { values } = parseArgs({
   options: {
     processes: { type: 'string', default: '2' },
     rounds: { type: 'string', default: '3' },
-    seconds: { type: 'string', default: '4' },
+    seconds: { type: 'string', default: '8' },
     json: { type: 'boolean', default: false },
   },
 });
