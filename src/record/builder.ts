@@ -21,8 +21,8 @@ export interface BatchBuilderOptions {
   readonly isTransactional?: boolean | undefined;
   /** Only brokers write control batches: see marker.ts. */
   readonly isControl?: boolean | undefined;
-  /** Of its buffer, for who knows that the batch will be large. Default: 16 KiB. */
-  readonly initialBytes?: number | undefined;
+  /** If its first batch outgrows the 16 KiB that the buffer starts with, the buffer grows to this size in one step. Default: it doubles. */
+  readonly likelyBytes?: number | undefined;
 }
 
 /** At most how many bytes a record adds to a batch before compression. */
@@ -41,6 +41,7 @@ export class BatchBuilder {
   private readonly compression: Compression | undefined;
   private readonly kind: number;
   private buffer: Uint8Array;
+  private likelyBytes: number;
   private position = BATCH_HEADER_BYTES;
   private records = 0;
   private baseTimestamp = 0;
@@ -51,7 +52,8 @@ export class BatchBuilder {
 
   constructor(options: BatchBuilderOptions) {
     this.crc32c = options.crc32c;
-    this.buffer = new Uint8Array(options.initialBytes ?? (options.isControl ? INITIAL_CONTROL_BYTES : INITIAL_BYTES));
+    this.buffer = new Uint8Array(options.isControl ? INITIAL_CONTROL_BYTES : INITIAL_BYTES);
+    this.likelyBytes = options.likelyBytes ?? 0;
     this.compression = options.compression;
     this.kind = (options.isTransactional ? BatchAttribute.transactional : 0) | (options.isControl ? BatchAttribute.control : 0);
   }
@@ -145,6 +147,7 @@ export class BatchBuilder {
   reset(): void {
     this.position = BATCH_HEADER_BYTES;
     this.records = 0;
+    this.likelyBytes = 0;
     this.setProducer(-1, -1, -1);
   }
 
@@ -152,7 +155,7 @@ export class BatchBuilder {
     const needed = this.position + bytes;
     if (needed <= this.buffer.length) return;
     assert(needed <= MAX_BUILDER_BYTES, 'a batch stays within the builder', { needed });
-    const grown = new Uint8Array(Math.max(needed, this.buffer.length * 2));
+    const grown = new Uint8Array(Math.max(needed, this.buffer.length * 2, this.likelyBytes));
     grown.set(this.buffer.subarray(0, this.position));
     this.buffer = grown;
   }

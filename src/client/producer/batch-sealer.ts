@@ -9,6 +9,8 @@ import type { ProducerBatch } from './batch.ts';
 
 /** Buffers that come back from sent batches are kept up to this number: a burst must not hold its memory for ever. */
 export const MAX_SPARE_BUILDERS = 16;
+/** A buffer up to this size is kept beyond that number, since each partition with an open batch needs one. */
+const SMALL_BUFFER_BYTES = 64 * 1024;
 
 export interface SealerOptions {
   /** For every batch. */
@@ -27,7 +29,7 @@ export class BatchSealer {
   readonly #options: SealerOptions;
   readonly #topic: string;
   /** Of the batch before, if that filled its buffer: the next one is likely to be as large. */
-  #initialBytes: number | undefined;
+  #likelyBytes: number | undefined;
 
   constructor(options: SealerOptions, topic: string) {
     this.#options = options;
@@ -42,7 +44,7 @@ export class BatchSealer {
   /** An empty builder. */
   open(): BatchBuilder {
     const { crc32c, builders, transactionalId } = this.#options;
-    return builders.pop() ?? new BatchBuilder({ crc32c, isTransactional: Boolean(transactionalId), initialBytes: this.#initialBytes });
+    return builders.pop() ?? new BatchBuilder({ crc32c, isTransactional: Boolean(transactionalId), likelyBytes: this.#likelyBytes });
   }
 
   /**
@@ -76,9 +78,8 @@ export class BatchSealer {
     if (builder === undefined) return;
     const { compression } = this.#options;
     const plain = builder.view();
-    // A batch in a buffer of more than twice its size would take more memory than maxBufferedBytes counts on.
-    const fills = plain.length * 2 >= builder.capacityBytes;
-    this.#initialBytes = fills ? builder.capacityBytes : undefined;
+    const fills = isFilled(builder);
+    this.#likelyBytes = fills ? builder.capacityBytes : undefined;
     if (compression === undefined && fills) {
       batch.bytes = plain;
       batch.lender = builder;
@@ -94,10 +95,14 @@ export class BatchSealer {
 
   /** Takes back the builder of an open batch. */
   discard(batch: ProducerBatch): void {
-    if (batch.builder === undefined) return;
-    batch.builder.reset();
-    this.#options.builders.push(batch.builder);
+    const { builder } = batch;
+    const { builders } = this.#options;
+    if (builder === undefined) return;
     batch.builder = undefined;
+    const isOversized = builder.capacityBytes > SMALL_BUFFER_BYTES && !isFilled(builder);
+    if (isOversized && builders.length >= MAX_SPARE_BUILDERS) return;
+    builder.reset();
+    builders.push(builder);
   }
 
   /** The broker has the batch. If it was sent more than once, a stream that broke may still be writing it, so its buffer is left alone. */
@@ -113,4 +118,9 @@ export class BatchSealer {
     lender.reset();
     builders.push(lender);
   }
+}
+
+/** A batch in a buffer of more than twice its size would take more memory than maxBufferedBytes counts on. */
+function isFilled(builder: BatchBuilder): boolean {
+  return builder.sizeBytes * 2 >= builder.capacityBytes;
 }

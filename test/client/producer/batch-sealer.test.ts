@@ -1,5 +1,5 @@
 /** The buffers of a partition's batches: when they are used again, and when they must not be. */
-import { beforeEach, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { MAX_SPARE_BUILDERS } from '../../../src/client/producer/batch-sealer.ts';
 import { validateBatch } from '../../../src/record/batch.ts';
 import type { BatchBuilder } from '../../../src/record/builder.ts';
@@ -55,4 +55,43 @@ it.each([true, false])('sums each batch once, idempotent: %s', async (idempotent
   const batches = send(queue);
   for (const { bytes } of batches) validateBatch(bytes!, { crc32c, maxBytes: 2 * LARGE });
   expect([batches.length, counted.mock.calls.length]).toEqual([3, 3]);
+});
+
+describe('after a burst that gave each of many partitions a full batch', () => {
+  const FULL = 400_000;
+  const PARTITIONS = 3 * MAX_SPARE_BUILDERS;
+  const large = (builders: readonly (BatchBuilder | undefined)[]) => builders.filter((builder) => builder!.capacityBytes > FULL / 2).length;
+
+  async function afterBurst() {
+    const builders: BatchBuilder[] = [];
+    const queues = await Promise.all(Array.from({ length: PARTITIONS }, () => owner.queueOf({ builders, maxBatchBytes: FULL })));
+    for (const queue of queues) {
+      append(queue, 1, FULL);
+      queue.receive(send(queue)[0]!, done(0));
+    }
+    return { builders, queues };
+  }
+
+  it('takes no large buffer for a small record', async () => {
+    const { queues } = await afterBurst();
+    for (const queue of queues) append(queue, 1, 100);
+    expect(large(queues.map((queue) => queue.unsettled().at(-1)!.builder))).toBe(1);
+  });
+
+  it('grows a buffer in one step, and keeps only some that stayed mostly empty', async () => {
+    const { builders, queues } = await afterBurst();
+    for (const queue of queues) append(queue, 2, LARGE);
+    expect(large(queues.map((queue) => queue.unsettled().at(-1)!.builder))).toBe(PARTITIONS);
+    for (const queue of queues) send(queue);
+    expect(large(builders)).toBe(MAX_SPARE_BUILDERS);
+  });
+
+  it('keeps a small buffer for each partition, and those stay small', async () => {
+    const { builders, queues } = await afterBurst();
+    for (const queue of queues) append(queue, 1, 100);
+    for (const queue of queues) send(queue);
+    expect(builders).toHaveLength(PARTITIONS);
+    for (const queue of queues) append(queue, 2, LARGE);
+    expect(large(queues.map((queue) => queue.unsettled().at(-1)!.builder))).toBe(1);
+  });
 });
