@@ -7,6 +7,12 @@ import type { ProducerBatch } from './batch.ts';
 export const FRAME_BYTES = 1 << 20;
 /** How long a small batch waits for others while the broker is busy with earlier ones. Idle, it goes at once. */
 export const LINGER_MS = 5;
+/** With so many batches in flight the broker is behind, and more small ones would only cost it more. They keep growing here instead. */
+export const CROWDED_BATCHES = 128;
+/** With so many bytes in flight, full batches wait too. More would only fill the broker's memory. */
+export const CROWDED_BYTES = 4 << 20;
+/** One frame leaves this often all the same, so that partitions that don't answer can't stop the others. */
+export const CROWDED_LINGER_MS = 500;
 
 export interface ProduceStreamOptions {
   readonly acks: Acks;
@@ -43,7 +49,7 @@ export class ProduceStream {
   readonly #environment: Environment;
   readonly #options: ProduceStreamOptions;
   readonly #stream: RpcStream<ProduceRequest>;
-  readonly #inFlight = new Map<number, { readonly queue: StreamedQueue; readonly batch: ProducerBatch }>();
+  readonly #inFlight = new Map<number, { readonly queue: StreamedQueue; readonly batch: ProducerBatch; readonly bytes: number }>();
   readonly #queues = new Set<StreamedQueue>();
   readonly #onClosed: (stream: ProduceStream) => void;
   #listed: StreamedQueue[] = [];
@@ -53,6 +59,9 @@ export class ProduceStream {
   #linger: Timer | undefined;
   #correlation = 0;
   #lastHeardMs: number;
+  #inFlightBytes = 0;
+  /** When small batches last had their turn. */
+  #lastIdleMs = 0;
 
   constructor(environment: Environment, channel: RpcChannel, options: ProduceStreamOptions, onClosed: (stream: ProduceStream) => void) {
     this.#environment = environment;
@@ -105,7 +114,7 @@ export class ProduceStream {
     }
     if (this.#scheduled) return;
     if (this.#inFlight.size === 0 || urgent) this.#schedule();
-    else this.#linger ??= this.#environment.after(LINGER_MS, () => this.#pump(true));
+    else this.#lingerOn();
   }
 
   cancel(): void {
@@ -126,8 +135,14 @@ export class ProduceStream {
     this.#linger?.cancel();
     this.#linger = undefined;
     if (this.#closed || this.#blocked) return;
-    const idle = lingered || this.#inFlight.size === 0;
     const nowMs = this.#environment.monotonicMs();
+    const isOverdue = nowMs - this.#lastIdleMs >= CROWDED_LINGER_MS;
+    if (this.#inFlightBytes >= CROWDED_BYTES && !isOverdue) {
+      if (this.#listed.length > 0) this.#lingerOn();
+      return;
+    }
+    const idle = this.#inFlight.size === 0 || isOverdue || (lingered && this.#inFlight.size < CROWDED_BATCHES);
+    if (idle) this.#lastIdleMs = nowMs;
     const frame: ProduceRequest = { $typeName: 'flotilla.v1.ProduceRequest', batches: [] };
     const listed = this.#listed;
     this.#listed = [];
@@ -147,7 +162,11 @@ export class ProduceStream {
     if (frame.batches.length > 0) this.#blocked = !this.#stream.send(frame);
     if (this.#listed.length === 0 || this.#blocked) return;
     if (bytes >= FRAME_BYTES) this.#schedule();
-    else this.#linger ??= this.#environment.after(LINGER_MS, () => this.#pump(true));
+    else this.#lingerOn();
+  }
+
+  #lingerOn(): void {
+    this.#linger ??= this.#environment.after(LINGER_MS, () => this.#pump(true));
   }
 
   #add(frame: ProduceRequest, queue: StreamedQueue, batch: ProducerBatch, nowMs: number): number {
@@ -155,7 +174,8 @@ export class ProduceStream {
     this.#correlation = (this.#correlation + 1) >>> 0;
     batch.correlation = this.#correlation;
     batch.sentAtMs = nowMs;
-    this.#inFlight.set(batch.correlation, { queue, batch });
+    this.#inFlight.set(batch.correlation, { queue, batch, bytes: bytes.length });
+    this.#inFlightBytes += bytes.length;
     frame.batches.push({
       $typeName: 'flotilla.v1.ProduceBatch',
       correlation: batch.correlation,
@@ -182,6 +202,7 @@ export class ProduceStream {
       // A second answer to one batch says nothing new.
       if (sent === undefined) continue;
       this.#inFlight.delete(result.correlation);
+      this.#inFlightBytes -= sent.bytes;
       sent.queue.receive(sent.batch, result);
     }
     this.#schedule();

@@ -10,6 +10,7 @@ import { readBatchHeader } from '../../../src/record/batch.ts';
 import { ScriptedBrokers } from '../scripted-brokers.ts';
 
 const { produce } = Data.method;
+const MIB = 2 ** 20;
 
 let brokers: ScriptedBrokers;
 let client: Client;
@@ -102,6 +103,38 @@ describe('a frame', () => {
     const sizes = frames().map(({ batches }) => batches.length);
     expect(sizes.reduce((sum, size) => sum + size)).toBe(10);
     expect(Math.max(...sizes)).toBe(4);
+  });
+
+  it('waits while 4 MiB are in flight: until answers come, or for half a second', async () => {
+    leaders = Array(40).fill(1);
+    const producer = await warm();
+    const value = new Uint8Array(MIB / 2 - 1000);
+    for (let partition = 0; partition < 40; partition++) void send(producer, partition, value);
+    await brokers.time.run(400);
+    expect(waiting()).toHaveLength(9);
+    await brokers.time.run(200);
+    expect(acknowledge()).toBe(12);
+    await brokers.time.run(10);
+    expect(waiting()).toHaveLength(9);
+  });
+
+  it('takes only full batches while 128 are in flight: until answers come, or for half a second', async () => {
+    leaders = Array(140).fill(1);
+    const producer = await warm();
+    const partitions = () => waiting().map(({ partition }) => partition);
+    for (let partition = 0; partition < 128; partition++) void send(producer, partition);
+    await brokers.time.run(0);
+    void send(producer, 130);
+    void send(producer, 131, new Uint8Array(MIB / 4));
+    await brokers.time.run(490);
+    expect(partitions().slice(127)).toEqual([127, 131]);
+    await brokers.time.run(20);
+    void send(producer, 132);
+    await brokers.time.run(100);
+    expect(partitions().slice(128)).toEqual([131, 130]);
+    acknowledge();
+    await brokers.time.run(0);
+    expect(partitions()).toEqual([132]);
   });
 
   it('waits where the connection takes no more, until it does', async () => {
