@@ -3,8 +3,8 @@ import type { Scheduler, Timer } from '../base/environment.ts';
 
 /** How long committed entries may wait in memory. */
 const WRITE_AFTER_MS = 200;
-/** A log with so much waiting is written at once. */
-const WRITE_AT_BYTES = 1 << 20;
+/** A log with so much waiting is written at once. A full batch of the SDK is enough. */
+const WRITE_AT_BYTES = 384 << 10;
 /** With so much waiting over all logs, all are written at once. */
 const WRITE_ALL_AT_BYTES = 32 << 20;
 /**
@@ -14,8 +14,11 @@ const WRITE_ALL_AT_BYTES = 32 << 20;
 export const SYNC_AT_BYTES = 8 << 20;
 /** How long what lies below the start of a log may stay. */
 const RECLAIM_AFTER_MS = 200;
-/** Logs written side by side: more would keep the write-ahead log waiting for a thread. */
+/** Logs that are written side by side, however large their writes. More large ones would keep the write-ahead log waiting for a thread. */
 const CONCURRENT = 2;
+/** Small writes are short, but each waits for a turn of the event loop. So more of them go side by side, up to both of these limits. */
+const MAX_CONCURRENT = 32;
+const MAX_CONCURRENT_BYTES = 1 << 20;
 
 export interface WritableLog {
   readonly pendingBytes: number;
@@ -36,12 +39,13 @@ export class SegmentWriter {
   /** Entries could not be written: the process must end. */
   readonly failed: (error: unknown) => void;
   readonly #dirty = new Set<WritableLog>();
-  readonly #due: WritableLog[] = [];
+  readonly #due = new Set<WritableLog>();
   readonly #reclaimable = new Set<WritableLog>();
   readonly #unsynced = new Set<WritableLog>();
   #isSyncing = false;
   #pendingBytes = 0;
   #writing = 0;
+  #writingBytes = 0;
   #timer: Timer | undefined;
   #reclaimTimer: Timer | undefined;
   #reclaiming = false;
@@ -86,7 +90,7 @@ export class SegmentWriter {
     this.#reclaimable.clear();
     this.#unsynced.clear();
     this.#dirty.clear();
-    this.#due.length = 0;
+    this.#due.clear();
   }
 
   #expired(): void {
@@ -100,8 +104,17 @@ export class SegmentWriter {
 
   #write(log: WritableLog): void {
     if (!this.#dirty.delete(log)) return;
-    this.#due.push(log);
-    while (this.#writing < CONCURRENT && this.#due.length > 0) void this.#next();
+    this.#due.add(log);
+    this.#startWrites();
+  }
+
+  #startWrites(): void {
+    for (const log of this.#due) {
+      const fits = this.#writing < MAX_CONCURRENT && this.#writingBytes + log.pendingBytes <= MAX_CONCURRENT_BYTES;
+      if (this.#writing >= CONCURRENT && !fits) return;
+      this.#due.delete(log);
+      void this.#writeNow(log);
+    }
   }
 
   async #reclaim(): Promise<void> {
@@ -136,16 +149,18 @@ export class SegmentWriter {
     this.#isSyncing = false;
   }
 
-  async #next(): Promise<void> {
+  async #writeNow(log: WritableLog): Promise<void> {
+    const bytes = log.pendingBytes;
     this.#writing++;
+    this.#writingBytes += bytes;
     try {
-      for (let log = this.#due.shift(); log !== undefined; log = this.#due.shift()) {
-        await log.write();
-        if (log.unsyncedBytes >= SYNC_AT_BYTES) this.#syncSoon(log);
-      }
+      await log.write();
+      if (log.unsyncedBytes >= SYNC_AT_BYTES) this.#syncSoon(log);
     } catch (error) {
       this.failed(error);
     }
     this.#writing--;
+    this.#writingBytes -= bytes;
+    this.#startWrites();
   }
 }

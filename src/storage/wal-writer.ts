@@ -25,6 +25,12 @@ const IDLE_MARK_MS = 50;
 export const SECOND_FILE_MS = 500;
 /** A sixteenth of each file, or so much, is kept for what recycling appends again. */
 const MIN_RESERVE_BYTES = 4 * PAGE_BYTES;
+/**
+ * Recycling syncs one more group at a time for each so many groups in the file. A few groups have long syncs, which must leave a thread to this log.
+ * A thousand have short ones, and one at a time they would not be done before the log is full.
+ */
+const GROUPS_PER_SYNC = 64;
+const MAX_SYNCS = 8;
 
 export interface WalSettings {
   /** Bytes of each file, a multiple of 4 KiB. Default 64 MiB. */
@@ -66,6 +72,8 @@ export class WalWriter {
   readonly #files: WalFiles;
   readonly #groups: Map<GroupKey, WalGroup>;
   readonly #touched: Map<number, Set<WalGroup>>;
+  /** For each file that this process began: the highest index that it holds of each group. */
+  readonly #highest = new Map<number, Map<WalGroup, number>>();
   /** What is not durable yet, in its order. */
   readonly queue: WalQueue;
   readonly #buffer: FrameBuffer;
@@ -253,11 +261,11 @@ export class WalWriter {
         group.truncate(record.index);
         break;
       case RowKind.entries:
-        this.#touch(group);
+        this.#touch(group, entries);
         if (entries !== undefined) for (const entry of entries) group.append(entry, this.#generation);
         break;
       case RowKind.moved:
-        this.#touch(group);
+        this.#touch(group, entries);
         if (entries !== undefined) group.moved(entries, this.#generation);
         break;
       case RowKind.synced:
@@ -273,7 +281,9 @@ export class WalWriter {
     rows.push(rowOf(group, record));
   }
 
-  #touch(group: WalGroup): void {
+  #touch(group: WalGroup, entries: readonly Entry[] | undefined): void {
+    const highest = this.#highest.get(this.#generation);
+    highest?.set(group, Math.max(highest.get(group) ?? 0, entries?.at(-1)?.index ?? 0));
     let groups = this.#touched.get(this.#generation);
     if (groups === undefined) {
       groups = new Set();
@@ -319,6 +329,7 @@ export class WalWriter {
       else if (this.#preparing !== 'moving' || !(await this.#retireOldest())) await this.#files.create();
     }
     this.#files.turn(++this.#generation);
+    this.#highest.set(this.#generation, new Map());
     this.#nonce = this.#options.environment.uint32();
     this.#position = 0;
     this.#fileTurns++;
@@ -355,8 +366,17 @@ export class WalWriter {
 
   async #syncOldest(): Promise<void> {
     const { generation } = this.#files.oldest;
-    for (const group of this.#touched.get(generation) ?? [])
-      if (!group.forgotten && !group.isLight) await this.#options.flushSegments(group.key);
+    const touched = this.#touched.get(generation) ?? new Set();
+    // All runners draw from one iterator.
+    const groups = touched.values();
+    const run = async (): Promise<void> => {
+      for (const group of groups) {
+        // A sync for an earlier file has often covered this one too.
+        const isCovered = group.flushed >= (this.#highest.get(generation)?.get(group) ?? Number.POSITIVE_INFINITY);
+        if (!group.forgotten && !group.isLight && !isCovered) await this.#options.flushSegments(group.key);
+      }
+    };
+    await Promise.all(Array.from({ length: Math.min(MAX_SYNCS, Math.ceil(touched.size / GROUPS_PER_SYNC)) }, run));
     // Whoever waited for segments goes on now: moving needs the flush loop.
     this.#preparing = 'moving';
     this.#kick();
@@ -392,6 +412,7 @@ export class WalWriter {
     await this.#files.retire(generation);
     if (moved < this.#files.current.size / 2) this.#voidAt = this.#generation;
     this.#touched.delete(generation);
+    this.#highest.delete(generation);
     this.#preparing = 'no';
     return true;
   }

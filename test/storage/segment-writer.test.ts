@@ -70,11 +70,11 @@ describe('logs with something to write', () => {
     expect(done).toEqual(['b writes']);
   });
 
-  it('are written at once from 1 MiB on', () => {
+  it('are written at once from 384 KiB on', () => {
     const { done, log, add } = world();
     const a = log('a');
     add(log('b'), 1);
-    add(a, MIB - 1);
+    add(a, 384 * 1024 - 1);
     expect(done).toEqual([]);
     add(a, 1);
     expect(done.splice(0)).toEqual(['a writes']);
@@ -82,31 +82,37 @@ describe('logs with something to write', () => {
 
   it('are all written when 32 MiB wait, however little each has', async () => {
     const { done, log, add, turn } = world();
-    for (let i = 0; i < 33; i++) add(log(`${i}`), MIB - 2 ** 15);
+    for (let i = 0; i < 127; i++) add(log(`${i}`), MIB / 4);
     await turn();
     expect(done).toEqual([]);
-    add(log('last'), 2 ** 15);
+    add(log('last'), MIB / 4);
     await turn();
-    expect(done).toHaveLength(34);
+    expect(done).toHaveLength(128);
   });
 
-  it('are written two at a time, and those that wait come as soon as one is done', async () => {
+  it.each([
+    ['two at a time if they are large', 4 * MIB, 2],
+    ['a MiB at a time if they are smaller', MIB / 4, 4],
+    ['32 at a time if they are tiny', 10, 32],
+  ])('are written %s, and one that waits comes once, as soon as there is room', async (_, bytes, together) => {
     const { environment, done, log, add, turn } = world();
     const goOn: (() => void)[] = [];
-    for (const name of ['a', 'b', 'c', 'd']) add(log(name, { held: new Promise((resolve) => goOn.push(resolve)) }), 10);
+    const logs = Array.from({ length: together + 2 }, (_, at) => log(`${at}`, { held: new Promise((resolve) => goOn.push(resolve)) }));
+    for (const each of logs) add(each, bytes);
+    environment.advance(200);
+    add(logs.at(-1) as FakeLog, 0);
     environment.advance(200);
     await turn();
-    expect(done).toEqual(['a writes', 'b writes']);
+    expect(done).toHaveLength(together);
     goOn[1]?.();
     await turn();
-    expect(done).toEqual(['a writes', 'b writes', 'c writes']);
+    expect(done).toHaveLength(together + 1);
     for (const go of goOn) go();
     await turn();
-    expect(done).toHaveLength(4);
-    for (const name of ['e', 'f', 'g']) add(log(name), 10);
+    expect(done.splice(0)).toEqual(logs.map(({ name }) => `${name} writes`));
+    for (let at = 0; at <= together; at++) add(log(`${at}`, { held: new Promise(() => {}) }), bytes);
     environment.advance(200);
-    await turn();
-    expect(done).toHaveLength(7);
+    expect(done).toHaveLength(together);
   });
 
   it('are synced when 8 MiB are written and not synced', async () => {

@@ -436,6 +436,42 @@ describe('files that are used again', () => {
     expect(walFiles()).toBeLessThanOrEqual(4);
   });
 
+  it('need no sync of a group whose segments are durable up to its last entry in them', async () => {
+    const { wal } = await start(SMALL);
+    for (const group of [B, C]) await wal.append(write(group, chainOf(3)));
+    wal.synced(B, 3);
+    wal.synced(C, 2);
+    await fill(wal, 4);
+    expect([flushed.includes(B), flushed.includes(C)]).toEqual([false, true]);
+    expect([(await afterPowerCut(B))?.whole, (await afterPowerCut(C))?.entries]).toEqual([true, [3]]);
+  });
+
+  it('sync several groups at a time if they hold many, and wait for all of them', async () => {
+    const { wal } = await start({ ...SMALL, fileBytes: 256 * 1024 });
+    const groups = Array.from({ length: 130 }, (_, at) => groupKey(10 + at));
+    await wal.append(groups.flatMap((group) => write(group, chainOf(1))));
+    const syncs: (() => void)[] = [];
+    flushSegments = () => new Promise((resolve) => syncs.push(resolve));
+    for (let after: Entry | undefined; syncs.length === 0; ) {
+      const entries = chainOf(3, { after, bytes: 4_000 });
+      after = last(entries);
+      await wal.append(write(A, entries));
+      wal.synced(A, after.index);
+    }
+    await idle();
+    expect(syncs).toHaveLength(3);
+    const { flushes } = wal.statistics;
+    for (let at = 1; at < syncs.length; at++) {
+      syncs[at]?.();
+      await turn();
+    }
+    await idle();
+    expect([syncs.length, wal.statistics.flushes]).toEqual([groups.length, flushes]);
+    syncs[0]?.();
+    await idle();
+    expect(wal.statistics.flushes).toBeGreaterThan(flushes);
+  });
+
   it('keep what is in no segment, votes too, however often they turn', async () => {
     const { wal } = await start(SMALL);
     await wal.append(write(B, chainOf(5, { bytes: 700 }), state(6, 3, 1)));
