@@ -121,6 +121,7 @@ const further: readonly Step[] = [
     alone: 'node bench/cost.ts --beside . --pairs 1',
   },
   npm('bench of transactions, short', 'bench:transactions', 'bench/transactions.ts', '--smoke', '--only', 'share,latency,kill'),
+  npm('bench of full load, short', 'bench:load', 'bench/load.ts', ...'--rounds 1 --seconds 0.3 --partitions 20'.split(' ')),
   npm('bench of compression, short', 'bench:compression', 'bench/compression.ts', ...'--rounds 1 --seconds 0.2 --only random'.split(' ')),
   npm('bench of HTTP, short', 'bench:http', 'bench/http.ts', ...'--seconds 0.5 --rest 0'.split(' ')),
   npm('bench of the console, short', 'bench:console', 'bench/console.ts', ...'--topics 20 --groups 5 --pairs 1 --seconds 1'.split(' ')),

@@ -3,7 +3,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { CallOptions, Connect, RpcChannel, RpcStream, StreamOptions, StreamReceiver } from '../../rpc/types.ts';
 import { isAnswer } from './connection-failure.ts';
 
-/** The client's connections, one an address, shared by its producers, consumers and admin calls. */
+/** The client's channels, one an address, shared by its producers, consumers and admin calls. */
 export class Channels {
   readonly #connect: Connect;
   readonly #byAddress = new Map<string, HeardChannel>();
