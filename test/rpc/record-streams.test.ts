@@ -79,6 +79,20 @@ describe.each([
     expect([correlationsOf(served), got.messages.length, got.closes]).toEqual([[0, 1, 2, 3], 4, [undefined]]);
   });
 
+  test('a login token of 40 KB gets through', async () => {
+    const { channel, got } = await serve(protocols);
+    channel.stream(Data.method.produce, got, { headers: { authorization: `Bearer ${'a'.repeat(40_000)}` } }).send(requestOf(0));
+    await got.until(({ messages, closes }) => messages.length + closes.length > 0);
+    expect(got.closes).toEqual([]);
+  });
+
+  test('a message that can not be encoded ends the stream, and `send` does not throw', async () => {
+    const { open, got } = await serve(protocols);
+    (await open()).send(create(ProduceRequestSchema, { batches: [{ topic: 'orders', partition: 1.5 }] }));
+    await got.until(({ closes }) => closes.length > 0);
+    expect(got.closes).toMatchObject([{ code: 'INVALID_REQUEST' }]);
+  });
+
   test('a stream that is cancelled at once ends once, and the next one works', async () => {
     const { channel, got, open, responders } = await serve(protocols);
     channel.stream(Data.method.produce, got, {}).cancel();

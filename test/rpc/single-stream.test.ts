@@ -218,6 +218,7 @@ test('the server acknowledges settings and pings, and opens its windows again', 
 test.each([
   ['garbage', [Buffer.alloc(100, 0xa5)]],
   ['a message before its headers', encodeMessage([])],
+  ['the start of a message of 64 MiB before its headers', [encodeFrame(FrameType.data, 0, 1, Buffer.of(0, 4, 0, 0, 0))]],
   ['headers twice', [request, request]],
   ['a message that is no protobuf', [request, ...encodeMessage([Buffer.alloc(9, 0xff)])]],
   ['a reset', [request, encodeFrame(FrameType.reset, 0, 1, Buffer.alloc(4))]],

@@ -6,7 +6,18 @@ import { borrowReads } from '../../port/borrowed-reads.ts';
 import { MAX_MESSAGE_BYTES, type MessageCodec } from '../grpc-codec.ts';
 import { crashOnInvariant } from '../grpc-errors.ts';
 import { MessageParts } from '../message-parts.ts';
-import { encodeFrame, encodeMessage, Flag, FrameDecoder, FrameType, PREFIX_BYTES, StreamId, tooLarge, windowUpdate } from './frames.ts';
+import {
+  encodeFrame,
+  encodeMessage,
+  Flag,
+  FrameDecoder,
+  FrameType,
+  malformed,
+  PREFIX_BYTES,
+  StreamId,
+  tooLarge,
+  windowUpdate,
+} from './frames.ts';
 import { decodeHeaders, encodeHeaders, type Headers } from './headers.ts';
 
 /** The windows are opened again after this many bytes. */
@@ -36,6 +47,7 @@ export class Connection {
   #events: ConnectionEvents | undefined;
   #silentPings = 0;
   #receivedBytes = 0;
+  #hasHeaders = false;
 
   /** `peer` names the other side in errors. */
   constructor(socket: Socket, peer: string, events: ConnectionEvents) {
@@ -54,6 +66,10 @@ export class Connection {
   /** Starts to read. The greeting must have been sent. */
   start(): void {
     const decoder = new FrameDecoder({
+      dataBegins: () => {
+        // The login is in the headers, and a stranger must not make a broker hold a message.
+        if (!this.#hasHeaders) throw malformed('data before its headers');
+      },
       message: (bytes) => this.#message(bytes),
       control: (type, flags, payload) => this.#control(type, flags, payload),
       ended: () => this.#events?.ended(),
@@ -78,9 +94,9 @@ export class Connection {
   sendMessage(codec: MessageCodec, message: Message, sent?: () => void): boolean {
     const socket = this.#socket;
     if (!socket.writable) return true;
-    const serialized = codec.serialize(message);
-    if (serialized.length > MAX_MESSAGE_BYTES) {
-      this.#fail(tooLarge(serialized.length));
+    const serialized = serialize(codec, message);
+    if (serialized instanceof FlotillaError) {
+      this.#fail(serialized);
       return true;
     }
     const buffers = encodeMessage(serialized instanceof MessageParts ? serialized.parts : [serialized]);
@@ -117,16 +133,19 @@ export class Connection {
   }
 
   #message(bytes: Uint8Array): void {
-    this.#events?.message(bytes);
+    // First, since the receiver may free the bytes.
     this.#receivedBytes += PREFIX_BYTES + bytes.length;
+    this.#events?.message(bytes);
     if (this.#receivedBytes < WINDOW_STEP_BYTES) return;
     this.#write(Buffer.concat([windowUpdate(StreamId.connection, this.#receivedBytes), windowUpdate(StreamId.call, this.#receivedBytes)]));
     this.#receivedBytes = 0;
   }
 
   #control(type: number, flags: number, payload: Buffer): void {
-    if (type === FrameType.headers) this.#events?.headers(decodeHeaders(payload), (flags & Flag.endStream) !== 0);
-    else if (type === FrameType.reset) this.#lost('the stream was cancelled');
+    if (type === FrameType.headers) {
+      this.#hasHeaders = true;
+      this.#events?.headers(decodeHeaders(payload), (flags & Flag.endStream) !== 0);
+    } else if (type === FrameType.reset) this.#lost('the stream was cancelled');
     else if (type === FrameType.ping && flags !== Flag.ack) this.#acknowledge(type, payload);
     else if (type === FrameType.settings && flags !== Flag.ack) {
       this.#acknowledge(type);
@@ -158,6 +177,17 @@ export class Connection {
     const events = this.#events;
     this.destroy();
     events?.failed(error);
+  }
+}
+
+/** Returns the error that grpc-js ends a stream with, since `send` must not throw. */
+function serialize(codec: MessageCodec, message: Message): Buffer | FlotillaError {
+  try {
+    const serialized = codec.serialize(message);
+    return serialized.length > MAX_MESSAGE_BYTES ? tooLarge(serialized.length) : serialized;
+  } catch (error) {
+    crashOnInvariant(error);
+    return new FlotillaError('INVALID_REQUEST', `A message can't be encoded: ${messageOf(error)}`, { cause: error });
   }
 }
 

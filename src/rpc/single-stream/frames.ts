@@ -19,8 +19,8 @@ export const StreamId = { connection: 0, call: 1 } as const;
 export const HEADER_BYTES = 9;
 export const PREFIX_BYTES = 5;
 export const MAX_DATA_BYTES = 2 ** 24 - 1;
-/** Limit for all frames but DATA. */
-const MAX_CONTROL_BYTES = 16_384;
+/** Limit for all frames but DATA. Headers may be as large as node:http2 allows, so a long login token works on both kinds of connection. */
+const MAX_CONTROL_BYTES = 65_536;
 /** A smaller message is copied into one buffer, which costs less than writing its parts. */
 const COPIED_BYTES = 4096;
 /** A larger message may hold entries. Those stay in memory for long, and each would keep a whole pool of Node's alive. */
@@ -69,6 +69,8 @@ function writeHeader(frame: Uint8Array, length: number, type: number, flags: num
 }
 
 export interface FrameReceiver {
+  /** A DATA frame begins. It may throw, before any memory is taken for the frame. */
+  dataBegins?(): void;
   /** A whole gRPC message, which the receiver may keep. */
   message(bytes: Uint8Array): void;
   /** A whole frame of any type but DATA. */
@@ -110,6 +112,7 @@ export class FrameDecoder {
     const stream = readUint32(header, 5);
     if (header[3] === FrameType.data) {
       if (stream !== StreamId.call || (header[4] as number) > Flag.endStream) throw malformed('padded data, or data of another stream');
+      this.#receiver.dataBegins?.();
       this.#dataLeft = length;
     } else {
       if (stream > StreamId.call || length > MAX_CONTROL_BYTES) throw malformed(`a frame of ${length} bytes on stream ${stream}`);
