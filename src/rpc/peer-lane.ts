@@ -109,13 +109,13 @@ export class PeerLane {
   /** See PeerTransport.send. */
   send(parts: readonly Uint8Array[]): boolean {
     if (this.stream === undefined || !this.isConnected) return false;
+    const length = lengthOf(parts);
+    if (this.isBlocked && this.queuedBytes + length > MAX_BUFFERED_BYTES[this.options.lane]) return false;
     for (const part of parts) retain(part);
     if (!this.isBlocked) {
       this.isBlocked = !write(this.stream, parts);
       return true;
     }
-    const length = lengthOf(parts);
-    if (this.queuedBytes + length > MAX_BUFFERED_BYTES[this.options.lane]) return false;
     this.queue.push({ parts, length });
     this.queuedBytes += length;
     return true;

@@ -1,6 +1,7 @@
 import { create, type MessageShape } from '@bufbuild/protobuf';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { concat } from '../../src/base/bytes.ts';
+import { countReferences, release } from '../../src/base/counted-buffers.ts';
 import { silentLogger } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import type { BrokerId } from '../../src/base/ids.ts';
@@ -15,6 +16,7 @@ type Frame = MessageShape<typeof PeerFrameSchema>;
 /** One stream to a peer that answers when the test says so, and takes one frame at a time while it is `slow`. */
 class Stream {
   readonly taken: string[] = [];
+  readonly sent: (() => void)[] = [];
   readonly receiver: StreamReceiver<Frame>;
   slow = false;
   ended = false;
@@ -24,7 +26,8 @@ class Stream {
     this.receiver = receiver;
   }
 
-  send(frame: Frame): boolean {
+  send(frame: Frame, sent: () => void): boolean {
+    this.sent.push(sent);
     this.taken.push(new TextDecoder().decode(frame.payload));
     return !this.slow;
   }
@@ -165,4 +168,20 @@ describe('a stream to a peer', () => {
     latest().receiver.message(create(PeerFrameSchema, { payload: concat(bytes('what?')) }));
     expect([latest().ended, lane.isConnected, changes]).toEqual([true, false, []]);
   });
+});
+
+test('keeps the buffer of a frame while it waits and until it is sent, but not that of a frame that is lost', () => {
+  latest().accept();
+  latest().slow = true;
+  const frames = [1, 2, MAX_BUFFERED_BYTES.heartbeat].map((length) => new Uint8Array(length));
+  const lengths = () => frames.map(({ length }) => length);
+  for (const frame of frames) {
+    countReferences(frame);
+    lane.send([frame]);
+    release(frame);
+  }
+  latest().receiver.drained();
+  expect(lengths()).toEqual([1, 2, 0]);
+  for (const sent of latest().sent) sent();
+  expect(lengths()).toEqual([0, 0, 0]);
 });
