@@ -1,4 +1,5 @@
 /** A client that speaks Kafka's protocol to a simulated broker: it sends what it is told, in the version that it is told, and tries nothing again. */
+import { countReferences } from '../../src/base/counted-buffers.ts';
 import type { ServedOperations } from '../../src/broker/operations/served.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import type { Api, ApiDefinition } from '../../src/kafka/api.ts';
@@ -64,7 +65,7 @@ export class KafkaCaller {
     const correlationId = ++this.#sent;
     const { promise, resolve } = Promise.withResolvers<Buffer>();
     this.#waiting.set(correlationId, resolve);
-    this.session.receive(request(correlationId));
+    this.session.receive(counted(request(correlationId)));
     return promise;
   }
 
@@ -90,4 +91,11 @@ export function frameOf(
   if (flexible) writer.uvarint(0);
   codec.write(writer, request);
   return Buffer.concat(writer.finish());
+}
+
+/** A copy that the broker frees, as it does with a large request from a socket. So simulations find a buffer that is freed too early. */
+export function counted(frame: Buffer): Buffer {
+  const copy = Buffer.from(new Uint8Array(frame).buffer);
+  countReferences(copy);
+  return copy;
 }

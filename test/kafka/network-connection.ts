@@ -11,7 +11,7 @@ import { WireReader } from '../../src/kafka/wire/reader.ts';
 import type { SimCluster } from '../../src/testing/world/cluster.ts';
 import type { Pipe } from '../../src/testing/world/network-pipe.ts';
 import type { VirtualEnvironment } from '../../src/testing/world/virtual-environment.ts';
-import { frameOf } from './caller.ts';
+import { counted, frameOf } from './caller.ts';
 
 export type AnyType = Type<unknown, never>;
 
@@ -164,7 +164,7 @@ class ServerEnd {
 
   receive(frame: Buffer): void {
     if (this.#session === undefined) this.#early.push(frame);
-    else this.#session.receive(frame);
+    else this.#session.receive(counted(frame));
   }
 
   close(): void {

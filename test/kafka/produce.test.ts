@@ -1,7 +1,8 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { type ErrorCode, ErrorCodes } from '../../src/base/errors.ts';
 import { initProducerId } from '../../src/kafka/api/init-producer-id.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
+import { KafkaSession } from '../../src/kafka/session.ts';
 import { zstdCompression } from '../../src/platform/compression.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
 import { crc32c } from '../../src/record/crc32c.ts';
@@ -32,6 +33,15 @@ describe('Produce', () => {
       expect(answer).toMatchObject({ errorCode: 0, baseOffset: version });
     }
     expect(await topic.values()).toEqual(Array.from({ length: LAST + 1 }, (_, version) => `v${version}`));
+  });
+
+  test('frees the buffer of its request once segments have the batch', async () => {
+    const topic = await TopicCaller.open(world, 'freed');
+    using receive = vi.spyOn(KafkaSession.prototype, 'receive');
+    expect(await topic.produce(9, batch(1, { timestamp }))).toMatchObject({ errorCode: 0 });
+    const [frame] = receive.mock.lastCall ?? [];
+    await world.cluster.time.run(1_000);
+    expect([frame?.length, await topic.values()]).toEqual([0, ['v']]);
   });
 
   test('with acks that nobody knows is refused for each partition', async () => {

@@ -1,0 +1,25 @@
+/** Which payloads a replica frees once they are in segments. */
+import { expect, test } from 'vitest';
+import { countReferences, release } from '../../../src/base/counted-buffers.ts';
+import { EntryKind } from '../../../src/raft/core/entry.ts';
+import { Cluster, command } from './cluster.ts';
+
+test.each([
+  ['a batch is freed', EntryKind.batch, true, true],
+  ['a command stays whole, since a state machine may keep it', EntryKind.batch, false, false],
+  ['an entry of another kind stays whole, since the log may keep it', EntryKind.checkpoint, true, false],
+])('%s', async (_, kind, keepsNoPayloads, isFreed) => {
+  const cluster = await Cluster.start();
+  const leader = await cluster.elected();
+  Object.assign(cluster.owner(leader), { keepsNoPayloads });
+  const replica = cluster.replica(leader);
+  const proposal = { ...command('received'), kind };
+  countReferences(proposal.payload);
+  const { index } = replica.propose(proposal);
+  release(proposal.payload);
+  expect(proposal.payload).toHaveLength('received'.length);
+  await cluster.environment.run(2_000);
+  expect(replica.core.entriesBetween(index, index)).toBeUndefined();
+  expect(proposal.payload.length === 0).toBe(isFreed);
+  cluster.assertHealthy();
+});

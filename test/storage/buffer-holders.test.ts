@@ -1,0 +1,78 @@
+/** What storage keeps or hands out stays whole, though the replica has let go of the buffer that it came in. */
+import { expect, test } from 'vitest';
+import { countReferences, release } from '../../src/base/counted-buffers.ts';
+import { silentLogger } from '../../src/base/environment.ts';
+import type { Entry } from '../../src/raft/core/entry.ts';
+import { LogTail } from '../../src/storage/log-tail.ts';
+import { Wal } from '../../src/storage/wal.ts';
+import { WalGroup } from '../../src/storage/wal-groups.ts';
+import { recoverWal } from '../../src/storage/wal-recovery.ts';
+import { SimDisk } from '../../src/testing/world/disk.ts';
+import { A, checksums, nextEntry, seeded, TestEnvironment } from './fixture.ts';
+
+const original = nextEntry(undefined);
+const whole = new Uint8Array(original.payload);
+
+function received(): Entry {
+  const payload = new Uint8Array(whole);
+  countReferences(payload);
+  return { ...original, payload };
+}
+
+test('batches that were read from the tail, until each reader is done, however often it says so', () => {
+  const [tail, entry] = [new LogTail(), received()];
+  tail.push(entry);
+  const [first, second] = [tail.read(0, 1, 1), tail.read(0, 1, 1)];
+  release(entry.payload);
+  first.release?.();
+  first.release?.();
+  expect(second.chunks).toEqual([whole]);
+  second.release?.();
+  expect(entry.payload).toHaveLength(0);
+});
+
+test('entries that were read from the tail for a follower', () => {
+  const [tail, entry] = [new LogTail(), received()];
+  tail.push(entry);
+  const [read] = tail.entriesFrom(1, 1);
+  release(entry.payload);
+  expect(read?.payload).toEqual(whole);
+});
+
+test('entries that the write-ahead log may have to write again, until segments have them', () => {
+  const [group, entry] = [new WalGroup(A), received()];
+  group.append(entry, 7);
+  release(entry.payload);
+  // The file of generation 7 is being recycled.
+  group.release(1, 7);
+  expect(group.liveEntries[0]?.payload).toEqual(whole);
+  group.release(1);
+  expect(entry.payload).toHaveLength(0);
+});
+
+test('entries on their way to a newer file of the write-ahead log', () => {
+  const [group, entry] = [new WalGroup(A), received()];
+  group.append(entry, 7);
+  release(entry.payload);
+  const [run] = group.runsIn(7);
+  group.release(1);
+  expect(run?.[0]?.payload).toEqual(whole);
+});
+
+test('entries that a replica gets back when it is opened again', async () => {
+  const environment = new TestEnvironment();
+  const disk = new SimDisk(environment, seeded(1));
+  await disk.makeDirectory('wal');
+  const settings = { fileBytes: 32 * 1024, files: 2, maxFrameBytes: 8 * 1024 };
+  const { files, groups, position } = await recoverWal({ disk, path: 'wal', fileBytes: settings.fileBytes, checksums, log: silentLogger });
+  const options = { environment, crc32: checksums.crc32, log: silentLogger, settings, flushSegments: async () => {}, failed() {} };
+  const wal = new Wal(options, files, groups, position);
+  await wal.start(position.unproven, []);
+  const entry = received();
+  await wal.append([{ group: A, hardState: undefined, truncateTo: undefined, entries: [entry] }]);
+  release(entry.payload);
+  const state = wal.stateOf(A);
+  wal.written(A, 1);
+  expect(state?.entries[0]?.payload).toEqual(whole);
+  await wal.close();
+});
