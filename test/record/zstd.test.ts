@@ -1,7 +1,7 @@
 /** The JavaScript reader of zstd, held to what Node's own writes. */
-import { constants, zstdCompressSync } from 'node:zlib';
+import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
 import { quickZstd } from '../../src/platform/compression.ts';
 import { decodeBatch } from '../../src/record/batch.ts';
@@ -52,6 +52,32 @@ it('reads what Node writes, at any level, with or without a size and a checksum'
 it('reads frames one after the other, and passes over skippable ones', () => {
   const skippable = Buffer.from('532a4d1802000000ffff', 'hex');
   expect(read(Buffer.concat([zstdCompressSync('one '), skippable, zstdCompressSync('two')])).toString()).toBe('one two');
+});
+
+describe('frames that Node seldom writes', () => {
+  const hex = (...parts: string[]) => Buffer.from(parts.join('').replaceAll(' ', ''), 'hex');
+  /** No size, and a window of 2 MiB. */
+  const START = '28b52ffd 00 58';
+  const RAW_ABCDEFGH = '400000 6162636465666768';
+  const END = '010000';
+  // A block's header, no literals, the count of sequences, tables of one symbol each, their symbols, and the bits.
+  const SECOND_OFFSET = '3c0000 00 01 54 000000 01';
+  const FIRST_OFFSET_LESS_ONE = '3c0000 00 01 54 000100 03';
+  const MANY_SEQUENCES = '4c0000 00 ff0100 54 000000 01';
+
+  it.each([
+    ['the newest offset less one', hex(START, RAW_ABCDEFGH, SECOND_OFFSET, FIRST_OFFSET_LESS_ONE, END)],
+    ['a count of sequences in three bytes', hex(START, RAW_ABCDEFGH, MANY_SEQUENCES, END)],
+  ])('reads %s', (_, frame) => {
+    expect(read(frame).equals(zstdDecompressSync(frame))).toBe(true);
+  });
+
+  it.each([
+    ['a match begins before its frame', hex(START, RAW_ABCDEFGH, END, START, SECOND_OFFSET, END)],
+    ['a frame has not the size that it tells', hex('28b52ffd 20 09', RAW_ABCDEFGH, END)],
+  ])('refuses one where %s', (message, frame) => {
+    expect(() => read(frame)).toThrow(message);
+  });
 });
 
 it('stops at the limit', () => {

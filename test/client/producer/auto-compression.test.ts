@@ -16,6 +16,7 @@ import { gzipCompression, nodeCompressions, quickGzip, quickZstd } from '../../.
 import { nativeCompressions } from '../../../src/platform/compression-native.ts';
 import { nativeCrc32c as crc32c } from '../../../src/platform/crc32c.ts';
 import { validateBatch } from '../../../src/record/batch.ts';
+import type { BatchBuilder } from '../../../src/record/builder.ts';
 import { type BackgroundCompression, CompressionTable } from '../../../src/record/compression.ts';
 import type { Compression } from '../../../src/record/types.ts';
 import { SimWorld } from '../../broker/sim-world.ts';
@@ -54,12 +55,13 @@ describe('with threads', () => {
     const compressInBackground = (bytes: Uint8Array) =>
       new Promise<void>((resolve) => jobs.push(resolve)).then(() => codec.compress(bytes));
     const auto = new AutoCompression({ ...codec, compressInBackground });
-    const queue = await owner.queueOf({ auto, maxBatchBytes: LARGE });
+    const builders: BatchBuilder[] = [];
+    const queue = await owner.queueOf({ auto, builders, maxBatchBytes: LARGE });
     const finish = (...which: number[]) => {
       for (const at of which) jobs[at]!();
       return owner.brokers.time.run(0);
     };
-    return { owner, queue, jobs, finish };
+    return { owner, queue, builders, jobs, finish };
   }
 
   it('sends batches in their order, whichever is compressed first', async () => {
@@ -75,6 +77,15 @@ describe('with threads', () => {
     const batches = send(queue);
     expect(batches.map(({ baseSequence }) => baseSequence)).toEqual([0, 1, 2]);
     expect(codecsOf(batches)).toEqual(['zstd', 'zstd', 'none']);
+  });
+
+  it('uses the buffer of a batch again once it is compressed, and not before', async () => {
+    const { queue, builders, finish } = await threadedQueue();
+    append(queue, 1, LARGE);
+    send(queue);
+    expect(builders).toHaveLength(0);
+    await finish(0);
+    expect(builders).toHaveLength(1);
   });
 
   it('takes only some threads', async () => {
@@ -93,6 +104,8 @@ describe('with threads', () => {
     expect(send(queue)).toEqual([]);
     await finish(gathered - 1);
     expect(send(queue)).toHaveLength(MAX_IN_FLIGHT);
+    await finish(gathered);
+    expect(queue.unsettled().findIndex(({ compressing }) => compressing)).toBe(gathered);
   });
 
   it('sends plain what the codec fails at', async () => {

@@ -41,6 +41,17 @@ describe('producer', () => {
     await cluster.settle(client.close());
   });
 
+  it('gives a partition more than 16 KiB of records without a key while it has a backlog', async () => {
+    const cluster = new FakeCluster();
+    cluster.createTopic('t', 2);
+    const client = await cluster.client();
+    const producer = client.producer();
+    const sent = Array.from({ length: 100 }, () => producer.send('t', { value: new Uint8Array(20_000) }));
+    const partitions = (await cluster.settle(Promise.all(sent))).map(({ partition }) => partition);
+    expect(partitions.filter((partition, at) => partition !== partitions[at - 1]).length).toBeLessThan(40);
+    await cluster.settle(client.close());
+  });
+
   it('goes on with a topic that was created again, and fails what is for partitions that it no longer has', async () => {
     const cluster = new FakeCluster();
     cluster.createTopic('t', 3);
