@@ -1,7 +1,9 @@
 // Runs the command line on a Node that can, whatever Node started this: nothing here, syntax and imports included, is newer than Node 16.
 import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, lstatSync, mkdirSync } from 'node:fs';
 import nodeModule from 'node:module';
+import { tmpdir } from 'node:os';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { pinnedNode } from './pinned-node.js';
 
@@ -26,6 +28,25 @@ function runOn(node) {
   });
 }
 
+/**
+ * Node's default folder is one for all users, so another user could put code there. This takes the folder of cli/bundle/cache.ts, with the same checks:
+ * to import that file would load the compiler. With NODE_COMPILE_CACHE, Node has its cache already.
+ */
+function keepCompiledModules() {
+  if (process.env.NODE_COMPILE_CACHE) return;
+  const user = process.geteuid?.();
+  const path = resolve(tmpdir(), `flotilla.code.${user ?? 'user'}`);
+  try {
+    mkdirSync(path, { recursive: true, mode: 0o700 });
+    const stats = lstatSync(path);
+    const isOwn = user === undefined || (stats.uid === user && (stats.mode & 0o022) === 0);
+    // Node has it since 22.1.
+    if (stats.isDirectory() && isOwn) nodeModule.enableCompileCache?.(path);
+  } catch {
+    // The folder can't be made, so each start compiles.
+  }
+}
+
 function refuse(why) {
   process.stderr.write(`${why}\n`);
   process.exit(1);
@@ -36,8 +57,8 @@ if (runsSources && /[\\/]node_modules[\\/]/.test(fileURLToPath(main))) {
     'This copy of flotilla has only its sources, and Node runs none below node_modules. Install it with npm from its git URL, without --ignore-scripts, or from the package that `npm run pack` makes.',
   );
 } else if (parseInt(process.versions.node, 10) >= needed) {
-  // Before main.ts, so that a later start needs no compiler for TypeScript. Node has it since 22.1.
-  nodeModule.enableCompileCache?.();
+  // Before main.ts, so that a later start needs no compiler for TypeScript.
+  keepCompiledModules();
   import(main.href).then(({ run }) => run(process.argv.slice(2)));
 } else {
   const node = pinnedNode();

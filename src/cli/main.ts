@@ -3,11 +3,9 @@
  * `flotilla --help` and a broker's start load no more than they need.
  */
 import nodeModule from 'node:module';
+import { cacheDirectory } from './bundle/cache.ts';
 import type { Streams } from './io.ts';
 import type { Connect } from './session.ts';
-
-// Node has it since 22.1.
-nodeModule.enableCompileCache?.();
 
 /** Runs one command and ends the process with its exit code. `argv` is without the executable and the script. */
 export async function run(argv: readonly string[]): Promise<never> {
@@ -64,4 +62,9 @@ async function connectSdk(...to: Parameters<Connect>) {
 }
 
 // Node 22 does not tell `main`.
-if (import.meta.main ?? process.argv[1] === import.meta.filename) await run(process.argv.slice(2));
+if (import.meta.main ?? process.argv[1] === import.meta.filename) {
+  const cache = cacheDirectory();
+  // Node has it since 22.1. Its default folder is one for all users, so another user could put code there.
+  if (cache !== undefined) nodeModule.enableCompileCache?.(cache);
+  await run(process.argv.slice(2));
+}

@@ -100,6 +100,14 @@ describe('the cache', () => {
     expect(cacheDirectory(directory.join('file'))).toBeUndefined();
   });
 
+  test("keeps the folder of Node's compiled modules, however old", () => {
+    mkdirSync(directory.join('node'));
+    utimesSync(directory.join('node'), 0, 0);
+    for (let at = 0; at < MAX_CACHED_FILES; at++) writeFileSync(directory.join(String(at)), '');
+    prune(directory.path);
+    expect(readdirSync(directory.path)).toHaveLength(MAX_CACHED_FILES + 1);
+  });
+
   test('keeps the newest files', () => {
     for (let at = 0; at < MAX_CACHED_FILES + 2; at++) {
       writeFileSync(directory.join(String(at)), '');

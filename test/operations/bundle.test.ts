@@ -1,16 +1,17 @@
 /** Brokers of a copy of this clone, whose sources change between their starts. */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, readdirSync, readFileSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { chmodSync, cpSync, readdirSync, readFileSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { root } from '../../scripts/steps.ts';
-import { cacheDirectory } from '../../src/cli/bundle/cache.ts';
+import { cacheDirectory, USER } from '../../src/cli/bundle/cache.ts';
 import { freePorts, TemporaryDirectory } from '../processes.ts';
 
 const PATCHED = 'src/cli/compose.ts';
 const BEFORE = '  probes.watch(broker);';
+const SMALL = ['flotilla.wal.file.bytes=1MiB', 'flotilla.disk.reserve.bytes=0'];
 
 let directory: TemporaryDirectory;
 beforeAll(() => {
@@ -31,7 +32,7 @@ function patch(word: string): number {
 /** Starts a broker, and stops it when it is ready. Resolves with what the patch logged. */
 async function patched(cache: string): Promise<unknown> {
   using data = new TemporaryDirectory();
-  const settings = ['node.id=1', `log.dirs=${data.path}`, `listeners=PLAINTEXT://127.0.0.1:${await freePorts(1)}`];
+  const settings = [...SMALL, 'node.id=1', `log.dirs=${data.path}`, `listeners=PLAINTEXT://127.0.0.1:${await freePorts(1)}`];
   const child = spawn(process.execPath, [directory.join('bin/flotilla.js'), 'start', ...settings.flatMap((each) => ['--set', each])], {
     env: { ...process.env, NODE_COMPILE_CACHE: cache },
     stdio: ['ignore', 'ignore', 'pipe'],
@@ -68,3 +69,17 @@ test('without a cache it runs from its modules', async () => {
   patch('three');
   expect(await patched(directory.join('package.json'))).toMatchObject({ word: 'three', script: expect.stringContaining(PATCHED) });
 });
+
+test.runIf(USER !== undefined).each(['bin/flotilla.js', 'src/cli/main.ts'])(
+  '%s keeps compiled modules where no other user can write',
+  (file) => {
+    using temporary = new TemporaryDirectory();
+    const cache = cacheDirectory(temporary.path) ?? '';
+    const written = (mode: number) => {
+      chmodSync(cache, mode);
+      expect(spawnSync(process.execPath, [join(root, file), '--help'], { env: { TMPDIR: temporary.path } }).status).toBe(0);
+      return [readdirSync(temporary.path), readdirSync(cache).length];
+    };
+    expect([written(0o777), written(0o700)]).toEqual([0, 1].map((entries) => [[basename(cache)], entries]));
+  },
+);

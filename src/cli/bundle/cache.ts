@@ -33,9 +33,10 @@ export function isWritable(directory: string): boolean {
   }
 }
 
-/** Removes all but the newest files. Processes that run from one of them have it open. */
+/** Removes all but the newest files. Processes that run from one of them have it open. Folders are Node's, with its compiled modules. */
 export function prune(directory: string): void {
-  const files = readdirSync(directory).map((name) => {
+  const entries = readdirSync(directory, { withFileTypes: true }).filter((entry) => !entry.isDirectory());
+  const files = entries.map(({ name }) => {
     const path = join(directory, name);
     return { path, writtenMs: lstatSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0 };
   });
