@@ -15,7 +15,7 @@
  */
 
 import { must } from '../base/assert.ts';
-import { bySharing, type Domains, domainsOf, type Location, mayHold, sharing } from '../base/failure-domains.ts';
+import { type Domains, domainsOf, type Location, mayHold, sharing } from '../base/failure-domains.ts';
 import type { BrokerId } from '../base/ids.ts';
 
 export interface BalanceBroker extends Location {
@@ -150,12 +150,16 @@ class Plan {
     }
   }
 
-  /** Where a replica goes that must leave: where it shares the least, then to where the least is. */
+  /** Where a replica goes that must leave: on the most machines, then on the most racks, then to where the least is. */
   #best(placed: Placed, from: Broker): Broker | undefined {
     if (placed.of.fixed === true) return undefined;
     const others = othersOf(placed, from);
     const able = this.#takers.filter((to) => !placed.replicas.includes(to) && mayHold(to, others, from));
-    const order = (a: Broker, b: Broker): number => bySharing(a, b, others) || a.holds.size - b.holds.size || a.bytes - b.bytes;
+    const order = (a: Broker, b: Broker): number =>
+      sharing('machine', a, others) - sharing('machine', b, others) ||
+      rackGain(from, b, others) - rackGain(from, a, others) ||
+      a.holds.size - b.holds.size ||
+      a.bytes - b.bytes;
     return able.reduce<Broker | undefined>((best, to) => (best === undefined || order(to, best) < 0 ? to : best), undefined);
   }
 

@@ -344,3 +344,9 @@ describe('a plan of preferred leaders', () => {
     expect(planBalance(nobody, [partition(0, [1], 5)], { evacuate: true })).toEqual([]);
   });
 });
+
+test('a replica that must leave goes to the emptiest broker when each rack has one of the partition already', () => {
+  const all = brokers(['a', 'b', 'a', 'b', 'b', 'a']).map((broker) => ({ ...broker, takes: broker.brokerId !== 4 }));
+  const moves = planBalance(all, [partition(0, [3, 1, 5, 2]), partition(1, [6, 2, 1, 4])], { evacuate: true });
+  expect(moves.map(({ target }) => target)).toEqual([[6, 2, 1, 3]]);
+});
