@@ -2,6 +2,9 @@
 import { brokersOn, byMachine, isMachineName, type Location } from '../../base/failure-domains.ts';
 import { Failure } from '../failures.ts';
 
+/** Not after a dollar sign, where it is a variable of the shell. */
+const MACHINE = /(?<!\$)\{machine\}/;
+
 export interface RollChoice {
   /** Begins there. */
   readonly from?: number;
@@ -42,7 +45,7 @@ export function stepsOf(brokers: readonly Location[], controllerId: number | und
 /** The command for a broker of the step. Errors: {@link Failure} where it asks for a machine that the step lacks. */
 export function commandOf(template: string, { name, machine = '' }: RollStep, id: number): string {
   // The name comes from the cluster and goes to a shell.
-  if (template.includes('{machine}') && !isMachineName(machine))
+  if (MACHINE.test(template) && !isMachineName(machine))
     throw new Failure(`The command has {machine}, and ${name} has no broker.machine to put there: use {id}, or choose with --machine.`);
-  return template.replaceAll('{id}', String(id)).replaceAll('{machine}', machine);
+  return template.replaceAll('{id}', String(id)).split(MACHINE).join(machine);
 }

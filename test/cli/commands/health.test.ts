@@ -220,6 +220,12 @@ describe('cluster roll', () => {
     });
   });
 
+  it("leaves the shell's own variable `machine` alone", async () => {
+    follow();
+    const { code } = await flotilla(['cluster', 'roll', '--command', `machine={id}; echo \${machine} >> ${file()}`], { cluster });
+    expect([code, restarted()]).toEqual([0, ['2', '3', '1']]);
+  });
+
   it('restarts nothing with {machine} for a broker that has none', async () => {
     const { code, err } = await flotilla(['cluster', 'roll', '--command', `echo {machine} >> ${file()}`], { cluster });
     expect({ code, err }).toMatchObject({ code: 1, err: expect.stringContaining('broker 2 has no broker.machine') });
