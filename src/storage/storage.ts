@@ -38,6 +38,8 @@ import { DEFAULT_WAL_SETTINGS } from './wal-writer.ts';
 export interface StorageSettings {
   /** Bytes of a write-ahead log file, a multiple of 4 KiB. Default 64 MiB. */
   readonly walFileBytes?: number;
+  /** Bytes of a new log's first file, if the others are more than twice as large; a multiple of 4 KiB. Default 8 MiB. */
+  readonly walFirstFileBytes?: number;
   /** Write-ahead log files in use before the oldest is recycled. Default 4. */
   readonly walFiles?: number;
   /** Bytes of one flush frame. Default 4 MiB. */
@@ -85,7 +87,8 @@ export async function openStorage(given: StorageOptions): Promise<BrokerStorage>
     files: settings.walFiles ?? DEFAULT_WAL_SETTINGS.files,
     maxFrameBytes: settings.walMaxFrameBytes ?? DEFAULT_WAL_SETTINGS.maxFrameBytes,
   };
-  const recovery = await recoverWal({ disk, path: walPath, fileBytes: walSettings.fileBytes, checksums: { crc32, crc32c }, log });
+  const sizes = { fileBytes: walSettings.fileBytes, firstFileBytes: settings.walFirstFileBytes };
+  const recovery = await recoverWal({ disk, path: walPath, ...sizes, checksums: { crc32, crc32c }, log });
   const logs = new Map<GroupKey, SegmentedLog>();
   const flushSegments = async (group: GroupKey): Promise<void> => logs.get(group)?.flush();
   const walOptions = { environment, crc32, log, settings: walSettings, flushSegments, failed: options.failed };

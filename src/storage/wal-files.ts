@@ -26,15 +26,17 @@ export class WalFiles {
   readonly #disk: Disk;
   readonly #path: string;
   readonly #fileBytes: number;
+  readonly #firstFileBytes: number;
   readonly #used: WalFile[] = [];
   readonly #free: WalFile[] = [];
   #lastNumber = 0;
 
-  constructor(disk: Disk, path: string, fileBytes: number) {
+  constructor(disk: Disk, path: string, fileBytes: number, firstFileBytes = FIRST_FILE_BYTES) {
     assert(fileBytes % PAGE_BYTES === 0, 'a WAL file is whole pages', fileBytes);
     this.#disk = disk;
     this.#path = path;
     this.#fileBytes = fileBytes;
+    this.#firstFileBytes = fileBytes > 2 * firstFileBytes ? firstFileBytes : fileBytes;
   }
 
   /** Takes over a file that recovery opened; generation 0: free. */
@@ -107,7 +109,7 @@ export class WalFiles {
    * synced piece by piece. One sync of the whole file would hold them up for a tenth of a second.
    */
   async create({ inBackground = false } = {}): Promise<void> {
-    const size = this.#lastNumber === 0 && this.#fileBytes > 2 * FIRST_FILE_BYTES ? FIRST_FILE_BYTES : this.#fileBytes;
+    const size = this.#lastNumber === 0 ? this.#firstFileBytes : this.#fileBytes;
     const name = `${String(++this.#lastNumber).padStart(8, '0')}.wal`;
     const path = `${this.#path}/${name}`;
     await withFile(this.#disk, path, (file) => this.#allocate(file, size, inBackground), { create: true, synced: inBackground });

@@ -35,6 +35,7 @@ interface Access {
   readonly disk: Disk;
   readonly path: string;
   readonly fileBytes: number;
+  readonly firstFileBytes?: number | undefined;
   readonly checksums: Checksums;
   readonly log: Logger;
 }
@@ -47,7 +48,7 @@ export async function recoverWal(access: Access): Promise<WalRecovery> {
   const scanned = opened.flatMap(({ scan }) => scan ?? []).sort((a, b) => a.generation - b.generation);
   const replay = new Replay(access.checksums, access.log);
   replay.run(scanned);
-  const files = new WalFiles(access.disk, access.path, access.fileBytes);
+  const files = new WalFiles(access.disk, access.path, access.fileBytes, access.firstFileBytes);
   const unprovenFiles: number[] = [];
   for (const { file, scan } of opened) {
     file.generation = scan !== undefined && replay.needs(scan) ? scan.generation : 0;

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Random, randomBelow } from '../../src/base/environment.ts';
 import type { Entry } from '../../src/raft/core/entry.ts';
+import type { StorageSettings } from '../../src/storage/storage.ts';
 import type { PartitionLog } from '../../src/storage/types.ts';
 import { seeds } from '../seeds.ts';
 import { A, bytesOf, chainOf, entriesFrom, Fixture, groupKey, REPLICA, seeded, settings, write } from './fixture.ts';
@@ -220,11 +221,26 @@ describe('storage', () => {
   });
 });
 
+const SMALL_FILES: StorageSettings = { walFileBytes: 32 * 1024, walFiles: 2 };
+const SHORT_FIRST_FILE: StorageSettings = { walFileBytes: 44 * 1024, walFirstFileBytes: 20 * 1024, walFiles: 2 };
+/** Operations of the disk, after which the workload has removed that file. */
+const SHORT_FILE_OPERATIONS = 120;
+
 describe('crash at every operation', () => {
   // What was acknowledged is there after the crash, whole; an unacknowledged suffix may be there or not, never a mix.
   it.each(seeds([11], 1))('keeps what was acknowledged (B01-B03, B06-B08, B22, B26), seed %i', { timeout: 60_000 }, async (seed) => {
     let crashed = true;
     for (let at = 1; crashed; at++) crashed = await crashAt(seed, at);
+  });
+
+  it('keeps it while a short first file is used and removed', { timeout: 60_000 }, async () => {
+    const seed = 11;
+    for (let at = 1; at <= SHORT_FILE_OPERATIONS; at++) await crashAt(seed, at, SHORT_FIRST_FILE);
+    const fixture = new Fixture(seed, SHORT_FIRST_FILE);
+    const model: Model = { log: [], durable: [], committed: 0, term: 1, durableTerm: 0 };
+    await fixture.cutPower(SHORT_FILE_OPERATIONS, () => workload(fixture, model, seed));
+    const names = fixture.disk.files().filter((name) => name.endsWith('.wal'));
+    expect([names.length > 0, names.some((name) => name.endsWith('00001.wal'))]).toEqual([true, false]);
   });
 });
 
@@ -238,7 +254,7 @@ describe('power cuts in a row', () => {
     // Each of the fixed ones from 153 on found a mistake: a row with holes, entries released before they were synced, a generation without a file;
     // files used again by what only the page cache said (22, 65, 174 and 209 too), or by a start that was not done (144).
     for (const seed of seeds([1, 2, 3, 4, 153, 34, 209, 22, 65, 174, 144], 4)) {
-      const fixture = new Fixture(seed, { walFileBytes: 32 * 1024, walFiles: 2 });
+      const fixture = new Fixture(seed, SMALL_FILES);
       const model: Model = { log: [], durable: [], committed: 0, term: 1, durableTerm: 0 };
       const random = seeded(seed);
       for (let life = 1; life <= 12; life++) {
@@ -276,8 +292,8 @@ async function lag(fixture: Fixture, model: Model, random: Random, bytes: number
 }
 
 /** Runs a workload with appends, truncations, commits and recycling until operation `at`, crashes there, recovers, twice; false: never got there. */
-async function crashAt(seed: number, at: number): Promise<boolean> {
-  const fixture = new Fixture(seed * 7919 + at, { walFileBytes: 32 * 1024, walFiles: 2 });
+async function crashAt(seed: number, at: number, wal = SMALL_FILES): Promise<boolean> {
+  const fixture = new Fixture(seed * 7919 + at, wal);
   const model = { log: [] as Entry[], durable: [] as Entry[], committed: 0, term: 1, durableTerm: 0 };
   if (!(await fixture.cutPower(at, () => workload(fixture, model, seed)))) return false;
   fixture.disk.restart();
