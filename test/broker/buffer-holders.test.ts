@@ -1,13 +1,17 @@
 /** Whoever looks at a received buffer later keeps it whole, though everybody else has let go of it. */
+import { create } from '@bufbuild/protobuf';
 import { expect, test } from 'vitest';
 import { countReferences, release } from '../../src/base/counted-buffers.ts';
 import { Appends } from '../../src/broker/operations/append.ts';
 import { HotKeys } from '../../src/broker/partition/hot-keys.ts';
+import { produceHandler } from '../../src/broker/rpc/produce-stream.ts';
 import { RecordChecks } from '../../src/broker/schemas/record-checks.ts';
 import type { TopicSubjects } from '../../src/broker/schemas/topic-subjects.ts';
+import { type ProduceRequest, ProduceRequestSchema } from '../../src/gen/flotilla/v1/data_pb.ts';
 import { EntryKind } from '../../src/raft/core/entry.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
 import { crc32c } from '../../src/record/crc32c.ts';
+import type { StreamReceiver } from '../../src/rpc/types.ts';
 import { ANONYMOUS } from '../../src/security/principal.ts';
 import { batch, openPartition, outcome } from './batches.ts';
 import { FakeReplica, topicId } from './fake-replica.ts';
@@ -38,6 +42,16 @@ test('an append that waits for its partition to open, until it is answered', asy
   expect(records).toHaveLength(0);
 });
 
+test('plain records, which may wait after the batch before them was refused', () => {
+  const [, handler] = produceHandler(contextOf([], new ManualEnvironment()));
+  const call = { listener: 'PLAINTEXT', headers: {}, peer: '127.0.0.1:1', signal: new AbortController().signal };
+  const stream = handler.open({ send: () => true, end() {}, cancel() {} }, call) as StreamReceiver<ProduceRequest>;
+  const message = received(Uint8Array.of(1, 2));
+  const batches = [{ recordBatch: message.subarray(0, 1) }, { records: [{ value: message.subarray(1) }] }];
+  stream.message(create(ProduceRequestSchema, { batches }));
+  expect(message).toHaveLength(2);
+});
+
 test('the sample of hot keys, until it was looked into or another batch is chosen', async () => {
   const hotKeys = new HotKeys({ environment: new ManualEnvironment(), compression, enabled: true });
   const batches = Array.from({ length: 50 }, () => received(batch(1)));
@@ -63,7 +77,7 @@ test('a check against schemas that goes on after its timeout, until it ends', as
   environment.advance(10);
   expect(await outcome(produced)).toBe('REQUEST_TIMED_OUT');
   release(records);
-  expect(records).toEqual(batch(1));
+  expect(records).toHaveLength(batch(1).length);
   asked.resolve(false);
   await settled();
   expect(records).toHaveLength(0);

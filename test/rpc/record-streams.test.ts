@@ -116,6 +116,18 @@ test('streams beyond the limit share one connection, and one that ends makes roo
   expect(got.closes).toContainEqual(expect.objectContaining({ code: 'CLOSED' }));
 });
 
+test('streams that went over grpc-js leave their places to later ones', async () => {
+  let refusals = MAX_OWN_CONNECTIONS;
+  const { server, open } = await serve((options) => {
+    const single = new SingleStreamProtocol(options);
+    const take = single.take.bind(single);
+    single.take = (socket) => (refusals-- > 0 ? void socket.destroy() : take(socket));
+    return [single, new GrpcProtocol(options)];
+  });
+  for (let count = 0; count <= MAX_OWN_CONNECTIONS; count++) await open();
+  expect(server.connections).toBe(2);
+});
+
 test('a message that is too large says so, and is not sent', async () => {
   const { open, got, served } = await serve(current);
   (await open()).send(requestOf(1, MAX_MESSAGE_BYTES));
@@ -125,11 +137,11 @@ test('a message that is too large says so, and is not sent', async () => {
 
 describe('a paused stream', () => {
   test('delivers nothing more, not even what came in the same read; then all in order, and its end last', async () => {
-    const { open, served, responders, got } = await serve(current, [1, 30]);
+    const { open, served, responders, got } = await serve(current, [1, 3, 30]);
     const stream = await open();
     for (let correlation = 1; correlation < 100; correlation++) stream.send(requestOf(correlation));
     stream.end();
-    for (const count of [2, 31]) {
+    for (const count of [2, 4, 31]) {
       await got.until(({ messages }) => messages.length >= count);
       expect([served.messages.length, served.closes]).toEqual([count, []]);
       responders[0]?.resume?.();
