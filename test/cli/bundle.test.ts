@@ -60,8 +60,17 @@ describe.each([0, 60_000])('a file that was bundled %i ms after it was written',
     writeFileSync(path, 'a < b');
     vi.spyOn(Date, 'now').mockReturnValue(Date.now() + ageMs);
     const { input } = readInput(directory.path + sep, 'a.ts');
-    return { path, isFresh: () => areUnchanged(directory.path + sep, [input]) };
+    return { path, input, isFresh: () => areUnchanged(directory.path + sep, [input]) };
   }
+
+  test('has a stamp only if a later write would get another time', () => {
+    expect(bundled().input[2] !== '').toBe(ageMs > 0);
+  });
+
+  test('does not vouch for the other files of the bundle', () => {
+    const { input } = bundled();
+    expect(areUnchanged(directory.path + sep, [input, ['a.ts', input[1] + 1, ''], input])).toBe(false);
+  });
 
   test('counts as changed with other content of the same size and time, and not when it is changed back', async () => {
     const { path, isFresh } = bundled();

@@ -123,6 +123,11 @@ describe('the processes of a machine', () => {
     expect(() => plan(settings)).toThrow(message);
   });
 
+  test('ports are checked up to the last process, though some before it do not run', () => {
+    const settings = { 'broker.processes': 1, 'flotilla.http.listener': '127.0.0.1:9403' };
+    expect(() => plan(settings, { withData: [30_001] })).toThrow('flotilla.http.listener has 9403');
+  });
+
   test('ports may touch, and may be the same on different addresses', () => {
     expect(plan({ listeners: 'A://h:9092,B://h:9095,C://other:9093' }).ids).toHaveLength(3);
   });

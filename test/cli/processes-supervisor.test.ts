@@ -144,6 +144,36 @@ describe('a supervisor', () => {
     expect([first.starts, second().starts]).toEqual([1, 2]);
   });
 
+  test('leaves a process alone that keeps speaking, and forgets its failures after a while', () => {
+    const { first, second } = machine();
+    for (let life = 1; life <= 8; life++) {
+      second().serve();
+      for (let ms = 0; ms <= Math.max(STEADY_MS, HUNG_SECONDS * 1000); ms += 1000) {
+        second().say({ type: 'status', reasons: [], takenIds: [] });
+        vi.advanceTimersByTime(1000);
+      }
+      expect([second().starts, first.others]).toEqual([life, []]);
+      second().end('killed');
+      vi.advanceTimersByTime(250);
+    }
+  });
+
+  test('stops all at once when a first start meets a taken port', async () => {
+    const { first, second, ended } = machine();
+    second().say({ type: 'failed', message: 'the port is taken', code: 'LISTENER' });
+    second().end('failed', 'the port is taken');
+    await vi.advanceTimersByTimeAsync(250);
+    expect([first.isRunning, second().starts]).toEqual([false, 1]);
+    expect(await ended).toBe("Broker 10001 can't start, so all brokers of this machine were stopped: the port is taken");
+  });
+
+  test('fails when a process has to be killed at the stop', async () => {
+    const { second, stop, ended } = machine();
+    second().stop = second().kill;
+    stop.abort();
+    expect(await ended).toBe('Broker 10001 did not stop cleanly: SIGKILL');
+  });
+
   test('notes a removal, does not wait for that process, and ends well after the last one', async () => {
     const { first, second, ended } = machine();
     for (const child of [second(), first]) {
