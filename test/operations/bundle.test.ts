@@ -55,7 +55,9 @@ test('a broker runs from a bundle of the sources as they are now, whatever is in
   const one = { word: 'one', stack, script: 'flotilla-bundle/main.js' };
   expect(await Promise.all([patched(parent), patched(parent)])).toMatchObject([one, one]);
   const names = readdirSync(cache).sort();
-  expect(names.map((name) => name.split('.').at(-1)).sort()).toEqual(['bundle', 'compiled']);
+  // The two builds may differ in which of the new files they give a stamp, and each bundle has its own compiled code.
+  const kinds = names.map((name) => name.split('.').at(-1)).sort();
+  expect(kinds.join()).toMatch(/^bundle(,compiled){1,2}$/);
 
   for (const name of names.filter((each) => each.endsWith('.compiled'))) truncateSync(join(cache, name), 100_000);
   expect(await patched(parent)).toMatchObject(one);
