@@ -13,7 +13,7 @@ import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { pageAligned } from '../src/base/bytes.ts';
-import { type Client, connect } from '../src/client/index.ts';
+import { type Client, connect, FlotillaError } from '../src/client/index.ts';
 import { DevCluster } from './dev-cluster.ts';
 import { chosen, Figures, median } from './figures.ts';
 import { type Amount, makeTopic, measureProduce, RECORD_BYTES } from './measures.ts';
@@ -135,15 +135,21 @@ async function noteCost(few: Loaded): Promise<void> {
 async function notePartitions(few: Loaded, partitions: number): Promise<void> {
   await using many = await Loaded.start(partitions);
   for (const keyed of [false, true]) {
-    const of = await inRounds(async () => ({ few: await few.produce(keyed), many: await many.produce(keyed) }));
     const name = `${partitions} partitions, ${keyed ? 'keys' : 'no keys'}`;
-    const atLeast = SHARE_GOALS.get(partitions);
-    const rate = of((round) => round.many.rate);
-    const share = of((round) => round.many.rate / round.few.rate);
-    const resident = of((round) => round.many.resident);
-    figures.note(`${name}: MB/s`, rate);
-    figures.note(`${name}: share of the rate with 3`, share, atLeast === undefined ? undefined : { atLeast });
-    figures.note(`${name}: resident, MB`, resident);
+    try {
+      const of = await inRounds(async () => ({ few: await few.produce(keyed), many: await many.produce(keyed) }));
+      const atLeast = SHARE_GOALS.get(partitions);
+      const rate = of((round) => round.many.rate);
+      const share = of((round) => round.many.rate / round.few.rate);
+      const resident = of((round) => round.many.resident);
+      figures.note(`${name}: MB/s`, rate);
+      figures.note(`${name}: share of the rate with 3`, share, atLeast === undefined ? undefined : { atLeast });
+      figures.note(`${name}: resident, MB`, resident);
+    } catch (error) {
+      if (!(error instanceof FlotillaError)) throw error;
+      figures.note(`${name}: FAILED`, error.message);
+      process.exitCode = 1;
+    }
   }
 }
 
