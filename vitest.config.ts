@@ -22,7 +22,7 @@ const isolated = ['test/http/profiles.test.ts'];
 /** These take too long for `npm test`. `npm run ci:extra` runs them. */
 const slow = [
   'test/model/model.test.ts',
-  'test/broker/leader-spread.test.ts',
+  'test/broker/{leader-spread,leaving,live-config,misfortunes}.test.ts',
   'test/storage/corruption/corruption.test.ts',
   'test/storage/cleaning-crashes.test.ts',
   'test/sim/compacted.test.ts',
