@@ -216,8 +216,10 @@ export const TRANSACTIONS_LEVEL = 6;
 export const SCHEMAS_LEVEL = 7;
 /** From this level on, the metadata records each broker's machine. Adds record 35 and image format 5. */
 export const MACHINES_LEVEL = 8;
+/** From this level on, brokers take what Kafka takes and earlier releases refused. docs/operations/upgrades.md lists what that is. */
+export const KAFKA_PARITY_LEVEL = 9;
 /** The feature level that a new cluster starts at, and the highest that this build supports. */
-export const FEATURE_LEVEL = MACHINES_LEVEL;
+export const FEATURE_LEVEL = KAFKA_PARITY_LEVEL;
 /** The lowest feature level that this build supports. */
 export const LEAST_FEATURE_LEVEL = 1;
 
