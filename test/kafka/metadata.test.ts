@@ -45,6 +45,16 @@ describe('Metadata', () => {
     expect((await caller.ask(metadata, 12, { topics: [byId, byId] })).topics).toHaveLength(1);
   });
 
+  test.each([null, '', 'other'])('finds a topic by its id, and ignores the name %j beside it', async (name) => {
+    const topicId = (await caller.ask(metadata, 12, { topics: [{ name: 'orders' }] })).topics[0]?.topicId;
+    const unknown = 'f'.repeat(32);
+    const asked = [topicId, unknown].map((id) => ({ name, topicId: id }));
+    expect((await caller.ask(metadata, 13, { topics: asked, allowAutoTopicCreation: true })).topics).toMatchObject([
+      { name: 'orders', topicId, errorCode: 0 },
+      { name: null, topicId: unknown, errorCode: 100 },
+    ]);
+  });
+
   // kafkajs treats a partition without a leader, in any topic, as a failure of the whole request.
   test.each([
     ['created', 'new', () => world.client.admin.createTopic({ name: 'new', partitions: 3 })],

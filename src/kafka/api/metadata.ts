@@ -87,8 +87,10 @@ async function topicsOf(
   if (topics === null || (call.version === 0 && topics.length === 0)) return visibleTopics(broker, call.caller).map(view);
   if (call.version < 12 && topics.some(({ name, topicId }) => name === null || topicId !== NO_UUID))
     throw new FlotillaError('INVALID_REQUEST', 'Topics can be requested by id only from version 12 on. Request them by name.');
-  const names = [...new Set(topics.flatMap(({ name }) => name ?? []))];
-  const ids = new Set(topics.flatMap(({ name, topicId }) => (name === null ? [topicId] : [])));
+  // An id wins over a name, because Java's client sends the name "" with an id, where other clients send null.
+  const isById = ({ name, topicId }: (typeof topics)[number]) => name === null || topicId !== NO_UUID;
+  const names = [...new Set(topics.flatMap((each) => (isById(each) ? [] : (each.name ?? []))))];
+  const ids = new Set(topics.filter(isById).map(({ topicId }) => topicId));
   const named = allowAutoTopicCreation
     ? await autoCreateTopics(call.operations, call, names)
     : names.map((name) => topicAsked(broker, call.caller, name));
