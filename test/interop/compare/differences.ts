@@ -10,8 +10,10 @@ export interface Difference {
   /** The value in each response. If not set, any value matches. */
   readonly kafka?: string;
   readonly flotilla?: string;
-  /** The explanation for users who migrate from Kafka. */
+  /** What differs, for users who migrate from Kafka. Entries with the same text share a row of the table. */
   readonly reason: string;
+  /** How the difference serves the user. A difference without such a reason should be removed from the product. */
+  readonly why?: string;
   /** Whether the difference comes only from the history of the two clusters. Such differences are not shown to users. */
   readonly isOfRun?: boolean;
 }
@@ -207,7 +209,7 @@ export const differences: readonly Difference[] = [
   },
 ];
 
-export type Found = Required<Omit<Difference, 'reason' | 'isOfRun'>>;
+export type Found = Required<Omit<Difference, 'reason' | 'why' | 'isOfRun'>>;
 
 export function reasonFor(found: Found): Difference | undefined {
   return differences.find(
@@ -233,7 +235,7 @@ export function table(): string {
   );
   const rows = Array.from(byReason, ([reason, all]) => {
     const names = new Set(all.map(({ api }) => (api === '*' ? 'all' : api)));
-    return `| ${[...names].join(', ')} | ${reason} |`;
+    return `| ${[...names].join(', ')} | ${reason} | ${all.find(({ why }) => why !== undefined)?.why ?? ''} |`;
   });
-  return ['| API | what differs |', '|---|---|', ...rows, ''].join('\n');
+  return ['| API | what differs | why |', '|---|---|---|', ...rows, ''].join('\n');
 }
