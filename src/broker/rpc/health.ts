@@ -21,6 +21,7 @@ import {
   ScrubProgressSchema,
   type TopicReplicas,
   TopicReplicasSchema,
+  UnlistedTroublesSchema,
 } from '../../gen/flotilla/v1/health_pb.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { FEATURE_LEVEL, LEAST_FEATURE_LEVEL } from '../../metadata/records.ts';
@@ -41,8 +42,8 @@ import type { Scrubber } from '../upkeep/scrubber.ts';
 import { topicLoadToWire } from './load.ts';
 import { answerError, callerOf } from './wire.ts';
 
-/** The maximum number of unhealthy replicas that are listed. The rest are only counted. */
-export const MAX_TROUBLES = 1_000;
+/** How many problems of one kind are listed. The rest are only counted. */
+const MAX_TROUBLES = 1_000;
 const MAX_HELD_PARTITIONS = 1_000;
 
 export interface HealthOptions {
@@ -138,14 +139,9 @@ function addReplicas(answer: HealthResponse, caller: Caller, { context, host }: 
   answer.loads = loadedTopics(visible, hotKeys).map(topicLoadToWire);
   answer.heldPartitions = heldPartitions(visible).slice(0, MAX_HELD_PARTITIONS).map(heldToWire);
   const topics = new Map<string, TopicReplicas>();
-  for (const replica of replicaHealth(context, host)) {
-    if (!isVisible(replica)) continue;
-    const { topicId, partition, trouble, standing } = replica;
-    if (trouble !== undefined && ++answer.troubleCount <= MAX_TROUBLES) {
-      const { kind, detail } = trouble;
-      const group = groupName(context.metadata.image, replica);
-      answer.troubles.push(create(ReplicaTroubleSchema, { group, kind: troubleKinds[kind], detail }));
-    }
+  const replicas = [...replicaHealth(context, host)].filter(isVisible);
+  addTroubles(answer, replicas, context.metadata.image);
+  for (const { topicId, partition, standing } of replicas) {
     if (standing === undefined) continue;
     let topic = topics.get(topicId);
     if (topic === undefined) {
@@ -162,6 +158,24 @@ function addReplicas(answer: HealthResponse, caller: Caller, { context, host }: 
   }
 }
 
+/** The limit is for each kind, so that thousands of replicas that are still opening do not hide the one that failed. */
+export function addTroubles(answer: HealthResponse, replicas: readonly ReplicaHealth[], image: Pick<MetadataImage, 'topics'>): void {
+  const counts = new Map<TroubleKind, number>();
+  for (const replica of replicas) {
+    if (replica.trouble === undefined) continue;
+    const { kind, detail } = replica.trouble;
+    const count = (counts.get(kind) ?? 0) + 1;
+    counts.set(kind, count);
+    answer.troubleCount++;
+    if (count > MAX_TROUBLES) continue;
+    answer.troubles.push(create(ReplicaTroubleSchema, { group: groupName(image, replica), kind: troubleKinds[kind], detail }));
+  }
+  for (const [kind, count] of counts) {
+    if (count <= MAX_TROUBLES) continue;
+    answer.unlistedTroubles.push(create(UnlistedTroublesSchema, { kind: troubleKinds[kind], count: count - MAX_TROUBLES }));
+  }
+}
+
 function heldToWire(held: HeldPartition): HealthResponse['heldPartitions'][number] {
   return create(HeldPartitionSchema, {
     group: formatGroupName(held),
@@ -171,6 +185,6 @@ function heldToWire(held: HeldPartition): HealthResponse['heldPartitions'][numbe
   });
 }
 
-function groupName({ topics }: MetadataImage, { topicId, partition }: ReplicaHealth): string {
+function groupName({ topics }: Pick<MetadataImage, 'topics'>, { topicId, partition }: ReplicaHealth): string {
   return formatGroupName(topicId === METADATA_TOPIC_ID ? METADATA_NAME : { topic: topics.get(topicId)?.name ?? topicId, partition });
 }

@@ -145,6 +145,7 @@ function reportOf(answer: HealthResponse, clockMs: number): BrokerReport {
     loads: new Map(answer.loads.map((load) => [hex(load.topicId), topicLoadOf(load)])),
     troubles: answer.troubles.map(({ group, kind, detail }) => ({ group, kind: troubles[kind] ?? 'failed', detail })),
     troubleCount: answer.troubleCount,
+    unlistedTroubles: answer.unlistedTroubles.map(({ kind, count }) => ({ kind: troubles[kind] ?? 'failed', count })),
     heldPartitions: answer.heldPartitions.map(({ group, producerId, ageMs, recordsBehind }) => ({
       group,
       producerId: Number(producerId),

@@ -99,16 +99,22 @@ function unwritableFindings({ unwritable, report }: HealthView): HealthFinding[]
 
 function troubleFindings({ reports }: HealthView): HealthFinding[] {
   const tallies = new Map<ReplicaTroubleKind, Tally>();
-  for (const [brokerId, { troubles }] of reports) {
-    for (const { group, kind, detail } of troubles) {
-      const tally = tallies.get(kind) ?? new Tally();
-      tallies.set(kind, tally);
-      tally.add(() => `${group} on broker ${brokerId}: ${detail}`);
-    }
+  const tallyOf = (kind: ReplicaTroubleKind) => {
+    const tally = tallies.get(kind) ?? new Tally();
+    tallies.set(kind, tally);
+    return tally;
+  };
+  let unknown = 0;
+  for (const [brokerId, { troubles, troubleCount, unlistedTroubles = [] }] of reports) {
+    for (const { group, kind, detail } of troubles) tallyOf(kind).add(() => `${group} on broker ${brokerId}: ${detail}`);
+    for (const { kind, count } of unlistedTroubles) tallyOf(kind).count += count;
+    if (unlistedTroubles.length === 0) unknown += troubleCount - troubles.length;
   }
+  const others = unknown > 0 ? ` Brokers of an older release count ${many(unknown, 'more problem')}, without saying of which kind.` : '';
   return [...tallies].map(([kind, { count, named }]) => {
     const { says, mend } = troubleTexts[kind];
-    return { kind: `replica-${kind}`, severity: 'degraded', message: `${many(count, 'replica')} ${says(count)}`, mend, count, named };
+    const message = `${many(count, 'replica')} ${says(count)}${others}`;
+    return { kind: `replica-${kind}`, severity: 'degraded', message, mend, count, named };
   });
 }
 

@@ -54,9 +54,11 @@ export interface BrokerReport {
    * broker.
    */
   readonly loads?: ReadonlyMap<string, TopicLoad> | undefined;
-  /** The problems of the broker's replicas. The Health call returns the first 1,000, and `troubleCount` has the total. */
+  /** The problems of the broker's replicas. The Health call returns the first 1,000 of each kind, and `troubleCount` has the total. */
   readonly troubles: readonly ReplicaTrouble[];
   readonly troubleCount: number;
+  /** The problems that `troubles` leaves out. A release below feature level 9 lists 1,000 in all, and does not say what the others are. */
+  readonly unlistedTroubles?: readonly { readonly kind: ReplicaTroubleKind; readonly count: number }[] | undefined;
   /** The names of the listeners that other machines can reach and that lack TLS or a login. Undefined for a legacy broker. */
   readonly exposedListeners?: readonly string[] | undefined;
   /** The certificates that the listeners currently use, and the authorities that they trust. Undefined for a legacy broker. */
