@@ -144,7 +144,8 @@ function defaultOf({ default: text }: ConfigKey): string {
 }
 
 function allowedOf({ type, min, max, values }: ConfigKey): string {
-  if (values !== undefined) return `${type === 'list' ? 'one or more of ' : ''}${values.map((value) => `\`${value}\``).join(', ')}`;
+  if (values !== undefined)
+    return `${type === 'list' ? `${min === undefined ? 'any' : 'one or more'} of ` : ''}${values.map((value) => `\`${value}\``).join(', ')}`;
   if (type === 'list') return 'comma-separated list';
   if (type === 'string') return 'text';
   const number = (value: number) => quantity(type, value);

@@ -146,7 +146,7 @@ export function validateBatch(bytes: Uint8Array, options: { readonly maxBytes: n
   if (bytes.length > maxBytes) {
     throw new FlotillaError(
       'MESSAGE_TOO_LARGE',
-      `The record batch has ${bytes.length} bytes, but the topic takes at most ${maxBytes} (max.message.bytes). Send smaller batches or raise the limit.`,
+      `The record batch has ${bytes.length} bytes, but the topic takes at most ${maxBytes} (max.message.bytes). Send smaller batches, or raise the limit, which cannot exceed 32 MiB.`,
     );
   }
   const size = batchSize(bytes);

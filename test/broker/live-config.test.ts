@@ -88,9 +88,9 @@ describe('settings of one broker', () => {
   });
 
   it('that conflict with its file are refused with the reason', async () => {
-    await using world = await SimWorld.start({ settings: { 'flotilla.wal.file.bytes': '4MiB' } });
+    await using world = await SimWorld.start();
     const { admin } = world.client;
-    await world.refused(set(world, undefined, { 'message.max.bytes': '8MiB' }), 'INVALID_CONFIG', /half of the brokers' flotilla\.wal/);
+    await world.refused(set(world, undefined, { 'broker.heartbeat.interval.ms': '4s' }), 'INVALID_CONFIG', /half of broker\.session/);
     expect((await world.settle(admin.describeConfigs({ brokerId: 1 }))).configs.filter(({ problem }) => problem)).toEqual([]);
   });
 

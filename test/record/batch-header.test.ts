@@ -182,7 +182,7 @@ describe('a batch from a producer', () => {
 
   test('is refused with advice if it is too large or has an unknown codec', () => {
     const batch = sampleBatch();
-    const message = `has ${batch.length} bytes, but the topic takes at most 100 (max.message.bytes). Send smaller batches or raise the limit.`;
+    const message = `has ${batch.length} bytes, but the topic takes at most 100 (max.message.bytes). Send smaller batches, or raise the limit, which cannot exceed 32 MiB.`;
     expect(() => validate(batch, 100)).toThrow(refused('MESSAGE_TOO_LARGE', message));
     const codec = forged(batch, (view) => view.setInt16(21, 5 | 8));
     expect(() => validate(codec)).toThrow('Compression type 5 is unknown. Use one of none, gzip, snappy, lz4, zstd.');

@@ -7,6 +7,7 @@ import { type ControllerRouter, routeController } from '../../controller/remote-
 import { validateTopicConfig, withoutUnknown } from '../config/config.ts';
 import { validateDynamicConfig } from '../config/dynamic-config.ts';
 import { SCHEMA_VALIDATION } from '../config/http.ts';
+import { checkValuesLevel } from '../config/parity-values.ts';
 import { controllerAddresses, controllerHint } from '../membership/controllers.ts';
 import { MetadataQuorum } from '../membership/metadata-quorum.ts';
 import type { ControllerContext } from '../operations/decisions.ts';
@@ -87,6 +88,7 @@ function openController(ground: Ground, cluster: ClusterContext, leaderChanged: 
     checksum: (payload) => crc32(payload),
     validateTopicConfig: (configs, before) => {
       validateTopicConfig(withoutUnknown(configs, before), broker.config.topicDefaults);
+      checkValuesLevel(metadata.image.featureLevel, configs);
       const validation = configs.get(SCHEMA_VALIDATION);
       // A leader that runs an older release would accept every record.
       if (validation !== undefined && validation !== before?.get(SCHEMA_VALIDATION)) checkSchemasLevel(metadata.image, SCHEMA_VALIDATION);

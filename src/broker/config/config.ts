@@ -32,13 +32,13 @@ import { type SecurityConfig, type SecurityValues, securityConfig } from './secu
 import { listenerSetting } from './security-keys.ts';
 import { type ConfigLayer, type ConfigSources, type EffectiveSetting, environmentName, readSettings, rowOf } from './sources.ts';
 import { type TransactionConfig, transactionConfig } from './transactions.ts';
-import { type ConfigKey, type ConfigValue, parseConfigValue, saysNoBound } from './value.ts';
+import { type ConfigKey, type ConfigValue, parseConfigValue } from './value.ts';
 
 /** The effective settings of a partition. Sizes are in bytes and times in milliseconds. */
 export interface TopicConfig {
   readonly minInsyncReplicas: number;
   readonly maxMessageBytes: number;
-  /** The upper limit for maxMessageBytes. */
+  /** The upper limit for maxMessageBytes. A larger setting counts as this. */
   readonly largestBatchBytes: number;
   readonly segmentBytes: number;
   readonly segmentMs: number;
@@ -182,14 +182,12 @@ export function validateTopicConfig(configs: ReadonlyMap<string, string>, defaul
     else if (!isTopicKey(key)) unknown.push(key);
   }
   if (unknown.length > 0) throw unknownTopicKeys(unknown);
-  const isUnbounded = saysNoBound(configs.get('max.message.bytes'));
-  const maxMessageBytes = isUnbounded ? defaults.largestBatchBytes : (value('max.message.bytes') as number | undefined);
-  checkBatchFits('max.message.bytes', maxMessageBytes, defaults.largestBatchBytes);
+  const maxMessageBytes = (value('max.message.bytes') as number | undefined) ?? defaults.maxMessageBytes;
   const policy = value('cleanup.policy') as readonly string[] | undefined;
   return checkedLags({
     ...defaults,
     minInsyncReplicas: (value('min.insync.replicas') as number | undefined) ?? defaults.minInsyncReplicas,
-    maxMessageBytes: maxMessageBytes ?? defaults.maxMessageBytes,
+    maxMessageBytes: Math.min(maxMessageBytes, defaults.largestBatchBytes),
     segmentBytes: (value('segment.bytes') as number | undefined) ?? defaults.segmentBytes,
     segmentMs: (value('segment.ms') as number | undefined) ?? defaults.segmentMs,
     retentionMs: (value('retention.ms') as number | undefined) ?? defaults.retentionMs,
@@ -264,14 +262,6 @@ const SEGMENT_SHARE_OF_KEYS = 0.5;
 
 /** A batch is never split. It must fit into one write-ahead log file, after the data that the file starts with. */
 const LARGEST_BATCH_SHARE = 0.5;
-
-function checkBatchFits(key: string, bytes: number | undefined, largest: number): void {
-  if (bytes === undefined || bytes <= largest) return;
-  throw new FlotillaError(
-    'INVALID_CONFIG',
-    `${key}=${bytes} is more than ${largest}, half of the brokers' flotilla.wal.file.bytes. Make it smaller, or raise flotilla.wal.file.bytes on every broker.`,
-  );
-}
 
 export const topicRows: readonly ConfigKey[] = topicKeys.map((row) => {
   const broker = must(
@@ -359,7 +349,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[]): Broker
       groups: groupConfig(number),
       http: httpConfig(values),
       transactions: transactionConfig(number),
-      topicDefaults: topicDefaults(values, settings),
+      topicDefaults: topicDefaults(values),
       settings,
     }),
   );
@@ -416,13 +406,12 @@ function limitsAndIntervals({ number }: Values) {
 }
 
 /** Returns the defaults for topic settings. */
-function topicDefaults(values: Values, settings: readonly EffectiveSetting[]): TopicConfig {
+function topicDefaults(values: Values): TopicConfig {
   const { number, text, list } = values;
-  const isAsked = settings.some(({ key, source, value }) => key === 'message.max.bytes' && source !== 'default' && !saysNoBound(value));
   const largestBatchBytes = Math.floor(number('flotilla.wal.file.bytes') * LARGEST_BATCH_SHARE);
   return checkedLags({
     minInsyncReplicas: number('min.insync.replicas'),
-    maxMessageBytes: isAsked ? number('message.max.bytes') : Math.min(number('message.max.bytes'), largestBatchBytes),
+    maxMessageBytes: Math.min(number('message.max.bytes'), largestBatchBytes),
     largestBatchBytes,
     segmentBytes: number('log.segment.bytes'),
     segmentMs: values.milliseconds('log.roll'),
@@ -495,7 +484,6 @@ function checked(config: BrokerConfig): BrokerConfig {
   if (!config.roles.controller && voters.some(({ brokerId }) => brokerId === nodeId)) {
     fail(`node.id=${nodeId} is in controller.quorum.voters, but process.roles lacks controller. Set process.roles=broker,controller.`);
   }
-  checkBatchFits('message.max.bytes', config.topicDefaults.maxMessageBytes, config.topicDefaults.largestBatchBytes);
   if (config.heartbeatIntervalMs * 2 > config.sessionTimeoutMs) {
     fail(
       'broker.heartbeat.interval.ms is more than half of broker.session.timeout.ms, so healthy brokers would be fenced. Make it smaller.',

@@ -10,6 +10,7 @@ import type { MetadataImage, MetadataView, TopicImage } from '../../metadata/ima
 import { type BrokerConfig, overlaid, refuseZeroRetention, type TopicConfig, validateTopicConfig, zeroRetention } from './config.ts';
 import { brokerKeys } from './keys.ts';
 import { unknownBrokerKey } from './names.ts';
+import { checkValuesLevel } from './parity-values.ts';
 import type { ConfigLayer } from './sources.ts';
 import { type ConfigKey, parseConfigValue } from './value.ts';
 
@@ -45,11 +46,12 @@ export function checkDynamic(key: string, value: string): void {
  */
 export function validateDynamicConfig(
   config: BrokerConfig,
-  { brokerConfigs, brokers, topics }: Pick<MetadataImage, 'brokerConfigs' | 'brokers' | 'topics'>,
+  { brokerConfigs, brokers, topics, featureLevel }: Pick<MetadataImage, 'brokerConfigs' | 'brokers' | 'topics' | 'featureLevel'>,
   set: Readonly<Record<string, string>>,
   after: BrokerConfigs,
 ): void {
   for (const [key, value] of Object.entries(set)) checkDynamic(key, value);
+  checkValuesLevel(featureLevel, Object.entries(set));
   const retention = set['log.retention.ms'];
   if (retention !== undefined) refuseZeroRetention(overlaid(config, [['cluster', new Map([['log.retention.ms', retention]])]]));
   const configured = [...topics.values()].filter(({ configs }) => configs.size > 0);

@@ -28,7 +28,7 @@ const throttledReplicas = {
   type: 'list',
   default: '',
   // A list of partition:broker pairs.
-  pattern: /^(?:\*|\d+:\d+(?:\s*,\s*\d+:\d+)*)?$/,
+  pattern: /^(?:\*|(?:\d+:\d+\s*)?(?:,\s*(?:\d+:\d+\s*)?)*)$/,
   dynamic,
   noEffect: THROTTLED,
 } as const;

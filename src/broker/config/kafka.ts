@@ -1,6 +1,6 @@
 /**
  * Kafka broker settings that Flotilla does not have, listed so that Kafka's configuration files can be read unchanged. Based on the broker
- * configs in Kafka's documentation (https://kafka.apache.org/documentation/#brokerconfigs, Apache License 2.0): release 4.1, plus the
+ * configs in Kafka's documentation (https://kafka.apache.org/documentation/#brokerconfigs, Apache License 2.0): release 4.3, plus the
  * settings that only 2.7 to 3.9 had.
  */
 import type { BrokerKey } from './keys.ts';
@@ -32,7 +32,7 @@ const rows: readonly Row[] = [
   },
   { keys: 'ssl.allow.dn.changes ssl.allow.san.changes', says: 'a new certificate is always loaded, even if its names have changed' },
   {
-    keys: 'sasl.mechanism.inter.broker.protocol sasl.mechanism.controller.protocol sasl.login.* sasl.client.callback.handler.class sasl.oauthbearer.token.endpoint.url',
+    keys: 'sasl.mechanism.inter.broker.protocol sasl.mechanism.controller.protocol sasl.login.* sasl.client.callback.handler.class sasl.oauthbearer.token.endpoint.url sasl.oauthbearer.assertion.* sasl.oauthbearer.client.credentials.* sasl.oauthbearer.jwt.retriever.class sasl.oauthbearer.scope',
     says: 'brokers authenticate each other with flotilla.cluster.secret or their certificates',
   },
   {
@@ -59,6 +59,17 @@ const rows: readonly Row[] = [
   {
     keys: 'alter.config.policy.class.name create.topic.policy.class.name',
     says: 'Flotilla has no policies and accepts every valid topic and setting, so remove the setting if that is acceptable',
+    refusedUnless: [],
+  },
+  {
+    keys: 'config.providers',
+    says: 'Flotilla loads no config providers, so set those values in the environment instead',
+    refusedUnless: [],
+  },
+  { keys: 'config.providers.*', says: NOT_NEEDED },
+  {
+    keys: 'cordoned.log.dirs',
+    says: 'run flotilla broker drain to keep new replicas off a broker',
     refusedUnless: [],
   },
   {
@@ -119,7 +130,7 @@ const rows: readonly Row[] = [
   { keys: 'transaction.two.phase.commit.enable', says: 'Flotilla has no two-phase commit with other systems' },
   { keys: 'group.share.* share.*', says: 'Flotilla has no share groups' },
   { keys: 'group.streams.*', says: 'Flotilla has no streams groups' },
-  { keys: 'log.local.retention.* remote.*', says: 'Flotilla has no tiered storage' },
+  { keys: 'log.local.retention.* remote.* follower.fetch.last.tiered.offset.enable', says: 'Flotilla has no tiered storage' },
   { keys: 'zookeeper.*', says: 'Flotilla does not use ZooKeeper' },
   {
     keys: [
@@ -144,6 +155,11 @@ const rows: readonly Row[] = [
       'group.coordinator.append.linger.ms group.coordinator.rebalance.protocols group.coordinator.threads',
       'offsets.commit.required.acks offsets.commit.timeout.ms offsets.load.buffer.size offsets.topic.compression.codec offsets.topic.segment.bytes',
       'alter.log.dirs.replication.quota.* controller.quota.* quota.window.* replication.quota.* producer.id.expiration.ms',
+      'controller.performance.* controller.quorum.auto.join.enable controller.quorum.fetch.max.bytes controller.quorum.fetch.snapshot.max.bytes',
+      'group.consumer.assignment.interval.ms group.consumer.min.assignment.interval.ms group.consumer.max.assignment.interval.ms',
+      'group.consumer.regex.refresh.interval.ms group.coordinator.background.threads group.coordinator.cached.buffer.max.bytes',
+      'internal.metadata.* log.initial.task.delay.ms producer.id.expiration.check.interval.ms server.max.startup.time.ms',
+      'unclean.leader.election.interval.ms unstable.api.versions.enable unstable.feature.versions.enable',
       'broker.id.generation.enable reserved.broker.max.id password.encoder.*',
     ].join(' '),
     says: NOT_NEEDED,
@@ -185,9 +201,8 @@ export const inKafka: Readonly<Partial<Record<BrokerKey, string>>> = {
     'Controllers also list themselves. In Flotilla, a broker that lists only its own controller listener forms a single-broker cluster.',
   'log.dir': 'Default: `/tmp/kafka-logs`.',
   'log.dirs': 'Accepts several directories.',
-  'default.replication.factor': 'No upper limit.',
   'min.insync.replicas': 'Counts copies that are only in memory, and applies only with `acks=all`.',
-  'message.max.bytes': 'Maximum: 2 GiB.',
+  'message.max.bytes': 'Batches can have up to 2 GiB.',
   'log.segment.bytes': 'Minimum: 1 MiB.',
   'log.roll.ms': 'Measured by record timestamps.',
   'log.retention.topic.bytes': 'No such setting.',

@@ -16,6 +16,7 @@ import type { ConfigKey } from './value.ts';
 const INT32_MAX = 2_147_483_647;
 const GIB = 2 ** 30;
 const MIB = 1024 * 1024;
+const MAX_REPLICAS = 255;
 
 /** Stands for "no limit", like Kafka's Long.MAX_VALUE. It is the largest integer that a number holds exactly. */
 const UNBOUNDED = Number.MAX_SAFE_INTEGER;
@@ -133,7 +134,7 @@ export const brokerKeys = [
     type: 'int',
     default: '1',
     min: 1,
-    max: 7,
+    max: MAX_REPLICAS,
     dynamic: true,
     doc: 'Default number of replicas per partition for a new topic.',
   },
@@ -150,9 +151,9 @@ export const brokerKeys = [
     type: 'int',
     default: '1',
     min: 1,
-    max: 7,
+    max: MAX_REPLICAS,
     dynamic: true,
-    doc: 'Minimum number of replicas that must have a batch on disk before it is acknowledged. A majority is always required, so only a larger value has an effect.',
+    doc: 'Minimum number of replicas that must have a batch on disk before it is acknowledged. A majority is always required, so only a larger value has an effect. A partition with fewer replicas than this needs all of them.',
   },
   {
     key: 'message.max.bytes',
@@ -162,7 +163,7 @@ export const brokerKeys = [
     max: 32 * MIB,
     isBound: true,
     dynamic: true,
-    doc: 'Maximum size in bytes of a record batch, after compression. It cannot exceed half of flotilla.wal.file.bytes.',
+    doc: 'Maximum size in bytes of a record batch, after compression. A value above 32 MiB, or above half of flotilla.wal.file.bytes, counts as that limit.',
   },
   {
     key: 'log.segment.bytes',
@@ -258,9 +259,8 @@ export const brokerKeys = [
     type: 'list',
     default: 'delete',
     values: ['delete', 'compact'],
-    min: 1,
     dynamic: true,
-    doc: 'How old records are removed. delete: by age and size. compact: only the newest record of each key is kept. You can list both.',
+    doc: 'How old records are removed. delete: by age and size. compact: only the newest record of each key is kept. You can list both. An empty list keeps every record.',
   },
   {
     key: 'log.cleaner.min.cleanable.ratio',
@@ -568,14 +568,14 @@ export type BrokerKey = (typeof brokerKeys)[number]['key'];
 
 /** Topic settings. Each defaults to the broker setting named in `broker`. */
 export const topicKeys = [
-  { broker: 'min.insync.replicas', key: 'min.insync.replicas', type: 'int', min: 1, max: 7 },
+  { broker: 'min.insync.replicas', key: 'min.insync.replicas', type: 'int', min: 1, max: MAX_REPLICAS },
   { broker: 'message.max.bytes', key: 'max.message.bytes', type: 'bytes', min: 61, max: 32 * MIB, isBound: true },
   { broker: 'log.segment.bytes', key: 'segment.bytes', type: 'bytes', min: 14, max: INT32_MAX },
   { broker: 'log.roll.ms', key: 'segment.ms', type: 'duration', min: 1 },
   { broker: 'log.retention.ms', key: 'retention.ms', type: 'duration', min: -1 },
   { broker: 'log.retention.bytes', key: 'retention.bytes', type: 'bytes', min: -1 },
   { broker: 'log.retention.topic.bytes', key: 'retention.topic.bytes', type: 'bytes', min: -1 },
-  { broker: 'log.cleanup.policy', key: 'cleanup.policy', type: 'list', values: ['delete', 'compact'], min: 1 },
+  { broker: 'log.cleanup.policy', key: 'cleanup.policy', type: 'list', values: ['delete', 'compact'] },
   { broker: 'log.cleaner.min.cleanable.ratio', key: 'min.cleanable.dirty.ratio', type: 'number', min: 0, max: 1 },
   { broker: 'log.cleaner.min.compaction.lag.ms', key: 'min.compaction.lag.ms', type: 'duration', min: 0 },
   { broker: 'log.cleaner.max.compaction.lag.ms', key: 'max.compaction.lag.ms', type: 'duration', min: 1 },

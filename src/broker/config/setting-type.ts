@@ -1,6 +1,6 @@
 /** Presents settings to Kafka clients, which expect plain bytes and milliseconds without units. */
 import type { BrokerKey } from './keys.ts';
-import { type ConfigKey, parseConfigValue } from './value.ts';
+import { beyondRange, type ConfigKey, parseConfigValue } from './value.ts';
 
 /** The types in Kafka's DescribeConfigs. */
 export type SettingType = 'boolean' | 'string' | 'int' | 'short' | 'long' | 'double' | 'list' | 'class' | 'password';
@@ -46,6 +46,9 @@ export function settingType({ key, type, isSecret, values = [], max = Number.POS
 /** Converts a value to Kafka's form, such as `7d` to 604800000. A value that cannot be parsed is returned unchanged. */
 export function plainValue(row: ConfigKey, text: string | undefined): string | undefined {
   if (text === undefined) return undefined;
+  // A tool that reads another value than it wrote would write it again for ever.
+  const given = beyondRange(row, text)?.given;
+  if (given !== undefined && Math.abs(given) < 2 ** 63) return /^-?\d+$/.test(text) ? text : String(given);
   try {
     const value = parseConfigValue(row, text);
     if (value === Number.MAX_SAFE_INTEGER) return LONG_MAX;

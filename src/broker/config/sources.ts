@@ -11,7 +11,7 @@ import { brokerKeys, topicKeys } from './keys.ts';
 import { loopbackWarning } from './listeners.ts';
 import { probableName, unknownBrokerKey } from './names.ts';
 import { isSecurityKey, listenerSetting } from './security-keys.ts';
-import type { ConfigKey } from './value.ts';
+import { beyondRange, type ConfigKey } from './value.ts';
 
 export type ConfigSource = 'default' | 'file' | 'environment' | 'command line' | 'cluster' | 'broker';
 
@@ -78,10 +78,21 @@ export function readSettings(sources: ConfigSources): ReadSettings {
     warnings: [
       ...(sources.warnings ?? []),
       ...others.warnings,
+      ...nearestValues(settings),
       ...environment.warnings,
       ...(loopback === undefined ? [] : [{ event: 'config.loopback-only', reason: loopback }]),
     ],
   };
+}
+
+function nearestValues(settings: readonly EffectiveSetting[]): ConfigWarning[] {
+  const told = settings.flatMap(({ key, value }) => {
+    const row = rowOf(key);
+    const used = row && value !== undefined ? beyondRange(row, value)?.used : undefined;
+    // The largest safe integer already means "no limit".
+    return used === undefined || used === Number.MAX_SAFE_INTEGER ? [] : [`${key}=${value} counts as ${used}`];
+  });
+  return told.length === 0 ? [] : [{ event: 'config.nearest-values', reason: `These values are out of range: ${told.join('; ')}.` }];
 }
 
 const rowsByKey = new Map<string, ConfigKey>(brokerKeys.map((row) => [row.key, row]));

@@ -1,5 +1,6 @@
 /** Parses, validates and describes configuration values. A value is a plain number or has a unit, such as `64MiB` or `30s`. */
 import { FlotillaError } from '../../base/errors.ts';
+import { kafkaRanges } from './kafka-ranges.ts';
 
 export type ConfigType = 'int' | 'number' | 'bytes' | 'duration' | 'string' | 'list' | 'enum';
 
@@ -49,8 +50,26 @@ const byteUnits: Readonly<Record<string, number>> = {
 };
 const durationUnits: Readonly<Record<string, number>> = { '': 1, ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** Parses `text`. Throws INVALID_CONFIG with the allowed values. */
+const unitsOf: Readonly<Partial<Record<ConfigType, Readonly<Record<string, number>>>>> = { bytes: byteUnits, duration: durationUnits };
+
+/** Parses `text`. A number that only Kafka can use counts as the nearest allowed value. Throws INVALID_CONFIG with the allowed values. */
 export function parseConfigValue(row: ConfigKey, text: string): ConfigValue {
+  return beyondRange(row, text)?.used ?? parseOwnValue(row, text);
+}
+
+/** Returns the given number and the one that is used instead, if the number is in Kafka's range and outside the row's. */
+export function beyondRange(row: ConfigKey, text: string): { readonly given: number; readonly used: number } | undefined {
+  const range = kafkaRanges.get(row.key);
+  if (range === undefined) return undefined;
+  const given = numberOf(text.trim(), unitsOf[row.type] ?? { '': 1 });
+  if (!Number.isInteger(given) || given < range.min || given > range.max) return undefined;
+  const { min = Number.MIN_SAFE_INTEGER, max = Number.MAX_SAFE_INTEGER } = row;
+  const used = given <= (range.unlimitedUpTo ?? Number.NEGATIVE_INFINITY) ? max : Math.min(Math.max(given, min), max);
+  return used === given ? undefined : { given, used };
+}
+
+/** Parses `text`, and takes only the row's own range. Throws INVALID_CONFIG with the allowed values. */
+export function parseOwnValue(row: ConfigKey, text: string): ConfigValue {
   const trimmed = text.trim();
   switch (row.type) {
     case 'string':
@@ -105,11 +124,6 @@ function isBound({ type, max = INT32_MAX, isBound: isSaidToBe }: ConfigKey): boo
 /** Kafka expresses "no limit" as the largest int or long. */
 function isNoBound(value: number, largest: number): boolean {
   return value >= INT64_END || (value === INT32_MAX && value > largest);
-}
-
-/** Whether the text is Kafka's "no limit". Used for settings whose maximum depends on other settings. */
-export function saysNoBound(text: string | undefined): boolean {
-  return text !== undefined && isNoBound(numberOf(text.trim(), { '': 1 }), 0);
 }
 
 function whole(row: ConfigKey, text: string, value: number): number {

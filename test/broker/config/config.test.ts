@@ -53,7 +53,7 @@ describe('loadConfig', () => {
     [['node.idd=1'], /no setting node\.idd.*Did you mean node\.id\?/],
     [['node.id=0'], /node\.id=0 is not valid.*1 to 2147483647/],
     [['node.id=one'], /node\.id=one is not valid/],
-    [['node.id=1', 'message.max.bytes=1GiB'], /message\.max\.bytes=1GiB is not valid.*at most|61 to 33554432/],
+    [['node.id=1', 'message.max.bytes=3GiB'], /message\.max\.bytes=3GiB is not valid.*61 to 33554432/],
     [['node.id=1', 'request.timeout.ms=5 parsecs'], /duration like 500ms/],
     [['node.id=1', 'log.message.timestamp.type=Whenever'], /one of CreateTime, LogAppendTime/],
     [['node.id=1', 'listeners=127.0.0.1:9092'], /NAME:\/\/host:port/],
@@ -66,7 +66,6 @@ describe('loadConfig', () => {
     [['node.id=1', 'cluster.id=abc'], /32 lower-case hex digits/],
     [['node.id=1', 'log.dirs=/a,/b'], /One broker per disk|one broker per disk/i],
     [['node.id=1', 'flotilla.raft.heartbeat.interval.ms=900ms'], /third/],
-    [['node.id=1', 'message.max.bytes=2MiB', 'flotilla.wal.file.bytes=2MiB'], /half of the brokers' flotilla\.wal\.file\.bytes/],
     [['node.id'], /key=value/],
   ])('refuses %j', (set, message) => {
     expect(() => loadConfig({ set })).toThrow(message);
@@ -113,7 +112,7 @@ describe('validateTopicConfig', () => {
 
   it('suggests the right key, and names the allowed values', () => {
     expect(() => validateTopicConfig(new Map([['max.mesage.bytes', '1']]), defaults)).toThrow(/Did you mean max\.message\.bytes/);
-    expect(() => validateTopicConfig(new Map([['min.insync.replicas', '0']]), defaults)).toThrow(/1 to 7/);
+    expect(() => validateTopicConfig(new Map([['min.insync.replicas', '0']]), defaults)).toThrow(/1 to 255/);
   });
 });
 
@@ -131,7 +130,7 @@ describe('compaction settings', () => {
   });
 
   it.each([
-    [{ 'cleanup.policy': '' }, /list of delete, compact/],
+    [{ 'cleanup.policy': 'delete,' }, /list of delete, compact/],
     [{ 'cleanup.policy': 'shred' }, /list of delete, compact|one of delete, compact/],
     [{ 'min.cleanable.dirty.ratio': '1.5' }, /a number, 0 to 1/],
     [{ 'delete.retention.ms': '0.5' }, /a duration/],

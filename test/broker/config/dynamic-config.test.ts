@@ -77,7 +77,7 @@ describe('changing a setting while brokers run', () => {
       /listeners cannot change while a broker runs, and needs a restart\. Change it in each broker's file/,
     ],
     ['log.retention.hours', '3', /Set log\.retention\.ms instead\./],
-    ['leader.replication.throttled.rate', '1KiB', /a size like .*at least 1048576/],
+    ['leader.replication.throttled.rate', '-1', /a size like .*at least 1048576/],
   ])('%s=%s is refused', (key, value, message) => {
     expect(() => checkDynamic(key, value)).toThrow(message);
   });
@@ -135,13 +135,16 @@ describe('the order of sources', () => {
 });
 
 describe('a value that conflicts with a broker’s own configuration', () => {
-  const small = loadConfig({ set: ['node.id=7', 'flotilla.wal.file.bytes=4MiB'] });
-
   it('is ignored on that broker, and all other values apply', () => {
-    const { config, ignored } = obeyed(small, configsOf({ 'message.max.bytes': '8MiB', 'num.partitions': '6' }));
-    expect(config.numPartitions).toBe(6);
-    expect(config.topicDefaults.maxMessageBytes).toBe(1_048_588);
-    expect(ignored).toEqual([{ key: 'message.max.bytes', value: '8MiB', reason: expect.stringContaining('flotilla.wal.file.bytes') }]);
+    const { config, ignored } = obeyed(file, configsOf({ 'broker.heartbeat.interval.ms': '4s', 'num.partitions': '6' }));
+    expect([config.numPartitions, config.heartbeatIntervalMs]).toEqual([6, 500]);
+    const reason = expect.stringContaining('broker.session.timeout.ms');
+    expect(ignored).toEqual([{ key: 'broker.heartbeat.interval.ms', value: '4s', reason }]);
+  });
+
+  it('is cut to the largest batch that the write-ahead log of that broker can hold', () => {
+    const small = loadConfig({ set: ['node.id=7', 'flotilla.wal.file.bytes=4MiB'] });
+    expect(obeyed(small, configsOf({ 'message.max.bytes': '8MiB' })).config.topicDefaults.maxMessageBytes).toBe(2 * 2 ** 20);
   });
 
   it('applies if another dynamic value resolves the conflict', () => {

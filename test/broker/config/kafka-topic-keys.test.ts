@@ -3,7 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { loadConfig, topicRows, validateTopicConfig, withoutUnknown } from '../../../src/broker/config/config.ts';
 import { obeyedTopic } from '../../../src/broker/config/dynamic-config.ts';
 import { idleTopicKeys } from '../../../src/broker/config/idle-topic-keys.ts';
+import { kafkaRanges } from '../../../src/broker/config/kafka-ranges.ts';
+import { checkValuesLevel } from '../../../src/broker/config/parity-values.ts';
 import { plainValue, settingType } from '../../../src/broker/config/setting-type.ts';
+import { readSettings, rowOf } from '../../../src/broker/config/sources.ts';
 import { refusalOf } from '../../refusal.ts';
 
 /** The key, type and default of each setting in LogConfig of Kafka 4.4. */
@@ -120,5 +123,68 @@ describe('a setting that only a newer release knows', () => {
     expect([...withoutUnknown(configs, before).keys()]).toEqual(['retention.ms']);
     expect([...withoutUnknown(configs, new Map([['of.a.newer.release', '2']])).keys()]).toEqual(['of.a.newer.release', 'retention.ms']);
     expect(withoutUnknown(configs)).toEqual(configs);
+  });
+});
+
+describe('a value that Kafka takes', () => {
+  const [int, long] = ['2147483647', '9223372036854775807'];
+  const nearlyLong = '9223372036854775000';
+  /** The least value of each number in LogConfig of Kafka 4.3. The largest is that of its type, unless one is given. */
+  const ranges: Readonly<Record<string, readonly [string, string?]>> = {
+    'compression.gzip.level': ['-1', '9'],
+    'compression.lz4.level': ['1', '17'],
+    'compression.zstd.level': ['-131072', '22'],
+    'flush.messages': ['1'],
+    'local.retention.bytes': ['-2'],
+    'local.retention.ms': ['-2'],
+    'max.compaction.lag.ms': ['1'],
+    'max.decompressed.message.bytes': ['1', '2147483639'],
+    'min.cleanable.dirty.ratio': ['0', '1'],
+    'min.insync.replicas': ['1'],
+    'retention.bytes': ['-9223372036854775000'],
+    'retention.ms': ['-1'],
+    'segment.bytes': ['1048576'],
+    'segment.index.bytes': ['4'],
+    'segment.ms': ['1'],
+  };
+
+  it.each(kafkas.filter(([, type]) => ['int', 'long', 'double'].includes(type)))('for %s is taken and shown unchanged', (key, type) => {
+    const [least = '0', largest = type === 'int' ? int : long] = ranges[key] ?? [];
+    const row = rows.find((each) => each.key === key)!;
+    for (const value of [least, largest, ...(largest === long ? [nearlyLong] : largest === int ? ['2000000000'] : [])]) {
+      expect(() => take(key, value), value).not.toThrow();
+      expect(plainValue(row, value)).toBe(value);
+    }
+  });
+
+  it.each([
+    ['max.message.bytes', '52428800', { maxMessageBytes: 32 * 2 ** 20 }],
+    ['retention.ms', nearlyLong, { retentionMs: Number.MAX_SAFE_INTEGER }],
+    ['retention.bytes', '-2', { retentionBytes: -1 }],
+    ['min.insync.replicas', '9', { minInsyncReplicas: 9 }],
+    ['cleanup.policy', '', { deletes: false, compacts: false }],
+  ])('%s=%s has Kafka’s meaning, and waits until every broker can read it', (key, value, meaning) => {
+    expect(take(key, value)).toMatchObject(meaning);
+    expect(refusalOf(() => checkValuesLevel(8, [[key, value]]))).toMatch(/needs feature level 9/);
+    expect(() => checkValuesLevel(9, [[key, value]])).not.toThrow();
+  });
+
+  it('does not wait if earlier releases took it', () => {
+    const earlier = Object.entries({ 'max.message.bytes': int, 'retention.ms': long, 'of.a.newer.release': '1' });
+    expect(() => checkValuesLevel(8, earlier)).not.toThrow();
+  });
+
+  it('starts a broker, which says what it uses instead', () => {
+    const set = ['node.id=1', 'message.max.bytes=104857600', 'queued.max.request.bytes=-1', 'connections.max.idle.ms=-1'];
+    const config = loadConfig({ set });
+    expect(config.topicDefaults.maxMessageBytes).toBe(32 * 2 ** 20);
+    expect([config.queuedMaxRequestBytes, config.connections.maxIdleMs]).toEqual([2 ** 31 - 1, 2 ** 31 - 1]);
+    expect(readSettings({ set }).warnings).toEqual([
+      { event: 'config.nearest-values', reason: expect.stringContaining('message.max.bytes=104857600 counts as 33554432') },
+    ]);
+  });
+
+  it('has a range only for settings that exist', () => {
+    expect([...kafkaRanges.keys()].filter((key) => rowOf(key) === undefined && !rows.some((row) => row.key === key))).toEqual([]);
   });
 });

@@ -1,0 +1,35 @@
+/**
+ * Values that wait for KAFKA_PARITY_LEVEL. An earlier release ignores a value that it cannot read, and uses the default instead. With
+ * `cleanup.policy=`, which keeps every record, it would delete records after a week.
+ */
+import { FlotillaError } from '../../base/errors.ts';
+import { KAFKA_PARITY_LEVEL } from '../../metadata/records.ts';
+import { topicRows } from './config.ts';
+import { idleTopicKey } from './idle-topic-keys.ts';
+import { rowOf } from './sources.ts';
+import { type ConfigKey, parseOwnValue } from './value.ts';
+
+/** The ranges of earlier releases, where they were narrower. */
+const formerRanges: Readonly<Record<string, Pick<ConfigKey, 'min' | 'max'>>> = {
+  'cleanup.policy': { min: 1 },
+  'log.cleanup.policy': { min: 1 },
+  'min.insync.replicas': { max: 7 },
+  'default.replication.factor': { max: 7 },
+};
+
+/** `settings` are valid settings of a topic or of brokers. Throws INVALID_CONFIG if one of them needs a higher feature level. */
+export function checkValuesLevel(featureLevel: number, settings: Iterable<readonly [key: string, value: string]>): void {
+  if (featureLevel >= KAFKA_PARITY_LEVEL) return;
+  for (const [key, value] of settings) {
+    const row = topicRows.find((each) => each.key === key) ?? idleTopicKey(key) ?? rowOf(key);
+    try {
+      if (row !== undefined) parseOwnValue({ ...row, ...formerRanges[key] }, value);
+    } catch {
+      const advice = 'When all brokers are upgraded, raise it with flotilla feature upgrade.';
+      throw new FlotillaError(
+        'INVALID_CONFIG',
+        `${key}=${value} needs feature level ${KAFKA_PARITY_LEVEL}, but the cluster is at ${featureLevel}. ${advice}`,
+      );
+    }
+  }
+}
