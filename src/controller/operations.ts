@@ -7,9 +7,17 @@
 import { unreachable } from '../base/assert.ts';
 import { FlotillaError } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
-import { TRANSACTIONS_TOPIC } from '../base/internal-topics.ts';
+import { SCHEMAS_TOPIC, TRANSACTIONS_TOPIC } from '../base/internal-topics.ts';
 import type { MetadataImage } from '../metadata/image.ts';
-import { FEATURE_LEVEL, type MetadataRecord, OPERATIONS_LEVEL, SECURITY_LEVEL, TRANSACTIONS_LEVEL } from '../metadata/records.ts';
+import {
+  FEATURE_LEVEL,
+  KAFKA_PARITY_LEVEL,
+  type MetadataRecord,
+  OPERATIONS_LEVEL,
+  SECURITY_LEVEL,
+  TRANSACTIONS_LEVEL,
+} from '../metadata/records.ts';
+import { hasSchemaId, type SchemaIdsRecord } from '../metadata/schema-ids.ts';
 import type { Configuration } from '../raft/core/types.ts';
 import { brokerConfigRecords, type ValidateBrokerConfigs } from './broker-configs.ts';
 import { brokerStateRecords, machineStateRecords } from './broker-state.ts';
@@ -66,9 +74,18 @@ export function operationRecords(image: MetadataImage, operation: Operation, inp
       return placePartitionsRecords(image, operation);
     case 'changeSecurity':
       return securityRecords(image.security, operation);
+    case 'keepSchemaId':
+      checkLevel(image, KAFKA_PARITY_LEVEL);
+      return schemaIdRecords(image, operation);
     default:
       return unreachable(operation);
   }
+}
+
+/** Refuses a late request about a deleted topic, because the next topic may have given out the same id. */
+function schemaIdRecords({ schemaIds, topics }: MetadataImage, asked: Omit<SchemaIdsRecord, 'type'>): MetadataRecord[] {
+  if (!topics.has(asked.registryTopicId)) throw new FlotillaError('INVALID_REQUEST', `${SCHEMAS_TOPIC} was deleted in the meantime.`);
+  return hasSchemaId(schemaIds, asked) ? [] : [{ ...asked, type: 'schemaIds' }];
 }
 
 /** Throws UNSUPPORTED_VERSION if the cluster's feature level is below `needed`. */

@@ -4,6 +4,7 @@
  */
 import type { BrokerId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import type { BrokerState, ProcessRoles, ReplicaAssignment } from '../metadata/image.ts';
+import type { SchemaIdsRecord } from '../metadata/schema-ids.ts';
 import type { SecurityRecord } from '../metadata/security-records.ts';
 import type { QuorumStatus } from './quorum-status.ts';
 
@@ -70,6 +71,8 @@ export type Operation =
   | { readonly type: 'changeMachineState'; readonly machine: string; readonly state: BrokerState; readonly force: boolean }
   /** Adds brokers to the metadata quorum and removes brokers from it. */
   | { readonly type: 'changeControllers'; readonly add: readonly BrokerId[]; readonly remove: readonly BrokerId[] }
+  /** Records the highest id that the schema registry has given out in a context. */
+  | ({ readonly type: 'keepSchemaId' } & Omit<SchemaIdsRecord, 'type'>)
   | RecoverPartition
   | AlterBrokerConfigs
   | PlaceTopic

@@ -94,6 +94,10 @@ export function operationToWire(operation: Operation): NonNullable<MessageInitSh
       const { machine, state, force } = operation;
       return { case: 'changeMachineState', value: { machine, state: stateToWire(state), force } };
     }
+    case 'keepSchemaId': {
+      const { registryTopicId, context, lastId } = operation;
+      return { case: 'keepSchemaId', value: { topicId: topicIdToBytes(registryTopicId), context, lastId } };
+    }
     case 'changeControllers':
       return { case: 'changeControllers', value: { add: [...operation.add], remove: [...operation.remove] } };
     case 'recoverPartition': {
@@ -170,6 +174,10 @@ export function operationFromWire({ operation }: OperateRequest): Operation {
     case 'changeMachineState': {
       const { machine, state, force } = operation.value;
       return { type: 'changeMachineState', machine, state: stateFromWire(state), force };
+    }
+    case 'keepSchemaId': {
+      const { topicId, context, lastId } = operation.value;
+      return { type: 'keepSchemaId', registryTopicId: topicIdFromBytes(topicId), context, lastId };
     }
     case 'changeControllers': {
       const { add, remove } = operation.value;

@@ -25,6 +25,7 @@ import type {
   SetTargetRecord,
   SetTargetsRecord,
 } from './records.ts';
+import { type SchemaIdsRecord, withSchemaId } from './schema-ids.ts';
 import { emptySecurity } from './security.ts';
 import { applySecurityRecord } from './security-apply.ts';
 import { isSecurityRecord, type SecurityRecord } from './security-records.ts';
@@ -43,6 +44,7 @@ export const emptyImage: MetadataImage = {
   controllers: undefined,
   recovery: undefined,
   security: emptySecurity,
+  schemaIds: undefined,
 };
 
 /** Applies the records of the entry at `index`. For an entry without metadata records, `records` is empty. */
@@ -70,6 +72,7 @@ class Draft {
   #controllers: MetadataImage['controllers'];
   #recovery: MetadataImage['recovery'];
   #security: MetadataImage['security'];
+  #schemaIds: MetadataImage['schemaIds'];
   /** Copies of partitions that this entry changes. */
   readonly #partitions = new Map<TopicId, PartitionImage[]>();
   readonly #created = new Set<TopicId>();
@@ -94,15 +97,17 @@ class Draft {
     this.#controllers = image.controllers;
     this.#recovery = image.recovery;
     this.#security = image.security;
+    this.#schemaIds = image.schemaIds;
   }
 
   apply(record: MetadataRecord): void {
     if ('topicId' in record) this.#applyToTopic(record);
     else if (isSecurityRecord(record)) this.#security = applySecurityRecord(this.#security, record);
+    else if (record.type === 'schemaIds') this.#schemaIds = withSchemaId(this.#schemaIds, record);
     else this.#applyToCluster(record);
   }
 
-  #applyToCluster(record: Exclude<MetadataRecord, TopicRecord | SecurityRecord>): void {
+  #applyToCluster(record: Exclude<MetadataRecord, TopicRecord | SecurityRecord | SchemaIdsRecord>): void {
     switch (record.type) {
       case 'featureLevel':
         assert(record.level >= this.#featureLevel, 'the feature level never falls', record);
@@ -229,6 +234,7 @@ class Draft {
       controllers: this.#controllers,
       recovery: this.#recovery,
       security: this.#security,
+      schemaIds: this.#schemaIds,
     };
     return {
       image,

@@ -1,7 +1,7 @@
 /**
  * The binary encoding of a complete image. It is used by the StateStore, and for followers that are further behind than the log reaches.
  *
- *   u8 format (5, or 4 below feature level 8, 3 below level 5, 2 below level 3, 1 below level 2)
+ *   u8 format (6, or 5 below feature level 9, 4 below level 8, 3 below level 5, 2 below level 3, 1 below level 2)
  *   varint index, u8 formed, [uuid clusterId], varint featureLevel, varint nextReplicaId, varint nextProducerId
  *   varint brokers, for each by id:
  *     the body of a registerBroker record, u8 fenced
@@ -22,6 +22,7 @@
  *     u8 hasControllers, [replicas wanted, voters, others], encoded as in the records setControllers and controllerMembers
  *     u8 hasRecovery, [the quorum's last recovery], encoded as in the record quorumRecovered but without nextProducerId
  *   from format 4: users, ACLs, quotas and delegation tokens, as in security-checkpoint.ts
+ *   from format 6: the highest schema ids, as in schema-ids.ts
  *
  * A partition's `replicas` are: varint count, for each: varint replicaId, varint index into the d disks.
  *
@@ -44,6 +45,7 @@ import {
 import { asCreated } from './partition-replicas.ts';
 import { PersistentMap } from './persistent-map.ts';
 import {
+  KAFKA_PARITY_LEVEL,
   MACHINES_LEVEL,
   MOVING_REPLICAS_LEVEL,
   OPERATIONS_LEVEL,
@@ -60,6 +62,7 @@ import {
   writeReplicas as writeReplicasWithDisks,
   writeRoles,
 } from './records.ts';
+import { readSchemaIds, writeSchemaIds } from './schema-ids.ts';
 import { emptySecurity } from './security.ts';
 import { readSecurity, writeSecurity } from './security-checkpoint.ts';
 
@@ -69,13 +72,15 @@ const MOVES_FORMAT = 2;
 const OPERATIONS_FORMAT = 3;
 const SECURITY_FORMAT = 4;
 const MACHINES_FORMAT = 5;
+const KAFKA_PARITY_FORMAT = 6;
 
 function formatOf(featureLevel: number): number {
   // Brokers of an earlier release cannot read later formats, and such brokers may exist until the feature level is raised.
   if (featureLevel < MOVING_REPLICAS_LEVEL) return FIRST_FORMAT;
   if (featureLevel < OPERATIONS_LEVEL) return MOVES_FORMAT;
   if (featureLevel < SECURITY_LEVEL) return OPERATIONS_FORMAT;
-  return featureLevel < MACHINES_LEVEL ? SECURITY_FORMAT : MACHINES_FORMAT;
+  if (featureLevel < MACHINES_LEVEL) return SECURITY_FORMAT;
+  return featureLevel < KAFKA_PARITY_LEVEL ? MACHINES_FORMAT : KAFKA_PARITY_FORMAT;
 }
 
 export function encodeImage(image: MetadataImage): Uint8Array {
@@ -95,13 +100,14 @@ export function encodeImage(image: MetadataImage): Uint8Array {
   for (const topicId of [...image.topics.keys()].sort()) writeTopic(w, must(image.topics.get(topicId), 'topic', topicId), format);
   if (format >= OPERATIONS_FORMAT) writeQuorum(w, image);
   if (format >= SECURITY_FORMAT) writeSecurity(w, image.security);
+  if (format >= KAFKA_PARITY_FORMAT) writeSchemaIds(w, image.schemaIds);
   return w.finish();
 }
 
 export function decodeImage(bytes: Uint8Array): MetadataImage {
   const r = new ByteReader(bytes);
   const format = r.u8();
-  if (format < FIRST_FORMAT || format > MACHINES_FORMAT)
+  if (format < FIRST_FORMAT || format > KAFKA_PARITY_FORMAT)
     throw new MalformedRecordError(`Metadata checkpoint format ${format} is newer than this broker supports. Upgrade the broker.`);
   const index = r.varint();
   const clusterId = r.u8() === 0 ? undefined : (r.uuid() as ClusterId);
@@ -125,9 +131,10 @@ export function decodeImage(bytes: Uint8Array): MetadataImage {
   }
   const quorum = format >= OPERATIONS_FORMAT ? readQuorum(r) : { controllers: undefined, recovery: undefined };
   const security = format >= SECURITY_FORMAT ? readSecurity(r) : emptySecurity;
+  const schemaIds = format >= KAFKA_PARITY_FORMAT ? readSchemaIds(r) : undefined;
   r.end();
   const numbers = { index, featureLevel, nextReplicaId, nextProducerId };
-  return { ...numbers, clusterId, brokers, brokerConfigs, removedDirectories, topics, topicIds, ...quorum, security };
+  return { ...numbers, clusterId, brokers, brokerConfigs, removedDirectories, topics, topicIds, ...quorum, security, schemaIds };
 }
 
 function writeQuorum(w: ByteWriter, { controllers, recovery }: MetadataImage): void {

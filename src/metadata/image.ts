@@ -4,6 +4,7 @@
  */
 import { type Domains, domainsOf } from '../base/failure-domains.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
+import type { SchemaIdsImage } from './schema-ids.ts';
 import type { SecurityImage } from './security.ts';
 
 export interface MetadataImage {
@@ -26,6 +27,8 @@ export interface MetadataImage {
   readonly recovery: QuorumRecovery | undefined;
   /** Empty below feature level 5. */
   readonly security: SecurityImage;
+  /** Undefined below feature level 9, and until the registry stores a schema. */
+  readonly schemaIds?: SchemaIdsImage | undefined;
 }
 
 /**

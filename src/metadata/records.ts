@@ -44,6 +44,7 @@
  *   26    clusterSeparated     uuid clusterId. This log was copied, and the copy is a separate cluster from this record on.
  *   27 to 34                   users, ACLs, quotas and delegation tokens (see security-records.ts)
  *   35    brokerMachine        varint brokerId, string machine. From feature level 8, follows registerBroker if a machine is set.
+ *   36    schemaIds            uuid registryTopicId, string context, varint lastId. From feature level 9. See schema-ids.ts.
  *
  * `replicas` is: varint count, for each: varint replicaId, varint brokerId, uuid directoryId.
  *
@@ -52,6 +53,7 @@
  *
  * Changing a body requires a new version, which may be written only once the cluster has the feature level that introduces it.
  */
+
 import { must } from '../base/assert.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import {
@@ -71,6 +73,7 @@ import {
   type QuorumRecovery,
   type ReplicaAssignment,
 } from './image.ts';
+import type { SchemaIdsRecord } from './schema-ids.ts';
 import { type SecurityRecord, securityBodies } from './security-records.ts';
 
 export type MetadataRecord =
@@ -86,6 +89,7 @@ export type MetadataRecord =
   | { readonly type: 'topicConfig'; readonly topicId: TopicId; readonly key: string; readonly value: string | undefined }
   | { readonly type: 'allocateReplicaIds'; readonly nextReplicaId: number }
   | { readonly type: 'allocateProducerIds'; readonly nextProducerId: number }
+  | SchemaIdsRecord
   | SetTargetRecord
   | { readonly type: 'clearTarget'; readonly topicId: TopicId; readonly partition: number }
   | ReplicasCommittedRecord
@@ -401,6 +405,11 @@ const bodies: BodyCodecs<MetadataRecord> = {
     number: 35,
     write: (w, r) => w.varint(r.brokerId).string(r.machine),
     read: (r) => ({ type: 'brokerMachine', brokerId: r.varint() as BrokerId, machine: r.string() }),
+  },
+  schemaIds: {
+    number: 36,
+    write: (w, r) => w.uuid(r.registryTopicId).string(r.context).varint(r.lastId),
+    read: (r) => ({ type: 'schemaIds', registryTopicId: r.uuid() as TopicId, context: r.string(), lastId: r.varint() }),
   },
 };
 

@@ -88,6 +88,7 @@ describe('routeController', () => {
       { type: 'growTopic', topic: 'topic-a', partitions: 12 },
       { type: 'setReplicationFactor', topic: 'topic-a', topicId: 'a'.repeat(32) as TopicId, replicas: 5 },
       { type: 'raiseFeatureLevel', level: 3 },
+      { type: 'keepSchemaId', registryTopicId: 'ab'.repeat(16) as TopicId, context: '.eu', lastId: 7 },
       { type: 'changeMachineState', machine: 'big-1', state: 'draining', force: true },
       { type: 'changeControllers', add: [4, 5] as BrokerId[], remove: [1] as BrokerId[] },
       ...(['active', 'draining', 'decommissioning'] as const).map((state, at) => {

@@ -134,6 +134,17 @@ const machineRecords: readonly MetadataRecord[] = [
 ];
 const machinesImage = applyRecords(securedImage, securedImage.index + 1, machineRecords).image;
 
+const schemaIdRecords: readonly MetadataRecord[] = [
+  { type: 'featureLevel', level: 9 },
+  { type: 'schemaIds', registryTopicId: [...securedImage.topics.keys()].sort()[0]!, context: '.eu', lastId: 7 },
+  { type: 'schemaIds', registryTopicId: [...securedImage.topics.keys()].sort()[0]!, context: '.', lastId: 100_001 },
+];
+const parityImage = applyRecords(machinesImage, machinesImage.index + 1, schemaIdRecords).image;
+const parityText = (of: MetadataImage) => ({
+  ...securedText(of),
+  schemaIds: [of.schemaIds?.registryTopicId, [...(of.schemaIds?.lastIds ?? [])].sort()],
+});
+
 const groupsText = ({ groups: all, transactions, markers }: GroupsImage) => ({
   groups: [...all.values()].map(({ members, classic, offsets, pending, ...group }) => ({
     ...{ ...group, members: [...members], classic: classic && { ...classic, members: [...classic.members] } },
@@ -457,6 +468,20 @@ export const formats: readonly Format[] = [
     write: () => encodeRecords(metadataCodec, machineRecords),
     read: (bytes) => decodeRecords(metadataCodec, bytes),
     says: machineRecords,
+    uncovered: 'all',
+  },
+  {
+    name: 'metadata-schema-ids-v0',
+    write: () => encodeRecords(metadataCodec, schemaIdRecords),
+    read: (bytes) => decodeRecords(metadataCodec, bytes),
+    says: schemaIdRecords,
+    uncovered: 'all',
+  },
+  {
+    name: 'metadata-image-v6',
+    write: () => encodeImage(parityImage),
+    read: (bytes) => parityText(decodeImage(bytes)),
+    says: parityText(parityImage),
     uncovered: 'all',
   },
   {

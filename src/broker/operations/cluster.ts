@@ -155,6 +155,7 @@ const actionOf: Readonly<Record<Operation['type'], Action>> = {
   changeControllers: 'change-controllers',
   alterBrokerConfigs: 'alter-broker-configs',
   changeSecurity: 'act-as-broker',
+  keepSchemaId: 'act-as-broker',
 };
 
 /** Returns undefined if this kind of operation adds no partitions. */

@@ -371,6 +371,7 @@ const operations: Readonly<Record<NonNullable<Operation['case']>, RightsCase>> =
   recoverPartition: operate('alter cluster', ({ name: topic }) => ({ case: 'recoverPartition', value: { topic, replicaId: 99n } }), {
     gets: 'INELIGIBLE_REPLICA',
   }),
+  keepSchemaId: operate('cluster-action cluster', ({ bytes: topicId }) => ({ case: 'keepSchemaId', value: { topicId, context: '.' } })),
   changeSecurity: operate('cluster-action cluster', () => ({ case: 'changeSecurity', value: {} })),
 };
 

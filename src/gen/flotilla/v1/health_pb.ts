@@ -16,7 +16,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/health.proto.
  */
 export const file_flotilla_v1_health: GenFile = /*@__PURE__*/
-  fileDesc("ChhmbG90aWxsYS92MS9oZWFsdGgucHJvdG8SC2Zsb3RpbGxhLnYxIikKDUhlYWx0aFJlcXVlc3QSGAoQaW5jbHVkZV9yZXBsaWNhcxgBIAEoCCKaBgoOSGVhbHRoUmVzcG9uc2USEQoJYnJva2VyX2lkGAEgASgNEhMKC2luY2FybmF0aW9uGAIgASgDEg8KB3JlbGVhc2UYAyABKAkSGQoRbWluX2ZlYXR1cmVfbGV2ZWwYBCABKA0SGQoRbWF4X2ZlYXR1cmVfbGV2ZWwYBSABKA0SFQoNZmVhdHVyZV9sZXZlbBgGIAEoDRIWCg5tZXRhZGF0YV9pbmRleBgHIAEoAxIVCg1jb250cm9sbGVyX2lkGAggASgNEhMKC2NvbnRyb2xsZXJzGAkgAygNEi4KB2Jyb2tlcnMYCiADKAsyHS5mbG90aWxsYS52MS5SZWdpc3RlcmVkQnJva2VyEhEKCW5vdF9yZWFkeRgLIAMoCRIlCgRkaXNrGAwgASgLMhcuZmxvdGlsbGEudjEuRGlza0hlYWx0aBIpCgVzY3J1YhgNIAEoCzIaLmZsb3RpbGxhLnYxLlNjcnViUHJvZ3Jlc3MSKgoGdG9waWNzGA4gAygLMhouZmxvdGlsbGEudjEuVG9waWNSZXBsaWNhcxItCgh0cm91YmxlcxgPIAMoCzIbLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlEhUKDXRyb3VibGVfY291bnQYECABKA0SIQoFZXJyb3IYESABKAsyEi5mbG90aWxsYS52MS5FcnJvchIbChNxdW9ydW1fcmVjb3ZlcmVkX29uGBIgASgNEiUKBWxvYWRzGBMgAygLMhYuZmxvdGlsbGEudjEuVG9waWNMb2FkEhAKCGNsb2NrX21zGBQgASgDEhkKEWV4cG9zZWRfbGlzdGVuZXJzGBUgAygJEjQKDGNlcnRpZmljYXRlcxgWIAMoCzIeLmZsb3RpbGxhLnYxLkNlcnRpZmljYXRlSGVhbHRoEjMKD2hlbGRfcGFydGl0aW9ucxgXIAMoCzIaLmZsb3RpbGxhLnYxLkhlbGRQYXJ0aXRpb24SOAoRdW5saXN0ZWRfdHJvdWJsZXMYGCADKAsyHS5mbG90aWxsYS52MS5Vbmxpc3RlZFRyb3VibGVzIlAKEFVubGlzdGVkVHJvdWJsZXMSLQoEa2luZBgBIAEoDjIfLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlS2luZBINCgVjb3VudBgCIAEoDSJbCg1IZWxkUGFydGl0aW9uEg0KBWdyb3VwGAEgASgJEhMKC3Byb2R1Y2VyX2lkGAIgASgDEg4KBmFnZV9tcxgDIAEoAxIWCg5yZWNvcmRzX2JlaGluZBgEIAEoAyJzChFDZXJ0aWZpY2F0ZUhlYWx0aBIQCghsaXN0ZW5lchgBIAEoCRIPCgdzdWJqZWN0GAIgASgJEhQKDG5vdF9hZnRlcl9tcxgDIAEoAxIUCgxpc19hdXRob3JpdHkYBCABKAgSDwoHcHJvYmxlbRgFIAEoCSJDChBSZWdpc3RlcmVkQnJva2VyEhEKCWJyb2tlcl9pZBgBIAEoDRINCgVhbGl2ZRgCIAEoCBINCgVzdGF0ZRgDIAEoCSJzCgpEaXNrSGVhbHRoEhIKCmZyZWVfYnl0ZXMYASABKAMSEwoLdG90YWxfYnl0ZXMYAiABKAMSFwoPd2F0ZXJtYXJrX2J5dGVzGAMgASgDEiMKBHJvb20YBCABKA4yFS5mbG90aWxsYS52MS5EaXNrUm9vbSJJCg1TY3J1YlByb2dyZXNzEg8KB3J1bm5pbmcYASABKAgSEAoIc2VnbWVudHMYAiABKA0SFQoNc2VnbWVudHNfZG9uZRgDIAEoDSJzCg1Ub3BpY1JlcGxpY2FzEhAKCHRvcGljX2lkGAEgASgMEhIKCnBhcnRpdGlvbnMYAiADKA0SDwoHbGVhZGVycxgDIAMoDRIrCgdsYWdnaW5nGAQgAygLMhouZmxvdGlsbGEudjEuTGFnZ2luZ1ZvdGVycyJsCg1MYWdnaW5nVm90ZXJzEhEKCXBhcnRpdGlvbhgBIAEoDRIPCgdicm9rZXJzGAIgAygNEhcKD3JlZnVzZXNfcmVjb3JkcxgDIAEoCBIeChZ1bnJlYWNoYWJsZV9taW5faW5zeW5jGAQgASgNIl4KDlJlcGxpY2FUcm91YmxlEg0KBWdyb3VwGAEgASgJEi0KBGtpbmQYAiABKA4yHy5mbG90aWxsYS52MS5SZXBsaWNhVHJvdWJsZUtpbmQSDgoGZGV0YWlsGAMgASgJKmEKCERpc2tSb29tEhkKFURJU0tfUk9PTV9VTlNQRUNJRklFRBAAEhMKD0RJU0tfUk9PTV9BTVBMRRABEhEKDURJU0tfUk9PTV9MT1cQAhISCg5ESVNLX1JPT01fTk9ORRADKuwBChJSZXBsaWNhVHJvdWJsZUtpbmQSJAogUkVQTElDQV9UUk9VQkxFX0tJTkRfVU5TUEVDSUZJRUQQABIgChxSRVBMSUNBX1RST1VCTEVfS0lORF9PUEVOSU5HEAESHwobUkVQTElDQV9UUk9VQkxFX0tJTkRfRkFJTEVEEAISJAogUkVQTElDQV9UUk9VQkxFX0tJTkRfUVVBUkFOVElORUQQAxIgChxSRVBMSUNBX1RST1VCTEVfS0lORF9EQU1BR0VEEAQSJQohUkVQTElDQV9UUk9VQkxFX0tJTkRfT05fUFJPQkFUSU9OEAViBnByb3RvMw", [file_flotilla_v1_common, file_flotilla_v1_load]);
+  fileDesc("ChhmbG90aWxsYS92MS9oZWFsdGgucHJvdG8SC2Zsb3RpbGxhLnYxIikKDUhlYWx0aFJlcXVlc3QSGAoQaW5jbHVkZV9yZXBsaWNhcxgBIAEoCCKaBgoOSGVhbHRoUmVzcG9uc2USEQoJYnJva2VyX2lkGAEgASgNEhMKC2luY2FybmF0aW9uGAIgASgDEg8KB3JlbGVhc2UYAyABKAkSGQoRbWluX2ZlYXR1cmVfbGV2ZWwYBCABKA0SGQoRbWF4X2ZlYXR1cmVfbGV2ZWwYBSABKA0SFQoNZmVhdHVyZV9sZXZlbBgGIAEoDRIWCg5tZXRhZGF0YV9pbmRleBgHIAEoAxIVCg1jb250cm9sbGVyX2lkGAggASgNEhMKC2NvbnRyb2xsZXJzGAkgAygNEi4KB2Jyb2tlcnMYCiADKAsyHS5mbG90aWxsYS52MS5SZWdpc3RlcmVkQnJva2VyEhEKCW5vdF9yZWFkeRgLIAMoCRIlCgRkaXNrGAwgASgLMhcuZmxvdGlsbGEudjEuRGlza0hlYWx0aBIpCgVzY3J1YhgNIAEoCzIaLmZsb3RpbGxhLnYxLlNjcnViUHJvZ3Jlc3MSKgoGdG9waWNzGA4gAygLMhouZmxvdGlsbGEudjEuVG9waWNSZXBsaWNhcxItCgh0cm91YmxlcxgPIAMoCzIbLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlEhUKDXRyb3VibGVfY291bnQYECABKA0SIQoFZXJyb3IYESABKAsyEi5mbG90aWxsYS52MS5FcnJvchIbChNxdW9ydW1fcmVjb3ZlcmVkX29uGBIgASgNEiUKBWxvYWRzGBMgAygLMhYuZmxvdGlsbGEudjEuVG9waWNMb2FkEhAKCGNsb2NrX21zGBQgASgDEhkKEWV4cG9zZWRfbGlzdGVuZXJzGBUgAygJEjQKDGNlcnRpZmljYXRlcxgWIAMoCzIeLmZsb3RpbGxhLnYxLkNlcnRpZmljYXRlSGVhbHRoEjMKD2hlbGRfcGFydGl0aW9ucxgXIAMoCzIaLmZsb3RpbGxhLnYxLkhlbGRQYXJ0aXRpb24SOAoRdW5saXN0ZWRfdHJvdWJsZXMYGCADKAsyHS5mbG90aWxsYS52MS5Vbmxpc3RlZFRyb3VibGVzInIKEFVubGlzdGVkVHJvdWJsZXMSLQoEa2luZBgBIAEoDjIfLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlS2luZBINCgVjb3VudBgCIAEoDRIgCgVmbGF3cxgeIAMoCzIRLmZsb3RpbGxhLnYxLkZsYXciJAoERmxhdxIMCgRraW5kGAEgASgJEg4KBmRldGFpbBgCIAEoCSJbCg1IZWxkUGFydGl0aW9uEg0KBWdyb3VwGAEgASgJEhMKC3Byb2R1Y2VyX2lkGAIgASgDEg4KBmFnZV9tcxgDIAEoAxIWCg5yZWNvcmRzX2JlaGluZBgEIAEoAyJzChFDZXJ0aWZpY2F0ZUhlYWx0aBIQCghsaXN0ZW5lchgBIAEoCRIPCgdzdWJqZWN0GAIgASgJEhQKDG5vdF9hZnRlcl9tcxgDIAEoAxIUCgxpc19hdXRob3JpdHkYBCABKAgSDwoHcHJvYmxlbRgFIAEoCSJDChBSZWdpc3RlcmVkQnJva2VyEhEKCWJyb2tlcl9pZBgBIAEoDRINCgVhbGl2ZRgCIAEoCBINCgVzdGF0ZRgDIAEoCSJzCgpEaXNrSGVhbHRoEhIKCmZyZWVfYnl0ZXMYASABKAMSEwoLdG90YWxfYnl0ZXMYAiABKAMSFwoPd2F0ZXJtYXJrX2J5dGVzGAMgASgDEiMKBHJvb20YBCABKA4yFS5mbG90aWxsYS52MS5EaXNrUm9vbSJJCg1TY3J1YlByb2dyZXNzEg8KB3J1bm5pbmcYASABKAgSEAoIc2VnbWVudHMYAiABKA0SFQoNc2VnbWVudHNfZG9uZRgDIAEoDSJzCg1Ub3BpY1JlcGxpY2FzEhAKCHRvcGljX2lkGAEgASgMEhIKCnBhcnRpdGlvbnMYAiADKA0SDwoHbGVhZGVycxgDIAMoDRIrCgdsYWdnaW5nGAQgAygLMhouZmxvdGlsbGEudjEuTGFnZ2luZ1ZvdGVycyJsCg1MYWdnaW5nVm90ZXJzEhEKCXBhcnRpdGlvbhgBIAEoDRIPCgdicm9rZXJzGAIgAygNEhcKD3JlZnVzZXNfcmVjb3JkcxgDIAEoCBIeChZ1bnJlYWNoYWJsZV9taW5faW5zeW5jGAQgASgNIl4KDlJlcGxpY2FUcm91YmxlEg0KBWdyb3VwGAEgASgJEi0KBGtpbmQYAiABKA4yHy5mbG90aWxsYS52MS5SZXBsaWNhVHJvdWJsZUtpbmQSDgoGZGV0YWlsGAMgASgJKmEKCERpc2tSb29tEhkKFURJU0tfUk9PTV9VTlNQRUNJRklFRBAAEhMKD0RJU0tfUk9PTV9BTVBMRRABEhEKDURJU0tfUk9PTV9MT1cQAhISCg5ESVNLX1JPT01fTk9ORRADKuwBChJSZXBsaWNhVHJvdWJsZUtpbmQSJAogUkVQTElDQV9UUk9VQkxFX0tJTkRfVU5TUEVDSUZJRUQQABIgChxSRVBMSUNBX1RST1VCTEVfS0lORF9PUEVOSU5HEAESHwobUkVQTElDQV9UUk9VQkxFX0tJTkRfRkFJTEVEEAISJAogUkVQTElDQV9UUk9VQkxFX0tJTkRfUVVBUkFOVElORUQQAxIgChxSRVBMSUNBX1RST1VCTEVfS0lORF9EQU1BR0VEEAQSJQohUkVQTElDQV9UUk9VQkxFX0tJTkRfT05fUFJPQkFUSU9OEAViBnByb3RvMw", [file_flotilla_v1_common, file_flotilla_v1_load]);
 
 /**
  * @generated from message flotilla.v1.HealthRequest
@@ -218,6 +218,13 @@ export type UnlistedTroubles = Message<"flotilla.v1.UnlistedTroubles"> & {
    * @generated from field: uint32 count = 2;
    */
   count: number;
+
+  /**
+   * Problems of internal topics and of ACLs, at most 1,000 of each kind. Several brokers may report the same one.
+   *
+   * @generated from field: repeated flotilla.v1.Flaw flaws = 30;
+   */
+  flaws: Flaw[];
 };
 
 /**
@@ -226,6 +233,30 @@ export type UnlistedTroubles = Message<"flotilla.v1.UnlistedTroubles"> & {
  */
 export const UnlistedTroublesSchema: GenMessage<UnlistedTroubles> = /*@__PURE__*/
   messageDesc(file_flotilla_v1_health, 2);
+
+/**
+ * @generated from message flotilla.v1.Flaw
+ */
+export type Flaw = Message<"flotilla.v1.Flaw"> & {
+  /**
+   * internal-topic-damaged, internal-topic-unprotected, schemas-lost or acl-matches-nobody. Newer brokers may send other kinds.
+   *
+   * @generated from field: string kind = 1;
+   */
+  kind: string;
+
+  /**
+   * @generated from field: string detail = 2;
+   */
+  detail: string;
+};
+
+/**
+ * Describes the message flotilla.v1.Flaw.
+ * Use `create(FlawSchema)` to create a new message.
+ */
+export const FlawSchema: GenMessage<Flaw> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_health, 3);
 
 /**
  * @generated from message flotilla.v1.HeldPartition
@@ -263,7 +294,7 @@ export type HeldPartition = Message<"flotilla.v1.HeldPartition"> & {
  * Use `create(HeldPartitionSchema)` to create a new message.
  */
 export const HeldPartitionSchema: GenMessage<HeldPartition> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 3);
+  messageDesc(file_flotilla_v1_health, 4);
 
 /**
  * @generated from message flotilla.v1.CertificateHealth
@@ -306,7 +337,7 @@ export type CertificateHealth = Message<"flotilla.v1.CertificateHealth"> & {
  * Use `create(CertificateHealthSchema)` to create a new message.
  */
 export const CertificateHealthSchema: GenMessage<CertificateHealth> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 4);
+  messageDesc(file_flotilla_v1_health, 5);
 
 /**
  * @generated from message flotilla.v1.RegisteredBroker
@@ -337,7 +368,7 @@ export type RegisteredBroker = Message<"flotilla.v1.RegisteredBroker"> & {
  * Use `create(RegisteredBrokerSchema)` to create a new message.
  */
 export const RegisteredBrokerSchema: GenMessage<RegisteredBroker> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 5);
+  messageDesc(file_flotilla_v1_health, 6);
 
 /**
  * @generated from message flotilla.v1.DiskHealth
@@ -371,7 +402,7 @@ export type DiskHealth = Message<"flotilla.v1.DiskHealth"> & {
  * Use `create(DiskHealthSchema)` to create a new message.
  */
 export const DiskHealthSchema: GenMessage<DiskHealth> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 6);
+  messageDesc(file_flotilla_v1_health, 7);
 
 /**
  * @generated from message flotilla.v1.ScrubProgress
@@ -398,7 +429,7 @@ export type ScrubProgress = Message<"flotilla.v1.ScrubProgress"> & {
  * Use `create(ScrubProgressSchema)` to create a new message.
  */
 export const ScrubProgressSchema: GenMessage<ScrubProgress> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 7);
+  messageDesc(file_flotilla_v1_health, 8);
 
 /**
  * @generated from message flotilla.v1.TopicReplicas
@@ -436,7 +467,7 @@ export type TopicReplicas = Message<"flotilla.v1.TopicReplicas"> & {
  * Use `create(TopicReplicasSchema)` to create a new message.
  */
 export const TopicReplicasSchema: GenMessage<TopicReplicas> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 8);
+  messageDesc(file_flotilla_v1_health, 9);
 
 /**
  * @generated from message flotilla.v1.LaggingVoters
@@ -472,7 +503,7 @@ export type LaggingVoters = Message<"flotilla.v1.LaggingVoters"> & {
  * Use `create(LaggingVotersSchema)` to create a new message.
  */
 export const LaggingVotersSchema: GenMessage<LaggingVoters> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 9);
+  messageDesc(file_flotilla_v1_health, 10);
 
 /**
  * @generated from message flotilla.v1.ReplicaTrouble
@@ -501,7 +532,7 @@ export type ReplicaTrouble = Message<"flotilla.v1.ReplicaTrouble"> & {
  * Use `create(ReplicaTroubleSchema)` to create a new message.
  */
 export const ReplicaTroubleSchema: GenMessage<ReplicaTrouble> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 10);
+  messageDesc(file_flotilla_v1_health, 11);
 
 /**
  * @generated from enum flotilla.v1.DiskRoom
