@@ -89,6 +89,8 @@ export interface Access {
   readonly disk: Disk;
   readonly path: string;
   readonly crc32: Crc32;
+  /** Called with each new identity once it is durable. */
+  readonly published?: (identity: DirectoryIdentity) => void;
 }
 
 /**
@@ -273,10 +275,11 @@ function checkOwner(path: string, identity: DirectoryIdentity, brokerId: BrokerI
   }
 }
 
-async function publish({ disk, path, crc32 }: Access, identity: DirectoryIdentity): Promise<void> {
+async function publish({ disk, path, crc32, published }: Access, identity: DirectoryIdentity): Promise<void> {
   const text = `${JSON.stringify({ checksum: checksumOf(identity, crc32), identity }, null, 2)}\n`;
   // Write the backup first, so that it is never older than the main file.
   for (const file of [COPY, FILE]) await publishFile(disk, path, file, new TextEncoder().encode(text));
+  published?.(identity);
 }
 
 async function readText(disk: Disk, name: string): Promise<string> {

@@ -71,11 +71,11 @@ export class Claims {
     return this.#cluster.isController(machine.id) && this.#cluster.machines.includes(machine);
   }
 
-  #wayTo({ host }: SimMachine, { host: asked, environment, disk }: SimMachine): () => number {
+  #wayTo({ host }: SimMachine, { host: asked, environment }: SimMachine): () => number {
     const links = [this.#cluster.network.link(host, asked), this.#cluster.network.link(asked, host)];
     return () => {
       if (environment === undefined || environment.killed || environment.stopping) return Number.NaN;
-      return links.reduce((sum, { hindered }) => sum + hindered, disk.hindered + environment.deferred);
+      return links.reduce((sum, { hindered }) => sum + hindered, environment.deferred);
     };
   }
 }

@@ -39,20 +39,26 @@ export interface Home {
   readonly lock: DiskLock;
   /** Access to the directory's identity, which also records its replica of the metadata log. */
   readonly access: Access;
+  /** Returns the directory's current identity, without reading the disk. */
+  readonly identity: () => Identity;
 }
 
 /** Locks and initializes the directory. Throws DATA_DIRECTORY. */
 export async function openHome(options: HomeOptions): Promise<Home> {
   const { config, disk, crc32, environment } = options;
   const path = config.dataDirectory;
-  const access = { disk, path, crc32 };
+  let identity: Identity;
+  const published = (next: Identity) => {
+    identity = next;
+  };
+  const access = { disk, path, crc32, published };
   await refuseKafkaDirectory(disk, path);
   await makeDirectory(disk, path);
   const lock = await disk.lock(path);
   try {
     await checkRetention(access, config, (reason) => options.log.warn('config.no-retention', { reason }));
     const owner = { brokerId: config.nodeId, clusterId: config.clusterId, random: environment };
-    const identity = await initDirectory(access, owner);
+    identity = await initDirectory(access, owner);
     const { directoryId, clusterId } = identity;
     const formation = new ClusterFormation({
       self: { brokerId: config.nodeId, directoryId, cluster: clusterOf(identity) },
@@ -67,7 +73,7 @@ export async function openHome(options: HomeOptions): Promise<Home> {
       environment,
       logger: options.log,
     });
-    return { directoryId, formation, lock, access };
+    return { directoryId, formation, lock, access, identity: () => identity };
   } catch (error) {
     await lock.release();
     throw error;
@@ -102,19 +108,20 @@ async function makeDirectory(disk: Disk, path: string): Promise<void> {
 /** The caller of Raft.Identify. */
 export type Asker = Pick<DirectoryIdentity, 'brokerId' | 'directoryId'>;
 
-/** Serves Raft.Identify, which returns this directory's identity and the asker's registration. */
+/**
+ * Serves Raft.Identify, which returns this directory's identity and the asker's registration. It answers from memory. A process that does
+ * not answer counts as gone, so a failing or stalled disk would let a copy of the directory start beside it.
+ */
 export function identifyHandler(
-  { formation, access }: Pick<Home, 'formation' | 'access'>,
+  { formation, identity }: Pick<Home, 'formation' | 'identity'>,
   registered: (asker: Asker) => RegisteredProcess | undefined,
 ): [string, UnaryHandler] {
   return unaryHandler(Raft.method.identify, async (request) => {
     const asker = { brokerId: request.brokerId as BrokerId, directoryId: request.directoryId as DirectoryId };
-    const identity = await readDirectory(access);
-    const quorumGeneration = identity && metadataReplicaOf(identity).generation;
     return toWire({
       ...formation.answer(asker),
-      quorumGeneration,
-      incarnation: identity?.incarnation,
+      quorumGeneration: metadataReplicaOf(identity()).generation,
+      incarnation: identity().incarnation,
       registered: registered(asker),
     });
   });

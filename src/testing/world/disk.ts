@@ -63,8 +63,6 @@ export class SimDisk implements Disk {
   /** True between the power cut and {@link restart}. */
   off = false;
   bytesWritten = 0;
-  /** The number of operations that a fault delayed or held back. */
-  hindered = 0;
   openFileLimit: number | undefined;
   /** The files that the running process has open. */
   readonly openFiles = new Set<{ readonly path: string }>();
@@ -395,13 +393,11 @@ export class SimDisk implements Disk {
         complete();
         return;
       }
-      this.hindered++;
       this.#held.push(task);
       for (const stall of this.#stalls) stall.held();
     };
     let latency = this.latencyMs(operation);
     for (const extraMs of this.#slowness) latency += extraMs();
-    if (this.#slowness.size > 0) this.hindered++;
     if (latency > 0) this.#scheduler.after(latency, task);
     else this.#scheduler.nextTurn(task);
   }
