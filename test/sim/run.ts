@@ -18,6 +18,7 @@ import { allInService, allWhole, checkRemoved, compareLogs, converged, describe,
 import { undrainAll } from './faults/membership.ts';
 import { Invariants, Violation } from './invariants.ts';
 import { Nemesis } from './nemesis.ts';
+import { untilScrubbed } from './scrubbing.ts';
 import { grantRights } from './security.ts';
 import { traceOf } from './trace.ts';
 import { TransactionLoad } from './transactions/load.ts';
@@ -74,11 +75,6 @@ const MAJORITY_MS = 30_000;
 const HEALED_MS = 60_000;
 /** The time limit for reading every replica page by page, on disks that take 10 ms or more per page. */
 const COMPARED_MS = 600_000;
-/**
- * The limit on scrub passes per broker until one finds nothing. One pass finds corruption, and the next confirms the repair but may find
- * newer corruption.
- */
-const MAX_SCRUB_PASSES = 10;
 
 /** The minimum activity for a seed to count. It also needs a liveness phase. */
 export const LEAST = { simulatedMs: 60_000, operations: 500, effective: 5 } as const;
@@ -281,33 +277,14 @@ class Simulation {
     return this.cluster.machines.some(({ rots }) => rots);
   }
 
-  /** Waits until each broker's own scrubber completes a pass that finds nothing. A pass may take long, but it must make progress. */
   async #repairRotten(): Promise<void> {
     this.#enter('repairing what rotted');
     const { machines, time } = this.cluster;
-    for (const { id, broker } of machines) {
-      const began = time.nowMs;
-      let first: number | undefined;
-      let done = -1;
-      let end = 0;
-      for (;;) {
-        const status = broker?.scrubber?.status;
-        if (status === undefined) break;
-        const { pass, running, segmentsDone, findings } = status;
-        if (!running) {
-          if (first !== undefined && pass > first && findings.length === 0) break;
-          first ??= pass;
-          if (pass - first >= MAX_SCRUB_PASSES && time.nowMs - began >= HEALED_MS)
-            throw new Violation(`broker ${id} still finds damage: ${JSON.stringify(status)}`);
-          broker?.scrubber?.scrubNow();
-        }
-        if (done !== segmentsDone) end = time.nowMs + HEALED_MS;
-        done = segmentsDone;
-        if (time.nowMs >= end) throw new Violation(`broker ${id} does not go on looking for damage: ${JSON.stringify(status)}`);
-        await time.run(CHECK_EVERY_MS);
-        this.#check();
-      }
-    }
+    const step = async () => {
+      await time.run(CHECK_EVERY_MS);
+      this.#check();
+    };
+    for (const machine of machines) await untilScrubbed(machine, { time, withinMs: HEALED_MS, step });
   }
 
   async #readEverything(): Promise<void> {
