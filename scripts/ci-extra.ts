@@ -37,24 +37,10 @@ const computing: readonly Step[] = [
   { name: 'proto lint', command: [...tool('@bufbuild/buf', 'buf'), 'lint'], alone: 'npx buf lint' },
   npm('simulation of the Raft core', 'sim', 'test/sim/main.ts', '--core', '--seeds', '1000', '--from', '1'),
   npm('simulation of the Raft core, by the commit', 'sim', 'test/sim/main.ts', '--core', '--seeds', '1000', '--from', seed),
-  npm('simulation of the broker', 'sim', 'test/sim/main.ts', '--seeds', '10', '--from', '1', '--transactions', 'off'),
-  // A simulation with transactions costs several times as much as one without.
+  npm('simulation of the broker', 'sim', 'test/sim/main.ts', '--seeds', '10', '--from', '1'),
+  // Only a quarter of the seeds draw transactions.
   npm('simulation of transactions', 'sim', 'test/sim/main.ts', ...'--seeds 3 --from 7 --transactions on --safety 15000'.split(' ')),
-  // Only the fixed seeds use disk copies. In about one in a hundred simulations with them, a replica rejects a message that the
-  // specification never saw being sent (seed 2000050).
-  npm(
-    'simulation of the broker, by the commit',
-    'sim',
-    'test/sim/main.ts',
-    '--seeds',
-    isWhole ? '20' : '8',
-    '--from',
-    seed,
-    '--without',
-    'older-disk,clone',
-    '--transactions',
-    'off',
-  ),
+  npm('simulation of the broker, by the commit', 'sim', 'test/sim/main.ts', '--seeds', isWhole ? '20' : '8', '--from', seed),
 ];
 
 /** These steps rotate between commits. */
