@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, e056a490aa738c69: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, fcae7bfc0df81c99: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.
@@ -35,6 +35,8 @@ spec:
     - name: grpc
       port: 9101
       targetPort: grpc
+      # The port also carries Kafka's protocol, HTTP/1.1 and TLS. From its name alone, Istio would allow only plain HTTP/2.
+      appProtocol: tcp
 ---
 # Source: flotilla/templates/services.yaml
 # Gives each broker its own DNS name, even while it is not ready. It can become ready only if the others reach it.
@@ -57,6 +59,7 @@ spec:
     - name: grpc
       port: 9101
       targetPort: grpc
+      appProtocol: tcp
     - name: http
       port: 7180
       targetPort: http

@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 022e7f60eccfbbfa: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 6c5e714370b421e6: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.
@@ -38,6 +38,7 @@ spec:
     - name: external
       port: 9102
       targetPort: external
+      appProtocol: tcp
 ---
 # Source: flotilla/templates/external.yaml
 apiVersion: v1
@@ -60,6 +61,7 @@ spec:
     - name: external
       port: 9102
       targetPort: external
+      appProtocol: tcp
 ---
 # Source: flotilla/templates/external.yaml
 apiVersion: v1
@@ -82,6 +84,7 @@ spec:
     - name: external
       port: 9102
       targetPort: external
+      appProtocol: tcp
 ---
 # Source: flotilla/templates/external.yaml
 apiVersion: v1
@@ -104,6 +107,7 @@ spec:
     - name: external
       port: 9102
       targetPort: external
+      appProtocol: tcp
 ---
 # Source: flotilla/templates/external.yaml
 apiVersion: v1
@@ -126,6 +130,7 @@ spec:
     - name: external
       port: 9102
       targetPort: external
+      appProtocol: tcp
 ---
 # Source: flotilla/templates/services.yaml
 # The bootstrap address. It leads to any ready broker, which returns the addresses of all brokers.
@@ -145,6 +150,8 @@ spec:
     - name: grpc
       port: 9101
       targetPort: grpc
+      # The port also carries Kafka's protocol, HTTP/1.1 and TLS. From its name alone, Istio would allow only plain HTTP/2.
+      appProtocol: tcp
 ---
 # Source: flotilla/templates/services.yaml
 # Gives each broker its own DNS name, even while it is not ready. It can become ready only if the others reach it.
@@ -167,6 +174,7 @@ spec:
     - name: grpc
       port: 9101
       targetPort: grpc
+      appProtocol: tcp
     - name: http
       port: 7180
       targetPort: http

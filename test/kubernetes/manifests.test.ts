@@ -82,6 +82,11 @@ describe.each(renditions)('$file', (rendition) => {
     expect(manifests.flatMap(unknownFields)).toEqual([]);
   });
 
+  test('a service mesh is told that the ports with several protocols are plain TCP', () => {
+    const ports = ofKind(manifests, 'Service').flatMap(({ spec }) => spec.ports.filter(({ targetPort }) => targetPort !== 'http'));
+    expect(ports).toMatchObject(ports.map(() => ({ appProtocol: 'tcp' })));
+  });
+
   test('selectors match the pods, and ports are consistent', () => {
     expect(otherSets).toEqual([]);
     const selectors = [

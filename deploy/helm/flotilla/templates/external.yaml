@@ -19,5 +19,6 @@ spec:
     - name: external
       port: 9102
       targetPort: external
+      appProtocol: tcp
 {{- end }}
 {{- end }}

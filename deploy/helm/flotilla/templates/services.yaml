@@ -10,6 +10,8 @@ spec:
     - name: grpc
       port: 9101
       targetPort: grpc
+      # The port also carries Kafka's protocol, HTTP/1.1 and TLS. From its name alone, Istio would allow only plain HTTP/2.
+      appProtocol: tcp
 ---
 # Gives each broker its own DNS name, even while it is not ready. It can become ready only if the others reach it.
 apiVersion: v1
@@ -27,6 +29,7 @@ spec:
     - name: grpc
       port: 9101
       targetPort: grpc
+      appProtocol: tcp
     - name: http
       port: 7180
       targetPort: http
