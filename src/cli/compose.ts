@@ -3,6 +3,7 @@
 import { hostname } from 'node:os';
 import { intoLog } from '../broker/access/rights/audit.ts';
 import { type Broker, startBroker } from '../broker/broker.ts';
+import { listenersForBrokers } from '../broker/config/broker-listeners.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
 import { exposedListeners, exposureWarning } from '../broker/config/protection.ts';
 import { Probes } from '../http/probes.ts';
@@ -50,10 +51,17 @@ export async function composeBroker(
     createTransport: (options) => new RpcPeerTransport(options),
     serve: ({ listeners, service, logins, quotas, operations }) => {
       probes.checkWith({ logins, operations });
+      // A broker runs on its file until it has the metadata.
+      let running: { readonly config: BrokerConfig } = { config };
+      void operations.then((served) => {
+        running = served.broker;
+      });
       return openPorts({
         listeners,
         log,
         openFileLimit: limit,
+        settings: () => running.config.connections,
+        unlimited: onlyForBrokers(config),
         admit: (host) => quotas.admit(host),
         tls: ({ name }) => tls?.serving(name),
         protocols: ({ name }) => [
@@ -83,6 +91,13 @@ export async function composeBroker(
   });
   probes.watch(broker);
   return broker;
+}
+
+/** Returns the listeners for brokers if clients have another one. Clients must not be able to use up the connections that Raft needs. */
+function onlyForBrokers(config: BrokerConfig): ReadonlySet<string> {
+  const forBrokers = listenersForBrokers(config);
+  const hasOthers = config.listeners.some(({ name }) => !forBrokers.has(name));
+  return hasOthers ? forBrokers : new Set(config.controllerListeners.filter((name) => name !== config.interBrokerListener));
 }
 
 /** Returns the host names that HTTP clients may use for this machine. */

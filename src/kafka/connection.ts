@@ -1,14 +1,18 @@
 /** Connects a socket that speaks Kafka's protocol to its session. */
 import type { Socket } from 'node:net';
+import { FlotillaError } from '../base/errors.ts';
 import type { ServedOperations } from '../broker/operations/served.ts';
 import { borrowReads } from '../port/borrowed-reads.ts';
+import { type Share, STALLED_MS } from '../port/request-memory.ts';
 import { certificateSubjectOf } from '../port/tls.ts';
 import { Frames } from './frames.ts';
+import type { KafkaMemory } from './memory.ts';
 import { KafkaSession } from './session.ts';
 import { MalformedMessageError } from './wire/reader.ts';
 
 export interface ConnectionOptions {
   readonly operations: ServedOperations;
+  readonly memory: KafkaMemory;
   readonly listener: string;
   /** Called with the reason when the connection ends because of a request that cannot be answered. */
   readonly refused: (error: unknown) => void;
@@ -22,29 +26,45 @@ const MAX_PENDING = 100;
 const HALF_REQUEST_MS = 30_000;
 /** How long a client may take to read its remaining responses when its connection is ending. */
 const FAREWELL_MS = 5_000;
+/**
+ * A larger request is read only once its memory is reserved, and a connection reads at most this much beyond its reservation. So
+ * heartbeats and other small requests never wait for other connections.
+ */
+const UNRESERVED_BYTES = 64 * 1024;
+/** What a pending request counts in addition to its bytes, for the objects that it is decoded into. */
+const REQUEST_OVERHEAD_BYTES = 4096;
 
 export class KafkaConnection {
   readonly #socket: Socket;
   readonly #options: ConnectionOptions;
   readonly #session: KafkaSession;
   readonly #frames: Frames;
+  readonly #share: Share;
   readonly #maxBytes: number;
   readonly #maxIdleMs: number;
-  /** The rest of a read that contained more requests than fit. The socket is paused until it is consumed. */
-  #unread: Buffer | undefined;
+  /** Bytes that arrived while there was no room for more requests. The socket is paused until they are consumed. */
+  readonly #unread: Buffer[] = [];
   #nextRead: NodeJS.Immediate | undefined;
+  /** The memory that is reserved for the incomplete request. */
+  #reservedBytes = 0;
+  #awaitsMemory = false;
+  /** This connection's part of {@link KafkaMemory.unsentBytes}. */
+  #unsentBytes = 0;
   #isCorked = false;
   /** Nothing more is read. */
   #isEnding = false;
+  /** The socket is closed. As in Kafka, requests with acks=0 that arrived before that are still carried out. */
+  #isGone = false;
 
   constructor(socket: Socket, options: ConnectionOptions) {
     this.#socket = socket;
     this.#options = options;
-    const { operations, listener } = options;
+    const { operations, memory, listener } = options;
     const { config } = operations.broker;
     this.#maxBytes = config.queuedMaxRequestBytes;
     this.#maxIdleMs = config.connections.maxIdleMs;
     this.#frames = new Frames(config.connections.maxRequestBytes, (head, bytes) => this.#session.checkHead(head, bytes));
+    this.#share = memory.requests.open({ isServed: () => this.#session.isAppending, evicted: () => this.#evicted() });
     this.#session = new KafkaSession({
       operations,
       listener,
@@ -52,19 +72,26 @@ export class KafkaConnection {
       certificate: certificateSubjectOf(socket),
       answer: (parts, sent) => this.#send(parts, sent),
       isBackedUp: () => socket.writableNeedDrain,
+      isShortOfMemory: () => memory.isFullOfResponses,
       unanswered: () => this.#settleSoon(),
       failed: (error) => {
         this.#refuse(error);
         socket.destroySoon();
       },
     });
-    socket.on('drain', () => {
+    const resume = (): void => {
       this.#session.resume();
       this.#flow();
+    };
+    socket.on('drain', resume);
+    socket.once('close', () => {
+      this.#isGone = true;
+      this.#flow();
+      resume();
     });
-    socket.once('close', () => this.#session.close());
     socket.setTimeout(this.#maxIdleMs, () => this.#fallenSilent());
-    borrowReads(socket, (chunk) => this.#read(chunk));
+    const nextBytes = () => UNRESERVED_BYTES + (this.#reservedBytes > 0 ? this.#frames.missingBytes : 0);
+    borrowReads(socket, (chunk) => this.#arrived(chunk), nextBytes);
   }
 
   get pending(): number {
@@ -75,55 +102,106 @@ export class KafkaConnection {
     this.#socket.end();
   }
 
-  #read(chunk: Buffer): void {
-    if (this.#isEnding || this.#socket.destroyed) return;
+  #arrived(chunk: Buffer): void {
+    if (this.#isEnding) return;
+    const mustWait = this.#unread.length > 0 || this.#awaitsMemory || this.#isFull;
+    const taken = mustWait ? 0 : this.#read(chunk);
+    if (taken < chunk.length) this.#unread.push(Buffer.from(chunk.subarray(taken)));
+    this.#flow();
+  }
+
+  #readUnread(): void {
+    this.#nextRead = undefined;
+    const [first] = this.#unread;
+    if (first === undefined || this.#isEnding || this.#awaitsMemory || this.#isFull) return;
+    const taken = this.#read(first);
+    if (taken < first.length) this.#unread[0] = first.subarray(taken);
+    else this.#unread.shift();
+    this.#flow();
+  }
+
+  /** Passes requests to the session while there is room for them. Returns the number of bytes consumed. */
+  #read(chunk: Buffer): number {
     try {
       const taken = this.#frames.add(chunk, (frame) => {
+        this.#reservedBytes = 0;
         this.#session.receive(frame);
+        this.#count();
         return !this.#isFull;
       });
-      if (taken === chunk.length) this.#unread = undefined;
-      else this.#unread = chunk === this.#unread ? chunk.subarray(taken) : Buffer.from(chunk.subarray(taken));
+      if (this.#socket.timeout !== this.#silentMs && !this.#isEnding) this.#socket.setTimeout(this.#silentMs);
+      return taken;
     } catch (error) {
       this.#refuse(error);
-      return;
+      return chunk.length;
     }
-    const silentMs = this.#frames.isHalf ? Math.min(HALF_REQUEST_MS, this.#maxIdleMs) : this.#maxIdleMs;
-    if (this.#socket.timeout !== silentMs) this.#socket.setTimeout(silentMs);
-    this.#flow();
+  }
+
+  get #silentMs(): number {
+    return this.#frames.isHalf ? Math.min(HALF_REQUEST_MS, this.#maxIdleMs) : this.#maxIdleMs;
   }
 
   #fallenSilent(): void {
     // A slow request does not count as idleness, unless it is waiting for a client that reads no responses.
-    if (this.#session.pending > 0 && !this.#socket.writableNeedDrain) return;
+    if ((this.#session.pending > 0 || this.#awaitsMemory) && !this.#socket.writableNeedDrain) return;
     if (this.#frames.isHalf && !this.#isEnding) this.#refuse(new MalformedMessageError('The rest of a request never arrived.'));
     else this.#socket.destroy();
   }
 
-  /** Applies back-pressure to a client that sends faster than it is served, or that reads no responses. Other clients are not affected. */
+  /** Applies back-pressure to a client that sends faster than it is served, or that reads no responses. */
   #flow(): void {
+    this.#count();
+    this.#countUnsent();
+    const hasUnread = this.#unread.length > 0 && !this.#isEnding;
+    if (this.#isGone && !hasUnread && !this.#session.hasUnanswered) this.#close();
     if (this.#isEnding) return;
-    const unread = this.#unread;
-    const isFull = this.#isFull;
-    if (isFull || unread !== undefined) this.#socket.pause();
+    const isFull = this.#isFull || !this.#reserve();
+    if (isFull || hasUnread) this.#socket.pause();
     else if (this.#socket.isPaused()) this.#socket.resume();
-    if (isFull || unread === undefined) return;
     // Continue after other connections have had their turn.
-    this.#nextRead ??= setImmediate(() => {
-      this.#nextRead = undefined;
-      this.#read(unread);
-    });
+    if (hasUnread && !isFull) this.#nextRead ??= setImmediate(() => this.#readUnread());
   }
 
   get #isFull(): boolean {
     const { pending, pendingBytes, login, holdsUnanswered } = this.#session;
     if (holdsUnanswered) return true;
+    if (pending > 0 && this.#reservedBytes === 0 && this.#options.memory.requests.isFull) return true;
     // Before the login, the meaning of a frame depends on the response to the previous one.
     return pending >= (login.current === undefined ? 1 : MAX_PENDING) || pendingBytes > this.#maxBytes || this.#socket.writableNeedDrain;
   }
 
+  /** Returns false while the incomplete request waits for its memory. */
+  #reserve(): boolean {
+    const bytes = this.#frames.checkedBytes;
+    if (this.#awaitsMemory || this.#reservedBytes > 0 || bytes <= UNRESERVED_BYTES) return !this.#awaitsMemory;
+    this.#awaitsMemory = !this.#share.reserve(bytes, () => {
+      this.#awaitsMemory = false;
+      this.#reservedBytes = bytes;
+      if (!this.#isEnding) this.#socket.setTimeout(this.#silentMs);
+      this.#settleSoon();
+    });
+    if (!this.#awaitsMemory) this.#reservedBytes = bytes;
+    return !this.#awaitsMemory;
+  }
+
+  #count(): void {
+    const { pending, pendingBytes } = this.#session;
+    this.#share.set(this.#reservedBytes + pendingBytes + pending * REQUEST_OVERHEAD_BYTES);
+  }
+
+  #countUnsent(): void {
+    // A socket that holds less than its high-water mark would not report when that has left.
+    const bytes = this.#socket.writableNeedDrain ? this.#socket.writableLength : 0;
+    this.#options.memory.unsentBytes += bytes - this.#unsentBytes;
+    this.#unsentBytes = bytes;
+  }
+
   #send(parts: readonly Uint8Array[], sent: () => void): void {
     this.#settleSoon();
+    if (!this.#socket.writable) {
+      sent();
+      return;
+    }
     const last = parts.length - 1;
     for (let at = 0; at <= last; at++) this.#socket.write(parts[at] as Uint8Array, at === last ? sent : undefined);
   }
@@ -152,5 +230,20 @@ export class KafkaConnection {
     socket.pause();
     socket.setTimeout(FAREWELL_MS, () => socket.destroy());
     if (this.pending === 0) socket.destroySoon();
+    this.#settleSoon();
+  }
+
+  #evicted(): void {
+    const why = `None of its requests was done in ${STALLED_MS} ms, and other connections need its part of flotilla.kafka.memory.bytes.`;
+    this.#options.refused(new FlotillaError('THROTTLING_QUOTA_EXCEEDED', why));
+    this.#close();
+    this.#socket.destroy();
+  }
+
+  #close(): void {
+    this.#isEnding = true;
+    this.#unread.length = 0;
+    this.#session.close();
+    this.#share.close();
   }
 }

@@ -30,6 +30,16 @@ export class Frames {
     return this.#held > 0;
   }
 
+  /** The size of the incomplete frame without its length, once `check` has accepted it. Otherwise 0. */
+  get checkedBytes(): number {
+    return this.#held < HEAD_BYTES ? 0 : this.#size() - LENGTH_BYTES;
+  }
+
+  /** How many bytes of that frame have not arrived. */
+  get missingBytes(): number {
+    return this.#held < HEAD_BYTES ? 0 : this.#size() - this.#held;
+  }
+
   /**
    * Passes a copy of each completed frame, without its length, to `receive`, until that returns false. Returns the number of bytes
    * consumed.

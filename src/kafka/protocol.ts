@@ -6,6 +6,7 @@ import type { ServedOperations } from '../broker/operations/served.ts';
 import type { Protocol } from '../port/protocol.ts';
 import { QuietLog } from '../port/quiet-log.ts';
 import { KafkaConnection } from './connection.ts';
+import { KafkaMemory } from './memory.ts';
 
 export interface KafkaProtocolOptions {
   readonly listener: string;
@@ -18,6 +19,8 @@ export interface KafkaProtocolOptions {
 const MAX_FIRST_BYTE = 0x06;
 /** How long a client waits for a starting broker. After that, it should try another broker. */
 const START_PATIENCE_MS = 10_000;
+/** All listeners of a broker share one. */
+const memories = new WeakMap<ServedOperations, KafkaMemory>();
 
 export class KafkaProtocol implements Protocol {
   readonly name = 'Kafka';
@@ -64,11 +67,14 @@ export class KafkaProtocol implements Protocol {
 
   #connectionOf(socket: Socket, operations: ServedOperations): KafkaConnection {
     const { listener } = this.#options;
+    const memory = memories.get(operations) ?? new KafkaMemory(operations.broker);
+    memories.set(operations, memory);
+    const from = `${socket.remoteAddress}:${socket.remotePort}`;
     const connection = new KafkaConnection(socket, {
       operations,
+      memory,
       listener,
       refused: (error) => {
-        const from = `${socket.remoteAddress}:${socket.remotePort}`;
         this.#log.warn('kafka-connection.refused', error instanceof Error ? error.name : 'unknown', {
           listener,
           from,

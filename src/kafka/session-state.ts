@@ -9,6 +9,8 @@ export interface SessionState {
   readonly appends: Appends;
   /** No request starts while the connection is throttled. */
   readonly throttle: Throttle;
+  /** True while the broker holds too many responses that their clients have not read. Responses should then be small. */
+  readonly isShortOfMemory: boolean;
   /** Aborts when the connection closes. */
   readonly signal: AbortSignal;
   /** Returns an API's own state, keyed by its class. The state is created on first use. */

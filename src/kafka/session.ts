@@ -31,6 +31,8 @@ export interface SessionOptions {
   readonly answer: (parts: readonly Uint8Array[], sent: () => void) => void;
   /** True while the client is behind in reading responses. Call {@link KafkaSession.resume} when it has caught up. */
   readonly isBackedUp?: () => boolean;
+  /** See {@link SessionState.isShortOfMemory}. */
+  readonly isShortOfMemory?: () => boolean;
   /** Called when a request that gets no response (acks=0) is done. */
   readonly unanswered?: () => void;
   /**
@@ -98,13 +100,24 @@ export class KafkaSession implements SessionState {
     return this.#early.length + this.#waiting.length + this.#begun.length;
   }
 
-  /**
-   * True if the last request has acks=0 and has not started. Its client may close the connection at any moment, which would drop the
-   * request.
-   */
+  /** True if the last request has acks=0 and has not started. Its client waits for nothing, so only back-pressure can slow it down. */
   get holdsUnanswered(): boolean {
     const last = this.#waiting.at(-1);
-    return last?.api.key === produce.key && (last.message as { readonly acks: number }).acks === 0;
+    return last !== undefined && isUnanswered(last);
+  }
+
+  /** True if a request with acks=0 is not done. Its client may have left, and {@link close} would drop the request. */
+  get hasUnanswered(): boolean {
+    return !this.#isClosed && (this.#waiting.some(isUnanswered) || this.#begun.some(({ request }) => isUnanswered(request)));
+  }
+
+  /** True if the oldest request is a Produce that has started. */
+  get isAppending(): boolean {
+    return this.#begun[0]?.request.api.key === produce.key;
+  }
+
+  get isShortOfMemory(): boolean {
+    return this.#options.isShortOfMemory?.() === true;
   }
 
   get signal(): AbortSignal {
@@ -151,7 +164,7 @@ export class KafkaSession implements SessionState {
     this.#begin();
   }
 
-  /** Call this when the connection closes. */
+  /** Drops all requests that have not started, and aborts the others. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -311,4 +324,8 @@ export class KafkaSession implements SessionState {
     this.#caller = { principal, byDelegationToken, host: this.#host, clientId, listener: this.#options.listener };
     return this.#caller;
   }
+}
+
+function isUnanswered({ api, message }: Request): boolean {
+  return api.key === produce.key && (message as { readonly acks: number }).acks === 0;
 }

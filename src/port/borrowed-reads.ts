@@ -6,9 +6,9 @@
  * option sets. If a Node version has different internals, it falls back to ordinary `data` events.
  */
 import type { Socket } from 'node:net';
-import { isEncrypted } from './tls.ts';
 
 const SHARED_BYTES = 1 << 20;
+const FIELDS = ['kBuffer', 'kBufferCb', 'kBufferGen'];
 let shared: Buffer | undefined;
 
 interface Internals {
@@ -17,36 +17,33 @@ interface Internals {
 }
 
 /**
- * Passes all bytes of a connected socket to `read`, starting with any that were put back. `read` must copy the bytes that it keeps. It is
- * not called while the socket is paused.
+ * Passes all bytes of a connected socket to `read`, starting with any that were put back. `read` must copy the bytes that it keeps. A
+ * paused TLS socket stops reading from the network, but still delivers the records that it has already read, and may then close.
+ * `nextBytes` is asked after each read how large the next one may be.
  */
-export function borrowReads(socket: Socket, read: (bytes: Buffer) => void): void {
+export function borrowReads(socket: Socket, read: (bytes: Buffer) => void, nextBytes?: () => number): void {
   const first: Buffer | null = socket.read();
-  if (!useSharedBuffer(socket, isEncrypted(socket) ? heldWhilePaused(socket, read) : read)) socket.on('data', read);
+  if (!useSharedBuffer(socket, read, nextBytes)) socket.on('data', read);
   socket.resume();
   if (first !== null) read(first);
 }
 
-/** A paused TLS socket stops reading from the network, but still delivers the records that it has already read. */
-function heldWhilePaused(socket: Socket, read: (bytes: Buffer) => void): (bytes: Buffer) => void {
-  const held: Buffer[] = [];
-  socket.on('resume', () => {
-    while (held.length > 0 && !socket.isPaused()) read(held.shift() as Buffer);
-  });
-  return (bytes) => {
-    if (held.length > 0 || socket.isPaused()) held.push(Buffer.from(bytes));
-    else read(bytes);
-  };
-}
-
-function useSharedBuffer(socket: Socket, read: (bytes: Buffer) => void): boolean {
+function useSharedBuffer(socket: Socket, read: (bytes: Buffer) => void, nextBytes: (() => number) | undefined): boolean {
   const internals = socket as unknown as Internals;
   const fields = Object.getOwnPropertySymbols(socket);
-  const [buffer, callback] = ['kBuffer', 'kBufferCb'].map((name) => fields.find(({ description }) => description === name));
-  if (buffer === undefined || callback === undefined || internals._handle?.useUserBuffer === undefined) return false;
+  const [buffer, callback, next] = FIELDS.map((name) => fields.find(({ description }) => description === name));
+  if (buffer === undefined || callback === undefined || next === undefined || internals._handle?.useUserBuffer === undefined) return false;
   shared ??= Buffer.allocUnsafeSlow(SHARED_BYTES);
-  internals[buffer] = shared;
-  internals[callback] = (length: number, bytes: Buffer) => void read(bytes.subarray(0, length));
-  internals._handle.useUserBuffer(shared);
+  const whole = shared;
+  let view = whole;
+  const nextView = (): Buffer => {
+    const bytes = Math.min(nextBytes?.() ?? SHARED_BYTES, SHARED_BYTES);
+    if (view.length !== bytes) view = whole.subarray(0, bytes);
+    return view;
+  };
+  internals[buffer] = nextView();
+  internals[callback] = (length: number) => void read(whole.subarray(0, length));
+  if (nextBytes !== undefined) internals[next] = nextView;
+  internals._handle.useUserBuffer(view);
   return true;
 }

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import type { Protocol } from './protocol.ts';
 
-/** The time that a connection has to send its first bytes. */
+/** The time that a connection has to identify its protocol, once it has sent a byte. */
 const FIRST_WORD_MS = 4_000;
 
 export interface Greeted<P> {
@@ -14,11 +14,12 @@ export interface Greeted<P> {
   readonly silent: () => void;
 }
 
-/** Calls exactly one of the callbacks, or none if the connection closes first. */
+/** Calls exactly one of the callbacks, or none if the connection closes first. The first byte may take `patienceMs`. */
 export function readFirstBytes<P extends Pick<Protocol, 'recognizes'>>(
   socket: Socket,
   protocols: readonly P[],
   { spoken, foreign, silent }: Greeted<P>,
+  patienceMs = FIRST_WORD_MS,
 ): void {
   let first: Buffer = Buffer.alloc(0);
   const giveUp = (): void => {
@@ -26,10 +27,11 @@ export function readFirstBytes<P extends Pick<Protocol, 'recognizes'>>(
     silent();
   };
   let late: NodeJS.Immediate | undefined;
-  const timer = setTimeout(() => {
+  const expire = (): void => {
     // If this process was busy the whole time, the bytes may have arrived but not been read yet.
     late = setImmediate(giveUp);
-  }, FIRST_WORD_MS);
+  };
+  let timer = setTimeout(expire, patienceMs);
   const done = (): void => {
     clearTimeout(timer);
     clearImmediate(late);
@@ -40,7 +42,12 @@ export function readFirstBytes<P extends Pick<Protocol, 'recognizes'>>(
     first = first.length === 0 ? bytes : Buffer.concat([first, bytes]);
     const answers = protocols.map((protocol) => protocol.recognizes(first));
     const protocol = protocols[answers.indexOf(true)];
-    if (protocol === undefined && answers.includes(undefined)) return;
+    if (protocol === undefined && answers.includes(undefined)) {
+      if (first !== bytes) return;
+      clearTimeout(timer);
+      timer = setTimeout(expire, FIRST_WORD_MS);
+      return;
+    }
     done();
     if (protocol === undefined) {
       foreign(first);

@@ -3,8 +3,10 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import type { Logger } from '../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../base/errors.ts';
 import { plainAddress } from '../security/address.ts';
+import { ConnectionLimits, type ConnectionSettings } from './connection-limits.ts';
 import type { ServerTls } from './handshake.ts';
 import type { Protocol } from './protocol.ts';
+import { QuietLog } from './quiet-log.ts';
 import { Reception } from './reception.ts';
 
 export interface Listener {
@@ -27,10 +29,14 @@ export interface PortsOptions {
   readonly admit?: ((host: string) => number) | undefined;
   readonly log: Logger;
   /**
-   * How many files and sockets the process may have open. Connections may use a quarter of them. Default: only the limit of 10,000
-   * connections per listener applies.
+   * How many files and sockets the process may have open. Connections may use a quarter of them. Default: each listener takes
+   * 10,000 connections.
    */
   readonly openFileLimit?: number | undefined;
+  /** Called for each new connection. Default: no limits, and a new connection may stay silent for 10 minutes. */
+  readonly settings?: (() => ConnectionSettings) | undefined;
+  /** The listeners to which the limits in `settings` do not apply. */
+  readonly unlimited?: ReadonlySet<string> | undefined;
 }
 
 export interface Ports {
@@ -45,7 +51,10 @@ export interface Ports {
   close(deadlineMs: number): Promise<void>;
 }
 
+/** A listener's limit if the limit on open files is unknown. */
 const MAX_CONNECTIONS = 10_000;
+const NO_LIMIT = Number.POSITIVE_INFINITY;
+const DEFAULTS: ConnectionSettings = { maxIdleMs: 600_000, max: NO_LIMIT, maxPerAddress: NO_LIMIT, maxByHost: new Map() };
 /** How long connections without a call get to close by themselves. A peer that does not read would never close. */
 const LINGER_MS = 250;
 /**
@@ -59,13 +68,14 @@ const MAX_HOLD_MS = 30_000;
 
 /** @throws FlotillaError LISTENER if a port cannot be bound. No port is left listening in that case. */
 export async function openPorts(options: PortsOptions): Promise<Ports> {
-  const { listeners, openFileLimit = Number.POSITIVE_INFINITY } = options;
-  const maxConnections = Math.min(MAX_CONNECTIONS, Math.floor((openFileLimit * CONNECTIONS_SHARE) / listeners.length));
+  const { listeners, openFileLimit = NO_LIMIT, settings = () => DEFAULTS, log } = options;
+  const maxConnections = openFileLimit === NO_LIMIT ? MAX_CONNECTIONS : Math.floor((openFileLimit * CONNECTIONS_SHARE) / listeners.length);
+  const shared = { maxConnections, settings, limits: new ConnectionLimits(settings, log) };
   const open: Port[] = [];
   const addresses = new Map<string, string>();
   try {
     for (const listener of listeners) {
-      const port = new Port(listener, options, maxConnections);
+      const port = new Port(listener, options, shared);
       open.push(port);
       addresses.set(listener.name, await port.listen());
     }
@@ -84,6 +94,14 @@ export async function openPorts(options: PortsOptions): Promise<Ports> {
   };
 }
 
+/** What the ports of a process have in common. */
+interface Shared {
+  /** For each listener. */
+  readonly maxConnections: number;
+  readonly settings: () => ConnectionSettings;
+  readonly limits: ConnectionLimits;
+}
+
 /** Owns the listening socket, so that listen errors come straight from the system and every socket is known at shutdown. */
 class Port {
   readonly #listener: Listener;
@@ -92,19 +110,25 @@ class Port {
   readonly #server: Server;
   readonly #reception: Reception;
   readonly #admit: PortsOptions['admit'];
+  readonly #shared: Shared;
+  readonly #isLimited: boolean;
+  readonly #quiet: QuietLog;
   readonly #sockets = new Set<Socket>();
   /** Sockets that no protocol has taken yet. */
   readonly #new = new Set<Socket>();
   readonly #held = new Set<Socket>();
 
-  constructor(listener: Listener, { protocols, tls, admit, log }: PortsOptions, maxConnections: number) {
+  constructor(listener: Listener, { protocols, tls, admit, unlimited, log }: PortsOptions, shared: Shared) {
     this.#listener = listener;
     this.#protocols = protocols(listener);
     this.#log = log;
     this.#admit = admit;
-    this.#reception = new Reception({ listener: listener.name, protocols: this.#protocols, tls: tls?.(listener), log });
+    this.#shared = shared;
+    this.#isLimited = unlimited?.has(listener.name) !== true;
+    this.#quiet = new QuietLog(log);
+    const maxIdleMs = () => shared.settings().maxIdleMs;
+    this.#reception = new Reception({ listener: listener.name, protocols: this.#protocols, tls: tls?.(listener), maxIdleMs, log });
     this.#server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) => this.#accept(socket));
-    this.#server.maxConnections = maxConnections;
   }
 
   get connections(): number {
@@ -147,21 +171,35 @@ class Port {
   }
 
   #accept(socket: Socket): void {
+    const listener = this.#listener.name;
+    const taken = this.#shared.limits.add(socket, { listener, max: this.#shared.maxConnections, isLimited: this.#isLimited });
+    if (typeof taken === 'string') {
+      this.#quiet.warn('connection.over-limit', taken, { listener, from: `${socket.remoteAddress}:${socket.remotePort}`, limit: taken });
+      socket.destroy();
+      return;
+    }
     this.#sockets.add(socket);
     this.#new.add(socket);
     socket.on('close', () => {
       this.#sockets.delete(socket);
       this.#new.delete(socket);
     });
-    socket.on('error', (error) => this.#log.debug('connection.failed', { listener: this.#listener.name, error: error.message }));
-    const receive = (): void => this.#reception.receive(socket, () => this.#new.delete(socket));
+    socket.on('error', (error) => this.#log.debug('connection.failed', { listener, error: error.message }));
+    const receive = (): void =>
+      this.#reception.receive(socket, () => {
+        this.#new.delete(socket);
+        taken();
+      });
     const holdMs = this.#admit?.(plainAddress(socket.remoteAddress ?? '')) ?? 0;
     if (holdMs > 0) this.#hold(socket, holdMs, receive);
     else receive();
   }
 
   #hold(socket: Socket, holdMs: number, then: () => void): void {
-    if (holdMs > MAX_HOLD_MS || this.#held.size >= Math.ceil(this.#server.maxConnections * HELD_SHARE)) {
+    if (
+      holdMs > MAX_HOLD_MS ||
+      this.#held.size >= Math.ceil(Math.min(this.#shared.maxConnections, this.#shared.settings().max) * HELD_SHARE)
+    ) {
       this.#log.debug('connection.dropped', { listener: this.#listener.name, from: `${socket.remoteAddress}:${socket.remotePort}` });
       socket.destroy();
       return;

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import type { Logger } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
-import { readFirstBytes } from './first-bytes.ts';
+import { type Greeted, readFirstBytes } from './first-bytes.ts';
 import { type ServerTls, shakeHands } from './handshake.ts';
 import type { Protocol } from './protocol.ts';
 import { QuietLog } from './quiet-log.ts';
@@ -19,6 +19,8 @@ export interface ReceptionOptions {
   readonly listener: string;
   readonly protocols: readonly Protocol[];
   readonly tls: ServerTls | undefined;
+  /** How long a connection may wait before its first byte. Some Kafka clients connect long before their first request. */
+  readonly maxIdleMs: () => number;
   readonly log: Logger;
 }
 
@@ -42,7 +44,7 @@ export class Reception {
     this.#quiet = new QuietLog(options.log);
   }
 
-  /** `taken` is called just before a protocol gets the connection. In every other case it is closed within seconds. */
+  /** `taken` is called just before a protocol gets the connection. In every other case it is closed. */
   receive(socket: Socket, taken: () => void): void {
     const arrival = { from: `${socket.remoteAddress}:${socket.remotePort}`, taken };
     const { tls } = this.#options;
@@ -51,7 +53,7 @@ export class Reception {
   }
 
   #serve(socket: Socket, { from, taken }: Arrival): void {
-    readFirstBytes(socket, this.#options.protocols, {
+    const greeted: Greeted<Protocol> = {
       spoken: (protocol) => {
         taken();
         protocol.take(socket);
@@ -63,13 +65,14 @@ export class Reception {
         else socket.destroy();
       },
       silent: () => this.#silent(socket, from),
-    });
+    };
+    readFirstBytes(socket, this.#options.protocols, greeted, this.#options.maxIdleMs());
   }
 
   #expectTls(socket: Socket, arrival: Arrival, tls: ServerTls): void {
     const { from } = arrival;
     const told = (): void => this.#warn('plain text', from, NEEDS_TLS);
-    readFirstBytes<Protocol | typeof TLS>(socket, [TLS, ...this.#refusing], {
+    const greeted: Greeted<Protocol | typeof TLS> = {
       spoken: (spoken) => {
         if (!('take' in spoken)) return this.#shakeHands(socket, arrival, tls);
         told();
@@ -80,7 +83,8 @@ export class Reception {
         socket.destroy();
       },
       silent: () => this.#silent(socket, from),
-    });
+    };
+    readFirstBytes(socket, [TLS, ...this.#refusing], greeted, this.#options.maxIdleMs());
   }
 
   #shakeHands(plain: Socket, arrival: Arrival, tls: ServerTls): void {

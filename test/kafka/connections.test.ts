@@ -1,4 +1,6 @@
 /** Checks that real connections from misbehaving clients end quickly, and do not affect other clients. */
+import { once } from 'node:events';
+import { connect } from 'node:tls';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { Account, Quotas } from '../../src/broker/access/quotas/quotas.ts';
 import type { ServedOperations } from '../../src/broker/operations/served.ts';
@@ -8,18 +10,22 @@ import { fetch } from '../../src/kafka/api/fetch.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
 import { KafkaProtocol } from '../../src/kafka/protocol.ts';
 import { KafkaSession } from '../../src/kafka/session.ts';
-import type { Ports } from '../../src/port/port.ts';
+import type { Ports, PortsOptions } from '../../src/port/port.ts';
+import { STALLED_MS } from '../../src/port/request-memory.ts';
 import { batch, openPartition } from '../broker/batches.ts';
 import { FakeReplica } from '../broker/fake-replica.ts';
 import { contextOf, loginsOf } from '../broker/handlers.ts';
 import { ManualEnvironment } from '../broker/manual-environment.ts';
+import { brokerTls, settingsOf } from '../port/secured.ts';
 import { Caller, Heard, portWith } from '../port/speaking.ts';
+import { testCertificates } from '../security/certificates.ts';
 import { frameOf } from './caller.ts';
 
 const MAX_REQUEST_BYTES = 1 << 20;
 
 let ports: Ports;
 let port: number;
+let protocols: PortsOptions['protocols'];
 let log: Heard;
 let environment: ManualEnvironment;
 let partitions: Partition[];
@@ -40,7 +46,8 @@ async function open(...settings: string[]): Promise<void> {
   fetches = broker.fetchLoad.streams;
   counted = (api) => broker.requests.methods.get(`Kafka/${api}`)?.succeeded;
   const operations = Promise.resolve({ broker, logins: loginsOf(broker) } as unknown as ServedOperations);
-  ({ ports, port } = await portWith({ log, protocols: ({ name }) => [new KafkaProtocol({ listener: name, operations, log })] }));
+  protocols = ({ name }) => [new KafkaProtocol({ listener: name, operations, log })];
+  ({ ports, port } = await portWith({ log, protocols }));
 }
 
 beforeEach(() => open());
@@ -146,6 +153,48 @@ it('appends what a throttled client sent with acks=0 before it left', async () =
   expect(counted('Produce')).toBe(5);
 });
 
+it('carries out every request with acks=0 that arrived over TLS before the client left', async () => {
+  const { ca, broker } = await testCertificates();
+  const tls = await brokerTls(settingsOf(broker, ca));
+  const secure = await portWith({ log, protocols, tls: () => tls.serving('SSL') });
+  onTestFinished(() => secure.ports.close(0));
+  const socket = connect({ host: '127.0.0.1', port: secure.port, ca });
+  socket.write(asks(1), 'latin1');
+  await once(socket, 'data');
+  const unanswered = framed(frameOf(produce, 3, { correlationId: 0, clientId: 'test' }, { acks: 0, timeoutMs: 0, topicData: [] }));
+  await once(socket.end(unanswered.repeat(3_000), 'latin1'), 'close');
+  await expect.poll(() => counted('Produce'), { timeout: 20_000 }).toBe(3_000);
+});
+
+/** A Produce request of 600 kB, for a topic that does not exist. */
+function large(correlationId: number): string {
+  const topicData = [{ name: 'none', partitionData: [{ index: 0, records: [new Uint8Array(600_000)] }] }];
+  return framed(frameOf(produce, 3, { correlationId, clientId: 'test' }, { acks: 1, timeoutMs: 0, topicData }));
+}
+
+it('large requests wait while stalled ones fill the shared memory, small ones pass, and stalled ones are evicted', async () => {
+  await ports.close(0);
+  await open('flotilla.kafka.memory.bytes=1MiB');
+  const stalled = [new Caller(port, asks(1) + large(2).slice(0, 1_000)), new Caller(port, asks(1) + large(2).slice(0, 1_000))];
+  await Promise.all(stalled.map((caller) => caller.hears(answerTo(1))));
+  await new Caller(port, asks(3)).hears(answerTo(3));
+  const waiting = new Caller(port, asks(4) + large(77));
+  await waiting.hears(answerTo(4));
+  for (let round = 0; round < 20; round++) await new Caller(port, asks(5)).hears(answerTo(5));
+  expect(counted('Produce')).toBeUndefined();
+  environment.advance(STALLED_MS);
+  await Promise.all([waiting.hears(answerTo(77)), ...stalled.map(({ closed }) => closed)]);
+  expect(log.lines).toMatchObject([['kafka-connection.refused', { why: expect.stringContaining('flotilla.kafka.memory.bytes') }]]);
+});
+
+it('answers all large requests of many connections that together exceed the shared memory', async () => {
+  await ports.close(0);
+  await open('flotilla.kafka.memory.bytes=1MiB');
+  const callers = Array.from({ length: 12 }, () => new Caller(port, large(1) + asks(2) + large(3) + large(77)));
+  await Promise.all(callers.map((caller) => caller.hears(answerTo(77))));
+  expect(log.lines).toEqual([]);
+});
+
 it('holds at most 100 requests per connection, even if one read brings more, and answers them all', async () => {
   const { receive } = KafkaSession.prototype;
   let most = 0;
@@ -190,4 +239,16 @@ it('a client that reads no responses counts as idle', async () => {
   await open('connections.max.idle.ms=1000');
   await stalledConsumer();
   await vi.waitUntil(() => fetches.size === 0, 20_000);
+});
+
+it('is short of memory while clients leave too many responses unread, and recovers when they leave', async () => {
+  await ports.close(0);
+  await open('flotilla.kafka.memory.bytes=1MiB');
+  const received = vi.spyOn(KafkaSession.prototype, 'receive');
+  onTestFinished(() => received.mockRestore());
+  const consumers = [await stalledConsumer(), await stalledConsumer()];
+  const session = received.mock.contexts[0] as KafkaSession;
+  await vi.waitUntil(() => session.isShortOfMemory, 20_000);
+  for (const { socket } of consumers) socket.destroy();
+  await vi.waitUntil(() => !session.isShortOfMemory, 20_000);
 });

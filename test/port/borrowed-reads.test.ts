@@ -42,6 +42,17 @@ test.each([1, 2])('a socket that is paused in read %i delivers nothing until it 
   expect(Buffer.concat(copies).equals(sent)).toBe(true);
 });
 
+test('no read is larger than the reader allows at that moment', async () => {
+  const socket = await accepted();
+  const copies: Buffer[] = [];
+  const allowed = () => (copies.length % 2 === 0 ? 1000 : 30_000);
+  borrowReads(socket, (bytes) => copies.push(Buffer.from(bytes)), allowed);
+  await once(socket, 'close');
+  expect(copies.filter(({ length }, at) => at > 0 && length > (at % 2 === 0 || at === 1 ? 1000 : 30_000))).toEqual([]);
+  expect(copies.some(({ length }) => length === 30_000)).toBe(true);
+  expect(Buffer.concat(copies).equals(sent)).toBe(true);
+});
+
 test("a stream without Node's shared buffer is read by its events", async () => {
   const stream = new PassThrough();
   stream.write('first ');

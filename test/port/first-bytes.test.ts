@@ -3,7 +3,7 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { readFirstBytes } from '../../src/port/first-bytes.ts';
+import { type Greeted, readFirstBytes } from '../../src/port/first-bytes.ts';
 import type { Ports } from '../../src/port/port.ts';
 import { beginsWith } from '../../src/port/protocol.ts';
 import { kindOf, Strangers } from '../../src/port/strangers.ts';
@@ -60,14 +60,15 @@ describe('a connection that does not identify its protocol', () => {
   afterEach(() => void vi.useRealTimers());
 
   const protocols = [new Echo('two', 'PRI ')];
-  function reading() {
+  function reading(patienceMs?: number) {
     const socket = new Duplex({ read() {}, write() {} });
     const outcomes: string[] = [];
-    readFirstBytes(socket as Socket, protocols, {
+    const greeted: Greeted<Echo> = {
       spoken: ({ name }) => void outcomes.push(name),
       foreign: () => void outcomes.push('foreign'),
       silent: () => void outcomes.push('silent'),
-    });
+    };
+    readFirstBytes(socket as Socket, protocols, greeted, patienceMs);
     return { socket, outcomes };
   }
 
@@ -84,12 +85,12 @@ describe('a connection that does not identify its protocol', () => {
   });
 
   it('has one deadline for the whole prefix, which is cancelled if the connection ends', async () => {
-    const { socket, outcomes } = reading();
+    const { socket, outcomes } = reading(600_000);
     for (const letter of 'PRI') {
       await vi.advanceTimersByTimeAsync(1_200);
       socket.push(letter);
     }
-    await vi.advanceTimersByTimeAsync(1_200);
+    await vi.advanceTimersByTimeAsync(1_700);
     expect(outcomes).toEqual(['silent']);
     const ended = reading();
     ended.socket.destroy();

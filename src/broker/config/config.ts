@@ -345,7 +345,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[]): Broker
         ioBytesPerSecond: number('log.cleaner.io.max.bytes.per.second'),
         backoffMs: number('log.cleaner.backoff.ms'),
       },
-      connections: connectionConfig(number),
+      connections: connectionConfig(number, list),
       groups: groupConfig(number),
       http: httpConfig(values),
       transactions: transactionConfig(number),

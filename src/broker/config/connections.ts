@@ -1,9 +1,10 @@
-/** Settings for Kafka protocol connections. */
+/** Settings for clients' connections. */
 import type { ConfigKey } from './value.ts';
 
 const INT32_MAX = 2_147_483_647;
 /** The first byte of a request's length is at most 0x06. This distinguishes the Kafka protocol from other protocols on the same port. */
 const MAX_REQUEST_BYTES = 0x06_ff_ff_ff;
+const connectionLimit = { type: 'int', default: String(INT32_MAX), min: 0, max: INT32_MAX, dynamic: true } as const;
 
 export const connectionKeys = [
   {
@@ -23,15 +24,59 @@ export const connectionKeys = [
     min: 1000,
     max: INT32_MAX,
     dynamic: true,
-    doc: 'How long a connection from a Kafka client may be idle before the broker closes it.',
+    doc: 'How long a connection from a Kafka client, or a new connection that has sent nothing, may be idle before the broker closes it.',
+  },
+  {
+    key: 'max.connections',
+    ...connectionLimit,
+    doc: 'Maximum number of connections to the broker, in all protocols. If the broker has separate listeners for brokers and for clients, only those for clients count.',
+  },
+  {
+    key: 'max.connections.per.ip',
+    ...connectionLimit,
+    doc: 'Maximum number of connections from one IP address. It covers the same connections as max.connections.',
+  },
+  {
+    key: 'max.connections.per.ip.overrides',
+    type: 'list',
+    default: undefined,
+    pattern: /^([^,]+:\d+(\s*,[^,]+:\d+)*)?$/,
+    dynamic: true,
+    doc: 'Limits that replace max.connections.per.ip for some addresses or host names, such as app.example.com:100,10.0.0.7:200.',
+  },
+  {
+    key: 'flotilla.kafka.memory.bytes',
+    type: 'bytes',
+    default: '256MiB',
+    min: 1024 * 1024,
+    dynamic: true,
+    doc: 'Memory for the pending requests of all Kafka connections together. When it is full, large requests wait for their turn. The same amount is allowed for responses that clients have not read. Beyond that, Fetch responses shrink.',
   },
 ] as const satisfies readonly ConfigKey[];
 
 export interface ConnectionConfig {
   readonly maxRequestBytes: number;
   readonly maxIdleMs: number;
+  readonly max: number;
+  readonly maxPerAddress: number;
+  /** By address or host name. */
+  readonly maxByHost: ReadonlyMap<string, number>;
+  readonly memoryBytes: number;
 }
 
-export function connectionConfig(number: (key: (typeof connectionKeys)[number]['key']) => number): ConnectionConfig {
-  return { maxRequestBytes: number('socket.request.max.bytes'), maxIdleMs: number('connections.max.idle.ms') };
+type Key = (typeof connectionKeys)[number]['key'];
+
+export function connectionConfig(number: (key: Key) => number, list: (key: Key) => readonly string[]): ConnectionConfig {
+  const overrides = list('max.connections.per.ip.overrides').map((entry): [string, number] => {
+    const colon = entry.lastIndexOf(':');
+    return [entry.slice(0, colon).trim(), Number(entry.slice(colon + 1))];
+  });
+  return {
+    maxRequestBytes: number('socket.request.max.bytes'),
+    maxIdleMs: number('connections.max.idle.ms'),
+    max: number('max.connections'),
+    maxPerAddress: number('max.connections.per.ip'),
+    maxByHost: new Map(overrides),
+    memoryBytes: number('flotilla.kafka.memory.bytes'),
+  };
 }

@@ -17,6 +17,8 @@ import { array, from, nullable, struct, tagged, until } from '../wire/schema.ts'
 
 /** From this version on, a consumer may read from followers (KIP-392). */
 const FOLLOWERS_SINCE = 11;
+/** The size of a response while the broker is short of memory. */
+const SMALL_FETCH_BYTES = 256 * 1024;
 const IDS_SINCE = 13;
 
 const REPLICA_NOT_AVAILABLE = 9;
@@ -100,6 +102,7 @@ export const fetch = defineApi({
     const isolation = isolationOf(asked.isolationLevel);
     const { partitions, release } = await fetches.fetch(positions, {
       ...asked,
+      maxBytes: session.isShortOfMemory ? Math.min(asked.maxBytes, SMALL_FETCH_BYTES) : asked.maxBytes,
       isolation,
       rack: asked.rackId,
       caller: call.caller,

@@ -43,6 +43,7 @@ const settingOf = (config: BrokerConfig, key: string) => {
 function otherValue({ type, values, min = 0, default: standard }: ConfigKey): string {
   if (values !== undefined) return values.find((value) => value !== standard)!;
   if (type === 'number') return '0.25';
+  if (type === 'list') return '10.0.0.7:200';
   const raised = Math.max(min, 1) * 2;
   return String(standard === String(raised) ? raised * 2 : raised);
 }

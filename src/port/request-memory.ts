@@ -1,0 +1,138 @@
+/**
+ * A limit on the memory that the requests of many connections hold together. A client can keep its share for as long as it likes, for
+ * example by sending half a request. So when the memory is full, stalled clients are evicted, largest first, until they hold at most half.
+ */
+import type { Clock, Scheduler, Timer } from '../base/environment.ts';
+
+/** A holder is stalled if it has released nothing for this long, and the broker is not the cause. */
+export const STALLED_MS = 5_000;
+const CHECK_MS = 1_000;
+
+export interface Holder {
+  /** True while the broker is working on what the holder has sent. Such a holder is never evicted. */
+  isServed(): boolean;
+  /** The holder's share is closed. It must drop what it holds. */
+  evicted(): void;
+}
+
+/** One holder's part of the memory. */
+export interface Share {
+  /** Counts `bytes` as held, whatever the limit. A lower number than before counts as progress. */
+  set(bytes: number): void;
+  /** Adds `bytes` if they fit, after evicting stalled holders if necessary. Returns whether they fit. */
+  tryAdd(bytes: number): boolean;
+  /**
+   * Adds `bytes` as soon as any memory is free, so the limit can be exceeded by one request. Returns true if that is now. Otherwise holders
+   * take turns, and `granted` is called later. A holder has at most one reservation waiting.
+   */
+  reserve(bytes: number, granted: () => void): boolean;
+  /** Releases everything. Later calls count nothing. */
+  close(): void;
+}
+
+interface Account {
+  readonly holder: Holder;
+  bytes: number;
+  progressMs: number;
+  isClosed: boolean;
+}
+
+export class RequestMemory {
+  readonly #environment: Pick<Clock & Scheduler, 'monotonicMs' | 'after'>;
+  readonly #maxBytes: () => number;
+  readonly #accounts = new Set<Account>();
+  /** In order of arrival. */
+  readonly #waiting = new Map<Account, { readonly bytes: number; readonly granted: () => void }>();
+  #usedBytes = 0;
+  #check: Timer | undefined;
+
+  constructor(environment: Pick<Clock & Scheduler, 'monotonicMs' | 'after'>, maxBytes: () => number) {
+    this.#environment = environment;
+    this.#maxBytes = maxBytes;
+  }
+
+  get usedBytes(): number {
+    return this.#usedBytes;
+  }
+
+  get isFull(): boolean {
+    return this.#usedBytes >= this.#maxBytes();
+  }
+
+  open(holder: Holder): Share {
+    const account: Account = { holder, bytes: 0, progressMs: 0, isClosed: false };
+    this.#accounts.add(account);
+    return {
+      set: (bytes) => {
+        this.#set(account, bytes);
+        this.#settle();
+      },
+      tryAdd: (bytes) => {
+        const fits = () => this.#usedBytes + bytes <= this.#maxBytes();
+        if (!fits()) this.#evictStalled();
+        if (account.isClosed || !fits()) return false;
+        this.#set(account, account.bytes + bytes);
+        return true;
+      },
+      reserve: (bytes, granted) => {
+        const isFree = this.#waiting.size === 0 && !this.isFull;
+        if (isFree) this.#set(account, account.bytes + bytes);
+        else if (!account.isClosed) this.#waiting.set(account, { bytes, granted });
+        this.#watch();
+        return isFree;
+      },
+      close: () => {
+        this.#close(account);
+        this.#settle();
+      },
+    };
+  }
+
+  #set(account: Account, bytes: number): void {
+    if (account.isClosed || bytes === account.bytes) return;
+    if (account.bytes === 0 || bytes < account.bytes) account.progressMs = this.#environment.monotonicMs();
+    this.#usedBytes += bytes - account.bytes;
+    account.bytes = bytes;
+  }
+
+  #close(account: Account): void {
+    this.#set(account, 0);
+    account.isClosed = true;
+    this.#accounts.delete(account);
+    this.#waiting.delete(account);
+  }
+
+  #settle(): void {
+    for (const [account, { bytes, granted }] of this.#waiting) {
+      if (this.isFull) break;
+      this.#waiting.delete(account);
+      this.#set(account, account.bytes + bytes);
+      account.progressMs = this.#environment.monotonicMs();
+      granted();
+    }
+    this.#watch();
+  }
+
+  #watch(): void {
+    if (this.#check !== undefined || (!this.isFull && this.#waiting.size === 0)) return;
+    this.#check = this.#environment.after(CHECK_MS, () => {
+      this.#check = undefined;
+      if (this.isFull) this.#evictStalled();
+      this.#settle();
+    });
+  }
+
+  #evictStalled(): void {
+    const beforeMs = this.#environment.monotonicMs() - STALLED_MS;
+    const stalled = [...this.#accounts].filter(
+      ({ bytes, progressMs, holder }) => bytes > 0 && progressMs <= beforeMs && !holder.isServed(),
+    );
+    let excess = stalled.reduce((sum, { bytes }) => sum + bytes, 0) - this.#maxBytes() / 2;
+    for (const account of stalled.sort((one, other) => other.bytes - one.bytes)) {
+      if (excess <= 0) return;
+      excess -= account.bytes;
+      this.#close(account);
+      account.holder.evicted();
+    }
+  }
+}
