@@ -1,12 +1,39 @@
 /**
- * Runs work that would block the event loop. Production uses a worker thread. The simulation runs the work inline, because one seed must
+ * Runs work that would block the event loop. Production uses worker threads. The simulation runs the work inline, because one seed must
  * give one schedule. Buffers that are passed in or returned change owner: they move between threads without a copy.
  */
 export interface Compute {
   /** Starts compacting a log. Only one cleaning may run at a time. */
   beginCleaning(options: CleaningOptions): Cleaning;
+  /**
+   * Runs `inspectBatch` (record/inspection.ts) on a batch with a valid header. It never waits for a cleaning. Errors: those of
+   * `inspectBatch`, and REQUEST_TIMED_OUT if the thread failed.
+   */
+  inspect(batch: Uint8Array, options: InspectionOptions): Promise<Inspection>;
   /** Finishes within its own deadline. Calls in flight reject. */
   close(): Promise<void>;
+}
+
+export interface InspectionOptions {
+  /** The limit on the decompressed size of the records. */
+  readonly maxBytes: number;
+  /** Whether to list the records without a key. */
+  readonly needsKeys: boolean;
+}
+
+/** What the records of a batch hold. Times are in milliseconds since the epoch. */
+export interface Inspection {
+  /** Ignores records with the timestamp -1. Infinity if there are no others. */
+  readonly oldestTimestamp: number;
+  /** At least -1. */
+  readonly newestTimestamp: number;
+  /** Whether a record has a negative timestamp, which says nothing about its age. */
+  readonly hasUntimed: boolean;
+  readonly largestRecordBytes: number;
+  /** The positions of the first records without a key, if they were asked for. */
+  readonly keyless: readonly number[];
+  /** The batch to store instead, if the records were numbered wrongly or compressed in a form that some client cannot read. */
+  readonly rewritten?: Uint8Array;
 }
 
 export interface CleaningOptions {

@@ -2,6 +2,7 @@ import * as zlib from 'node:zlib';
 import { FlotillaError } from '../base/errors.ts';
 import { type BackgroundCompression, tooLarge } from '../record/compression.ts';
 import type { Compression } from '../record/types.ts';
+import { firstZstdFrameSize, zstdInJavaScript } from '../record/zstd/frames.ts';
 
 export const gzipCompression: Compression = {
   name: 'gzip',
@@ -15,7 +16,11 @@ export const zstdCompression: Compression | undefined =
     ? {
         name: 'zstd',
         compress: (bytes) => zlib.zstdCompressSync(bytes),
-        decompress: (bytes, maxBytes) => bounded(maxBytes, () => zlib.zstdDecompressSync(bytes, { maxOutputLength: maxBytes })),
+        // Node's decoder stops after the first frame without an error.
+        decompress: (bytes, maxBytes) =>
+          firstZstdFrameSize(bytes) === bytes.length
+            ? bounded(maxBytes, () => zlib.zstdDecompressSync(bytes, { maxOutputLength: maxBytes }))
+            : zstdInJavaScript.decompress(bytes, maxBytes),
       }
     : undefined;
 

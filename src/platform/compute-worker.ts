@@ -1,9 +1,11 @@
-/** The worker thread of compute.ts. */
+/** A worker thread of compute.ts. */
 import { parentPort } from 'node:worker_threads';
 import { must } from '../base/assert.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
+import { readBatchHeader } from '../record/batch.ts';
 import { BatchCleaning } from '../record/cleaning.ts';
 import { CompressionTable } from '../record/compression.ts';
+import { inspectBatch } from '../record/inspection.ts';
 import { nodeCompressions } from './compression.ts';
 import { nativeCompressions } from './compression-native.ts';
 import { type ComputeAnswer, type ComputeRequest, transferable } from './compute-messages.ts';
@@ -16,7 +18,11 @@ let cleaning: BatchCleaning | undefined;
 
 function answer(request: ComputeRequest): ComputeAnswer {
   switch (request.type) {
+    case 'inspect':
+      return { inspection: inspectBatch(request.bytes, readBatchHeader(request.bytes), codecs, request.options) };
     case 'begin':
+      // Producers wait for inspections, but nobody waits for the thread that cleans.
+      yieldToOthers();
       cleaning = new BatchCleaning(codecs, request.options);
       return {};
     case 'note':
@@ -28,8 +34,6 @@ function answer(request: ComputeRequest): ComputeAnswer {
       return {};
   }
 }
-
-yieldToOthers();
 
 port.on('message', (request: ComputeRequest) => {
   try {

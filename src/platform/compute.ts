@@ -1,8 +1,8 @@
-/** Implements {@link Compute} with one worker thread. The thread starts on first use and is restarted if it dies. */
+/** Implements {@link Compute} with a worker thread for cleanings and one for inspections. Each starts on first use, and after it dies. */
 import { Worker } from 'node:worker_threads';
 import { assert } from '../base/assert.ts';
-import type { Cleaning, CleaningOptions, Compute, Noted } from '../base/compute.ts';
-import { FlotillaError } from '../base/errors.ts';
+import type { Cleaning, CleaningOptions, Compute, Inspection, InspectionOptions, Noted } from '../base/compute.ts';
+import { FlotillaError, sentenceOf } from '../base/errors.ts';
 import { type ComputeAnswer, type ComputeRequest, transferable } from './compute-messages.ts';
 
 /** A few MB of batches take tens of milliseconds, so a worker that takes this long is hung. */
@@ -19,7 +19,8 @@ interface Waiting {
 
 export class WorkerCompute implements Compute {
   readonly #path: URL;
-  #thread: Thread | undefined;
+  #cleaner: Thread | undefined;
+  #inspector: Thread | undefined;
   #closed = false;
 
   /** `path` is the worker's module. It is next to this module in the compiled output too. */
@@ -29,8 +30,8 @@ export class WorkerCompute implements Compute {
 
   beginCleaning(options: CleaningOptions): Cleaning {
     assert(!this.#closed, 'a closed worker cannot begin a cleaning');
-    if (this.#thread?.dead !== false) this.#thread = new Thread(this.#path);
-    const thread = this.#thread;
+    if (this.#cleaner?.dead !== false) this.#cleaner = new Thread(this.#path);
+    const thread = this.#cleaner;
     // If this fails, for example for lack of memory, the thread ends and the next call rejects.
     thread.ask({ type: 'begin', options }).catch((error: Error) => thread.end(error));
     return {
@@ -40,10 +41,26 @@ export class WorkerCompute implements Compute {
     };
   }
 
+  async inspect(bytes: Uint8Array, options: InspectionOptions): Promise<Inspection> {
+    try {
+      if (this.#closed) throw stopping();
+      if (this.#inspector?.dead !== false) this.#inspector = new Thread(this.#path);
+      return (await this.#inspector.ask({ type: 'inspect', bytes, options })).inspection as Inspection;
+    } catch (error) {
+      if (error instanceof FlotillaError && error.code !== 'CLOSED') throw error;
+      const message = `The record batch could not be checked, so it was not appended: ${sentenceOf(error)} Send it again.`;
+      throw new FlotillaError('REQUEST_TIMED_OUT', message, { cause: error });
+    }
+  }
+
   async close(): Promise<void> {
     this.#closed = true;
-    await this.#thread?.end(new FlotillaError('CLOSED', 'The broker is stopping.'));
+    await Promise.all([this.#cleaner?.end(stopping()), this.#inspector?.end(stopping())]);
   }
+}
+
+function stopping(): FlotillaError {
+  return new FlotillaError('CLOSED', 'The broker is stopping.');
 }
 
 /** One worker thread, from its start to its exit. */

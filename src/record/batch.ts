@@ -35,6 +35,9 @@ export const BATCH_MAGIC = 2;
 /** The position of the first byte that the CRC covers. */
 export const BATCH_CRC_START = 21;
 
+/** The timestamp of a record that has none. */
+export const NO_TIMESTAMP = -1;
+
 export const BatchField = {
   baseOffset: 0,
   batchLength: 8,
@@ -132,13 +135,21 @@ export function isTransactionalBatch(bytes: Uint8Array, at = 0): boolean {
   return (readInt16(bytes, at + BatchField.attributes) & BatchAttribute.transactional) !== 0;
 }
 
+export function isCompressedBatch(batch: Uint8Array): boolean {
+  return (readInt16(batch, BatchField.attributes) & BatchAttribute.compressionMask) !== 0;
+}
+
+export function recordCountOf(batch: Uint8Array): number {
+  return readInt32(batch, BatchField.recordCount);
+}
+
 export function lastOffsetDeltaOf(batch: Uint8Array): number {
   return readInt32(batch, BatchField.lastOffsetDelta);
 }
 
 /**
  * Validates a batch from a producer before it is appended. The bytes must be exactly one complete batch with a correct checksum and a
- * consistent header. The records are not parsed. The broker checks separately whether the timestamps are acceptable.
+ * consistent header. `inspectBatch` (inspection.ts) then checks the records.
  * @throws FlotillaError CORRUPT_MESSAGE, MESSAGE_TOO_LARGE (over `maxBytes`), UNSUPPORTED_COMPRESSION_TYPE, INVALID_RECORD
  */
 export function validateBatch(bytes: Uint8Array, options: { readonly maxBytes: number; readonly crc32c: Crc32c }): BatchHeader {
@@ -155,7 +166,7 @@ export function validateBatch(bytes: Uint8Array, options: { readonly maxBytes: n
   checkCrc(bytes, header, crc32c);
   if (header.compression === undefined) throw unknownCodec(header.attributes);
   const wrong = wrongInHeader(header);
-  if (wrong !== undefined) throw invalid(wrong);
+  if (wrong !== undefined) throw invalidBatch(wrong);
   return header;
 }
 
@@ -171,7 +182,6 @@ function wrongInHeader(header: BatchHeader): string | undefined {
     return `producer ${producerId} states epoch ${producerEpoch} and sequence ${baseSequence}`;
   }
   if (header.isTransactional && producerId < 0) return 'it is transactional without a producer id';
-  if (!Number.isSafeInteger(header.baseTimestamp) || !Number.isSafeInteger(header.maxTimestamp)) return 'its timestamps are beyond 2^53';
   return undefined;
 }
 
@@ -200,24 +210,34 @@ export function stampBatch(bytes: Uint8Array, baseOffset: number, leaderEpoch: n
 /** Sets the batch's time to the broker's time (message.timestamp.type=LogAppendTime) in place, and recomputes the checksum. */
 export function stampLogAppendTime(bytes: Uint8Array, timeMs: number, crc32c: Crc32c): void {
   bytes[BatchField.attributes + 1] = (bytes[BatchField.attributes + 1] as number) | BatchAttribute.logAppendTime;
-  stampMaxTimestamp(bytes, timeMs, crc32c);
-}
-
-/** Sets the batch's maximum timestamp in place, and recomputes the checksum. */
-export function stampMaxTimestamp(bytes: Uint8Array, timeMs: number, crc32c: Crc32c): void {
   writeInt64(bytes, BatchField.maxTimestamp, timeMs);
   stampCrc(bytes, crc32c);
 }
 
-/** Returns the maximum timestamp of the batch. */
+/** Sets the batch's maximum timestamp in place, lets the records keep their own times (CreateTime), and recomputes the checksum. */
+export function stampMaxTimestamp(bytes: Uint8Array, timeMs: number, crc32c: Crc32c): void {
+  bytes[BatchField.attributes + 1] = (bytes[BatchField.attributes + 1] as number) & ~BatchAttribute.logAppendTime;
+  writeInt64(bytes, BatchField.maxTimestamp, timeMs);
+  stampCrc(bytes, crc32c);
+}
+
+/** Returns the time by which a log ages and finds the batch: that of its newest record, or of its append if a record has no time. */
 export function maxTimestampOf(batch: Uint8Array): number {
   return readInt64(batch, BatchField.maxTimestamp);
 }
 
+/** Returns the time by which a log ages and finds a record. A record without a time of its own has that of its batch. */
+export function logTimeOf({ timestamp }: Pick<Record, 'timestamp'>, header: BatchHeader): number {
+  return timestamp < 0 ? header.maxTimestamp : timestamp;
+}
+
 /** The time that {@link stampLogAppendTime} wrote, or -1. */
 export function logAppendTimeOf(batch: Uint8Array): number {
-  const isAppendTime = ((batch[BatchField.attributes + 1] as number) & BatchAttribute.logAppendTime) !== 0;
-  return isAppendTime ? readInt64(batch, BatchField.maxTimestamp) : -1;
+  return hasLogAppendTime(batch) ? readInt64(batch, BatchField.maxTimestamp) : -1;
+}
+
+export function hasLogAppendTime(batch: Uint8Array): boolean {
+  return (readInt16(batch, BatchField.attributes) & BatchAttribute.logAppendTime) !== 0;
 }
 
 /** Sets the producer id, epoch and sequence of a built batch in place, and recomputes the checksum. Used to retry with a new epoch. */
@@ -229,7 +249,8 @@ export function stampProducer(bytes: Uint8Array, producerId: number, epoch: numb
   stampCrc(bytes, crc32c);
 }
 
-function stampCrc(bytes: Uint8Array, crc32c: Crc32c): void {
+/** Recomputes the checksum in place. */
+export function stampCrc(bytes: Uint8Array, crc32c: Crc32c): void {
   writeInt32(bytes, BatchField.crc, crc32c(bytes.subarray(BATCH_CRC_START)));
 }
 
@@ -274,10 +295,18 @@ export function decodeRecordsOf(
   const size = batchSize(bytes);
   if (size > bytes.length) throw corrupt(`the batch states ${size} bytes, but ${bytes.length} were received`);
   if (options.crc32c !== undefined) checkCrc(bytes.subarray(0, size), header, options.crc32c);
-  if (header.compression === undefined) throw unknownCodec(header.attributes);
-  const stored = bytes.subarray(BATCH_HEADER_BYTES, size);
-  const payload = header.compression === 'none' ? stored : decompress(stored, header.compression, options);
+  const payload = payloadOf(bytes, header, options);
   return { payload, records: decodeRecords(new VarintReader(payload, 0, payload.length), header) };
+}
+
+/**
+ * Returns the bytes of the records, decompressed.
+ * @throws FlotillaError CORRUPT_MESSAGE, UNSUPPORTED_COMPRESSION_TYPE, MESSAGE_TOO_LARGE (over `maxBytes` decompressed)
+ */
+export function payloadOf(bytes: Uint8Array, header: BatchHeader, options: DecodeOptions): Uint8Array {
+  if (header.compression === undefined) throw unknownCodec(header.attributes);
+  const stored = bytes.subarray(BATCH_HEADER_BYTES, header.batchLength + BATCH_OVERHEAD_BYTES);
+  return header.compression === 'none' ? stored : decompress(stored, header.compression, options);
 }
 
 /** @throws FlotillaError CORRUPT_MESSAGE if the batch does not match its checksum. */
@@ -299,7 +328,7 @@ function decompress(payload: Uint8Array, name: CompressionName, options: DecodeO
 function decodeRecords(reader: VarintReader, header: BatchHeader): Record[] {
   const { recordCount, lastOffsetDelta } = header;
   if (recordCount < 0 || recordCount * MIN_RECORD_BYTES > reader.end - reader.position) {
-    throw invalid(`${recordCount} records don't fit in ${reader.end - reader.position} bytes`);
+    throw invalidBatch(`${recordCount} records don't fit in ${reader.end - reader.position} bytes`);
   }
   const records: Record[] = new Array(recordCount);
   let previousDelta = -1;
@@ -307,12 +336,12 @@ function decodeRecords(reader: VarintReader, header: BatchHeader): Record[] {
   for (let i = 0; i < recordCount; i++) {
     const record = decodeRecord(reader, header, previousHeaders);
     const delta = record.offset - header.baseOffset;
-    if (delta <= previousDelta || delta > lastOffsetDelta) throw invalid(`offset delta ${delta} follows ${previousDelta}`);
+    if (delta <= previousDelta || delta > lastOffsetDelta) throw invalidBatch(`offset delta ${delta} follows ${previousDelta}`);
     previousDelta = delta;
     previousHeaders = record.headers;
     records[i] = record;
   }
-  if (reader.position !== reader.end) throw invalid(`${reader.end - reader.position} bytes follow the last record`);
+  if (reader.position !== reader.end) throw invalidBatch(`${reader.end - reader.position} bytes follow the last record`);
   return records;
 }
 
@@ -328,14 +357,14 @@ function decodeRecord(reader: VarintReader, header: BatchHeader, previousHeaders
   const value = valueLength === -1 ? null : reader.take(valueLength);
   const headerCount = reader.varint();
   const headers = headerCount === 0 ? noHeaders : decodeHeaders(reader, headerCount, previousHeaders);
-  if (reader.position !== end) throw invalid(`a record states ${length} bytes but has ${reader.position - end + length}`);
+  if (reader.position !== end) throw invalidBatch(`a record states ${length} bytes but has ${reader.position - end + length}`);
   const timestamp = header.timestampType === 'CreateTime' ? header.baseTimestamp + timestampDelta : header.maxTimestamp;
   return { key, value, headers, timestamp, offset: header.baseOffset + offsetDelta };
 }
 
 /** Most records have the same header keys as the previous record, so those strings are reused. */
 function decodeHeaders(reader: VarintReader, count: number, previous: readonly RecordHeader[]): RecordHeader[] {
-  if (count < 0 || count * MIN_HEADER_BYTES > reader.end - reader.position) throw invalid(`a record states ${count} headers`);
+  if (count < 0 || count * MIN_HEADER_BYTES > reader.end - reader.position) throw invalidBatch(`a record states ${count} headers`);
   const headers: RecordHeader[] = new Array(count);
   for (let i = 0; i < count; i++) {
     const keyLength = reader.varint();
@@ -351,7 +380,8 @@ function corrupt(what: string): FlotillaError {
   return new FlotillaError('CORRUPT_MESSAGE', `The record batch is damaged: ${what}.`);
 }
 
-function invalid(what: string): FlotillaError {
+/** Returns the error for a batch that arrived intact but was built wrongly. */
+export function invalidBatch(what: string): FlotillaError {
   return new FlotillaError('INVALID_RECORD', `The record batch is invalid: ${what}. The producer that built it is at fault.`);
 }
 

@@ -7,6 +7,8 @@ import {
   BatchField,
   type DecodeOptions,
   decodeRecordsOf,
+  logTimeOf,
+  NO_TIMESTAMP,
   readBatchHeader,
 } from './batch.ts';
 import type { Crc32c, Record } from './types.ts';
@@ -37,7 +39,7 @@ export function cleanBatch(bytes: Uint8Array, keep: (record: Record) => boolean,
   batch.set(stored, BATCH_HEADER_BYTES);
   writeInt32(batch, BatchField.batchLength, batch.length - BATCH_OVERHEAD_BYTES);
   writeInt32(batch, BatchField.recordCount, count);
-  const newest = records.reduce((time, { timestamp }, at) => (kept[at] ? Math.max(time, timestamp) : time), Number.NEGATIVE_INFINITY);
+  const newest = records.reduce((time, record, at) => (kept[at] ? Math.max(time, logTimeOf(record, header)) : time), NO_TIMESTAMP);
   writeInt64(batch, BatchField.maxTimestamp, newest);
   writeInt32(batch, BatchField.crc, options.crc32c(batch.subarray(BATCH_CRC_START)));
   return batch;

@@ -10,20 +10,15 @@ import { FlotillaError } from '../base/errors.ts';
 import { AbortedRanges } from './aborted-ranges.ts';
 import { checkCrc, decodeBatch, readBatchHeader, splitBatches } from './batch.ts';
 import { cleanBatch } from './clean.ts';
-import type { CompressionTable } from './compression.ts';
+import { type Codecs, inspectBatch, MAX_DECOMPRESSED_BYTES } from './inspection.ts';
 import { OffsetMap } from './offset-map.ts';
-import type { BatchHeader, Crc32c, Record } from './types.ts';
+import type { BatchHeader, Record } from './types.ts';
 
-/** The largest decompressed batch that the broker decodes: for compaction, to check its keys, or to find a record by time. */
+/** The largest decompressed batch that the broker decodes on its event loop: for REST, to check schemas, or to find a record by time. */
 export const MAX_LOOKED_INTO_BYTES = 16 << 20;
 
-export interface CleaningCodecs {
-  readonly compression: CompressionTable;
-  readonly crc32c: Crc32c;
-}
-
 export class BatchCleaning {
-  readonly #codecs: CleaningCodecs;
+  readonly #codecs: Codecs;
   readonly #tombstoneFloor: number;
   readonly #newest: OffsetMap;
   readonly #aborted: AbortedRanges;
@@ -31,7 +26,7 @@ export class BatchCleaning {
   /** Producers with a kept transactional batch whose marker has not been reached yet. */
   readonly #awaitingMarker = new Set<number>();
 
-  constructor(codecs: CleaningCodecs, { mapBytes, tombstoneFloor, transactions }: CleaningOptions) {
+  constructor(codecs: Codecs, { mapBytes, tombstoneFloor, transactions }: CleaningOptions) {
     this.#codecs = codecs;
     this.#tombstoneFloor = tombstoneFloor;
     this.#newest = new OffsetMap(mapBytes);
@@ -99,7 +94,7 @@ export class BatchCleaning {
   }
 
   get #options() {
-    return { ...this.#codecs, maxBytes: MAX_LOOKED_INTO_BYTES };
+    return { ...this.#codecs, maxBytes: MAX_DECOMPRESSED_BYTES };
   }
 }
 
@@ -113,8 +108,8 @@ function readable<T>(read: () => T): T | undefined {
   }
 }
 
-/** Runs compaction in the caller's thread, for simulations and tests. */
-export function inlineCompute(codecs: CleaningCodecs): Compute {
+/** Runs the work in the caller's thread, for simulations and tests. */
+export function inlineCompute(codecs: Codecs): Compute {
   return {
     beginCleaning: (options) => {
       const cleaning = new BatchCleaning(codecs, options);
@@ -124,6 +119,7 @@ export function inlineCompute(codecs: CleaningCodecs): Compute {
         end: () => {},
       } satisfies Cleaning;
     },
+    inspect: async (batch, options) => inspectBatch(batch, readBatchHeader(batch), codecs, options),
     close: async () => {},
   };
 }

@@ -131,9 +131,13 @@ export class VarintReader {
   /** The next `length` bytes as a view. */
   take(length: number): Uint8Array {
     const start = this.position;
-    if (length < 0 || length > this.end - start) throw truncated();
-    this.position = start + length;
+    this.advance(length);
     return new Uint8Array(this.bytes.buffer, this.bytes.byteOffset + start, length);
+  }
+
+  advance(length: number): void {
+    if (length < 0 || length > this.end - this.position) throw truncated();
+    this.position += length;
   }
 }
 

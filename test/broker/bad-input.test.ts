@@ -158,10 +158,11 @@ const damaged: [string, keyof typeof ErrorCodes, RegExp, () => Uint8Array][] = [
   ['that pretends to be a control batch', 'INVALID_RECORD', /by brokers only/, () => signed((bytes) => setAttributes(bytes, 0x20))],
   [
     'with a timestamp beyond 2^53',
-    'INVALID_RECORD',
-    /beyond 2\^53/,
-    () => signed((bytes) => bytes.fill(0x7f, BatchField.maxTimestamp, BatchField.maxTimestamp + 8)),
+    'INVALID_TIMESTAMP',
+    /message\.timestamp\.after\.max\.ms/,
+    () => signed((bytes) => bytes.fill(0x7f, BatchField.baseTimestamp, BatchField.baseTimestamp + 8)),
   ],
+  ['that does not decompress', 'INVALID_RECORD', /does not decompress as gzip/, () => signed((bytes) => setAttributes(bytes, 1))],
 ];
 
 describe('a batch', () => {
@@ -231,15 +232,9 @@ describe('a batch', () => {
 describe('a consumer', () => {
   it('gets an error for a decompression bomb, and can seek past it', async () => {
     const bombs = await world.createTopic('bombs', { 'max.message.bytes': '4000000' });
-    const produce = world.produceStream(await world.leaderOf(bombs));
-    const { topicId } = bombs;
-    const timestamp = world.cluster.time.epochMs;
-    const results = await produce.produce(
-      { topicId, recordBatch: batch(1, { value: 'before', timestamp }) },
-      { topicId, recordBatch: bomb(timestamp) },
-      { topicId, recordBatch: batch(1, { value: 'behind', timestamp }) },
-    );
-    expect(results.map(codeOf)).toEqual([undefined, undefined, undefined]);
+    await world.send(bombs, 'before');
+    await world.storeUnchecked(bombs, bomb(world.cluster.time.epochMs));
+    await world.send(bombs, 'behind');
     const consumer = world.client.consumer({ topics: ['bombs'], from: 'beginning' });
     expect((await world.take(consumer, 1)).map(textOf)).toEqual(['before']);
     const before = process.memoryUsage.rss();
@@ -249,21 +244,18 @@ describe('a consumer', () => {
     await world.settle(consumer.seek('bombs', 0, 2));
     expect((await world.take(consumer, 1)).map(textOf)).toEqual(['behind']);
     await world.settle(consumer.close());
-    produce.stream.cancel();
   });
 
   it('gets an error for a batch that cannot be decompressed, and can seek past it', async () => {
     const junk = await world.createTopic('junk');
-    const produce = world.produceStream(await world.leaderOf(junk));
-    const timestamp = world.cluster.time.epochMs;
-    const notGzip = signed((bytes) => setAttributes(bytes, 1), timestamp);
-    await produce.produce({ topicId: junk.topicId, recordBatch: notGzip }, { topicId: junk.topicId, recordBatch: batch(1, { timestamp }) });
+    const notGzip = signed((bytes) => setAttributes(bytes, 1), world.cluster.time.epochMs);
+    await world.storeUnchecked(junk, notGzip);
+    await world.send(junk, 'behind');
     const consumer = world.client.consumer({ topics: ['junk'], from: 'beginning' });
     await world.refused(world.take(consumer, 1), 'CORRUPT_MESSAGE', /does not decompress as gzip/);
     await world.settle(consumer.seek('junk', 0, 1));
     expect((await world.take(consumer, 1)).map(({ offset }) => offset)).toEqual([1]);
     await world.settle(consumer.close());
-    produce.stream.cancel();
   });
 
   it.each([1_000_000, -5])('at offset %s gets an error with the valid range', async (offset) => {

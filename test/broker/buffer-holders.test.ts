@@ -72,7 +72,7 @@ test('a schema check that continues after its timeout holds its buffer until it 
   const checks = new RecordChecks({ environment, compression, crc32c, subjects });
   const partition = await openPartition(new FakeReplica(), environment, { schemaValidation: 'id' });
   const records = received(batch(1));
-  const produced = checks.produce(partition, records, { ...options, deadlineMs: environment.monotonicMs() + 10 });
+  const produced = checks.refusalOf(partition, records, environment.monotonicMs() + 10);
   await settled();
   environment.advance(10);
   expect(await outcome(produced)).toBe('REQUEST_TIMED_OUT');

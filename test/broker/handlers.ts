@@ -6,6 +6,7 @@ import { Quotas } from '../../src/broker/access/quotas/quotas.ts';
 import { Audit } from '../../src/broker/access/rights/audit.ts';
 import { Rights } from '../../src/broker/access/rights/rights.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
+import { BatchValidator } from '../../src/broker/operations/batch-validator.ts';
 import type { BrokerContext } from '../../src/broker/operations/context.ts';
 import { FetchLoad } from '../../src/broker/operations/fetch-load.ts';
 import { ProduceLoad } from '../../src/broker/operations/old-reads.ts';
@@ -17,6 +18,7 @@ import type { Partitions } from '../../src/broker/partition/partitions.ts';
 import { MetadataStore } from '../../src/metadata/view.ts';
 import { nodeCryptography } from '../../src/platform/cryptography.ts';
 import { crc32 } from '../../src/raft/core/crc32.ts';
+import { inlineCompute } from '../../src/record/cleaning.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
 import { crc32c } from '../../src/record/crc32c.ts';
 import type { CallContext, RpcStream, StreamHandler, StreamReceiver } from '../../src/rpc/types.ts';
@@ -44,6 +46,7 @@ export function contextOf(
   };
   const config = loadConfig({ set: ['node.id=1', ...set] });
   const metadata = new MetadataStore();
+  const codecs = { compression: new CompressionTable([]), crc32c };
   const audit = new Audit({ config, environment, log: silentLogger });
   return {
     config,
@@ -55,6 +58,7 @@ export function contextOf(
     environment,
     quotas: new Quotas(metadata, environment),
     transactions: { enlist: () => Promise.reject(new FlotillaError('COORDINATOR_NOT_AVAILABLE', 'There is no coordinator here.')) },
+    validator: new BatchValidator({ environment, ...codecs, compute: inlineCompute(codecs) }),
     produceLoad: new ProduceLoad(),
     fetchLoad: new FetchLoad(),
     requests: new RequestCounts(),

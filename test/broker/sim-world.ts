@@ -1,6 +1,7 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { expect } from 'vitest';
 import { type ErrorCode, FlotillaError } from '../../src/base/errors.ts';
+import type { ServedOperations } from '../../src/broker/operations/served.ts';
 import { Client } from '../../src/client/client.ts';
 import type { Consumer } from '../../src/client/consumer/consumer.ts';
 import type { ConsumerRecord } from '../../src/client/consumer/fetch-buffer.ts';
@@ -18,6 +19,7 @@ import {
 } from '../../src/gen/flotilla/v1/data_pb.ts';
 import { nodeCompressions } from '../../src/platform/compression.ts';
 import { nativeCrc32c } from '../../src/platform/crc32c.ts';
+import { maxTimestampOf } from '../../src/record/batch.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
 import type { Connect, RpcChannel, RpcStream } from '../../src/rpc/types.ts';
 import { SimCluster, type SimClusterOptions } from '../../src/testing/world/cluster.ts';
@@ -91,6 +93,16 @@ export class SimWorld implements AsyncDisposable {
     const sent = await this.settle(Promise.all(values.map((value) => producer.send(topic.name, { value }))));
     await this.settle(producer.close());
     return sent.map(({ offset }) => offset);
+  }
+
+  /** Appends a batch whose records nobody has looked at, as releases before feature level 9 did. */
+  async storeUnchecked(topic: Topic, batch: Uint8Array): Promise<void> {
+    const { broker } = await (this.cluster.machine(await this.leaderOf(topic)).operations as Promise<ServedOperations>);
+    const time = maxTimestampOf(batch);
+    const inspection = { oldestTimestamp: time, newestTimestamp: time, hasUntimed: false, largestRecordBytes: 0, keyless: [] };
+    const partition = broker.partitions.find(broker.partitions.topicIdOf(topic.name), 0);
+    const deadlineMs = broker.environment.monotonicMs() + 30_000;
+    await this.settle(partition.produce(batch, { acks: 'quorum', leaderEpoch: 0, deadlineMs, inspection }));
   }
 
   /** Every record of the topic. */

@@ -6,8 +6,9 @@ import { WorkerCompute } from '../../src/platform/compute.ts';
 import { transferable } from '../../src/platform/compute-messages.ts';
 import { nativeCrc32c as crc32c } from '../../src/platform/crc32c.ts';
 import { packAborted } from '../../src/record/aborted-ranges.ts';
-import { splitBatches, stampBatch } from '../../src/record/batch.ts';
+import { splitBatches, stampBatch, validateBatch } from '../../src/record/batch.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
+import { oddBatches } from '../record/odd-batches.ts';
 import { TransactionalLog } from '../record/transactional-log.ts';
 
 let compute: Compute | undefined;
@@ -24,6 +25,18 @@ function batch(key: string, offset: number): Uint8Array {
 }
 
 describe('compute in a worker thread', () => {
+  it('inspects a batch, passes on a refusal, and asks for a retry once it is closed', async () => {
+    compute = new WorkerCompute();
+    const inspect = (what: string) =>
+      compute!.inspect(oddBatches(1_000).find((odd) => odd.what === what)!.bytes, { maxBytes: 1_000, needsKeys: true });
+    const { rewritten, ...found } = await inspect('zstd: two frames');
+    expect(found).toMatchObject({ newestTimestamp: 1_002, keyless: [0, 1, 2] });
+    expect(validateBatch(rewritten!, { maxBytes: 1_000, crc32c })).toMatchObject({ compression: 'zstd', recordCount: 3 });
+    await expect(inspect('lz4: linked blocks')).rejects.toMatchObject({ code: 'INVALID_RECORD', retriable: false });
+    await compute.close();
+    await expect(inspect('zstd: two frames')).rejects.toMatchObject({ code: 'REQUEST_TIMED_OUT', retriable: true });
+  });
+
   it('notes and cleans like inline compute, and transfers the buffers', async () => {
     compute = new WorkerCompute();
     const cleaning = compute.beginCleaning(options);

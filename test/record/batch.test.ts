@@ -247,7 +247,6 @@ describe('a damaged batch', () => {
     ['a producer without an epoch', 'INVALID_RECORD', (view) => view.setBigInt64(43, 5n)],
     ['producer id -2', 'INVALID_RECORD', (view) => view.setBigInt64(43, -2n)],
     ['a transaction without a producer', 'INVALID_RECORD', (view) => view.setInt16(21, 0x10)],
-    ['a time beyond 2^53', 'INVALID_RECORD', (view) => view.setBigInt64(35, 2n ** 60n)],
   ];
   test.each(forgeries)('with %s is %s', (_name, code, change) => {
     expect(codeOf(() => validateBatch(forged(sampleBatch(), change), limits))).toBe(code);

@@ -127,7 +127,7 @@ describe('cleaning', () => {
     await expect(cleaning.clean(batch)).rejects.toThrow(/CRC32C/);
   });
 
-  it('keeps and counts batches that decompress to more than 16 MiB', () => {
+  it('keeps and counts batches that decompress to more than 256 MiB', () => {
     const most: number[] = [];
     const codec: Compression = {
       name: 'gzip',
@@ -141,7 +141,7 @@ describe('cleaning', () => {
     const batch = batchOf([{ key: 'a', value: null }], 3, codec);
     expect(cleaning.note(concat([batch, batch]))).toEqual({ full: false, unreadable: 2 });
     expect(cleaning.clean(batch)).toBe(batch);
-    expect(new Set(most)).toEqual(new Set([16 * 1024 * 1024]));
+    expect(new Set(most)).toEqual(new Set([256 * 1024 * 1024]));
   });
 
   it('counts unreadable batches in a run that overflows the map, and still uses the keys noted so far', () => {

@@ -41,9 +41,9 @@ export interface BrokerOptions {
   /** IEEE, for files and state machines. */
   readonly crc32: (bytes: Uint8Array, seed?: number) => number;
   readonly crc32c: Crc32c;
-  /** Used to inspect batches. Plain produce and fetch do not need it. */
+  /** Used to inspect batches. */
   readonly compression: CompressionTable;
-  /** For compaction. Closed with the broker. */
+  /** For compaction, and to inspect large batches. Closed with the broker. */
   readonly compute: Compute;
   /** For logins. Closed with the broker. */
   readonly cryptography: Cryptography & { close?(): Promise<void> };

@@ -3,6 +3,7 @@ import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { Rights } from '../access/rights/rights.ts';
 import { GroupCoordinators } from '../groups/coordinators.ts';
 import { addressOf } from '../membership/controllers.ts';
+import { BatchValidator } from '../operations/batch-validator.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { FetchLoad } from '../operations/fetch-load.ts';
 import { ProduceLoad } from '../operations/old-reads.ts';
@@ -53,6 +54,7 @@ export function holdPartitions(ground: Ground): Held {
     partitions,
     assignedReplicas,
     transactions: transactions.router,
+    validator: new BatchValidator(options),
     metadata,
     rights: new Rights({ security: config.security, metadata, environment, audit }),
     audit,

@@ -88,7 +88,7 @@ export function serveClients(all: Rooms, logins: Logins, stopping: AbortSignal):
     ...{ topic: membership.transactionsTopic, offsetsTopic: membership.offsetsTopic },
   });
   const schemas = new SchemaOperations(context, all.schemas.registry);
-  context.recordChecks = all.schemas.checks;
+  context.validator.schemas = all.schemas.checks;
   switchboard.addStreams(
     produceHandler(context),
     fetchHandler(context),

@@ -80,9 +80,9 @@ export class Appends {
   }
 
   /**
-   * Appends a batch, and resolves when its acks are satisfied. The batch is proposed before this method returns, so batches are appended in
-   * call order. The exception is a partition that this broker is about to lead: the batch waits for that, because a retry would cost both
-   * sides more. A batch that begins a transaction waits in its partition for the coordinator, and counts as in flight meanwhile.
+   * Appends a batch, and resolves when its acks are satisfied. The batches of a partition are appended in call order, most of them before
+   * this method returns. A batch waits if this broker is about to lead the partition, because a retry would cost both sides more. It also
+   * waits while it is inspected, and for the coordinator if it begins a transaction. It counts as in flight meanwhile.
    * Errors: TOPIC_AUTHORIZATION_FAILED, TRANSACTIONAL_ID_AUTHORIZATION_FAILED, those of Partition.produce, UNKNOWN_TOPIC_OR_PARTITION,
    * UNKNOWN_TOPIC_ID, INVALID_REQUEST, THROTTLING_QUOTA_EXCEEDED, and ABORTED after {@link close}.
    */
@@ -113,7 +113,7 @@ export class Appends {
   }
 
   #propose(request: AppendRequest, topicId: TopicId, bytes: Uint8Array): Promise<ProduceResult> {
-    const { environment, requests, partitions, recordChecks } = this.#context;
+    const { environment, requests, partitions, validator } = this.#context;
     const { records, acks, leaderEpoch } = request;
     const sinceMs = environment.monotonicMs();
     let produced: Promise<ProduceResult>;
@@ -123,8 +123,7 @@ export class Appends {
       const batch = records instanceof Uint8Array ? records : this.#plain.build(records, partition.maxMessageBytes);
       this.throttle.take(this.caller, 'producer_byte_rate', batch.length);
       const enlist = request.transactionalId === '' ? undefined : this.#enlistOf(request, topicId);
-      const options = { acks, leaderEpoch, deadlineMs, enlist };
-      produced = recordChecks?.covers(partition) ? recordChecks.produce(partition, batch, options) : partition.produce(batch, options);
+      produced = validator.produce(partition, batch, { acks, leaderEpoch, deadlineMs, enlist });
     } catch (error) {
       return this.#refused(bytes, error);
     }

@@ -11,8 +11,8 @@ import type { BrokerConfig } from '../config/config.ts';
 import type { AssignedReplicas } from '../partition/assigned-replicas.ts';
 import type { HotKeys } from '../partition/hot-keys.ts';
 import type { Partitions } from '../partition/partitions.ts';
-import type { RecordChecks } from '../schemas/record-checks.ts';
 import type { TransactionRouter } from '../transactions/router.ts';
+import type { BatchValidator } from './batch-validator.ts';
 import type { FetchLoad } from './fetch-load.ts';
 import type { ProduceLoad } from './old-reads.ts';
 import type { RequestCounts } from './request-counts.ts';
@@ -24,8 +24,7 @@ export interface BrokerContext {
   readonly assignedReplicas: AssignedReplicas;
   /** Called before a log accepts the first write of a transaction. */
   readonly transactions: Pick<TransactionRouter, 'enlist'>;
-  /** Validates records of topics that require a schema. Set before the broker serves clients. */
-  recordChecks?: Pick<RecordChecks, 'covers' | 'produce'>;
+  readonly validator: BatchValidator;
   readonly metadata: MetadataView;
   /** Every operation checks these before it changes or returns anything. */
   readonly rights: Rights;

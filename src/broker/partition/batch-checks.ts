@@ -1,8 +1,7 @@
 /** The checks on a batch that do not depend on the content of the partition's log. */
+import type { Inspection } from '../../base/compute.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { decodeBatch, stampMaxTimestamp } from '../../record/batch.ts';
-import { MAX_LOOKED_INTO_BYTES } from '../../record/cleaning.ts';
-import type { CompressionTable } from '../../record/compression.ts';
+import { hasLogAppendTime, maxTimestampOf, stampMaxTimestamp } from '../../record/batch.ts';
 import type { BatchHeader, Crc32c } from '../../record/types.ts';
 import type { TopicConfig } from '../config/config.ts';
 import { RefusedRecordsError } from './refused-records.ts';
@@ -12,12 +11,6 @@ export type Acks = 'quorum' | 'leader' | 'none';
 
 export function checkKind(header: BatchHeader, acks: Acks, hasTransactionalId: boolean): void {
   if (header.isControl) throw new FlotillaError('INVALID_RECORD', 'Control batches are written by brokers only.');
-  if (header.timestampType === 'LogAppendTime') {
-    throw new FlotillaError(
-      'INVALID_TIMESTAMP',
-      "The record batch claims LogAppendTime, which only a broker may set. Leave attribute bit 3 unset, and set the topic's message.timestamp.type.",
-    );
-  }
   // Kafka uses this code, because the right to the id cannot be checked without the id.
   if (header.isTransactional && !hasTransactionalId) {
     throw new FlotillaError(
@@ -39,38 +32,36 @@ export function checkKind(header: BatchHeader, acks: Acks, hasTransactionalId: b
   }
 }
 
-/**
- * Some producers, such as older releases of Sarama, leave the maximum timestamp unset. Kafka's brokers fill it in, and retention and time
- * lookups depend on it.
- */
-export function withNewestTime(batch: Uint8Array, header: BatchHeader, compression: CompressionTable, crc32c: Crc32c): BatchHeader {
-  if (header.maxTimestamp >= header.baseTimestamp) return header;
-  const records = decodeBatch(batch, { compression, maxBytes: MAX_LOOKED_INTO_BYTES }, header);
-  const maxTimestamp = records.reduce((newest, { timestamp }) => Math.max(newest, timestamp), header.baseTimestamp);
-  stampMaxTimestamp(batch, maxTimestamp, crc32c);
-  return { ...header, maxTimestamp };
+/** Checks the records against the topic's settings. Errors: INVALID_RECORD, INVALID_TIMESTAMP. */
+export function checkRecords(batch: Uint8Array, inspection: Inspection, nowMs: number, config: TopicConfig, topic: string): void {
+  const { keyless } = inspection;
+  if (config.timestampType !== 'LogAppendTime') checkTimestamps(inspection, nowMs, config);
+  else if (hasLogAppendTime(batch))
+    throw new FlotillaError('INVALID_TIMESTAMP', 'The record batch claims LogAppendTime, which only a broker sets. Clear attribute bit 3.');
+  if (config.compacts && keyless.length > 0) {
+    throw new RefusedRecordsError(
+      `Topic ${topic} is compacted (cleanup.policy), so it keeps the newest record of each key. Give every record a key, or alter cleanup.policy.`,
+      keyless,
+    );
+  }
 }
 
-export function checkTimestamps(header: BatchHeader, now: number, config: TopicConfig): void {
+function checkTimestamps({ oldestTimestamp, newestTimestamp }: Inspection, nowMs: number, config: TopicConfig): void {
   const { timestampBeforeMaxMs, timestampAfterMaxMs } = config;
-  // The records are not decoded, so the first timestamp stands in for the earliest.
-  const tooOld = now - header.baseTimestamp > timestampBeforeMaxMs;
-  if (!tooOld && header.maxTimestamp - now <= timestampAfterMaxMs) return;
-  const [time, key, bound] = tooOld
-    ? [header.baseTimestamp, 'message.timestamp.before.max.ms', timestampBeforeMaxMs]
-    : [header.maxTimestamp, 'message.timestamp.after.max.ms', timestampAfterMaxMs];
-  throw new FlotillaError('INVALID_TIMESTAMP', `Timestamp ${time} is more than ${key}=${bound} from the broker's clock, ${now}.`);
+  const refusal = (time: number, key: string, bound: number) =>
+    new FlotillaError('INVALID_TIMESTAMP', `Timestamp ${time} is more than ${key}=${bound} from the broker's clock, ${nowMs}.`);
+  if (nowMs - oldestTimestamp > timestampBeforeMaxMs)
+    throw refusal(oldestTimestamp, 'message.timestamp.before.max.ms', timestampBeforeMaxMs);
+  if (newestTimestamp - nowMs > timestampAfterMaxMs) throw refusal(newestTimestamp, 'message.timestamp.after.max.ms', timestampAfterMaxMs);
+  if (!Number.isSafeInteger(newestTimestamp))
+    throw new FlotillaError('INVALID_TIMESTAMP', `Timestamp ${newestTimestamp} is beyond 2^53. Give milliseconds since 1970.`);
 }
 
 /**
- * Requires a key in every record of a compacted topic. This decodes the batch, and a batch that cannot be decoded could never be compacted.
+ * Writes the time into the batch's header that retention and lookups by time go by. Producers get it wrong: some leave it out, and some
+ * give the time of the last record. A record without a time counts as written now.
  */
-export function checkKeys(batch: Uint8Array, header: BatchHeader, compression: CompressionTable, topic: string): void {
-  const records = decodeBatch(batch, { compression, maxBytes: MAX_LOOKED_INTO_BYTES }, header);
-  const keyless = records.flatMap(({ key }, at) => (key === null ? [at] : []));
-  if (keyless.length === 0) return;
-  throw new RefusedRecordsError(
-    `Topic ${topic} is compacted (cleanup.policy), so it keeps the newest record of each key. Give every record a key, or alter cleanup.policy.`,
-    keyless,
-  );
+export function stampNewestTime(batch: Uint8Array, { newestTimestamp, hasUntimed }: Inspection, nowMs: number, crc32c: Crc32c): void {
+  const newest = hasUntimed ? Math.max(newestTimestamp, nowMs) : newestTimestamp;
+  if (newest !== maxTimestampOf(batch) || hasLogAppendTime(batch)) stampMaxTimestamp(batch, newest, crc32c);
 }

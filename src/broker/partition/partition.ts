@@ -3,6 +3,7 @@
  * offset here.
  */
 import { must } from '../../base/assert.ts';
+import type { Inspection } from '../../base/compute.ts';
 import type { Environment } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
@@ -13,13 +14,14 @@ import { EntryKind } from '../../raft/core/entry.ts';
 import type { Replica } from '../../raft/types.ts';
 import { logAppendTimeOf, stampBatch, stampLogAppendTime, statedCrc, validateBatch } from '../../record/batch.ts';
 import type { CompressionTable } from '../../record/compression.ts';
+import { inspectBatch, MAX_DECOMPRESSED_BYTES } from '../../record/inspection.ts';
 import { type Marker, MarkerBuilder } from '../../record/marker.ts';
 import type { BatchHeader, Crc32c } from '../../record/types.ts';
 import { encodeLogStart } from '../../storage/log-start.ts';
 import { encodeTombstoneFloor } from '../../storage/tombstone-floor.ts';
 import { logSettingsOf, type TopicConfig } from '../config/config.ts';
 import type { AbortedTransaction } from './aborted-index.ts';
-import { type Acks, checkKeys, checkKind, checkTimestamps, withNewestTime } from './batch-checks.ts';
+import { type Acks, checkKind, checkRecords, stampNewestTime } from './batch-checks.ts';
 import { CleanedPoints } from './cleaned-points.ts';
 import { type Enlist, HeldBatches } from './held-batches.ts';
 import type { HotKeys } from './hot-keys.ts';
@@ -51,9 +53,13 @@ export interface ProduceOptions {
   readonly deadlineMs: number;
   /** Set if the request has a transactional id. */
   readonly enlist?: Enlist | undefined;
+  /** The result of inspecting the batch. If not set, the partition inspects it on the event loop. */
+  readonly inspection?: Inspection | undefined;
   /** The error from schema validation. A duplicate of a batch that is already in the log still gets its original result. */
   readonly refusal?: FlotillaError | undefined;
 }
+
+type Inspected = ProduceOptions & { readonly inspection: Inspection };
 
 /** The status of a partition, as its leader reports it. */
 export interface PartitionStatus {
@@ -71,7 +77,7 @@ export interface PartitionOptions {
   readonly config: TopicConfig;
   readonly environment: Environment;
   readonly crc32c: Crc32c;
-  /** Needed for timestamp lookups and for checking the keys of compacted topics. */
+  /** Needed to inspect batches, and for timestamp lookups. */
   readonly compression: CompressionTable;
   /** @throws STORAGE_ERROR while this broker's disk has no room for records. */
   readonly checkRoom?: (() => void) | undefined;
@@ -97,7 +103,7 @@ export class Partition implements Participant {
   readonly load: PartitionLoad;
   readonly #environment: Environment;
   readonly #crc32c: Crc32c;
-  /** Needed for timestamp lookups and for checking the keys of compacted topics. */
+  /** Needed to inspect batches, and for timestamp lookups. */
   readonly compression: CompressionTable;
   readonly #checkRoom: (() => void) | undefined;
   readonly #hotKeys: Pick<HotKeys, 'appended'> | undefined;
@@ -222,24 +228,33 @@ export class Partition implements Participant {
     }
   }
 
-  #append(batch: Uint8Array, options: ProduceOptions): Promise<ProduceResult> {
+  #append(sent: Uint8Array, options: ProduceOptions): Promise<ProduceResult> {
     this.#checkRecords();
     const { acks, deadlineMs, enlist } = options;
     this.#checkLeader(options.leaderEpoch);
-    const header = validateBatch(batch, { maxBytes: this.#config.maxMessageBytes, crc32c: this.#crc32c });
+    const limits = { maxBytes: this.#config.maxMessageBytes, crc32c: this.#crc32c };
+    const header = validateBatch(sent, limits);
     checkKind(header, acks, enlist !== undefined);
-    if (enlist !== undefined) return this.#takeTransactional(batch, header, options, enlist);
+    const inspection = options.inspection ?? this.#inspect(sent, header);
+    const batch = inspection.rewritten ?? sent;
+    if (batch !== sent) validateBatch(batch, limits);
+    if (enlist !== undefined) return this.#takeTransactional(batch, header, { ...options, inspection }, enlist);
     if (header.producerId >= 0) {
       const again = this.#answerIfDuplicate(header, deadlineMs);
       if (again !== undefined) return again;
       checkNoTransaction(this.#producers, header.producerId);
     }
-    this.#checkContent(batch, header, options);
+    this.#checkContent(batch, inspection, options);
     this.#checkCapacity(acks);
     return this.#appendChecked(batch, header, options);
   }
 
-  #takeTransactional(batch: Uint8Array, header: BatchHeader, options: ProduceOptions, enlist: Enlist): Promise<ProduceResult> {
+  #inspect(batch: Uint8Array, header: BatchHeader): Inspection {
+    const codecs = { compression: this.compression, crc32c: this.#crc32c };
+    return inspectBatch(batch, header, codecs, { maxBytes: MAX_DECOMPRESSED_BYTES, needsKeys: this.#config.compacts });
+  }
+
+  #takeTransactional(batch: Uint8Array, header: BatchHeader, options: Inspected, enlist: Enlist): Promise<ProduceResult> {
     if (this.#held === undefined) {
       this.#held = new HeldBatches(this.#environment);
       this.state.onClosed = (error) => this.#held?.rejectAll(error);
@@ -252,14 +267,14 @@ export class Partition implements Participant {
   #appendToTransaction(
     batch: Uint8Array,
     header: BatchHeader,
-    options: ProduceOptions,
+    options: Inspected,
     serial: number | undefined,
   ): Promise<ProduceResult> | undefined {
     const { producerId, producerEpoch: epoch } = header;
     this.#checkLeader(options.leaderEpoch);
     const again = this.#answerIfDuplicate(header, options.deadlineMs);
     if (again !== undefined) return again;
-    if (serial === undefined) this.#checkContent(batch, header, options);
+    if (serial === undefined) this.#checkContent(batch, options.inspection, options);
     this.#checkCapacity(options.acks);
     if (serial !== undefined) this.#proposeMarkers(markersToBegin(this.#producers, { producerId, epoch, serial }));
     else if (this.#producers.transactions?.openOf(producerId)?.epoch !== epoch) return undefined;
@@ -272,12 +287,11 @@ export class Partition implements Participant {
     return original && this.#answerAgain(original, this.leaderEpoch, deadlineMs);
   }
 
-  #checkContent(batch: Uint8Array, header: BatchHeader, { refusal }: ProduceOptions): void {
+  #checkContent(batch: Uint8Array, inspection: Inspection, { refusal }: ProduceOptions): void {
     if (refusal !== undefined) throw refusal;
-    const config = this.#config;
-    if (config.timestampType !== 'LogAppendTime')
-      checkTimestamps(withNewestTime(batch, header, this.compression, this.#crc32c), this.#environment.wallMs(), config);
-    if (config.compacts) checkKeys(batch, header, this.compression, this.topic);
+    const nowMs = this.#environment.wallMs();
+    checkRecords(batch, inspection, nowMs, this.#config, this.topic);
+    if (this.#config.timestampType !== 'LogAppendTime') stampNewestTime(batch, inspection, nowMs, this.#crc32c);
   }
 
   #checkCapacity(acks: Acks): void {

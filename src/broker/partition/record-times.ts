@@ -1,6 +1,6 @@
 /** Finds records by timestamp. The index finds only batches, and a batch header may claim a later time than any of its records. */
 import { FlotillaError } from '../../base/errors.ts';
-import { decodeBatch, isControlBatch, maxTimestampOf, readBatchHeader, splitBatches } from '../../record/batch.ts';
+import { decodeBatch, isControlBatch, logTimeOf, maxTimestampOf, readBatchHeader, splitBatches } from '../../record/batch.ts';
 import { MAX_LOOKED_INTO_BYTES } from '../../record/cleaning.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import type { PartitionLog } from '../../storage/types.ts';
@@ -59,7 +59,8 @@ function firstRecord(batch: Uint8Array, from: number, timestamp: number, compres
   const header = readBatchHeader(batch);
   try {
     const records = decodeBatch(batch, { compression, maxBytes: MAX_LOOKED_INTO_BYTES }, header);
-    return records.find((record) => record.offset >= from && record.timestamp >= timestamp);
+    const found = records.find((record) => record.offset >= from && logTimeOf(record, header) >= timestamp);
+    return found && { offset: found.offset, timestamp: logTimeOf(found, header) };
   } catch (error) {
     if (error instanceof FlotillaError) return { offset: Math.max(from, header.baseOffset), timestamp: header.maxTimestamp };
     throw error;

@@ -1,7 +1,4 @@
-/**
- * `flotilla.schema.validation`: the leader checks each batch against the registry before appending it. A check may have to wait for a
- * schema, so the batches of a partition are checked sequentially and keep their order.
- */
+/** `flotilla.schema.validation`: the leader checks each batch against the registry before appending it. */
 import { release, retain } from '../../base/counted-buffers.ts';
 import type { Environment } from '../../base/environment.ts';
 import type { FlotillaError } from '../../base/errors.ts';
@@ -11,8 +8,7 @@ import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c, Record } from '../../record/types.ts';
 import type { FoundSchema } from '../../registry/types.ts';
 import { type RecordPart, type SchemaName, subjectOf, unframe } from '../../schema/framing.ts';
-import type { Partition, ProduceOptions } from '../partition/partition.ts';
-import type { ProduceResult } from '../partition/partition-state.ts';
+import type { Partition } from '../partition/partition.ts';
 import { RefusedRecordsError } from '../partition/refused-records.ts';
 import { within } from '../time/deadline.ts';
 import type { TopicSubjects } from './topic-subjects.ts';
@@ -29,39 +25,20 @@ export interface RecordChecksOptions {
   readonly subjects: TopicSubjects;
 }
 
-type Checked = Pick<Partition, 'topic' | 'schemaValidation' | 'maxMessageBytes' | 'checkReader' | 'produce'>;
+type Checked = Pick<Partition, 'topic' | 'schemaValidation' | 'maxMessageBytes' | 'checkReader'>;
 
 export class RecordChecks {
   readonly #options: RecordChecksOptions;
-  /** For each partition with queued batches, resolves when the last one has been passed on. */
-  readonly #turns = new Map<Checked, Promise<unknown>>();
 
   constructor(options: RecordChecksOptions) {
     this.#options = options;
   }
 
-  /** Returns false if a batch can go directly to the partition. */
-  covers(partition: Checked): boolean {
-    return partition.schemaValidation !== 'off' || this.#turns.has(partition);
-  }
-
-  /** Like `Partition.produce`. Additional errors: INVALID_RECORD with the records' positions, and those of the registry. */
-  async produce(partition: Checked, batch: Uint8Array, options: ProduceOptions): Promise<ProduceResult> {
-    const before = this.#turns.get(partition);
-    const turn = Promise.withResolvers<void>();
-    this.#turns.set(partition, turn.promise);
-    try {
-      await before;
-      const refusal = await this.#refusalInTime(partition, batch, options.deadlineMs);
-      // Not awaited: the next batch need not wait for this one's commit.
-      return partition.produce(batch, { ...options, refusal });
-    } finally {
-      if (this.#turns.get(partition) === turn.promise) this.#turns.delete(partition);
-      turn.resolve();
-    }
-  }
-
-  async #refusalInTime(partition: Checked, batch: Uint8Array, deadlineMs: number): Promise<FlotillaError | undefined> {
+  /**
+   * Returns an INVALID_RECORD error with the positions of the records that the topic refuses, if there are any. Errors: those of the
+   * registry, and those of a batch that cannot be decoded.
+   */
+  async refusalOf(partition: Checked, batch: Uint8Array, deadlineMs: number): Promise<FlotillaError | undefined> {
     const { environment, compression, crc32c } = this.#options;
     if (partition.schemaValidation === 'off') return undefined;
     partition.checkReader(0, true);
@@ -72,15 +49,11 @@ export class RecordChecks {
     return within(environment, leftMs, undefined, what, (signal) => {
       // A check that timed out keeps running until it next looks at the signal.
       retain(batch);
-      return this.#refusalOf(partition, records, signal).finally(() => release(batch));
+      return this.#check(partition, records, signal).finally(() => release(batch));
     });
   }
 
-  async #refusalOf(
-    { topic, schemaValidation }: Checked,
-    records: readonly Record[],
-    signal: AbortSignal,
-  ): Promise<FlotillaError | undefined> {
+  async #check({ topic, schemaValidation }: Checked, records: readonly Record[], signal: AbortSignal): Promise<FlotillaError | undefined> {
     const { subjects, environment } = this.#options;
     const parts: readonly RecordPart[] = (await subjects.hasKeySchema(topic, signal)) ? ['key', 'value'] : ['value'];
     const schemas = {

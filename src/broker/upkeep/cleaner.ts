@@ -7,7 +7,7 @@ import type { CleanedTransactions, Cleaning, Compute } from '../../base/compute.
 import type { Environment, Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
 import { packAborted } from '../../record/aborted-ranges.ts';
-import { readBatchHeader } from '../../record/batch.ts';
+import { logTimeOf, readBatchHeader } from '../../record/batch.ts';
 import { mapBytesFor } from '../../record/offset-map.ts';
 import { CLEAN_BYTES, type CleanableSegment, type PartitionLog } from '../../storage/types.ts';
 import type { CleanerConfig, TopicConfig } from '../config/config.ts';
@@ -66,9 +66,9 @@ async function oldest(log: CleanedLog, [first, ...others]: readonly CleanableSeg
   const from = Math.max(first.base.offset, log.logStartOffset);
   const end = others.at(-1)?.nextOffset ?? first.nextOffset;
   const { chunks, release } = from < end ? await log.read(from, end, 1) : { chunks: [], release: undefined };
-  const time = chunks[0] === undefined ? Number.POSITIVE_INFINITY : readBatchHeader(chunks[0]).baseTimestamp;
+  const header = chunks[0] && readBatchHeader(chunks[0]);
   release?.();
-  return time;
+  return header === undefined ? Number.POSITIVE_INFINITY : logTimeOf({ timestamp: header.baseTimestamp }, header);
 }
 
 /** The stable offset stays at the start of the log while producer state is being restored. */

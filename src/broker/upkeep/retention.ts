@@ -32,13 +32,21 @@ export async function retainedFrom(log: RetainedLog, bounds: RetentionBounds, no
   let byAge = log.sizeBytes * MAX_SHARE_BY_AGE;
   let start = log.logStartOffset;
   for await (const { nextOffset, sizeBytes } of measuredSegments(log)) {
-    const tooOld = nextOffset <= young && byAge > 0;
+    const tooOld = nextOffset <= young && byAge > 0 && (await isTimedBefore(log, start, young));
     if (!tooOld && sizeBytes > excess) break;
     start = Math.max(start, nextOffset);
     excess -= sizeBytes;
     byAge -= sizeBytes;
   }
   return start;
+}
+
+/**
+ * Whether a batch from `from` to `end` has a time. Earlier releases stored records without a timestamp in batches without one. These are
+ * known to be too old only once a later batch is.
+ */
+async function isTimedBefore(log: RetainedLog, from: number, end: number): Promise<boolean> {
+  return ((await log.offsetForTime(0, from)) ?? end) < end;
 }
 
 export interface RetentionOptions {

@@ -33,7 +33,33 @@ export const zstdInJavaScript: Decompression = {
   },
 };
 
+/**
+ * Returns the size of the frame that the bytes start with, without decompressing it. Undefined if they start with something else.
+ * @throws Error if the frame is cut off or damaged
+ */
+export function firstZstdFrameSize(bytes: Uint8Array): number | undefined {
+  const input = new ByteReader(bytes);
+  if (input.number(4) !== MAGIC) return undefined;
+  const { checksumBytes } = readFrameHeader(input);
+  for (let isLast = false; !isLast; ) {
+    const block = readBlockHeader(input);
+    input.take(block.kind === Block.repeated ? 1 : block.size);
+    isLast = block.isLast;
+  }
+  input.take(checksumBytes);
+  return bytes.length - input.rest.length;
+}
+
 function readFrame(input: ByteReader, output: Output): void {
+  const { size, checksumBytes } = readFrameHeader(input);
+  output.beginFrame();
+  readBlocks(input, output);
+  check(size === undefined || output.frameBytes === size, 'a frame does not have the size that it states');
+  input.take(checksumBytes);
+}
+
+/** `size` is the decompressed size, if the frame states it. */
+function readFrameHeader(input: ByteReader): { readonly size: number | undefined; readonly checksumBytes: number } {
   const flags = input.number(1);
   check((flags & Flag.reserved) === 0, 'a reserved bit is set');
   const isSingleSegment = (flags & Flag.singleSegment) !== 0;
@@ -42,21 +68,24 @@ function readFrame(input: ByteReader, output: Output): void {
   check(input.number((1 << (flags & 3)) >> 1) === 0, 'it needs a dictionary');
   const sizeBytes = flags >> 6 === 0 && !isSingleSegment ? 0 : 1 << (flags >> 6);
   const size = input.number(sizeBytes) + (sizeBytes === 2 ? 256 : 0);
-  output.beginFrame();
-  readBlocks(input, output);
-  check(sizeBytes === 0 || output.frameBytes === size, 'a frame does not have the size that it states');
-  if (flags & Flag.checksum) input.take(4);
+  return { size: sizeBytes === 0 ? undefined : size, checksumBytes: flags & Flag.checksum ? 4 : 0 };
+}
+
+function readBlockHeader(input: ByteReader): { readonly kind: number; readonly size: number; readonly isLast: boolean } {
+  const header = input.number(3);
+  const kind = (header >> 1) & 3;
+  const size = header >> 3;
+  check(kind <= Block.compressed && size <= MAX_BLOCK_BYTES, 'the header of a block is damaged');
+  return { kind, size, isLast: (header & 1) === 1 };
 }
 
 function readBlocks(input: ByteReader, output: Output): void {
   const literals = new LiteralsReader();
   const sequences = new SequencesReader();
   for (let isLast = false; !isLast; ) {
-    const header = input.number(3);
-    const kind = (header >> 1) & 3;
-    const size = header >> 3;
-    isLast = (header & 1) === 1;
-    check(kind <= Block.compressed && size <= MAX_BLOCK_BYTES, 'the header of a block is damaged');
+    const header = readBlockHeader(input);
+    const { kind, size } = header;
+    isLast = header.isLast;
     if (kind === Block.raw) output.append(input.take(size), 0, size);
     else if (kind === Block.repeated) output.fill(input.number(1), size);
     else {

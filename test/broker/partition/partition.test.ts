@@ -8,7 +8,7 @@ import { MAX_SUBSCRIBERS } from '../../../src/broker/partition/partition-state.t
 import { nodeCompressions } from '../../../src/platform/compression.ts';
 import { nativeCompressions } from '../../../src/platform/compression-native.ts';
 import { EntryKind } from '../../../src/raft/core/entry.ts';
-import { readBatchHeader } from '../../../src/record/batch.ts';
+import { readBatchHeader, stampBatch, statedCrc } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { cleanBatch } from '../../../src/record/clean.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
@@ -99,7 +99,6 @@ describe('produce', () => {
   it('refuses idempotence without acks=quorum, control batches, and transactional batches without an id', async () => {
     expect(await outcome(send(batch(1, { producer: [1, 0, 0] }), options('leader')))).toBe('INVALID_REQUIRED_ACKS');
     for (const [bit, code] of [
-      [0x08, 'INVALID_TIMESTAMP'],
       [0x10, 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED'],
       [0x20, 'INVALID_RECORD'],
     ] as const) {
@@ -516,6 +515,15 @@ describe('read and listOffsets', () => {
     await expect(ask(-7)).rejects.toThrow(/-1 \(latest\)/);
   });
 
+  it('finds a record without a timestamp by the time of its append', async () => {
+    void send(batch(1, { timestamp: 10 }), options());
+    void send(batch(2, { timestamp: -1 }), options());
+    fake.commitTo(2);
+    const answer = partition.listOffsets(11, 1000, noSignal);
+    fake.readIndexes.at(-1)!.resolve(2);
+    expect(await answer).toMatchObject({ offset: 1, timestamp: environment.wallMs() });
+  });
+
   it('finds the first record with the highest timestamp, and returns the timestamps of the records that it finds', async () => {
     const ask = async (timestamp: number) => {
       const answer = partition.listOffsets(timestamp, 1000, noSignal);
@@ -539,8 +547,11 @@ describe('read and listOffsets', () => {
         for (const time of times) built.append(null, new TextEncoder().encode('v'.repeat(100)), [], time);
         return built.build();
       };
-      void send(builder(10, 30, 20), options());
-      void send(builder(40, 50, 60), options());
+      // As a follower gets them, because a leader takes only what it can read.
+      for (const [at, payload] of [builder(10, 30, 20), builder(40, 50, 60)].entries()) {
+        stampBatch(payload, 3 * at, 1);
+        fake.receive(1, { kind: EntryKind.batch, payload, recordCount: 3, payloadChecksum: statedCrc(payload) });
+      }
       fake.commitTo(2);
       const ask = async (timestamp: number) => {
         const answer = partition.listOffsets(timestamp, 1000, noSignal);
@@ -643,8 +654,7 @@ describe('a compacted topic', () => {
   it('checks keys only while compaction is enabled', async () => {
     partition.configure({ ...defaults, compacts: false });
     send(keyed(null), options());
-    const [codec] = nativeCompressions;
-    const builder = new BatchBuilder({ crc32c, compression: codec });
+    const builder = new BatchBuilder({ crc32c, compression: nodeCompressions[0] });
     builder.append(null, Uint8Array.of(2), [], 1_000_000);
     send(builder.build(), options());
     expect(fake.entries).toHaveLength(2);

@@ -1,9 +1,5 @@
 /** Tests `flotilla.schema.validation`: which records a topic refuses, and that accepted records keep their order. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { ServedOperations } from '../../../src/broker/operations/served.ts';
-import type { ProduceResult } from '../../../src/broker/partition/partition-state.ts';
-import { RecordChecks } from '../../../src/broker/schemas/record-checks.ts';
-import { TopicSubjects } from '../../../src/broker/schemas/topic-subjects.ts';
 import type { RecordToSend } from '../../../src/client/index.ts';
 import { frame } from '../../../src/schema/framing.ts';
 import { SimWorld, type Topic } from '../sim-world.ts';
@@ -104,16 +100,4 @@ test('validation applies to transactions, and can be turned on and off while the
   await world.settle(producer.close());
   await set('off');
   expect(await world.settle(send(topic, { value: 'plain' }))).toHaveLength(1);
-});
-
-test('turning validation off lets no batch overtake one that is being checked', async () => {
-  const { broker } = await (world.cluster.machine(1).operations as Promise<ServedOperations>);
-  const subjects = new TopicSubjects(() => Promise.reject(new Error('not asked')), broker.environment);
-  const checks = new RecordChecks({ ...broker, subjects });
-  const produce = async () => ({ baseOffset: 0 }) as ProduceResult;
-  const partition = { topic: 'off', schemaValidation: 'off', maxMessageBytes: 1_000, checkReader() {}, produce } as const;
-  const first = checks.produce(partition, new Uint8Array(), { acks: 'quorum', leaderEpoch: 0, deadlineMs: 0 });
-  expect(checks.covers(partition)).toBe(true);
-  await first;
-  expect(checks.covers(partition)).toBe(false);
 });

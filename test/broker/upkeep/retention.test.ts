@@ -41,8 +41,8 @@ class SegmentsLog implements RetainedLog {
     }));
   }
 
-  async offsetForTime(timestampMs: number): Promise<number | undefined> {
-    const at = this.#segments.findIndex(({ timestamp }) => timestamp >= timestampMs);
+  async offsetForTime(timestampMs: number, from = 0): Promise<number | undefined> {
+    const at = this.#segments.findIndex(({ timestamp }, at) => timestamp >= timestampMs && from < at * 10 + 10);
     if (at >= 0) return at * 10 + 3;
     return this.#unwritten !== undefined && this.#unwritten.timestamp >= timestampMs ? this.#segments.length * 10 : undefined;
   }
@@ -56,6 +56,12 @@ const even = new SegmentsLog([
   [100, 4_000],
 ]);
 
+const untimedUntil = (timestamp: number) =>
+  new SegmentsLog([
+    [100, -1],
+    [100, timestamp],
+  ]);
+
 describe('retention', () => {
   it.each([
     ['keeps everything if there is no limit', even, FOREVER, 9_999_999, 0],
@@ -66,6 +72,9 @@ describe('retention', () => {
     ['by age keeps a segment until its last millisecond', even, { retentionMs: 1_000, retentionBytes: -1 }, 2_000, 0],
     ['by age deletes a segment one millisecond later', even, { retentionMs: 1_000, retentionBytes: -1 }, 2_001, 10],
     ['by age deletes only about a quarter of the log in one check', even, { retentionMs: 1_000, retentionBytes: -1 }, 9_000, 10],
+    ['by age keeps batches without a time', untimedUntil(-1), { retentionMs: 1_000, retentionBytes: -1 }, 9_000, 0],
+    ['by age keeps them while the next time is young', untimedUntil(8_000), { retentionMs: 1_000, retentionBytes: -1 }, 9_000, 0],
+    ['by age deletes them once a later time is too old', untimedUntil(7_999), { retentionMs: 1_000, retentionBytes: -1 }, 9_000, 10],
     ['by both size and age follows the limit that deletes more', even, { retentionMs: 1_000, retentionBytes: 100 }, 2_001, 30],
     [
       'by age deletes all of a log with a single segment',
