@@ -82,6 +82,7 @@ class GroupHost implements RaftHost, ReplicaHost {
   readonly #replicas = new Map<GroupKey, RaftReplica>();
   readonly #opening = new Set<GroupKey>();
   readonly #closing = new Map<GroupKey, Promise<void>>();
+  readonly #marking = new WeakMap<RaftReplica, Promise<void>>();
   readonly #earlyVotes = new Map<GroupKey, { readonly from: BrokerId; readonly message: Message }>();
   #timer: Timer;
   #tickedAt: number;
@@ -205,14 +206,20 @@ class GroupHost implements RaftHost, ReplicaHost {
     return this.#own.diskStalls;
   }
 
-  quarantined({ group, replicaId, options }: RaftReplica, reason: string): void {
-    const { log, storage } = this.#options;
-    log.error('replica.quarantined', { group: formatGroupKey(group), replicaId, reason });
+  quarantined(replica: RaftReplica, reason: string): void {
+    const { group, replicaId, options } = replica;
+    this.#options.log.error('replica.quarantined', { group: formatGroupKey(group), replicaId, reason });
     // Persist the mark, so that the quarantine survives a restart. The replica is then replaced or returns on probation. A voter of the
     // metadata group that can do neither is not marked, because the broker would not start without it.
-    // A failure is ignored here because it is also reported to the writers of the log.
-    if (group !== METADATA_GROUP || options.mayReturn === true) storage.wal.markDamaged(group).catch(() => {});
+    if (group !== METADATA_GROUP || options.mayReturn === true) this.#marking.set(replica, this.#markDamaged(replica));
     this.#options.quarantined?.(group, replicaId, reason);
+  }
+
+  /** Failures are ignored here, because the other writers of the store and of the log meet them too. */
+  async #markDamaged({ group, options: { discardState }, quarantined }: RaftReplica): Promise<void> {
+    // A replica whose segments cannot be repaired keeps running, and its state is right.
+    if (discardState !== undefined && quarantined !== undefined) await discardState().catch(() => {});
+    await this.#options.storage.wal.markDamaged(group).catch(() => {});
   }
 
   schedule(replica: RaftReplica): void {
@@ -366,6 +373,7 @@ class GroupHost implements RaftHost, ReplicaHost {
   async #settled(replica: RaftReplica): Promise<void> {
     await this.#loop.drained();
     await replica.installing;
+    await this.#marking.get(replica);
   }
 
   /** Closes a replica whose owner cannot read an installed snapshot. */

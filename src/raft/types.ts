@@ -62,6 +62,11 @@ export interface ReplicaOptions {
    * a group whose replicas are never replaced. Default: false, so such a replica is not opened.
    */
   readonly mayReturn?: boolean;
+  /**
+   * Deletes the stored state that was derived from the log of a quarantined replica. The log is marked as damaged only afterwards, because
+   * a start replaces a marked log, and would then have nothing that shows the state to be wrong.
+   */
+  readonly discardState?: (() => Promise<void>) | undefined;
   /** See Storage.openLog. Default: false. */
   readonly latest?: boolean;
   readonly owner: (replica: Replica) => ReplicaOwner;

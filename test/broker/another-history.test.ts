@@ -1,6 +1,7 @@
 /** Tests controllers whose disk has a different history than the others: an older one, or one that continued elsewhere. */
 import { expect, test } from 'vitest';
 import { METADATA_TOPIC_ID } from '../../src/base/ids.ts';
+import { CHECKPOINT_IDLE_MS } from '../../src/rsm/runtime.ts';
 import { MemoryStateStore } from '../../src/storage/memory-state-store.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
 import { ControllersWorld } from './controllers-world.ts';
@@ -55,8 +56,8 @@ test('after a disk is restored from an older snapshot, its metadata replica is r
   await create(world, 'audit', 1);
 });
 
-test('a disk copy that diverged elsewhere and restarts with the rest of the cluster is rebuilt from the majority', async () => {
-  await using world = await ControllersWorld.start({ brokers: 3 });
+/** Restarts the cluster, in which broker 3 has a disk that knows the topics 'theirs' and 'also-theirs' instead of 'ours'. */
+async function diverge(world: ControllersWorld): Promise<void> {
   const { cluster } = world;
   const restartWith = async (disks: Awaited<ReturnType<typeof snapshots>>) => {
     for (const id of IDS) cluster.powerCut(id);
@@ -72,9 +73,49 @@ test('a disk copy that diverged elsewhere and restarts with the rest of the clus
   for (const id of IDS) await world.ready(id);
   for (const name of ['theirs', 'also-theirs']) await create(world, name);
   await untilHealthy(world);
+  await cluster.time.run(CHECKPOINT_IDLE_MS);
 
   await restartWith(new Map([...ours].filter(([id]) => id !== 3)));
+}
+
+async function expectOurs(world: ControllersWorld): Promise<void> {
   await untilHealthy(world);
   expect(await world.settle(world.client.admin.listTopics())).toEqual([expect.objectContaining({ name: 'ours' })]);
-  expect([...cluster.machine(3).broker!.metadata!.topics.values()].map(({ name }) => name)).toEqual(['ours']);
+  expect([...world.cluster.machine(3).broker!.metadata!.topics.values()].map(({ name }) => name)).toEqual(['ours']);
+}
+
+test('a disk copy that diverged elsewhere and restarts with the rest of the cluster is rebuilt from the majority', async () => {
+  await using world = await ControllersWorld.start({ brokers: 3 });
+  await diverge(world);
+  await expectOurs(world);
+});
+
+test('a broker that is killed just after it found that its metadata log diverged does not start with that metadata', async () => {
+  await using world = await ControllersWorld.start({ brokers: 3 });
+  const { cluster } = world;
+  await diverge(world);
+  expect(await cluster.time.runUntil(() => world.replicaOn(3)?.hasDiverged === true, 30_000)).toBe(true);
+  await cluster.time.run(10);
+  cluster.kill(3);
+  await world.restart(3);
+  await expectOurs(world);
+});
+
+test('a controller of a quorum that began with one voter starts again if it is killed while its replica is rebuilt', async () => {
+  await using world = await ControllersWorld.start({ brokers: 3, controllers: 1 });
+  const { cluster } = world;
+  await world.change([2, 3]);
+  await world.controllersAre(1, 2, 3);
+  await cluster.time.run(CHECKPOINT_IDLE_MS);
+  const older = await snapshot(world, 3);
+  await create(world, 'orders');
+  await untilHealthy(world);
+  cluster.kill(3);
+  Object.assign(cluster.machine(3), older);
+  await world.settle(cluster.start(3));
+  expect(await cluster.time.runUntil(() => world.replicaOn(3)?.onProbation === true, 30_000)).toBe(true);
+  cluster.kill(3);
+  await world.restart(3);
+  await untilHealthy(world);
+  expect(world.replicaOn(3)).toMatchObject({ quarantined: undefined, onProbation: false });
 });

@@ -32,6 +32,7 @@ import { within } from '../time/deadline.ts';
 import { until } from '../time/image-wait.ts';
 import { allAddresses, configuredAddresses, controllerAddresses, type Here } from './controllers.ts';
 import { identify } from './home.ts';
+import type { MetadataReplicaState } from './readiness.ts';
 
 /**
  * The number of log segments that are kept. A broker that was offline only briefly can then replay the changes instead of loading a
@@ -60,6 +61,11 @@ export const MAX_RETURNS = 10;
 const LEARN_TIMEOUT_MS = 15_000;
 /** After this many failures all brokers are asked, because all the known controllers may have been replaced. */
 const TRIES_OF_KNOWN = 4;
+/**
+ * The key in the state store whose presence says that the checkpoint was deleted so that the replica can return. Its value is the byte 1.
+ * Without a checkpoint, a start knows only the first voters, who may be too few for a return.
+ */
+const RETURNING_KEY = 'metadata/returning';
 
 export interface MetadataQuorumOptions {
   readonly config: BrokerConfig;
@@ -120,6 +126,16 @@ export class MetadataQuorum {
 
   get replica(): Replica | undefined {
     return this.#member?.replica;
+  }
+
+  /** Undefined if the directory holds no replica of the metadata log. */
+  get replicaState(): MetadataReplicaState | undefined {
+    const replica = this.#member?.replica;
+    if (!this.#binding.held) return undefined;
+    if (replica === undefined) return 'opening';
+    if (replica.quarantined !== undefined) return 'quarantined';
+    if (replica.onProbation) return 'probation';
+    return replica.leadership.leader === undefined ? 'leaderless' : 'working';
   }
 
   /** Opens the directory's replica, if any, and starts following the metadata. */
@@ -217,16 +233,22 @@ export class MetadataQuorum {
   /** Closes and reopens the replica. It returns with an empty log and on probation, as after a process restart. */
   async #return(): Promise<void> {
     const { controller, replica } = must(this.#member, 'a returning replica is open');
-    const { environment, host, store, log } = this.#options;
+    const { environment, host, log } = this.#options;
     this.#returns++;
     this.#returnMs = environment.monotonicMs() + RETURN_INTERVAL_MS;
     log.warn('controller.returns', { replicaId: replica.replicaId, reason: replica.quarantined, left: MAX_RETURNS - this.#returns });
-    await controller.close();
-    // The checkpoint may include entries that the other replicas do not have.
-    await forgetCheckpoint(store, METADATA_STATE);
+    await this.#discardState(controller);
     await host.close(METADATA_GROUP);
     if (replica.hasDiverged) await this.#learnAnew();
     await this.#open(replica.replicaId);
+  }
+
+  /** The checkpoint of a quarantined replica may include entries that the other replicas do not have. A repeated call does no harm. */
+  async #discardState(controller: QuorumController): Promise<void> {
+    const { store } = this.#options;
+    await controller.close();
+    await store.write([{ key: RETURNING_KEY, value: Uint8Array.of(1) }]);
+    await forgetCheckpoint(store, METADATA_STATE);
   }
 
   /** Replaces this broker's metadata, which came from a diverged log, with the metadata of the other brokers. */
@@ -281,12 +303,12 @@ export class MetadataQuorum {
   }
 
   async #open(replicaId: ReplicaId): Promise<void> {
-    const { cluster, host, metadata, log, openController } = this.#options;
+    const { cluster, host, metadata, store, log, openController } = this.#options;
     const controller = await openController();
     const voters = metadata.image.controllers?.voters ?? cluster.voters;
     const isFounder = cluster.voters.some((voter) => voter.replicaId === replicaId);
     // With fewer than three voters, the others could not restore what this replica loses.
-    const mayReturn = voters.length >= 3;
+    const mayReturn = voters.length >= 3 || (metadata.image.index === 0 && (await store.get(RETURNING_KEY)) !== undefined);
     if (mayReturn) await this.#options.outdated?.distrustMetadata();
     const replica = await host.open({
       group: METADATA_GROUP,
@@ -300,6 +322,7 @@ export class MetadataQuorum {
       settings: metadataLogSettings(this.#options.config),
       campaign: false,
       mayReturn,
+      discardState: () => this.#discardState(controller),
       // The directory knows which replica it holds.
       latest: true,
       owner: (opened) => controller.attach(opened),

@@ -11,6 +11,17 @@ export interface Readiness {
   readonly reasons: readonly string[];
 }
 
+/** The state of a broker's replica of the metadata log. */
+export type MetadataReplicaState = 'opening' | 'quarantined' | 'probation' | 'leaderless' | 'working';
+
+/** In these states the metadata quorum lacks this replica, so stopping another controller could cost it its majority. */
+const METADATA_REASONS: Readonly<Record<Exclude<MetadataReplicaState, 'working'>, string>> = {
+  opening: 'is being opened',
+  quarantined: 'is damaged',
+  probation: 'is being rebuilt from the other controllers',
+  leaderless: 'has no leader yet',
+};
+
 export interface ReadinessInput {
   /** Undefined if the cluster has not formed or this broker does not follow its metadata yet. */
   readonly image: Pick<MetadataImage, 'brokers'> | undefined;
@@ -20,6 +31,8 @@ export interface ReadinessInput {
   readonly opening: number;
   /** Local voters that know no leader. Counted only just after startup. */
   readonly leaderless: number;
+  /** Undefined if the broker has no such replica. `leaderless` is given only just after startup. */
+  readonly metadataReplica?: MetadataReplicaState | undefined;
   readonly stopping: boolean;
   /** True if the cluster has not created the configured initial users yet, so that no user can log in. */
   readonly awaitsUsers?: boolean;
@@ -35,16 +48,17 @@ export const LEADERS_WITHIN_MS = 60_000;
 
 /**
  * A broker is ready if it is registered, unfenced, active and not stopping, and each of its replicas is either open with a leader or known
- * to have failed.
+ * to have failed. A failed replica of the metadata log keeps it from being ready, because no other broker replaces that.
  */
 export function readinessOf(input: ReadinessInput): Readiness {
-  const { image, brokerId, incarnation, opening, leaderless, stopping, awaitsUsers, heldBack } = input;
+  const { image, brokerId, incarnation, opening, leaderless, stopping, awaitsUsers, heldBack, metadataReplica = 'working' } = input;
   const reasons: string[] = [];
   if (stopping) reasons.push('it is stopping');
   if (image === undefined) reasons.push('it has not joined its cluster (a new cluster forms when all its controllers respond)');
   else if (heldBack !== undefined) reasons.push(heldBack);
   else reasons.push(...standing(image.brokers.get(brokerId), incarnation));
   if (awaitsUsers === true) reasons.push('the cluster has not created its flotilla.initial.users yet');
+  if (metadataReplica !== 'working') reasons.push(`its replica of the metadata log ${METADATA_REASONS[metadataReplica]}`);
   if (opening > 0) reasons.push(`${opening} of its replicas ${opening === 1 ? 'is' : 'are'} being opened`);
   if (leaderless > 0) reasons.push(`${leaderless} of its partitions ${leaderless === 1 ? 'has' : 'have'} no leader yet`);
   return { ready: reasons.length === 0, reasons };

@@ -32,6 +32,9 @@ it.each<[string, ReturnType<typeof readiness>, RegExp | undefined]>([
   ['a replica to open', readiness({ opening: 1 }), /^1 of its replicas is being opened$/],
   ['replicas to open', readiness({ opening: 300 }), /^300 of its replicas are being opened$/],
   ['partitions without a leader', readiness({ leaderless: 2 }), /^2 of its partitions have no leader yet$/],
+  ['a working metadata replica', readiness({ metadataReplica: 'working' }), undefined],
+  ['a metadata replica to open', readiness({ metadataReplica: 'opening' }), /^its replica of the metadata log is being opened$/],
+  ['a metadata replica without a leader', readiness({ metadataReplica: 'leaderless' }), /metadata log has no leader yet$/],
   ['stopping', readiness({ stopping: true }), /it is stopping/],
 ])('%s', (_name, { ready, reasons }, reason) => {
   expect(ready).toBe(reason === undefined);
