@@ -9,6 +9,8 @@ export interface PendingRead {
 
 export interface PendingTransfer extends PendingRead {
   readonly to: ReplicaId;
+  /** See TransferOptions. */
+  readonly anyLeader: boolean;
 }
 
 export class LeaderCalls {
@@ -64,17 +66,28 @@ export class LeaderCalls {
     }
   }
 
-  /** Called when this replica stops leading. Transfers succeed. Reads fail and must go to the next leader. */
+  /** Called when this replica stops leading. Reads fail and must go to the next leader. Transfers that accept any leader succeed. */
   deposed(error: FlotillaError): void {
+    for (const transfer of this.#transfers ?? []) if (transfer.anyLeader) transfer.resolve(0);
+    this.#rejectReads(error);
+  }
+
+  /** Called when the leader of a later term is known. The transfers to it succeed, and the others fail. */
+  elected(leader: ReplicaId, error: () => FlotillaError): void {
+    this.rejectTransfers((to) => to !== leader, error);
     for (const transfer of this.#transfers ?? []) transfer.resolve(0);
     this.#transfers = undefined;
-    this.rejectAll(error);
   }
 
   rejectAll(error: FlotillaError): void {
-    const waiting = [...[...this.#rounds.values()].flat(), ...(this.#transfers ?? [])];
-    this.#rounds.clear();
+    this.#rejectReads(error);
+    for (const { reject } of this.#transfers ?? []) reject(error);
     this.#transfers = undefined;
+  }
+
+  #rejectReads(error: FlotillaError): void {
+    const waiting = [...this.#rounds.values()].flat();
+    this.#rounds.clear();
     this.#openRound = undefined;
     for (const { reject } of waiting) reject(error);
   }

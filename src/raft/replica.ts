@@ -22,7 +22,7 @@ import { describeReplica } from './describe.ts';
 import { InSync } from './in-sync.ts';
 import { LeaderCalls, type PendingRead } from './leader-calls.ts';
 import type { RaftHostSettings } from './settings.ts';
-import type { Leadership, Replica, ReplicaDescription, ReplicaOptions, ReplicaOwner } from './types.ts';
+import type { Leadership, Replica, ReplicaDescription, ReplicaOptions, ReplicaOwner, TransferOptions } from './types.ts';
 import { type Deadlines, waitFor } from './wait.ts';
 
 /** What a replica needs from the host that runs it. */
@@ -177,6 +177,11 @@ export class RaftReplica implements Replica {
     return membersOf(this.core.configuration).some(({ brokerId }) => brokerId === broker);
   }
 
+  /** True when the replica is a voter or learner of the group. */
+  hasMember(replicaId: ReplicaId): boolean {
+    return this.#memberBroker(replicaId) !== undefined;
+  }
+
   durableOn(count: number): number {
     return this.core.durableOn(count);
   }
@@ -207,7 +212,7 @@ export class RaftReplica implements Replica {
     });
   }
 
-  async transferLeadership(to: ReplicaId, signal: AbortSignal): Promise<void> {
+  async transferLeadership(to: ReplicaId, signal: AbortSignal, { anyLeader = false }: TransferOptions = {}): Promise<void> {
     this.#mustLead();
     const broker = this.brokerOf(to);
     if (broker !== undefined && !this.#host.isAlive(broker)) throw this.#wentDown(broker);
@@ -224,7 +229,7 @@ export class RaftReplica implements Replica {
       timeout: `Replica ${to} did not take over ${formatGroupKey(this.group)} in time. It may be lagging, or its broker may be unreachable.`,
       start: (resolve, reject) => {
         this.#calls ??= new LeaderCalls();
-        return this.#calls.transfer({ to, resolve, reject });
+        return this.#calls.transfer({ to, anyLeader, resolve, reject });
       },
     });
   }
@@ -502,6 +507,7 @@ export class RaftReplica implements Replica {
     this.#leadership = { role, term, leader, ready };
     const deposed = before.role === 'leader' && (role !== 'leader' || term !== before.term);
     if (deposed) this.#calls?.deposed(this.#notLeader());
+    if (leaderId !== 0) this.#calls?.elected(leaderId, () => this.#ledByOther());
     if (role === 'leader' && term !== before.term) this.#inSync.begin(this.core);
     this.#owner.leadershipChanged(this.#leadership);
   }
@@ -510,6 +516,11 @@ export class RaftReplica implements Replica {
     if (this.#leadership.role !== 'leader' || this.#leadership.ready || !this.core.isReady) return;
     this.#leadership = { ...this.#leadership, ready: true };
     this.#owner.leadershipChanged(this.#leadership);
+  }
+
+  #ledByOther(): FlotillaError {
+    const winner = `Broker ${this.leaderBroker} won the election of ${formatGroupKey(this.group)}`;
+    return new FlotillaError('NOT_LEADER_OR_FOLLOWER', `${winner}, instead of the chosen broker. Try again.`);
   }
 
   #wentDown(broker: BrokerId): FlotillaError {

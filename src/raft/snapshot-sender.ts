@@ -1,7 +1,7 @@
 /**
  * Sends snapshots. A snapshot is offered to a follower, which pulls it chunk by chunk. The number of transfers and their total rate are
- * limited, so that appends and producers are not starved. A transfer is abandoned if the follower stops pulling. The core asks again if the
- * follower still needs a snapshot.
+ * limited, so that appends and producers are not starved. A transfer is abandoned if the follower stops pulling or leaves the group. The
+ * core asks again if the follower still needs a snapshot.
  */
 import { ByteRate, MAX_RATE_WAIT_MS } from '../base/byte-rate.ts';
 import type { Environment, Logger, Timer } from '../base/environment.ts';
@@ -28,6 +28,8 @@ interface Transfer {
   readonly replica: RaftReplica;
   readonly to: ReplicaId;
   readonly id: number;
+  /** False for a replica that pulls, and is a member only by a configuration that this replica lacks. */
+  readonly wasMember: boolean;
   /** Undefined while the transfer is queued or the snapshot is being opened. */
   snapshot: LogSnapshot | undefined;
   started: boolean;
@@ -61,7 +63,8 @@ export class SnapshotSender {
     if (this.#transfers.has(key)) return;
     const { environment } = this.#options;
     const id = (environment.uint32() & 0xfffff) * 2 ** 32 + environment.uint32();
-    this.#transfers.set(key, { replica, to, id, snapshot: undefined, started: false, idleMs: 0, sinceOfferMs: 0 });
+    const wasMember = replica.hasMember(to);
+    this.#transfers.set(key, { replica, to, id, wasMember, snapshot: undefined, started: false, idleMs: 0, sinceOfferMs: 0 });
     this.#startNext();
   }
 
@@ -82,7 +85,7 @@ export class SnapshotSender {
   advance(ms: number): void {
     const { snapshotTimeoutMs, snapshotRetryMs } = this.#options.settings;
     for (const transfer of [...this.#transfers.values()]) {
-      if (transfer.replica.closed) {
+      if (transfer.replica.closed || (transfer.wasMember && !transfer.replica.hasMember(transfer.to))) {
         this.#end(transfer, undefined);
         continue;
       }

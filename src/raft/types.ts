@@ -72,6 +72,11 @@ export interface ReplicaOptions {
   readonly owner: (replica: Replica) => ReplicaOwner;
 }
 
+export interface TransferOptions {
+  /** If true, the transfer succeeds as soon as this replica stops leading, whichever replica takes over. Default: false. */
+  readonly anyLeader?: boolean;
+}
+
 export interface Replica {
   readonly group: GroupKey;
   readonly replicaId: ReplicaId;
@@ -99,9 +104,10 @@ export interface Replica {
   /** Confirms leadership with a majority (ReadIndex). Resolves with the index that must be applied before reading. */
   readIndex(signal: AbortSignal): Promise<number>;
   /**
-   * Tells `to` to campaign once it has caught up. Resolves when this replica is no longer the leader, and rejects on timeout. Leader only.
+   * Tells `to` to campaign once it has caught up, and resolves when it leads. Leader only. Rejects with NOT_LEADER_OR_FOLLOWER if another
+   * replica is elected, BROKER_NOT_AVAILABLE if its broker is down, or REQUEST_TIMED_OUT.
    */
-  transferLeadership(to: ReplicaId, signal: AbortSignal): Promise<void>;
+  transferLeadership(to: ReplicaId, signal: AbortSignal, options?: TransferOptions): Promise<void>;
   /**
    * Begins a membership change (see RaftCore.proposeMembers) and returns the index of its entry. Leader only. {@link configuration} shows
    * the progress: it is joint while both majorities are needed, and then has no `outgoing`. It is committed once {@link commitIndex}

@@ -49,7 +49,7 @@ export async function handOver(options: HandOverOptions, ms: number, limits: Han
       const moved = replica;
       try {
         await within(environment, leftMs, parent, 'transferring leadership', (signal) =>
-          moved.transferLeadership(target.replicaId, signal),
+          moved.transferLeadership(target.replicaId, signal, { anyLeader: true }),
         );
       } catch (error) {
         log.warn('hand-over.failed', { group: formatGroupKey(moved.group), to: target.brokerId, error: messageOf(error) });

@@ -115,7 +115,7 @@ describe('overlapping calls', () => {
     expect([host.get(groupKey(1)), logs.map(({ closed }) => closed)]).toEqual([undefined, [true]]);
   });
 
-  test('the later of two transfers to different voters wins', async () => {
+  test('the later of two transfers to different voters wins, and the earlier fails unless it accepts any leader', async () => {
     cluster = await Cluster.start();
     const leader = await cluster.elected();
     cluster.propose(leader, 'a');
@@ -125,11 +125,12 @@ describe('overlapping calls', () => {
     cluster.network.isolate(first, [leader]);
     cluster.propose(leader, 'b');
     await cluster.environment.run(20);
-    const calls = [first, second].map((to) => outcome(cluster.replica(leader).transferLeadership(replicaIdOf(to), neverAborted)));
+    const transfer = (to: BrokerId, anyLeader = false) =>
+      outcome(cluster.replica(leader).transferLeadership(replicaIdOf(to), neverAborted, { anyLeader }));
+    const calls = [transfer(first), transfer(first, true), transfer(second)];
     await cluster.environment.run(100);
     expect(cluster.leader()).toBe(second);
-    // Both resolve, because each asked this replica to give up leadership.
-    expect(calls.map(({ value }) => value)).toEqual(['resolved', 'resolved']);
+    expect(calls.map(({ value, code }) => value ?? code)).toEqual(['NOT_LEADER_OR_FOLLOWER', 'resolved', 'resolved']);
   });
 });
 

@@ -28,6 +28,8 @@ function leader(settings: Partial<typeof SETTINGS> = {}, throttledBytesPerSecond
     /** What the core was told: [group, replica, index]. */
     told: [] as [number, number, number | undefined][],
     doubted: 0,
+    /** The replicas in each group's configuration. */
+    members: new Set([1, 2, 3, 4, 5]),
     /** Opening a snapshot waits for this. */
     disk: Promise.resolve(),
     opens: true,
@@ -68,6 +70,7 @@ function leader(settings: Partial<typeof SETTINGS> = {}, throttledBytesPerSecond
       replicaId: 50 as ReplicaId,
       closed: false,
       log: { openSnapshot },
+      hasMember: (id: ReplicaId) => world.members.has(id),
       brokerOf: (id: ReplicaId) => id as number as BrokerId,
       snapshotDone: (to: ReplicaId, index: number | undefined) => void world.told.push([group, to, index]),
     }) as unknown as RaftReplica;
@@ -96,6 +99,18 @@ function done(offer: SnapshotOffer, failed = false): SnapshotMessage & { type: '
 }
 
 describe('an outgoing snapshot', () => {
+  test('ends as soon as its replica is removed from the group, and the next one takes its place', async () => {
+    const world = leader();
+    // Replica 9 pulls. It is a member only by a configuration that this replica lacks.
+    for (const to of [3, 9, 4]) world.sender.wanted(world.replica(1), id(to));
+    await world.pass(0);
+    world.members.delete(3);
+    await world.pass(1);
+    expect(world.told).toEqual([[1, 3, undefined]]);
+    expect(offers(world.sent).map(({ to }) => to)).toEqual([3, 9, 4]);
+    expect(world.open).toBe(2);
+  });
+
   test('is offered, served on demand and released, and the core is told its last index', async () => {
     const world = leader();
     world.sender.wanted(world.replica(1), id(3));
