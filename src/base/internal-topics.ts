@@ -1,9 +1,6 @@
 /** Internal topics. Users do not produce to them, and ordinary listings omit them. */
 
-/** Internal topic names start with this prefix, as in Kafka. */
-export const INTERNAL_PREFIX = '__';
-
-/** Its partitions hold the logs of the group coordinators (src/coordinator/group), not records. */
+/** Its partitions hold the logs of the group coordinators (src/coordinator/group). Readers get the groups' offsets in Kafka's format. */
 export const OFFSETS_TOPIC = '__consumer_offsets';
 
 /** Its partitions hold the logs of the transaction coordinators (src/coordinator/transaction). */
@@ -22,6 +19,7 @@ export function isReserved(topic: string): boolean {
   return RESERVED.has(topic);
 }
 
+/** As in Kafka, other names that begin with two underscores belong to users, such as Debezium's heartbeat topics. */
 export function isInternal(topic: string): boolean {
-  return topic.startsWith(INTERNAL_PREFIX);
+  return isReserved(topic);
 }

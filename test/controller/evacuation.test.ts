@@ -293,7 +293,7 @@ describe('a broker that is offline for too long', () => {
         ...record,
         type: 'createTopic',
         topicId: internal,
-        name: '__offsets',
+        name: '__consumer_offsets',
         firstReplicaId,
         disks,
         partitions: [

@@ -33,6 +33,7 @@ export interface SubscribeOptions extends Omit<FetchOptions, 'onOutOfRange'> {
   /**
    * Also subscribes to topics that match this pattern. A string uses RE2 syntax and must match the whole name. A RegExp matches anywhere in
    * the name, as in JavaScript.
+   * Only a pattern that contains `__` can match an internal topic.
    */
   readonly pattern?: string | RegExp | undefined;
   /** With `auto` (default), a record is acknowledged when the loop asks for the next one. With `manual`, call `record.ack()`. */

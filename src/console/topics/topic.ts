@@ -22,10 +22,10 @@ const parent = { label: 'Topics', href: href(['topics']) };
 
 export function TopicPage({ topic: name }: { readonly topic: string }) {
   const loading = useGet<TopicDescription>(path`api/topics/${name}`);
-  const hasRecords = !isInternal(name);
-  const badges = loading.data && [h(Star, { topic: name }), !hasRecords && h(Badge, null, 'internal')];
+  const isOrdinary = !isInternal(name);
+  const badges = loading.data && [h(Star, { topic: name }), !isOrdinary && h(Badge, null, 'internal')];
   const actions = loading.data &&
-    hasRecords && [
+    isOrdinary && [
       h(Button, { onClick: () => openDialog(h(UploadFile, { topic: name })) }, 'Upload'),
       h(Button, { look: 'primary', onClick: () => openDialog(h(SendRecord, { topic: name })) }, 'Produce'),
     ];
@@ -38,7 +38,7 @@ export function TopicPage({ topic: name }: { readonly topic: string }) {
         { id: 'records', label: 'Records', draw: () => h(Records, { topic: name, partitions: topic.partitions.length }) },
         { id: 'settings', label: 'Settings', draw: () => [h(Actions, { topic }), h(Settings, { owner: { kind: 'topic', name } })] },
       ];
-      return h(Tabs, { tabs: hasRecords ? tabs : tabs.slice(0, 1) });
+      return h(Tabs, { tabs: isOrdinary ? tabs : tabs.slice(0, 1) });
     }),
   );
 }

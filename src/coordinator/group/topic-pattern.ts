@@ -28,7 +28,10 @@ function refused(why: string): FlotillaError {
   return new FlotillaError('INVALID_REGULAR_EXPRESSION', `The topic pattern is not a valid RE2 expression: ${why}.`);
 }
 
-/** Caches the topics that each pattern matches, until topics are created or deleted. Internal topics never match. */
+/**
+ * Caches the topics that each pattern matches, until topics are created or deleted. Only a pattern that contains `__` can match an internal
+ * topic. A group that subscribed to `.*` would otherwise read its own commits, commit them, and never come to rest.
+ */
 export class PatternMatches {
   readonly #patterns = new Map<string, (name: string) => boolean>();
   readonly #matched = new Map<string, readonly TopicId[]>();
@@ -42,7 +45,8 @@ export class PatternMatches {
     const known = this.#matched.get(pattern);
     if (known !== undefined) return known;
     const matches = this.#compiled(pattern);
-    const matched = [...topicIds].filter(([name]) => !isInternal(name) && matches(name)).map(([, topicId]) => topicId);
+    const seesInternal = pattern.includes('__');
+    const matched = [...topicIds].filter(([name]) => (seesInternal || !isInternal(name)) && matches(name)).map(([, topicId]) => topicId);
     this.#matched.set(pattern, matched);
     return matched;
   }

@@ -43,13 +43,15 @@ describe('the topics that a pattern matches', () => {
     expect(matches.topics('topic-.*', topics.store.image)).toEqual([two]);
   });
 
-  test('exclude internal topics', () => {
+  test.each([
+    ['.*', ['__heartbeats', 'orders']],
+    ['__heart.*', ['__heartbeats']],
+    ['__consumer.*|orders', ['__consumer_offsets', 'orders']],
+  ])('include an internal topic only if asked for by its underscores: %s', (pattern, matched) => {
     const { image } = new Topics().store;
-    const topicIds = new Map([
-      ['__consumer_offsets', 'a'],
-      ['orders', 'b'],
-    ]) as unknown as MetadataImage['topicIds'];
-    expect(new PatternMatches().topics('.*', { ...image, topicIds })).toEqual(['b']);
+    const names = ['__consumer_offsets', '__transaction_state', '__heartbeats', 'orders'];
+    const topicIds = new Map(names.map((name) => [name, name])) as unknown as MetadataImage['topicIds'];
+    expect(new PatternMatches().topics(pattern, { ...image, topicIds })).toEqual(matched);
   });
 
   test('are recomputed only when topics are created or deleted', () => {
