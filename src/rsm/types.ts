@@ -82,3 +82,23 @@ export interface RuntimeOptions<State, R, Delta> {
   /** The error code for an operation on a replica that is not the leader. */
   readonly notLeader: ErrorCode & ('NOT_CONTROLLER' | 'NOT_COORDINATOR');
 }
+
+/** A state that clients can read as a compacted topic. A record has the same offset on every replica. */
+export interface MachineRecords {
+  /** The offset of the next record, as far as this replica has applied its log. */
+  readonly endOffset: number;
+  /** True if this replica leads and has applied everything that earlier leaders committed. */
+  readonly isComplete: boolean;
+  /** The records at or after the offset, in order. Use them before the next entry is applied. */
+  from(offset: number): Iterable<MachineRecord>;
+  /** Called when there may be more records. The partition sets it. */
+  advanced: () => void;
+}
+
+export interface MachineRecord {
+  readonly offset: number;
+  /** Milliseconds since the epoch. */
+  readonly timestampMs: number;
+  /** The value is null for a tombstone. */
+  encode(): { readonly key: Uint8Array; readonly value: Uint8Array | null };
+}

@@ -58,6 +58,7 @@ import {
   snapshotMessages,
   transactionalProducers,
 } from './examples.ts';
+import { offsetsLogFormats } from './offsets-log.ts';
 import { transactionFormats } from './transactions.ts';
 
 const { crc32, crc32c } = checksums;
@@ -164,6 +165,7 @@ async function readDirectoryFile(bytes: Uint8Array): Promise<unknown> {
 
 export const formats: readonly Format[] = [
   ...transactionFormats,
+  ...offsetsLogFormats,
   {
     name: 'record-batch-v2',
     write: batch,

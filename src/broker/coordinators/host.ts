@@ -54,6 +54,7 @@ export class CoordinatorHost<C extends Coordinator> {
     if (topic !== this.#options.topic || metadata.image.featureLevel < since) return undefined;
     const coordinator = await this.#options.open(partition);
     return {
+      records: coordinator.records,
       attach: (replica) => {
         this.#open.set(partition, { coordinator, replica });
         return coordinator.attach(replica);

@@ -2,6 +2,7 @@
  * Finds where leader epochs end in a partition's log. A consumer that has read past the end of an epoch has read records that were lost.
  */
 import { FlotillaError } from '../../base/errors.ts';
+import { MachinePartition } from './machine-partition.ts';
 import type { Partition } from './partition.ts';
 
 export interface EpochEnd {
@@ -19,6 +20,8 @@ export async function endOfEpoch(partition: Partition, leaderEpoch: number, expe
   partition.checkReader(expectedEpoch, true);
   partition.checkReady();
   if (leaderEpoch > partition.leaderEpoch) return undefined;
+  // Readers see only committed records there, which every later leader has.
+  if (partition instanceof MachinePartition) return { leaderEpoch, endOffset: partition.logEndOffset };
   const { terms } = partition.replica.log;
   const next = terms.findIndex(({ term }) => term > leaderEpoch);
   const last = next === -1 ? terms.at(-1) : terms[next - 1];

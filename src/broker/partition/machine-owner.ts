@@ -1,9 +1,12 @@
-/** A state machine's log is also a partition. It is led, moved and described like any other, although it holds no records. */
+/** A state machine's log is also a partition. It is led, moved and described like any other, although it holds no record batches. */
 import type { Replica, ReplicaOwner } from '../../raft/types.ts';
+import type { MachineRecords } from '../../rsm/types.ts';
 import type { Partition } from './partition.ts';
 
 /** A state machine that a partition's log belongs to. */
 export interface HostedMachine {
+  /** What clients read from the partition. Default: nothing. */
+  readonly records?: MachineRecords | undefined;
   attach(replica: Replica): ReplicaOwner;
   close(): Promise<void>;
 }

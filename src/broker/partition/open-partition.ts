@@ -11,6 +11,7 @@ import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
 import { logSettingsOf, type TopicConfig } from '../config/config.ts';
 import { type HostedMachine, ownerOf } from './machine-owner.ts';
+import { MachinePartition } from './machine-partition.ts';
 import { Partition, type PartitionOptions } from './partition.ts';
 import type { TotalsByTopic } from './topic-totals.ts';
 
@@ -68,7 +69,8 @@ export async function openPartition(
     // The quorum chose the first replica of a new partition as its leader. After that, the replicas hold their own elections.
     campaign: partition.leader === undefined && partition.replicas[0]?.replicaId === replicaId,
     owner: (replica) => {
-      opened = new Partition(replica, { ...shared, totals: totals.of(name.topic), holdsRecords: machine === undefined });
+      const all = { ...shared, totals: totals.of(name.topic) };
+      opened = machine === undefined ? new Partition(replica, all) : new MachinePartition(replica, all, machine.records);
       return ownerOf(opened, machine);
     },
   });

@@ -2,9 +2,10 @@
 import { must, unreachable } from '../../base/assert.ts';
 import { PersistentMap } from '../../metadata/persistent-map.ts';
 import type { ClassicGeneration, ClassicMember, CommittedOffset, Group, GroupDetails, GroupsDelta, GroupsImage, Member } from './image.ts';
+import { logAfter } from './offsets-log.ts';
 import type { PartitionKey } from './partition-key.ts';
 import { applyTransactionRecord, withoutPending } from './pending-offsets.ts';
-import type { GroupRecord, TransactionRecord } from './records.ts';
+import type { GroupRecord, OffsetsLogRecord, TransactionRecord } from './records.ts';
 
 export const noGroups: GroupsImage = { groups: PersistentMap.empty(), transactions: PersistentMap.empty(), markers: PersistentMap.empty() };
 
@@ -19,29 +20,46 @@ export function applyGroupRecords(
   image: GroupsImage,
   records: readonly GroupRecord[],
 ): { readonly state: GroupsImage; readonly delta: GroupsDelta } {
-  let { groups, transactions, markers } = image;
+  let state = image;
   const members: { groupId: string; memberId: string }[] = [];
   for (const record of records) {
-    if (record.type === 'pendingOffsets' || record.type === 'marker' || record.type === 'markersRemoved') {
-      ({ groups, transactions, markers } = applyTransactionRecord({ groups, transactions, markers }, record));
-      continue;
-    }
-    const { groupId } = record;
-    if (record.type === 'groupRemoved') {
-      groups = groups.without(groupId);
-      continue;
-    }
-    const group = groups.get(groupId);
-    groups = groups.with(groupId, applyTo(group, record));
-    if (record.type === 'member') members.push({ groupId, memberId: record.member.memberId });
-    else if ('memberId' in record && group?.members.has(record.memberId)) members.push({ groupId, memberId: record.memberId });
-    else if (record.type === 'classicGeneration' && record.isOver)
-      for (const memberId of group?.members.keys() ?? []) members.push({ groupId, memberId });
+    for (const member of changedMembers(state, record)) members.push(member);
+    const { groups, transactions, markers } = applyRecord(state, record);
+    state = { groups, transactions, markers, offsetsLog: logAfter(state.offsetsLog, record, state, groups) };
   }
-  return { state: { groups, transactions, markers }, delta: { members } };
+  return { state, delta: { members } };
 }
 
-function applyTo(group: Group | undefined, record: Exclude<GroupRecord, { type: 'groupRemoved' } | TransactionRecord>): Group {
+function changedMembers({ groups }: GroupsImage, record: GroupRecord): GroupsDelta['members'] {
+  if (record.type === 'member') return [{ groupId: record.groupId, memberId: record.member.memberId }];
+  if (record.type === 'classicGeneration' && record.isOver)
+    return Array.from(groups.get(record.groupId)?.members.keys() ?? [], (memberId) => ({ groupId: record.groupId, memberId }));
+  if (!('memberId' in record)) return [];
+  const { groupId, memberId } = record;
+  return groups.get(groupId)?.members.has(memberId) ? [{ groupId, memberId }] : [];
+}
+
+function applyRecord(image: GroupsImage, record: GroupRecord): GroupsImage {
+  const { groups } = image;
+  switch (record.type) {
+    case 'pendingOffsets':
+    case 'marker':
+    case 'markersRemoved':
+      return applyTransactionRecord(image, record);
+    case 'offsetsLog':
+    case 'tombstonesRemoved':
+      return image;
+    case 'groupRemoved':
+      return { ...image, groups: groups.without(record.groupId) };
+    default:
+      return { ...image, groups: groups.with(record.groupId, applyTo(groups.get(record.groupId), record)) };
+  }
+}
+
+function applyTo(
+  group: Group | undefined,
+  record: Exclude<GroupRecord, { type: 'groupRemoved' } | TransactionRecord | OffsetsLogRecord>,
+): Group {
   if (record.type === 'group') {
     const { type: _, ...said } = record;
     const { members, classic, offsets, pending } = group ?? nothingYet;

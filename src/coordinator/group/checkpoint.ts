@@ -1,7 +1,7 @@
 /**
  * Encodes all groups of a partition, as the state in its log's snapshots.
  *
- *   u8 format (3; 2 if there are no transactions or markers; 1 if, in addition, no group has classic members)
+ *   u8 format (4; 3 without an offsets log; 2 if there are also no transactions or markers; 1 if no group has classic members either)
  *   varint groups, for each by id:
  *     the body of a `group` record (records.ts)
  *     varint members, for each by id: member details, varint epoch, target partitions,
@@ -14,6 +14,12 @@
  *   since format 3, each sorted by producer id as text:
  *     varint open transactions, for each: transaction (records.ts), varint groups, for each by id: string groupId
  *     varint last markers, for each: transaction, varint writtenAtMs
+ *   since format 4, the offsets log:
+ *     varint endOffset, varint clockMs, the topics of an `offsetsLog` record
+ *     varint groups, for each by id: string groupId, varint records, for each by key: string key, varint offset, varint timestampMs, and
+ *       u8 0 for a tombstone, or
+ *       u8 1, varint offset, varint leaderEpoch + 1, string metadata, or
+ *       u8 2, string protocolType, varint generation, string protocol, the classic generation as above
  */
 import { must } from '../../base/assert.ts';
 import { PersistentMap } from '../../metadata/persistent-map.ts';
@@ -30,6 +36,7 @@ import type {
   OffsetTransaction,
   PendingOffset,
 } from './image.ts';
+import type { LoggedRecord, OffsetsLog } from './offsets-log.ts';
 import { type PartitionKey, readPartitions, writePartitions } from './partition-key.ts';
 import {
   readBytes,
@@ -39,6 +46,7 @@ import {
   readMember,
   readOffset,
   readSet,
+  readTopicNames,
   readTransaction,
   writeBytes,
   writeClassicMember,
@@ -46,6 +54,7 @@ import {
   writeHeld,
   writeMember,
   writeOffset,
+  writeTopicNames,
   writeTransaction,
 } from './records.ts';
 
@@ -53,12 +62,17 @@ import {
 const FIRST_FORMAT = 1;
 const CLASSIC_FORMAT = 2;
 /** Requires feature level 6. */
-const FORMAT = 3;
+const TRANSACTIONS_FORMAT = 3;
+/** Requires feature level 9. */
+const FORMAT = 4;
+
+const [TOMBSTONE, COMMIT, METADATA] = [0, 1, 2];
 
 const noPending: Group['pending'] = PersistentMap.empty();
 
-function oldestFormatOf({ groups, transactions, markers }: GroupsImage): number {
-  if (transactions.size + markers.size > 0) return FORMAT;
+function oldestFormatOf({ groups, transactions, markers, offsetsLog }: GroupsImage): number {
+  if (offsetsLog !== undefined) return FORMAT;
+  if (transactions.size + markers.size > 0) return TRANSACTIONS_FORMAT;
   return [...groups.values()].some(({ classic }) => classic !== undefined) ? CLASSIC_FORMAT : FIRST_FORMAT;
 }
 
@@ -76,9 +90,10 @@ export function encodeGroups(image: GroupsImage): Uint8Array {
     }
     if (format >= CLASSIC_FORMAT) writeClassic(w, group.classic);
     writePartitions(w, group.offsets.keys(), (key) => writeCommitted(w, must(group.offsets.get(key), 'a key of the map', key)));
-    if (format === FORMAT) writePending(w, group.pending);
+    if (format >= TRANSACTIONS_FORMAT) writePending(w, group.pending);
   }
-  if (format === FORMAT) writeTransactions(w, image);
+  if (format >= TRANSACTIONS_FORMAT) writeTransactions(w, image);
+  if (image.offsetsLog !== undefined) writeOffsetsLog(w, image.offsetsLog);
   return w.finish();
 }
 
@@ -94,13 +109,14 @@ export function decodeGroups(bytes: Uint8Array): GroupsImage {
       members: readMembers(r),
       classic: format >= CLASSIC_FORMAT ? readClassic(r) : undefined,
       offsets: readOffsets(r),
-      pending: format === FORMAT ? readPending(r) : noPending,
+      pending: format >= TRANSACTIONS_FORMAT ? readPending(r) : noPending,
     };
     groups = groups.with(group.groupId, group);
   }
-  const image = { ...noGroups, groups, ...(format === FORMAT && readTransactions(r)) };
+  const image = { ...noGroups, groups, ...(format >= TRANSACTIONS_FORMAT && readTransactions(r)) };
+  const offsetsLog = format === FORMAT ? readOffsetsLog(r) : undefined;
   r.end();
-  return image;
+  return { ...image, offsetsLog };
 }
 
 function readMembers(r: ByteReader): Group['members'] {
@@ -185,6 +201,43 @@ function readTransactions(r: ByteReader): Omit<GroupsImage, 'groups'> {
     transactions: PersistentMap.from(transactions.map((each) => [`${each.producerId}`, each])),
     markers: PersistentMap.from(markers.map((each) => [`${each.producerId}`, each])),
   };
+}
+
+function writeOffsetsLog(w: ByteWriter, { endOffset, clockMs, topicNames, groups }: OffsetsLog): void {
+  writeTopicNames(w.varint(endOffset).varint(clockMs), topicNames);
+  w.varint(groups.size);
+  for (const { groupId, records } of inOrder(groups)) {
+    w.string(groupId).varint(records.size);
+    for (const { key, offset, timestampMs, value } of inOrder(records)) {
+      w.string(key).varint(offset).varint(timestampMs);
+      if (value === undefined) w.u8(TOMBSTONE);
+      else if ('offset' in value)
+        w.u8(COMMIT)
+          .varint(value.offset)
+          .varint(value.leaderEpoch + 1)
+          .string(value.metadata);
+      else writeClassic(w.u8(METADATA).string(value.protocolType).varint(value.generation).string(value.protocol), value.classic);
+    }
+  }
+}
+
+function readOffsetsLog(r: ByteReader): OffsetsLog {
+  const [endOffset, clockMs, topicNames] = [r.varint(), r.varint(), PersistentMap.from(readTopicNames(r))];
+  const readRecord = (): LoggedRecord => ({ key: r.string(), offset: r.varint(), timestampMs: r.varint(), value: readLoggedValue(r) });
+  const groups = Array.from({ length: r.count(2) }, () => {
+    const groupId = r.string();
+    const records = Array.from({ length: r.count(4) }, readRecord);
+    return [groupId, { groupId, records: PersistentMap.from(records.map((record) => [record.key, record])) }] as const;
+  });
+  return { endOffset, clockMs, topicNames, groups: PersistentMap.from(groups) };
+}
+
+function readLoggedValue(r: ByteReader): LoggedRecord['value'] {
+  const kind = r.u8();
+  if (kind === TOMBSTONE) return undefined;
+  if (kind === COMMIT) return { offset: r.varint(), leaderEpoch: r.varint() - 1, metadata: r.string() };
+  if (kind === METADATA) return { protocolType: r.string(), generation: r.varint(), protocol: r.string(), classic: readClassic(r) };
+  throw new MalformedRecordError(`A record of the offsets log has the kind ${kind}.`);
 }
 
 function inOrder<V>(map: PersistentMap<string, V>): V[] {

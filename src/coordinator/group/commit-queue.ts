@@ -101,7 +101,8 @@ export function commitTogether(
   nowMs: number,
   classic?: ClassicMembership,
 ): { readonly records: GroupRecord[]; readonly response: readonly (Outcome | FlotillaError)[] } {
-  let newest = image;
+  // No decision depends on the offsets log, so it is not kept up to date here.
+  let newest: GroupsImage = { ...image, offsetsLog: undefined };
   const records: GroupRecord[] = [];
   const response = commits.map((commit) => {
     try {

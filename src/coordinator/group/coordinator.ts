@@ -28,6 +28,8 @@ import { joinAnyRecords } from './kind.ts';
 import { groupsMachine } from './machine.ts';
 import { type Join, releaseRecords, removeRecords, subscribeRecords } from './membership.ts';
 import { type Commit, type Committing, expireOffsets, forgetTopics } from './offsets.ts';
+import { OffsetsLogReader } from './offsets-log-reader.ts';
+import { catchUpRecords, expireTombstones, withLogRecord } from './offsets-log-records.ts';
 import type { PartitionKey } from './partition-key.ts';
 import { PatternSight } from './pattern-sight.ts';
 import { reconcileTogether } from './reconciliation.ts';
@@ -65,6 +67,8 @@ export class GroupCoordinator implements Participant {
   readonly classic: ClassicGroups;
   /** The partition of __consumer_offsets. */
   readonly partition: number;
+  /** What clients read from the partition. */
+  readonly records = new OffsetsLogReader(() => this.#runtime);
   readonly #options: GroupCoordinatorOptions;
   readonly #sessions = new Map<string, MemberSession>();
   /** Each member's newest stream, until its join is answered. */
@@ -100,7 +104,7 @@ export class GroupCoordinator implements Participant {
       notLeader: 'NOT_COORDINATOR',
       observer: {
         applied: ({ delta }) => coordinator.#applied(delta),
-        restored: () => {},
+        restored: () => coordinator.records.advanced(),
         activeChanged: (active) => (active ? coordinator.#begin() : coordinator.#end()),
         failed: options.failed,
       },
@@ -171,7 +175,12 @@ export class GroupCoordinator implements Participant {
    * THROTTLING_QUOTA_EXCEEDED or REQUEST_TIMED_OUT.
    */
   async run<Response>(operation: Operation<GroupsImage, GroupRecord, Response>): Promise<Response> {
-    return (await this.#runtime.run(operation, this.#signal)).response;
+    const { metadata, wallClockMs } = this.#options;
+    const logged: typeof operation = (image) => {
+      const { records, response } = operation(image);
+      return { records: withLogRecord(image, records, metadata.image, wallClockMs), response };
+    };
+    return (await this.#runtime.run(logged, this.#signal)).response;
   }
 
   /** Linearizable. */
@@ -303,21 +312,25 @@ export class GroupCoordinator implements Participant {
     return isAwaited(state) ? state : this.#watch.next(isAwaited, waitMs);
   }
 
-  /** Removes expired offsets, groups and markers. */
+  /** Removes expired offsets, groups, markers and tombstones. */
   async expire(nowMs: number, retentionMs: number): Promise<void> {
     const { classic } = this;
     const topicName = (topicId: TopicId) => this.#options.metadata.image.topics.get(topicId)?.name;
     const expired = (image: GroupsImage) => [
       ...expireOffsets(image, nowMs, retentionMs, { classic, topicName }),
       ...expireMarkers(image, nowMs),
+      ...expireTombstones(image, nowMs),
     ];
-    if (expired(this.#runtime.state).length > 0) await this.run((image) => ({ records: expired(image), response: undefined }));
+    await this.#catchUp();
+    // An entry removes a limited number. Each of these removes at least one.
+    while (expired(this.#runtime.newest).length > 0) await this.run((image) => ({ records: expired(image), response: undefined }));
   }
 
   /** Handles changes of topics, partitions and rights. */
   follow({ image: { security }, createdTopics, deletedTopics, addedPartitions }: MetadataDelta): void {
     if (this.active && this.#sight !== undefined && security.acls !== this.#acls) this.#reconcileAll();
     this.#acls = security.acls;
+    if (this.active && (createdTopics.length > 0 || this.#runtime.newest.offsetsLog === undefined)) this.#catchUpSoon();
     if (!this.active || createdTopics.length + deletedTopics.length + addedPartitions.length === 0) return;
     this.#reconcileAll();
     const gone = new Set(deletedTopics.map(({ topicId }) => topicId));
@@ -340,6 +353,20 @@ export class GroupCoordinator implements Participant {
       for (const memberId of group.members.keys()) this.#newSession(group.groupId, memberId);
     this.#options.log.debug('group-coordinator.activated', { partition: this.#options.partition, groups: this.#runtime.state.groups.size });
     this.#reconcileAll();
+    this.#catchUpSoon();
+  }
+
+  /** Gives records to the offsets that have none, because they predate the offsets log or this broker did not know their topic. */
+  async #catchUp(): Promise<void> {
+    const { metadata, wallClockMs } = this.#options;
+    const missing = (image: GroupsImage) => catchUpRecords(image, metadata.image, wallClockMs);
+    if (missing(this.#runtime.newest).length > 0)
+      await this.#runtime.run((image) => ({ records: missing(image), response: undefined }), this.#signal);
+  }
+
+  /** If this fails, the next expiry tries again. */
+  #catchUpSoon(): void {
+    this.#options.environment.soon(() => void this.#catchUp().catch(ignoreRefusal));
   }
 
   #end(): void {
@@ -356,6 +383,7 @@ export class GroupCoordinator implements Participant {
   }
 
   #applied({ members }: GroupsDelta): void {
+    this.records.advanced();
     if (!this.active) return;
     this.#watch.applied(this.#runtime.state);
     for (const { groupId, memberId } of members) {
@@ -435,6 +463,10 @@ export class GroupCoordinator implements Participant {
     }
     this.#isReconciling = false;
   }
+}
+
+function ignoreRefusal(error: unknown): void {
+  if (!(error instanceof FlotillaError)) throw error;
 }
 
 function sessionKey(groupId: string, memberId: string): string {

@@ -8,6 +8,7 @@
  */
 import type { PersistentMap } from '../../metadata/persistent-map.ts';
 import type { TransactionIdentity } from '../../record/marker.ts';
+import type { OffsetsLog } from './offsets-log.ts';
 import type { PartitionKey } from './partition-key.ts';
 
 export interface GroupsImage {
@@ -16,6 +17,8 @@ export interface GroupsImage {
   readonly transactions: PersistentMap<string, OffsetTransaction>;
   /** Each producer's last marker, by producer id in decimal digits. */
   readonly markers: PersistentMap<string, LastMarker>;
+  /** What clients read from the partition. It begins at feature level 9. */
+  readonly offsetsLog?: OffsetsLog | undefined;
 }
 
 export interface OffsetTransaction extends TransactionIdentity {
@@ -139,6 +142,8 @@ export interface CommittedOffset {
   readonly acknowledged: readonly OffsetRange[];
   /** Wall clock, milliseconds. */
   readonly committedAtMs: number;
+  /** Replaces offsets.retention.minutes, and counts from the commit. Only OffsetCommit up to version 4 sets it. Above 0. */
+  readonly retentionMs?: number | undefined;
 }
 
 export interface PendingOffset {

@@ -230,7 +230,7 @@ export function findGroup(image: GroupsImage, groupId: string): Group {
   return group;
 }
 
-/** The maximum that one entry removes. The rest expires at the next check. */
+/** The maximum that one entry removes. A long group id counts as several. */
 const MAX_EXPIRED = 10_000;
 
 /**
@@ -257,13 +257,15 @@ export function expireOffsets(
     // moment.
     if ((size > 0 && assignmentEpoch !== epoch) || classic.isRebalancing(groupId)) continue;
     const isConsumed = consumption(group, topicName);
-    const isDue = ([key, { committedAtMs }]: readonly [PartitionKey, CommittedOffset]) =>
-      isConsumed(topicOf(key)) === false && !pending.has(key) && nowMs - Math.max(committedAtMs, emptySinceMs) >= retentionMs;
+    const isOld = ({ committedAtMs, retentionMs: ownMs }: CommittedOffset) =>
+      ownMs === undefined ? nowMs - Math.max(committedAtMs, emptySinceMs) >= retentionMs : nowMs - committedAtMs >= ownMs;
+    const isDue = ([key, offset]: readonly [PartitionKey, CommittedOffset]) =>
+      isConsumed(topicOf(key)) === false && !pending.has(key) && isOld(offset);
     const expired = new Set([...offsets].filter(isDue).map(([key]) => key));
     const isLeftOver = size === 0 && pending.size === 0 && expired.size === offsets.size && nowMs - emptySinceMs >= retentionMs;
     if (isLeftOver) records.push({ type: 'groupRemoved', groupId });
     else if (expired.size > 0) records.push({ type: 'offsetsRemoved', groupId, partitions: expired });
-    count += expired.size + Number(isLeftOver);
+    if (isLeftOver || expired.size > 0) count += expired.size + Number(isLeftOver) + Math.floor(groupId.length / 100);
   }
   return records;
 }

@@ -8,8 +8,8 @@
  *   4 target         string groupId, string memberId, partitions
  *   5 held           string groupId, string memberId, varint epoch, partitions, each with: varint the epoch at which it was assigned
  *   6 offsets        string groupId, varint committedAtMs, partitions, each with: varint offset, varint leaderEpoch + 1,
- *                    string metadata, varint 0 (readers ignore it), varint ranges, for each: varint records between the
- *                    previous range (or the offset) and this one, varint records in the range - 1
+ *                    string metadata, varint retentionMs (0 for the default, and below feature level 9), varint ranges, for each: varint
+ *                    records between the previous range (or the offset) and this one, varint records in the range - 1
  *   7 offsetsRemoved string groupId, partitions
  *   8 groupRemoved   string groupId
  *
@@ -26,6 +26,11 @@
  *  13 marker         transaction, u8 outcome (0: abort, 1: commit), varint writtenAtMs
  *  14 markersRemoved varint producers, for each: varint producerId
  *
+ * Since feature level 9, for the records that clients read (offsets-log.ts):
+ *
+ *  15 offsetsLog        varint nowMs, varint topics, for each by id: uuid, string name. The first one begins the offsets log.
+ *  16 tombstonesRemoved varint writtenBeforeMs
+ *
  * Transaction: varint producerId, varint epoch, varint serial.
  * Partitions: see partition-key.ts.
  * Member details: string memberId, string instanceId, string clientId, string host, string rack, varint rebalanceTimeoutMs,
@@ -35,6 +40,7 @@
  */
 import { must } from '../../base/assert.ts';
 import { copyOf } from '../../base/bytes.ts';
+import type { TopicId } from '../../base/ids.ts';
 import type { Marker, TransactionIdentity } from '../../record/marker.ts';
 import { type BodyCodecs, type ByteReader, type ByteWriter, type RecordCodec, recordCodec } from '../../rsm/codec.ts';
 import type { ClassicMemberDetails, CommittedOffset, GroupDetails, MemberDetails, OffsetRange } from './image.ts';
@@ -58,7 +64,12 @@ export type GroupRecord =
   | { readonly type: 'classicGeneration'; readonly groupId: string; readonly leader: string; readonly isOver: boolean }
   | { readonly type: 'classicMember'; readonly groupId: string; readonly member: ClassicMemberDetails }
   | { readonly type: 'classicAssignment'; readonly groupId: string; readonly memberId: string; readonly assignment: Uint8Array }
-  | TransactionRecord;
+  | TransactionRecord
+  | OffsetsLogRecord;
+
+export type OffsetsLogRecord =
+  | { readonly type: 'offsetsLog'; readonly nowMs: number; readonly names: ReadonlyMap<TopicId, string> }
+  | { readonly type: 'tombstonesRemoved'; readonly writtenBeforeMs: number };
 
 export type TransactionRecord =
   | ({ readonly type: 'pendingOffsets'; readonly transaction: TransactionIdentity } & WrittenOffsets)
@@ -143,6 +154,16 @@ const bodies: BodyCodecs<GroupRecord> = {
       for (const producerId of r.producerIds) w.varint(producerId);
     },
     read: (r) => ({ type: 'markersRemoved', producerIds: Array.from({ length: r.count(1) }, () => r.varint()) }),
+  },
+  offsetsLog: {
+    number: 15,
+    write: (w, r) => writeTopicNames(w.varint(r.nowMs), r.names),
+    read: (r) => ({ type: 'offsetsLog', nowMs: r.varint(), names: readTopicNames(r) }),
+  },
+  tombstonesRemoved: {
+    number: 16,
+    write: (w, r) => w.varint(r.writtenBeforeMs),
+    read: (r) => ({ type: 'tombstonesRemoved', writtenBeforeMs: r.varint() }),
   },
 };
 
@@ -236,6 +257,15 @@ export function readHeld(r: ByteReader): Map<PartitionKey, number> {
   return partitions;
 }
 
+export function writeTopicNames(w: ByteWriter, names: ReadonlyMap<TopicId, string>): void {
+  w.varint(names.size);
+  for (const topicId of [...names.keys()].sort()) w.uuid(topicId).string(must(names.get(topicId), 'a key of the map', topicId));
+}
+
+export function readTopicNames(r: ByteReader): Map<TopicId, string> {
+  return new Map(Array.from({ length: r.count(17) }, () => [r.uuid() as TopicId, r.string()]));
+}
+
 export function writeTransaction(w: ByteWriter, { producerId, epoch, serial }: TransactionIdentity): ByteWriter {
   return w.varint(producerId).varint(epoch).varint(serial);
 }
@@ -257,11 +287,11 @@ function readOffsets(r: ByteReader): WrittenOffsets {
 }
 
 export function writeOffset(w: ByteWriter, committed: Omit<CommittedOffset, 'committedAtMs'>): void {
-  const { offset, leaderEpoch, metadata, acknowledged } = committed;
+  const { offset, leaderEpoch, metadata, acknowledged, retentionMs = 0 } = committed;
   w.varint(offset)
     .varint(leaderEpoch + 1)
     .string(metadata)
-    .varint(0);
+    .varint(retentionMs);
   w.varint(acknowledged.length);
   let next = offset;
   for (const { first, last } of acknowledged) {
@@ -274,7 +304,7 @@ export function readOffset(r: ByteReader): Omit<CommittedOffset, 'committedAtMs'
   const offset = r.varint();
   const leaderEpoch = r.varint() - 1;
   const metadata = r.string();
-  r.varint();
+  const retentionMs = r.varint();
   let next = offset;
   const acknowledged: OffsetRange[] = Array.from({ length: r.count(2) }, () => {
     const first = next + r.varint();
@@ -282,5 +312,5 @@ export function readOffset(r: ByteReader): Omit<CommittedOffset, 'committedAtMs'
     next = last + 1;
     return { first, last };
   });
-  return { offset, leaderEpoch, metadata, acknowledged };
+  return { offset, leaderEpoch, metadata, acknowledged, ...(retentionMs > 0 && { retentionMs }) };
 }

@@ -22,7 +22,6 @@ const SMALL_FETCH_BYTES = 256 * 1024;
 const IDS_SINCE = 13;
 
 const REPLICA_NOT_AVAILABLE = 9;
-const TOPIC_AUTHORIZATION_FAILED = 29;
 
 const fetchErrors: ReadonlySet<ErrorCode> = new Set([
   'OFFSET_OUT_OF_RANGE',
@@ -205,6 +204,5 @@ function recordsOf({ position, chunks, bytes, nextOffset, partition }: Fetched, 
 
 /** Java consumers throw an exception on any other error code. */
 function fetchErrorOf({ errorCode, cause }: KafkaError): number {
-  if (cause.code === 'INVALID_TOPIC_EXCEPTION') return TOPIC_AUTHORIZATION_FAILED;
   return fetchErrors.has(cause.code) ? errorCode : REPLICA_NOT_AVAILABLE;
 }

@@ -21,7 +21,7 @@ import { expireMarkers, MARKER_RETENTION_MS, markerRecords } from '../../../src/
 import { consumerAssignment, consumerSubscription } from './consumer-bytes.ts';
 import { details, subscription, Topics } from './fixtures.ts';
 
-const topics = new Topics();
+export const topics = new Topics();
 const topicIds = [topics.create(1, 3), topics.create(2, 12)];
 const keys: readonly PartitionKey[] = topicIds.flatMap((topicId) => [0, 1, 2, 11].map((number) => partitionKey(topicId, number)));
 const patterns = new PatternMatches();
