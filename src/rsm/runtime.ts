@@ -20,7 +20,7 @@ import { decodeRecords, encodeRecords } from './codec.ts';
 import { PendingOperations } from './pending.ts';
 import type { Committed, CommittedLog, Operation, RuntimeOptions, StateMachine, StateMachineReplica } from './types.ts';
 
-/** The size limit for an operation's entry. Entries are copied to every follower and held in memory. */
+/** The default size limit for an operation's entry. Entries are copied to every follower and held in memory. */
 export const MAX_OPERATION_BYTES = 1 << 20;
 /** A checkpoint is written once this many entries have been applied since the last one. */
 export const CHECKPOINT_ENTRIES = 1_000;
@@ -123,12 +123,12 @@ export class StateMachineRuntime<State, R, Delta> implements ReplicaOwner {
     }
     const { records, response } = decided;
     if (records.length === 0) return this.#confirmed(response, signal);
-    const { machine, checksum } = this.#options;
+    const { machine, checksum, maxOperationBytes = MAX_OPERATION_BYTES } = this.#options;
     const payload = encodeRecords(machine.codec, records);
-    if (payload.length > MAX_OPERATION_BYTES) {
+    if (payload.length > maxOperationBytes) {
       throw new FlotillaError(
         'INVALID_REQUEST',
-        `The request takes ${payload.length} bytes of ${this.#options.name} log, but at most ${MAX_OPERATION_BYTES} are allowed. Split it.`,
+        `The request takes ${payload.length} bytes of ${this.#options.name} log, but at most ${maxOperationBytes} are allowed. Split it.`,
       );
     }
     // Apply before proposing, so that records that cannot be applied never reach the log.

@@ -79,6 +79,8 @@ export interface RuntimeOptions<State, R, Delta> {
   readonly logger: Logger;
   /** Computes the checksum of an entry's payload, as required by Proposal.payloadChecksum. */
   readonly checksum: (payload: Uint8Array) => number;
+  /** A larger operation is refused with INVALID_REQUEST. Default: 1 MiB. */
+  readonly maxOperationBytes?: number;
   /** The error code for an operation on a replica that is not the leader. */
   readonly notLeader: ErrorCode & ('NOT_CONTROLLER' | 'NOT_COORDINATOR');
 }

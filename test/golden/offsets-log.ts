@@ -2,7 +2,7 @@
 import type { TopicId } from '../../src/base/ids.ts';
 import { applyGroupRecords, noGroups } from '../../src/coordinator/group/apply.ts';
 import { decodeGroups, encodeGroups } from '../../src/coordinator/group/checkpoint.ts';
-import type { GroupsImage } from '../../src/coordinator/group/image.ts';
+import type { CommittedOffset, GroupsImage } from '../../src/coordinator/group/image.ts';
 import { groupRecord, newGroup } from '../../src/coordinator/group/membership.ts';
 import { OffsetsLogReader } from '../../src/coordinator/group/offsets-log-reader.ts';
 import { partitionKey } from '../../src/coordinator/group/partition-key.ts';
@@ -13,7 +13,7 @@ import type { Format } from './formats.ts';
 const groupId = 'zahlung-ä';
 const topicId = '0123456789abcdef0123456789abcdef' as TopicId;
 const [kept, deleted] = [partitionKey(topicId, 0), partitionKey(topicId, 200)];
-const offset = { offset: 5_000_000_000, leaderEpoch: 3, metadata: 'é', acknowledged: [] };
+const offset: Omit<CommittedOffset, 'committedAtMs'> = { offset: 5_000_000_000, leaderEpoch: 3, metadata: 'é', acknowledged: [] };
 const protocols = [{ name: 'range', metadata: Uint8Array.of(0, 255) }];
 const member = { memberId: 'm', instanceId: 'i', clientId: 'c', host: 'h', rebalanceTimeoutMs: 300, sessionTimeoutMs: 400, protocols };
 

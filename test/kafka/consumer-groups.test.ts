@@ -1,11 +1,14 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { must } from '../../src/base/assert.ts';
 import { consumerGroupDescribe } from '../../src/kafka/api/consumer-group-describe.ts';
 import { consumerGroupHeartbeat } from '../../src/kafka/api/consumer-group-heartbeat.ts';
 import { describeGroups } from '../../src/kafka/api/describe-groups.ts';
+import { findCoordinator } from '../../src/kafka/api/find-coordinator.ts';
 import { offsetCommit } from '../../src/kafka/api/offset-commit.ts';
 import { offsetFetch } from '../../src/kafka/api/offset-fetch.ts';
 import { SimWorld } from '../broker/sim-world.ts';
 import { GroupMember, Ledger } from '../sim/group-member.ts';
+import { KafkaCaller } from './caller.ts';
 import { coordinatorOf } from './group-caller.ts';
 import { HeartbeatMember, type HeartbeatMemberOptions } from './heartbeat-member.ts';
 
@@ -64,6 +67,22 @@ describe('members of the KIP-848 protocol', () => {
     b.kill();
     await until(() => c.held.size === 6);
     expect([c.joins, c.errors]).toEqual([1, []]);
+  });
+
+  test('get their whole assignment from a broker that does not know the topic yet', async () => {
+    const { nodeId } = await (await KafkaCaller.connect(world, 1)).ask(findCoordinator, 3, { key: 'billing' });
+    const { broker } = await world.settle(must(world.cluster.machine(nodeId).operations, 'the broker runs'));
+    const metadata = { image: broker.metadata.image, subscribe: () => () => {} };
+    const topicId = await topic('orders', 2);
+    await coordinatorOf(world, 'billing');
+    const stale = await world.settle(
+      KafkaCaller.open(world, nodeId, 'test', { broker: Object.create(broker, { metadata: { value: metadata } }) }),
+    );
+    const { assignment } = await stale.ask(consumerGroupHeartbeat, 1, {
+      ...{ groupId: 'billing', memberId: 'a', memberEpoch: 0, instanceId: null, rackId: null, rebalanceTimeoutMs: 30_000 },
+      ...{ subscribedTopicNames: ['orders'], serverAssignor: null, topicPartitions: [] },
+    });
+    expect(assignment?.topicPartitions).toEqual([{ topicId, partitions: [0, 1] }]);
   });
 
   test('of different groups stay apart, even if their ids and group names are the same when joined by a slash', async () => {

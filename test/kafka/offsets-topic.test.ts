@@ -46,7 +46,7 @@ async function fetching(caller: KafkaCaller, fetchOffset: number, { maxWaitMs = 
   const topics = [{ topic, partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: maxBytes }] }];
   const { responses } = await caller.send(fetch, 11, { maxWaitMs, minBytes: 1, maxBytes, isolationLevel: 1, topics });
   const { errorCode, highWatermark, records: chunks } = responses[0]?.partitions[0] ?? {};
-  const all = (chunks ?? []).flatMap(splitBatches).flatMap((batch) => decodeBatch(batch, { compression }));
+  const all = (chunks ?? []).flatMap(splitBatches).flatMap((batch) => decodeBatch(batch, { compression, maxBytes: 1 << 20 }));
   return { errorCode, highWatermark, records: all.map((record) => ({ at: record.offset, time: record.timestamp, ...decoded(record) })) };
 }
 

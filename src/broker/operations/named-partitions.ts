@@ -3,6 +3,8 @@ import type { TopicId } from '../../base/ids.ts';
 import { numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 
+export { byTopic, partitionKey } from '../../coordinator/group/partition-key.ts';
+
 export interface NamedPartitions<T> {
   readonly name: string;
   readonly topicId: TopicId;

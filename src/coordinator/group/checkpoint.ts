@@ -32,11 +32,12 @@ import type {
   Group,
   GroupsImage,
   LastMarker,
+  LoggedRecord,
   Member,
+  OffsetsLog,
   OffsetTransaction,
   PendingOffset,
 } from './image.ts';
-import type { LoggedRecord, OffsetsLog } from './offsets-log.ts';
 import { type PartitionKey, readPartitions, writePartitions } from './partition-key.ts';
 import {
   readBytes,

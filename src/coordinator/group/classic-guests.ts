@@ -22,7 +22,7 @@ import { type ConsumerSubscription, consumerSubscription, writeAssignment } from
 import { type Group, type GroupsImage, speaksClassic } from './image.ts';
 import { isClassicAgain, keptOf, named, toClassic } from './kind.ts';
 import { CONSUMER, findReturning, type Join, removeRecords } from './membership.ts';
-import type { PartitionKey } from './partition-key.ts';
+import { type PartitionKey, topicOf } from './partition-key.ts';
 import type { GroupRecord } from './records.ts';
 import type { MemberConnection, MemberSession } from './session.ts';
 
@@ -121,9 +121,13 @@ export class ClassicGuests {
   sync(group: Group, sync: ClassicSync): ClassicSynced {
     const guest = this.#find(group, sync);
     if (guest.told === undefined || guest.isOutdated) throw rebalancing(group);
+    const metadata = this.#options.metadata();
+    // An assignment is sent once. It must not lack a topic that is too new for this broker.
+    const isUnknown = (key: PartitionKey) => !metadata.topics.has(topicOf(key));
+    if (metadata.index < group.metadataIndex && [...guest.told.assigned].some(isUnknown)) throw rebalancing(group);
     guest.hasSynced = true;
     this.#leaveAlone(group);
-    const assigned = named(guest.told.assigned, this.#options.metadata());
+    const assigned = named(guest.told.assigned, metadata);
     return { protocolType: CONSUMER, protocol: guest.protocol, assignment: writeAssignment(guest.version, assigned) };
   }
 

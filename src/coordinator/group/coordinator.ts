@@ -33,7 +33,7 @@ import { catchUpRecords, expireTombstones, withLogRecord } from './offsets-log-r
 import type { PartitionKey } from './partition-key.ts';
 import { PatternSight } from './pattern-sight.ts';
 import { reconcileTogether } from './reconciliation.ts';
-import type { GroupRecord } from './records.ts';
+import { type GroupRecord, MAX_DECISION_BYTES } from './records.ts';
 import { type MemberConnection, MemberSession } from './session.ts';
 import type { PatternMatches } from './topic-pattern.ts';
 import { expireMarkers, orphanRecords } from './transactions.ts';
@@ -84,6 +84,8 @@ export class GroupCoordinator implements Participant {
   #loaded: StateMachineRuntime<GroupsImage, GroupRecord, GroupsDelta> | undefined;
   /** Groups that have changed since they were last reconciled. */
   readonly #due = new Set<string>();
+  /** Groups whose targets are based on newer metadata than this broker has. They are reconciled again when it catches up. */
+  readonly #ahead = new Set<string>();
   #isReconciling = false;
   /** Never fires. The runtime rejects pending operations when it loses leadership, and nothing here gives up earlier. */
   readonly #signal = new AbortController().signal;
@@ -101,6 +103,7 @@ export class GroupCoordinator implements Participant {
       environment: options.environment,
       logger: options.log,
       checksum: options.checksum,
+      maxOperationBytes: MAX_DECISION_BYTES,
       notLeader: 'NOT_COORDINATOR',
       observer: {
         applied: ({ delta }) => coordinator.#applied(delta),
@@ -330,6 +333,8 @@ export class GroupCoordinator implements Participant {
   follow({ image: { security }, createdTopics, deletedTopics, addedPartitions }: MetadataDelta): void {
     if (this.active && this.#sight !== undefined && security.acls !== this.#acls) this.#reconcileAll();
     this.#acls = security.acls;
+    for (const groupId of this.#ahead) this.#reconcileSoon(groupId);
+    this.#ahead.clear();
     if (this.active && (createdTopics.length > 0 || this.#runtime.newest.offsetsLog === undefined)) this.#catchUpSoon();
     if (!this.active || createdTopics.length + deletedTopics.length + addedPartitions.length === 0) return;
     this.#reconcileAll();
@@ -372,6 +377,7 @@ export class GroupCoordinator implements Participant {
   #end(): void {
     this.#clientAssignments.clear();
     this.#due.clear();
+    this.#ahead.clear();
     this.#watch.clear();
     const reason = new FlotillaError(
       'NOT_COORDINATOR',
@@ -450,10 +456,17 @@ export class GroupCoordinator implements Participant {
       try {
         const looked = await this.run((image) => {
           const groups = groupIds.map((groupId) => image.groups.get(groupId));
+          for (const group of groups) if (group !== undefined && group.metadataIndex > metadata.image.index) this.#ahead.add(group.groupId);
           return reconcileTogether(groups, { patterns, sight: this.#sight, assign, metadata: metadata.image }, MAX_OPERATION_BYTES);
         });
         for (const groupId of groupIds.slice(looked)) this.#due.add(groupId);
       } catch (error) {
+        // Only the first group can make the entry too large, and it stays so until it changes.
+        if (error instanceof FlotillaError && error.code === 'INVALID_REQUEST') {
+          log.error('group.assignment-too-large', { group: groupIds[0] ?? '', reason: error.message });
+          for (const groupId of groupIds.slice(1)) this.#due.add(groupId);
+          continue;
+        }
         log.info('group.assignment-failed', { partition, reason: messageOf(error) });
         if (!this.active) break;
         // The first group may be the cause of the failure, so move it to the end.

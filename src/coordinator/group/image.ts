@@ -6,9 +6,9 @@
  * There are three epochs, as in KIP-848. The group epoch rises when members, subscriptions or partitions change. The assignment epoch is
  * the group epoch that the targets were computed for. A member's epoch catches up once it holds nothing outside its target.
  */
+import type { TopicId } from '../../base/ids.ts';
 import type { PersistentMap } from '../../metadata/persistent-map.ts';
 import type { TransactionIdentity } from '../../record/marker.ts';
-import type { OffsetsLog } from './offsets-log.ts';
 import type { PartitionKey } from './partition-key.ts';
 
 export interface GroupsImage {
@@ -154,6 +154,43 @@ export interface PendingOffset {
 export interface OffsetRange {
   readonly first: number;
   readonly last: number;
+}
+
+/** The compacted log that clients read. offsets-log.ts maintains it. */
+export interface OffsetsLog {
+  /** The offset of the next record. */
+  readonly endOffset: number;
+  /** The timestamp of records other than commits, in milliseconds since the epoch. The leader writes it before such records. */
+  readonly clockMs: number;
+  /** Kafka's keys hold topic names. A name is empty until a leader knows it, and until then the topic's offsets have no records. */
+  readonly topicNames: PersistentMap<TopicId, string>;
+  readonly groups: PersistentMap<string, LoggedGroup>;
+}
+
+export interface LoggedGroup {
+  readonly groupId: string;
+  readonly records: PersistentMap<string, LoggedRecord>;
+}
+
+export interface LoggedRecord {
+  /** `TOPIC/PARTITION`, or empty for the group's metadata. */
+  readonly key: string;
+  readonly offset: number;
+  /** Milliseconds since the epoch. */
+  readonly timestampMs: number;
+  /** Undefined for a tombstone. */
+  readonly value: LoggedCommit | LoggedMetadata | undefined;
+}
+
+export type LoggedCommit = Pick<CommittedOffset, 'offset' | 'leaderEpoch' | 'metadata'>;
+
+/** A generation of a classic group, with its assignment. */
+export interface LoggedMetadata {
+  readonly protocolType: string;
+  readonly generation: number;
+  readonly protocol: string;
+  /** Undefined if the group is empty. */
+  readonly classic: ClassicGeneration | undefined;
 }
 
 /** The changes of one entry. Sessions use it to notify their members. */

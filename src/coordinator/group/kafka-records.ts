@@ -10,7 +10,8 @@
  *                       int32 rebalanceTimeout, int32 sessionTimeout, bytes subscription, bytes assignment
  */
 import { ByteWriter } from '../../rsm/codec.ts';
-import { type LoggedMetadata, type LoggedRecord, METADATA_KEY } from './offsets-log.ts';
+import type { LoggedMetadata, LoggedRecord } from './image.ts';
+import { METADATA_KEY } from './offsets-log.ts';
 
 const OFFSET_COMMIT_KEY = 1;
 const GROUP_METADATA_KEY = 2;

@@ -6,18 +6,17 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { encodeRecords } from '../../rsm/codec.ts';
-import { MAX_OPERATION_BYTES } from '../../rsm/runtime.ts';
 import { applyGroupRecords } from './apply.ts';
 import { commonProtocols } from './classic-member.ts';
 import { assignedPartitions, type ConsumerAssignment, consumerSubscription, hasUserData, writeAssignment } from './consumer-protocol.ts';
 import type { Group, GroupsImage, Member } from './image.ts';
 import { CONSUMER, groupRecord, type Join, type JoinInput, joinRecords } from './membership.ts';
 import { byTopic, numberOf, type PartitionKey, partitionKey, topicOf } from './partition-key.ts';
-import { type GroupRecord, groupCodec } from './records.ts';
+import { type GroupRecord, groupCodec, MAX_DECISION_BYTES } from './records.ts';
 
 const NO_DATA = new Uint8Array();
 /** All members are converted in one entry, which also holds other records. */
-const MAX_MOVED_BYTES = MAX_OPERATION_BYTES / 2;
+const MAX_MOVED_BYTES = MAX_DECISION_BYTES / 2;
 
 /**
  * Throws the errors of {@link joinRecords}, COORDINATOR_LOAD_IN_PROGRESS, or GROUP_ID_NOT_FOUND if the group's members cannot share a group
@@ -77,12 +76,13 @@ export function isClassicAgain({ members, classic }: Group): boolean {
 
 /**
  * Converts the group back to a classic group, whose members then rejoin and assign. Returns no records while any member is behind the
- * group's epoch, because it would be mistaken for a member of an older generation.
+ * group's epoch, because it would be mistaken for a member of an older generation, or while this broker may not know the
+ * names of the assigned topics.
  */
 export function toClassic(group: Group | undefined, metadata: MetadataImage): GroupRecord[] {
   if (group === undefined || !isClassicAgain(group) || group.assignmentEpoch !== group.epoch) return [];
   const { groupId, epoch, members, classic } = group;
-  if ([...members.values()].some((member) => member.epoch !== epoch)) return [];
+  if ([...members.values()].some((member) => member.epoch !== epoch) || metadata.index < group.metadataIndex) return [];
   const [assignor = ''] = commonProtocols([...(classic?.members.values() ?? [])].map((terms) => ({ terms })));
   const assigned = [...members.values()].map(({ memberId, held }): GroupRecord => {
     return { type: 'classicAssignment', groupId, memberId, assignment: writeAssignment(0, named(held.keys(), metadata)) };

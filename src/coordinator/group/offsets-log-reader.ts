@@ -1,9 +1,8 @@
 /** Reads the offsets log of the applied image in order of offsets. Its index is built on demand, so it costs nothing while nobody reads. */
 import { PersistentMap } from '../../metadata/persistent-map.ts';
 import type { MachineRecord, MachineRecords } from '../../rsm/types.ts';
-import type { GroupsImage } from './image.ts';
+import type { GroupsImage, LoggedGroup, LoggedRecord, OffsetsLog } from './image.ts';
 import { kafkaKeyOf, kafkaValueOf } from './kafka-records.ts';
-import type { LoggedRecord, OffsetsLog } from './offsets-log.ts';
 
 interface Indexed {
   readonly offset: number;
@@ -61,7 +60,7 @@ export class OffsetsLogReader implements MachineRecords {
 
 /** After a snapshot, no part of the two logs is shared, so the offsets tell which records are new. */
 function addedSince(before: OffsetsLog | undefined, { groups }: OffsetsLog): Indexed[] {
-  const { groups: known = PersistentMap.empty(), endOffset = 0 } = before ?? {};
+  const { groups: known = PersistentMap.empty<string, LoggedGroup>(), endOffset = 0 } = before ?? {};
   const added = groups.changesSince(known).added.flatMap(({ groupId, records }) => {
     const changed = records.changesSince(known.get(groupId)?.records ?? PersistentMap.empty()).added;
     return changed.filter(({ offset }) => offset >= endOffset).map(({ offset, key }) => ({ offset, groupId, key }));

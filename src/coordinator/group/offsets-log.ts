@@ -7,45 +7,9 @@
 import { must } from '../../base/assert.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { PersistentMap } from '../../metadata/persistent-map.ts';
-import type { ClassicGeneration, CommittedOffset, Group, GroupsImage } from './image.ts';
+import type { Group, GroupsImage, LoggedRecord, OffsetsLog } from './image.ts';
 import { comparePartitions, numberOf, type PartitionKey, topicOf } from './partition-key.ts';
 import type { GroupRecord } from './records.ts';
-
-export interface OffsetsLog {
-  /** The offset of the next record. */
-  readonly endOffset: number;
-  /** The timestamp of records other than commits, in milliseconds since the epoch. The leader writes it before such records. */
-  readonly clockMs: number;
-  /** Kafka's keys hold topic names. A name is {@link UNNAMED} until a leader knows it, and the topic's offsets have no records till then. */
-  readonly topicNames: PersistentMap<TopicId, string>;
-  readonly groups: PersistentMap<string, LoggedGroup>;
-}
-
-export interface LoggedGroup {
-  readonly groupId: string;
-  readonly records: PersistentMap<string, LoggedRecord>;
-}
-
-export interface LoggedRecord {
-  /** `TOPIC/PARTITION`, or {@link METADATA_KEY}. */
-  readonly key: string;
-  readonly offset: number;
-  /** Milliseconds since the epoch. */
-  readonly timestampMs: number;
-  /** Undefined for a tombstone. */
-  readonly value: LoggedCommit | LoggedMetadata | undefined;
-}
-
-export type LoggedCommit = Pick<CommittedOffset, 'offset' | 'leaderEpoch' | 'metadata'>;
-
-/** A generation of a classic group, with its assignment. */
-export interface LoggedMetadata {
-  readonly protocolType: string;
-  readonly generation: number;
-  readonly protocol: string;
-  /** Undefined if the group is empty. */
-  readonly classic: ClassicGeneration | undefined;
-}
 
 export const UNNAMED = '';
 export const METADATA_KEY = '';

@@ -167,6 +167,12 @@ const bodies: BodyCodecs<GroupRecord> = {
   },
 };
 
+/**
+ * The size limit for one decision, such as the assignment of a whole group. It is that of a record batch. An assignment takes about 10
+ * bytes per partition, and 40 for each topic of each member. Decisions that can be split are written in entries of about 1 MiB.
+ */
+export const MAX_DECISION_BYTES = 32 << 20;
+
 const VERSION = 0;
 
 export const groupCodec: RecordCodec<GroupRecord> = recordCodec(bodies, VERSION);

@@ -6,8 +6,6 @@ import type { GroupRecord } from './records.ts';
 
 /** A marker is kept to reject writes that were enlisted before it but reach the log after it. No request waits this long. */
 export const MARKER_RETENTION_MS = 3_600_000;
-/** The maximum number of last markers per partition of __consumer_offsets. Beyond it, the oldest are dropped. */
-export const MAX_MARKERS = 20_000;
 /** The maximum number of markers that one record removes. */
 const MAX_REMOVED = 5_000;
 
@@ -27,9 +25,7 @@ export function admitTransaction(image: GroupsImage, transaction: TransactionIde
 /** Returns no records if the transaction has already ended. */
 export function markerRecords(image: GroupsImage, marker: Marker, nowMs: number): GroupRecord[] {
   if (endedBy(image, marker) !== undefined) return [];
-  const isFull = image.markers.size >= MAX_MARKERS && !image.markers.has(`${marker.producerId}`);
-  const room = isFull ? removal([...image.markers.values()].sort((a, b) => a.writtenAtMs - b.writtenAtMs)) : [];
-  return [...room, ...abortEarlier(image, marker, nowMs), { type: 'marker', marker, writtenAtMs: nowMs }];
+  return [...abortEarlier(image, marker, nowMs), { type: 'marker', marker, writtenAtMs: nowMs }];
 }
 
 /** Returns no records unless exactly this transaction is open. */

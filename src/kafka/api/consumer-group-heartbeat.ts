@@ -1,8 +1,9 @@
 /** ConsumerGroupHeartbeat: a KIP-848 member reports its changes and receives its assignment. */
-import { byNamedTopic } from '../../broker/operations/named-partitions.ts';
-import { defineApi, type KafkaCall } from '../api.ts';
+import type { TopicId } from '../../base/ids.ts';
+import { byTopic, partitionKey } from '../../broker/operations/named-partitions.ts';
+import { defineApi } from '../api.ts';
 import { ofGroup } from '../groups/errors.ts';
-import { askedPartition, type PartitionKey } from '../groups/partitions.ts';
+import type { PartitionKey } from '../groups/partitions.ts';
 import type { Read, Written } from '../wire/codec.ts';
 import { int16, int32, string, uuid } from '../wire/primitives.ts';
 import { array, from, nullable, struct } from '../wire/schema.ts';
@@ -48,13 +49,13 @@ export const consumerGroupHeartbeat = defineApi({
       ...{ topics: asked.subscribedTopicNames ?? undefined, pattern: asked.subscribedTopicRegex ?? undefined },
       ...{
         assignor: asked.serverAssignor ?? undefined,
-        held: asked.topicPartitions === null ? undefined : heldOf(asked.topicPartitions, call),
+        held: asked.topicPartitions === null ? undefined : heldOf(asked.topicPartitions),
       },
     };
     const news = await heartbeatMembers.heartbeat(given, call);
     if (news === undefined) return { errorCode: 0, errorMessage: null, memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: null };
     const { epoch, heartbeatIntervalMs, assigned } = news;
-    const assignment = assigned === undefined ? null : { topicPartitions: assignedOf(assigned, call) };
+    const assignment = assigned === undefined ? null : { topicPartitions: assignedOf(assigned) };
     return { errorCode: 0, errorMessage: null, memberId, memberEpoch: epoch, heartbeatIntervalMs, assignment };
   },
   refuse: (error) => {
@@ -63,19 +64,11 @@ export const consumerGroupHeartbeat = defineApi({
   },
 });
 
-/** Omits partitions of deleted topics, because no other member will get them. */
-function heldOf(topics: Read<typeof topicPartitions>, call: KafkaCall): ReadonlySet<PartitionKey> {
-  return new Set(
-    topics.flatMap(({ topicId, partitions }) =>
-      partitions.flatMap((partition) => askedPartition(call, { name: '', topicId }, partition) ?? []),
-    ),
-  );
+/** Like {@link assignedOf}, ignores the metadata. A previous coordinator may have assigned a topic that this broker does not know yet. */
+function heldOf(topics: Read<typeof topicPartitions>): ReadonlySet<PartitionKey> {
+  return new Set(topics.flatMap(({ topicId, partitions }) => partitions.map((partition) => partitionKey(topicId as TopicId, partition))));
 }
 
-function assignedOf(assigned: ReadonlySet<PartitionKey>, { operations }: KafkaCall): Written<typeof topicPartitions> {
-  const keyed = Array.from(assigned, (key) => [key, undefined] as const);
-  return byNamedTopic(operations.broker.metadata.image, keyed).map(({ topicId, partitions }) => ({
-    topicId,
-    partitions: partitions.map(([partition]) => partition),
-  }));
+function assignedOf(assigned: ReadonlySet<PartitionKey>): Written<typeof topicPartitions> {
+  return Array.from(byTopic(assigned), ([topicId, partitions]) => ({ topicId, partitions }));
 }

@@ -8,6 +8,7 @@ import { GroupCoordinator } from '../../../src/coordinator/group/coordinator.ts'
 import type { MemberDetails } from '../../../src/coordinator/group/image.ts';
 import type { OffsetToCommit } from '../../../src/coordinator/group/offsets.ts';
 import { numberOf, type PartitionKey, partitionKey } from '../../../src/coordinator/group/partition-key.ts';
+import { MAX_DECISION_BYTES } from '../../../src/coordinator/group/records.ts';
 import type { MemberConnection } from '../../../src/coordinator/group/session.ts';
 import { PatternMatches } from '../../../src/coordinator/group/topic-pattern.ts';
 import { FakeGroup, type FakeReplica, ManualEnvironment, outcome, settled } from '../../rsm/fakes.ts';
@@ -40,7 +41,8 @@ class Stream implements MemberConnection {
 
 class World {
   readonly environment = new ManualEnvironment();
-  readonly topics = new Topics();
+  topics = new Topics();
+  readonly errors: [event: string, group: unknown][] = [];
   readonly log = new FakeGroup();
   maxMembers = 100;
   coordinator!: GroupCoordinator;
@@ -58,7 +60,7 @@ class World {
     const coordinator = await GroupCoordinator.open({
       partition: 0,
       environment: this.environment,
-      log: silentLogger,
+      log: { ...silentLogger, error: (event, fields) => this.errors.push([event, fields?.['group']]) },
       metadata: this.topics.store,
       patterns: new PatternMatches(),
       checksum: (payload) => crc32(payload),
@@ -463,13 +465,38 @@ test('groups are all assigned even if their assignments do not fit into one entr
   expect(streams.map(({ assigned }) => assigned)).toEqual(Array(60).fill([0]));
 });
 
-test('a group whose assignment is too large for an entry does not block other groups', async () => {
+test('a group whose assignment takes several megabytes is assigned', async () => {
   const world = await World.start();
-  const large = 'm'.repeat(600_000);
+  const stream = await world.join('m'.repeat(2_000_000));
+  world.topics.create(1, 1);
+  await world.environment.advance(0);
+  expect(stream.assigned).toEqual([0]);
+});
+
+test('a group whose assignment is too large for an entry is reported once, and does not block other groups', async () => {
+  const world = await World.start();
+  const large = 'm'.repeat(MAX_DECISION_BYTES / 2);
   const streams = [await world.join(large, { groupId: 'large' }), await world.join('m', { groupId: 'small' })];
   world.topics.create(1, 1);
   await world.environment.advance(2_000);
   expect(streams.map(({ assigned }) => assigned)).toEqual([[], [0]]);
+  expect(world.errors).toEqual([['group.assignment-too-large', 'large']]);
+});
+
+test('a new coordinator whose metadata is behind assigns a new member once it has caught up', async () => {
+  const world = await World.start();
+  const topicId = world.topics.create(1, 1);
+  world.topics.configure(topicId);
+  await world.join('a');
+  world.topics = new Topics();
+  world.topics.create(1, 1);
+  await world.takeOver();
+  await world.coordinator.leave('g', 'a');
+  const stream = await world.join('b');
+  expect(stream.assigned ?? []).toEqual([]);
+  world.topics.configure(topicId);
+  await world.environment.advance(0);
+  expect(stream.assigned).toEqual([0]);
 });
 
 test('a coordinator whose groups are all assigned makes no quorum reads', async () => {

@@ -15,13 +15,7 @@ import {
 } from '../../../src/coordinator/group/offsets.ts';
 import { type PartitionKey, partitionKey, topicOf } from '../../../src/coordinator/group/partition-key.ts';
 import type { GroupRecord } from '../../../src/coordinator/group/records.ts';
-import {
-  expireMarkers,
-  MARKER_RETENTION_MS,
-  MAX_MARKERS,
-  markerRecords,
-  orphanRecords,
-} from '../../../src/coordinator/group/transactions.ts';
+import { expireMarkers, MARKER_RETENTION_MS, markerRecords, orphanRecords } from '../../../src/coordinator/group/transactions.ts';
 import { PersistentMap } from '../../../src/metadata/persistent-map.ts';
 import type { Marker, TransactionIdentity } from '../../../src/record/marker.ts';
 import { uuid } from '../../metadata/arbitrary.ts';
@@ -162,14 +156,8 @@ describe('last markers', () => {
     expect([encodeGroups(image)[0], encodeGroups(expired)]).toEqual([3, encodeGroups(written([write(5)]))]);
   });
 
-  test('are limited in number, and the oldest are dropped', () => {
-    const all = Array.from({ length: MAX_MARKERS }, (_, at) => [`${at + 9}`, { ...one, producerId: at + 9, writtenAtMs: at }] as const);
-    const { markers } = written([commit(one)], { ...noGroups, markers: PersistentMap.from(all) });
-    expect([markers.size < MAX_MARKERS, markers.has('9'), markers.has(`${MAX_MARKERS}`), markers.has('1')]).toEqual([
-      true,
-      false,
-      true,
-      true,
-    ]);
+  test('are all kept until they expire, however many producers there are', () => {
+    const all = Array.from({ length: 25_000 }, (_, at) => [`${at + 9}`, { ...one, producerId: at + 9, writtenAtMs: 0 }] as const);
+    expect(written([commit(one)], { ...noGroups, markers: PersistentMap.from(all) }).markers.size).toBe(25_001);
   });
 });
