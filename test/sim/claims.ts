@@ -9,8 +9,11 @@ import { hasRun, identityOn, type Lineages } from './lineages.ts';
 /** A process that was running when a new one started, and what the new one could learn from it. */
 interface Contact {
   readonly machine: SimMachine;
-  /** The registration that it has for the new process's broker. Undefined if it is not registered itself, or is not asked. */
-  readonly registered: Pick<BrokerRegistration, 'directoryId' | 'incarnation' | 'peerAddress'> | undefined;
+  /**
+   * Returns the registration that it had for the new process's broker. Undefined if it was not registered itself, is not asked, or may have
+   * forgotten it before it was asked.
+   */
+  readonly registered: () => BrokerRegistration | undefined;
   /** Counts the faults that hindered communication. Returns NaN, which equals nothing, if the process has exited. */
   readonly hindered: () => number;
   readonly hinderedAtFirst: number;
@@ -42,7 +45,7 @@ export class Claims {
   check({ host, disk, environment }: SimMachine, { brokerId, directoryId }: PeerIdentity): Claim {
     const contacts = (environment && this.#contacts.get(environment)) ?? [];
     const heard = contacts.filter(({ hindered, hinderedAtFirst }) => hindered() === hinderedAtFirst);
-    const told = heard.flatMap(({ registered }) => (registered?.directoryId === directoryId ? registered : []));
+    const told = heard.flatMap(({ registered }) => registered() ?? []).filter((known) => known.directoryId === directoryId);
     const rival = heard.find(({ machine }) => machine.id === brokerId && (this.#isNamed(machine) || told.some(isOf(machine))));
     if (rival !== undefined) this.#failed(`${host} takes part, while ${rival.machine.host} runs on a copy of its disk, and answers`);
     if (!this.#lineages.isBehind(disk)) return 'alone';
@@ -61,7 +64,7 @@ export class Claims {
     const contacts = others.map((other) => {
       const hindered = this.#wayTo(machine, other);
       const isAsked = other.id !== id && this.#isNamed(other);
-      return { machine: other, registered: isAsked ? registeredFor(id, other) : undefined, hindered, hinderedAtFirst: hindered() };
+      return { machine: other, registered: isAsked ? registeredFor(id, other) : () => undefined, hindered, hinderedAtFirst: hindered() };
     });
     this.#contacts.set(environment, contacts);
   }
@@ -82,13 +85,14 @@ export class Claims {
 
 /** A broker reports other registrations only once its metadata contains its own process. */
 function registeredFor(brokerId: number, { id, broker, incarnation }: SimMachine): Contact['registered'] {
-  const brokers = broker?.metadata?.brokers;
-  if (brokers?.get(id as BrokerId)?.incarnation !== incarnation) return undefined;
-  const registered = brokers.get(brokerId as BrokerId);
+  const now = (of: number) => broker?.metadata?.brokers.get(of as BrokerId);
+  const [own, registered] = [now(id), now(brokerId)];
   // Incarnation 0 means that the quorum has moved and forgotten the process.
-  return registered?.incarnation === 0 ? undefined : registered;
+  if (own?.incarnation !== incarnation || registered?.incarnation === 0) return () => undefined;
+  // Forgetting replaces every registration, and registering again gives a new list of listeners. Fencing keeps the list.
+  return () => (now(id)?.listeners === own.listeners ? registered : undefined);
 }
 
 function isOf({ incarnation, address }: SimMachine) {
-  return (registered: NonNullable<Contact['registered']>) => registered.incarnation === incarnation && registered.peerAddress === address;
+  return (registered: BrokerRegistration) => registered.incarnation === incarnation && registered.peerAddress === address;
 }
