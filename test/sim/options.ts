@@ -19,7 +19,7 @@ const USAGE = `npm run sim: runs the production broker and SDK under seeded faul
 
   --seed N         run one seed, and print its faults and its result
   --seeds N        the number of seeds
-  --from N         the first seed (default 1; without --seeds: taken from the current time)
+  --from N         the first seed (default 1; without --seeds: taken from the current time; in a campaign: after the ledger's last)
   --minutes N      start no more seeds after N minutes
   --jobs N         the number of concurrent processes (default ${availableParallelism()})
   --core           simulate only the Raft core
