@@ -7,7 +7,7 @@ import { type BrokerId, METADATA_TOPIC_ID } from '../base/ids.ts';
 import { type MetadataImage, takesReplicas } from '../metadata/image.ts';
 import type { CreateTopicRecord, MetadataRecord } from '../metadata/records.ts';
 import { checkPartitions, checkTopicName, refuseColliding } from './policy.ts';
-import { findTopic, refuseExisting, replicationFactorOf } from './topics.ts';
+import { findTopic, isAwaited, refuseExisting, replicationFactorOf } from './topics.ts';
 import type { PlacePartitions, PlaceTopic } from './types.ts';
 
 /**
@@ -66,8 +66,9 @@ function placed(image: MetadataImage, wanted: Wanted): Pick<CreateTopicRecord, '
   const places = partitions.map((brokers, offset) => {
     const what = `${name}-${first + offset}`;
     checkPlaces(what, brokers, replicas);
+    const mayBeDown = 2 * brokers.filter((brokerId) => image.brokers.get(brokerId)?.fenced === false).length > brokers.length;
     return brokers.map((brokerId) => {
-      const { directoryId } = diskOf(image, what, brokerId);
+      const { directoryId } = diskOf(image, what, brokerId, mayBeDown);
       const disk = disks.get(brokerId) ?? { brokerId, directoryId, at: disks.size };
       disks.set(brokerId, disk);
       return disk.at;
@@ -87,11 +88,12 @@ function checkPlaces(what: string, brokers: readonly BrokerId[], replicas: numbe
   if (brokers.length !== replicas) throw refusal(`${what} has ${brokers.length} replicas, but the partitions before it have ${replicas}.`);
 }
 
-function diskOf(image: MetadataImage, what: string, brokerId: BrokerId) {
+/** `mayBeDown` is true if the partition has a majority on live brokers. */
+function diskOf(image: MetadataImage, what: string, brokerId: BrokerId, mayBeDown: boolean) {
   const broker = image.brokers.get(brokerId);
-  if (broker !== undefined && takesReplicas(broker)) return broker;
+  if (broker !== undefined && (takesReplicas(broker) || (mayBeDown && isAwaited(broker)))) return broker;
   const takers = [...image.brokers.values()].filter(takesReplicas).map((each) => each.brokerId);
-  const why = broker === undefined ? 'is not registered' : broker.fenced ? 'is down' : 'takes no replicas';
+  const why = broker === undefined ? 'is not registered' : isAwaited(broker) ? 'is down' : 'takes no replicas';
   throw refusal(`${what} cannot be on broker ${brokerId}, which ${why}. Choose from ${takers.sort((a, b) => a - b).join(', ')}.`);
 }
 

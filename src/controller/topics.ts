@@ -1,6 +1,7 @@
 /** Operations on topics. These are functions of the newest image, which the runtime runs on the leading controller. */
 import { must } from '../base/assert.ts';
 import { FlotillaError } from '../base/errors.ts';
+import { byMachine, onOneMachine } from '../base/failure-domains.ts';
 import type { BrokerId, TopicId } from '../base/ids.ts';
 import { type BrokerRegistration, type MetadataImage, type TopicImage, takesReplicas } from '../metadata/image.ts';
 import type { CreateTopicRecord, MetadataRecord } from '../metadata/records.ts';
@@ -62,16 +63,37 @@ function place(
   { partitions, replicas }: { readonly partitions: number; readonly replicas: number },
   seed: number,
 ): Pick<CreateTopicRecord, 'firstReplicaId' | 'disks' | 'partitions'> {
-  const takers = [...image.brokers.values()].filter(takesReplicas);
+  const live = [...image.brokers.values()].filter(takesReplicas);
   checkReplicas(replicas);
-  checkMachines(replicas, takers);
-  const placed = placeReplicas(withLoads(image, takers), partitions, replicas, seed);
+  const { down, onDown } = downBrokersFor(image, live, replicas);
+  if (onDown === 0) checkMachines(replicas, live);
+  const placed = placeReplicas(withLoads(image, live), partitions, replicas - onDown, seed);
+  const awaited = onDown === 0 ? [] : placeReplicas(withLoads(image, down), partitions, onDown, seed);
+  const takers = [...live, ...down];
   const indexOf = new Map(takers.map((broker, index) => [broker.brokerId, index]));
   return {
     firstReplicaId: image.nextReplicaId,
     disks: takers.map(({ brokerId, directoryId }) => ({ brokerId, directoryId })),
-    partitions: placed.map((brokers) => brokers.map((brokerId) => must(indexOf.get(brokerId), 'placed on a live broker', brokerId))),
+    partitions: placed.map((brokers, at) =>
+      [...brokers, ...(awaited[at] ?? [])].map((brokerId) => must(indexOf.get(brokerId), 'placed on a known broker', brokerId)),
+    ),
   };
+}
+
+/**
+ * Returns the brokers that are down and must hold `onDown` replicas of each partition, because too few machines are live. As in Kafka, a
+ * cluster of three can then create topics while one broker restarts. Returns none unless the live replicas would be a majority.
+ */
+function downBrokersFor(image: MetadataImage, live: readonly BrokerRegistration[], replicas: number) {
+  const machines = byMachine(live).length;
+  const onDown = replicas - machines;
+  const down = [...image.brokers.values()].filter((broker) => isAwaited(broker) && !live.some((other) => onOneMachine(broker, other)));
+  return onDown > 0 && onDown < machines && onDown <= byMachine(down).length ? { down, onDown } : { down: [], onDown: 0 };
+}
+
+/** Whether the broker is down, and would take replicas otherwise. */
+export function isAwaited(broker: BrokerRegistration): boolean {
+  return broker.fenced && takesReplicas({ ...broker, fenced: false });
 }
 
 /** Throws UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID. */

@@ -208,12 +208,21 @@ describe('three machines with two brokers each', () => {
     refusalOf(() => cluster.operate({ type: 'changeMachineState', machine, state, force: false }));
   const states = ({ image }: Cluster) => [...image.brokers.values()].map(({ state }) => state[0]).join('');
 
-  test('while a machine is down, nothing new gets three replicas and its replicas are not moved', () => {
+  test('while a machine is down, new partitions get a follower on it, unless no majority would be live', () => {
     const cluster = three([1, 3, 5]);
     cluster.fence(5, 6);
-    const tooFew = /^INVALID_REPLICATION_FACTOR: A replication factor of 3 needs 3 live machines, but there are 2 live machines \(/;
+    cluster.operate({ type: 'growTopic', topic, partitions: 5 });
+    const machines = cluster.placed.map((brokers) => brokers.map((brokerId) => Math.ceil(brokerId / 2)));
+    for (const [leader, ...followers] of machines) expect([leader === 3, [leader, ...followers].sort()]).toEqual([false, [1, 2, 3]]);
+    cluster.fence(3, 4);
+    const tooFew = /^INVALID_REPLICATION_FACTOR: A replication factor of 3 needs 3 live machines, but there is 1 live machine \(/;
     expect(refusalOf(() => cluster.create(1, 3, 1, 'other'))).toMatch(tooFew);
-    expect(refusalOf(() => cluster.operate({ type: 'growTopic', topic, partitions: 2 }))).toMatch(tooFew);
+    expect(refusalOf(() => cluster.create(1, 2, 1, 'other'))).toMatch(/^INVALID_REPLICATION_FACTOR/);
+  });
+
+  test('while a machine is down, no topic gets four replicas and its replicas are not moved', () => {
+    const cluster = three([1, 3, 5]);
+    cluster.fence(5, 6);
     expect(refusalOf(() => cluster.operate({ type: 'setReplicationFactor', topic, replicas: 4 }))).toMatch(
       /3 replicas, not 4\. That needs as many machines/,
     );

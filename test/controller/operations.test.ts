@@ -56,7 +56,7 @@ describe('adding partitions to a topic', () => {
     expect(refusal(() => operate(image, grow(9, 'nothing')))).toBe('UNKNOWN_TOPIC_OR_PARTITION');
   });
 
-  test('places no replicas on offline or drained brokers', () => {
+  test('places no replicas on drained brokers, and on an offline broker only if it must', () => {
     const quorum = new Quorum();
     quorum.apply([
       { type: 'fenceBroker', brokerId: 1 as BrokerId },
@@ -65,6 +65,9 @@ describe('adding partitions to a topic', () => {
     const [, ...added] = partitionsOf(operate(quorum.image, grow(4)));
     for (const { replicas } of added) expect(replicas.map(({ brokerId }) => brokerId).sort()).toEqual([3, 4, 5]);
     quorum.apply([{ type: 'brokerState', brokerId: 5 as BrokerId, state: 'decommissioning' }]);
+    const [, ...needy] = partitionsOf(operate(quorum.image, grow(4)));
+    for (const { replicas } of needy) expect(replicas.map(({ brokerId }) => brokerId).sort()).toEqual([1, 3, 4]);
+    quorum.apply([{ type: 'brokerState', brokerId: 1 as BrokerId, state: 'draining' }]);
     expect(refusal(() => operate(quorum.image, grow(4)))).toBe('INVALID_REPLICATION_FACTOR');
   });
 
@@ -98,8 +101,8 @@ describe('the feature level', () => {
     });
     const refused = (level: number, input: OperationInput) => refusalOf(() => operationRecords(before, raise(level), input));
     expect(refused(1, allRead(3))).toBe('FEATURE_UPDATE_FAILED: The cluster is at feature level 2 and cannot go back to 1.');
-    expect(refused(9, allRead(10))).toBe(
-      'FEATURE_UPDATE_FAILED: Level 9 is not known to this controller, which supports levels up to 8. Upgrade all brokers first.',
+    expect(refused(10, allRead(11))).toBe(
+      'FEATURE_UPDATE_FAILED: Level 10 is not known to this controller, which supports levels up to 9. Upgrade all brokers first.',
     );
     expect(refused(3, one(2))).toBe('FEATURE_UPDATE_FAILED: Broker 4 supports levels up to 2. Upgrade it first.');
     expect(refused(3, one(undefined))).toBe(

@@ -72,3 +72,26 @@ describe('CreateTopics and DeleteTopics', () => {
     expect(await asked([{ name: 'never', topicId: NO_UUID }])).toEqual([['never', 3]]);
   });
 });
+
+test('a topic with three replicas can be created and written while one of three brokers is down, which gets its replicas later', async () => {
+  await using three = await SimWorld.start();
+  const { admin } = three.client;
+  three.cluster.kill(3);
+  await three.cluster.time.run(6_000);
+  const topic = await three.createTopic('chosen');
+  expect(await three.send(topic, 'first')).toEqual([0]);
+  const asked = await KafkaCaller.connect(three, 1);
+  const given = (name: string, brokerIds: number[]) => ({
+    ...{ name, numPartitions: -1, replicationFactor: -1, configs: [] },
+    assignments: [{ partitionIndex: 0, brokerIds }],
+  });
+  const topics = [given('given', [3, 1, 2]), given('no-majority', [1, 3])];
+  const created = await asked.ask(createTopics, 7, { topics, timeoutMs: 10_000, validateOnly: false });
+  expect(created.topics.map(({ errorCode }) => errorCode)).toEqual([0, 39]);
+  await three.refused(admin.createTopic({ name: 'wide', replicas: 4 }), 'INVALID_REPLICATION_FACTOR', /2 live brokers/);
+
+  await three.settle(three.cluster.start(3));
+  await three.cluster.time.run(10_000);
+  for (const name of ['chosen', 'given'])
+    expect([...(await three.settle(admin.describeTopic(name))).partitions[0]!.inSync].sort()).toEqual([1, 2, 3]);
+});
