@@ -114,6 +114,8 @@ export const ErrorCodes = {
   NOT_CONTROLLER: { code: 41, retriable: true },
   /** The request is malformed or contradictory. The message says what to change. */
   INVALID_REQUEST: { code: 42, retriable: false },
+  /** A coordinator has no room for another transactional id. Reuse ids, or lower `transactional.id.expiration.ms`. */
+  POLICY_VIOLATION: { code: 44, retriable: false },
   /**
    * An earlier batch of this producer is missing. The SDK continues with a new producer id if that cannot duplicate a record. Otherwise the
    * message says which records are in doubt.
@@ -147,7 +149,7 @@ export const ErrorCodes = {
   STORAGE_ERROR: { code: 56, retriable: true },
   /** The login is missing or was refused. Check the name and password, or the token. The audit log has the reason. */
   SASL_AUTHENTICATION_FAILED: { code: 58, retriable: false },
-  /** The broker has forgotten this producer. The SDK handles it like `OUT_OF_ORDER_SEQUENCE_NUMBER`. */
+  /** A broker of an earlier release has forgotten this producer. The SDK handles it like `OUT_OF_ORDER_SEQUENCE_NUMBER`. */
   UNKNOWN_PRODUCER_ID: { code: 59, retriable: false },
   /** The partition's replicas are already changing, or its leader is new. Try again later. */
   REASSIGNMENT_IN_PROGRESS: { code: 60, retriable: true },

@@ -1,7 +1,10 @@
-/** The formats of transactions: markers, and the log of a coordinator. */
+/** The formats of transactions and their producers: markers, the log of a coordinator, and a snapshot with packed producers. */
 import type { TopicId } from '../../src/base/ids.ts';
+import { ProducerState } from '../../src/broker/partition/producer-state.ts';
+import { RECENT_PRODUCERS } from '../../src/broker/partition/producer-table.ts';
 import { partitionKey } from '../../src/coordinator/group/partition-key.ts';
-import { applyRecords, type TransactionRecord, transactionsMachine } from '../../src/coordinator/transaction/machine.ts';
+import { transactionsMachine } from '../../src/coordinator/transaction/machine.ts';
+import type { TransactionRecord } from '../../src/coordinator/transaction/records.ts';
 import { nativeCrc32c } from '../../src/platform/crc32c.ts';
 import { MarkerBuilder, readMarker } from '../../src/record/marker.ts';
 import { decodeRecords, encodeRecords } from '../../src/rsm/codec.ts';
@@ -24,10 +27,42 @@ const records: readonly TransactionRecord[] = [
 ];
 
 const { codec, empty, encodeState, decodeState } = transactionsMachine;
-const image = applyRecords(empty, records);
+const image = empty.applied(records);
 const listed = (all: typeof image) => [...all.values()].map((each) => ({ ...each, partitions: [...each.partitions.keys()].sort() }));
 
+/** Producer 7 is in a sealed generation, and producer 5 in the next. Both began after sequence 0. Nothing after offset 3 has committed. */
+function packedProducers(): Uint8Array {
+  const state = new ProducerState(0);
+  const append = (producerId: number) => {
+    const baseOffset = state.nextOffset;
+    state.append({ producerId, epoch: 2, firstSequence: 40, lastSequence: 40, baseOffset, nextOffset: baseOffset + 1, index: 0 });
+  };
+  for (const producerId of [7, 5]) append(producerId);
+  state.appendMarker(marker, 3);
+  state.committed(3);
+  for (let at = 1; at < RECENT_PRODUCERS; at++) append(100 + at);
+  state.expire(1_800_000_000_000, 1_000);
+  append(100);
+  return state.encode(3);
+}
+
+/** The `joinedAt` of each producer that has not expired, at two times. */
+function readPacked(bytes: Uint8Array) {
+  const state = ProducerState.decode(bytes, 3);
+  return [999, 1_000].map((ms) => {
+    state.expire(1_800_000_000_000 + ms, 1_000);
+    return Array.from(state.lastBatches(), ({ producerId, joinedAt }) => `${producerId} from ${joinedAt}`);
+  });
+}
+
 export const transactionFormats: readonly Format[] = [
+  {
+    name: 'producer-state-v2-packed',
+    write: packedProducers,
+    read: readPacked,
+    says: [['7 from 40', '5 from 40'], ['5 from 40']],
+    uncovered: 'all',
+  },
   {
     name: 'marker-v0',
     write: () => new MarkerBuilder(nativeCrc32c).build(marker, 1_800_000_000_000),

@@ -137,6 +137,21 @@ describe('an idempotent producer', () => {
     expect(await topic.values()).toHaveLength(4);
   });
 
+  test('continues its sequence, in order, after its topic was created again', async () => {
+    const former = await TopicCaller.open(world, 'again');
+    const { producerId } = await former.caller.ask(initProducerId, 4, { transactionalId: null, transactionTimeoutMs: 0 });
+    const send = async (topic: TopicCaller, sequence: number) =>
+      (await topic.produce(9, batch(1, { producer: [producerId, 0, sequence], value: `${sequence}`, timestamp }))).errorCode;
+    expect([await send(former, 0), await send(former, 1)]).toEqual([0, 0]);
+    await world.settle(world.client.admin.deleteTopic('again'));
+    const topic = await TopicCaller.open(world, 'again');
+    // The batch with sequence 2 was lost on its way.
+    const codes = [];
+    for (const sequence of [3, 2, 3, 2, 3]) codes.push(await send(topic, sequence));
+    expect(codes).toEqual([...Array(3).fill(code('NOT_ENOUGH_REPLICAS')), 0, 0]);
+    expect(await topic.values()).toEqual(['2', '3']);
+  });
+
   test('gets a new producer id when it asks for another epoch', async () => {
     const caller = await KafkaCaller.connect(world, 1);
     const ask = { transactionalId: null, transactionTimeoutMs: 0 };

@@ -1,6 +1,5 @@
 /** Tests how much one connection may have in flight, with a broker whose log the test controls. */
 import { beforeEach, expect, it } from 'vitest';
-import { FlotillaError } from '../../src/base/errors.ts';
 import type { BrokerContext } from '../../src/broker/operations/context.ts';
 import type { ServedOperations } from '../../src/broker/operations/served.ts';
 import { fetch } from '../../src/kafka/api/fetch.ts';
@@ -11,7 +10,7 @@ import type { Read } from '../../src/kafka/wire/codec.ts';
 import { WireReader } from '../../src/kafka/wire/reader.ts';
 import { readBatchHeader } from '../../src/record/batch.ts';
 import { batch, openPartition } from '../broker/batches.ts';
-import { FakeReplica, topicId } from '../broker/fake-replica.ts';
+import { FakeReplica } from '../broker/fake-replica.ts';
 import { contextOf, loginsOf } from '../broker/handlers.ts';
 import { ManualEnvironment, settled } from '../broker/manual-environment.ts';
 import { frameOf } from './caller.ts';
@@ -87,17 +86,6 @@ it('a batch that is waiting for its partition is not appended if the connection 
   opening.resolve();
   await settled();
   expect([replica.entries, answers]).toEqual([[], []]);
-});
-
-it('a forgotten producer gets the log start offset, without which Java’s producer would resend the batch forever', async () => {
-  const forgotten = () => Promise.reject(new FlotillaError('UNKNOWN_PRODUCER_ID', 'forgotten'));
-  const partition = { produce: forgotten, logStartOffset: 7 };
-  const partitions = { ...broker.partitions, find: () => partition, get: () => partition };
-  const metadata = { image: { ...broker.metadata.image, topicIds: new Map([['orders', topicId]]) } };
-  open({ ...broker, partitions, metadata } as unknown as BrokerContext);
-  send(1);
-  await settled();
-  expect(produced()).toMatchObject([{ errorCode: 59, logStartOffset: 7 }]);
 });
 
 it('an empty batch moves a consumer past a range that compaction has emptied', async () => {

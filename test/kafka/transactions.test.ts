@@ -82,6 +82,20 @@ describe('a producer', () => {
     expect(await committed(caller)).toEqual({ lastStableOffset: 5, abortedFrom: [] });
   });
 
+  test('continues its sequence in a topic that was created again, unless each transaction has its own epoch', async () => {
+    const caller = await open('again');
+    expect([await caller.addPartitions(3), await caller.produce(11), await caller.end(4, true)]).toEqual([[0], 0, 0]);
+    await world.settle(world.client.admin.deleteTopic('again'));
+    await world.settle(world.client.admin.createTopic({ name: 'again', partitions: 1, replicas: 1 }));
+    expect([await caller.produce(12), await caller.produce(12)]).toEqual(Array(2).fill(code('OUT_OF_ORDER_SEQUENCE_NUMBER')));
+    expect([await caller.addPartitions(3), await caller.produce(11), await caller.produce(11)]).toEqual([
+      [0],
+      code('NOT_ENOUGH_REPLICAS'),
+      0,
+    ]);
+    expect([await caller.end(4, true), await committed(caller)]).toEqual([0, { lastStableOffset: 2, abortedFrom: [] }]);
+  });
+
   test('adds all of its partitions or none', async () => {
     const caller = await open('partial');
     expect(await caller.addPartitions(3, [0, 9])).toEqual([code('OPERATION_NOT_ATTEMPTED'), code('UNKNOWN_TOPIC_OR_PARTITION')]);

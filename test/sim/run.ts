@@ -211,8 +211,7 @@ class Simulation {
     this.#enter(describeBreakage(breakage));
     this.#nemesis.heal(breakage);
     await this.#settle(this.#workload.probe(MAJORITY_MS), MAJORITY_MS);
-    // A transaction needs a link between its coordinator and each partition's leader, and leaderships do not move to provide one.
-    if (breakage.links === undefined) await this.#transact(`a transaction, ${this.#phase}`, (load) => load.probe());
+    await this.#transact(`a transaction, ${this.#phase}`, (load) => load.probe());
     this.#enter('healed');
     this.#nemesis.heal();
     await this.#settle(this.#workload.stopSending(), HEALED_MS);

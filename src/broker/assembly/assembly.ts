@@ -68,6 +68,7 @@ function addParts({ ground, held, membership, upkeep, security, schemas, callerC
   parts.add('calls to transaction coordinators', held.router);
   parts.add("the schemas' topic", schemas);
   parts.add('retention', upkeep.retention);
+  parts.add('expired producers', upkeep.producerExpiry);
   parts.add('initial users', security.initialUsers);
   parts.add('expired tokens', security.tokenSweeper);
   parts.add('reassignments', membership.reassignments);

@@ -92,7 +92,7 @@ export function serveClients(all: Rooms, logins: Logins, stopping: AbortSignal):
   switchboard.addStreams(
     produceHandler(context),
     fetchHandler(context),
-    transactionPeersHandler(context, held.localPeer),
+    transactionPeersHandler(context, held.peerAt),
     ...ofGroups.streams,
   );
   switchboard.addUnary(

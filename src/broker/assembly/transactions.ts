@@ -6,13 +6,15 @@ import type { BrokerChannels } from '../rpc/other-brokers.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 import { TransactionCoordinators } from '../transactions/coordinators.ts';
 import { Orphans } from '../transactions/orphans.ts';
-import { LocalPeer } from '../transactions/peer.ts';
+import { LocalPeer, type TransactionPeer } from '../transactions/peer.ts';
 import { TransactionRouter } from '../transactions/router.ts';
+import { Routes } from '../transactions/routes.ts';
 import type { Ground } from './ground.ts';
 
 export interface TransactionRooms {
   readonly transactionCoordinators: TransactionCoordinators;
-  readonly localPeer: LocalPeer;
+  /** The direct way to a broker, which may be this one. */
+  readonly peerAt: (broker: BrokerId) => TransactionPeer;
   readonly router: TransactionRouter;
   readonly orphans: Orphans;
 }
@@ -28,15 +30,16 @@ export function hostTransactions(
 ): TransactionRooms {
   const { partitions, groups, others, clock } = rooms;
   const { config, environment, crc32, log } = options;
-  const peerAt = (broker: BrokerId) => (broker === config.nodeId ? localPeer : others.transactionPeer(broker));
-  const router: TransactionRouter = new TransactionRouter({ metadata, environment, log, partitions, peerAt });
+  const peerAt = (broker: BrokerId, via = broker) => (broker === config.nodeId ? localPeer : others.transactionPeer(broker, via));
+  const routes = new Routes({ self: config.nodeId, metadata, clock: environment, peerAt });
+  const router: TransactionRouter = new TransactionRouter({ metadata, environment, log, partitions, routes });
   const coordinators = new TransactionCoordinators({
     ...{ metadata, environment, log, clock, failed: fatal },
     checksum: (payload) => crc32(payload),
     config: () => dynamic.now.transactions,
     writeMarker: (...marker) => router.writeMarker(...marker),
   });
-  const localPeer = new LocalPeer({ clock: environment, partitions, groups, coordinators });
+  const localPeer: LocalPeer = new LocalPeer({ clock: environment, partitions, groups, coordinators });
   const orphans = new Orphans({ metadata, environment, log, local: localPeer, router });
-  return { transactionCoordinators: coordinators, localPeer, router, orphans };
+  return { transactionCoordinators: coordinators, peerAt, router, orphans };
 }

@@ -1,6 +1,8 @@
-/** Assembles the background work on logs: retention, compaction and scrubbing. */
+/** Assembles the background work on logs: retention, compaction, scrubbing and the expiry of producers. */
 import { segmentsOfTopic } from '../operations/describe-topic.ts';
+import type { Rounds } from '../time/rounds.ts';
 import { Cleaner } from '../upkeep/cleaner.ts';
+import { producerExpiry } from '../upkeep/producer-expiry.ts';
 import { Retention } from '../upkeep/retention.ts';
 import { Scrubber } from '../upkeep/scrubber.ts';
 import { TombstoneFloors } from '../upkeep/tombstone-floors.ts';
@@ -12,6 +14,7 @@ export interface Upkeep {
   readonly tombstoneFloors: TombstoneFloors;
   readonly cleaner: Cleaner;
   readonly scrubber: Scrubber;
+  readonly producerExpiry: Rounds;
 }
 
 export function keepUp(ground: Ground, held: Held): Upkeep {
@@ -56,7 +59,8 @@ export function keepUp(ground: Ground, held: Held): Upkeep {
     },
     writtenBytes: () => storage.wal.statistics.bytes,
   });
-  return { retention, tombstoneFloors, cleaner, scrubber: scrubberOf(ground, held) };
+  const expiry = producerExpiry({ partitions, environment, clock, config: () => dynamic.now.transactions });
+  return { retention, tombstoneFloors, cleaner, scrubber: scrubberOf(ground, held), producerExpiry: expiry };
 }
 
 function scrubberOf({ dynamic, raft, host, storage, options }: Ground, { diskRoom }: Held): Scrubber {

@@ -1,4 +1,4 @@
-/** The settings of transactions: part of the table in keys.ts. */
+/** The settings of transactions and idempotent producers: part of the table in keys.ts. */
 import type { ConfigKey } from './value.ts';
 
 const INT32_MAX = 2_147_483_647;
@@ -49,6 +49,24 @@ export const transactionKeys = [
     dynamic: true,
     doc: 'How often expired transactional ids are removed.',
   },
+  {
+    key: 'producer.id.expiration.ms',
+    type: 'duration',
+    default: '1d',
+    min: 1,
+    max: INT32_MAX,
+    dynamic: true,
+    doc: 'How long a partition remembers an idle producer at least, to recognise its retries. Keep it above the delivery timeout of producers.',
+  },
+  {
+    key: 'producer.id.expiration.check.interval.ms',
+    type: 'duration',
+    default: '10m',
+    min: 1,
+    max: INT32_MAX,
+    dynamic: true,
+    doc: 'How often partitions forget expired producers.',
+  },
 ] as const satisfies readonly ConfigKey[];
 
 /** Times in milliseconds. */
@@ -58,6 +76,8 @@ export interface TransactionConfig {
   readonly maxTimeoutMs: number;
   readonly idExpirationMs: number;
   readonly expirationIntervalMs: number;
+  readonly producerExpirationMs: number;
+  readonly producerExpirationIntervalMs: number;
 }
 
 export function transactionConfig(number: (key: (typeof transactionKeys)[number]['key']) => number): TransactionConfig {
@@ -67,5 +87,7 @@ export function transactionConfig(number: (key: (typeof transactionKeys)[number]
     maxTimeoutMs: number('transaction.max.timeout.ms'),
     idExpirationMs: number('transactional.id.expiration.ms'),
     expirationIntervalMs: number('transaction.remove.expired.transaction.cleanup.interval.ms'),
+    producerExpirationMs: number('producer.id.expiration.ms'),
+    producerExpirationIntervalMs: number('producer.id.expiration.check.interval.ms'),
   };
 }

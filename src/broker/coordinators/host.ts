@@ -27,6 +27,13 @@ export interface CoordinatorHostOptions<C extends Coordinator> {
   readonly open: (partition: number) => Promise<C>;
 }
 
+/** The coordinators that a broker's list covers. */
+export interface Coverage {
+  /** The number of partitions of the topic, or 0 if this broker does not know the topic. */
+  readonly partitionCount: number;
+  readonly partitions: readonly number[];
+}
+
 export class CoordinatorHost<C extends Coordinator> {
   readonly #options: CoordinatorHostOptions<C>;
   readonly #open = new Map<number, { readonly coordinator: C; readonly replica: Replica }>();
@@ -72,13 +79,22 @@ export class CoordinatorHost<C extends Coordinator> {
     for (const { coordinator } of this.#open.values()) if (coordinator.active) yield coordinator;
   }
 
-  /** The coordinators of all partitions that this broker leads. Errors: COORDINATOR_LOAD_IN_PROGRESS (some are not active yet). */
-  led(): readonly C[] {
-    const led = [...this.#open.values()]
-      .filter(({ replica }) => replica.leadership.role === 'leader')
-      .map(({ coordinator }) => coordinator);
-    if (led.every(({ active }) => active)) return led;
-    throw new FlotillaError('COORDINATOR_LOAD_IN_PROGRESS', 'This broker is still loading coordinator state. Try again.');
+  /**
+   * Reads from the coordinators of all partitions that this broker leads, in the order of the partitions. One that is deposed meanwhile is
+   * left out. Errors: COORDINATOR_LOAD_IN_PROGRESS (some are not active yet), and those of `read`.
+   */
+  async readLed<T>(
+    read: (coordinator: C, partition: number) => Promise<T>,
+  ): Promise<{ readonly answers: readonly T[]; readonly coverage: Coverage }> {
+    const led = [...this.#open].filter(([partition]) => this.leads(partition)).sort(([a], [b]) => a - b);
+    if (!led.every(([, { coordinator }]) => coordinator.active))
+      throw new FlotillaError('COORDINATOR_LOAD_IN_PROGRESS', 'This broker is still loading coordinator state. Try again.');
+    const reads = led.map(([partition, { coordinator }]) =>
+      read(coordinator, partition).then((answer) => [{ partition, answer }], deposed),
+    );
+    const done = (await Promise.all(reads)).flat();
+    const partitionCount = imageOfTopic(this.#options.metadata.image, this.#options.topic)?.partitions.length ?? 0;
+    return { answers: done.map(({ answer }) => answer), coverage: { partitionCount, partitions: done.map(({ partition }) => partition) } };
   }
 
   /** Reports whether this broker leads the partition. */
@@ -143,6 +159,11 @@ export class CoordinatorHost<C extends Coordinator> {
     if (!(error instanceof FlotillaError) || error.code !== 'NOT_COORDINATOR') return error;
     return new NotLeaderError(error.message, this.whoCoordinates(key), error.code);
   }
+}
+
+function deposed(error: unknown): never[] {
+  if (error instanceof FlotillaError && error.code === 'NOT_COORDINATOR') return [];
+  throw error;
 }
 
 /** The partition that coordinates a key. Uses Java's String.hashCode, as Kafka does. */

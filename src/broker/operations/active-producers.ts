@@ -1,6 +1,6 @@
 /** The idempotent producers that a partition remembers. Kafka: DescribeProducers (KIP-664). */
 import type { Caller } from '../access/caller.ts';
-import type { ProducerState } from '../partition/producer-state.ts';
+import type { ProducerBatch, ProducerState } from '../partition/producer-state.ts';
 import type { BrokerContext } from './context.ts';
 import { each, type Outcome, type PartitionName, partitionName } from './outcomes.ts';
 
@@ -19,13 +19,14 @@ export interface ActiveProducer {
 
 /**
  * Describes each partition separately, from the local replica. Errors per partition: TOPIC_AUTHORIZATION_FAILED,
- * UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER (no local replica).
+ * UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER (no local replica). There may be millions of producers, so each is described only
+ * when the iteration reaches it.
  */
 export function activeProducers(
   broker: BrokerContext,
   caller: Caller,
   partitions: readonly PartitionName[],
-): Promise<readonly Outcome<PartitionName, { readonly producers: readonly ActiveProducer[] }>[]> {
+): Promise<readonly Outcome<PartitionName, { readonly producers: Iterable<ActiveProducer> }>[]> {
   return each(broker, partitions, partitionName, ({ topic, partition }) => {
     broker.rights.require(caller, 'describe-producers', topic);
     const { state } = broker.partitions.find(broker.partitions.topicIdOf(topic), partition);
@@ -33,20 +34,21 @@ export function activeProducers(
   });
 }
 
-function describe(producers: ProducerState): readonly ActiveProducer[] {
+function* describe(producers: ProducerState): Generator<ActiveProducer, undefined> {
   const { transactions } = producers;
-  const batches = new Map(producers.lastBatches().map((batch) => [batch.producerId, batch]));
-  const producerIds = new Set([...batches.keys(), ...(transactions?.lastMarkers() ?? []).map(({ producerId }) => producerId)]);
-  return [...producerIds].map((producerId) => {
-    const batch = batches.get(producerId);
-    const epoch = producers.epochOf(producerId);
+  const described = (producerId: number, batch: ProducerBatch | undefined): ActiveProducer => {
+    const marker = transactions?.lastMarkerOf(producerId);
+    const epoch = Math.max(batch?.epoch ?? -1, marker?.epoch ?? -1);
     return {
       producerId,
       epoch,
       lastSequence: batch?.epoch === epoch ? batch.lastSequence : -1,
       lastTimestampMs: batch?.timestampMs ?? -1,
       currentTransactionStartOffset: transactions?.openOf(producerId)?.firstOffset ?? -1,
-      lastSerial: transactions?.lastMarkerOf(producerId)?.serial ?? -1,
+      lastSerial: marker?.serial ?? -1,
     };
-  });
+  };
+  for (const batch of producers.lastBatches()) yield described(batch.producerId, batch);
+  for (const { producerId } of transactions?.lastMarkers() ?? [])
+    if (producers.batchesOf(producerId) === 0) yield described(producerId, undefined);
 }

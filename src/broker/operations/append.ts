@@ -40,6 +40,8 @@ export interface AppendRequest {
    * added it already.
    */
   readonly addsPartition?: boolean;
+  /** If true, a producer that the partition does not know may continue its sequence. Default: false, so it must begin with 0. */
+  readonly mayContinue?: boolean;
 }
 
 /** The appends of one connection. */
@@ -114,7 +116,7 @@ export class Appends {
 
   #propose(request: AppendRequest, topicId: TopicId, bytes: Uint8Array): Promise<ProduceResult> {
     const { environment, requests, partitions, validator } = this.#context;
-    const { records, acks, leaderEpoch } = request;
+    const { records, acks, leaderEpoch, mayContinue } = request;
     const sinceMs = environment.monotonicMs();
     let produced: Promise<ProduceResult>;
     try {
@@ -123,7 +125,7 @@ export class Appends {
       const batch = records instanceof Uint8Array ? records : this.#plain.build(records, partition.maxMessageBytes);
       this.throttle.take(this.caller, 'producer_byte_rate', batch.length);
       const enlist = request.transactionalId === '' ? undefined : this.#enlistOf(request, topicId);
-      produced = validator.produce(partition, batch, { acks, leaderEpoch, deadlineMs, enlist });
+      produced = validator.produce(partition, batch, { acks, leaderEpoch, deadlineMs, enlist, mayContinue });
     } catch (error) {
       return this.#refused(bytes, error);
     }

@@ -31,6 +31,7 @@ import type { TransactionalProducer } from '../../coordinator/transaction/partic
 import type { TransactionIdentity } from '../../record/marker.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Action } from '../access/rights/actions.ts';
+import type { Coverage } from '../coordinators/host.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
 import type { OffsetsTopic } from '../groups/offsets-topic.ts';
 import type { KnownLeader } from '../partition/not-leader.ts';
@@ -215,10 +216,18 @@ export class GroupOperations {
    * COORDINATOR_LOAD_IN_PROGRESS (some groups would be missing).
    */
   async listGroups(call: Call): Promise<readonly ListedGroup[]> {
+    return (await this.listGroupsWithCoverage(call)).groups;
+  }
+
+  /** As {@link listGroups}. The coverage lets the caller notice a coordinator that no broker has answered for. */
+  async listGroupsWithCoverage(call: Call): Promise<{ readonly groups: readonly ListedGroup[]; readonly coverage: Coverage }> {
     const read = (coordinator: GroupCoordinator) =>
-      coordinator.read(({ groups }) => [...groups.values()].map((group) => listed(group, coordinator))).catch(deposed);
-    const all = await inTime(this.#context, call, 'listing groups', async () => Promise.all(this.#coordinators.led().map(read)));
-    return all.flat().filter(({ group }) => this.#context.rights.allows(call.caller, 'list-groups', group.groupId));
+      coordinator.read(({ groups }) => [...groups.values()].map((group) => listed(group, coordinator)));
+    const { answers, coverage } = await inTime(this.#context, call, 'listing groups', () => this.#coordinators.readLed(read));
+    return {
+      groups: answers.flat().filter(({ group }) => this.#context.rights.allows(call.caller, 'list-groups', group.groupId)),
+      coverage,
+    };
   }
 
   /** Errors: GROUP_ID_NOT_FOUND. */
@@ -319,10 +328,4 @@ function stateOf({ members, epoch, assignmentEpoch }: Group): GroupState {
   if (assignmentEpoch < epoch) return 'assigning';
   const isThere = ({ epoch: at, target, held }: Member) => at === assignmentEpoch && target.size === held.size;
   return [...members.values()].every(isThere) ? 'stable' : 'reconciling';
-}
-
-/** The new coordinator lists the groups of a deposed one. */
-function deposed(error: unknown): readonly ListedGroup[] {
-  if (error instanceof FlotillaError && error.code === 'NOT_COORDINATOR') return [];
-  throw error;
 }

@@ -1,6 +1,7 @@
 /** Transaction operations for producers and operators. Only an id's coordinator answers for the id. Other brokers redirect to it. */
 import { FlotillaError } from '../../base/errors.ts';
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
+import { slicesOf } from '../../base/slices.ts';
 import { comparePartitions, numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
 import {
   notFound,
@@ -9,13 +10,13 @@ import {
   type TransactionCoordinator,
 } from '../../coordinator/transaction/coordinator.ts';
 import { type InitRequest, MAX_PARTITIONS } from '../../coordinator/transaction/decisions.ts';
-import { isOpen, type TransactionState } from '../../coordinator/transaction/image.ts';
 import type { TransactionalProducer } from '../../coordinator/transaction/participant.ts';
+import { isOpen, type Transaction, type TransactionState } from '../../coordinator/transaction/transaction.ts';
 import type { ProducerIdentity, TransactionOutcome } from '../../record/marker.ts';
 import { BROKER } from '../../security/principal.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Action } from '../access/rights/actions.ts';
-import { coordinatingPartition } from '../coordinators/host.ts';
+import { type Coverage, coordinatingPartition } from '../coordinators/host.ts';
 import type { CoordinatorTopic } from '../coordinators/topic.ts';
 import { imageOfTopic } from '../coordinators/topic.ts';
 import { checkTransactionalId, checkTransactionsLevel, type TransactionCoordinators } from '../transactions/coordinators.ts';
@@ -57,6 +58,29 @@ export interface DescribedTransaction extends TransactionalProducer {
   /** The partitions of an open transaction, sorted, without the topics that the caller may not describe. */
   readonly partitions: readonly (PartitionName & { readonly awaitsMarker: boolean })[];
 }
+
+/** A position in a broker's list: after this id of this partition of __transaction_state. */
+export interface ListPosition {
+  readonly partition: number;
+  readonly after: string;
+}
+
+export interface ListOptions {
+  /** Much faster, because there may be millions of other ids. */
+  readonly openOnly: boolean;
+  /** Asks for one page, from the beginning or from a position. Has no effect with `openOnly`. */
+  readonly page?: { readonly from: ListPosition | undefined } | undefined;
+}
+
+export interface ListEnd {
+  /** The coordinators whose last id is in this list. */
+  readonly coverage: Coverage;
+  /** Set if another page follows. */
+  readonly next?: ListPosition;
+}
+
+/** A page ends after about this many bytes. */
+const PAGE_BYTES = 1 << 20;
 
 /**
  * Every method can fail with REQUEST_TIMED_OUT or ABORTED. Methods for a single id can also fail with
@@ -139,24 +163,42 @@ export class TransactionOperations {
     });
   }
 
-  /** The ids that this broker coordinates and the caller may describe. Errors: COORDINATOR_LOAD_IN_PROGRESS (some would be missing). */
-  async list(call: Call, { openOnly = false } = {}): Promise<readonly DescribedTransaction[]> {
-    const read = async (coordinator: TransactionCoordinator) =>
-      [...(await coordinator.read((image) => image.values()).catch(deposed))].map((stored) => coordinator.observe(stored));
-    const all = await inTime(this.#context, call, 'listing transactions', async () =>
-      Promise.all(this.#options.coordinators.led().map(read)),
+  /**
+   * Passes the ids that this broker coordinates and the caller may describe to `take`, in slices.
+   * Errors: COORDINATOR_LOAD_IN_PROGRESS (some would be missing).
+   */
+  async list(call: Call, { openOnly, page }: ListOptions, take: (slice: readonly DescribedTransaction[]) => void): Promise<ListEnd> {
+    const { rights, environment } = this.#context;
+    const { answers, coverage } = await inTime(this.#context, call, 'listing transactions', () =>
+      this.#options.coordinators.readLed((coordinator, partition) => coordinator.read((image) => ({ coordinator, partition, image }))),
     );
-    return all
-      .flat()
-      .filter(({ transaction }) => !openOnly || isOpen(transaction))
-      .filter(({ transaction }) => this.#context.rights.allows(call.caller, 'describe-transaction', transaction.transactionalId))
-      .map((observed) => this.#described(observed, call.caller));
+    const from = openOnly ? undefined : page?.from;
+    const partitions: number[] = [];
+    let bytesLeft = page === undefined || openOnly ? Number.POSITIVE_INFINITY : PAGE_BYTES;
+    for (const { coordinator, partition, image } of answers.filter((each) => each.partition >= (from?.partition ?? 0))) {
+      const all = openOnly ? image.open.values() : image.values(partition === from?.partition ? from.after : undefined);
+      for await (const slice of slicesOf(all, environment)) {
+        if (call.signal?.aborted) throw new FlotillaError('ABORTED', 'The caller stopped waiting for the list of transactions.');
+        const listed: DescribedTransaction[] = [];
+        for (const stored of slice) {
+          if (bytesLeft <= 0 || !rights.allows(call.caller, 'describe-transaction', stored.transactionalId)) continue;
+          const observed = coordinator.observe(stored);
+          if (!openOnly || isOpen(observed.transaction)) listed.push(this.#described(observed, call.caller));
+          bytesLeft -= listedBytes(stored);
+        }
+        take(listed);
+        const last = bytesLeft <= 0 ? listed.at(-1) : undefined;
+        if (last !== undefined) return { coverage: { ...coverage, partitions }, next: { partition, after: last.transactionalId } };
+      }
+      partitions.push(partition);
+    }
+    return { coverage: { ...coverage, partitions } };
   }
 
   /** Errors: TRANSACTIONAL_ID_NOT_FOUND. */
   async describe(transactionalId: string, call: Call): Promise<DescribedTransaction> {
     this.#admit(call.caller, 'describe-transaction', transactionalId);
-    this.#requireTopic(transactionalId);
+    await this.#requireTopic(transactionalId, call);
     return this.#atCoordinator(transactionalId, call, async (coordinator) => {
       const stored = await coordinator.read((image) => image.get(transactionalId));
       if (stored === undefined) throw notFound(transactionalId);
@@ -170,7 +212,7 @@ export class TransactionOperations {
    */
   async abort(transactionalId: string, call: Call): Promise<boolean> {
     this.#admit(call.caller, 'abort-transaction', transactionalId);
-    this.#requireTopic(transactionalId);
+    await this.#requireTopic(transactionalId, call);
     return this.#atCoordinator(transactionalId, call, async (coordinator, terms) => {
       const wasOngoing = await coordinator.abort(transactionalId, terms);
       await coordinator.untilVisible(transactionalId);
@@ -190,8 +232,12 @@ export class TransactionOperations {
   }
 
   /** No id exists without the topic. NOT_COORDINATOR would make the caller look up the coordinator, which creates the topic. */
-  #requireTopic(transactionalId: string): void {
-    if (!this.#context.metadata.image.topicIds.has(TRANSACTIONS_TOPIC)) throw notFound(transactionalId);
+  async #requireTopic(transactionalId: string, call: Call): Promise<void> {
+    if (this.#context.metadata.image.topicIds.has(TRANSACTIONS_TOPIC)) return;
+    const isMissing = await inTime(this.#context, call, `looking for ${TRANSACTIONS_TOPIC}`, ({ signal }) =>
+      this.#options.topic.isMissing(signal),
+    );
+    if (isMissing) throw notFound(transactionalId);
   }
 
   #admit(caller: Caller, action: Action, transactionalId: string): void {
@@ -247,8 +293,7 @@ export class TransactionOperations {
   }
 }
 
-/** The new coordinator lists the ids of a deposed one. */
-function deposed(error: unknown): readonly never[] {
-  if (error instanceof FlotillaError && error.code === 'NOT_COORDINATOR') return [];
-  throw error;
+/** An estimate of the id's size in a response. */
+function listedBytes({ transactionalId, partitions }: Transaction): number {
+  return 60 + transactionalId.length + 40 * partitions.size;
 }

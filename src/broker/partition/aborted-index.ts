@@ -1,5 +1,10 @@
-/** The aborted transactions of a partition, for read_committed readers and for the cleaner. Each takes three numbers. */
+/**
+ * The aborted transactions of a partition, for read_committed readers and for the cleaner. They are kept as the rows that they have in a
+ * snapshot (transaction-state.ts), outside the JavaScript heap, so writing a snapshot copies only bytes.
+ */
 import { must } from '../../base/assert.ts';
+import { readInt64, writeInt64 } from '../../base/big-endian.ts';
+import { copyOf } from '../../base/bytes.ts';
 
 export interface AbortedTransaction {
   readonly producerId: number;
@@ -9,40 +14,49 @@ export interface AbortedTransaction {
   readonly lastOffset: number;
 }
 
+export const ABORTED_BYTES = 24;
+const FIRST_OFFSET = 8;
+const LAST_OFFSET = 16;
 const FAN_OUT = 16;
 
 /** An index only grows. Pruning creates a new index, so a read in flight keeps the entries for the bytes that it returns. */
 export class AbortedIndex {
-  readonly #producerIds: number[] = [];
-  /** Ascending. */
-  readonly #lastOffsets: number[] = [];
-  readonly #firstOffsets: number[] = [];
+  /** In the order of their markers, followed by room for more. */
+  #rows: Uint8Array;
+  #size = 0;
   /**
-   * A tree over the first offsets. Each level holds the minimum of every {@link FAN_OUT} numbers of the level below, and the top level has
-   * one number. The tree finds a long transaction without visiting the short ones that ended before it.
+   * A tree over the first offsets. Each level holds the minimum of every {@link FAN_OUT} numbers of the level below, or of the rows. The
+   * top level has one number. The tree finds a long transaction without visiting the short ones that ended before it.
    */
-  readonly #levels: number[][] = [this.#firstOffsets];
+  readonly #levels: number[][] = [[]];
 
-  get size(): number {
-    return this.#lastOffsets.length;
+  /** Copies the rows. */
+  constructor(rows: Uint8Array = new Uint8Array(0)) {
+    this.#rows = copyOf(rows);
+    while (this.#size * ABORTED_BYTES < rows.length) this.#includeNext();
   }
 
-  /** In the order of their markers. */
-  *[Symbol.iterator](): Iterator<AbortedTransaction> {
-    for (let at = 0; at < this.size; at++) yield this.#entry(at);
+  get size(): number {
+    return this.#size;
+  }
+
+  /** A view, which the caller must not change. */
+  get rows(): Uint8Array {
+    return this.#rows.subarray(0, this.#size * ABORTED_BYTES);
   }
 
   /** The transaction's marker must come after all markers in the index. */
   add({ producerId, firstOffset, lastOffset }: AbortedTransaction): void {
-    let at = this.size;
-    this.#producerIds.push(producerId);
-    this.#lastOffsets.push(lastOffset);
-    for (const level of this.#levels) {
-      level[at] = Math.min(level[at] ?? firstOffset, firstOffset);
-      at = Math.floor(at / FAN_OUT);
+    const at = this.#size * ABORTED_BYTES;
+    if (at === this.#rows.length) {
+      const { rows } = this;
+      this.#rows = new Uint8Array(at + ((this.#size >> 2) + 2) * ABORTED_BYTES);
+      this.#rows.set(rows);
     }
-    const top = must(this.#levels.at(-1), 'the tree has a level');
-    if (top.length > 1) this.#levels.push([Math.min(...top)]);
+    writeInt64(this.#rows, at, producerId);
+    writeInt64(this.#rows, at + FIRST_OFFSET, firstOffset);
+    writeInt64(this.#rows, at + LAST_OFFSET, lastOffset);
+    this.#includeNext();
   }
 
   /** The transactions that overlap the range from `fromOffset` (inclusive) to `toOffset` (exclusive), sorted by first offset. */
@@ -50,42 +64,59 @@ export class AbortedIndex {
     const found: AbortedTransaction[] = [];
     const start = this.#firstEndingFrom(fromOffset);
     if (start === this.size || fromOffset >= toOffset) return found;
+    /** Level 0 is the rows. */
     const visit = (level: number, node: number): void => {
-      const least = this.#levels[level]?.[node];
-      if (least === undefined || least >= toOffset || (node + 1) * FAN_OUT ** level <= start) return;
+      const span = FAN_OUT ** level;
+      if (node * span >= this.size || (node + 1) * span <= start) return;
+      if ((this.#levels[level - 1]?.[node] ?? this.#field(node, FIRST_OFFSET)) >= toOffset) return;
       if (level === 0) found.push(this.#entry(node));
       else for (let child = 0; child < FAN_OUT; child++) visit(level - 1, node * FAN_OUT + child);
     };
-    visit(this.#levels.length - 1, 0);
+    visit(this.#levels.length, 0);
     return found.sort((a, b) => a.firstOffset - b.firstOffset);
   }
 
   /** The index without the transactions whose marker is below `offset`. */
   from(offset: number): AbortedIndex {
-    return (this.#lastOffsets[0] ?? offset) >= offset ? this : this.without(({ lastOffset }) => lastOffset < offset);
+    if (this.#size === 0 || this.#field(0, LAST_OFFSET) >= offset) return this;
+    return new AbortedIndex(this.rows.subarray(this.#firstEndingFrom(offset) * ABORTED_BYTES));
   }
 
   without(isGone: (aborted: AbortedTransaction) => boolean): AbortedIndex {
     const rest = new AbortedIndex();
-    for (const aborted of this) if (!isGone(aborted)) rest.add(aborted);
+    for (let row = 0; row < this.#size; row++) {
+      const aborted = this.#entry(row);
+      if (!isGone(aborted)) rest.add(aborted);
+    }
     return rest;
+  }
+
+  #includeNext(): void {
+    let node = this.#size++;
+    const firstOffset = this.#field(node, FIRST_OFFSET);
+    for (const level of this.#levels) {
+      node = Math.floor(node / FAN_OUT);
+      level[node] = Math.min(level[node] ?? firstOffset, firstOffset);
+    }
+    const top = must(this.#levels.at(-1), 'the tree has a level');
+    if (top.length > 1) this.#levels.push([Math.min(...top)]);
   }
 
   #firstEndingFrom(offset: number): number {
     let low = 0;
     for (let high = this.size; low < high; ) {
       const middle = (low + high) >>> 1;
-      if ((this.#lastOffsets[middle] as number) < offset) low = middle + 1;
+      if (this.#field(middle, LAST_OFFSET) < offset) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 
-  #entry(at: number): AbortedTransaction {
-    return {
-      producerId: this.#producerIds[at] as number,
-      firstOffset: this.#firstOffsets[at] as number,
-      lastOffset: this.#lastOffsets[at] as number,
-    };
+  #entry(row: number): AbortedTransaction {
+    return { producerId: this.#field(row, 0), firstOffset: this.#field(row, FIRST_OFFSET), lastOffset: this.#field(row, LAST_OFFSET) };
+  }
+
+  #field(row: number, at: number): number {
+    return readInt64(this.#rows, row * ABORTED_BYTES + at);
   }
 }

@@ -7,7 +7,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { ProducerIdentity } from '../../record/marker.ts';
 import type { BatchHeader } from '../../record/types.ts';
 import type { ProduceResult } from './partition-state.ts';
-import { sequenceAfter } from './producer-state.ts';
+import { sequenceAfter } from './sequences.ts';
 
 /** Asks the coordinator whether the producer's transaction has this partition. Resolves with the transaction's serial. */
 export type Enlist = (producer: ProducerIdentity, signal: AbortSignal) => Promise<number>;

@@ -53,6 +53,8 @@ export interface ProduceOptions {
   readonly deadlineMs: number;
   /** Set if the request has a transactional id. */
   readonly enlist?: Enlist | undefined;
+  /** Whether a producer that the partition does not know may continue its sequence (first-sequences.ts). Default: false. */
+  readonly mayContinue?: boolean | undefined;
   /** The result of inspecting the batch. If not set, the partition inspects it on the event loop. */
   readonly inspection?: Inspection | undefined;
   /** The error from schema validation. A duplicate of a batch that is already in the log still gets its original result. */
@@ -230,7 +232,7 @@ export class Partition implements Participant {
 
   #append(sent: Uint8Array, options: ProduceOptions): Promise<ProduceResult> {
     this.#checkRecords();
-    const { acks, deadlineMs, enlist } = options;
+    const { acks, enlist } = options;
     this.#checkLeader(options.leaderEpoch);
     const limits = { maxBytes: this.#config.maxMessageBytes, crc32c: this.#crc32c };
     const header = validateBatch(sent, limits);
@@ -240,7 +242,7 @@ export class Partition implements Participant {
     if (batch !== sent) validateBatch(batch, limits);
     if (enlist !== undefined) return this.#takeTransactional(batch, header, { ...options, inspection }, enlist);
     if (header.producerId >= 0) {
-      const again = this.#answerIfDuplicate(header, deadlineMs);
+      const again = this.#answerIfDuplicate(header, options);
       if (again !== undefined) return again;
       checkNoTransaction(this.#producers, header.producerId);
     }
@@ -272,7 +274,7 @@ export class Partition implements Participant {
   ): Promise<ProduceResult> | undefined {
     const { producerId, producerEpoch: epoch } = header;
     this.#checkLeader(options.leaderEpoch);
-    const again = this.#answerIfDuplicate(header, options.deadlineMs);
+    const again = this.#answerIfDuplicate(header, options);
     if (again !== undefined) return again;
     if (serial === undefined) this.#checkContent(batch, options.inspection, options);
     this.#checkCapacity(options.acks);
@@ -282,8 +284,15 @@ export class Partition implements Participant {
   }
 
   /** A batch that is already in the log is not refused because of later changes. Errors: those of ProducerState.check. */
-  #answerIfDuplicate(header: BatchHeader, deadlineMs: number): Promise<ProduceResult> | undefined {
-    const original = this.#producers.check(header.producerId, header.producerEpoch, header.baseSequence, header.recordCount);
+  #answerIfDuplicate(header: BatchHeader, { deadlineMs, mayContinue }: ProduceOptions): Promise<ProduceResult> | undefined {
+    const { producerId, producerEpoch, baseSequence, recordCount } = header;
+    const original = this.#producers.check(
+      producerId,
+      producerEpoch,
+      baseSequence,
+      recordCount,
+      mayContinue ? this.leaderEpoch : undefined,
+    );
     return original && this.#answerAgain(original, this.leaderEpoch, deadlineMs);
   }
 
@@ -316,9 +325,8 @@ export class Partition implements Participant {
 
   /** Returns the index of the batch's entry. */
   #propose(batch: Uint8Array, recordCount: number): number {
-    const { replica } = this;
-    stampBatch(batch, replica.nextOffset, this.leaderEpoch);
-    const { index, nextOffset } = replica.propose({
+    stampBatch(batch, this.replica.nextOffset, this.leaderEpoch);
+    const { index, nextOffset } = this.replica.propose({
       kind: EntryKind.batch,
       payload: batch,
       recordCount,
@@ -383,8 +391,7 @@ export class Partition implements Participant {
   /** Answers a duplicate batch with the original result, once the original has committed. */
   async #answerAgain(original: ProducerBatch, leaderEpoch: number, deadlineMs: number): Promise<ProduceResult> {
     const { index, baseOffset, logAppendTimeMs } = original;
-    const { logStartOffset } = this;
-    const first = { baseOffset, leaderEpoch, logAppendTimeMs: logAppendTimeMs ?? -1, logStartOffset };
+    const first = { baseOffset, leaderEpoch, logAppendTimeMs: logAppendTimeMs ?? -1, logStartOffset: this.logStartOffset };
     const result = await this.state.untilCommitted(index, deadlineMs, first);
     return logAppendTimeMs === undefined ? { ...result, logAppendTimeMs: await this.#storedAppendTime(original) } : result;
   }

@@ -6,26 +6,40 @@
  * Its part of a producer snapshot (big-endian):
  *
  *   u32 open transactions, oldest first; for each:             i64 producerId, i16 epoch, i64 firstOffset
- *   u32 last markers, oldest first; for each:                  i64 producerId, i16 epoch, i32 serial
+ *   u32 last markers, packed ones first; for each:             i64 producerId, i16 epoch, i32 serial
  *   u32 aborted transactions, in order of marker; for each:    i64 producerId, i64 firstOffset, i64 lastOffset
  */
 import { assert } from '../../base/assert.ts';
+import { readInt16, readInt32, readInt64, readUint32, writeInt32, writeInt64 } from '../../base/big-endian.ts';
 import type { Marker, ProducerIdentity, TransactionIdentity } from '../../record/marker.ts';
-import { AbortedIndex, type AbortedTransaction } from './aborted-index.ts';
+import { ABORTED_BYTES, AbortedIndex, type AbortedTransaction } from './aborted-index.ts';
+import { ProducerTable } from './producer-table.ts';
 
-/** The limit on open transactions per partition. It is below MAX_PRODUCERS, so there is always a producer that can be forgotten. */
+/** The limit on open transactions per partition. Each is an object, and the leader asks the coordinators about it every few seconds. */
 export const MAX_OPEN_TRANSACTIONS = 8192;
 
-/**
- * The number of producers whose last marker a partition remembers. Beyond that, the oldest marker of a producer without an open transaction
- * is forgotten.
- */
-export const MAX_MARKERS = 16_384;
+/** A last marker rejects late writes and markers (hazard B33). It outlives every such request, however soon producers expire. */
+export const MIN_MARKER_EXPIRATION_MS = 3_600_000;
 
 const COUNT_BYTES = 4;
 const OPEN_BYTES = 18;
 const MARKER_BYTES = 14;
-const ABORTED_BYTES = 24;
+
+/** The rows of a snapshot's three lists. */
+interface StoredLists {
+  readonly open: Uint8Array;
+  readonly markers: Uint8Array;
+  readonly aborted: Uint8Array;
+  /** The position after them. */
+  readonly end: number;
+}
+
+export interface EncodedTransactions {
+  readonly lists: readonly Uint8Array[];
+  /** Whether any marker is packed, so that the snapshot needs its trailer. */
+  readonly isPacked: boolean;
+  readonly trailer: Uint8Array;
+}
 
 export interface BegunTransaction extends ProducerIdentity {
   readonly firstOffset: number;
@@ -46,8 +60,12 @@ interface Change {
 export class TransactionState {
   /** The committed view, oldest first. */
   readonly #open = new Map<number, BegunTransaction>();
-  /** The committed view, oldest first. */
-  readonly #markers = new Map<number, TransactionIdentity>();
+  /** The committed view. */
+  readonly #markers = new ProducerTable<TransactionIdentity>({
+    end: (_, at) => at + MARKER_BYTES,
+    pack: (producerId, marker) => (this.isActive(producerId) ? undefined : encodeMarker(marker)),
+    unpack: (row) => ({ producerId: readInt64(row, 0), epoch: readInt16(row, 8), serial: readInt32(row, 10) }),
+  });
   #aborted = new AbortedIndex();
   /** The uncommitted changes, in log order. */
   readonly #pending: Change[] = [];
@@ -89,10 +107,9 @@ export class TransactionState {
     return [...producerIds].flatMap((producerId) => this.openOf(producerId) ?? []).sort((a, b) => a.firstOffset - b.firstOffset);
   }
 
-  /** In the log as appended. */
-  lastMarkers(): TransactionIdentity[] {
-    const producerIds = new Set([...this.#markers.keys(), ...this.#latest.keys()]);
-    return [...producerIds].flatMap((producerId) => this.lastMarkerOf(producerId) ?? []);
+  /** In the committed log. The iteration may pause. */
+  lastMarkers(): Iterable<TransactionIdentity> {
+    return this.#markers.values();
   }
 
   /** Whether the producer has an open transaction, or would have one after a truncation. */
@@ -140,57 +157,45 @@ export class TransactionState {
     this.#aborted = this.#aborted.without(isGone);
   }
 
-  /** Encodes the state at `nextOffset`, where the committed log ends. Returns no bytes if the state is empty. */
-  encode(nextOffset: number): Uint8Array {
-    const isCommittedEnd = this.#changedAt < nextOffset && nextOffset <= (this.#pending[0]?.offset ?? nextOffset);
-    assert(isCommittedEnd, 'a snapshot is taken at the end of the committed log', { nextOffset, changedAt: this.#changedAt });
-    const bytes = this.#open.size * OPEN_BYTES + this.#markers.size * MARKER_BYTES + this.#aborted.size * ABORTED_BYTES;
-    const encoded = new Uint8Array(bytes === 0 ? 0 : 3 * COUNT_BYTES + bytes);
-    if (bytes === 0) return encoded;
-    const view = new DataView(encoded.buffer);
-    let at = 0;
-    const list = <T extends { producerId: number }>(size: number, items: Iterable<T>, itemBytes: number, write: (item: T) => void) => {
-      view.setUint32(at, size);
-      at += COUNT_BYTES;
-      for (const item of items) {
-        view.setBigInt64(at, BigInt(item.producerId));
-        write(item);
-        at += itemBytes;
-      }
-    };
-    list(this.#open.size, this.#open.values(), OPEN_BYTES, ({ epoch, firstOffset }) => {
-      view.setInt16(at + 8, epoch);
-      view.setBigInt64(at + 10, BigInt(firstOffset));
-    });
-    list(this.#markers.size, this.#markers.values(), MARKER_BYTES, ({ epoch, serial }) => {
-      view.setInt16(at + 8, epoch);
-      view.setInt32(at + 10, serial);
-    });
-    list(this.#aborted.size, this.#aborted, ABORTED_BYTES, ({ firstOffset, lastOffset }) => {
-      view.setBigInt64(at + 8, BigInt(firstOffset));
-      view.setBigInt64(at + 16, BigInt(lastOffset));
-    });
-    return encoded;
+  /** See ProducerState.expire. */
+  expire(nowMs: number, expirationMs: number): void {
+    this.#markers.expire(nowMs, Math.max(expirationMs, MIN_MARKER_EXPIRATION_MS));
   }
 
-  /** The state that {@link encode} wrote. Its open transactions count as seen at `sinceMs`. */
-  static decode(encoded: Uint8Array, sinceMs: number): TransactionState {
-    const state = new TransactionState();
-    const view = new DataView(encoded.buffer, encoded.byteOffset, encoded.byteLength);
-    let at = 0;
-    const int64 = (skip: number) => Number(view.getBigInt64(at + skip));
-    const list = (itemBytes: number, read: (producerId: number) => void) => {
-      const size = view.getUint32(at);
-      at += COUNT_BYTES;
-      for (let i = 0; i < size; i++, at += itemBytes) read(int64(0));
+  /** Encodes the state at `nextOffset`, where the committed log ends. Returns undefined if the state is empty. */
+  encode(nextOffset: number): EncodedTransactions | undefined {
+    const isCommittedEnd = this.#changedAt < nextOffset && nextOffset <= (this.#pending[0]?.offset ?? nextOffset);
+    assert(isCommittedEnd, 'a snapshot is taken at the end of the committed log', { nextOffset, changedAt: this.#changedAt });
+    const markers = this.#markers;
+    if (this.#open.size + markers.size + this.#aborted.size === 0) return undefined;
+    const lists = [
+      [encodeCount(this.#open.size), ...Array.from(this.#open.values(), encodeOpen)],
+      [encodeCount(markers.size), ...markers.packedBytes(), ...Array.from(markers.recent.values(), encodeMarker)],
+      [encodeCount(this.#aborted.size), this.#aborted.rows],
+    ];
+    return { lists: lists.flat(), isPacked: markers.packedSize > 0, trailer: markers.trailer() };
+  }
+
+  /** Finds the lists that {@link encode} wrote. */
+  static listsAt(snapshot: Uint8Array, start: number): StoredLists {
+    let end = start;
+    const list = (rowBytes: number) => {
+      const from = end + COUNT_BYTES;
+      end = from + readUint32(snapshot, end) * rowBytes;
+      return snapshot.subarray(from, end);
     };
-    list(OPEN_BYTES, (producerId) => {
-      state.#open.set(producerId, { producerId, epoch: view.getInt16(at + 8), firstOffset: int64(10), sinceMs });
-    });
-    list(MARKER_BYTES, (producerId) => {
-      state.#markers.set(producerId, { producerId, epoch: view.getInt16(at + 8), serial: view.getInt32(at + 10) });
-    });
-    list(ABORTED_BYTES, (producerId) => state.#aborted.add({ producerId, firstOffset: int64(8), lastOffset: int64(16) }));
+    return { open: list(OPEN_BYTES), markers: list(MARKER_BYTES), aborted: list(ABORTED_BYTES), end };
+  }
+
+  /** The open transactions count as seen at `sinceMs`. */
+  static decode({ open, markers, aborted }: StoredLists, trailer: Uint8Array, sinceMs: number): TransactionState {
+    const state = new TransactionState();
+    for (let at = 0; at < open.length; at += OPEN_BYTES) {
+      const producerId = readInt64(open, at);
+      state.#open.set(producerId, { producerId, epoch: readInt16(open, at + 8), firstOffset: readInt64(open, at + 10), sinceMs });
+    }
+    state.#markers.load(markers, trailer);
+    state.#aborted = new AbortedIndex(aborted);
     state.#findFirstUnstable();
     return state;
   }
@@ -205,25 +210,42 @@ export class TransactionState {
     if (this.#latest.get(producerId) === change) this.#latest.delete(producerId);
     this.#changedAt = offset;
     if (open !== undefined) this.#open.set(producerId, open);
-    if (outcome === undefined || lastMarker === undefined) return;
+    // A first batch sets the marker too. That unpacks it, so it cannot expire while the transaction is open.
+    if (lastMarker !== undefined) this.#markers.set(producerId, lastMarker);
+    if (outcome === undefined) return;
     const ended = this.#open.get(producerId);
     if (ended !== undefined && outcome === 'abort') this.#aborted.add({ producerId, firstOffset: ended.firstOffset, lastOffset: offset });
     this.#open.delete(producerId);
-    this.#markers.delete(producerId);
-    this.#markers.set(producerId, lastMarker);
-    if (this.#markers.size > MAX_MARKERS) this.#forgetOldestMarker();
-  }
-
-  #forgetOldestMarker(): void {
-    for (const producerId of this.#markers.keys()) {
-      if (this.isActive(producerId)) continue;
-      this.#markers.delete(producerId);
-      return;
-    }
   }
 
   #findFirstUnstable(): void {
     const [oldest] = this.#open.values();
     this.#firstUnstableOffset = oldest?.firstOffset ?? Number.POSITIVE_INFINITY;
   }
+}
+
+function encodeCount(count: number): Uint8Array {
+  const bytes = new Uint8Array(COUNT_BYTES);
+  writeInt32(bytes, 0, count);
+  return bytes;
+}
+
+function encodeOpen(open: BegunTransaction): Uint8Array {
+  const row = rowOf(open, OPEN_BYTES);
+  writeInt64(row, 10, open.firstOffset);
+  return row;
+}
+
+function encodeMarker(marker: TransactionIdentity): Uint8Array {
+  const row = rowOf(marker, MARKER_BYTES);
+  writeInt32(row, 10, marker.serial);
+  return row;
+}
+
+function rowOf({ producerId, epoch }: ProducerIdentity, length: number): Uint8Array {
+  const row = new Uint8Array(length);
+  writeInt64(row, 0, producerId);
+  row[8] = epoch >> 8;
+  row[9] = epoch;
+  return row;
 }

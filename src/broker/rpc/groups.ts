@@ -38,9 +38,10 @@ function handlersOfGroups(context: BrokerContext, groups: GroupOperations): [str
       coordinator: await groups.findCoordinator(groupId, call),
     })),
     answering(context, method.listGroups, async ({ includePositions }, call) => {
-      const listed = await groups.listGroups(call);
+      const { groups: listed, coverage } = await groups.listGroupsWithCoverage(call);
       const positions = positionsOf(context, call.caller, includePositions ? listed.map(({ group }) => group) : []);
       return {
+        coverage: { ...coverage, partitions: [...coverage.partitions] },
         groups: listed.map((each, at) => ({ ...listingToWire(each), ...(positions[at] && { positions: { topics: positions[at] } }) })),
       };
     }),

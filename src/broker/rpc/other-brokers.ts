@@ -17,6 +17,7 @@ import type { CallOptions, Connect, RpcChannel } from '../../rpc/types.ts';
 import type { Allowance } from '../operations/call.ts';
 import type { OtherBrokers } from '../operations/other-brokers.ts';
 import type { SchemasLeader } from '../schemas/leader.ts';
+import type { TransactionPeer } from '../transactions/peer.ts';
 import { FORWARDED_HEADER } from './call.ts';
 import { settingFromWire } from './describe-configs.ts';
 import { partitionFromWire } from './describe-topic.ts';
@@ -42,14 +43,14 @@ export class BrokerChannels implements OtherBrokers {
     this.#options = options;
   }
 
-  /** Returns the stream for transaction calls to a broker. */
-  transactionPeer(broker: BrokerId): TransactionLink {
-    let link = this.#links.get(broker);
+  /** Makes transaction calls to a broker, over the stream to `via`. */
+  transactionPeer(broker: BrokerId, via = broker): TransactionPeer {
+    let link = this.#links.get(via);
     if (link === undefined) {
-      link = new TransactionLink(this.#options.environment, () => this.#channel(broker));
-      this.#links.set(broker, link);
+      link = new TransactionLink(this.#options.environment, () => this.#channel(via));
+      this.#links.set(via, link);
     }
-    return link;
+    return link.peer(via === broker ? undefined : broker);
   }
 
   schemasLeader(broker: BrokerId): SchemasLeader {

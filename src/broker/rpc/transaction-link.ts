@@ -2,7 +2,7 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import type { Environment, Timer } from '../../base/environment.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
-import { topicIdToBytes } from '../../base/ids.ts';
+import { type BrokerId, topicIdToBytes } from '../../base/ids.ts';
 import { numberOf, type PartitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
 import type { Enlistment } from '../../coordinator/transaction/participant.ts';
 import {
@@ -22,6 +22,7 @@ export const MAX_UNANSWERED = 50_000;
 const CALLS_PER_MESSAGE = 500;
 
 type WireCall = MessageInitShape<typeof PeerCallSchema>;
+type Question = NonNullable<WireCall['call']>;
 
 interface Unanswered {
   readonly sinceMs: number;
@@ -30,7 +31,7 @@ interface Unanswered {
 }
 
 /** Each call throws the other broker's errors, or the retriable NETWORK_EXCEPTION, REQUEST_TIMED_OUT or THROTTLING_QUOTA_EXCEEDED. */
-export class TransactionLink implements TransactionPeer {
+export class TransactionLink {
   readonly #environment: Environment;
   readonly #channel: () => RpcChannel;
   /** Oldest first. */
@@ -47,37 +48,22 @@ export class TransactionLink implements TransactionPeer {
     this.#channel = channel;
   }
 
-  async enlist({ transactionalId, producerId, epoch, partition, adds }: Enlistment, metadataIndex: number): Promise<number> {
-    const producer = { transactionalId, producerId: BigInt(producerId), epoch };
-    const value = { producer, partition: partitionToWire(partition), adds, metadataIndex: BigInt(metadataIndex) };
-    return (await this.#call({ case: 'enlist', value })).serial;
-  }
-
-  async writeMarker(partition: PartitionKey, { producerId, epoch, serial, outcome }: Marker): Promise<void> {
-    const value = { partition: partitionToWire(partition), producerId: BigInt(producerId), epoch, serial, commit: outcome === 'commit' };
-    await this.#call({ case: 'marker', value });
-  }
-
-  async findHolders(coordinator: number, asked: readonly Writer[]): Promise<readonly string[]> {
-    const writers = asked.map(({ partition, producerId }) => ({ partition: partitionToWire(partition), producerId: BigInt(producerId) }));
-    return (await this.#call({ case: 'findHolders', value: { coordinator, writers } })).holders;
-  }
-
-  async abort(transactionalId: string, epoch: number): Promise<void> {
-    await this.#call({ case: 'abort', value: { transactionalId, epoch } });
+  /** Calls the broker at the other end, or has it pass each call on to `forwardTo`. */
+  peer(forwardTo?: BrokerId): TransactionPeer {
+    return new RemotePeer((call) => this.#call(call, forwardTo));
   }
 
   close(): void {
     this.#drop('This broker is stopping.');
   }
 
-  #call(call: NonNullable<WireCall['call']>): Promise<PeerAnswer> {
+  #call(call: Question, forwardTo: BrokerId | undefined): Promise<PeerAnswer> {
     if (this.#unanswered.size >= MAX_UNANSWERED)
       throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `${MAX_UNANSWERED} calls are waiting for another broker. Try again.`);
     this.#correlation = (this.#correlation + 1) >>> 0;
     const correlation = this.#correlation;
     if (this.#unsent.length === 0) this.#environment.nextTurn(() => this.#send());
-    this.#unsent.push({ correlation, call });
+    this.#unsent.push({ correlation, call, ...(forwardTo !== undefined && { forwardTo }) });
     this.#timer ??= this.#environment.after(PEER_CALL_MS / 2, () => this.#expire());
     const sinceMs = this.#environment.monotonicMs();
     return new Promise((resolve, reject) => this.#unanswered.set(correlation, { sinceMs, resolve, reject }));
@@ -142,6 +128,34 @@ export class TransactionLink implements TransactionPeer {
     const error = new FlotillaError('NETWORK_EXCEPTION', `The call to another broker failed. ${sentenceOf(why)} Try again.`);
     for (const { reject } of this.#unanswered.values()) reject(error);
     this.#unanswered.clear();
+  }
+}
+
+class RemotePeer implements TransactionPeer {
+  readonly #call: (call: Question) => Promise<PeerAnswer>;
+
+  constructor(call: (call: Question) => Promise<PeerAnswer>) {
+    this.#call = call;
+  }
+
+  async enlist({ transactionalId, producerId, epoch, partition, adds }: Enlistment, metadataIndex: number): Promise<number> {
+    const producer = { transactionalId, producerId: BigInt(producerId), epoch };
+    const value = { producer, partition: partitionToWire(partition), adds, metadataIndex: BigInt(metadataIndex) };
+    return (await this.#call({ case: 'enlist', value })).serial;
+  }
+
+  async writeMarker(partition: PartitionKey, { producerId, epoch, serial, outcome }: Marker): Promise<void> {
+    const value = { partition: partitionToWire(partition), producerId: BigInt(producerId), epoch, serial, commit: outcome === 'commit' };
+    await this.#call({ case: 'marker', value });
+  }
+
+  async findHolders(coordinator: number, asked: readonly Writer[]): Promise<readonly string[]> {
+    const writers = asked.map(({ partition, producerId }) => ({ partition: partitionToWire(partition), producerId: BigInt(producerId) }));
+    return (await this.#call({ case: 'findHolders', value: { coordinator, writers } })).holders;
+  }
+
+  async abort(transactionalId: string, epoch: number): Promise<void> {
+    await this.#call({ case: 'abort', value: { transactionalId, epoch } });
   }
 }
 

@@ -1,7 +1,7 @@
 /** The serving side of TransactionPeers. */
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
-import { topicIdFromBytes } from '../../base/ids.ts';
+import { type BrokerId, topicIdFromBytes } from '../../base/ids.ts';
 import { type PartitionKey, partitionKey } from '../../coordinator/group/partition-key.ts';
 import type { TopicPartition } from '../../gen/flotilla/v1/common_pb.ts';
 import {
@@ -18,8 +18,8 @@ import { answerError } from './wire.ts';
 
 type Answer = Omit<MessageInitShape<typeof PeerAnswerSchema>, '$typeName'>;
 
-/** The caller limits its calls in flight, which also bounds the work that waits here. */
-export function transactionPeersHandler(context: BrokerContext, local: TransactionPeer): [string, StreamHandler] {
+/** The caller limits its calls in flight, which also bounds the work that waits here. A call is passed on once at most. */
+export function transactionPeersHandler(context: BrokerContext, peerAt: (broker: BrokerId) => TransactionPeer): [string, StreamHandler] {
   return streamHandler(TransactionPeers.method.exchange, (responder, { listener }) => {
     let answers: Answer[] = [];
     const send = () => {
@@ -31,8 +31,8 @@ export function transactionPeersHandler(context: BrokerContext, local: Transacti
     };
     return {
       message({ calls }) {
-        for (const { correlation, call } of calls)
-          carryOut(local, call).then(
+        for (const { correlation, call, forwardTo = context.config.nodeId } of calls)
+          carryOut(peerAt(forwardTo as BrokerId), call).then(
             (answer) => respond({ ...answer, correlation }),
             (error: unknown) => respond({ correlation, error: answerError(context, listener, error) }),
           );
@@ -43,15 +43,15 @@ export function transactionPeersHandler(context: BrokerContext, local: Transacti
   });
 }
 
-async function carryOut(local: TransactionPeer, call: PeerCall['call']): Promise<Answer> {
+async function carryOut(peer: TransactionPeer, call: PeerCall['call']): Promise<Answer> {
   switch (call.case) {
     case 'enlist': {
       const { producer, partition, adds, metadataIndex } = call.value;
-      return { serial: await local.enlist({ ...producerFromWire(producer), partition: keyOf(partition), adds }, Number(metadataIndex)) };
+      return { serial: await peer.enlist({ ...producerFromWire(producer), partition: keyOf(partition), adds }, Number(metadataIndex)) };
     }
     case 'marker': {
       const { partition, producerId, epoch, serial, commit } = call.value;
-      await local.writeMarker(keyOf(partition), { producerId: Number(producerId), epoch, serial, outcome: commit ? 'commit' : 'abort' });
+      await peer.writeMarker(keyOf(partition), { producerId: Number(producerId), epoch, serial, outcome: commit ? 'commit' : 'abort' });
       return {};
     }
     case 'findHolders': {
@@ -59,10 +59,10 @@ async function carryOut(local: TransactionPeer, call: PeerCall['call']): Promise
         partition: keyOf(partition),
         producerId: Number(producerId),
       }));
-      return { holders: [...(await local.findHolders(call.value.coordinator, writers))] };
+      return { holders: [...(await peer.findHolders(call.value.coordinator, writers))] };
     }
     case 'abort':
-      await local.abort(call.value.transactionalId, call.value.epoch);
+      await peer.abort(call.value.transactionalId, call.value.epoch);
       return {};
     default:
       throw new FlotillaError('UNSUPPORTED_VERSION', 'This broker does not support the call. Upgrade it.');

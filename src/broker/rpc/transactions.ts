@@ -11,7 +11,7 @@ import {
 import type { ProducerIdentity } from '../../record/marker.ts';
 import type { UnaryHandler } from '../../rpc/types.ts';
 import type { BrokerContext } from '../operations/context.ts';
-import type { DescribedTransaction, TransactionOperations } from '../operations/transactions.ts';
+import type { DescribedTransaction, ListPosition, TransactionOperations } from '../operations/transactions.ts';
 import { answering } from './answering.ts';
 
 const { method } = Transactions;
@@ -39,9 +39,16 @@ export function transactionHandlers(context: BrokerContext, transactions: Transa
       const how = { outcome: commit ? 'commit' : 'abort', raisesEpoch: true, awaitsMarkers: awaitMarkers } as const;
       return { producer: identityToWire(await transactions.end(producerFromWire(producer), how, call)) };
     }),
-    answering(context, method.listTransactions, async ({ openOnly }, call) => ({
-      transactions: (await transactions.list(call, { openOnly })).map(toWire),
-    })),
+    answering(context, method.listTransactions, async ({ openOnly, pageToken }, call) => {
+      const page = pageToken === undefined ? undefined : { from: positionOf(pageToken) };
+      const listed: ReturnType<typeof toWire>[] = [];
+      const { coverage, next } = await transactions.list(call, { openOnly, page }, (slice) => listed.push(...slice.map(toWire)));
+      return {
+        transactions: listed,
+        coverage: { ...coverage, partitions: [...coverage.partitions] },
+        nextPageToken: next === undefined ? '' : `${next.partition}:${next.after}`,
+      };
+    }),
     answering(context, method.describeTransaction, async ({ transactionalId }, call) => ({
       transaction: toWire(await transactions.describe(transactionalId, call)),
     })),
@@ -56,6 +63,17 @@ export function producerFromWire(producer: WireProducer | undefined): Transactio
   if (producer === undefined)
     throw new FlotillaError('INVALID_REQUEST', 'The request names no producer. Set it to the producer that InitProducer returned.');
   return { transactionalId: producer.transactionalId, producerId: Number(producer.producerId), epoch: producer.epoch };
+}
+
+/** Throws INVALID_REQUEST. */
+function positionOf(pageToken: string): ListPosition | undefined {
+  if (pageToken === '') return undefined;
+  const [, partition, after] = /^(\d{1,9}):(.+)$/s.exec(pageToken) ?? [];
+  if (after !== undefined) return { partition: Number(partition), after };
+  throw new FlotillaError(
+    'INVALID_REQUEST',
+    'The page token is not valid. Use an empty one, or the next_page_token of the previous response.',
+  );
 }
 
 function identityToWire({ producerId, epoch }: ProducerIdentity) {

@@ -13,8 +13,8 @@ import { CoordinatorTopic, type CoordinatorTopicRooms } from '../coordinators/to
 import { Rounds } from '../time/rounds.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 
-/** The limit on transactional ids per coordinator. Its checkpoint holds them all. */
-const MAX_IDS = 20_000;
+/** The limit on the transactional ids of one coordinator. Each takes its length and about 35 bytes, in memory and in a checkpoint. */
+const MAX_IDS_BYTES = 256 << 20;
 /** Kafka Connect builds an id from the names of its group, a connector and a task. */
 const MAX_ID_LENGTH = 1_000;
 
@@ -55,7 +55,17 @@ export class TransactionCoordinators extends CoordinatorHost<TransactionCoordina
       coordinated: 'transactional id',
       metadata,
       open: (partition) =>
-        TransactionCoordinator.open({ partition, environment, log, checksum, wallClockMs, maxIds: MAX_IDS, writeMarker, ended, failed }),
+        TransactionCoordinator.open({
+          partition,
+          environment,
+          log,
+          checksum,
+          wallClockMs,
+          maxBytes: MAX_IDS_BYTES,
+          writeMarker,
+          ended,
+          failed,
+        }),
     });
     this.#options = options;
     this.#ended = counts;

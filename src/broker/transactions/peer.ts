@@ -2,7 +2,6 @@
 import type { Clock } from '../../base/environment.ts';
 import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
 import { numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
-import { isOpen } from '../../coordinator/transaction/image.ts';
 import type { Enlistment, Participant } from '../../coordinator/transaction/participant.ts';
 import type { Marker } from '../../record/marker.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
@@ -19,7 +18,7 @@ export interface Writer {
   readonly partition: PartitionKey;
 }
 
-/** The called broker answers or refuses, and does not forward the call. Every call is safe to repeat. */
+/** The called broker answers or refuses, and does not look for the leader. Every call is safe to repeat. */
 export interface TransactionPeer {
   /** Resolves with the transaction's serial. `metadataIndex` is an index at which the metadata includes the partition. */
   enlist(enlistment: Enlistment, metadataIndex: number): Promise<number>;
@@ -55,7 +54,7 @@ export class LocalPeer implements TransactionPeer {
 
   async findHolders(coordinator: number, writers: readonly Writer[]): Promise<readonly string[]> {
     const image = await this.#options.coordinators.at(coordinator).read((newest) => newest);
-    const open = new Map([...image.values()].filter(isOpen).map((transaction) => [transaction.producerId, transaction]));
+    const open = new Map([...image.open.values()].map((transaction) => [transaction.producerId, transaction]));
     return writers.map(({ producerId, partition }) => {
       const transaction = open.get(producerId);
       return transaction?.partitions.has(partition) ? transaction.transactionalId : '';

@@ -14,6 +14,7 @@ import { imageOfTopic } from '../coordinators/topic.ts';
 import type { Partitions } from '../partition/partitions.ts';
 import { checkTransactionalId, checkTransactionsLevel } from './coordinators.ts';
 import type { TransactionPeer, Writer } from './peer.ts';
+import type { Routes } from './routes.ts';
 
 /** How long a participant looks for a coordinator, in milliseconds. Its client tries again after that. */
 const FIND_COORDINATOR_MS = 5_000;
@@ -28,7 +29,7 @@ export interface TransactionRouterOptions {
   readonly environment: Environment;
   readonly log: Logger;
   readonly partitions: Partitions;
-  readonly peerAt: (broker: BrokerId) => TransactionPeer;
+  readonly routes: Pick<Routes, 'call'>;
 }
 
 export class TransactionRouter {
@@ -85,13 +86,13 @@ export class TransactionRouter {
    * Retries until the marker has committed, the topic is deleted, or the signal fires. No error justifies leaving a transaction half done.
    */
   async writeMarker(partition: PartitionKey, marker: Marker, metadataIndex: number, signal: AbortSignal): Promise<void> {
-    const { metadata, log } = this.#options;
+    const { metadata, log, routes } = this.#options;
     for (let tries = 0; !signal.aborted; tries++) {
       const topic = metadata.image.topics.get(topicOf(partition));
       // Older metadata may simply not include the topic yet.
       if (topic === undefined && metadata.image.index >= metadataIndex) return;
       try {
-        return await this.#leaderOf(topic, numberOf(partition)).writeMarker(partition, marker);
+        return await routes.call(this.#leaderOf(topic, numberOf(partition)), (peer) => peer.writeMarker(partition, marker));
       } catch (error) {
         if (error instanceof InvariantError) throw error;
         if (tries === TRIES_BEFORE_WARNING)
@@ -106,12 +107,12 @@ export class TransactionRouter {
     signal: AbortSignal | undefined,
     ask: (peer: TransactionPeer) => Promise<T>,
   ): Promise<T> {
-    const { environment, metadata } = this.#options;
+    const { environment, metadata, routes } = this.#options;
     const deadlineMs = environment.monotonicMs() + FIND_COORDINATOR_MS;
     for (let tries = 0; ; tries++) {
       try {
         const topic = this.#topic();
-        return await ask(this.#leaderOf(topic, choose(topic.partitions.length)));
+        return await routes.call(this.#leaderOf(topic, choose(topic.partitions.length)), ask);
       } catch (error) {
         if (!(error instanceof FlotillaError) || !error.retriable) throw error;
         checkTransactionsLevel(metadata.image.featureLevel);
@@ -131,10 +132,10 @@ export class TransactionRouter {
     throw new FlotillaError('COORDINATOR_NOT_AVAILABLE', `This broker does not know ${TRANSACTIONS_TOPIC} yet.`);
   }
 
-  #leaderOf(topic: TopicImage | undefined, partition: number): TransactionPeer {
+  #leaderOf(topic: TopicImage | undefined, partition: number): BrokerId {
     const image = topic?.partitions[partition];
     const leader = topic && image && (this.#options.partitions.newerLeader(topic.topicId, image) ?? image).leader;
-    if (leader !== undefined) return this.#options.peerAt(leader);
+    if (leader !== undefined) return leader;
     throw new FlotillaError('LEADER_NOT_AVAILABLE', 'The partition has no leader at the moment.');
   }
 

@@ -1,8 +1,8 @@
 /** Asks every live broker which groups or transactional ids it coordinates. */
 import type { DescMethod, MessageShape } from '@bufbuild/protobuf';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import type { BrokerNode, Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
-import { type CallOptions, fromWire, withRetries } from '../cluster/calls.ts';
+import type { BrokerNode, Coverage, Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
+import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, fromWire, withRetries } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { askMetadata, PAGE_TIMEOUT_MS } from '../cluster/each-broker.ts';
 import { NO_TOPIC } from '../cluster/metadata-cache.ts';
@@ -16,19 +16,63 @@ interface Question<M extends DescMethod> {
   readonly method: M;
   readonly request: MessageShape<M['input']>;
   readonly errorOf: (answer: MessageShape<M['output']>) => WireError | undefined;
+  /** Returns the request for the next page, if there is one. */
+  readonly next?: (answer: MessageShape<M['output']>) => MessageShape<M['input']> | undefined;
 }
 
-/** Retries all brokers if one does not respond, because the result would be incomplete. */
+/**
+ * Returns every page of every broker. Retries all brokers if one does not respond, or if no broker answers for some coordinator, because
+ * the result would be incomplete.
+ */
 export function askEveryCoordinator<M extends DescMethod>(
   cluster: Cluster,
   question: Question<M>,
   options: CallOptions,
 ): Promise<MessageShape<M['output']>[]> {
+  const deadlineMs = cluster.environment.monotonicMs() + (options.timeoutMs ?? DEFAULT_CALL_TIMEOUT_MS);
   return withRetries(cluster, options, async (_address, timeoutMs, signal) => {
     const { brokers } = await askMetadata(cluster, [NO_TOPIC], { timeoutMs, signal });
     const live = brokers.filter(({ alive, address }) => alive && address !== '');
-    return Promise.all(live.map((broker) => askOne(cluster, broker, question, signal)));
+    const answers = (await Promise.all(live.map((broker) => askForPages(cluster, broker, question, deadlineMs, signal)))).flat();
+    checkCoverage(
+      answers.map((answer) => (answer as { readonly coverage?: Coverage }).coverage),
+      question.coordinated,
+    );
+    return answers;
   });
+}
+
+/** Nothing can be checked if a broker's release does not report its coverage. */
+function checkCoverage(coverages: readonly (Coverage | undefined)[], coordinated: string): void {
+  if (!coverages.every((coverage) => coverage !== undefined)) return;
+  const covered = new Set(coverages.flatMap(({ partitions }) => partitions));
+  const count = coverages.reduce((most, { partitionCount }) => Math.max(most, partitionCount), 0);
+  if (covered.size >= count) return;
+  throw new FlotillaError(
+    'COORDINATOR_NOT_AVAILABLE',
+    `The list of ${coordinated} would be incomplete, because ${count - covered.size} of their ${count} coordinators have no leader. Run flotilla cluster health to see why.`,
+  );
+}
+
+async function askForPages<M extends DescMethod>(
+  cluster: Cluster,
+  broker: BrokerNode,
+  question: Question<M>,
+  deadlineMs: number,
+  signal: AbortSignal,
+): Promise<MessageShape<M['output']>[]> {
+  const pages: MessageShape<M['output']>[] = [];
+  for (let request: Question<M>['request'] | undefined = question.request; request !== undefined; ) {
+    if (pages.length > 0 && cluster.environment.monotonicMs() >= deadlineMs)
+      throw new FlotillaError(
+        'REQUEST_TIMED_OUT',
+        `Broker ${broker.brokerId} was still listing its ${question.coordinated}. Allow more time.`,
+      );
+    const page: MessageShape<M['output']> = await askOne(cluster, broker, { ...question, request }, signal);
+    pages.push(page);
+    request = question.next?.(page);
+  }
+  return pages;
 }
 
 async function askOne<M extends DescMethod>(

@@ -58,8 +58,10 @@ export async function listTransactions(cluster: Cluster, openOnly: boolean, opti
   const question = {
     coordinated: 'transactions',
     method: Transactions.method.listTransactions,
-    request: create(ListTransactionsRequestSchema, { openOnly }),
+    request: create(ListTransactionsRequestSchema, { openOnly, pageToken: '' }),
     errorOf: ({ error }: ListTransactionsResponse) => error,
+    next: ({ nextPageToken: pageToken }: ListTransactionsResponse) =>
+      pageToken === '' ? undefined : create(ListTransactionsRequestSchema, { openOnly, pageToken }),
   };
   return joined(await askEveryCoordinator(cluster, question, options));
 }

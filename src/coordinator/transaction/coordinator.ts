@@ -6,6 +6,7 @@ import { must } from '../../base/assert.ts';
 import type { Environment, Logger, Timer } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/shown.ts';
+import { slicesOf } from '../../base/slices.ts';
 import type { ReplicaOwner } from '../../raft/types.ts';
 import type { ProducerIdentity } from '../../record/marker.ts';
 import { StateMachineRuntime } from '../../rsm/runtime.ts';
@@ -24,15 +25,16 @@ import {
   type EndRequest,
   endTransaction,
   type InitRequest,
-  idleIds,
   initProducer,
 } from './decisions.ts';
 import { Endings, type WriteMarker } from './endings.ts';
-import { isEnding, isOpen, type Transaction, type TransactionsImage } from './image.ts';
-import { applyRecords, type TransactionRecord, transactionsMachine } from './machine.ts';
+import { TransactionsImage } from './image.ts';
+import { transactionsMachine } from './machine.ts';
+import type { TransactionRecord } from './records.ts';
+import { isEnding, isOpen, type Transaction } from './transaction.ts';
 
-/** The maximum number of ids that one decision removes. */
-const EXPIRED_TOGETHER = 100;
+/** The number of ids that expiry looks at in one turn of the event loop. */
+const EXPIRED_TOGETHER = 200;
 /** A completion waits this long to share the entry of the producer's next request. */
 const COMPLETION_DELAY_MS = 200;
 const RETRY_MS = 100;
@@ -45,8 +47,8 @@ export interface TransactionCoordinatorOptions {
   readonly checksum: (payload: Uint8Array) => number;
   /** Milliseconds since the epoch. Used for display, and to compute the remaining timeout when the coordinator changes. */
   readonly wallClockMs: () => number;
-  /** Beyond this many transactional ids, those that have been idle for longest expire early. */
-  readonly maxIds: number;
+  /** New transactional ids are refused while the known ones take this many bytes. */
+  readonly maxBytes: number;
   readonly writeMarker: WriteMarker;
   /** Called for each transaction that this coordinator ends. */
   readonly ended: (how: 'commit' | AbortCause) => void;
@@ -99,7 +101,7 @@ export class TransactionCoordinator {
       observer: {
         applied: ({ delta }) => coordinator.#follow(delta),
         restored: () => {},
-        activeChanged: (active) => (active ? coordinator.#follow(coordinator.#runtime.state.keys()) : coordinator.#resign()),
+        activeChanged: (active) => (active ? coordinator.#follow(coordinator.#runtime.state.open.keys()) : coordinator.#resign()),
         failed,
       },
     });
@@ -130,21 +132,21 @@ export class TransactionCoordinator {
   /** Counts from the locally applied state. */
   get counts(): { readonly ids: number; readonly open: number } {
     const { state } = this.#runtime;
-    return { ids: state.size, open: [...state.values()].filter(isOpen).length };
+    return { ids: state.size, open: state.open.size };
   }
 
   get #runtime(): StateMachineRuntime<TransactionsImage, TransactionRecord, readonly string[]> {
     return must(this.#loaded, 'open() has loaded the runtime');
   }
 
+  /** Also throws POLICY_VIOLATION, for a new id that there is no room for. */
   initProducer(request: InitRequest, terms: RequestTerms): Promise<ProducerIdentity> {
-    const { maxIds } = this.#options;
     return this.#ask(request.transactionalId, terms, (known, at, image) => {
-      const decision = initProducer(known, request, at);
-      if (known !== undefined || image.size < maxIds || 'needs' in decision) return decision;
-      const removed = removals(idleIds(image));
-      if (removed.length > 0) return { ...decision, records: [...removed, ...decision.records] };
-      throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `This coordinator has ${maxIds} open transactions. Try again.`);
+      if (known !== undefined || image.bytes < this.#options.maxBytes) return initProducer(known, request, at);
+      throw new FlotillaError(
+        'POLICY_VIOLATION',
+        `The coordinator of ${quoted(request.transactionalId)} has ${image.size} transactional ids, and no room for another until some expire. Reuse ids, or lower transactional.id.expiration.ms.`,
+      );
     });
   }
 
@@ -172,7 +174,7 @@ export class TransactionCoordinator {
 
   /** Resolves when readers can see how the id's last transaction ended, or after about a second. */
   async untilVisible(transactionalId: string): Promise<void> {
-    const known = this.#runtime.newest.get(transactionalId);
+    const known = this.#runtime.newest.open.get(transactionalId);
     if (this.active && known !== undefined && isEnding(known) && !this.#hasAllMarkers(known)) await this.#endings.wait(transactionalId);
   }
 
@@ -187,16 +189,15 @@ export class TransactionCoordinator {
     return { transaction, ageMs, awaited: this.#endings.awaited(transaction) };
   }
 
-  /** Removes the ids that have not been used since `beforeMs`. */
+  /** Removes the ids that have not been used since `beforeMs`. Stops early if this broker stops coordinating. */
   async expire(beforeMs: number): Promise<void> {
     const isDue = (known: Transaction | undefined) => known !== undefined && !isOpen(known) && known.updatedAtMs <= beforeMs;
-    const due = [...this.#runtime.state.values()].filter(isDue);
-    const remove = ({ transactionalId }: Transaction) =>
-      this.#queue.decide((image) => ({
-        records: isDue(image.get(transactionalId)) ? [{ type: 'removed', transactionalId }] : [],
-        answer: 0,
-      }));
-    await Promise.all(due.map(remove));
+    for await (const slice of slicesOf(this.#runtime.state.values(), this.#options.environment, EXPIRED_TOGETHER)) {
+      if (!this.active) return;
+      const due = slice.filter(isDue).map(({ transactionalId }) => ({ type: 'removed', transactionalId }) as const);
+      if (due.length > 0)
+        await this.#queue.decide((image) => ({ records: due.filter((each) => isDue(image.get(each.transactionalId))), answer: 0 }));
+    }
   }
 
   async close(): Promise<void> {
@@ -225,13 +226,13 @@ export class TransactionCoordinator {
     const known = image.get(id);
     if (known === undefined || !this.#hasAllMarkers(known)) return decide(known, at, image);
     const record = completion(known, at.nowMs);
-    const decision = decide(applyRecords(image, [record]).get(id), at, image);
+    const decision = decide(image.applied([record]).get(id), at, image);
     return { ...decision, records: [record, ...decision.records] };
   }
 
   #completed(transaction: Transaction): Transaction {
     if (!this.#hasAllMarkers(transaction)) return transaction;
-    const completed = applyRecords(transactionsMachine.empty, [completion(transaction, this.#nowMs())]);
+    const completed = TransactionsImage.empty.applied([completion(transaction, this.#nowMs())]);
     return must(completed.get(transaction.transactionalId), 'a completion keeps its id');
   }
 
@@ -248,7 +249,7 @@ export class TransactionCoordinator {
   #follow(ids: Iterable<string>): void {
     if (!this.active) return;
     for (const id of ids) {
-      const known = this.#runtime.state.get(id);
+      const known = this.#runtime.state.open.get(id);
       this.#timers.get(id)?.cancel();
       this.#timers.delete(id);
       if (known !== undefined && isEnding(known)) this.#endings.begin(known);
@@ -285,10 +286,6 @@ export class TransactionCoordinator {
   #nowMs(): number {
     return Math.max(0, Math.floor(this.#options.wallClockMs()));
   }
-}
-
-function removals(idle: readonly Transaction[]): TransactionRecord[] {
-  return idle.slice(0, EXPIRED_TOGETHER).map(({ transactionalId }) => ({ type: 'removed', transactionalId }));
 }
 
 export function notFound(transactionalId: string): FlotillaError {

@@ -3,7 +3,7 @@ import type { Scheduler } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Decision } from './decisions.ts';
 import type { TransactionsImage } from './image.ts';
-import { applyRecords, type TransactionRecord } from './machine.ts';
+import type { TransactionRecord } from './records.ts';
 
 /** The maximum number of waiting requests. More are refused with THROTTLING_QUOTA_EXCEEDED. */
 export const MAX_WAITING = 50_000;
@@ -71,7 +71,7 @@ export class DecisionQueue {
           resolve(decision);
           continue;
         }
-        image = applyRecords(image, decision.records);
+        image = image.applied(decision.records);
         for (const record of decision.records) bytes += sizeBound(record);
         records.push(...decision.records);
         parked.push({ settle: () => resolve(decision), reject });

@@ -6,9 +6,9 @@ import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/shown.ts';
 import { nextSerial, type ProducerIdentity, type TransactionOutcome } from '../../record/marker.ts';
 import type { PartitionKey } from '../group/partition-key.ts';
-import { isEnding, isOpen, LAST_EPOCH, type Transaction, type TransactionStatus, type TransactionsImage } from './image.ts';
-import type { TransactionRecord } from './machine.ts';
 import type { TransactionalProducer } from './participant.ts';
+import type { TransactionRecord } from './records.ts';
+import { isEnding, LAST_EPOCH, type Transaction, type TransactionStatus } from './transaction.ts';
 
 /** The maximum number of partitions in a transaction. */
 export const MAX_PARTITIONS = 20_000;
@@ -129,11 +129,6 @@ export function abortOngoing(known: Transaction | undefined, cause: AbortCause, 
 /** Completes a transaction that {@link isEnding}, once every partition has its marker. */
 export function completion(transaction: Transaction, nowMs: number): TransactionRecord {
   return statusRecord(transaction, { nowMs }, { state: transaction.state === 'committing' ? 'committed' : 'aborted' });
-}
-
-/** Returns the ids without an open transaction, longest idle first. */
-export function idleIds(image: TransactionsImage): Transaction[] {
-  return [...image.values()].filter((each) => !isOpen(each)).sort((a, b) => a.updatedAtMs - b.updatedAtMs);
 }
 
 export function alreadyCommitted(transactionalId: string): FlotillaError {

@@ -1,54 +1,131 @@
-/** The immutable state of a transaction coordinator: the producer and the newest transaction of each transactional id. */
-import type { PersistentMap } from '../../metadata/persistent-map.ts';
-import type { Marker, ProducerIdentity } from '../../record/marker.ts';
+/**
+ * The immutable state of a transaction coordinator. Flink uses a new transactional id for each checkpoint and subtask, so there may be
+ * millions. An idle id is therefore kept as the encoded record of its status. Ids that are in use are objects, which change faster.
+ */
+import { must } from '../../base/assert.ts';
+import { concat } from '../../base/bytes.ts';
+import { SortedRecords } from '../../base/sorted-records.ts';
+import { PersistentMap } from '../../metadata/persistent-map.ts';
+import { decodeRecords, encodeRecords } from '../../rsm/codec.ts';
 import type { PartitionKey } from '../group/partition-key.ts';
+import { codec, isIdleStatus, recordLayout, type TransactionRecord } from './records.ts';
+import { isOpen, type Transaction, type TransactionStatus } from './transaction.ts';
 
-/** The order is part of the log format. In `committing` and `aborting`, the outcome is decided and markers are being written. */
-export const transactionStates = ['empty', 'ongoing', 'committing', 'aborting', 'committed', 'aborted'] as const;
-export type TransactionState = (typeof transactionStates)[number];
+const NO_PARTITIONS = PersistentMap.empty<PartitionKey, true>();
+/** When this many idle ids are objects, they are all encoded. */
+const ENCODED_TOGETHER = 128;
+const textEncoder = new TextEncoder();
 
-/** No producer gets this epoch. It is reserved for the marker that fences the previous epoch. */
-export const LAST_EPOCH = 32_767;
+type ById = PersistentMap<string, Transaction>;
 
-/** The state of a transactional id, without its partitions. */
-export interface TransactionStatus extends ProducerIdentity {
-  readonly transactionalId: string;
-  /**
-   * The owner's identity before its epoch was raised, which the owner may still be using. Undefined once it has used the new epoch, or if
-   * another producer took the id.
-   */
-  readonly previous: ProducerIdentity | undefined;
-  readonly timeoutMs: number;
-  readonly state: TransactionState;
-  /** The serial of the newest transaction, or 0 before the first. */
-  readonly serial: number;
-  /** Milliseconds since the epoch. */
-  readonly startedAtMs: number;
-  readonly updatedAtMs: number;
+export class TransactionsImage {
+  static readonly empty = new TransactionsImage(SortedRecords.empty(recordLayout), PersistentMap.empty(), PersistentMap.empty(), 0);
+  /** The status of an id that is also an object may be outdated. */
+  readonly #encoded: SortedRecords;
+  /** The idle ids that have changed since they were encoded. */
+  readonly #changed: ById;
+  /** The transactions that are open, by transactional id. */
+  readonly open: ById;
+  /** The number of transactional ids. */
+  readonly size: number;
+
+  private constructor(encoded: SortedRecords, changed: ById, open: ById, size: number) {
+    this.#encoded = encoded;
+    this.#changed = changed;
+    this.open = open;
+    this.size = size;
+  }
+
+  /** The image that the encoded records build. Only those of open transactions are decoded, if they are sorted. */
+  static decode(bytes: Uint8Array): TransactionsImage {
+    const { records, rest } = SortedRecords.load(recordLayout, bytes, (at) => isIdleStatus(bytes, at));
+    const none = TransactionsImage.empty.open;
+    return new TransactionsImage(records, none, none, records.size).applied(decodeRecords(codec, concat(rest)));
+  }
+
+  /** The memory that the encoded ids take. */
+  get bytes(): number {
+    return this.#encoded.bytes;
+  }
+
+  get(transactionalId: string): Transaction | undefined {
+    const known = this.open.get(transactionalId) ?? this.#changed.get(transactionalId);
+    if (known !== undefined) return known;
+    const encoded = this.#encoded.get(textEncoder.encode(transactionalId));
+    return encoded && withoutPartitions(statusOf(encoded));
+  }
+
+  /** Sorted by the UTF-8 bytes of their ids. With `after`, begins after that id. */
+  *values(after?: string): Generator<Transaction, undefined> {
+    const all = withRecords(this.#encoded, [...this.#changed.values(), ...this.open.values()].map(withoutPartitions));
+    for (const encoded of all.records(after === undefined ? undefined : textEncoder.encode(after))) {
+      const status = statusOf(encoded);
+      yield (isOpen(status) ? this.open.get(status.transactionalId) : undefined) ?? withoutPartitions(status);
+    }
+  }
+
+  applied(records: readonly TransactionRecord[]): TransactionsImage {
+    return records.reduce<TransactionsImage>((image, record) => image.#with(record), this);
+  }
+
+  /** The encoded records that rebuild this image, sorted by id, in pieces. */
+  encode(): Iterable<Uint8Array> {
+    return withRecords(this.#encoded, [...this.#changed.values(), ...this.open.values()]).pages();
+  }
+
+  #with(record: TransactionRecord): TransactionsImage {
+    const [encoded, changed, { open, size }] = [this.#encoded, this.#changed, this];
+    if (record.type === 'status') return this.#withStatus(record.status);
+    const id = record.transactionalId;
+    if (record.type === 'removed')
+      return new TransactionsImage(encoded.without(textEncoder.encode(id)), changed.without(id), open.without(id), size - this.#count(id));
+    const before = must(open.get(id), 'partitions are added to an open transaction', id);
+    const partitions = record.partitions.reduce((all, key) => all.with(key, true), before.partitions);
+    const metadataIndex = Math.max(before.metadataIndex, record.metadataIndex);
+    return new TransactionsImage(encoded, changed, open.with(id, { ...before, partitions, metadataIndex }), size);
+  }
+
+  #withStatus(status: TransactionStatus): TransactionsImage {
+    const id = status.transactionalId;
+    const size = this.size + 1 - this.#count(id);
+    if (isOpen(status)) {
+      const { partitions = NO_PARTITIONS, metadataIndex = 0 } = this.open.get(id) ?? {};
+      return new TransactionsImage(
+        this.#encoded,
+        this.#changed.without(id),
+        this.open.with(id, { ...status, partitions, metadataIndex }),
+        size,
+      );
+    }
+    const changed = this.#changed.with(id, withoutPartitions(status));
+    return changed.size < ENCODED_TOGETHER
+      ? new TransactionsImage(this.#encoded, changed, this.open.without(id), size)
+      : new TransactionsImage(withRecords(this.#encoded, changed.values()), PersistentMap.empty(), this.open.without(id), size);
+  }
+
+  /** 1 if the image has the id, or else 0. */
+  #count(id: string): number {
+    return Number(this.open.has(id) || this.#changed.has(id) || this.#encoded.get(textEncoder.encode(id)) !== undefined);
+  }
 }
 
-export interface Transaction extends TransactionStatus {
-  /** Empty unless it {@link isOpen}. */
-  readonly partitions: PersistentMap<PartitionKey, true>;
-  /**
-   * A metadata index at which all its partitions exist. A topic that is missing from metadata this recent was deleted, and needs no marker.
-   */
-  readonly metadataIndex: number;
+/** The record of a transaction's partitions has the same key as its status, so the two stay together. */
+function withRecords(encoded: SortedRecords, transactions: Iterable<Transaction>): SortedRecords {
+  let all = encoded;
+  for (const status of transactions) {
+    const { transactionalId, metadataIndex, partitions } = status;
+    const added =
+      partitions.size === 0 ? [] : [{ type: 'added', transactionalId, metadataIndex, partitions: [...partitions.keys()] } as const];
+    all = all.with(encodeRecords(codec, [{ type: 'status', status }, ...added]));
+  }
+  return all;
 }
 
-/** By transactional id. */
-export type TransactionsImage = PersistentMap<string, Transaction>;
-
-export function isEnding({ state }: Pick<TransactionStatus, 'state'>): boolean {
-  return state === 'committing' || state === 'aborting';
+function statusOf(encoded: Uint8Array): TransactionStatus {
+  const [record] = decodeRecords(codec, encoded);
+  return must(record?.type === 'status' ? record.status : undefined, 'an image holds only statuses');
 }
 
-/** Whether the transaction is ongoing or ending, so that readers may be waiting for it. */
-export function isOpen(transaction: Pick<TransactionStatus, 'state'>): boolean {
-  return transaction.state === 'ongoing' || isEnding(transaction);
-}
-
-/** Returns the marker of a transaction that {@link isEnding}. */
-export function markerOf({ producerId, epoch, serial, state }: TransactionStatus): Marker {
-  return { producerId, epoch, serial, outcome: state === 'committing' ? 'commit' : 'abort' };
+function withoutPartitions(status: TransactionStatus): Transaction {
+  return { ...status, partitions: NO_PARTITIONS, metadataIndex: 0 };
 }

@@ -1,7 +1,10 @@
 /** DescribeProducers: the idempotent producers that a partition remembers. */
-import { activeProducers } from '../../broker/operations/active-producers.ts';
-import { defineApi } from '../api.ts';
+import { slicesOf } from '../../base/slices.ts';
+import { type ActiveProducer, activeProducers } from '../../broker/operations/active-producers.ts';
+import { defineApi, type KafkaCall } from '../api.ts';
 import { outcomeOf } from '../errors.ts';
+import type { Written } from '../wire/codec.ts';
+import { LongArray, longArray } from '../wire/long-array.ts';
 import { int16, int32, int64, string } from '../wire/primitives.ts';
 import { array, from, nullable, struct } from '../wire/schema.ts';
 
@@ -18,7 +21,7 @@ const partition = struct({
   partitionIndex: int32,
   errorCode: int16,
   errorMessage: from(0, nullable(string), null),
-  activeProducers: array(producer),
+  activeProducers: longArray(producer),
 });
 
 export const describeProducers = defineApi({
@@ -28,21 +31,17 @@ export const describeProducers = defineApi({
   flexibleSince: 0,
   request: struct({ topics: array(struct({ name: string, partitionIndexes: array(int32) })) }),
   response: struct({ throttleTimeMs: from(0, int32), topics: array(struct({ name: string, partitions: array(partition) })) }),
-  answer: async ({ topics }, { operations, caller }) => ({
+  answer: async ({ topics }, call) => ({
     topics: await Promise.all(
       topics.map(async ({ name, partitionIndexes }) => {
         const asked = partitionIndexes.map((number) => ({ topic: name, partition: number }));
-        const outcomes = await activeProducers(operations.broker, caller, asked);
-        const partitions = outcomes.map(({ partition: partitionIndex, error, producers = [] }) => ({
-          ...{ partitionIndex, ...outcomeOf(error) },
-          activeProducers: producers.map(
-            ({ producerId, epoch, lastSequence, lastTimestampMs, currentTransactionStartOffset, lastSerial }) => ({
-              ...{ producerId, producerEpoch: epoch, lastSequence, lastTimestamp: lastTimestampMs },
-              // Flotilla's markers store the serial in the field where Kafka stores the coordinator epoch.
-              ...{ coordinatorEpoch: lastSerial, currentTxnStartOffset: currentTransactionStartOffset },
-            }),
-          ),
-        }));
+        const partitions: Written<typeof partition>[] = [];
+        for (const { partition: partitionIndex, error, producers = [] } of await activeProducers(
+          call.operations.broker,
+          call.caller,
+          asked,
+        ))
+          partitions.push({ partitionIndex, ...outcomeOf(error), activeProducers: await encoded(producers, call) });
         return { name, partitions };
       }),
     ),
@@ -54,3 +53,19 @@ export const describeProducers = defineApi({
     })),
   }),
 });
+
+async function encoded(
+  producers: Iterable<ActiveProducer>,
+  { operations, version }: KafkaCall,
+): Promise<LongArray<Written<typeof producer>>> {
+  const all = new LongArray(producer, { number: version, flexible: true });
+  for await (const slice of slicesOf(producers, operations.broker.environment))
+    all.add(
+      slice.map(({ producerId, epoch, lastSequence, lastTimestampMs, currentTransactionStartOffset, lastSerial }) => ({
+        ...{ producerId, producerEpoch: epoch, lastSequence, lastTimestamp: lastTimestampMs },
+        // Flotilla's markers store the serial in the field where Kafka stores the coordinator epoch.
+        ...{ coordinatorEpoch: lastSerial, currentTxnStartOffset: currentTransactionStartOffset },
+      })),
+    );
+  return all;
+}

@@ -5,9 +5,12 @@ import { defineApi } from '../api.ts';
 import { NO_ERROR } from '../errors.ts';
 import { coordinatorCall } from '../transactions/coordinator-call.ts';
 import { coordinatorCode } from '../transactions/errors.ts';
-import { knownStateNames, stateNames } from '../transactions/states.ts';
+import { idleStateNames, knownStateNames, stateNames } from '../transactions/states.ts';
+import { LongArray, longArray } from '../wire/long-array.ts';
 import { int16, int32, int64, string } from '../wire/primitives.ts';
 import { array, from, nullable, struct } from '../wire/schema.ts';
+
+const listing = struct({ transactionalId: string, producerId: int64, transactionState: string });
 
 export const listTransactions = defineApi({
   key: 66,
@@ -24,15 +27,20 @@ export const listTransactions = defineApi({
     throttleTimeMs: from(0, int32),
     errorCode: int16,
     unknownStateFilters: array(string),
-    transactionStates: array(struct({ transactionalId: string, producerId: int64, transactionState: string })),
+    transactionStates: longArray(listing),
   }),
   answer: async ({ stateFilters, producerIdFilters, durationFilter, transactionalIdPattern: pattern }, call) => {
-    const isWanted = transactionFilter({ producerIds: producerIdFilters, openForMs: durationFilter, pattern: pattern ?? '' });
+    const matches = transactionFilter({ producerIds: producerIdFilters, openForMs: durationFilter, pattern: pattern ?? '' });
     const states = new Set(stateFilters);
-    const listed = await call.operations.transactions.list(coordinatorCall(call));
-    const transactionStates = listed
-      .filter((transaction) => (states.size === 0 || states.has(stateNames[transaction.state])) && isWanted(transaction))
-      .map(({ transactionalId, producerId, state }) => ({ transactionalId, producerId, transactionState: stateNames[state] }));
+    const openOnly = durationFilter >= 0 || (states.size > 0 && !idleStateNames.some((name) => states.has(name)));
+    const transactionStates = new LongArray(listing, { number: call.version, flexible: true });
+    await call.operations.transactions.list(coordinatorCall(call), { openOnly }, (slice) =>
+      transactionStates.add(
+        slice
+          .filter((transaction) => (states.size === 0 || states.has(stateNames[transaction.state])) && matches(transaction))
+          .map(({ transactionalId, producerId, state }) => ({ transactionalId, producerId, transactionState: stateNames[state] })),
+      ),
+    );
     return { errorCode: NO_ERROR, unknownStateFilters: stateFilters.filter((name) => !knownStateNames.has(name)), transactionStates };
   },
   refuse: (error) => {

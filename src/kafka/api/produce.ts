@@ -5,7 +5,6 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { topicTarget } from '../../broker/access/rights/rights.ts';
 import type { AppendRequest } from '../../broker/operations/append.ts';
-import type { BrokerContext } from '../../broker/operations/context.ts';
 import type { Acks } from '../../broker/partition/partition.ts';
 import { RefusedRecordsError } from '../../broker/partition/refused-records.ts';
 import { defineApi, type KafkaCall, UnansweredRequestError } from '../api.ts';
@@ -110,24 +109,16 @@ async function appended(
       timeoutMs,
       transactionalId,
       addsPartition: version >= ADDS_SINCE,
+      // With KIP-890, each transaction has a new epoch, and so begins with sequence 0.
+      mayContinue: transactionalId === '' || version < ADDS_SINCE,
     };
     const { baseOffset, logAppendTimeMs, logStartOffset } = await session.appends.append(request);
     return { index, errorCode: NO_ERROR, baseOffset, logAppendTimeMs, logStartOffset };
   } catch (error) {
     const known = kafkaError(operations.broker, error);
-    const logStartOffset = known.cause.code === 'UNKNOWN_PRODUCER_ID' ? startOf(terms.topic, index, operations.broker) : -1;
     const told = terms.transactionalId === null ? known : { ...known, errorCode: produceCode(known, version) };
-    return { ...failed(index, told), logStartOffset, currentLeader: leaders.of(known) };
+    return { ...failed(index, told), currentLeader: leaders.of(known) };
   }
-}
-
-/**
- * Without the log start offset, Java producers resend the same batch forever instead of moving to a new epoch. -1 if the partition is no
- * longer here.
- */
-function startOf(topic: Terms['topic'], index: number, { partitions, metadata }: BrokerContext): number {
-  const topicId = typeof topic === 'string' ? topic : metadata.image.topicIds.get(topic.name);
-  return (topicId && partitions.get(topicId, index)?.logStartOffset) ?? -1;
 }
 
 /** Errors: INVALID_REQUIRED_ACKS. */

@@ -10,5 +10,8 @@ export const stateNames: Readonly<Record<TransactionState, string>> = {
   aborted: 'CompleteAbort',
 };
 
+/** The states of an id without an open transaction. */
+export const idleStateNames: readonly string[] = [stateNames.empty, stateNames.committed, stateNames.aborted];
+
 /** Kafka has two more states, which Flotilla never uses. */
 export const knownStateNames: ReadonlySet<string> = new Set([...Object.values(stateNames), 'PrepareEpochFence', 'Dead']);

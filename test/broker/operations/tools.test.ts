@@ -107,7 +107,8 @@ it('a partition lists its producers, with their last sequence and timestamp', as
   const { broker } = await world.served(1);
   const outcomes = await activeProducers(broker, call.caller, [written, { ...written, partition: 4 }]);
   expect(outcomes.map(codeOf)).toEqual([undefined, 'UNKNOWN_TOPIC_OR_PARTITION']);
-  expect(outcomes[0]?.producers).toEqual([
+  const producers = [...(outcomes[0]?.producers ?? [])];
+  expect(producers).toEqual([
     {
       producerId: expect.any(Number),
       epoch: 0,
@@ -117,7 +118,7 @@ it('a partition lists its producers, with their last sequence and timestamp', as
       currentTransactionStartOffset: -1,
     },
   ]);
-  expect(outcomes[0]?.producers?.[0]?.lastTimestampMs).toBeGreaterThan(0);
+  expect(producers[0]?.lastTimestampMs).toBeGreaterThan(0);
 });
 
 it('the metadata quorum reports each voter’s progress, whichever broker is asked', async () => {

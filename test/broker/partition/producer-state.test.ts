@@ -1,16 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  BATCHES_PER_PRODUCER,
-  MAX_PRODUCERS,
-  type ProducerBatch,
-  ProducerState,
-  sequenceAfter,
-} from '../../../src/broker/partition/producer-state.ts';
+import { BATCHES_PER_PRODUCER, type ProducerBatch, ProducerState } from '../../../src/broker/partition/producer-state.ts';
+import { RECENT_PRODUCERS } from '../../../src/broker/partition/producer-table.ts';
+import { sequenceAfter } from '../../../src/broker/partition/sequences.ts';
 
 /** A log of batches from several producers, with the producer state that follows it. */
 class Log {
-  readonly state = new ProducerState(0);
+  state = new ProducerState(0);
   batches: ProducerBatch[] = [];
   committed = 0;
 
@@ -18,8 +14,8 @@ class Log {
     return this.batches.at(-1)?.nextOffset ?? 0;
   }
 
-  send(producerId: number, epoch: number, firstSequence: number, count: number): number {
-    const original = this.state.check(producerId, epoch, firstSequence, count);
+  send(producerId: number, epoch: number, firstSequence: number, count: number, joinsInTerm?: number): number {
+    const original = this.state.check(producerId, epoch, firstSequence, count, joinsInTerm);
     if (original !== undefined) return original.baseOffset;
     const batch = {
       producerId,
@@ -33,6 +29,19 @@ class Log {
     this.batches.push(batch);
     this.state.append(batch);
     return batch.baseOffset;
+  }
+
+  /** Each producer commits one batch. */
+  crowd(firstId: number, count: number): void {
+    for (let id = firstId; id < firstId + count; id++) {
+      this.send(id, 0, 0, 1);
+      this.committed = this.end;
+      this.state.committed(this.end);
+    }
+  }
+
+  restart(): void {
+    this.state = ProducerState.decode(this.state.encode(this.end), this.end);
   }
 
   commit(count: number): void {
@@ -111,20 +120,6 @@ describe('ProducerState', () => {
     expect(state.check(1, 0, 2 ** 31 - 2, 4)?.baseOffset).toBe(10);
     expect(codeOf(() => state.check(1, 0, 3, 1))).toBe('OUT_OF_ORDER_SEQUENCE_NUMBER');
     expect(log.end).toBe(0);
-  });
-
-  it('evicts the producer that has been idle longest when it exceeds its limit', () => {
-    const log = new Log();
-    for (let id = 0; id <= MAX_PRODUCERS; id++) {
-      log.send(id, 0, 0, 1);
-      log.commit(1);
-      if (id === MAX_PRODUCERS - 1) log.send(0, 0, 1, 1);
-      log.commit(1);
-    }
-    expect(log.state.size).toBe(MAX_PRODUCERS);
-    expect(log.send(0, 0, 2, 1)).toBe(log.end - 1);
-    // Producer 1 was evicted. It had written before, so this batch must not be reported as a gap in its sequence.
-    expect(codeOf(() => log.send(1, 0, 1, 1))).toBe('UNKNOWN_PRODUCER_ID');
   });
 
   it('keeps all uncommitted batches and five committed ones', () => {
@@ -236,3 +231,108 @@ function expectKnown(log: Log, state: ProducerState): void {
     }
   }
 }
+
+describe('a partition with many producers', () => {
+  const DAY_MS = 86_400_000;
+
+  it('recognises a duplicate from each of them, also after a restart', () => {
+    const log = new Log();
+    log.crowd(0, 20_000);
+    for (const next of [1, 2]) {
+      expect([0, 1, 9_999, 19_999].map((id) => log.send(id, 0, 0, 1))).toEqual([0, 1, 9_999, 19_999]);
+      expect(log.send(5, 0, next, 1)).toBe(log.end - 1);
+      expect([log.state.size, new Set(Array.from(log.state.lastBatches(), ({ producerId }) => producerId)).size]).toEqual([20_000, 20_000]);
+      log.restart();
+    }
+  });
+
+  it('can undo the uncommitted batches of any of them', () => {
+    const log = new Log();
+    log.crowd(0, 2 * RECENT_PRODUCERS);
+    for (let id = 0; id < 2 * RECENT_PRODUCERS; id++) log.send(id, 0, 1, 1);
+    log.state.truncate(log.committed);
+    expect(Array.from(log.state.lastBatches()).filter(({ lastSequence }) => lastSequence === 0)).toHaveLength(2 * RECENT_PRODUCERS);
+  });
+
+  it('makes a duplicate wait for an entry that is at least as new as the original', () => {
+    const log = new Log();
+    log.crowd(0, RECENT_PRODUCERS + 10);
+    expect(log.state.check(4, 0, 0, 1)?.index).toBeGreaterThanOrEqual(5);
+  });
+
+  it('forgets a producer only when it has expired, and a restart does not reset that time', () => {
+    const log = new Log();
+    const remembered = () => [0, 1, 500].filter((id) => log.state.batchesOf(id) > 0);
+    log.crowd(0, RECENT_PRODUCERS + 100);
+    log.state.expire(DAY_MS, DAY_MS);
+    log.send(1, 0, 1, 1);
+    log.crowd(100_000, 2 * RECENT_PRODUCERS);
+    log.state.expire(1.5 * DAY_MS, DAY_MS);
+    log.restart();
+    log.state.expire(2 * DAY_MS - 1, DAY_MS);
+    expect(remembered()).toEqual([0, 1, 500]);
+    log.state.expire(2 * DAY_MS, DAY_MS);
+    expect(remembered()).toEqual([1, 500]);
+    log.state.expire(2.5 * DAY_MS, DAY_MS);
+    expect([remembered(), log.state.size]).toEqual([[], RECENT_PRODUCERS]);
+  });
+
+  it('refuses a new one at its limit, and goes on with the others', () => {
+    const log = new Log();
+    log.state = new ProducerState(0, undefined, 3);
+    log.crowd(0, 3);
+    expect(codeOf(() => log.send(3, 0, 0, 1))).toBe('THROTTLING_QUOTA_EXCEEDED');
+    expect([log.send(0, 0, 1, 1), log.send(1, 1, 0, 1)]).toEqual([3, 4]);
+  });
+});
+
+describe('a Kafka producer that the partition does not know', () => {
+  const [AGAIN, GAP] = ['NOT_ENOUGH_REPLICAS', 'OUT_OF_ORDER_SEQUENCE_NUMBER'];
+  /** Sends batches of ten records, and returns the offset or the error code of each. */
+  const sent = (log: Log, term: number | undefined, ...sequences: number[]) =>
+    sequences.map((sequence) => {
+      try {
+        return log.send(1, 0, sequence, 10, term);
+      } catch (error) {
+        return (error as { code: string }).code;
+      }
+    });
+
+  it('continues its sequence when it retries', () => {
+    expect(sent(new Log(), 1, 50, 60, 50, 60, 50)).toEqual([AGAIN, AGAIN, 0, 10, 0]);
+  });
+
+  it.each([0, 50])('keeps its order if its first batch, with sequence %i, was lost on the way', (first) => {
+    expect(sent(new Log(), 1, first + 10, first, first + 10, first, first + 10).slice(-2)).toEqual([0, 10]);
+  });
+
+  it('cannot pass an earlier batch that this leader has seen', () => {
+    const log = new Log();
+    expect(sent(log, 1, 50, 60, 60)).toEqual([AGAIN, AGAIN, AGAIN]);
+    // The first batch passes this check, and is then refused for another reason.
+    log.state.check(1, 0, 50, 10, 1);
+    expect(sent(log, 1, 60, 60)).toEqual([GAP, GAP]);
+  });
+
+  it('starts over in each term, because its first batch may be lost in each election', () => {
+    const log = new Log();
+    expect([1, 2, 3].flatMap((term) => sent(log, term, 10))).toEqual([AGAIN, AGAIN, AGAIN]);
+  });
+
+  it('is never told that a batch from before its first one is stored', () => {
+    const log = new Log();
+    sent(log, 1, 50);
+    for (let sequence = 50; sequence < 150; sequence += 10) {
+      sent(log, 1, sequence);
+      log.commit(1);
+    }
+    for (const _ of ['as it is', 'from a snapshot']) {
+      expect(sent(log, 1, 40, 50)).toEqual([GAP, 'DUPLICATE_SEQUENCE_NUMBER']);
+      log.restart();
+    }
+  });
+
+  it('is the only kind that may begin after sequence 0', () => {
+    expect(sent(new Log(), undefined, 50, 50)).toEqual([GAP, GAP]);
+  });
+});

@@ -3,8 +3,9 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { AbortedTransaction } from '../../../src/broker/partition/aborted-index.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
-import { MAX_PRODUCERS, ProducerState } from '../../../src/broker/partition/producer-state.ts';
-import { MAX_MARKERS } from '../../../src/broker/partition/transaction-state.ts';
+import { ProducerState } from '../../../src/broker/partition/producer-state.ts';
+import { RECENT_PRODUCERS } from '../../../src/broker/partition/producer-table.ts';
+import { MIN_MARKER_EXPIRATION_MS } from '../../../src/broker/partition/transaction-state.ts';
 import { EntryKind } from '../../../src/raft/core/entry.ts';
 import { stampBatch } from '../../../src/record/batch.ts';
 import { crc32c } from '../../../src/record/crc32c.ts';
@@ -134,8 +135,8 @@ it('matches a scan of the whole log, and its last stable offset never decreases 
   );
 });
 
-it('never evicts the batches or the marker of a producer with an open transaction', () => {
-  const state = new ProducerState(0);
+it('a marker outlives late requests, and nothing expires of a producer with an open transaction', () => {
+  let state = new ProducerState(0);
   const append = (producerId: number, isTransactional: boolean) => {
     const baseOffset = state.nextOffset;
     state.append(
@@ -144,16 +145,28 @@ it('never evicts the batches or the marker of a producer with an open transactio
     );
   };
   const end = (producerId: number) => state.appendMarker({ producerId, epoch: 0, serial: 1, outcome: 'commit' }, state.nextOffset + 1);
+  const crowd = (firstId: number) => {
+    for (let producerId = firstId; producerId < firstId + 2 * RECENT_PRODUCERS; producerId++) {
+      append(producerId, false);
+      end(producerId);
+      state.committed(state.nextOffset);
+    }
+  };
+  const known = () => [0, 1].map((id) => [state.batchesOf(id), state.transactions?.lastMarkerOf(id)?.serial]);
   end(0);
+  crowd(1);
   append(0, true);
-  for (let producerId = 1; producerId <= Math.max(MAX_PRODUCERS, MAX_MARKERS); producerId++) {
-    append(producerId, false);
-    end(producerId);
-    state.committed(state.nextOffset);
-  }
-  expect([0, 1, 2].map((id) => [state.batchesOf(id), state.transactions?.lastMarkerOf(id)?.serial])).toEqual([
+  crowd(100_000);
+  state.expire(0, 1_000);
+  state = ProducerState.decode(state.encode(state.nextOffset), state.nextOffset);
+  state.expire(1_000, 1_000);
+  expect(known()).toEqual([
+    [1, 1],
+    [0, 1],
+  ]);
+  state.expire(MIN_MARKER_EXPIRATION_MS, 1_000);
+  expect(known()).toEqual([
     [1, 1],
     [0, undefined],
-    [1, 1],
   ]);
 });

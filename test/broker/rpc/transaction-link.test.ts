@@ -11,7 +11,10 @@ it('a call to a broker that hangs fails in time although no other call follows, 
   const link = new TransactionLink(environment, () => ({ stream: () => stream }) as unknown as RpcChannel);
   const codes: string[] = [];
   environment.advance(1);
-  link.abort('pay', 0).catch(({ code }: FlotillaError) => codes.push(code));
+  link
+    .peer()
+    .abort('pay', 0)
+    .catch(({ code }: FlotillaError) => codes.push(code));
   for (let step = 0; step < 4; step++) {
     environment.advance(PEER_CALL_MS / 2);
     await settled();

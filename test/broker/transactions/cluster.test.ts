@@ -47,6 +47,22 @@ describe('a transaction', () => {
     await world.cluster.time.run(fault === 'hangs' ? 20_000 : 0);
   });
 
+  it("commits while the link between its coordinator and a partition's leader is cut", async () => {
+    world = await SimWorld.start({ settings });
+    const [topic] = [await world.createTopic('a'), await world.createTopic('b')];
+    const { admin } = world.client;
+    await world.settle(world.client.producer({ transactionalId: 'other' }).transaction((tx) => tx.send('b', { value: 'first' })));
+    await world.settle(admin.transferLeader(TRANSACTIONS_TOPIC, 0, 2));
+    await world.settle(admin.transferLeader('a', 0, 3));
+    world.cluster.network.block('broker-2', 'broker-3');
+    world.cluster.network.block('broker-3', 'broker-2');
+    const { commit } = await open(['a']);
+    expect(await commit()).toBe('committed');
+    expect(await world.readAll(topic, 1, { isolation: 'read_committed' })).toEqual(['in']);
+    expect([(await world.settle(admin.describeTransaction('pay'))).coordinator, await world.leaderOf(topic)]).toEqual([2, 3]);
+    world.cluster.network.heal();
+  });
+
   it('times out after the power has failed everywhere', async () => {
     world = await SimWorld.start({ settings });
     const topic = await world.createTopic('a');

@@ -7,7 +7,7 @@ const key = (partition: number) => partitionKey('ab'.repeat(16) as TopicId, part
 
 it.each(['ongoing', 'committing', 'aborting'])('a transaction that is %s is not an orphan in its own partitions', async (state) => {
   const image = new Map([['pay', { transactionalId: 'pay', producerId: 1, state, partitions: new Set([key(0)]) }]]);
-  const coordinators = { at: () => ({ read: async () => image }) };
+  const coordinators = { at: () => ({ read: async () => ({ open: image }) }) };
   const writers = [
     { producerId: 1, partition: key(0) },
     { producerId: 1, partition: key(1) },

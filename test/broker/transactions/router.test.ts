@@ -33,7 +33,7 @@ beforeEach(() => {
   router = new TransactionRouter({
     ...{ environment, log: silentLogger, metadata: { image } as unknown as MetadataView },
     partitions: { newerLeader: () => undefined } as unknown as Partitions,
-    peerAt: (broker) => peers[broker] as TransactionPeer,
+    routes: { call: (broker, ask) => ask(peers[broker] as TransactionPeer) },
   });
 });
 

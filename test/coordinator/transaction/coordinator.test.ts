@@ -12,7 +12,7 @@ import type { StateMachineReplica } from '../../../src/rsm/types.ts';
 import { ManualEnvironment, settled } from '../../broker/manual-environment.ts';
 
 const partitions = [0, 1].map((number) => partitionKey('ab'.repeat(16) as TopicId, number));
-const MAX_IDS = 150;
+const MAX_BYTES = 16_000;
 const producer = { transactionalId: 'pay', producerId: 1, epoch: 0 };
 
 let environment: ManualEnvironment;
@@ -31,7 +31,7 @@ beforeEach(async () => {
   coordinator = await TransactionCoordinator.open({
     ...{ partition: 0, environment, log: silentLogger, checksum: () => 0, wallClockMs: () => environment.wallMs() },
     writeMarker: (_, marker, metadataIndex, signal) => new Promise((written) => markers.push({ marker, metadataIndex, signal, written })),
-    maxIds: MAX_IDS,
+    maxBytes: MAX_BYTES,
     ended: (how) => ended.push(how),
     failed: expect.unreachable as never,
   });
@@ -199,11 +199,20 @@ describe('a transaction coordinator', () => {
     expect([await stateOf(), await stateOf('idle'), await stateOf('back')]).toEqual(['ongoing', undefined, 'empty']);
   });
 
-  it('makes room for a new id by removing those that have been idle for longest', async () => {
-    await committed(Promise.all([add(), init('oldest')]));
-    await pass(1);
-    await committed(Promise.all(Array.from({ length: MAX_IDS - 1 }, (_, at) => init(`id-${at}`))));
-    expect(coordinator.counts.ids).toBeLessThanOrEqual(MAX_IDS);
-    expect([await stateOf(), await stateOf('oldest'), await stateOf(`id-${MAX_IDS - 2}`)]).toEqual(['ongoing', undefined, 'empty']);
+  it('refuses new ids when it is full, forgets none, and has room again when they have expired', async () => {
+    const ids = Array.from({ length: 800 }, (_, at) => `id-${at}`);
+    const outcomes = await committed(Promise.allSettled(ids.map(init)));
+    const accepted = ids.filter((_, at) => outcomes[at]?.status === 'fulfilled');
+    expect(accepted.length).toBeGreaterThan(500);
+    expect(outcomes.at(-1)).toMatchObject({ reason: { code: 'POLICY_VIOLATION' } });
+    expect(await committed(coordinator.read((image) => accepted.filter((id) => image.get(id) === undefined)))).toEqual([]);
+    await pass(1_000);
+    expect(await committed(init('pay'))).toEqual({ producerId: 1, epoch: 1 });
+    const expiry = watched(coordinator.expire(environment.wallMs() - 500).then(() => 'done'));
+    await commitAll();
+    expect(coordinator.counts.ids, 'one turn removes only some').toBeGreaterThan(100);
+    while (expiry.outcome === undefined) await commitAll();
+    await committed(init('new'));
+    expect(coordinator.counts.ids).toBe(2);
   });
 });

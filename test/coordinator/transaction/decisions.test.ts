@@ -12,8 +12,8 @@ import {
   initProducer,
   MAX_PARTITIONS,
 } from '../../../src/coordinator/transaction/decisions.ts';
-import { isEnding, LAST_EPOCH, markerOf, type Transaction } from '../../../src/coordinator/transaction/image.ts';
-import { applyRecords, transactionsMachine } from '../../../src/coordinator/transaction/machine.ts';
+import { transactionsMachine } from '../../../src/coordinator/transaction/machine.ts';
+import { isEnding, LAST_EPOCH, markerOf, type Transaction } from '../../../src/coordinator/transaction/transaction.ts';
 import { hasEnded, type Marker, type ProducerIdentity, type TransactionOutcome } from '../../../src/record/marker.ts';
 import { decodeRecords, encodeRecords } from '../../../src/rsm/codec.ts';
 import { SeededRandom } from '../../../src/testing/world/random.ts';
@@ -54,12 +54,12 @@ class Id {
   writeMarkers(): void {
     if (this.known === undefined || !isEnding(this.known)) return;
     this.markers.push(markerOf(this.known));
-    this.image = applyRecords(this.image, [completion(this.known, this.#nowMs)]);
+    this.image = this.image.applied([completion(this.known, this.#nowMs)]);
   }
 
   jumpTo(epoch: number): ProducerIdentity {
     const status = { ...(this.known as Transaction), epoch };
-    this.image = applyRecords(this.image, [{ type: 'status', status }]);
+    this.image = this.image.applied([{ type: 'status', status }]);
     return { producerId: status.producerId, epoch };
   }
 
@@ -70,7 +70,7 @@ class Id {
     for (let tries = 0; tries < 4; tries++) {
       try {
         const decision = decide({ nowMs: this.#nowMs++, newProducerId });
-        this.image = applyRecords(this.image, decodeRecords(codec, encodeRecords(codec, decision.records)));
+        this.image = this.image.applied(decodeRecords(codec, encodeRecords(codec, decision.records)));
         if (decision.ends !== undefined) this.ends.push(decision.ends);
         if ('answer' in decision) return decision.answer;
         if (decision.needs === 'markers') this.writeMarkers();
@@ -196,7 +196,11 @@ describe('a transactional id', () => {
 
   it('keeps the newest metadata index of its partitions, so that a new topic is not taken for a deleted one', () => {
     const added = (metadataIndex: number) => ({ type: 'added', transactionalId, metadataIndex, partitions: [key(metadataIndex)] }) as const;
-    expect(applyRecords(begun().image, [added(9_000), added(5_000)]).get(transactionalId)?.metadataIndex).toBe(9_000);
+    expect(
+      begun()
+        .image.applied([added(9_000), added(5_000)])
+        .get(transactionalId)?.metadataIndex,
+    ).toBe(9_000);
   });
 
   it('has a limit on the number of partitions', () => {

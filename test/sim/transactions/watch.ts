@@ -6,8 +6,8 @@ import { decodeGroupKey, type GroupIdentity } from '../../../src/base/ids.ts';
 import { TRANSACTIONS_TOPIC } from '../../../src/base/internal-topics.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import type { Partitions } from '../../../src/broker/partition/partitions.ts';
-import { isEnding } from '../../../src/coordinator/transaction/image.ts';
-import { type TransactionRecord, transactionsMachine } from '../../../src/coordinator/transaction/machine.ts';
+import { codec, type TransactionRecord } from '../../../src/coordinator/transaction/records.ts';
+import { isEnding } from '../../../src/coordinator/transaction/transaction.ts';
 import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
 import { RaftReplica } from '../../../src/raft/replica.ts';
 import type { Replica } from '../../../src/raft/types.ts';
@@ -100,7 +100,7 @@ export class Watch implements Steps {
       const partition = group.log === log ? this.#partitionOf(machine, identity) : undefined;
       if (partition === undefined) return [];
       // Their order may differ: a truncation does not undo that a producer was the last to append.
-      const producers = (partition.state.producers?.lastBatches() ?? []).toSorted((a, b) => a.producerId - b.producerId);
+      const producers = [...(partition.state.producers?.lastBatches() ?? [])].sort((a, b) => a.producerId - b.producerId);
       return {
         host: machine.host,
         lastStableOffset: partition.lastStableOffset,
@@ -199,7 +199,7 @@ function feed(log: CommittedLog, batch: Uint8Array): void {
 
 function stepsOf({ kind, payload }: Entry, { log }: Group): Step[] {
   if (kind !== EntryKind.batch) return [];
-  if (log === undefined) return decodeRecords(transactionsMachine.codec, payload).flatMap(stepOf);
+  if (log === undefined) return decodeRecords(codec, payload).flatMap(stepOf);
   const { isControl, isTransactional } = readBatchHeader(payload);
   return isControl ? ['marker'] : isTransactional ? ['write'] : [];
 }

@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/common.proto.
  */
 export const file_flotilla_v1_common: GenFile = /*@__PURE__*/
-  fileDesc("ChhmbG90aWxsYS92MS9jb21tb24ucHJvdG8SC2Zsb3RpbGxhLnYxImIKBUVycm9yEgwKBGNvZGUYASABKAUSDwoHbWVzc2FnZRgCIAEoCRIRCglyZXRyaWFibGUYAyABKAgSJwoGbGVhZGVyGAQgASgLMhcuZmxvdGlsbGEudjEuTGVhZGVySGludCJGCgpMZWFkZXJIaW50EhEKCWJyb2tlcl9pZBgBIAEoDRIPCgdhZGRyZXNzGAIgASgJEhQKDGxlYWRlcl9lcG9jaBgDIAEoBSI1Cg5Ub3BpY1BhcnRpdGlvbhIQCgh0b3BpY19pZBgBIAEoDBIRCglwYXJ0aXRpb24YAiABKA0isQEKCkJyb2tlck5vZGUSEQoJYnJva2VyX2lkGAEgASgNEg8KB2FkZHJlc3MYAiABKAkSDAoEcmFjaxgDIAEoCRINCgVhbGl2ZRgEIAEoCBIUCgxkaXJlY3RvcnlfaWQYBSABKAkSEgoKY29udHJvbGxlchgGIAEoCBInCgVzdGF0ZRgHIAEoDjIYLmZsb3RpbGxhLnYxLkJyb2tlclN0YXRlEg8KB21hY2hpbmUYCCABKAkiKQoLQ29uZmlnRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJKoEBCgtCcm9rZXJTdGF0ZRIcChhCUk9LRVJfU1RBVEVfVU5TUEVDSUZJRUQQABIXChNCUk9LRVJfU1RBVEVfQUNUSVZFEAESGQoVQlJPS0VSX1NUQVRFX0RSQUlOSU5HEAISIAocQlJPS0VSX1NUQVRFX0RFQ09NTUlTU0lPTklORxADYgZwcm90bzM");
+  fileDesc("ChhmbG90aWxsYS92MS9jb21tb24ucHJvdG8SC2Zsb3RpbGxhLnYxImIKBUVycm9yEgwKBGNvZGUYASABKAUSDwoHbWVzc2FnZRgCIAEoCRIRCglyZXRyaWFibGUYAyABKAgSJwoGbGVhZGVyGAQgASgLMhcuZmxvdGlsbGEudjEuTGVhZGVySGludCJGCgpMZWFkZXJIaW50EhEKCWJyb2tlcl9pZBgBIAEoDRIPCgdhZGRyZXNzGAIgASgJEhQKDGxlYWRlcl9lcG9jaBgDIAEoBSI1Cg5Ub3BpY1BhcnRpdGlvbhIQCgh0b3BpY19pZBgBIAEoDBIRCglwYXJ0aXRpb24YAiABKA0isQEKCkJyb2tlck5vZGUSEQoJYnJva2VyX2lkGAEgASgNEg8KB2FkZHJlc3MYAiABKAkSDAoEcmFjaxgDIAEoCRINCgVhbGl2ZRgEIAEoCBIUCgxkaXJlY3RvcnlfaWQYBSABKAkSEgoKY29udHJvbGxlchgGIAEoCBInCgVzdGF0ZRgHIAEoDjIYLmZsb3RpbGxhLnYxLkJyb2tlclN0YXRlEg8KB21hY2hpbmUYCCABKAkiKQoLQ29uZmlnRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJIjcKCENvdmVyYWdlEhcKD3BhcnRpdGlvbl9jb3VudBgBIAEoDRISCgpwYXJ0aXRpb25zGAIgAygNKoEBCgtCcm9rZXJTdGF0ZRIcChhCUk9LRVJfU1RBVEVfVU5TUEVDSUZJRUQQABIXChNCUk9LRVJfU1RBVEVfQUNUSVZFEAESGQoVQlJPS0VSX1NUQVRFX0RSQUlOSU5HEAISIAocQlJPS0VSX1NUQVRFX0RFQ09NTUlTU0lPTklORxADYgZwcm90bzM");
 
 /**
  * The error of one call or one item. `code` is a Kafka error code, or one of Flotilla's own from 1000 up. It is never 0.
@@ -184,6 +184,33 @@ export type ConfigEntry = Message<"flotilla.v1.ConfigEntry"> & {
  */
 export const ConfigEntrySchema: GenMessage<ConfigEntry> = /*@__PURE__*/
   messageDesc(file_flotilla_v1_common, 4);
+
+/**
+ * The coordinators that a broker's list of groups or transactional ids covers. The lists of all brokers are complete only if they cover
+ * every coordinator together. Older releases do not send it.
+ *
+ * @generated from message flotilla.v1.Coverage
+ */
+export type Coverage = Message<"flotilla.v1.Coverage"> & {
+  /**
+   * The number of partitions of the coordinators' topic, or 0 if the broker does not know that topic.
+   *
+   * @generated from field: uint32 partition_count = 1;
+   */
+  partitionCount: number;
+
+  /**
+   * @generated from field: repeated uint32 partitions = 2;
+   */
+  partitions: number[];
+};
+
+/**
+ * Describes the message flotilla.v1.Coverage.
+ * Use `create(CoverageSchema)` to create a new message.
+ */
+export const CoverageSchema: GenMessage<Coverage> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_common, 5);
 
 /**
  * @generated from enum flotilla.v1.BrokerState

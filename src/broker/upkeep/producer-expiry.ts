@@ -1,0 +1,23 @@
+/** Lets every replica on this broker forget the producers that have expired. Each replica decides by its own clock. */
+import type { Environment } from '../../base/environment.ts';
+import type { TransactionConfig } from '../config/transactions.ts';
+import type { Partition } from '../partition/partition.ts';
+import { Rounds } from '../time/rounds.ts';
+import type { TrustedClock } from '../time/trusted-clock.ts';
+
+export interface ProducerExpiryOptions {
+  readonly partitions: { all(): Iterable<Partition> };
+  readonly environment: Environment;
+  readonly clock: TrustedClock;
+  /** Read on each use. */
+  readonly config: () => TransactionConfig;
+}
+
+export function producerExpiry({ partitions, environment, clock, config }: ProducerExpiryOptions): Rounds {
+  const expire = async () => {
+    const nowMs = clock.nowMs();
+    if (nowMs === undefined) return;
+    for (const { state } of partitions.all()) state.producers?.expire(nowMs, config().producerExpirationMs);
+  };
+  return new Rounds(environment, () => config().producerExpirationIntervalMs, expire);
+}

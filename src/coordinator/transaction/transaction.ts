@@ -1,0 +1,51 @@
+/** The state of one transactional id: its producer and its newest transaction. */
+import type { PersistentMap } from '../../metadata/persistent-map.ts';
+import type { Marker, ProducerIdentity } from '../../record/marker.ts';
+import type { PartitionKey } from '../group/partition-key.ts';
+
+/** The order is part of the log format. In `committing` and `aborting`, the outcome is decided and markers are being written. */
+export const transactionStates = ['empty', 'ongoing', 'committing', 'aborting', 'committed', 'aborted'] as const;
+export type TransactionState = (typeof transactionStates)[number];
+
+/** No producer gets this epoch. It is reserved for the marker that fences the previous epoch. */
+export const LAST_EPOCH = 32_767;
+
+/** The state of a transactional id, without its partitions. */
+export interface TransactionStatus extends ProducerIdentity {
+  readonly transactionalId: string;
+  /**
+   * The owner's identity before its epoch was raised, which the owner may still be using. Undefined once it has used the new epoch, or if
+   * another producer took the id.
+   */
+  readonly previous: ProducerIdentity | undefined;
+  readonly timeoutMs: number;
+  readonly state: TransactionState;
+  /** The serial of the newest transaction, or 0 before the first. */
+  readonly serial: number;
+  /** Milliseconds since the epoch. */
+  readonly startedAtMs: number;
+  readonly updatedAtMs: number;
+}
+
+export interface Transaction extends TransactionStatus {
+  /** Empty unless it {@link isOpen}. */
+  readonly partitions: PersistentMap<PartitionKey, true>;
+  /**
+   * A metadata index at which all its partitions exist. A topic that is missing from metadata this recent was deleted, and needs no marker.
+   */
+  readonly metadataIndex: number;
+}
+
+export function isEnding({ state }: Pick<TransactionStatus, 'state'>): boolean {
+  return state === 'committing' || state === 'aborting';
+}
+
+/** Whether the transaction is ongoing or ending, so that readers may be waiting for it. */
+export function isOpen(transaction: Pick<TransactionStatus, 'state'>): boolean {
+  return transaction.state === 'ongoing' || isEnding(transaction);
+}
+
+/** Returns the marker of a transaction that {@link isEnding}. */
+export function markerOf({ producerId, epoch, serial, state }: TransactionStatus): Marker {
+  return { producerId, epoch, serial, outcome: state === 'committing' ? 'commit' : 'abort' };
+}

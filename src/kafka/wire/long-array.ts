@@ -1,0 +1,41 @@
+/** An array in a response that may have millions of elements. It is encoded ahead of the response, over many turns of the event loop. */
+import type { Type, Version } from './codec.ts';
+import { array } from './schema.ts';
+import { WireWriter } from './writer.ts';
+
+export class LongArray<In> {
+  readonly #write: (writer: WireWriter, element: In) => void;
+  readonly chunks: Uint8Array[] = [];
+  length = 0;
+
+  constructor(element: Type<unknown, In>, version: Version) {
+    this.#write = element.at(version).write;
+  }
+
+  /** Encodes the next elements. */
+  add(elements: readonly In[]): void {
+    const writer = new WireWriter();
+    for (const element of elements) this.#write(writer, element);
+    this.chunks.push(...writer.finish());
+    this.length += elements.length;
+  }
+}
+
+/** As `array`, but it also writes a {@link LongArray} that was made for the same version. */
+export function longArray<Out, In>(element: Type<Out, In>): Type<readonly Out[], readonly In[] | LongArray<In>> {
+  return {
+    empty: [],
+    at(version) {
+      const plain = array(element).at(version);
+      return {
+        ...plain,
+        write(writer, elements) {
+          if (!(elements instanceof LongArray)) return plain.write(writer, elements);
+          if (version.flexible) writer.uvarint(elements.length + 1);
+          else writer.int32(elements.length);
+          writer.chunks(elements.chunks);
+        },
+      };
+    },
+  };
+}
