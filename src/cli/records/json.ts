@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { sentenceOf } from '../../base/errors.ts';
 import { nearest } from '../../base/nearest.ts';
 import { quoted, shown } from '../../base/shown.ts';
-import { asMilliseconds } from '../../base/time-units.ts';
+import { asMilliseconds, otherTimeUnit } from '../../base/time-units.ts';
 import type { ConsumerRecord, ProducerRecord } from '../../client/index.ts';
 import type { RecordHeader } from '../../record/types.ts';
 import { timeOf } from '../arguments/times.ts';
@@ -102,7 +102,7 @@ export function readJson(json: string, { encoding, keepPartitions, jsonParts = [
     key: keyBase64 === undefined ? part('key', key) : bytesOf(text, 'keyBase64', keyBase64, 'base64'),
     value: valueBase64 === undefined ? part('value', value) : bytesOf(text, 'valueBase64', valueBase64, 'base64'),
     headers: headersBase64 === undefined ? headersOf(headers, encoding) : headersOf(headersBase64, 'base64'),
-    ...(timestamp !== undefined && { timestamp }),
+    ...(storedTimeOf(line) ?? (timestamp !== undefined && { timestamp })),
     ...(partition !== undefined && { partition }),
   };
 }
@@ -183,6 +183,12 @@ function partitionOf({ partition, offset }: Line, keep: boolean): number | undef
     throw new Failure('The line names a partition. Add --keep-partitions to send records there, or remove the field to partition by key.');
   if (Number.isSafeInteger(partition)) return partition as number;
   throw new Failure(`"partition" must be a whole number, not ${shown(partition)}.`);
+}
+
+/** A line with an offset comes from `consume`. Its time is copied as it was stored, even if it looks like another unit. */
+function storedTimeOf({ timestamp, offset }: Line): { readonly timestamp: number; readonly offset: number } | undefined {
+  if (typeof offset !== 'number' || typeof timestamp !== 'number') return undefined;
+  return Number.isSafeInteger(timestamp) && otherTimeUnit(timestamp) !== undefined ? { timestamp, offset } : undefined;
 }
 
 function timestampOf(timestamp: unknown): number | undefined {

@@ -30,7 +30,10 @@ export type HeadersToSend =
  */
 export interface RecordToSend extends Omit<ProducerRecord, 'headers' | 'timestamp'> {
   readonly headers?: HeadersToSend | null | undefined;
-  /** Milliseconds since the epoch, or a Date. Default: now. */
+  /**
+   * Milliseconds since the epoch, or a Date. Default, and with Kafka's -1 for none: now. A time that looks like another unit is rejected,
+   * unless the record was read from a topic, which its `offset` shows.
+   */
   readonly timestamp?: number | Date | undefined;
 }
 
@@ -47,22 +50,36 @@ export interface EncodedRecord {
   readonly headers: readonly RecordHeader[];
   readonly timestamp: number | undefined;
   readonly partition: number | undefined;
+  /** Set only if the timestamp needs it to be accepted, so that the record can be encoded again. */
+  readonly offset?: number;
 }
 
 /** @throws FlotillaError INVALID_RECORD, INVALID_TIMESTAMP */
 export function encoded(given: RecordToSend): EncodedRecord {
-  const { key, value, headers, timestamp, partition } = fieldsOf(given);
+  const fields = fieldsOf(given);
+  const { key, value, headers, timestamp, partition } = fields;
   if (value === undefined) throw noValue(given);
   // A misspelling is possible only if a field is missing. `partition` is not checked, because it is rarely set.
   if (key === undefined || headers === undefined || timestamp === undefined) checkNames(given);
   if (partition !== undefined && partition !== null && typeof partition !== 'number') throw wrongPartition(partition);
+  if (timestamp !== undefined && isStoredOddly(fields)) {
+    return { ...encoded({ ...fields, timestamp: undefined }), timestamp: fields.timestamp, offset: fields.offset };
+  }
   return {
     key: key === undefined ? null : bytesOf(key, 'key'),
     value: bytesOf(value, 'value'),
     headers: headers === undefined || headers === null ? noHeaders : headerList(headers).map(encodedHeader),
-    timestamp: timestamp === undefined ? undefined : millisecondsOf(timestamp),
+    timestamp: timestamp === undefined || timestamp === NO_TIMESTAMP ? undefined : millisecondsOf(timestamp),
     partition,
   };
+}
+
+const NO_TIMESTAMP = -1;
+
+/** Whether the record was read from a topic with a time that looks like another unit. A copy keeps that time. */
+function isStoredOddly(record: RecordToSend): record is RecordToSend & { readonly timestamp: number; readonly offset: number } {
+  const { timestamp, offset } = record as { readonly timestamp?: number; readonly offset?: unknown };
+  return typeof offset === 'number' && Number.isSafeInteger(timestamp) && otherTimeUnit(timestamp ?? 0) !== undefined;
 }
 
 /** Returns the record with plain fields. For a consumed record or a copy of one, missing fields are filled in from the original. */
@@ -76,7 +93,8 @@ function completed(given: RecordToSend, read: RecordToSend): RecordToSend {
   const field = <Name extends keyof RecordToSend>(name: Name) => (Object.hasOwn(given, name) ? given : read)[name];
   // `partition` is not a getter, so a copy has it unless the caller removed it.
   const { partition } = given;
-  return { key: field('key'), value: field('value'), headers: field('headers'), timestamp: field('timestamp'), partition };
+  const record = { key: field('key'), value: field('value'), headers: field('headers'), timestamp: field('timestamp'), partition };
+  return record.timestamp === read.timestamp && isStoredOddly(read) ? Object.assign(record, { offset: read.offset }) : record;
 }
 
 /** Returns the record as interceptors see it, safe to copy with `{ ...record }`. It is validated later, when it is encoded. */

@@ -103,6 +103,7 @@ describe('hand-written JSON lines', () => {
     ['{"value":"a","timestamp":1790000000}', 1_790_000_000_000],
     ['{"value":"a","timestamp":"2026-01-31T12:00:00Z"}', Date.UTC(2026, 0, 31, 12)],
     ['{"value":"a","timestamp":-1}', undefined],
+    ['{"offset":7,"value":"a","timestamp":1790000000}', 1_790_000_000],
   ])('%s has the time %j', (line, time) => expect(text(line).timestamp).toBe(time));
 
   it('headers may be a list, and blank lines and a leading byte order mark are ignored', () => {

@@ -61,7 +61,7 @@ describe('a field of the wrong type is rejected:', () => {
 
 describe('an invalid timestamp is rejected:', () => {
   it.each<[unknown, string]>([
-    [-1, '-1 (a number)'],
+    [-2, '-2 (a number)'],
     [Number.NaN, 'NaN (a number)'],
     [0.5, '0.5 (a number). Use Math.floor(timestamp)'],
     [1_790_000_000, '1790000000 (a number). It looks like seconds. Use Math.floor(timestamp * 1000)'],
