@@ -57,6 +57,7 @@ export { type FetchOptions, OffsetOutOfRangeError } from './consumer/fetcher.ts'
 export type { Isolation } from './consumer/offsets.ts';
 export type { ConsumerOptions, ConsumerRecordOf, TopicToRead } from './consumer/options.ts';
 export type { AssignableMember, Assignor, GroupedPartition } from './group/assignor.ts';
+export { PartialCommitError } from './group/commits.ts';
 export type { RebalanceEvent } from './group/ownership.ts';
 export type { ReceivedBatch, ReceivedRecord, RecordOf, SubscribedTopic } from './group/received.ts';
 export type { SubscribeOptions } from './group/subscribe-options.ts';

@@ -48,6 +48,7 @@ const codesByStatus: Readonly<Record<number, readonly ErrorCode[]>> = {
     'INELIGIBLE_REPLICA',
     'INCOMPATIBLE_SCHEMA',
     'INVALID_TXN_STATE',
+    'STALE_MEMBER_EPOCH',
     'FEATURE_UPDATE_FAILED',
   ],
   413: ['MESSAGE_TOO_LARGE'],

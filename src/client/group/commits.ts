@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import type { Timer } from '../../base/environment.ts';
-import type { FlotillaError } from '../../base/errors.ts';
+import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import {
   CommitOffsetsRequestSchema,
   type CommitResult,
@@ -30,6 +30,26 @@ export function offsetToCommit(source: AssignedPartition, done = source.acknowle
   });
 }
 
+/** A commit left out some partitions. The others are committed. The code is that of the first refusal. */
+export class PartialCommitError extends FlotillaError {
+  /** The partitions that were not committed. */
+  readonly partitions: readonly { readonly topic: string; readonly partition: number }[];
+
+  /** @internal */
+  constructor(partitions: PartialCommitError['partitions'], cause: FlotillaError) {
+    const named = partitions.slice(0, MAX_NAMED).map(({ topic, partition }) => `${topic}-${partition}`);
+    const more = partitions.length > MAX_NAMED ? ` and ${partitions.length - MAX_NAMED} more` : '';
+    const what = `The acknowledged records of ${named.join(', ')}${more} were not committed, and may be delivered again.`;
+    super(cause.code, `${what} ${sentenceOf(cause)}`, { cause });
+    this.partitions = partitions.map(({ topic, partition }) => ({ topic, partition }));
+  }
+}
+
+const MAX_NAMED = 10;
+
+/** Why the coordinator refused each partition of a commit. */
+type Refusals = ReadonlyMap<AssignedPartition, FlotillaError>;
+
 /**
  * Commits progress to the coordinator, periodically and on request. Only one commit is in flight at a time, and it includes all pending
  * progress.
@@ -42,7 +62,7 @@ export class Commits {
   readonly #intervalMs: number;
   readonly #denied: (error: FlotillaError) => void;
   #timer: Timer | undefined;
-  #underWay: Promise<void> | undefined;
+  #underWay: Promise<Refusals> | undefined;
   #closed = false;
 
   constructor(
@@ -62,14 +82,24 @@ export class Commits {
     this.#tick();
   }
 
-  /** Resolves when all earlier acknowledgements are committed. Throws the coordinator's error if it rejects the commit. */
+  /**
+   * Resolves when all earlier acknowledgements of the partitions that the member holds now are committed. Throws
+   * {@link PartialCommitError}, or the coordinator's error if it rejects the whole commit.
+   */
   async commit(options?: CallOptions): Promise<void> {
+    const held = [...this.#ownership.partitions];
     // The commit in flight may have started before the newest acknowledgement.
     await this.idle();
     this.#underWay ??= this.#commit(options).finally(() => {
       this.#underWay = undefined;
     });
-    await this.#underWay;
+    const refusals = await this.#underWay;
+    // A partition that was lost in the meantime was not part of the commit.
+    const isLost = ({ touched, isGone }: AssignedPartition) => touched && (isGone || this.#membership.epoch === 0);
+    const missed = held.filter((partition) => refusals.has(partition) || isLost(partition));
+    const [first] = missed;
+    if (first === undefined) return;
+    throw new PartialCommitError(missed, refusals.get(first) ?? new FlotillaError('STALE_MEMBER_EPOCH', 'This member lost the partition.'));
   }
 
   /** Resolves when the commit in flight has ended. */
@@ -94,12 +124,13 @@ export class Commits {
     });
   }
 
-  async #commit(options: CallOptions | undefined): Promise<void> {
+  async #commit(options: CallOptions | undefined): Promise<Refusals> {
+    const refusals = new Map<AssignedPartition, FlotillaError>();
     const { memberId, epoch: memberEpoch } = this.#membership;
-    if (memberEpoch === 0) return;
+    if (memberEpoch === 0) return refusals;
     const needy = [...this.#ownership.partitions].filter((partition) => partition.needsCommit);
-    const told = needy.map((partition) => ({ partition, acknowledgements: partition.acknowledgements }));
-    if (told.length === 0) return;
+    const told = needy.map((partition) => ({ partition, acknowledgements: partition.acknowledgements, touched: partition.touched }));
+    if (told.length === 0) return refusals;
     const offsets = told.map(({ partition }) => {
       partition.touched = false;
       return offsetToCommit(partition);
@@ -119,20 +150,28 @@ export class Commits {
     };
     try {
       const { results } = await this.#coordinator.call(Groups.method.commitOffsets, request, ({ error }) => error, options);
-      for (const [index, { partition, acknowledgements }] of told.entries()) this.#committed(partition, acknowledgements, results[index]);
-      const denial = results.map(({ error }) => error && fromWire(error)).find(isDenied);
+      for (const [index, { partition, acknowledgements, touched }] of told.entries()) {
+        const result = results[index];
+        if (result !== undefined && result.error === undefined) {
+          this.#committed(partition, acknowledgements, result);
+          continue;
+        }
+        partition.touched ||= touched;
+        refusals.set(partition, result?.error ? fromWire(result.error) : new FlotillaError('UNKNOWN_SERVER_ERROR', 'It got no result.'));
+      }
+      const errors = [...refusals.values()];
+      const denial = errors.find(isDenied);
       if (denial !== undefined) throw denial;
-      publish();
+      publish(errors[0]);
+      return refusals;
     } catch (error) {
       publish(error as Error);
-      for (const { partition } of told) partition.touched = true;
+      for (const { partition, touched } of told) partition.touched ||= touched;
       throw error;
     }
   }
 
-  #committed(partition: AssignedPartition, acknowledgements: Acknowledgements, result: CommitResult | undefined): void {
-    // STALE_MEMBER_EPOCH means that another member now owns the partition. The membership reports that separately.
-    if (result === undefined || result.error) return;
+  #committed(partition: AssignedPartition, acknowledgements: Acknowledgements, result: CommitResult): void {
     partition.committed = Number(result.offset);
     // The application may have seeked in the meantime.
     partition.rewind = partition.acknowledgements !== acknowledgements && partition.committable < partition.committed;

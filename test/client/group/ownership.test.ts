@@ -533,14 +533,35 @@ describe('a commit', () => {
     expect(commits()).toEqual([['0@30'], ['0@3 rewind']]);
   });
 
-  it('leaves the committed offset unchanged if another member now owns the partition', async () => {
+  it('fails, and leaves the committed offset unchanged, if another member now owns the partition', async () => {
     const subscription = await joined({ commitIntervalMs: 1e6 });
     group = { 0: { offset: 5n } };
     await assign(0);
     await brokers.settle(subscription.seek('t', 0, 30));
     brokers.answer(method.commitOffsets, { results: [{ error: refused('STALE_MEMBER_EPOCH') }] });
-    await brokers.settle(subscription.commit());
+    const refusal = { code: 'STALE_MEMBER_EPOCH', partitions: [{ topic: 't', partition: 0 }] };
+    await expect(brokers.settle(subscription.commit())).rejects.toMatchObject(refusal);
     expect(subscription.partitions).toMatchObject([{ committed: 5 }]);
+  });
+
+  it('repeats an acknowledgement out of order that was refused, and fails if the partition is lost while it waits', async () => {
+    const subscription = await joined({ ack: 'manual', commitIntervalMs: 1e6 });
+    group = { 0: { offset: 0n } };
+    await assign(0);
+    give(0, 0, 2);
+    (await reader(subscription as never)(2))[1]?.ack();
+    brokers.answer(method.commitOffsets, async () => {
+      await brokers.pass(100);
+      return { results: [{ error: refused('UNSTABLE_OFFSET_COMMIT') }] };
+    });
+    await expect(brokers.settle(subscription.commit())).rejects.toMatchObject({ code: 'UNSTABLE_OFFSET_COMMIT' });
+    const both = Promise.allSettled([subscription.commit(), brokers.pass(10).then(() => subscription.commit())]);
+    await brokers.time.run(50);
+    brokers.stream(method.member).say({ error: refused('UNKNOWN_MEMBER_ID') });
+    expect(await brokers.settle(both)).toMatchObject([
+      { reason: { code: 'UNSTABLE_OFFSET_COMMIT' } },
+      { reason: { code: 'STALE_MEMBER_EPOCH' } },
+    ]);
   });
 
   it('does not rewind if the group is further ahead', async () => {

@@ -1,6 +1,8 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { FlotillaError as Refusal } from '../../../src/base/errors.ts';
 import { connect, type FlotillaError, type RebalanceEvent, RefusedError } from '../../../src/browser/index.ts';
+import { PartialCommitError } from '../../../src/client/group/commits.ts';
 import { Subscription } from '../../../src/client/group/subscription.ts';
 import type { ShownRecord } from '../../../src/http/api/records/shapes.ts';
 import { CLUSTER_SECRET, initialUsers } from '../../broker/access/secured-broker.ts';
@@ -61,6 +63,26 @@ describe('server-sent events', () => {
     expect((await silent.next('failure')).data).toMatchObject({ message: expect.stringContaining('2 will be delivered again') });
     using events = await openEvents(rig.api, `${topic.events}&ack=on-send`);
     expect([valuesOf(await events.take(2)), await committed(topic.name)]).toEqual(['ab', [2]]);
+  });
+
+  test('an acknowledgement fails if the commit of its own partition is refused, and on-send goes on (the commit is a mock)', async () => {
+    const topic = await topicWith('ab', 2);
+    const refusal = new PartialCommitError([{ topic: topic.name, partition: 0 }], new Refusal('STALE_MEMBER_EPOCH', 'It has moved.'));
+    using commit = vi.spyOn(Subscription.prototype, 'commit').mockRejectedValue(refusal);
+    {
+      using events = await openEvents(rig.api, topic.events);
+      const ack = `/api/streams/${(await events.next<{ stream: string }>('ready')).data.stream}/ack`;
+      const [a, b] = (await events.take<ShownRecord>(2)).sort((x, y) => x.partition - y.partition);
+      await expect(rig.api.post(ack, { records: [a] })).rejects.toMatchObject({ status: 409, code: 'STALE_MEMBER_EPOCH' });
+      expect(await rig.api.post(ack, { records: [b] })).toEqual({ acknowledged: 1 });
+    }
+    await emptied(topic.name);
+    commit.mockReset().mockRejectedValueOnce(refusal);
+    using events = await openEvents(rig.api, `${topic.events}&ack=on-send`);
+    await topic.send({ value: 'c', partition: 0 });
+    await expect.poll(() => commit.mock.calls.length, SOON).toBe(1);
+    await topic.send({ value: 'd', partition: 0 });
+    expect(valuesOf(await events.take(1))).toBe('d');
   });
 
   test('on-send holds back a record whose commit stored nothing, as when its partition is another’s by now', async () => {

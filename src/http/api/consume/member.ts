@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { FlotillaError } from '../../../base/errors.ts';
 import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
+import { PartialCommitError } from '../../../client/group/commits.ts';
 import type { RebalanceEvent } from '../../../client/group/ownership.ts';
 import type { Receipt, ReceivedRecord } from '../../../client/group/received.ts';
 import type { Subscription } from '../../../client/group/subscription.ts';
@@ -106,8 +107,15 @@ export class Member implements AsyncDisposable {
     return count;
   }
 
-  commit(signal: AbortSignal): Promise<void> {
-    return this.#subscription.commit({ signal });
+  /** Throws a commit error. With `places`, it ignores the refusal of a partition that is not among them. */
+  async commit(signal: AbortSignal, places?: readonly Place[]): Promise<void> {
+    try {
+      await this.#subscription.commit({ signal });
+    } catch (error) {
+      if (!(error instanceof PartialCommitError) || places === undefined) throw error;
+      const refused = new Set(error.partitions.map(({ topic, partition }) => `${topic} ${partition}`));
+      if (places.some(({ topic, partition }) => refused.has(`${topic} ${partition}`))) throw error;
+    }
   }
 
   leave(): void {
@@ -130,8 +138,8 @@ export class Member implements AsyncDisposable {
     const records = await this.#decoder.show(chunk.map(plainOf));
     if (this.#input.ack === 'on-send') {
       for (const record of chunk) record.ack();
-      await this.commit(this.#signal);
-      // A commit skips a partition that now belongs to another member. That member gets these records.
+      await this.commit(this.#signal, []);
+      // The coordinator refuses a partition that now belongs to another member. That member gets these records.
       const isCommitted = chunk.map(({ receipt, offset }) => receipt.partition.committed > offset);
       return { type: 'records', records: records.filter((_, at) => isCommitted[at]) };
     }

@@ -33,6 +33,6 @@ export async function acknowledge({ served, caller, signal }: Gateway, stream: s
     throw new FlotillaError('RESOURCE_NOT_FOUND', message);
   }
   const count = member.acknowledge(places);
-  await member.commit(signal);
+  await member.commit(signal, places);
   return count;
 }
