@@ -95,7 +95,9 @@ export class Client implements AsyncDisposable {
     const observer = new Observer(logger ?? platform.logger ?? silentLogger, platform.openChannel);
     const identity = { ...settings, environment, confidential, log: observer.log, closing: closing.signal };
     const channels = new Channels(withIdentity(platform.connect, identity));
-    const metadata = new MetadataCache(environment, channels, bootstrap, closing.signal);
+    const metadata = new MetadataCache(environment, channels, bootstrap, closing.signal, (address, error) =>
+      observer.log.warn('broker.of-another-cluster', { address, advice: error.message }),
+    );
     const codecs = { compression, autoCodec, crc32c: platform.crc32c ?? crc32c, maxDecompressedBytes };
     for (const warning of warnings) observer.warnOnce(...warning);
     const tracing = openTelemetry && new Tracing(openTelemetry);
@@ -216,6 +218,8 @@ export class Client implements AsyncDisposable {
    */
   close(options?: { readonly deadlineMs?: number | undefined }): Promise<void> {
     this.#closed ??= this.#close(options);
+    // Each producer has logged its failure, so a call that nobody awaits need not end the process.
+    this.#closed.catch(() => {});
     return this.#closed;
   }
 

@@ -144,7 +144,7 @@ function readProduceResult(reader: FieldReader): ProduceResult | undefined {
 }
 
 export function writeFetchResponse(message: FetchResponse): MessageParts | undefined {
-  if (message.throttleTimeMs > 0) return undefined;
+  if (message.throttleTimeMs > 0 || message.topicGrew) return undefined;
   let aborted = 0;
   for (const result of message.results) aborted += result.aborted.length;
   const writer = new ItemWriter(message.results.length, FETCH_RESULT_BYTES, aborted * ABORTED_BYTES);
@@ -175,7 +175,7 @@ export function readFetchResponse(bytes: Uint8Array): FetchResponse | undefined 
     results.push(result);
     reader.leave(outer);
   }
-  return reader.isUnsure ? undefined : { $typeName: 'flotilla.v1.FetchResponse', results, throttleTimeMs: 0 };
+  return reader.isUnsure ? undefined : { $typeName: 'flotilla.v1.FetchResponse', results, throttleTimeMs: 0, topicGrew: false };
 }
 
 function readFetchResult(reader: FieldReader): FetchResult | undefined {

@@ -3,7 +3,7 @@
  * commit. Any replica serves the records that it knows to be committed. An idle session does no work.
  */
 import { FlotillaError } from '../../base/errors.ts';
-import type { BrokerId } from '../../base/ids.ts';
+import type { BrokerId, TopicId } from '../../base/ids.ts';
 import type { Caller } from '../access/caller.ts';
 import { readableBytes, Throttle } from '../access/quotas/throttle.ts';
 import type { Isolation } from '../partition/partition.ts';
@@ -86,6 +86,11 @@ export class ReadSession implements FetchesInHand {
 
   get pendingBytes(): number {
     return this.#granted - this.#credit;
+  }
+
+  readsAnyOf(topics: ReadonlySet<TopicId>): boolean {
+    for (const { position } of this.#readers.values()) if (topics.has(position.topicId)) return true;
+    return false;
   }
 
   /** Applies to later reads. 0 bytes keeps the current limit. */
@@ -210,6 +215,7 @@ export class ReadSession implements FetchesInHand {
       throw new FlotillaError('INVALID_REQUEST', `A stream can read at most ${MAX_READ_PARTITIONS} partitions. Open another one.`);
     }
     const partition = this.#context.partitions.find(position.topicId, position.partition);
+    partition.checkReader(position.currentLeaderEpoch ?? 0, false);
     checkLosses(this.#context.metadata.image, position);
     return new Reader(this, position, partition);
   }

@@ -14,6 +14,8 @@ export interface ReadPosition {
   readonly offset: number;
   /** The leader epoch of the last record that the caller read. 0 if it has read none. */
   readonly lastFetchedEpoch: number;
+  /** The leader epoch that the caller expects the replica to have. It is not checked if it is absent, 0 or less. */
+  readonly currentLeaderEpoch?: number;
 }
 
 /** The session that a reader belongs to. */

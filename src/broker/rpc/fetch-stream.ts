@@ -4,7 +4,7 @@
 import { create } from '@bufbuild/protobuf';
 import { concat } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { type BrokerId, topicIdFromBytes } from '../../base/ids.ts';
+import { type BrokerId, type TopicId, topicIdFromBytes } from '../../base/ids.ts';
 import {
   type AbortedTransaction as AbortedOnWire,
   Data,
@@ -34,7 +34,14 @@ export const MAX_RESULTS_HELD = 2 * MAX_READ_PARTITIONS;
 export const MAX_RESPONSE_BYTES = 2 * 1024 * 1024;
 
 export function fetchHandler(context: BrokerContext): [string, StreamHandler] {
-  return streamHandler(Data.method.fetch, (responder, call) => new FetchStream(context, call, responder));
+  // One subscription serves all streams, because each new subscriber gets the whole image.
+  const watchers = new Set<FetchStream>();
+  context.metadata.subscribe(({ addedPartitions }) => {
+    if (addedPartitions.length === 0) return;
+    const grown = new Set(addedPartitions.map(({ topic }) => topic.topicId));
+    for (const stream of watchers) stream.topicsGrew(grown);
+  });
+  return streamHandler(Data.method.fetch, (responder, call) => new FetchStream(context, call, responder, watchers));
 }
 
 class FetchStream implements StreamReceiver<FetchRequest>, ReadReceiver {
@@ -42,6 +49,9 @@ class FetchStream implements StreamReceiver<FetchRequest>, ReadReceiver {
   readonly #responder: RpcStream<FetchResponse>;
   readonly #counts: MethodCounts;
   readonly #session: ReadSession;
+  /** The broker's streams that asked for `watch_topics`. */
+  readonly #watchers: Set<FetchStream>;
+  #topicGrew = false;
   #results: FetchResult[] = [];
   /** Callbacks that release the memory of {@link #results}. */
   #releases: (() => void)[] = [];
@@ -49,7 +59,8 @@ class FetchStream implements StreamReceiver<FetchRequest>, ReadReceiver {
   #closed = false;
   writable = true;
 
-  constructor(context: BrokerContext, call: CallContext, responder: RpcStream<FetchResponse>) {
+  constructor(context: BrokerContext, call: CallContext, responder: RpcStream<FetchResponse>, watchers: Set<FetchStream>) {
+    this.#watchers = watchers;
     this.#context = context;
     this.#responder = responder;
     this.#counts = context.requests.of(Data.method.fetch);
@@ -65,6 +76,7 @@ class FetchStream implements StreamReceiver<FetchRequest>, ReadReceiver {
     const session = this.#session;
     session.configure({ maxPartitionBytes: request.maxPartitionBytes, isolation: isolations[request.isolationLevel] });
     if (request.rack !== '') session.near(request.rack);
+    if (request.watchTopics && !this.#closed) this.#watchers.add(this);
     const credit = Number(request.creditBytes);
     if (credit > 0) session.grant(credit);
     for (const handle of request.remove) session.remove(handle);
@@ -82,6 +94,7 @@ class FetchStream implements StreamReceiver<FetchRequest>, ReadReceiver {
   closed(): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#watchers.delete(this);
     this.#session.close();
     this.#results = [];
     for (const release of this.#releases.splice(0)) release();
@@ -122,7 +135,13 @@ class FetchStream implements StreamReceiver<FetchRequest>, ReadReceiver {
     this.#flush();
   }
 
-  #set({ partitionHandle: handle, generation, topicId, partition, offset, lastFetchedEpoch }: FetchPartition): void {
+  topicsGrew(topics: ReadonlySet<TopicId>): void {
+    if (!this.#session.readsAnyOf(topics)) return;
+    this.#topicGrew = true;
+    this.#session.resume();
+  }
+
+  #set({ partitionHandle: handle, generation, topicId, partition, offset, lastFetchedEpoch, currentLeaderEpoch }: FetchPartition): void {
     let id: ReadPosition['topicId'];
     try {
       id = topicIdFromBytes(topicId);
@@ -131,7 +150,7 @@ class FetchStream implements StreamReceiver<FetchRequest>, ReadReceiver {
       this.failed({ handle, generation }, error);
       return;
     }
-    this.#session.set({ handle, generation, topicId: id, partition, offset: Number(offset), lastFetchedEpoch });
+    this.#session.set({ handle, generation, topicId: id, partition, offset: Number(offset), lastFetchedEpoch, currentLeaderEpoch });
   }
 
   #push(result: FetchResult, bytes: number, release?: () => void): void {
@@ -146,10 +165,12 @@ class FetchStream implements StreamReceiver<FetchRequest>, ReadReceiver {
 
   /** Pending results are bounded: one per failed partition, plus one read of the session. */
   #flush(): void {
-    if (!this.writable || this.#closed || this.#results.length === 0) return;
+    if (!this.writable || this.#closed || (this.#results.length === 0 && !this.#topicGrew)) return;
     const response = create(FetchResponseSchema);
     response.results = this.#results;
     response.throttleTimeMs = this.#session.throttle.waitMs;
+    response.topicGrew = this.#topicGrew;
+    this.#topicGrew = false;
     const releases = this.#releases;
     this.#session.sent(this.#resultBytes);
     this.#results = [];

@@ -196,8 +196,8 @@ export class Admin {
 
   /**
    * Increases a topic's partition count to `partitions`. Resolves once the new partitions have leaders. Keys may map to different
-   * partitions afterwards, so records with the same key are not ordered across the change. Running producers and consumers see the new
-   * partitions within seconds. A consumer of the entire topic reads them from the beginning. Kafka: CreatePartitions (KIP-195).
+   * partitions afterwards, so records with the same key are not ordered across the change. Consumers see the new partitions at
+   * once, and partitioners within 10 s. A consumer of the entire topic reads them from the beginning. Kafka: CreatePartitions (KIP-195).
    * @throws UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_PARTITIONS (fewer than it has), INVALID_REPLICATION_FACTOR,
    *   UNSUPPORTED_VERSION
    */

@@ -206,7 +206,7 @@ export class GroupAdmin {
   }
 
   async #topicId(topic: string, options: CallOptions | undefined): Promise<Uint8Array> {
-    return (await this.#cluster.metadata.topic(topic, options?.signal)).topicId;
+    return (await this.#cluster.metadata.freshTopic(topic, options?.signal)).topicId;
   }
 }
 

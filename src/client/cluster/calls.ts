@@ -87,6 +87,7 @@ export async function withRetries<T>(
           failures.push({ address, error });
           if (isHandshakeFailure(error)) continue;
           if (!(error instanceof FlotillaError && error.retriable)) throw error;
+          metadata.failedAt(address, error);
           failure = error;
           mayBeDone ||= isInDoubt(error);
         }

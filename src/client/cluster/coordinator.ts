@@ -55,6 +55,7 @@ class Coordinator {
       } catch (error) {
         throwIfAborted(signal);
         if (!mayPass(error)) throw error;
+        metadata.failedAt(address, error);
         failures.push({ address, error });
       }
     }

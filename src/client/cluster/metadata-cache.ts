@@ -1,6 +1,7 @@
 /**
- * The client's cache of brokers, topics and leaders. Only one refresh is in flight at a time. A response never moves a partition back to an
- * older leader epoch. Leader hints in errors apply at once, without a refresh.
+ * The client's cache of brokers, topics and leaders. Only one refresh is in flight at a time. Leader hints in errors apply at once, without
+ * a refresh. A lagging broker's response cannot bring back an older leader or topic. But the cluster itself can go back, when it is
+ * restored from a copy, so no entry of the cache outlasts {@link TRUSTED_MS} of responses that contradict it.
  */
 
 import { create } from '@bufbuild/protobuf';
@@ -12,7 +13,8 @@ import { Admin, MetadataRequestSchema, type MetadataResponse, type TopicMetadata
 import type { LeaderHint } from '../../gen/flotilla/v1/common_pb.ts';
 import { abortable, Deferred, linkSignals, retryDelayMs, sleep, throwIfAborted } from '../wait.ts';
 import type { Channels } from './channels.ts';
-import { type FailedCall, isDenied, throwIfUntrusted } from './refusals.ts';
+import { isAnswer } from './connection-failure.ts';
+import { type FailedCall, isDenied, isOtherCluster, throwIfOtherCluster, throwIfUntrusted } from './refusals.ts';
 
 /** How long to retry an unknown topic. A new topic may not have reached the responding broker yet. */
 export const UNKNOWN_TOPIC_RETRY_MS = 5_000;
@@ -32,6 +34,10 @@ export const PARTITIONS_PER_INTERVAL = 2_000;
  * {@link PARTITIONS_PER_INTERVAL}.
  */
 export const MAX_AGE_MS = 10_000;
+/** Callers that use a topic's id or partition count once accept metadata of this age. It grows like {@link MAX_AGE_MS}. */
+export const FRESH_MS = 1_000;
+/** How long the cache holds on to a leader or a topic id that no broker confirms, against responses with an older one. */
+export const TRUSTED_MS = 30_000;
 /** How many old ids of deleted and recreated topics are remembered. */
 const MAX_RETIRED = 1_000;
 /** How many deleted topics, and how many denied topics, are remembered. */
@@ -59,6 +65,8 @@ export interface PartitionState {
   leader: number;
   leaderEpoch: number;
   readonly replicas: readonly number[];
+  /** Set while brokers report only older epochs: when the first of them did. */
+  doubtedSinceMs?: number | undefined;
 }
 
 export interface TopicState {
@@ -79,8 +87,16 @@ export class MetadataCache {
   readonly #topics = new Map<string, TopicState>();
   /** The last known id of each deleted topic, by name. The oldest entries are evicted first. */
   readonly #gone = new Map<string, string>();
-  /** Old ids of recreated topics, which a lagging broker must not bring back. The oldest entries are evicted first. */
-  readonly #retired = new Set<string>();
+  /**
+   * Old ids of recreated topics, which a lagging broker must not bring back, each with the position in the metadata log of the response
+   * that replaced it. The oldest entries are evicted first.
+   */
+  readonly #retired = new Map<string, bigint>();
+  /** For each cached topic, the lowest position in the metadata log at which it is known to exist, and when a broker last reported it. */
+  readonly #seen = new Map<string, { readonly index: bigint; readonly atMs: number }>();
+  /** Addresses whose last response came from another cluster. */
+  readonly #foreign = new Set<string>();
+  readonly #onForeign: (address: string, error: FlotillaError) => void;
   /** Topics that this client may not see, according to the last response for each. The oldest entries are evicted first. */
   readonly #denied = new Map<string, FlotillaError>();
   readonly #closing: AbortSignal;
@@ -90,6 +106,7 @@ export class MetadataCache {
   #inFlight: Promise<void> | undefined;
   #following: Promise<void> | undefined;
   #lastAskedMs = Number.NEGATIVE_INFINITY;
+  #lastAnsweredMs = Number.NEGATIVE_INFINITY;
   /** True while the current refresh has not sent its request yet, so that it will include newly wanted topics. */
   #pausing = false;
   /** Topics that the current refresh does not include, and that the next one will. */
@@ -103,7 +120,14 @@ export class MetadataCache {
   readonly #starts = new Map<string, Map<number, number>>();
   #next = 0;
 
-  constructor(environment: Environment, channels: Channels, bootstrap: readonly string[], closing: AbortSignal) {
+  constructor(
+    environment: Environment,
+    channels: Channels,
+    bootstrap: readonly string[],
+    closing: AbortSignal,
+    onForeign: (address: string, error: FlotillaError) => void = () => {},
+  ) {
+    this.#onForeign = onForeign;
     this.#environment = environment;
     this.#channels = channels;
     this.#bootstrap = bootstrap;
@@ -174,6 +198,24 @@ export class MetadataCache {
     }
   }
 
+  /** Like {@link topic}, but first refreshes a cache that is older than {@link FRESH_MS}. An idle client refreshes nothing by itself. */
+  async freshTopic(name: string, signal?: AbortSignal): Promise<TopicState> {
+    const isOld = this.#environment.monotonicMs() - this.#lastAnsweredMs > FRESH_MS * this.#size;
+    if (isOld && this.#topics.has(name)) await abortable(this.refresh().catch(throwIfOtherCluster), signal);
+    return this.topic(name, signal);
+  }
+
+  /** Like {@link topic}, but asks the cluster if the cached topic lacks the partition. It may have been added since. */
+  async topicWith(name: string, partition: number, signal?: AbortSignal): Promise<TopicState> {
+    const known = await this.topic(name, signal);
+    if (known.partitions[partition] !== undefined) return known;
+    this.#wanted.add(name);
+    await abortable(this.refresh(), signal);
+    const topic = await this.topic(name, signal);
+    if (topic.partitions[partition] === undefined) throw noSuchPartition(topic, partition);
+    return topic;
+  }
+
   /** Returns the cached leader, or undefined if none is known. */
   leader(topic: string, partition: number): Leader | undefined {
     const state = this.#topics.get(topic)?.partitions[partition];
@@ -213,18 +255,27 @@ export class MetadataCache {
     if (hint.address !== '') this.#brokers.set(hint.brokerId, hint.address);
     state.leader = hint.brokerId;
     state.leaderEpoch = hint.leaderEpoch;
+    if (state.doubtedSinceMs !== undefined) state.doubtedSinceMs = undefined;
     return news && this.#brokers.has(hint.brokerId);
   }
 
   /**
    * Returns the addresses to try, rotated on each call, with silent ones last. Bootstrap addresses are included, because the only broker
-   * left in the metadata may be cut off from the others and know no other address.
+   * left in the metadata may be cut off from the others and know no other address. Brokers of another cluster are left out, unless there
+   * are no others.
    */
   addresses(): string[] {
+    const all = this.#rotated();
+    const own = all.filter((address) => !this.#foreign.has(address));
+    return own.length > 0 ? own : all;
+  }
+
+  #rotated(): string[] {
     const known = [...new Set([...this.#brokers.values(), ...this.#bootstrap])];
     const start = this.#next++ % known.length;
     const all = [...known.slice(start), ...known.slice(0, start)];
     for (const address of this.#silent.keys()) if (!all.includes(address)) this.#silent.delete(address);
+    for (const address of this.#foreign) if (!all.includes(address)) this.#foreign.delete(address);
     const isSilent = (address: string) => this.#silent.has(address);
     return [...all.filter((address) => !isSilent(address)), ...all.filter(isSilent)];
   }
@@ -239,6 +290,18 @@ export class MetadataCache {
   /** Records that this address answered a call. */
   answeredAt(address: string): void {
     this.#answered = address;
+  }
+
+  /** Records that a call to this address failed. If there was no response, later calls try the others first. */
+  failedAt(address: string, error: unknown): void {
+    if (isAnswer(error)) return;
+    if (this.#answered === address) this.#answered = undefined;
+    this.#markSilent(address);
+  }
+
+  /** Refreshes the cached topics from a broker that has reported a change. Another broker might not know of it yet. */
+  refreshFrom(address: string): void {
+    this.#askFor(address, [...this.#topics.keys()], this.#closing).catch(() => {});
   }
 
   /**
@@ -302,10 +365,13 @@ export class MetadataCache {
     const failures: FailedCall[] = [];
     const asks: Promise<void>[] = [];
     try {
-      for (const address of this.addresses()) {
+      for (const address of this.#rotated()) {
         throwIfAborted(this.#closing);
         const ask = this.#askFor(address, topics, signal).then(
-          () => answered.resolve(true),
+          () => {
+            this.#lastAnsweredMs = this.#environment.monotonicMs();
+            answered.resolve(true);
+          },
           (error: unknown) => {
             if (isFatal(error)) answered.reject(error);
             else failures.push({ address, error });
@@ -336,8 +402,13 @@ export class MetadataCache {
       if (signal.aborted) return;
       this.apply(response, topics);
       this.#silent.delete(address);
+      this.#foreign.delete(address);
       this.#answered ??= address;
     } catch (error) {
+      if (isOtherCluster(error) && !this.#foreign.has(address)) {
+        this.#foreign.add(address);
+        this.#onForeign(address, error);
+      }
       if (!signal.aborted && !isDenied(error)) this.#markSilent(address);
       throw error;
     }
@@ -386,17 +457,13 @@ export class MetadataCache {
       if (address === '') this.#brokers.delete(brokerId);
       else this.#brokers.set(brokerId, address);
     }
+    const { metadataIndex } = response;
     const answered = new Set<string>();
     for (const topic of response.topics) {
       this.#noteDenial(topic);
-      if (topic.error || topic.partitions.length === 0) continue;
-      const id = hex(topic.topicId);
-      if (this.#retired.has(id)) continue;
-      answered.add(topic.name);
-      this.#identify(topic.name, id);
-      this.#topics.set(topic.name, merge(this.#topics.get(topic.name), topic));
+      if (topic.error === undefined && topic.partitions.length > 0 && this.#learn(topic, metadataIndex)) answered.add(topic.name);
     }
-    for (const name of topics) if (!answered.has(name)) this.#remove(name);
+    for (const name of topics) if (!answered.has(name)) this.#remove(name, metadataIndex);
     this.#channels.retain(new Set([...this.#brokers.values(), ...this.#bootstrap]));
     for (const listener of this.#listeners) listener();
   }
@@ -408,19 +475,34 @@ export class MetadataCache {
     forgetOldest(this.#denied, MAX_GONE);
   }
 
-  #identify(name: string, id: string): void {
-    const before = this.#topics.get(name)?.id ?? this.#gone.get(name);
+  /** Caches a topic from a response that reflects this position in the metadata log. Returns false if it is an older topic of its name. */
+  #learn(topic: TopicMetadata, index: bigint): boolean {
+    const { name } = topic;
+    const id = hex(topic.topicId);
+    const nowMs = this.#environment.monotonicMs();
+    const known = this.#topics.get(name);
+    const seen = this.#seen.get(name);
+    const isBehind = seen !== undefined && index < seen.index && nowMs - seen.atMs < TRUSTED_MS;
+    if (known?.id !== id && (isBehind || index <= (this.#retired.get(id) ?? -1n))) return false;
+    const before = known?.id ?? this.#gone.get(name);
     this.#gone.delete(name);
-    if (before === undefined || before === id) return;
-    this.#starts.delete(before);
-    this.#retired.add(before);
-    forgetOldest(this.#retired, MAX_RETIRED);
+    this.#retired.delete(id);
+    if (before !== undefined && before !== id) {
+      this.#starts.delete(before);
+      this.#retired.set(before, index);
+      forgetOldest(this.#retired, MAX_RETIRED);
+    }
+    this.#seen.set(name, { index: seen !== undefined && before === id && seen.index < index ? seen.index : index, atMs: nowMs });
+    this.#topics.set(name, merge(known, topic, nowMs));
+    return true;
   }
 
-  #remove(name: string): void {
+  /** A broker that has not seen the topic's creation yet says nothing about its deletion. */
+  #remove(name: string, index: bigint): void {
     const topic = this.#topics.get(name);
-    if (topic === undefined) return;
+    if (topic === undefined || index < (this.#seen.get(name)?.index ?? 0n)) return;
     this.#topics.delete(name);
+    this.#seen.delete(name);
     this.#gone.set(name, topic.id);
     forgetOldest(this.#gone, MAX_GONE);
   }
@@ -439,13 +521,14 @@ export function noSuchPartition({ name, partitions }: TopicState, partition: num
 export { NO_TOPIC };
 
 /** Keeps the newer state of each partition. A lagging broker must not restore a deposed leader or remove partitions. */
-function merge(known: TopicState | undefined, answer: TopicMetadata): TopicState {
+function merge(known: TopicState | undefined, answer: TopicMetadata, nowMs: number): TopicState {
   const id = hex(answer.topicId);
   const partitions: PartitionState[] = known?.id === id ? [...known.partitions] : [];
   for (const { partition, leader, leaderEpoch, replicas } of answer.partitions) {
     const before = partitions[partition];
-    const stale = before !== undefined && before.leaderEpoch > leaderEpoch;
-    partitions[partition] = stale ? { ...before, replicas } : { partition, leader, leaderEpoch, replicas };
+    const doubtedSinceMs = before?.doubtedSinceMs ?? nowMs;
+    const stale = before !== undefined && before.leaderEpoch > leaderEpoch && nowMs - doubtedSinceMs < TRUSTED_MS;
+    partitions[partition] = stale ? { ...before, replicas, doubtedSinceMs } : { partition, leader, leaderEpoch, replicas };
   }
   return { name: answer.name, topicId: answer.topicId, id, partitions };
 }
@@ -453,5 +536,5 @@ function merge(known: TopicState | undefined, answer: TopicMetadata): TopicState
 /** Whether every other broker would return the same error. */
 function isFatal(error: unknown): boolean {
   if (isDenied(error)) return true;
-  return error instanceof FlotillaError && (error.code === 'UNSUPPORTED_VERSION' || error.code === 'INCONSISTENT_CLUSTER_ID');
+  return error instanceof FlotillaError && error.code === 'UNSUPPORTED_VERSION';
 }

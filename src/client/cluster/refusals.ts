@@ -29,6 +29,16 @@ export function isHandshakeFailure(error: unknown): error is FlotillaError {
   return error instanceof FlotillaError && error.code === 'SSL_HANDSHAKE_FAILED';
 }
 
+/** Whether a broker belongs to another cluster than the one that this client connected to. */
+export function isOtherCluster(error: unknown): error is FlotillaError {
+  return error instanceof FlotillaError && error.code === 'INCONSISTENT_CLUSTER_ID';
+}
+
+/** For a refresh that may fail. The cache stays usable, unless the cluster was replaced. */
+export function throwIfOtherCluster(error: unknown): void {
+  if (isOtherCluster(error)) throw error;
+}
+
 export function isRefusal(error: unknown): error is FlotillaError {
   return isDenied(error) || isHandshakeFailure(error);
 }
@@ -47,11 +57,12 @@ export interface FailedCall {
 }
 
 /**
- * Call this after all brokers have failed. It throws the first handshake failure, unless a broker that has responded before failed for
- * another reason and may recover.
+ * Call this after all brokers have failed. It throws the first failure of a broker that has a bad certificate or is of another cluster,
+ * unless a broker that has responded before failed for another reason and may recover.
  */
 export function throwIfUntrusted(failures: readonly FailedCall[], channels: Pick<Channels, 'hasAnswered'>): void {
-  const handshake = failures.find(({ error }) => isHandshakeFailure(error));
-  const mayReturn = failures.some(({ address, error }) => !isHandshakeFailure(error) && channels.hasAnswered(address));
-  if (handshake !== undefined && !mayReturn) throw handshake.error;
+  const isUntrusted = ({ error }: FailedCall) => isHandshakeFailure(error) || isOtherCluster(error);
+  const untrusted = failures.find(isUntrusted);
+  const mayReturn = failures.some((failure) => !isUntrusted(failure) && channels.hasAnswered(failure.address));
+  if (untrusted !== undefined && !mayReturn) throw untrusted.error;
 }

@@ -42,7 +42,7 @@ export class Consumer<Received = ConsumerRecord> implements AsyncIterable<Receiv
     this.#topics = topics.map(({ topic, ...rest }) => ({ ...rest, topic: typeof topic === 'string' ? topic : topic.name }));
     this.#make = makerOf<Received>(topics.flatMap(({ topic }) => (typeof topic === 'string' ? [] : topic)));
     this.#onClosed = onClosed;
-    this.#fetcher = new Fetcher(cluster, settings, () => this.close());
+    this.#fetcher = new Fetcher(cluster, { ...settings, watchTopics: settings.until === undefined }, () => this.close());
     this.#fetcher.buffer.gate = WriterSchemas.of(
       cluster,
       topics.map(({ topic }) => topic),
@@ -214,9 +214,12 @@ export class Consumer<Received = ConsumerRecord> implements AsyncIterable<Receiv
       }
     } catch {
       // The new partitions may have no leader yet, or the leader may not know them. The next metadata update tries again.
+      return;
     } finally {
       this.#growing = false;
     }
+    // The topics may have grown again in the meantime.
+    await this.#grow();
   }
 
   #find(topic: string, partition: number): FetchedPartition {

@@ -18,6 +18,8 @@ export interface FetchStreamOptions {
   readonly isolation: IsolationLevel;
   /** The reader's rack, or empty if it has none. */
   readonly rack: string;
+  /** Whether the broker reports new partitions of the topics that the stream reads. */
+  readonly watchTopics: boolean;
 }
 
 /** The callbacks through which a stream reports to its consumer. */
@@ -27,6 +29,7 @@ export interface FetchStreamOwner {
   guided(partition: FetchedPartition, brokerId: number, stream: FetchStream): void;
   /** The broker sends no records for `ms` because of a quota. */
   throttled(stream: FetchStream, ms: number): void;
+  topicGrew(stream: FetchStream): void;
   streamBroke(stream: FetchStream, partitions: readonly FetchedPartition[], error?: Error): void;
 }
 
@@ -41,8 +44,9 @@ export class FetchStream implements PartitionStream {
   readonly #owner: FetchStreamOwner;
   readonly #stream: RpcStream<FetchRequest>;
   readonly #partitions = new Map<number, FetchedPartition>();
-  #set: FetchPartition[] = [];
-  #remove: number[] = [];
+  /** The changes for the next request, by handle. */
+  readonly #set = new Map<number, FetchPartition>();
+  readonly #remove = new Set<number>();
   #credit: number;
   #unreadBytes = 0;
   #opened = false;
@@ -86,9 +90,9 @@ export class FetchStream implements PartitionStream {
 
   set(partition: FetchedPartition): void {
     this.#partitions.set(partition.handle, partition);
-    this.#set = this.#set.filter(({ partitionHandle }) => partitionHandle !== partition.handle);
-    this.#remove = this.#remove.filter((handle) => handle !== partition.handle);
-    this.#set.push(
+    this.#remove.delete(partition.handle);
+    this.#set.set(
+      partition.handle,
       create(FetchPartitionSchema, {
         partitionHandle: partition.handle,
         topicId: partition.topicId,
@@ -103,8 +107,8 @@ export class FetchStream implements PartitionStream {
 
   remove(partition: FetchedPartition): void {
     if (!this.#partitions.delete(partition.handle)) return;
-    this.#set = this.#set.filter(({ partitionHandle }) => partitionHandle !== partition.handle);
-    this.#remove.push(partition.handle);
+    this.#set.delete(partition.handle);
+    this.#remove.add(partition.handle);
     this.#schedule();
   }
 
@@ -132,21 +136,23 @@ export class FetchStream implements PartitionStream {
     this.#environment.soon(() => {
       this.#scheduled = false;
       // The first message of a stream must set partitions.
-      if (this.#closed || (!this.#opened && this.#set.length === 0)) return;
+      if (this.#closed || (!this.#opened && this.#set.size === 0)) return;
       this.#opened = true;
-      const { isolation, rack } = this.#options;
-      const request = { set: this.#set, remove: this.#remove, creditBytes: BigInt(this.#credit), isolationLevel: isolation, rack };
-      this.#set = [];
-      this.#remove = [];
+      const { isolation, rack, watchTopics } = this.#options;
+      const changes = { set: [...this.#set.values()], remove: [...this.#remove] };
+      const request = { ...changes, creditBytes: BigInt(this.#credit), isolationLevel: isolation, rack, watchTopics };
+      this.#set.clear();
+      this.#remove.clear();
       this.#credit = 0;
       this.#stream.send(create(FetchRequestSchema, request));
     });
   }
 
-  #receive({ results, throttleTimeMs }: FetchResponse): void {
+  #receive({ results, throttleTimeMs, topicGrew }: FetchResponse): void {
     if (this.#closed) return;
     this.lastHeardMs = this.#environment.monotonicMs();
     if (throttleTimeMs > 0) this.#owner.throttled(this, throttleTimeMs);
+    if (topicGrew) this.#owner.topicGrew(this);
     for (const result of results) {
       this.#unreadBytes += result.recordBatches.length;
       const partition = this.#partitions.get(result.partitionHandle);

@@ -41,6 +41,8 @@ export interface FetchOptions {
 export interface FetcherOptions extends FetchOptions {
   /** If true, a missing topic is not an error, because another component decides which partitions are read. */
   readonly awaitTopics?: boolean | undefined;
+  /** If true, the metadata is refreshed as soon as a topic gets more partitions. */
+  readonly watchTopics?: boolean | undefined;
 }
 
 export const DEFAULT_CREDIT_BYTES = 8 << 20;
@@ -324,6 +326,10 @@ export class Fetcher implements FetchStreamOwner {
     this.#cluster.observer.throttled('fetch', address, ms, this.#cluster.environment.monotonicMs());
   }
 
+  topicGrew({ address }: FetchStream): void {
+    this.#cluster.metadata.refreshFrom(address);
+  }
+
   streamBroke(stream: FetchStream, partitions: readonly FetchedPartition[], error?: Error): void {
     if (this.#streams.get(stream.address) === stream) this.#streams.delete(stream.address);
     for (const partition of partitions) {
@@ -418,8 +424,9 @@ export class Fetcher implements FetchStreamOwner {
     const present = this.#streams.get(address);
     if (present !== undefined) return present;
     const { environment, channels } = this.#cluster;
-    const { creditBytes = DEFAULT_CREDIT_BYTES, isolation, rack = '' } = this.#options;
-    const stream = new FetchStream(environment, channels.get(address), { creditBytes, isolation: isolationLevel(isolation), rack }, this);
+    const { creditBytes = DEFAULT_CREDIT_BYTES, isolation, rack = '', watchTopics = false } = this.#options;
+    const options = { creditBytes, isolation: isolationLevel(isolation), rack, watchTopics };
+    const stream = new FetchStream(environment, channels.get(address), options, this);
     if (!stream.closed) this.#streams.set(address, stream);
     return stream;
   }
@@ -454,7 +461,10 @@ export class Fetcher implements FetchStreamOwner {
     const { metadata } = this.#cluster;
     partition.routing = true;
     try {
-      if (refresh) await metadata.refresh();
+      // The group may have assigned a topic or a partition that is newer than the cache.
+      const cached = metadata.cached(partition.topic);
+      const isOther = cached !== undefined && (cached.id !== partition.id || cached.partitions[partition.partition] === undefined);
+      if (refresh || isOther) await metadata.refresh();
       const topic = await metadata.topic(partition.topic, this.#closing.signal);
       if (!this.#isWanted(partition)) return;
       if (topic.partitions[partition.partition] === undefined) throw noSuchPartition(topic, partition.partition);
@@ -511,14 +521,17 @@ export class Fetcher implements FetchStreamOwner {
    * this replica.
    */
   async #followLeaders(stream: FetchStream): Promise<void> {
-    for (const partition of [...stream.partitions]) {
-      if (partition.guide !== undefined) continue;
-      const leader = this.#cluster.metadata.leader(partition.topic, partition.partition);
-      if (leader === undefined || leader.address === stream.address || !(await this.#answers(leader.address))) continue;
-      if (partition.stream !== stream) continue;
+    // Each leader is asked once, and all at the same time, so that a silent one does not delay the partitions of the others.
+    const answers = new Map<string, Promise<boolean>>();
+    const follow = async (partition: FetchedPartition) => {
+      const address = this.#cluster.metadata.leader(partition.topic, partition.partition)?.address;
+      if (partition.guide !== undefined || address === undefined || address === stream.address) return;
+      if (!answers.has(address)) answers.set(address, this.#answers(address));
+      if (!(await answers.get(address)) || partition.stream !== stream) return;
       this.#detach(partition);
       void this.#route(partition);
-    }
+    };
+    await Promise.all([...stream.partitions].map(follow));
   }
 
   async #ask(stream: FetchStream): Promise<void> {

@@ -3,9 +3,8 @@ import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { Data, IsolationLevel, ListOffsetsRequestSchema, type ListOffsetsResult } from '../../gen/flotilla/v1/data_pb.ts';
 import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, fromWire, inTime, isRetriable } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { noSuchPartition } from '../cluster/metadata-cache.ts';
 import type { UnreachableBrokerError } from '../cluster/reach.ts';
-import { isFinalRefusal, isHandshakeFailure } from '../cluster/refusals.ts';
+import { isFinalRefusal, isHandshakeFailure, throwIfOtherCluster } from '../cluster/refusals.ts';
 import type { Where } from '../options/place.ts';
 import { linkSignals, retryDelayMs, sleep, throwIfAborted } from '../wait.ts';
 
@@ -49,7 +48,9 @@ export async function listOffsets(
       const byBroker = await groupByBroker(cluster, queries, open, attempt, signal, failures);
       // Start the address check now, so that its result is ready if no response arrives.
       wrongAddress();
-      const asked = [...byBroker].map(([address, indexes]) => ask(cluster, address, queries, indexes, offsets, options.isolation, signal));
+      const timeoutMs = Math.max(1, Math.ceil(Math.min(LIST_OFFSETS_TIMEOUT_MS, deadline - environment.monotonicMs())));
+      const call = { isolation: options.isolation, timeoutMs, signal };
+      const asked = [...byBroker].map(([address, indexes]) => ask(cluster, address, queries, indexes, offsets, call));
       for (const failure of await Promise.all(asked)) if (failure !== undefined) failures.push(failure);
       open = open.filter((index) => offsets[index] === undefined);
       if (open.length === 0) return offsets;
@@ -57,10 +58,13 @@ export async function listOffsets(
       const final = wrongAddress() ?? failures.find((failure) => isFinalRefusal(failure, attempt));
       if (final !== undefined) throw final;
       const left = deadline - environment.monotonicMs();
-      if (left <= 0)
+      if (left <= 0) {
+        // Otherwise a caller whose timeout allows one attempt would ask a silent former leader every time.
+        metadata.refresh().catch(() => {});
         throw new FlotillaError('REQUEST_TIMED_OUT', `No leader answered an offset query ${inTime(options)}: ${sentenceOf(failures[0])}`);
+      }
       await sleep(environment, Math.min(retryDelayMs(attempt, environment), left), signal);
-      await metadata.refresh().catch(() => {});
+      await metadata.refresh().catch(throwIfOtherCluster);
     }
   } finally {
     release();
@@ -130,8 +134,7 @@ async function groupByBroker(
     if (query === undefined) continue;
     const { topic, partition, timestamp } = query;
     try {
-      const state = await metadata.topic(topic, signal);
-      if (state.partitions[partition] === undefined) throw noSuchPartition(state, partition);
+      await metadata.topicWith(topic, partition, signal);
     } catch (error) {
       if (error instanceof FlotillaError && error.retriable && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') {
         failures.push(error);
@@ -160,8 +163,7 @@ async function ask(
   queries: readonly OffsetQuery[],
   indexes: readonly number[],
   offsets: number[],
-  isolation: Isolation | undefined,
-  signal: AbortSignal,
+  { isolation, timeoutMs, signal }: { readonly isolation: Isolation | undefined; readonly timeoutMs: number; readonly signal: AbortSignal },
 ): Promise<unknown> {
   const partitions = indexes.flatMap((index) => {
     const query = queries[index];
@@ -173,9 +175,9 @@ async function ask(
     const request = create(ListOffsetsRequestSchema, {
       partitions,
       isolationLevel: isolationLevel(isolation),
-      timeoutMs: LIST_OFFSETS_TIMEOUT_MS,
+      timeoutMs,
     });
-    ({ results } = await channels.get(address).unary(Data.method.listOffsets, request, { timeoutMs: LIST_OFFSETS_TIMEOUT_MS, signal }));
+    ({ results } = await channels.get(address).unary(Data.method.listOffsets, request, { timeoutMs, signal }));
   } catch (error) {
     if (isHandshakeFailure(error)) return error;
     if (error instanceof FlotillaError && !error.retriable) throw error;

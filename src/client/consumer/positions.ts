@@ -32,7 +32,7 @@ export class Positions {
     const partitions: FetchedPartition[] = [];
     const named = new Set<string>();
     for (const { topic, partitions: chosen } of topics) {
-      const state = await this.#persist(`looking for the topic ${topic}`, () => metadata.topic(topic, this.#signal));
+      const state = await this.#persist(`looking for the topic ${topic}`, () => metadata.freshTopic(topic, this.#signal));
       for (const partition of chosen ?? state.partitions.keys()) {
         if (state.partitions[partition] === undefined) throw noSuchPartition(state, partition);
         // A partition that is listed twice is read once, so that no record is delivered twice.

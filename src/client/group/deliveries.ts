@@ -6,7 +6,7 @@ import type { Fetcher } from '../consumer/fetcher.ts';
 import type { AssignedPartition } from './assigned-partition.ts';
 import { ReceivedBatch, ReceivedRecord } from './received.ts';
 
-/** How many records or batches an iteration delivers before it waits for acknowledgements. */
+/** The default of `maxUnacknowledged`. */
 export const MAX_UNACKNOWLEDGED = 10_000;
 /** An iteration that waits for acknowledgements throws after this long without any. */
 export const UNACKNOWLEDGED_MS = 60_000;
@@ -16,13 +16,16 @@ export class Deliveries {
   readonly #environment: Environment;
   readonly #fetcher: Fetcher;
   readonly #partitions: () => Iterable<AssignedPartition>;
+  readonly #limit: number;
   /** How many more records may be delivered before the unacknowledged ones are counted again. */
-  #room = MAX_UNACKNOWLEDGED;
+  #room: number;
   /** When the limit was reached. */
   #fullSinceMs: number | undefined;
   #fullTimer: Timer | undefined;
 
-  constructor(environment: Environment, fetcher: Fetcher, partitions: () => Iterable<AssignedPartition>) {
+  constructor(environment: Environment, fetcher: Fetcher, partitions: () => Iterable<AssignedPartition>, limit = MAX_UNACKNOWLEDGED) {
+    this.#limit = limit;
+    this.#room = limit;
     this.#environment = environment;
     this.#fetcher = fetcher;
     this.#partitions = partitions;
@@ -85,7 +88,7 @@ export class Deliveries {
     if (this.#room > 0) return true;
     let inHand = 0;
     for (const { acknowledgements } of this.#partitions()) inHand += acknowledgements.count;
-    this.#room = MAX_UNACKNOWLEDGED - inHand;
+    this.#room = this.#limit - inHand;
     const nowMs = this.#environment.monotonicMs();
     if (this.#room > 0) {
       this.#fullSinceMs = undefined;
@@ -96,7 +99,10 @@ export class Deliveries {
     } else if (nowMs - this.#fullSinceMs >= UNACKNOWLEDGED_MS) {
       this.#fullSinceMs = undefined;
       const why = `${inHand} records are pending, and none was acknowledged for ${UNACKNOWLEDGED_MS / 1_000} s.`;
-      throw new FlotillaError('INVALID_REQUEST', `${why} Call ack() on each record when it is done, or remove ack: 'manual'.`);
+      throw new FlotillaError(
+        'INVALID_REQUEST',
+        `${why} Call ack() on each record when it is done, raise maxUnacknowledged, or remove ack: 'manual'.`,
+      );
     }
     return this.#room > 0;
   }

@@ -63,7 +63,8 @@ export class Membership {
   readonly #options: MembershipOptions;
   readonly #owner: MembershipOwner;
   readonly #closing = new AbortController();
-  readonly #left = new Deferred<void>();
+  /** Set while {@link leave} waits for the stream to end. */
+  #left: Deferred<void> | undefined;
   readonly #waits: LongWaits<string>;
   /** Requests that have no response yet. */
   #unanswered: { readonly sequence: number; readonly sentMs: number }[] = [];
@@ -116,6 +117,7 @@ export class Membership {
   async leave(deadlineMs: number): Promise<void> {
     this.#leaving = true;
     if (this.#stream !== undefined) {
+      this.#left = new Deferred();
       // A static member's partitions are kept for the process that replaces this one.
       this.#send({ leave: { returning: this.#options.instanceId !== '' } });
       const late = () => new FlotillaError('REQUEST_TIMED_OUT', 'The coordinator did not respond.');
@@ -196,7 +198,7 @@ export class Membership {
 
   #broke(error?: Error): void {
     this.#stream = undefined;
-    this.#left.resolve();
+    this.#left?.resolve();
     if (isFinalRefusal(error, this.#attempt)) {
       this.#fail(error);
       return;
@@ -250,7 +252,7 @@ export class Membership {
     const stream = this.#stream;
     this.#stream = undefined;
     stream?.cancel();
-    this.#left.resolve();
+    this.#left?.resolve();
     const refusal = fromWire(error);
     const { code, message } = refusal;
     // Warn, because the previous process may never leave.
@@ -288,10 +290,12 @@ export class Membership {
     const leftMs = this.#epoch === 0 ? this.#heartbeatMs : this.#confirmedMs + this.#sessionMs - environment.monotonicMs();
     this.#heartbeat = environment.after(Math.max(1, Math.ceil(Math.min(this.#heartbeatMs, leftMs))), () => {
       const nowMs = environment.monotonicMs();
-      if (this.#epoch > 0 && nowMs - this.#confirmedMs >= this.#sessionMs) this.#removed();
+      const hasExpired = this.#epoch > 0 && nowMs - this.#confirmedMs >= this.#sessionMs;
+      if (hasExpired) this.#removed();
       const silentMs = nowMs - (this.#unanswered[0]?.sentMs ?? nowMs);
-      // The coordinator is hung or unreachable, and another broker may have taken over.
-      if (silentMs >= this.#heartbeatMs) {
+      // A silent coordinator is hung or unreachable, and another broker may have taken over. A member whose session has expired must join
+      // again too, because the coordinator may still count it as the owner, and would then never repeat its assignment.
+      if (hasExpired || silentMs >= this.#heartbeatMs) {
         this.#stream?.cancel();
         // Reconnect even if the transport never reports the close.
         if (this.#stream !== undefined) this.#broke();

@@ -38,6 +38,8 @@ export interface SubscribeOptions extends Omit<FetchOptions, 'onOutOfRange'> {
   readonly pattern?: string | RegExp | undefined;
   /** With `auto` (default), a record is acknowledged when the loop asks for the next one. With `manual`, call `record.ack()`. */
   readonly ack?: 'auto' | 'manual' | undefined;
+  /** How many records or batches a loop delivers before it waits for acknowledgements. Default: 10,000. */
+  readonly maxUnacknowledged?: number | undefined;
   /** Milliseconds between commits. Default: 1,000. */
   readonly commitIntervalMs?: number | undefined;
   /** Called when partitions are assigned, revoked or lost. */
@@ -74,6 +76,7 @@ export interface SubscribeSettings {
   readonly topics: readonly (string | Topic)[];
   readonly from: Where;
   readonly ack: 'auto' | 'manual';
+  readonly maxUnacknowledged: number | undefined;
   readonly commitIntervalMs: number;
   readonly graceMs: number;
   readonly onRebalance: (event: RebalanceEvent) => void | Promise<void>;
@@ -95,6 +98,7 @@ export function checkSubscribe(observer: Pick<Observer, 'warnOnce'>, subscribed:
   }
   return {
     ...{ group, topics, from: from as Where, ack, commitIntervalMs, graceMs, onRebalance, signal: read.signal },
+    maxUnacknowledged: read.maxUnacknowledged,
     fetch: {
       isolation: read.isolation,
       rack: read.rack,
@@ -160,6 +164,7 @@ export const subscribeReads: Reads<SubscribeOptions> = {
   from: readPlace,
   pattern: (value, name) => (value instanceof RegExp ? patternOf(value) : text(value, name)),
   ack: oneOf('auto', 'manual'),
+  maxUnacknowledged: whole(1),
   commitIntervalMs: milliseconds,
   onRebalance: callback,
   graceMs: milliseconds,

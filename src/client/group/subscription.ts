@@ -117,7 +117,7 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
             }),
       hold: (revision, partitions) => this.#membership.hold(revision, partitions),
     });
-    this.#deliveries = new Deliveries(cluster.environment, this.#fetcher, () => this.#ownership.partitions);
+    this.#deliveries = new Deliveries(cluster.environment, this.#fetcher, () => this.#ownership.partitions, settings.maxUnacknowledged);
     const { group } = settings;
     const member = { ...settings.member, clientId: settings.member.clientId || (cluster.clientId ?? '') };
     const isIdle = () => this.#membership.epoch > 0 && this.partitions.length === 0;
@@ -147,8 +147,8 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
   /**
    * Iterates over the records until {@link stop} is called. With `ack: 'auto'`, a record is acknowledged when the loop asks for the next
    * one. If you leave the loop with `break`, `return` or an error, the last record is delivered again unless you call `record.ack()` first.
-   * @throws FlotillaError CORRUPT_MESSAGE, UNSUPPORTED_COMPRESSION_TYPE, ABORTED, INVALID_REQUEST (10,000 records are pending and none was
-   *   acknowledged for a minute); coordinator errors such as INVALID_GROUP_ID, GROUP_MAX_SIZE_REACHED and FENCED_INSTANCE_ID;
+   * @throws FlotillaError CORRUPT_MESSAGE, UNSUPPORTED_COMPRESSION_TYPE, ABORTED, INVALID_REQUEST (`maxUnacknowledged` records are pending
+   *   and none was acknowledged for a minute); coordinator errors such as INVALID_GROUP_ID, GROUP_MAX_SIZE_REACHED and FENCED_INSTANCE_ID;
    *   {@link OffsetOutOfRangeError}
    */
   [Symbol.asyncIterator](): AsyncIterator<Received> {
@@ -213,7 +213,11 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
     if (this.#fetcher.failure) throw this.#fetcher.failure;
   }
 
-  /** Commits the acknowledged records now. @throws FlotillaError REQUEST_TIMED_OUT, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH */
+  /**
+   * Commits the acknowledged records of the partitions that this member holds. `onRebalance` reports the partitions that it lost before.
+   * @throws {@link PartialCommitError} (STALE_MEMBER_EPOCH if another member has the partition); FlotillaError REQUEST_TIMED_OUT,
+   *   UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH
+   */
   async commit(options?: CallOptions): Promise<void> {
     await this.#commits.commit(readOptions(this.#cluster.observer, 'commit', options, callReads));
   }
@@ -394,7 +398,7 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
 function partitionsNow({ metadata }: Cluster, { from, member }: SubscribeSettings): (topic: string) => Promise<number> {
   const counts = new Map<string, Promise<number>>();
   for (const topic of from === 'beginning' ? [] : member.topics) {
-    const count = metadata.topic(topic).then(
+    const count = metadata.freshTopic(topic).then(
       ({ partitions }) => partitions.length,
       () => 0,
     );

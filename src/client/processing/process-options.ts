@@ -16,7 +16,7 @@ export interface ProcessOptions<
   From extends SubscribedTopic = SubscribedTopic,
   To extends string | SendableTopic | undefined = string | SendableTopic | undefined,
 > extends RunOptions,
-    Omit<SubscribeOptions, 'from' | 'pattern' | 'ack' | 'isolation' | 'commitIntervalMs' | 'signal'>,
+    Omit<SubscribeOptions, 'from' | 'pattern' | 'ack' | 'maxUnacknowledged' | 'isolation' | 'commitIntervalMs' | 'signal'>,
     Pick<ProducerOptions, 'compression' | 'partitioner' | 'interceptors'> {
   /** The topics to read, given by name, with their types ({@link defineTopic}) or as a RegExp. Only committed records are read. */
   readonly from: From | readonly From[];
@@ -79,7 +79,16 @@ export interface ProcessSettings {
   readonly producer: ProducerOptions;
 }
 
-const { from: start, pattern: _pattern, ack: _ack, isolation: _isolation, commitIntervalMs, signal, ...memberReads } = subscribeReads;
+const {
+  from: start,
+  pattern: _pattern,
+  ack: _ack,
+  maxUnacknowledged: _limit,
+  isolation: _isolation,
+  commitIntervalMs,
+  signal,
+  ...memberReads
+} = subscribeReads;
 const { compression, partitioner, interceptors, transactionTimeoutMs } = producerReads;
 const writeReads = { compression, partitioner, interceptors };
 

@@ -17,7 +17,7 @@ import { fromWire, isRetriable } from '../cluster/calls.ts';
 import { failureOf, neverConnected } from '../cluster/connection-failure.ts';
 import { type MetadataCache, noSuchPartition, type TopicState } from '../cluster/metadata-cache.ts';
 import { type Reach, UnreachableBrokerError } from '../cluster/reach.ts';
-import { deniedAt, isDenied, isFinalRefusal, isRefusal } from '../cluster/refusals.ts';
+import { deniedAt, isDenied, isFinalRefusal, isOtherCluster, isRefusal } from '../cluster/refusals.ts';
 import { retryDelayMs } from '../wait.ts';
 import { halves, ProducerBatch, type Waiting } from './batch.ts';
 import { BatchSealer, type SealerOptions } from './batch-sealer.ts';
@@ -174,6 +174,11 @@ export class PartitionQueue implements StreamedQueue {
 
   bytesOf(batch: ProducerBatch): Uint8Array {
     return batch.bytes ?? new Uint8Array(0);
+  }
+
+  /** The first unsettled batch. */
+  get oldest(): ProducerBatch | undefined {
+    return this.#batches.find(({ settled }) => !settled) ?? this.#open;
   }
 
   /** Returns the unsettled batches, in order. */
@@ -448,10 +453,10 @@ export class PartitionQueue implements StreamedQueue {
     void this.#route();
   }
 
-  /** Called on any metadata update. If the queue is waiting to retry and has a new leader, it retries immediately. */
+  /** Called on any metadata update. With nothing in flight, the queue goes to a new leader at once, because the old one may be silent. */
   metadataChanged(): void {
-    if (this.#retryTimer === undefined || !this.#hasNewLeader) return;
-    this.#retryTimer.cancel();
+    if (this.#inFlight > 0 || (this.#retryTimer ?? this.#stream) === undefined || !this.#hasNewLeader) return;
+    this.#retryTimer?.cancel();
     this.#retry();
   }
 
@@ -481,6 +486,7 @@ export class PartitionQueue implements StreamedQueue {
     const leader = metadata.leader(this.topic, this.partition);
     if (this.#closed) return;
     if (leader === undefined) {
+      this.#noteRefusal('The partition has no leader.');
       this.#attempt++;
       return this.#retryLater();
     }
@@ -529,15 +535,20 @@ export class PartitionQueue implements StreamedQueue {
 
   #routeFailed(error: unknown): void {
     if (this.#closed) return;
-    if (isRefusal(error) && this.#inFlight === 0) {
+    if ((isRefusal(error) || isOtherCluster(error)) && this.#inFlight === 0) {
       this.#refuse(error);
       return;
     }
     if (error instanceof FlotillaError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION') {
       for (const batch of this.unsettled()) this.#giveUp(batch, error);
     }
+    this.#noteRefusal(sentenceOf(error));
     this.#attempt++;
     this.#retryLater();
+  }
+
+  #noteRefusal(why: string): void {
+    for (const batch of this.unsettled()) batch.refusal = why;
   }
 }
 

@@ -27,7 +27,7 @@ export interface StreamedQueue {
   readonly partition: number;
   /** Empty if the batches are not part of a transaction. */
   readonly transactionalId: string;
-  /** Maintained by the stream. True while the queue is in its list of queues to check. */
+  /** Maintained by the stream that the queue is attached to. True while the queue is in its list, which saves a lookup for each record. */
   listed: boolean;
   /** True if `next` may return a batch, now or when the broker is idle. */
   readonly sendable: boolean;
@@ -52,13 +52,19 @@ export class ProduceStream {
   readonly #inFlight = new Map<number, { readonly queue: StreamedQueue; readonly batch: ProducerBatch; readonly bytes: number }>();
   readonly #queues = new Set<StreamedQueue>();
   readonly #onClosed: (stream: ProduceStream) => void;
-  #listed: StreamedQueue[] = [];
+  /** The attached queues that may have something to send. */
+  readonly #listed = new Set<StreamedQueue>();
   #scheduled = false;
   #blocked = false;
   #closed = false;
+  #closedBy: Error | undefined;
   #linger: Timer | undefined;
   #correlation = 0;
   #lastHeardMs: number;
+  /** When the newest answered batch was sent. The broker has read every batch that was sent before. */
+  #readToMs = Number.NEGATIVE_INFINITY;
+  /** The oldest batch in flight, once the broker has answered a later one, and when that was noticed. */
+  #overtaken: { readonly correlation: number; readonly sinceMs: number } | undefined;
   #inFlightBytes = 0;
   /** When small batches were last allowed to go out. */
   #lastIdleMs = 0;
@@ -88,6 +94,10 @@ export class ProduceStream {
     return this.#inFlight.size;
   }
 
+  get closed(): boolean {
+    return this.#closed;
+  }
+
   get queues(): ReadonlySet<StreamedQueue> {
     return this.#queues;
   }
@@ -98,19 +108,34 @@ export class ProduceStream {
     return first === undefined ? 0 : Math.max(0, nowMs - Math.max(this.#lastHeardMs, first.batch.sentAtMs));
   }
 
-  attach(queue: StreamedQueue): void {
-    this.#queues.add(queue);
+  /**
+   * Returns for how many milliseconds the broker has owed a response to a batch that it is known to have read, or 0. Responses for other
+   * partitions keep such a stream from being silent. Call this periodically.
+   */
+  owedMs(nowMs: number): number {
+    const first = this.#inFlight.entries().next().value;
+    if (first === undefined || first[1].batch.sentAtMs > this.#readToMs) return 0;
+    if (this.#overtaken?.correlation !== first[0]) this.#overtaken = { correlation: first[0], sinceMs: nowMs };
+    return nowMs - this.#overtaken.sinceMs;
   }
 
+  /** The queue must not be attached to another stream. */
+  attach(queue: StreamedQueue): void {
+    if (this.#closed) queue.streamBroke(this, this.#closedBy);
+    else this.#queues.add(queue);
+  }
+
+  /** The stream takes no more batches from the queue. It could not tell the queue if it broke with them. */
   detach(queue: StreamedQueue): void {
     this.#queues.delete(queue);
+    if (this.#listed.delete(queue)) queue.listed = false;
   }
 
   /** Reports that the queue has something to send. `urgent` means that a batch need not wait for more records. */
   wake(queue: StreamedQueue, urgent: boolean): void {
     if (!queue.listed) {
       queue.listed = true;
-      this.#listed.push(queue);
+      this.#listed.add(queue);
     }
     if (this.#scheduled) return;
     if (this.#inFlight.size === 0 || urgent) this.#schedule();
@@ -124,7 +149,7 @@ export class ProduceStream {
   }
 
   #schedule(): void {
-    if (this.#scheduled || this.#closed || this.#listed.length === 0) return;
+    if (this.#scheduled || this.#closed || this.#listed.size === 0) return;
     this.#scheduled = true;
     if (this.#inFlight.size === 0) this.#environment.soon(() => this.#pump(false));
     else this.#environment.nextTurn(() => this.#pump(false));
@@ -138,29 +163,27 @@ export class ProduceStream {
     const nowMs = this.#environment.monotonicMs();
     const isOverdue = nowMs - this.#lastIdleMs >= CROWDED_LINGER_MS;
     if (this.#inFlightBytes >= CROWDED_BYTES && !isOverdue) {
-      if (this.#listed.length > 0) this.#lingerOn();
+      if (this.#listed.size > 0) this.#lingerOn();
       return;
     }
     const idle = this.#inFlight.size === 0 || isOverdue || (lingered && this.#inFlight.size < CROWDED_BATCHES);
     if (idle) this.#lastIdleMs = nowMs;
     const frame: ProduceRequest = { $typeName: 'flotilla.v1.ProduceRequest', batches: [] };
-    const listed = this.#listed;
-    this.#listed = [];
     let bytes = 0;
-    for (const queue of listed) {
-      queue.listed = false;
+    for (const queue of [...this.#listed]) {
+      if (bytes >= FRAME_BYTES) break;
       while (bytes < FRAME_BYTES) {
         const batch = queue.next(idle);
         if (batch === undefined) break;
         bytes += this.#add(frame, queue, batch, nowMs);
       }
-      if (queue.sendable) {
-        queue.listed = true;
-        this.#listed.push(queue);
-      }
+      if (!this.#listed.delete(queue)) continue;
+      // It goes to the back, so that a partition that fills every frame does not keep the others waiting.
+      queue.listed = queue.sendable;
+      if (queue.listed) this.#listed.add(queue);
     }
     if (frame.batches.length > 0) this.#blocked = !this.#stream.send(frame);
-    if (this.#listed.length === 0 || this.#blocked) return;
+    if (this.#listed.size === 0 || this.#blocked) return;
     if (bytes >= FRAME_BYTES) this.#schedule();
     else this.#lingerOn();
   }
@@ -203,6 +226,7 @@ export class ProduceStream {
       if (sent === undefined) continue;
       this.#inFlight.delete(result.correlation);
       this.#inFlightBytes -= sent.bytes;
+      this.#readToMs = Math.max(this.#readToMs, sent.batch.sentAtMs);
       sent.queue.receive(sent.batch, result);
     }
     this.#schedule();
@@ -211,11 +235,12 @@ export class ProduceStream {
   #break(error?: Error): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#closedBy = error;
     this.#linger?.cancel();
     this.#onClosed(this);
     this.#inFlight.clear();
     for (const queue of this.#listed) queue.listed = false;
-    this.#listed = [];
+    this.#listed.clear();
     for (const queue of [...this.#queues]) queue.streamBroke(this, error);
     this.#queues.clear();
   }

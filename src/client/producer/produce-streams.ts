@@ -27,7 +27,7 @@ export class ProduceStreams {
     const stream = new ProduceStream(environment, channels.get(address), this.#options, (closed) => {
       if (this.#streams.get(address) === closed) this.#streams.delete(address);
     });
-    this.#streams.set(address, stream);
+    if (!stream.closed) this.#streams.set(address, stream);
     return stream;
   }
 
@@ -35,7 +35,7 @@ export class ProduceStreams {
   check(nowMs: number): void {
     for (const stream of [...this.#streams.values()]) {
       const silentMs = stream.silentMs(nowMs);
-      if (silentMs > this.#options.requestTimeoutMs + REQUEST_GRACE_MS) stream.cancel();
+      if (Math.max(silentMs, stream.owedMs(nowMs)) > this.#options.requestTimeoutMs + REQUEST_GRACE_MS) stream.cancel();
       else if (silentMs > SILENCE_MS) void this.#probe();
     }
   }

@@ -96,10 +96,11 @@ export class Producer extends Sender implements AsyncDisposable {
    * Stops accepting records and transactions, waits for the pending ones, and closes the streams. Anything unfinished after `deadlineMs`
    * (default 10,000) fails with CLOSED, and an open transaction is aborted. It never takes longer, even if the whole cluster is down.
    * @throws After closing, the first failure of an enqueued record that {@link flush} has not thrown, with the number of undelivered
-   *   records.
+   *   records. That error is also logged as `records.undelivered`, and is not an unhandled rejection if nobody awaits the call.
    */
   close(options?: { readonly deadlineMs?: number | undefined }): Promise<void> {
     this.#closed ??= this.#close(options?.deadlineMs ?? DEFAULT_CLOSE_DEADLINE_MS);
+    this.#closed.catch(() => {});
     return this.#closed;
   }
 

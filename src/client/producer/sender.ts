@@ -22,6 +22,7 @@ import type { ProduceStreams } from './produce-streams.ts';
 import { SchemaWaits } from './schema-waits.ts';
 import { type Held, SendBuffer } from './send-buffer.ts';
 import { checkCall, type SendOptions } from './send-options.ts';
+import { Stalls } from './stalls.ts';
 import { Undelivered } from './undelivered.ts';
 
 const SWEEP_MS = 250;
@@ -92,6 +93,8 @@ export abstract class Sender implements QueueOwner {
   /** Undefined if no record is waiting for a schema. */
   #schemaWaits: SchemaWaits | undefined;
   #sweepTimer: Timer | undefined;
+  /** Created by the first sweep, which a short transaction never reaches. */
+  #stalls: Stalls | undefined;
   readonly #undelivered = new Undelivered();
   readonly #closing = new AbortController();
 
@@ -123,7 +126,7 @@ export abstract class Sender implements QueueOwner {
    * Sends a record and resolves when it is acknowledged as `acks` requires. You need not await each call, and concurrent sends share
    * batches. If `maxBufferedBytes` is reached, the call first waits for space. The topic is a name or a typed topic ({@link defineTopic}).
    * @throws FlotillaError UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION, MESSAGE_TOO_LARGE,
-   *   INVALID_RECORD ({@link RecordTypeError} with a typed topic), INVALID_TIMESTAMP,
+   *   INVALID_RECORD ({@link RecordTypeError} with a typed topic), INVALID_TIMESTAMP, INCONSISTENT_CLUSTER_ID (another cluster answers),
    *   REQUEST_TIMED_OUT (after deliveryTimeoutMs; the message says whether the record may have been appended),
    *   NETWORK_EXCEPTION (the leader advertises an address that this client cannot reach),
    *   OUT_OF_ORDER_SEQUENCE_NUMBER (the record may have been appended; see the message),
@@ -365,7 +368,7 @@ export abstract class Sender implements QueueOwner {
   #accept(name: string, record: EncodedRecord, size: number, waiting: Waiting | undefined, sinceMs?: number): void {
     this.#buffer.add(size);
     const topic = this.#topics.get(name) ?? this.#openAtOnce(name);
-    if (topic) {
+    if (topic && !this.#awaitsMetadata(topic.state, record)) {
       this.#append(topic, record, size, waiting, sinceMs);
       return;
     }
@@ -381,6 +384,12 @@ export abstract class Sender implements QueueOwner {
     }
     unresolved.held.push({ record, size, waiting, sinceMs: sinceMs ?? this.environment.monotonicMs() });
     this.#sweep();
+  }
+
+  /** A record for a partition that may have been added waits for a refresh. Later records of its topic wait behind it. */
+  #awaitsMetadata({ name, partitions }: TopicState, { partition }: EncodedRecord): boolean {
+    if (this.#unresolved.size > 0 && this.#unresolved.has(name)) return true;
+    return partition !== undefined && partition >= partitions.length && partition >= (this.metadata.cached(name)?.partitions.length ?? 0);
   }
 
   #append(topic: TopicQueues, record: EncodedRecord, size: number, waiting: Waiting | undefined, sinceMs?: number): void {
@@ -448,7 +457,10 @@ export abstract class Sender implements QueueOwner {
     for (;;) {
       try {
         const state = await abortable(this.metadata.topic(name), signal);
-        const topic = this.#openTopic(state, await abortable(this.identify(), signal));
+        const highest = held.reduce((most, { record }) => Math.max(most, record.partition ?? 0), 0);
+        // If the partition does not exist, only its records fail, when they are appended.
+        if (highest >= state.partitions.length) await this.metadata.topicWith(name, highest, signal).catch(() => {});
+        const topic = this.#topics.get(name) ?? this.#openTopic(state, await abortable(this.identify(), signal));
         this.#unresolved.delete(name);
         for (const { record, size, waiting, sinceMs } of held) {
           // A single failed record ends a transaction.
@@ -480,8 +492,10 @@ export abstract class Sender implements QueueOwner {
     this.#sweepTimer ??= this.environment.after(SWEEP_MS, () => {
       this.#sweepTimer = undefined;
       this.#cluster.metadata.keepFresh();
-      if (this.#buffer.bytes === 0) return;
       const nowMs = this.environment.monotonicMs();
+      this.#stalls ??= new Stalls(this.#cluster);
+      this.#stalls.check(nowMs, this.#queues, this.#unresolved);
+      if (this.#buffer.bytes === 0) return;
       this.#expireWaiting(nowMs);
       for (const queue of this.#queues) queue.expire(nowMs);
       this.#streams.check(nowMs);
@@ -540,7 +554,10 @@ export abstract class Sender implements QueueOwner {
   protected async throwUndelivered(): Promise<void> {
     if (this.#followed.size > 0) await this.#leaveInterceptors();
     const undelivered = this.#undelivered.tellAll();
-    if (undelivered) throw undelivered;
+    if (undelivered === undefined) return;
+    // Nobody may be waiting for the close.
+    this.#cluster.observer.log.error('records.undelivered', { error: undelivered });
+    throw undelivered;
   }
 
   /** Gives recent failures one turn to pass through the interceptors. It does not wait for slower interceptors. */

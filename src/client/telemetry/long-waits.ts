@@ -23,11 +23,11 @@ export class LongWaits<Key> {
     this.#what = what;
   }
 
-  /** Records a failed attempt. */
-  failed(key: Key, error: unknown): void {
+  /** Records a failed attempt. `beganMs` is when the trouble began, if that was before it was noticed. */
+  failed(key: Key, error: unknown, beganMs?: number): void {
     const nowMs = this.#clock.monotonicMs();
     const sinceMs = this.#since.get(key);
-    if (sinceMs === undefined) this.#since.set(key, nowMs);
+    if (sinceMs === undefined) this.#since.set(key, beganMs ?? nowMs);
     else if (this.#told === undefined && nowMs - sinceMs >= LONG_MS) {
       this.#told = this.#what(key);
       const others = this.#since.size > 1 ? ` and ${this.#since.size - 1} more` : '';

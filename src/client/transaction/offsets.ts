@@ -5,7 +5,6 @@ import type { ProducerIdentity } from '../../record/marker.ts';
 import { fromWire } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { GroupCoordinator } from '../cluster/coordinator.ts';
-import { noSuchPartition } from '../cluster/metadata-cache.ts';
 import { filledText, listOf, partitionNumber, type Read, type Reads, readOptions, refused, topicName, whole } from '../options/values.ts';
 
 /** Offsets to commit for a group without members. A group that has members rejects them with UNKNOWN_MEMBER_ID. */
@@ -108,8 +107,7 @@ export class PendingOffsets {
   }
 
   async #offsetOf({ topic, partition, offset }: Position, signal: AbortSignal): Promise<CommittedOffset> {
-    const state = await this.#cluster.metadata.topic(topic, signal);
-    if (state.partitions[partition] === undefined) throw noSuchPartition(state, partition);
+    const state = await this.#cluster.metadata.topicWith(topic, partition, signal);
     return create(CommittedOffsetSchema, { topicId: state.topicId, partition, offset: BigInt(offset), leaderEpoch: -1, rewind: true });
   }
 }

@@ -9,6 +9,7 @@ import {
   MetadataCache,
   REFRESH_INTERVAL_MS,
   type TopicState,
+  TRUSTED_MS,
 } from '../../../src/client/cluster/metadata-cache.ts';
 import { Admin, MetadataResponseSchema } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import { ScriptedBrokers } from '../scripted-brokers.ts';
@@ -67,6 +68,25 @@ it('rejects the old id of a topic that was deleted and later recreated', () => {
   expect(told(1, 1)).toBeUndefined();
 });
 
+describe('with positions in the metadata log', () => {
+  /** Applies a response in which topic `t` has this id, or does not exist. Returns the first byte of the cached id. */
+  function toldAt(metadataIndex: bigint, id?: number) {
+    const topics = id === undefined ? [] : [{ name: 't', topicId: new Uint8Array(16).fill(id), partitions: [{ partition: 0 }] }];
+    metadata.apply(create(MetadataResponseSchema, { metadataIndex, topics }), ['t']);
+    return metadata.cached('t')?.topicId[0];
+  }
+
+  it('a broker that has not seen the creation of a topic neither removes nor replaces it', () => {
+    expect([toldAt(20n, 2), toldAt(15n), toldAt(10n, 1), toldAt(21n, 2), toldAt(22n)]).toEqual([2, 2, 2, 2, undefined]);
+  });
+
+  it('a topic that only an older log has takes over after a while, and gives way to the newer one again', async () => {
+    toldAt(20n, 2);
+    await brokers.time.run(TRUSTED_MS);
+    expect([toldAt(10n, 1), toldAt(20n, 2), toldAt(10n, 1)]).toEqual([1, 2, 2]);
+  });
+});
+
 describe('the start offset of a partition', () => {
   const topic = (id: string) => ({ name: `topic ${id}`, topicId: new Uint8Array(16), id, partitions: [] });
 
@@ -115,6 +135,17 @@ describe('the leader of a partition', () => {
     apply(led('2@4', '3@5'));
     expect(leaders()).toEqual(['1@5', '3@5']);
     expect(metadata.leader('orders', 0)).toEqual({ brokerId: 1, address: 'b1:9400', epoch: 5 });
+  });
+
+  it('goes back to an older epoch if no broker has confirmed the newer one for long, as after a restore from a copy', async () => {
+    apply(led('1@5', '2@5'));
+    apply(led('3@4', '3@4'));
+    await brokers.time.run(TRUSTED_MS - 1);
+    apply(led('3@4', '2@5'));
+    expect(leaders()).toEqual(['1@5', '2@5']);
+    await brokers.time.run(1);
+    apply(led('3@4', '3@4'));
+    expect(leaders()).toEqual(['3@4', '2@5']);
   });
 
   it('survives a stale response that lacks its partition, though that response may update the replicas', () => {
@@ -247,12 +278,25 @@ describe('a refresh', () => {
     expect(asked()).toEqual([1]);
   });
 
-  it('fails immediately if a broker belongs to another cluster', async () => {
+  it('fails if all brokers belong to another cluster', async () => {
     answering({}, { clusterId: 'mine' });
     await refreshed();
     answering({}, { clusterId: 'other' });
     await expect(brokers.settle(metadata.refresh())).rejects.toMatchObject({ code: 'INCONSISTENT_CLUSTER_ID' });
-    expect(asked()).toHaveLength(2);
+    expect(asked()).toHaveLength(3);
+  });
+
+  it('passes over one address that another cluster has taken, reports it once, and sends no call there', async () => {
+    const foreign: string[] = [];
+    metadata = new MetadataCache(brokers.environment, new Channels(brokers.connect), ['b1:9400'], closing.signal, (at) => foreign.push(at));
+    brokers.answer(Admin.method.metadata, (_request, broker) => ({ brokers: nodes, clusterId: broker === 3 ? 'other' : 'mine' }));
+    for (let round = 0; round < 6; round++) await refreshed();
+    expect([foreign, metadata.addressesForCalls().sort()]).toEqual([['b3:9400'], ['b1:9400', 'b2:9400']]);
+    brokers.answer(Admin.method.metadata, (_request, broker) => {
+      if (broker === 3) return { clusterId: 'other' };
+      throw new FlotillaError('NETWORK_EXCEPTION', 'down');
+    });
+    await expect(refreshed()).rejects.toMatchObject({ retriable: true, message: expect.stringContaining('cluster other, not mine') });
   });
 
   it('probes a silent broker in the background, one request at a time, until it answers', async () => {

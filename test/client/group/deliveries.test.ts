@@ -82,7 +82,7 @@ describe('pending records', () => {
     await time.run(1);
     expect(wakes).toBe(before + 1);
     expect(() => deliveries.nextRecord()).toThrow(
-      `${MAX_UNACKNOWLEDGED} records are pending, and none was acknowledged for 60 s. Call ack() on each record when it is done, or remove ack: 'manual'.`,
+      `${MAX_UNACKNOWLEDGED} records are pending, and none was acknowledged for 60 s. Call ack() on each record when it is done, raise maxUnacknowledged, or remove ack: 'manual'.`,
     );
   });
 

@@ -204,6 +204,18 @@ describe('heartbeats', () => {
     expect(subscription.partitions).toEqual([]);
   });
 
+  it('that a blocked process could not send make it join again, even if the coordinator still counts it', async () => {
+    const { events } = await joined();
+    assign(1, { t: [0] });
+    await beating(3_500);
+    const first = stream();
+    const { environment } = brokers;
+    const now = environment.monotonicMs.bind(environment);
+    environment.monotonicMs = () => now() + SESSION_MS;
+    await brokers.time.run(HEARTBEAT_MS);
+    expect([events, first.isOver, sent()[0]?.join]).toMatchObject([['assigned t0', 'lost t0'], true, { memberEpoch: 0, held: [] }]);
+  });
+
   it('extend the session from when they were sent, however late the response arrives', async () => {
     const { events } = await joined();
     assign(1, { t: [0] });
@@ -393,6 +405,18 @@ describe('a member that leaves', () => {
     const startMs = brokers.time.nowMs;
     await brokers.settle(subscription.close({ deadlineMs: 700 }));
     expect(brokers.time.nowMs - startMs).toBe(700);
+  });
+
+  it('waits for the coordinator to confirm, also if an earlier stream broke', async () => {
+    const { subscription } = await joined();
+    answer();
+    stream().breakOff(new Error('reset'));
+    await beating(200);
+    const closing = subscription.close();
+    await brokers.time.run(100);
+    expect(stream().sent.at(-1)?.leave).toBeDefined();
+    stream().breakOff();
+    await brokers.settle(closing);
   });
 
   it('sends a leave message even if its join is still unanswered', async () => {

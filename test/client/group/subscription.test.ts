@@ -118,14 +118,15 @@ describe('a subscription', () => {
     await cluster.settle(client.close());
   });
 
-  it('limits pending records, and throws instead of hanging if none is acknowledged', async () => {
-    const { cluster, client } = await filled(MAX_UNACKNOWLEDGED + 10);
-    const subscription = client.subscribe('t', { group, ack: 'manual' });
+  it.each([undefined, 5])('limits pending records to %s, and throws instead of hanging if none is acknowledged', async (given) => {
+    const limit = given ?? MAX_UNACKNOWLEDGED;
+    const { cluster, client } = await filled(limit + 10);
+    const subscription = client.subscribe('t', { group, ack: 'manual', maxUnacknowledged: given });
     const iterator = subscription[Symbol.asyncIterator]();
     let first: Readable | undefined;
     const read = async () => {
       first = (await iterator.next()).value;
-      for (let i = 1; i < MAX_UNACKNOWLEDGED; i++) await iterator.next();
+      for (let i = 1; i < limit; i++) await iterator.next();
     };
     await cluster.settle(read());
     const error = await cluster.settle(iterator.next().catch((thrown: unknown) => thrown));
@@ -133,7 +134,7 @@ describe('a subscription', () => {
     const next = iterator.next();
     await cluster.time.run(100);
     first?.ack();
-    expect(text.decode((await cluster.settle(next)).value.value)).toBe(`${MAX_UNACKNOWLEDGED}`);
+    expect(text.decode((await cluster.settle(next)).value.value)).toBe(`${limit}`);
     await cluster.settle(client.close());
   });
 

@@ -295,10 +295,10 @@ describe('flush', () => {
 
   it('throws the first failure of an enqueued record once, and not the failure of an awaited send', async () => {
     const producer = await warm();
-    await send(producer, 9);
+    await brokers.settle(send(producer, 9));
     await brokers.settle(producer.flush());
     for (const partition of [8, 7]) producer.enqueue('t', { value: 'x', partition });
-    expect(await caught(producer.flush())).toMatchObject({ message: "Topic 't' has partitions 0 to 2, not 8." });
+    expect(await brokers.settle(caught(producer.flush()))).toMatchObject({ message: "Topic 't' has partitions 0 to 2, not 8." });
     await brokers.settle(producer.flush());
   });
 
