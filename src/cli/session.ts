@@ -6,7 +6,8 @@ import type { Flags } from './access/settings.ts';
 import { Exit, explain, explainJson, StoppedAtLine, UsageError } from './failures.ts';
 import { Output, type Streams, wantsColour } from './io.ts';
 
-export type Connect = (bootstrap: string, signal: AbortSignal, access: Access) => Promise<Client>;
+/** `tell` gets a sentence when the client has been retrying for a while, and another when that ends. */
+export type Connect = (bootstrap: string, signal: AbortSignal, access: Access, tell: (text: string) => void) => Promise<Client>;
 
 /** The options passed to each call to the cluster. */
 export interface Call extends CallOptions {
@@ -71,14 +72,18 @@ export class Session {
   async connect(): Promise<Client> {
     const way = this.#way ?? (await this.#findWay());
     this.#way = way;
-    return this.#connect(way.bootstrap, this.signal, way.access);
+    return this.#connect(way.bootstrap, this.signal, way.access, (text) => this.#remark(text));
   }
 
   async #findWay() {
     const [{ chooseSettings }, { accessOf }] = await Promise.all([import('./access/sources.ts'), import('./access/access.ts')]);
     const chosen = await chooseSettings(this.flags, this.streams.env);
-    for (const note of chosen.notes) this.note(this.json ? JSON.stringify({ note }) : `flotilla: ${note}`);
+    for (const note of chosen.notes) this.#remark(note);
     return { bootstrap: chosen.bootstrap, access: await accessOf(chosen, this.streams, this.signal) };
+  }
+
+  #remark(note: string): void {
+    this.note(this.json ? JSON.stringify({ note }) : `flotilla: ${note}`);
   }
 
   /** Prints a message that is not a result on stderr. */

@@ -6,6 +6,7 @@ import { Latencies, Pace, type Percentiles } from '../bench/measure.ts';
 import { pause } from '../demo/load.ts';
 import { byteSize, integerText, milliseconds } from '../output/format.ts';
 import { Progress } from '../output/progress.ts';
+import { closeAfterInterrupt } from '../records/interruption.ts';
 import type { Call, Session } from '../session.ts';
 
 export interface BenchOptions {
@@ -54,6 +55,7 @@ function windowOf({ recordSize }: BenchOptions): number {
 async function benchSending(session: Session, name: string, options: BenchOptions, maxInFlight: number): Promise<void> {
   await withTopic(session, options, async (client, topic) => {
     await using producer = client.producer(producerOptions(options));
+    using _interrupt = closeAfterInterrupt(producer, session.signal);
     const sending = new Sending(producer, topic, options, maxInFlight);
     const progress = new Progress(session.streams, 'records', () => sending.acknowledged);
     try {
@@ -69,6 +71,7 @@ export async function benchConsume(session: Session, options: BenchOptions): Pro
   await withTopic(session, options, async (client, topic) => {
     if (options.topic === undefined) {
       await using producer = client.producer(producerOptions(options));
+      using _interrupt = closeAfterInterrupt(producer, session.signal);
       const records = Math.ceil((options.fill ?? 0) / options.recordSize);
       const filling = new Sending(producer, topic, { ...options, rate: 0 }, windowOf(options));
       session.note(`Writing ${byteSize(records * options.recordSize)} to read back …`);

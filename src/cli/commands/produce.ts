@@ -9,6 +9,7 @@ import { byteSize, count, seconds } from '../output/format.ts';
 import { Progress } from '../output/progress.ts';
 import { buffer, type RecordEncoding } from '../records/base64.ts';
 import { lineParser, type RecordFormat } from '../records/formats.ts';
+import { closeAfterInterrupt } from '../records/interruption.ts';
 import type { LineRecord } from '../records/json.ts';
 import { CARRIAGE_RETURN, lineChunks, MAX_JSON_LINE_BYTES, MAX_LINE_BYTES } from '../records/lines.ts';
 import { RecordSender } from '../records/sender.ts';
@@ -40,6 +41,7 @@ export async function produce(session: Session, topic: string, options: ProduceO
   const hasSchema = options.schema !== undefined || options.keySchema !== undefined;
   const toRecord = hasSchema ? encoding(parse, await recordEncoder(session, client.admin.schemas, topic, options)) : parse;
   await using producer = client.producer({ acks: options.acks, compression: options.compression });
+  using _interrupt = closeAfterInterrupt(producer, session.signal);
   const sender = new RecordSender(producer, topic, limits);
   const progress = new Progress(session.streams, 'acknowledged', () => sender.acknowledged);
   const lines = await sendLines(session, sender, toRecord, options.format === 'json' ? MAX_JSON_LINE_BYTES : MAX_LINE_BYTES).finally(() =>

@@ -1,0 +1,20 @@
+/** Ends a command's wait for acknowledgements soon after Ctrl-C or SIGTERM. Brokers may keep refusing a record for two minutes. */
+import type { Producer } from '../../client/index.ts';
+import { onAbort } from '../../client/wait.ts';
+
+/** Enough for an election, and less than the 10 s after which Docker kills a process. */
+const GRACE_MS = 5_000;
+
+/** Closes the producer a while after the signal, which fails the records that are still unacknowledged. Disposing cancels that. */
+export function closeAfterInterrupt(producer: Producer, signal: AbortSignal): Disposable {
+  let timer: NodeJS.Timeout | undefined;
+  const release = onAbort(signal, () => {
+    timer = setTimeout(() => void producer.close({ deadlineMs: 0 }), GRACE_MS);
+  });
+  return {
+    [Symbol.dispose]() {
+      release();
+      clearTimeout(timer);
+    },
+  };
+}
