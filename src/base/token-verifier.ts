@@ -5,8 +5,9 @@ export interface TokenRules {
   readonly jwksUrl: string;
   readonly jwksRefreshMs: number;
   readonly issuer: string;
-  /** A token must name at least one of these. */
+  /** A token must name at least one of these in {@link audienceClaim}. If empty, the audience is not checked. */
   readonly audiences: readonly string[];
+  readonly audienceClaim: string;
   readonly subjectClaim: string;
   readonly clockSkewMs: number;
 }

@@ -10,7 +10,7 @@ import { type Acl, CLUSTER_NAME } from '../security/acl.ts';
 import { addressBytes, plainAddress } from '../security/address.ts';
 import { MAX_ITERATIONS, MIN_ITERATIONS, type ScramCredential, scramHashes } from '../security/credential.ts';
 import type { DelegationToken } from '../security/delegation-token.ts';
-import { isPrincipal, principalName } from '../security/principal.ts';
+import { principalName } from '../security/principal.ts';
 import type { QuotaEntity, QuotaKey } from '../security/quota.ts';
 
 /** The maximum length, in UTF-8 bytes, of a user name, a resource name, a client id, or the name in a principal. */
@@ -18,7 +18,7 @@ export const MAX_NAME_BYTES = 512;
 const MAX_SALT_BYTES = 256;
 /** The size limit for a token's owner, requester and renewers together. Every user may create tokens, so each must stay small. */
 const MAX_TOKEN_PRINCIPAL_BYTES = 2_048;
-/** The maximum length of an address, an address range, or the type in a principal. */
+/** The maximum length of an address or an address range. */
 const MAX_WORD_CHARS = 64;
 
 /** The integer quotas, each with the limit of its type in Kafka. */
@@ -71,11 +71,9 @@ export function checkQuotaEntity({ user, clientId, ip }: QuotaEntity): void {
 
 /** Throws INVALID_REQUEST if the principal is invalid. */
 export function checkPrincipal(principal: string): void {
-  const type = principal.slice(0, principal.indexOf(':'));
-  // Kafka accepts `user:alice`, but such a rule matches nobody.
-  const isMistyped = type !== 'User' && /^\W*user\W*$/i.test(type);
-  if (!isPrincipal(principal) || isMistyped || type.length > MAX_WORD_CHARS)
-    fail(`${quoted(principal)} is not a principal. Write User:NAME, with a capital U.`);
+  // Kafka accepts `user:alice` and `Group:ops`, but every login has the type User, so such a rule would match nobody.
+  if (!/^User:./s.test(principal))
+    fail(`${quoted(principal)} is not a principal. Write User:NAME, with a capital U, also if the name has colons.`);
   checkName("A principal's name", principalName(principal));
 }
 

@@ -17,19 +17,23 @@ export class JwtVerifier implements TokenVerifier {
   constructor(rules: TokenRules, log: Logger, coolDownMs?: number) {
     this.#rules = rules;
     this.#keys = new IssuerKeys(rules, log, coolDownMs);
+    if (rules.audiences.length > 0) return;
+    const advice = 'sasl.oauthbearer.expected.audience is empty, so tokens that the issuer made for other services log in too.';
+    log.warn('oauth.audience-not-checked', { issuer: rules.issuer, advice });
   }
 
   async verify(token: string, nowMs: number): Promise<TokenVerdict> {
-    const { issuer, audiences, subjectClaim, clockSkewMs } = this.#rules;
+    const { issuer, subjectClaim, clockSkewMs } = this.#rules;
     try {
       const claims = await this.#claimsOf(token, {
         algorithms: ALGORITHMS,
         issuer,
-        audience: [...audiences],
         requiredClaims: ['exp', 'iat'],
         clockTolerance: clockSkewMs / 1000,
         currentDate: new Date(nowMs),
       });
+      const refused = this.#audienceRefusal(claims);
+      if (refused !== undefined) return { refused };
       const { [subjectClaim]: subject, iat = 0, exp = 0 } = claims;
       if (iat * 1000 > nowMs + clockSkewMs) return { refused: `it was issued in the future; ${CLOCKS}` };
       if (typeof subject !== 'string' || subject.trim() === '') return { refused: `it has no name in its claim ${subjectClaim}` };
@@ -42,6 +46,13 @@ export class JwtVerifier implements TokenVerifier {
 
   close(): void {
     this.#keys.close();
+  }
+
+  #audienceRefusal(claims: JWTPayload): string | undefined {
+    const { audiences, audienceClaim } = this.#rules;
+    const named = claims[audienceClaim];
+    if (audiences.length === 0 || [named].flat().some((each) => typeof each === 'string' && audiences.includes(each))) return undefined;
+    return named === undefined ? `its claim ${audienceClaim} is missing` : 'it is meant for another audience';
   }
 
   async #claimsOf(token: string, options: JWTVerifyOptions): Promise<JWTPayload> {
@@ -79,6 +90,5 @@ function reasonOf(error: unknown): string {
   if (error instanceof errors.JWSInvalid || error instanceof errors.JWTInvalid) return 'it is not a signed JSON Web Token';
   if (!(error instanceof errors.JWTClaimValidationFailed)) return 'it is not signed by the issuer that this broker trusts';
   if (error.reason !== 'check_failed') return `its claim ${error.claim} is ${error.reason === 'missing' ? 'missing' : 'malformed'}`;
-  if (error.claim === 'nbf') return `it is not valid yet; ${CLOCKS}`;
-  return error.claim === 'iss' ? 'it names another issuer' : 'it is meant for another audience';
+  return error.claim === 'nbf' ? `it is not valid yet; ${CLOCKS}` : 'it names another issuer';
 }

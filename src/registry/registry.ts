@@ -1,6 +1,6 @@
 /** The registry of one broker. Any number of registries share one `_schemas`, without a leader. */
 import { must } from '../base/assert.ts';
-import { FlotillaError } from '../base/errors.ts';
+import { FlotillaError, messageOf } from '../base/errors.ts';
 import type { SchemaName } from '../schema/framing.ts';
 import { type Call, ok } from './api/call.ts';
 import { Denial, Rights } from './api/rights.ts';
@@ -14,10 +14,20 @@ import { contextOf } from './names.ts';
 import { Matcher } from './schemas/matcher.ts';
 import { Parser } from './schemas/parser.ts';
 import { aliasTarget } from './settings.ts';
-import type { FindOptions, FoundSchema, RegistryAccess, RegistryAnswer, RegistryRequest, SchemaRegistry } from './types.ts';
+import type {
+  FindOptions,
+  FoundSchema,
+  IdLedger,
+  RegistryAccess,
+  RegistryAnswer,
+  RegistryRequest,
+  SchemaId,
+  SchemaRegistry,
+} from './types.ts';
 
 export interface RegistryOptions extends ReaderOptions {
   readonly clusterId: string;
+  readonly ids: IdLedger;
 }
 
 /** In UTF-16 code units. It leaves room for the longest schema with its quotes escaped. */
@@ -33,7 +43,7 @@ export class Registry implements SchemaRegistry {
   constructor(options: RegistryOptions) {
     this.#options = options;
     this.#reader = new Reader(options);
-    this.#writer = new Writer(options.log, this.#reader, options.environment);
+    this.#writer = new Writer(options.log, options.ids, this.#reader, options.environment);
     this.#parser = new Parser(options.environment);
     this.#matcher = new Matcher(this.#parser, options.md5);
   }
@@ -42,7 +52,8 @@ export class Registry implements SchemaRegistry {
     try {
       return await this.#handle(request, new Rights(access), signal);
     } catch (error) {
-      if (error instanceof Denial) error.audit();
+      const missing = error instanceof Denial ? error.audit() : undefined;
+      if (missing !== undefined) return new Refusal('FORBIDDEN', `${messageOf(error)}: ${missing.message}`).answer;
       if (error instanceof Refusal) return error.answer;
       if (error instanceof FlotillaError) return refusalFor(error).answer;
       throw error;
@@ -66,19 +77,32 @@ export class Registry implements SchemaRegistry {
     }
   }
 
+  async lastIds(signal: AbortSignal): Promise<{ readonly topicId: string; readonly ids: readonly SchemaId[] }> {
+    const { state, position } = await this.#reader.end(signal);
+    const ids = state.contextsWithIds().map((context) => ({ context, id: state.lastId(context) }));
+    return { topicId: position.topicId, ids: ids.filter(({ id }) => id > 0) };
+  }
+
+  ambiguousIds(): readonly SchemaId[] {
+    return this.#reader.known.ambiguousIds();
+  }
+
   async #handle(request: RegistryRequest, rights: Rights, signal: AbortSignal): Promise<RegistryAnswer> {
     const { endpoint, followsAlias, ...route } = routeOf(request.method, request.url);
-    const { right, freshness = 'known', fixed, read, write } = endpoint;
+    const { freshness = 'known', fixed, read, write } = endpoint;
     if (fixed !== undefined) return ok(fixed(this.#options.clusterId));
+    // Without the right on the subject, the caller may still read a version that its own schemas refer to.
+    const isByReference = endpoint.servesReferences === true && !rights.mayRead(route.subject);
+    const right = isByReference ? undefined : endpoint.right;
     if (right !== undefined) rights.require(right, route.subject);
     if (request.body.length > MAX_BODY_LENGTH)
       throw new Refusal('TOO_LARGE', `The body has ${request.body.length} characters. The limit is ${MAX_BODY_LENGTH}.`);
     const fields = request.method === 'POST' || request.method === 'PUT' ? Fields.parse(request.body) : new Fields({});
     const callOn = (state: State): Call => {
-      const subject = followsAlias ? aliasTarget(state.configs, route.subject) : route.subject;
+      const subject = followsAlias && !isByReference ? aliasTarget(state.configs, route.subject) : route.subject;
       if (right !== undefined && subject !== route.subject) rights.requireUnnamed(right, subject, 'the subject that this alias stands for');
       const { acceptsUnknownProperties } = request;
-      const { md5 } = this.#options;
+      const { md5, ids } = this.#options;
       return {
         ...route,
         subject,
@@ -89,6 +113,7 @@ export class Registry implements SchemaRegistry {
         parser: this.#parser,
         matcher: this.#matcher,
         md5,
+        ids,
       };
     };
     const answer = read && (await this.#reader.answer(freshness, signal, (state) => read(callOn(state))));

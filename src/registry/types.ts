@@ -21,6 +21,8 @@ export interface LogPage {
   /** In order, from the position that was asked for. If `next` has another topic id, they start at that topic's beginning. */
   readonly records: readonly (LogRecord & { readonly offset: number; readonly timestamp: number })[];
   readonly next: LogPosition;
+  /** The records below this offset were deleted. Compaction does not raise it. */
+  readonly startOffset: number;
   /** `next` covers everything that was committed before the call. */
   readonly isEnd: boolean;
 }
@@ -29,10 +31,24 @@ export interface LogPage {
 export interface SchemaLog {
   read(from: LogPosition, signal: AbortSignal): Promise<LogPage>;
   /**
-   * Appends the records as one batch if the log ends at `end`, and creates the topic if needed. Returns true if they are committed.
+   * Appends the records as one batch if the log ends at `end`, and returns true if they are committed. If there is no topic,
+   * it creates one and returns false.
    * After false, read on and decide again. If a response was lost, that read may return these records.
    */
   append(end: LogPosition, records: readonly LogRecord[], signal: AbortSignal): Promise<boolean>;
+}
+
+export interface SchemaId {
+  readonly context: string;
+  readonly id: number;
+}
+
+/** Remembers the highest ids outside `_schemas`, so that they survive the loss of its records. */
+export interface IdLedger {
+  /** Returns 0 if it has no id of the context. */
+  last(context: string): number;
+  /** Called after a schema was stored in the topic with this id, and before the response. Throws if that topic was deleted meanwhile. */
+  keep(topicId: string, id: SchemaId, signal: AbortSignal): Promise<void>;
 }
 
 /** A request of Confluent's API, as HTTP and gRPC both carry it. */
@@ -60,6 +76,8 @@ export type SubjectRight = 'read' | 'register' | 'alter';
 export interface RegistryAccess {
   /** Used for lists, which leave out what the caller may not see. */
   allows(right: SubjectRight, subject: string | undefined): boolean;
+  /** Whether a rule forbids reading the subject. That is more than the lack of a permission. */
+  forbids(subject: string): boolean;
   /** Returns undefined if the caller has the permission. The decision is audited. */
   refusal(right: SubjectRight, subject: string | undefined): FlotillaError | undefined;
 }
@@ -79,6 +97,10 @@ export interface SchemaRegistry {
    * log to its end. Returns undefined if there is no such schema. Throws INVALID_SCHEMA or the errors of the log.
    */
   find(name: SchemaName, subject: string, options: FindOptions): Promise<FoundSchema | undefined>;
+  /** Reads the log to its end, and returns the highest id that each context may have had. Throws the errors of the log. */
+  lastIds(signal: AbortSignal): Promise<{ readonly topicId: string; readonly ids: readonly SchemaId[] }>;
+  /** The ids that name different schemas in the part of the log that was read. Only a foreign writer can cause that. */
+  ambiguousIds(): readonly SchemaId[];
 }
 
 export interface FindOptions {

@@ -16,8 +16,3 @@ export function userPrincipal(name: string): string {
 export function principalName(principal: string): string {
   return principal.slice(principal.indexOf(':') + 1);
 }
-
-/** Whether the text has the form `Type:name`. */
-export function isPrincipal(text: string): boolean {
-  return /^[^:]+:./s.test(text);
-}

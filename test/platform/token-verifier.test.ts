@@ -25,7 +25,7 @@ async function issuer(rules: Partial<TokenRules> = {}, coolDownMs = 0) {
   const jwksUrl = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
   const log = new Heard();
   const usual = { jwksUrl, jwksRefreshMs: 3_600_000, issuer: 'issuer', audiences: ['flotilla'], subjectClaim: 'sub', clockSkewMs: 30_000 };
-  const verifier = new JwtVerifier({ ...usual, ...rules }, log, coolDownMs);
+  const verifier = new JwtVerifier({ ...usual, audienceClaim: 'aud', ...rules }, log, coolDownMs);
   onTestFinished(() => {
     verifier.close();
     server.close();
@@ -108,4 +108,19 @@ it('a key file may have a byte order mark and CRLF, and the content of an invali
   expect(JSON.stringify(log.lines)).toMatch(/^(?!.*hunter2).*does not return a JSON Web Key Set/);
   writeFileSync(path, `\ufeff${JSON.stringify({ keys: [key.jwk] }, undefined, 2).replaceAll('\n', '\r\n')}`);
   expect(await verify(key.sign(GOOD))).toHaveProperty('subject');
+});
+
+it('another claim can stand for the audience, and then `aud` does not count', async () => {
+  const { verify, log } = await issuer({ audienceClaim: 'client_id' });
+  expect(await verify(key.sign({ ...GOOD, aud: undefined, client_id: 'flotilla' }))).toHaveProperty('subject');
+  expect(await verify(key.sign({ ...GOOD, client_id: 'flotilla-2' }))).toEqual({ refused: 'it is meant for another audience' });
+  expect(await verify(key.sign(GOOD))).toEqual({ refused: 'its claim client_id is missing' });
+  expect(JSON.stringify(log)).not.toContain('oauth.audience-not-checked');
+});
+
+it('without audiences only that check is off, and the broker warns', async () => {
+  const { verify, log } = await issuer({ audiences: [] });
+  for (const aud of [undefined, 'other']) expect(await verify(key.sign({ ...GOOD, aud }))).toHaveProperty('subject');
+  expect(await verify(key.sign({ ...GOOD, iss: 'other' }))).toEqual({ refused: 'it names another issuer' });
+  expect(JSON.stringify(log)).toContain('oauth.audience-not-checked');
 });

@@ -4,7 +4,7 @@ import { silentLogger } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import { nodeEnvironment } from '../../src/platform/environment.ts';
 import { Registry, type RegistryOptions } from '../../src/registry/registry.ts';
-import type { RegistryAccess, SchemaLog, SubjectRight } from '../../src/registry/types.ts';
+import type { IdLedger, RegistryAccess, SchemaLog, SubjectRight } from '../../src/registry/types.ts';
 import { MemoryLog } from './memory-log.ts';
 
 export const md5 = (bytes: Uint8Array | string) => createHash('md5').update(bytes).digest();
@@ -14,6 +14,7 @@ export const never = new AbortController().signal;
 export function accessOf(allows: (right: SubjectRight, subject: string | undefined) => boolean, audited: string[] = []): RegistryAccess {
   return {
     allows,
+    forbids: () => false,
     refusal(right, subject) {
       audited.push(`${allows(right, subject) ? 'allowed' : 'denied'} ${right} ${subject}`);
       return allows(right, subject) ? undefined : new FlotillaError('TOPIC_AUTHORIZATION_FAILED', `no right on ${subject}`);
@@ -21,13 +22,24 @@ export function accessOf(allows: (right: SubjectRight, subject: string | undefin
   };
 }
 
+/** A mock that remembers no id, as below feature level 9. */
+const noLedger: IdLedger = { last: () => 0, keep: async () => {} };
+
 export class Caller {
   readonly registry: Registry;
-  access: RegistryAccess = { allows: () => true, refusal: () => undefined };
+  access: RegistryAccess = { allows: () => true, forbids: () => false, refusal: () => undefined };
   acceptsUnknownProperties = false;
 
   constructor(log: SchemaLog = new MemoryLog(), options: Partial<RegistryOptions> = {}) {
-    this.registry = new Registry({ log, environment: nodeEnvironment, logger: silentLogger, clusterId: 'cluster-1', md5, ...options });
+    this.registry = new Registry({
+      log,
+      ids: noLedger,
+      environment: nodeEnvironment,
+      logger: silentLogger,
+      clusterId: 'cluster-1',
+      md5,
+      ...options,
+    });
   }
 
   /** `line`: such as `GET /subjects`. A body that is not a string becomes JSON. */

@@ -9,6 +9,7 @@ export const textOf = (bytes: Uint8Array | null) => (bytes === null ? null : Buf
 export class MemoryLog implements SchemaLog {
   topicId = '';
   records: Stored[] = [];
+  start = 0;
   end = 0;
   pageSize = 1_000;
   reads = 0;
@@ -22,7 +23,7 @@ export class MemoryLog implements SchemaLog {
     const left = this.records.filter(({ offset }) => offset >= start);
     const isEnd = left.length <= this.pageSize;
     const offset = isEnd ? this.end : left[this.pageSize]!.offset;
-    return { records: left.slice(0, this.pageSize), next: { topicId: this.topicId, offset }, isEnd };
+    return { records: left.slice(0, this.pageSize), next: { topicId: this.topicId, offset }, startOffset: this.start, isEnd };
   }
 
   async append(end: LogPosition, records: readonly LogRecord[], signal: AbortSignal): Promise<boolean> {
@@ -46,8 +47,14 @@ export class MemoryLog implements SchemaLog {
     );
   }
 
+  /** Deletes the records below `before`. */
+  purge(before = this.end): void {
+    this.records = this.records.filter(({ offset }) => offset >= before);
+    this.start = before;
+  }
+
   copy(): MemoryLog {
-    return Object.assign(new MemoryLog(), { topicId: this.topicId, records: [...this.records], end: this.end });
+    return Object.assign(new MemoryLog(), { topicId: this.topicId, records: [...this.records], start: this.start, end: this.end });
   }
 
   lines(): [key: string | null, value: string | null][] {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { accessOf, Caller, holder, md5, order } from './caller.ts';
 
-/** The caller has `rights` on subjects that start with `mine`, and may read the registry's settings. */
+/** The caller has `rights` on subjects that start with `mine`, and may read the registry's settings. A rule forbids `secret-only`. */
 async function limited(...rights: string[]) {
   const api = new Caller();
   await api.register('mine', order('shared'));
@@ -13,10 +13,11 @@ async function limited(...rights: string[]) {
   await api.ok('PUT /config/mine-alias', { alias: 'secret' });
   await api.ok('PUT /mode/secret', { mode: 'READONLY' });
   const audited: string[] = [];
-  api.access = accessOf(
+  const access = accessOf(
     (right, subject) => (subject === undefined ? right === 'read' : subject.startsWith('mine') && rights.includes(right)),
     audited,
   );
+  api.access = { ...access, forbids: (subject) => subject === 'secret-only' };
   return { api, audited };
 }
 
@@ -99,4 +100,33 @@ test('a decision is audited once, however often the request is decided', async (
   await api.register('mine-new', holder('A', 'Order', 'mine'));
   await api.code('GET /schemas/ids/2');
   expect(audited).toEqual(['allowed register mine-new', 'allowed read mine', 'denied read secret-only']);
+});
+
+test('a reader gets exactly the versions that its schemas refer to, unless a rule forbids their subject', async () => {
+  const api = new Caller();
+  const inner = await api.register('inner', order('a'));
+  const unrelated = await api.register('inner', order('a', 'b?'));
+  await api.register('middle', holder('Box', 'Order', 'inner'));
+  const outer = holder('Crate', 'Box', 'middle');
+  await api.register('mine', outer);
+  await api.ok('PUT /config/alias', { alias: 'inner' });
+  const audited: string[] = [];
+  const reader = accessOf((right, subject) => right === 'read' && subject === 'mine', audited);
+  api.access = reader;
+
+  const needed = ['/subjects/middle/versions/1', '/subjects/inner/versions/1?deleted=true', `/schemas/ids/${inner}`];
+  for (const path of [...needed, '/subjects/inner/versions/1/schema', '/subjects/mine/versions/1?format=resolved'])
+    await api.ok(`GET ${path}`);
+  await api.ok('POST /subjects/mine', outer);
+  expect(await api.ok('GET /subjects')).toEqual(['mine']);
+  expect(audited.filter((line) => line.startsWith('denied'))).toEqual([]);
+
+  const others = ['inner/versions/2', 'inner/versions/latest', 'inner/versions/9', 'inner/versions', 'alias/versions/1'];
+  for (const path of [...others.map((other) => `/subjects/${other}`), `/schemas/ids/${unrelated}`])
+    expect([path, await api.code(`GET ${path}`)]).toEqual([path, 40301]);
+  expect(await api.code('POST /subjects/mine', holder('Box', 'Order', 'inner', 2))).toBe(40301);
+  expect((await api.refused('GET /subjects/inner/versions/2')).message).toBe("You may not read the subject 'inner': no right on inner");
+
+  api.access = { ...reader, forbids: (subject) => subject === 'inner' };
+  for (const path of needed.slice(1)) expect(await api.code(`GET ${path}`)).toBe(40301);
 });

@@ -71,6 +71,7 @@ function addParts({ ground, held, membership, upkeep, security, schemas, callerC
   parts.add('expired producers', upkeep.producerExpiry);
   parts.add('initial users', security.initialUsers);
   parts.add('expired tokens', security.tokenSweeper);
+  parts.add('warnings about ACLs', security.aclWarnings);
   parts.add('reassignments', membership.reassignments);
   parts.add('registration', membership.registration);
   parts.add('leaderships', membership.leaderships);

@@ -1,8 +1,10 @@
 /** This broker's schema registry. It is loaded on first use. */
 import { FlotillaError } from '../../base/errors.ts';
+import type { BrokerId } from '../../base/ids.ts';
 import { SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
 import type { SchemaRegistry } from '../../registry/types.ts';
 import { CoordinatorTopic, imageOfTopic } from '../coordinators/topic.ts';
+import { SchemaIds } from '../schemas/ids.ts';
 import { LocalLeader, type SchemasLeader } from '../schemas/leader.ts';
 import { checkSchemasLevel } from '../schemas/level.ts';
 import { TopicLog } from '../schemas/log.ts';
@@ -27,22 +29,25 @@ export function keepSchemas(ground: Ground, held: Held, quorum: Quorum): SchemaR
   const { partitions } = held.broker;
   const topic = topicOfSchemas(ground, held, quorum);
   const leader = new LocalLeader(partitions, environment);
-  const log = new TopicLog({
-    ...{ metadata, environment, compression, crc32c, partitions, topic },
-    leaderAt: (broker) => (broker === config.nodeId ? leader : held.others.schemasLeader(broker)),
-  });
+  const leaderAt = (broker: BrokerId) => (broker === config.nodeId ? leader : held.others.schemasLeader(broker));
   const md5 = (bytes: Uint8Array) => cryptography.hash('md5', bytes);
-  let opened: Promise<SchemaRegistry> | undefined;
-  const open = async () => {
+  const open = async (ignoresOtherPartitions: boolean): Promise<SchemaRegistry> => {
     const { Registry } = await import('../../registry/registry.ts');
-    return new Registry({ log, environment, logger, clusterId: cluster.clusterId, md5 });
+    const log = new TopicLog({ metadata, environment, compression, crc32c, partitions, topic, leaderAt, ignoresOtherPartitions });
+    return new Registry({ log, ids, environment, logger, clusterId: cluster.clusterId, md5 });
   };
+  let opened: Promise<SchemaRegistry> | undefined;
+  let loaded: SchemaRegistry | undefined;
+  const { controller } = quorum;
+  const ids = new SchemaIds({ controller, metadata, environment, log: logger, openReader: () => open(true), loaded: () => loaded });
+  held.broker.schemaIds = ids;
   const registry = async () => {
     if (!config.http.hasRegistry)
       throw new FlotillaError('UNSUPPORTED_VERSION', 'The schema registry is off on this broker. Set flotilla.schema.registry=on.');
     checkSchemasLevel(metadata.image, 'The schema registry');
-    opened ??= open();
-    return opened;
+    opened ??= open(false);
+    loaded = await opened;
+    return loaded;
   };
   const checks = new RecordChecks({ environment, compression, crc32c, subjects: new TopicSubjects(registry, environment) });
   return { registry, leader, checks, start: () => topic.start(), stop: () => topic.stop() };

@@ -1,4 +1,5 @@
 /** Assembles the parts that maintain the cluster's users, ACLs, quotas and delegation tokens. */
+import { AclWarnings } from '../operations/security/acl-warnings.ts';
 import type { SecurityContext } from '../operations/security/change.ts';
 import { InitialUsers } from '../operations/security/initial-users.ts';
 import { TokenSweeper } from '../operations/security/token-sweeper.ts';
@@ -10,9 +11,15 @@ export interface SecurityRoom {
   readonly context: SecurityContext;
   readonly initialUsers: InitialUsers;
   readonly tokenSweeper: TokenSweeper;
+  readonly aclWarnings: AclWarnings;
 }
 
 export function keepSecurity({ options }: Ground, { broker, clock }: Held, { controller, local, hint }: Quorum): SecurityRoom {
   const context = { broker, controller, local, hint, cryptography: options.cryptography };
-  return { context, initialUsers: new InitialUsers(context), tokenSweeper: new TokenSweeper(context, clock) };
+  return {
+    context,
+    initialUsers: new InitialUsers(context),
+    tokenSweeper: new TokenSweeper(context, clock),
+    aclWarnings: new AclWarnings(broker),
+  };
 }

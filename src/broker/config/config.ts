@@ -117,6 +117,8 @@ export interface BrokerConfig {
   readonly http: HttpConfig;
   readonly transactions: TransactionConfig;
   readonly security: SecurityConfig;
+  /** See protected-topics.ts. */
+  readonly unprotectedTopics: readonly string[];
   readonly diskMinFreeBytes: number;
   readonly diskMinFreePercent: number;
   readonly diskReserveBytes: number;
@@ -348,6 +350,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[]): Broker
       connections: connectionConfig(number, list),
       groups: groupConfig(number),
       http: httpConfig(values),
+      unprotectedTopics: list('flotilla.unprotected.topics'),
       transactions: transactionConfig(number),
       topicDefaults: topicDefaults(values),
       settings,

@@ -129,7 +129,14 @@ const loginKeys = [
     ...ofListener,
     type: 'list',
     default: undefined,
-    doc: 'Accepted audiences. The `aud` claim of an OAuth token must contain one of them.',
+    doc: 'Accepted audiences. The `aud` claim of an OAuth token must contain one of them. An empty value turns the check off.',
+  },
+  {
+    key: 'flotilla.oauthbearer.audience.claim.name',
+    ...text,
+    ...ofListener,
+    default: 'aud',
+    doc: 'The OAuth claim that is compared with sasl.oauthbearer.expected.audience. Use client_id for tokens without `aud`.',
   },
   { key: 'sasl.oauthbearer.sub.claim.name', ...text, ...ofListener, default: 'sub', doc: 'The OAuth claim with the user name.' },
   {
@@ -232,6 +239,21 @@ export const securityKeys = [
     values: ['true', 'false'],
     dynamic: false,
     doc: 'Whether all users may access a resource that has no ACLs.',
+  },
+  {
+    key: 'flotilla.protect.last.administrator',
+    type: 'enum',
+    default: 'true',
+    values: ['true', 'false'],
+    dynamic: true,
+    doc: 'Whether brokers refuse a change of users or ACLs that would leave nobody who can log in and alter the cluster.',
+  },
+  {
+    key: 'flotilla.unprotected.topics',
+    type: 'list',
+    default: undefined,
+    dynamic: true,
+    doc: 'Internal topics that clients may delete, purge, reconfigure and write to like any other. Only _schemas can be unprotected. Unset it when you are done.',
   },
   {
     key: 'flotilla.audit.log.file',

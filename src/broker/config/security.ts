@@ -41,7 +41,6 @@ export interface TlsSettings {
   readonly cipherSuites: readonly string[];
 }
 
-/** Its `audiences` are never empty. */
 export type OAuthSettings = TokenRules;
 
 export interface SaslSettings {
@@ -69,6 +68,8 @@ export interface SecurityConfig {
   readonly hasAuthorizer: boolean;
   readonly allowsWithoutAcl: boolean;
   readonly superUsers: ReadonlySet<string>;
+  /** Can change at run time. */
+  readonly protectsLastAdministrator: boolean;
   readonly clusterSecret: Secret | undefined;
   /** Also accepted while the secret is being rotated. Present only with `clusterSecret`. */
   readonly previousClusterSecret: Secret | undefined;
@@ -85,6 +86,8 @@ export interface SecurityConfig {
 export type SecurityValues = (key: SecurityKey, listener?: string) => ConfigValue;
 
 const MIN_SECRET_CHARS = 16;
+const WITHOUT_AUD =
+  'If tokens have no aud, name another claim in flotilla.oauthbearer.audience.claim.name. An empty audience turns the check off.';
 const AUTHORIZERS = /^(?:(?:org\.apache\.kafka\.metadata\.authorizer\.)?Standard|kafka\.security\.authorizer\.Acl)Authorizer$/i;
 
 /** Throws INVALID_CONFIG. */
@@ -103,6 +106,7 @@ export function securityConfig(values: SecurityValues, listeners: readonly Endpo
     hasAuthorizer: hasAuthorizer(values('authorizer.class.name') as string | undefined),
     allowsWithoutAcl: values('allow.everyone.if.no.acl.found') === 'true',
     superUsers: superUsersOf(values('super.users') as string | undefined),
+    protectsLastAdministrator: values('flotilla.protect.last.administrator') === 'true',
     clusterSecret,
     previousClusterSecret,
     initialUsers: initialUsersOf(values('flotilla.initial.users') as string | undefined),
@@ -212,11 +216,15 @@ function plainUsersOf(jaas: string): ReadonlyMap<string, Secret> {
 }
 
 function oauthSettings(value: ValueOf, listener: string): OAuthSettings {
-  const needed = ['sasl.oauthbearer.jwks.endpoint.url', 'sasl.oauthbearer.expected.issuer', 'sasl.oauthbearer.expected.audience'] as const;
-  const missing = needed.filter((key) => String(value(key) ?? '') === '');
+  const needed = ['sasl.oauthbearer.jwks.endpoint.url', 'sasl.oauthbearer.expected.issuer'] as const;
+  const missing: string[] = needed.filter((key) => String(value(key) ?? '') === '');
+  // An empty audience is a decision, and a missing one may be an oversight.
+  const audiences = value('sasl.oauthbearer.expected.audience') as readonly string[] | undefined;
+  if (audiences === undefined) missing.push('sasl.oauthbearer.expected.audience');
+  const withoutAud = audiences === undefined ? ` ${WITHOUT_AUD}` : '';
   if (missing.length > 0)
     fail(
-      `Listener ${listener} accepts OAUTHBEARER, so it must verify the signature, issuer and audience of tokens. Set ${missing.join(', ')}.`,
+      `Listener ${listener} accepts OAUTHBEARER, so it must verify the signature, issuer and audience of tokens. Set ${missing.join(', ')}.${withoutAud}`,
     );
   const jwksUrl = value('sasl.oauthbearer.jwks.endpoint.url') as string;
   if (!/^(?:https?:\/\/[^/@\s]+(?:\/|$)|file:\/)/i.test(jwksUrl))
@@ -225,7 +233,8 @@ function oauthSettings(value: ValueOf, listener: string): OAuthSettings {
     jwksUrl,
     jwksRefreshMs: value('sasl.oauthbearer.jwks.endpoint.refresh.ms') as number,
     issuer: value('sasl.oauthbearer.expected.issuer') as string,
-    audiences: value('sasl.oauthbearer.expected.audience') as readonly string[],
+    audiences: audiences ?? [],
+    audienceClaim: (value('flotilla.oauthbearer.audience.claim.name') as string | undefined) || 'aud',
     subjectClaim: (value('sasl.oauthbearer.sub.claim.name') as string | undefined) || 'sub',
     clockSkewMs: (value('sasl.oauthbearer.clock.skew.seconds') as number) * 1000,
   };

@@ -13,6 +13,7 @@ import type { ProduceResult } from '../partition/partition-state.ts';
 import { timeoutOf } from './call.ts';
 import type { BrokerContext } from './context.ts';
 import { PlainBatches, type PlainRecord } from './plain-records.ts';
+import { guardProduce } from './topic-guard.ts';
 
 /** Limit per connection on batches that have no response yet, or whose response the client has not read. */
 export const MAX_BATCHES_IN_FLIGHT = 65_536;
@@ -85,7 +86,8 @@ export class Appends {
    * Appends a batch, and resolves when its acks are satisfied. The batches of a partition are appended in call order, most of them before
    * this method returns. A batch waits if this broker is about to lead the partition, because a retry would cost both sides more. It also
    * waits while it is inspected, and for the coordinator if it begins a transaction. It counts as in flight meanwhile.
-   * Errors: TOPIC_AUTHORIZATION_FAILED, TRANSACTIONAL_ID_AUTHORIZATION_FAILED, those of Partition.produce, UNKNOWN_TOPIC_OR_PARTITION,
+   * Errors: TOPIC_AUTHORIZATION_FAILED, TRANSACTIONAL_ID_AUTHORIZATION_FAILED, those of guardProduce and Partition.produce,
+   * UNKNOWN_TOPIC_OR_PARTITION,
    * UNKNOWN_TOPIC_ID, INVALID_REQUEST, THROTTLING_QUOTA_EXCEEDED, and ABORTED after {@link close}.
    */
   append(request: AppendRequest): Promise<ProduceResult> {
@@ -121,6 +123,7 @@ export class Appends {
     let produced: Promise<ProduceResult>;
     try {
       const partition = partitions.find(topicId, request.partition);
+      guardProduce(this.#context, partition);
       const deadlineMs = sinceMs + timeoutOf(this.#context, request);
       const batch = records instanceof Uint8Array ? records : this.#plain.build(records, partition.maxMessageBytes);
       this.throttle.take(this.caller, 'producer_byte_rate', batch.length);

@@ -10,7 +10,8 @@ import { controllerIds } from '../membership/controllers.ts';
 import { type Call, inTime } from './call.ts';
 import type { BrokerContext } from './context.ts';
 import { type ControllerContext, controllerFor, decide } from './decisions.ts';
-import { checkNotCoordinators, hasLeaders, nameOf, partitionCount, refuseHiddenCollision, targetOf } from './topics.ts';
+import { guardCreation, guardGrowth } from './topic-guard.ts';
+import { hasLeaders, nameOf, partitionCount, refuseHiddenCollision, targetOf } from './topics.ts';
 
 export interface ClusterDescription {
   /** Undefined if this broker does not know it yet. */
@@ -126,9 +127,13 @@ export async function operate(
   options: { readonly validateOnly: boolean },
 ): Promise<{ readonly index: number }> {
   context.broker.rights.require(call.caller, actionOf[operation.type], resourceOf(operation));
-  if (operation.type === 'placeTopic') refuseHiddenCollision(context.broker, call.caller, operation.name);
-  if ((operation.type === 'growTopic' || operation.type === 'placePartitions') && !call.forwarded)
-    checkNotCoordinators(context.broker, nameOf(context.broker, { name: operation.topic, topicId: operation.topicId }));
+  if (operation.type === 'placeTopic') {
+    const { name, partitions, configs } = operation;
+    refuseHiddenCollision(context.broker, call.caller, name);
+    guardCreation(context.broker, call, { name, partitions: partitions.length, configs: new Map(Object.entries(configs)), ...options });
+  }
+  if (operation.type === 'growTopic' || operation.type === 'placePartitions')
+    guardGrowth(context.broker, call, nameOf(context.broker, { name: operation.topic, topicId: operation.topicId }));
   return decide(context, call, {
     what: `deciding ${operation.type}`,
     validateOnly: options.validateOnly,

@@ -11,6 +11,7 @@ import type { BrokerConfig } from '../config/config.ts';
 import type { AssignedReplicas } from '../partition/assigned-replicas.ts';
 import type { HotKeys } from '../partition/hot-keys.ts';
 import type { Partitions } from '../partition/partitions.ts';
+import type { SchemaIds } from '../schemas/ids.ts';
 import type { TransactionRouter } from '../transactions/router.ts';
 import type { BatchValidator } from './batch-validator.ts';
 import type { FetchLoad } from './fetch-load.ts';
@@ -25,6 +26,8 @@ export interface BrokerContext {
   /** Called before a log accepts the first write of a transaction. */
   readonly transactions: Pick<TransactionRouter, 'enlist'>;
   readonly validator: BatchValidator;
+  /** Set before the broker serves clients. */
+  schemaIds?: Pick<SchemaIds, 'keepAll' | 'ambiguous'>;
   readonly metadata: MetadataView;
   /** Every operation checks these before it changes or returns anything. */
   readonly rights: Rights;

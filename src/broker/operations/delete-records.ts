@@ -2,6 +2,7 @@
 import { type Call, inTime, timeoutOf } from './call.ts';
 import { findLeader } from './leaders.ts';
 import type { ClusterContext } from './other-brokers.ts';
+import { guardDeletion } from './topic-guard.ts';
 
 export interface RecordsToDelete {
   readonly topic: string;
@@ -12,11 +13,12 @@ export interface RecordsToDelete {
 
 /**
  * Resolves with the new log start offset. Errors: TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER,
- * REQUEST_TIMED_OUT, those of Partition.startAt and of OtherBrokers.
+ * REQUEST_TIMED_OUT, those of guardDeletion, of Partition.startAt and of OtherBrokers.
  */
 export async function deleteRecords({ broker, others }: ClusterContext, call: Call, records: RecordsToDelete): Promise<number> {
   const { environment, partitions, rights } = broker;
   rights.require(call.caller, 'delete-records', records.topic);
+  await guardDeletion(broker, call, records.topic, 'records');
   const { partition, beforeOffset } = records;
   const { topic, here, there } = findLeader(broker, { topicId: partitions.topicIdOf(records.topic), partition }, call);
   if (here !== undefined) return here.startAt(beforeOffset, environment.monotonicMs() + timeoutOf(broker, call));

@@ -10,6 +10,7 @@ import { type BrokerConfig, topicRows } from '../config/config.ts';
 import { type DynamicConfig, type Ignored, obeyedTopic } from '../config/dynamic-config.ts';
 import { idleTopicKeys } from '../config/idle-topic-keys.ts';
 import { type BrokerKey, brokerKeys, topicKeys } from '../config/keys.ts';
+import { withNeededSettings } from '../config/protected-topics.ts';
 import { plainValue, settingType } from '../config/setting-type.ts';
 import { type EffectiveSetting, rowOf } from '../config/sources.ts';
 import type { ConfigKey } from '../config/value.ts';
@@ -43,8 +44,10 @@ export async function describeConfigs(
   else rights.require(call.caller, 'describe-broker-configs');
   const { topics, brokerConfigs: set } = metadata.image;
   switch (of.type) {
-    case 'topic':
-      return topicConfigs(must(topics.get(partitions.topicIdOf(of.topic)), 'a topic that has an id').configs, dynamic, set);
+    case 'topic': {
+      const topic = must(topics.get(partitions.topicIdOf(of.topic)), 'a topic that has an id');
+      return topicConfigs(withNeededSettings(topic, config.topicDefaults), dynamic, set);
+    }
     case 'cluster':
       return clusterConfigs(set.get(undefined) ?? new Map<string, string>());
     case 'broker':

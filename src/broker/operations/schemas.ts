@@ -59,6 +59,7 @@ export class SchemaOperations {
         if (subject === undefined) return right === 'read' || rights.allows(caller, 'alter-registry');
         return rights.allows(caller, ofSubjects[right], topicOfSubject(subject));
       },
+      forbids: (subject) => rights.forbids(caller, 'read-schemas', topicOfSubject(subject)),
       refusal(right, subject) {
         if (subject === undefined) return right === 'read' ? undefined : rights.refusal(caller, 'alter-registry');
         return rights.refusal(caller, ofSubjects[right], topicOfSubject(subject));

@@ -2,17 +2,16 @@
 
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
-import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { collidingTopic } from '../../controller/policy.ts';
 import type { AlterTopicConfigs, CreateTopic } from '../../controller/types.ts';
 import type { MetadataImage, TopicImage } from '../../metadata/image.ts';
-import { TRANSACTIONS_LEVEL } from '../../metadata/records.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Target } from '../access/rights/rights.ts';
 import { validateTopicConfig } from '../config/config.ts';
 import type { Call } from './call.ts';
 import type { BrokerContext } from './context.ts';
 import { type ControllerContext, decide } from './decisions.ts';
+import { guardCreation, guardDeletion, guardSettings } from './topic-guard.ts';
 
 export interface CreatedTopic {
   readonly topicId: TopicId;
@@ -32,7 +31,7 @@ export async function createTopic(context: ControllerContext, call: Call, topic:
   const { name, configs, validateOnly } = topic;
   context.broker.rights.require(call.caller, 'create-topic', name);
   if (topic.refuseColliding) refuseHiddenCollision(context.broker, call.caller, name);
-  if (!call.forwarded) checkNotCoordinators(context.broker, name);
+  guardCreation(context.broker, call, topic);
   validateTopicConfig(configs, context.broker.config.topicDefaults);
   const created = await decide(context, call, {
     what: `creating topic ${name}`,
@@ -55,7 +54,7 @@ export async function deleteTopic(
 ): Promise<{ readonly topicId: TopicId; readonly index: number }> {
   context.broker.rights.require(call.caller, 'delete-topic', targetOf(topic));
   if (topic.name !== '') context.broker.rights.check(call.caller, 'name-topic-to-delete', topic.name);
-  if (!call.forwarded) checkNotCoordinators(context.broker, nameOf(context.broker, topic));
+  await guardDeletion(context.broker, call, nameOf(context.broker, topic), 'topic');
   return decide(context, call, {
     what: `deleting topic ${nameOf(context.broker, topic)}`,
     partitions: partitionCount(context.broker, topic),
@@ -74,6 +73,7 @@ export async function alterTopicConfigs(
 ): Promise<{ readonly configs: ReadonlyMap<string, string>; readonly index: number }> {
   const { rights } = context.broker;
   rights.require(call.caller, 'alter-topic-configs', change.name);
+  guardSettings(context.broker, call, change);
   const changed = await decide(context, call, {
     what: `changing topic ${change.name}`,
     ask: (controller, signal) => controller.alterTopicConfigs(change, signal),
@@ -109,20 +109,6 @@ export function partitionCount(broker: Pick<BrokerContext, 'metadata'>, topic: P
   const { topics, topicIds } = broker.metadata.image;
   const topicId = topicIds.get(nameOf(broker, topic));
   return (topicId && topics.get(topicId)?.partitions.length) ?? 0;
-}
-
-/**
- * Protects the coordinator topics, whose partition count determines the coordinator of each group or transactional id. Errors:
- * INVALID_TOPIC_EXCEPTION.
- */
-export function checkNotCoordinators({ metadata }: Pick<BrokerContext, 'metadata'>, topic: string): void {
-  const isOfTransactions = topic === TRANSACTIONS_TOPIC && metadata.image.featureLevel >= TRANSACTIONS_LEVEL;
-  if (topic !== OFFSETS_TOPIC && !isOfTransactions) return;
-  const user = isOfTransactions ? 'transactional producer' : 'consumer group';
-  throw new FlotillaError(
-    'INVALID_TOPIC_EXCEPTION',
-    `${topic} is an internal topic. It is created when the first ${user} needs it, and its partitions cannot change.`,
-  );
 }
 
 /** Reports whether all partitions have leaders, or only the given partition. */

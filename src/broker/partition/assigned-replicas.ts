@@ -22,6 +22,7 @@ import type { FailedReplica } from '../../controller/types.ts';
 import { type MetadataDelta, type MetadataView, namedReplicas, type PartitionImage, type TopicImage } from '../../metadata/image.ts';
 import type { TopicConfig } from '../config/config.ts';
 import { obeyedTopic } from '../config/dynamic-config.ts';
+import { withNeededSettings } from '../config/protected-topics.ts';
 import { beingReplaced, movedAway } from './not-leader.ts';
 import { isDamaged, type OpenPartitionOptions, openPartition, type PartitionObservers } from './open-partition.ts';
 import { needsDistrust, type OutdatedCopy } from './outdated-copy.ts';
@@ -498,7 +499,8 @@ export class AssignedReplicas {
   }
 
   #configOf(topic: TopicImage): TopicConfig {
-    const { config, ignored } = obeyedTopic(topic.configs, this.#options.topicDefaults);
+    const { topicDefaults } = this.#options;
+    const { config, ignored } = obeyedTopic(withNeededSettings(topic, topicDefaults), topicDefaults);
     // The controller validated the settings, but a newer controller may know keys that this broker does not, and this broker's file may
     // conflict with them.
     for (const { key, value, reason } of ignored)

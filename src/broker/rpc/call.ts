@@ -14,8 +14,8 @@ export function callOf(
   forwarded: boolean = context.headers[FORWARDED_HEADER] !== undefined,
 ): Call {
   const caller = callerOf(context);
-  // A caller without a login, which exists only on a PLAINTEXT listener, may still be a broker. A user who claimed to forward a call would
-  // bypass its quota.
+  // A caller without a login, which exists only on a PLAINTEXT listener for brokers, may still be a broker. A client who claimed to
+  // forward a call would bypass its quota.
   const mayForward = caller.principal === BROKER || context.login === undefined;
   return { caller, signal: context.signal, timeoutMs, forwarded: forwarded && mayForward };
 }

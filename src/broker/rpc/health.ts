@@ -11,6 +11,7 @@ import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
 import {
   DiskHealthSchema,
   DiskRoom as DiskRoomOnWire,
+  FlawSchema,
   type HealthResponse,
   HealthResponseSchema,
   HeldPartitionSchema,
@@ -33,6 +34,7 @@ import { controllerIds } from '../membership/controllers.ts';
 import type { Readiness } from '../membership/readiness.ts';
 import { loadedTopics } from '../operations/carried-load.ts';
 import type { BrokerContext } from '../operations/context.ts';
+import { flawsOf } from '../operations/flaws.ts';
 import { type HeldPartition, heldPartitions } from '../operations/held-partitions.ts';
 import { type ReplicaHealth, recoveredAlone, replicaHealth, type TroubleKind } from '../operations/replica-health.ts';
 import type { HotKeys } from '../partition/hot-keys.ts';
@@ -68,6 +70,7 @@ export function healthHandler(options: HealthOptions): [string, UnaryHandler] {
       const caller = callerOf(call);
       context.rights.require(caller, 'describe-health');
       const answer = ownHealth(options);
+      answer.flaws = flawsOf(context, caller).map((flaw) => create(FlawSchema, flaw));
       if (includeReplicas) addReplicas(answer, caller, options);
       return answer;
     } catch (error) {

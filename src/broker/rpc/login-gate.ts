@@ -42,6 +42,8 @@ export interface LoginGateOptions {
 /** A broker's login never expires and is never revoked. */
 const AS_BROKER = { principal: BROKER, byDelegationToken: false };
 
+const AS_ANONYMOUS = { principal: ANONYMOUS, byDelegationToken: false };
+
 const ignored: StreamReceiver<unknown> = { message() {}, closed() {}, drained() {} };
 
 export class LoginGate implements RpcService {
@@ -76,13 +78,20 @@ export class LoginGate implements RpcService {
   #call({ method, handle }: UnaryHandler, request: never, context: CallContext): Promise<unknown> {
     try {
       const admitted = this.#withoutUser(method, context);
-      if (admitted !== undefined) return handle(request, admitted);
+      if (admitted !== undefined) return handle(request, this.#asClient(admitted));
       const login = this.#logIn(context);
       if (login instanceof Promise) return login.then((checked) => handle(request, withLogin(context, checked)));
       return handle(request, withLogin(context, login));
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  /** Gives an anonymous login to a caller that cannot be a broker, so that it cannot claim to forward a call (call.ts). */
+  #asClient(context: CallContext): CallContext {
+    return context.login !== undefined || this.#options.brokers.trustsNetwork(context.listener)
+      ? context
+      : { ...context, login: AS_ANONYMOUS };
   }
 
   #open(handler: StreamHandler, responder: RpcStream<never>, context: CallContext): StreamReceiver<never> {

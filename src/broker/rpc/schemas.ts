@@ -12,7 +12,7 @@ import {
 import { type RpcChannel, type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import type { SchemaOperations } from '../operations/schemas.ts';
-import type { SchemasLeader } from '../schemas/leader.ts';
+import type { Batches, SchemasLeader } from '../schemas/leader.ts';
 import { callOf } from './call.ts';
 import { answerError, fromWireError } from './wire.ts';
 
@@ -27,10 +27,7 @@ export function schemaHandlers(context: BrokerContext, schemas: SchemaOperations
     unaryHandler(SchemaPeers.method.readSchemas, async ({ topicId, offset, timeoutMs }, { signal, listener }) => {
       const answer = await leader
         .read({ topicId: topicId as TopicId, offset: Number(offset) }, { signal, timeoutMs })
-        .then(
-          (read) => ({ chunks: [...read.chunks], offset: BigInt(read.offset), nextOffset: BigInt(read.nextOffset), isEnd: read.isEnd }),
-          failed(listener),
-        );
+        .then(batchesToWire, failed(listener));
       return create(ReadSchemasResponseSchema, answer);
     }),
     unaryHandler(SchemaPeers.method.appendSchemas, async ({ topicId, endOffset, batch, timeoutMs }, { signal, listener }) => {
@@ -40,6 +37,10 @@ export function schemaHandlers(context: BrokerContext, schemas: SchemaOperations
   ];
 }
 
+function batchesToWire({ chunks, offset, nextOffset, startOffset, isEnd }: Batches) {
+  return { chunks: [...chunks], offset: BigInt(offset), nextOffset: BigInt(nextOffset), startOffset: BigInt(startOffset), isEnd };
+}
+
 /** The leader at the other end of a channel. */
 export function remoteLeader(channel: RpcChannel): SchemasLeader {
   return {
@@ -47,7 +48,9 @@ export function remoteLeader(channel: RpcChannel): SchemasLeader {
       const request = create(ReadSchemasRequestSchema, { topicId, offset: BigInt(offset), timeoutMs: allowance.timeoutMs });
       const { error, chunks, isEnd, ...read } = await channel.unary(SchemaPeers.method.readSchemas, request, allowance);
       if (error !== undefined) throw fromWireError(error);
-      return { chunks, offset: Number(read.offset), nextOffset: Number(read.nextOffset), isEnd };
+      // An earlier release shows the log's start only by skipping to it.
+      const startOffset = Number(read.offset > offset ? read.offset : read.startOffset);
+      return { chunks, offset: Number(read.offset), nextOffset: Number(read.nextOffset), startOffset, isEnd };
     },
     async append({ topicId, offset }, batch, allowance) {
       const request = create(AppendSchemasRequestSchema, { topicId, endOffset: BigInt(offset), batch, timeoutMs: allowance.timeoutMs });

@@ -27,7 +27,13 @@ export function securityHandlers(context: SecurityContext): [string, UnaryHandle
     ),
     handler(broker, method.listAcls, ({ filter }, { caller }) => {
       const selecting = filter === undefined ? {} : orRefusal(() => filterFromWire(filter));
-      return { acls: listAcls(broker, caller, selecting) };
+      const acls = listAcls(broker, caller, selecting);
+      const known = broker.rights.problems();
+      const problems = acls.flatMap((acl, at) => {
+        const found = known.size === 0 ? undefined : known.get(aclKey(acl));
+        return found === undefined ? [] : [[at, found.problem] as const];
+      });
+      return { acls, problems: Object.fromEntries(problems) };
     }),
     handler(broker, method.createAcls, async ({ acls }, call) => decidedAt(await createAcls(context, call, batchOf(acls, aclFromWire)))),
     handler(broker, method.deleteAcls, async ({ filters }, call) => {

@@ -19,6 +19,8 @@ export interface Batches {
   /** The offset that was asked for, or the log's start if that is higher. */
   readonly offset: number;
   readonly nextOffset: number;
+  /** The log's start. */
+  readonly startOffset: number;
   /** Nothing that was committed before the call lies beyond `nextOffset`. */
   readonly isEnd: boolean;
 }
@@ -47,9 +49,10 @@ export class LocalLeader implements SchemasLeader {
   async read(from: Place, { signal, timeoutMs }: Allowance): Promise<Batches> {
     const partition = this.#partitionOf(from);
     const { offset: end = 0 } = await partition.listOffsets(LATEST_TIMESTAMP, this.#clock.monotonicMs() + timeoutMs, signal);
-    const offset = Math.max(from.offset, partition.logStartOffset);
+    const startOffset = partition.logStartOffset;
+    const offset = Math.max(from.offset, startOffset);
     const { chunks, nextOffset } = await partition.read(offset, PAGE_BYTES, 'read_uncommitted');
-    return { chunks, offset, nextOffset, isEnd: nextOffset >= end };
+    return { chunks, offset, nextOffset, startOffset, isEnd: nextOffset >= end };
   }
 
   /** There is no await between the check and the append, so only one of the writers that saw the same state succeeds. */
@@ -69,7 +72,7 @@ export class LocalLeader implements SchemasLeader {
   }
 }
 
-/** A copy of the topic may have been created with the default settings. */
+/** A copy of the topic may have been created with other settings, before the guard or with its protection lifted. */
 function checkKept({ retention: { retentionMs, retentionBytes, retentionTopicBytes } }: Partition): void {
   if (retentionMs < 0 && retentionBytes < 0 && retentionTopicBytes < 0) return;
   throw new FlotillaError(

@@ -29,6 +29,8 @@ export interface TopicLogOptions {
   readonly partitions: Pick<Partitions, 'newerLeader'>;
   readonly topic: Pick<CoordinatorTopic, 'ready' | 'isMissing'>;
   readonly leaderAt: (broker: BrokerId) => SchemasLeader;
+  /** Default: a topic with several partitions is refused. */
+  readonly ignoresOtherPartitions?: boolean;
 }
 
 export class TopicLog implements SchemaLog {
@@ -43,15 +45,15 @@ export class TopicLog implements SchemaLog {
       const { metadata, compression, crc32c, topic: missing } = this.#options;
       const topic = imageOfTopic(metadata.image, SCHEMAS_TOPIC);
       if (topic === undefined) {
-        if (await missing.isMissing(signal)) return { records: [], next: NO_LOG, isEnd: true };
+        if (await missing.isMissing(signal)) return { records: [], next: NO_LOG, startOffset: 0, isEnd: true };
         throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `This broker does not know ${SCHEMAS_TOPIC} yet.`);
       }
       const { topicId } = topic;
       const place = { topicId, offset: from.topicId === topicId ? from.offset : 0 };
-      const { chunks, offset, nextOffset, isEnd } = await this.#leaderOf(topic).read(place, { signal, timeoutMs: ATTEMPT_MS });
+      const { chunks, offset, nextOffset, ...bounds } = await this.#leaderOf(topic).read(place, { signal, timeoutMs: ATTEMPT_MS });
       const batches = chunks.flatMap(splitBatches).filter((batch) => !isControlBatch(batch));
       const records = batches.flatMap((batch) => decodeBatch(batch, { compression, crc32c, maxBytes: MAX_LOOKED_INTO_BYTES }));
-      return { records: records.filter((record) => record.offset >= offset), next: { topicId, offset: nextOffset }, isEnd };
+      return { records: records.filter((record) => record.offset >= offset), next: { topicId, offset: nextOffset }, ...bounds };
     });
   }
 
@@ -59,7 +61,8 @@ export class TopicLog implements SchemaLog {
     const { metadata, environment, crc32c } = this.#options;
     checkSchemasLevel(metadata.image, 'The schema registry');
     const topic = await this.#retried(signal, () => this.#options.topic.ready());
-    if (end.topicId !== topic.topicId && end.topicId !== NO_LOG.topicId) return false;
+    // Also for a new topic: the decision may predate what this broker now knows of the ids in an earlier one.
+    if (end.topicId !== topic.topicId) return false;
     const builder = new BatchBuilder({ crc32c });
     for (const { key, value } of records) builder.append(key, value, [], environment.wallMs());
     const place = { topicId: topic.topicId, offset: end.offset };
@@ -76,7 +79,7 @@ export class TopicLog implements SchemaLog {
 
   #leaderOf({ topicId, partitions }: TopicImage): SchemasLeader {
     const [partition] = partitions;
-    if (partition === undefined || partitions.length > 1) {
+    if (partition === undefined || (partitions.length > 1 && !this.#options.ignoresOtherPartitions)) {
       const advice = 'Create it again with one partition and cleanup.policy=compact.';
       throw new FlotillaError(
         'INVALID_CONFIG',

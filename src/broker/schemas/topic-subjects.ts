@@ -11,7 +11,7 @@ const RENEW_MS = 1_000;
 const STALE_MS = 5_000;
 const MAX_TOPICS = 100_000;
 
-const EVERYTHING: RegistryAccess = { allows: () => true, refusal: () => undefined };
+const EVERYTHING: RegistryAccess = { allows: () => true, forbids: () => false, refusal: () => undefined };
 
 interface Known {
   hasKeySchema: boolean;

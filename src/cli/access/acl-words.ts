@@ -1,8 +1,10 @@
 /** Parses and formats ACLs in their command-line form: `alice read,write topic:orders`. */
+
+import { principalOf } from '../../base/principal-text.ts';
 import { printable, quoted, unquoted } from '../../base/shown.ts';
-import { principalOf } from '../../client/admin/acl-input.ts';
 import { wordSpelled } from '../../client/options/values.ts';
 import { type Acl, type AclOperation, aclOperations, CLUSTER_NAME, type ResourceType, resourceTypes } from '../../security/acl.ts';
+import { operationsOfType } from '../../security/acl-problems.ts';
 import { UsageError } from '../failures.ts';
 
 export type Resource = Pick<Acl, 'resourceType' | 'resourceName' | 'patternType'>;
@@ -23,16 +25,6 @@ const shorthands: Readonly<Record<'producer' | 'consumer', ByType>> = {
   consumer: { topic: ['read', 'describe'], group: ['read'] },
 };
 
-/** The operations that a broker checks for each resource type, apart from `all`. */
-const meaningful: Required<ByType> = {
-  topic: ['read', 'write', 'create', 'delete', 'alter', 'describe', 'describe-configs', 'alter-configs'],
-  group: ['read', 'delete', 'describe', 'describe-configs', 'alter-configs'],
-  cluster: ['create', 'delete', 'alter', 'describe', 'cluster-action', 'describe-configs', 'alter-configs', 'idempotent-write'],
-  'transactional-id': ['write', 'describe'],
-  'delegation-token': ['describe'],
-  user: ['create-tokens', 'describe-tokens'],
-};
-
 /** Returns one ACL for each operation on each resource. @throws UsageError */
 export function aclsOf({ user, operations, resources, deny, host = '*' }: AclWords): Acl[] {
   const who = { principal: principalOf(user), permission: deny ? 'deny' : 'allow' } as const;
@@ -49,8 +41,8 @@ export function aclsOf({ user, operations, resources, deny, host = '*' }: AclWor
 
 /** Rejects a rule that no request can match, because it would neither protect nor allow anything. @throws UsageError */
 export function assertMeaningful({ operation, resourceType }: Pick<Acl, 'operation' | 'resourceType'>): void {
-  if (operation === 'all' || meaningful[resourceType].includes(operation)) return;
-  throw new UsageError(`A ${resourceType} has no operation ${operation}. Use ${meaningful[resourceType].join(', ')} or all.`);
+  if (operation === 'all' || operationsOfType[resourceType].includes(operation)) return;
+  throw new UsageError(`A ${resourceType} has no operation ${operation}. Use ${operationsOfType[resourceType].join(', ')} or all.`);
 }
 
 /** @throws UsageError */

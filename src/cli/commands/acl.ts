@@ -1,7 +1,8 @@
 /** `flotilla acl` */
+
+import { principalOf } from '../../base/principal-text.ts';
 import { printable } from '../../base/shown.ts';
-import { principalOf } from '../../client/admin/acl-input.ts';
-import type { AccessDecision, Acl, AclFilter, Admin } from '../../client/index.ts';
+import type { AccessDecision, Acl, AclFilter, Admin, ListedAcl } from '../../client/index.ts';
 import { ANONYMOUS } from '../../security/principal.ts';
 import { type AclWords, aclsOf, aclText, assertMeaningful, operationOf, resourceOf, resourceText } from '../access/acl-words.ts';
 import { Exit, Failure, UsageError } from '../failures.ts';
@@ -13,13 +14,19 @@ const NO_AUTHORIZER = 'the brokers have no authorizer (authorizer.class.name), s
 
 export async function listAcls(session: Session, resource: string | undefined, { forUser }: { readonly forUser?: string }): Promise<void> {
   const filter = resource === undefined ? {} : filterOf(resource);
-  const principals = forUser === undefined ? undefined : [principalOf(forUser), principalOf('*')];
+  const principals = forUser === undefined ? undefined : [forUser, principalOf(forUser), principalOf('*')];
   await using client = await session.connect();
   const acls = (await client.admin.acls.list(filter, session.call)).filter(({ principal }) => principals?.includes(principal) ?? true);
   if (session.json) return void (await session.out.json(acls));
   if (acls.length > 0) await session.out.line(aclTable(session, acls));
   else session.note(resource === undefined && forUser === undefined ? 'There are no ACLs.' : 'There are no such ACLs.');
+  noteProblems(session, acls);
   await noteIfUnused(session, client.admin);
+}
+
+function noteProblems(session: Session, acls: readonly ListedAcl[]): void {
+  for (const acl of acls)
+    if (acl.problem !== undefined) session.note(`The rule "${aclText(acl)}" seems to have no effect. ${printable(acl.problem)}`);
 }
 
 /** `topic:*` lists the rules of all topics, a prefix the rules with that prefix, and a name every rule that applies to it. */
@@ -39,13 +46,19 @@ export async function addAcls(session: Session, words: AclWords): Promise<void> 
   if (/consumer/i.test(words.operations) && !words.deny && !acls.some(({ resourceType }) => resourceType === 'group')) {
     session.note('A consumer in a group also needs that group: add group:NAME.');
   }
+  const stored = await client.admin.acls.list({ principal: acls[0]?.principal }, session.call).catch(() => []);
+  noteProblems(session, stored);
   await noteIfUnused(session, client.admin);
 }
 
 export async function removeAcls(session: Session, words: AclWords): Promise<void> {
   const acls = aclsOf(words);
   await using client = await session.connect();
-  const removed = await client.admin.acls.delete(acls, session.call);
+  // The SDK gets the user as it was written, which is how a rule without effect may be stored.
+  const removed = await client.admin.acls.delete(
+    acls.map((acl) => ({ ...acl, principal: words.user })),
+    session.call,
+  );
   if (removed.length === 0) {
     throw new Failure('There is no such rule. The operation, --deny and --host must be as `flotilla acl list` shows them.');
   }

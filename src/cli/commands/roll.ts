@@ -97,8 +97,10 @@ class Roll {
   async whole(when: string): Promise<ClusterHealth> {
     return this.#until(`The cluster did not become healthy ${when}`, async () => {
       const look = await this.#cluster.look();
-      // A restart does not harm a topic that cannot accept records anyway.
-      const isWhole = !('reason' in look) && look.findings.every(({ severity, kind }) => severity === 'notice' || kind === 'unwritable');
+      // A restart does not harm a topic that cannot accept records anyway, or whose settings are wrong.
+      const isWhole =
+        !('reason' in look) &&
+        look.findings.every(({ severity, kind }) => severity === 'notice' || kind === 'unwritable' || kind === 'internal-topic-damaged');
       return isWhole ? { done: look } : { why: headline(look) };
     });
   }

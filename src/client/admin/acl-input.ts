@@ -1,8 +1,8 @@
 /** Validates the ACLs, filters and access checks that applications pass in.  */
 import { FlotillaError } from '../../base/errors.ts';
+import { principalOf } from '../../base/principal-text.ts';
 import { quoted } from '../../base/shown.ts';
 import { type Acl, type AclFilter, aclOperations, CLUSTER_NAME, patternTypes, permissions, resourceTypes } from '../../security/acl.ts';
-import { userPrincipal } from '../../security/principal.ts';
 import { filledText, type Read, type Reads, spelledAnyhow } from '../options/values.ts';
 import { readStrictly } from './input.ts';
 
@@ -16,18 +16,18 @@ export interface AccessCheck extends Pick<Acl, 'operation' | 'resourceType'> {
   readonly host?: string | undefined;
 }
 
+/** A stored {@link Acl}. */
+export interface ListedAcl extends Acl {
+  /** Present if the rule seems to have no effect, for example because no login gives its principal. A sentence with the reason. */
+  readonly problem?: string;
+}
+
 /** An {@link Acl} in which fields that have a default are optional. */
 export interface AclSpec extends AccessCheck {
   /** Default: literal. */
   readonly patternType?: Acl['patternType'] | undefined;
   /** Default: allow. */
   readonly permission?: Acl['permission'] | undefined;
-}
-
-/** Normalizes a principal. Brokers compare its type case-sensitively, so a rule for `user:alice` would match nobody. */
-export function principalOf(text: string): string {
-  const name = text.replace(/^user:/i, '');
-  return name === text && /^[A-Za-z]+:/.test(text) ? text : userPrincipal(name);
 }
 
 const principal: Read<string> = (value, name) => principalOf(filledText(value, name));
@@ -40,7 +40,12 @@ const checkReads: Reads<AccessCheck> = {
   host: filledText,
 };
 const aclReads: Reads<AclSpec> = { ...checkReads, patternType: spelledAnyhow(patternTypes), permission: spelledAnyhow(permissions) };
-const filterReads: Reads<AclFilter> = { ...aclReads, patternType: spelledAnyhow([...patternTypes, 'match']) };
+/** An earlier release stored a name with a colon as it was written, so a filter keeps such a name. See {@link spellingsOf}. */
+const filterPrincipal: Read<string> = (value, name) => {
+  const text = filledText(value, name);
+  return /^(?!user:)[^:]+:/i.test(text) ? text : principalOf(text);
+};
+const filterReads: Reads<AclFilter> = { ...aclReads, principal: filterPrincipal, patternType: spelledAnyhow([...patternTypes, 'match']) };
 const required = ['principal', 'operation', 'resourceType'] as const;
 
 function resourceNameOf({ resourceType, resourceName }: AccessCheck, name: string): string {
@@ -53,7 +58,7 @@ export const readCheck: Read<AccessCheck> = (value, name) => {
 };
 
 export const readAcl: Read<Acl> = (value, name) => {
-  const spec = readStrictly<AclSpec, (typeof required)[number]>(name, value, aclReads, required);
+  const spec = readStrictly<AclSpec, (typeof required)[number]>(name, withoutProblem(value), aclReads, required);
   const { host = '*', patternType = 'literal', permission = 'allow' } = spec;
   const resourceName = resourceNameOf(spec, name);
   if (spec.resourceType === 'topic' && resourceName !== '*' && resourceName.includes('*')) {
@@ -63,12 +68,25 @@ export const readAcl: Read<Acl> = (value, name) => {
   return { ...spec, resourceName, host, patternType, permission };
 };
 
-export const readFilter: Read<AclFilter> = (value, name) => readStrictly<AclFilter>(name, value, filterReads);
+export const readFilter: Read<AclFilter> = (value, name) => readStrictly<AclFilter>(name, withoutProblem(value), filterReads);
+
+/** The filter as it was written, followed by the filter for the user of that name if the two differ. */
+export function spellingsOf(filter: AclFilter): AclFilter[] {
+  const principal = filter.principal && principalOf(filter.principal);
+  return principal === filter.principal ? [filter] : [filter, { ...filter, principal }];
+}
+
+/** The result of `acls.list` can be passed back. */
+function withoutProblem(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || !('problem' in value)) return value;
+  const { problem: _, ...acl } = value;
+  return acl;
+}
 
 /** Reads a filter for deletion. An undefined field matches everything, so it is rejected: an unset variable would delete too much. */
 export const readDeletion: Read<AclFilter> = (value, name) => {
   const filter = readFilter(value, name);
-  const unset = Object.keys(Object(value)).find((field) => !(field in filter));
+  const unset = Object.keys(Object(withoutProblem(value))).find((field) => !(field in filter));
   if (unset !== undefined) throw new FlotillaError('INVALID_REQUEST', `${name}.${unset} has no value. Omit it to match all values.`);
   if (Object.keys(filter).length > 0) return filter;
   throw new FlotillaError('INVALID_REQUEST', `${name} is empty and would delete every ACL. To do that, pass the result of acls.list().`);

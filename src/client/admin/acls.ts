@@ -10,10 +10,11 @@ import {
   type Acl as WireAcl,
 } from '../../gen/flotilla/v1/security_pb.ts';
 import type { AccessDecision, Acl, AclFilter } from '../../security/acl.ts';
+import { selectsAcl } from '../../security/acl-filter.ts';
 import { type CallOptions, callAny, callReads } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { listOf, type Read } from '../options/values.ts';
-import { type AccessCheck, type AclSpec, readAcl, readCheck, readDeletion, readFilter } from './acl-input.ts';
+import { type AccessCheck, type AclSpec, type ListedAcl, readAcl, readCheck, readDeletion, readFilter, spellingsOf } from './acl-input.ts';
 import { Changes } from './changes.ts';
 import { readCall } from './input.ts';
 import { changeEverywhere } from './security-changes.ts';
@@ -33,11 +34,10 @@ export class AclAdmin {
   }
 
   /** Lists the ACLs that match the filter, or all ACLs if there is no filter. */
-  async list(filter?: AclFilter, options?: CallOptions): Promise<Acl[]> {
-    const request = create(ListAclsRequestSchema, { filter: filterToWire(readFilter(filter, 'filter')) });
+  async list(filter?: AclFilter, options?: CallOptions): Promise<ListedAcl[]> {
+    const filters = spellingsOf(readFilter(filter, 'filter'));
     const call = this.#read('acls.list', options);
-    const { acls } = await callAny(this.#cluster, Security.method.listAcls, () => request, errorOf, call);
-    return acls.map(aclOf);
+    return (await Promise.all(filters.map((each) => this.#list(each, call)))).flat();
   }
 
   /**
@@ -59,12 +59,13 @@ export class AclAdmin {
   /**
    * Deletes the ACLs that match any of the filters, and returns them. If a response was lost and the call was retried, the result omits the
    * ACLs that the first attempt deleted.
-   * @throws INVALID_REQUEST if a filter is empty or has a field without a value
+   * @throws INVALID_REQUEST if a filter is empty or has a field without a value, or if the last administrator would lose its rights
    */
   async delete(selected: AclFilter | readonly AclFilter[], options?: CallOptions): Promise<Acl[]> {
-    const filters = oneOrMore(readDeletion, selected, 'filter').map(filterToWire);
+    const given = oneOrMore(readDeletion, selected, 'filter');
     const call = this.#read('acls.delete', options);
-    if (filters.length === 0) return [];
+    if (given.length === 0) return [];
+    const filters = (await this.#asStored(given, call)).map(filterToWire);
     const request = (timeoutMs: number) => create(DeleteAclsRequestSchema, { filters, timeoutMs });
     const change = (left: CallOptions | undefined) => changeEverywhere(this.#cluster, Security.method.deleteAcls, request, errorOf, left);
     return (await this.#changes.make('ACLs', call, change)).deleted.map(aclOf);
@@ -77,6 +78,19 @@ export class AclAdmin {
     const call = this.#read('acls.check', options);
     const { allowed, reason, acl } = await callAny(this.#cluster, Security.method.checkAccess, () => request, errorOf, call);
     return { allowed, reason: reason as AccessDecision['reason'], ...(acl && { acl: aclOf(acl) }) };
+  }
+
+  async #list(filter: AclFilter, call: CallOptions): Promise<ListedAcl[]> {
+    const request = create(ListAclsRequestSchema, { filter: filterToWire(filter) });
+    const { acls, problems } = await callAny(this.#cluster, Security.method.listAcls, () => request, errorOf, call);
+    return acls.map((acl, at) => ({ ...aclOf(acl), ...(problems[at] !== undefined && { problem: problems[at] }) }));
+  }
+
+  /** A filter that selects rules as it is written means only those, so that removing a rule without effect keeps its replacement. */
+  async #asStored(filters: readonly AclFilter[], call: CallOptions): Promise<AclFilter[]> {
+    const isAmbiguous = filters.some((filter) => spellingsOf(filter).length > 1);
+    const stored = isAmbiguous ? (await this.#list({}, call)).filter(({ principal }) => !principal.startsWith('User:')) : [];
+    return filters.map((filter) => (stored.some((acl) => selectsAcl(filter, acl)) ? filter : (spellingsOf(filter)[1] ?? filter)));
   }
 
   #read(call: string, options: unknown): CallOptions {

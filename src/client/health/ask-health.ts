@@ -152,6 +152,7 @@ function reportOf(answer: HealthResponse, clockMs: number): BrokerReport {
       ageMs: Number(ageMs),
       recordsBehind: Number(recordsBehind),
     })),
+    flaws: answer.flaws.map(({ kind, detail }) => ({ kind, detail })),
     exposedListeners: answer.exposedListeners,
     certificates: answer.certificates.map(({ subject, notAfterMs, isAuthority, problem }) => ({
       ...{ subject, isAuthority, problem: problem || undefined },

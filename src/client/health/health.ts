@@ -5,6 +5,7 @@
 import { byMachine } from '../../base/failure-domains.ts';
 import { brokerFindings } from './brokers.ts';
 import { type HealthFinding, isOrAre, MAX_NAMED, many, type Severity, Tally } from './findings.ts';
+import { flawFindings } from './flaws.ts';
 import { loadFindings } from './load.ts';
 import { machineFindings } from './machines.ts';
 import type { PartitionCondition } from './partitions.ts';
@@ -41,6 +42,7 @@ export function assessHealth(report: ClusterReport): ClusterHealth {
     ...brokerFindings(view),
     ...machineFindings(view),
     ...securityFindings(view),
+    ...flawFindings(view),
     ...transactionFindings(view),
     ...loadFindings(view),
     ...moveFindings(view),

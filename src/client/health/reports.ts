@@ -59,6 +59,8 @@ export interface BrokerReport {
   readonly troubleCount: number;
   /** The problems that `troubles` leaves out. A release below feature level 9 lists 1,000 in all, and does not say what the others are. */
   readonly unlistedTroubles?: readonly { readonly kind: ReplicaTroubleKind; readonly count: number }[] | undefined;
+  /** Problems of internal topics and of ACLs. Several brokers may report the same one. Undefined for a legacy broker. */
+  readonly flaws?: readonly { readonly kind: string; readonly detail: string }[] | undefined;
   /** The names of the listeners that other machines can reach and that lack TLS or a login. Undefined for a legacy broker. */
   readonly exposedListeners?: readonly string[] | undefined;
   /** The certificates that the listeners currently use, and the authorities that they trust. Undefined for a legacy broker. */

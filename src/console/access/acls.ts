@@ -26,8 +26,17 @@ import {
 
 const PATTERN = 'A name, a prefix such as orders-*, or * for all.';
 
-const columns: readonly Column<Acl>[] = [
-  { title: 'Principal', value: ({ principal }) => principal },
+type Listed = AclList['acls'][number];
+
+const columns: readonly Column<Listed>[] = [
+  {
+    title: 'Principal',
+    value: ({ principal }) => principal,
+    cell: ({ principal, problem }) => [
+      principal,
+      problem && h('div', { class: 'muted' }, h(Badge, { tone: 'warn' }, 'no effect'), ' ', problem),
+    ],
+  },
   {
     title: 'Operation',
     value: ({ permission, operation }) => `${permission} ${operation}`,
@@ -38,7 +47,7 @@ const columns: readonly Column<Acl>[] = [
   {
     title: 'Actions',
     isUntitled: true,
-    cell: (acl) =>
+    cell: ({ problem: _, ...acl }) =>
       h(Button, { look: 'small danger', label: `Remove ${aclText(acl)}`, onClick: () => openDialog(h(RemoveAcl, { acl })) }, 'Remove'),
   },
 ];
@@ -50,7 +59,7 @@ export function Acls() {
   ];
   const empty = h(Empty, { title: 'No ACLs.' }, 'Grant a role to add the ACLs that a reader, a producer or a consumer needs.');
   return loaded(useGet<AclList>('api/acls'), ({ acls }) =>
-    h(Table<Acl>, { label: 'ACLs', rows: acls, columns, keyOf: (acl) => JSON.stringify(acl), sort: 'Principal', tools, empty }),
+    h(Table<Listed>, { label: 'ACLs', rows: acls, columns, keyOf: (acl) => JSON.stringify(acl), sort: 'Principal', tools, empty }),
   );
 }
 

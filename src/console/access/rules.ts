@@ -1,4 +1,5 @@
 /** The text form of ACLs, and the predefined roles. */
+import { principalOf as readPrincipal } from '../../base/principal-text.ts';
 import { unquoted } from '../../base/shown.ts';
 import type { Acl } from '../../http/api/admin/access.ts';
 import type { Command } from '../parts/command-text.ts';
@@ -34,8 +35,7 @@ export const roles = {
 
 /** `alice` and `user:alice` are `User:alice`. */
 export function principalOf(typed: string): string {
-  const name = unquoted(typed);
-  return /^[A-Z]\w*:/.test(name) && !/^user:/i.test(name) ? name : `User:${name.replace(/^user:/i, '')}`;
+  return readPrincipal(unquoted(typed));
 }
 
 /** `orders-*` is a prefix, and `*` is all. */

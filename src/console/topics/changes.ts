@@ -1,6 +1,7 @@
 /** The dialogs that resize, purge and delete a topic. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
+import { SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
 import type { TopicDescription } from '../../http/api/admin/topics.ts';
 import { go, href } from '../frame/address.ts';
 import { api, path } from '../frame/api.ts';
@@ -13,6 +14,9 @@ import { Notice } from '../parts/states.ts';
 export interface TopicProps {
   readonly topic: TopicDescription;
 }
+
+const LOSES_SCHEMAS =
+  'These records are the schemas of the registry. Records of other topics cannot be decoded without them. While the topic is protected, the brokers refuse this.';
 
 export type Partition = TopicDescription['partitions'][number];
 
@@ -93,7 +97,7 @@ export function PurgeTopic({ name }: NameProps) {
   )} in ${plural(chosen.length, 'partition')}`;
   const later = before === undefined ? ', and all that arrive until you confirm' : '';
   const loses = partitions
-    ? `This permanently deletes up to ${what}${later}. The topic and its settings are kept.${unknownNote(chosen)}`
+    ? `This permanently deletes up to ${what}${later}. The topic and its settings are kept.${name === SCHEMAS_TOPIC ? ` ${LOSES_SCHEMAS}` : ''}${unknownNote(chosen)}`
     : waiting;
   const run = async () => {
     await api('POST', path`api/topics/${name}/delete-records`, { body: { before: before ?? 'end', partition } });
@@ -116,7 +120,8 @@ export function DeleteTopic({ name }: NameProps) {
   const { partitions, waiting } = usePartitions(name);
   const [records, size] = [sum(partitions ?? [], recordsIn), sum(partitions ?? [], ({ sizeBytes }) => sizeBytes)];
   const what = `${plural(partitions?.length ?? 0, 'partition')} and up to ${plural(records, 'record')} (${bytes(size)})`;
-  const loses = partitions ? `This permanently deletes ${name}, with ${what}. Its schemas are kept.${unknownNote(partitions)}` : waiting;
+  const schemas = name === SCHEMAS_TOPIC ? LOSES_SCHEMAS : 'Its schemas are kept.';
+  const loses = partitions ? `This permanently deletes ${name}, with ${what}. ${schemas}${unknownNote(partitions)}` : waiting;
   const run = async () => {
     await api('DELETE', path`api/topics/${name}`);
     go(href(['topics']));

@@ -9,7 +9,7 @@ import { LATEST, type Md5 } from '../schemas/content.ts';
 import type { Matcher } from '../schemas/matcher.ts';
 import type { Parser } from '../schemas/parser.ts';
 import { modeInForce } from '../settings.ts';
-import type { RegistryAnswer } from '../types.ts';
+import type { IdLedger, RegistryAnswer } from '../types.ts';
 import type { Rights } from './rights.ts';
 
 export interface Call {
@@ -17,10 +17,14 @@ export interface Call {
   readonly parser: Parser;
   readonly matcher: Matcher;
   readonly md5: Md5;
+  readonly ids: Pick<IdLedger, 'last'>;
   readonly rights: Rights;
   /** The context from the prefix `/contexts/{context}`, if there is one. */
   readonly context: string | undefined;
-  /** The subject or scope in the path, with its context added and its alias resolved. The caller has the endpoint's permission on it. */
+  /**
+   * The subject or scope in the path, with its context added and its alias resolved. The caller has the endpoint's permission on it,
+   * unless the endpoint serves references.
+   */
   readonly subject: string;
   /** The version, id or GUID in the path. */
   readonly parameter: string;
@@ -77,12 +81,16 @@ export function versionOf(call: Call, among: Among, subjects: Iterable<string> =
  * Yields the subject. If it names no context, also yields the readable subjects with the same name in other contexts, because Confluent
  * searches those too.
  */
-export function* namesakes({ state, rights }: Call, subject: string): Generator<string> {
+export function* namesakes(
+  { state, rights }: Call,
+  subject: string,
+  isShown = (other: string) => rights.mayRead(other),
+): Generator<string> {
   yield subject;
   if (splitSubject(subject).context !== DEFAULT_CONTEXT) return;
   for (const context of state.contexts()) {
     const other = inContext(context, subject);
-    if (other !== subject && state.hasSubject(other, 'all') && rights.mayRead(other)) yield other;
+    if (other !== subject && state.hasSubject(other, 'all') && isShown(other)) yield other;
   }
 }
 

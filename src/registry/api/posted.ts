@@ -42,9 +42,15 @@ export async function parsePosted(call: Call, given: Content): Promise<Posted> {
   const { state, subject, rights, parser } = call;
   if (given.schema.trim() === '') throw new Refusal('INVALID_SCHEMA', 'The schema is empty. Send {"schema": "…"}.');
   const context = contextOf(subject);
-  for (const reference of given.references) rights.require('read', qualified(reference.subject, context));
+  for (const reference of given.references) {
+    const referenced = qualified(reference.subject, context);
+    const target = rights.mayRead(referenced)
+      ? undefined
+      : state.version(referenced, reference.version, reference.version > 0 ? 'all' : 'live');
+    if (target === undefined || !rights.reaches(state, target)) rights.require('read', referenced);
+  }
   const resolved = resolve(state, given, context);
-  for (const version of resolved.all) rights.requireUnnamed('read', version.subject, 'a subject that the references lead to');
+  for (const version of resolved.all) rights.requireVersion(state, version, 'a subject that the references lead to');
   const references = given.references.map((reference, at) => ({ ...reference, version: resolved.direct[at]?.version ?? LATEST }));
   const content = { ...given, references };
   const normalize = flag(call, 'normalize') || configInForce(state.configs, subject).normalize === true;

@@ -103,7 +103,7 @@ async function newVersion(call: Call, { posted, version: asked }: Registration):
   const twin = [...state.withGuid(guidOf(content, call.md5))].find(
     (each) => each.context === context && isSameContent(each.content, content),
   );
-  return versionWith(call, number, twin?.id ?? successor(state.lastId(context), 'ids'), content);
+  return versionWith(call, number, twin?.id ?? successor(Math.max(state.lastId(context), call.ids.last(context)), 'ids'), content);
 }
 
 async function requireCompatible(call: Call, posted: Posted): Promise<void> {

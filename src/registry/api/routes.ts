@@ -18,6 +18,8 @@ import { getByMetadata, getVersion, getVersionText, listContexts, listReferrers,
 export interface Endpoint {
   /** The permission that the caller needs on the subject or scope in the path. If not set, the endpoint checks permissions itself. */
   readonly right?: SubjectRight;
+  /** If true, `read` also runs for a caller who lacks `right`. It then serves only a version that the caller's schemas refer to. */
+  readonly servesReferences?: boolean;
   /** Default: `known`. */
   readonly freshness?: Freshness;
   /** An answer that needs no state. */
@@ -67,8 +69,11 @@ const paths: Readonly<Record<string, Methods>> = {
     GET: { right: 'read', read: listVersions },
     POST: { right: 'register', read: findRegistered, write: register },
   },
-  'subjects/{subject}/versions/{version}': { GET: { right: 'read', read: getVersion }, DELETE: { right: 'alter', write: deleteVersion } },
-  'subjects/{subject}/versions/{version}/schema': { GET: { right: 'read', read: getVersionText } },
+  'subjects/{subject}/versions/{version}': {
+    GET: { right: 'read', servesReferences: true, read: getVersion },
+    DELETE: { right: 'alter', write: deleteVersion },
+  },
+  'subjects/{subject}/versions/{version}/schema': { GET: { right: 'read', servesReferences: true, read: getVersionText } },
   'subjects/{subject}/versions/{version}/referencedby': { GET: { right: 'read', read: listReferrers } },
   'subjects/{subject}/versions/{version}/tags': { POST: { right: 'register', write: retag } },
   'compatibility/subjects/{subject}/versions': { POST: { right: 'read', freshness: 'fresh', read: checkAgainstSubject } },

@@ -103,11 +103,11 @@ function allReadable(call: Call, versions: readonly Version[]): Version[] {
   return call.rights.readable(versions);
 }
 
-/** A caller may read a schema if it may read any subject that has the schema. */
-function firstReadable({ rights, parameter }: Call, versions: Iterable<Version>): Version {
+/** A caller may read a schema if it may read any subject that has the schema, or a schema that refers to it. */
+function firstReadable({ state, rights, parameter }: Call, versions: Iterable<Version>): Version {
   let found: Version | undefined;
-  for (found of versions) if (rights.mayRead(found.subject)) break;
+  for (found of versions) if (rights.mayRead(found.subject) || rights.reaches(state, found)) break;
   if (found === undefined) throw new Refusal('SCHEMA_NOT_FOUND', `Schema ${quoted(parameter)} not found.`);
-  rights.requireUnnamed('read', found.subject, 'any subject that has this schema');
+  rights.requireVersion(state, found, 'any subject that has this schema');
   return found;
 }

@@ -1,9 +1,11 @@
 /** Reading subjects, their versions, and contexts. */
 import { named, Refusal } from '../errors.ts';
+import type { Version } from '../log/state.ts';
 import { ANY_CONTEXT, contextOf, DEFAULT_CONTEXT, hasPrefix, inContext } from '../names.ts';
+import { LATEST } from '../schemas/content.ts';
 import { propertyOf } from '../schemas/metadata.ts';
 import type { RegistryAnswer } from '../types.ts';
-import { amongOf, type Call, flag, namesakes, ok, paged, requireSubject, versionOf } from './call.ts';
+import { amongOf, type Call, flag, namesakes, ok, paged, requireSubject, versionNumberOf, versionOf } from './call.ts';
 import { textAnswer, versionView } from './views.ts';
 
 /** `subjectPrefix`, in the context of the path. */
@@ -32,11 +34,23 @@ export function listVersions(call: Call): RegistryAnswer {
 }
 
 export async function getVersion(call: Call): Promise<RegistryAnswer> {
-  return ok(await versionView(call, versionOf(call, amongOf(call), namesakes(call, call.subject))));
+  return ok(await versionView(call, readableVersion(call)));
 }
 
 export function getVersionText(call: Call): Promise<RegistryAnswer> {
-  return textAnswer(call, versionOf(call, amongOf(call), namesakes(call, call.subject)));
+  return textAnswer(call, readableVersion(call));
+}
+
+/** A caller without the right on the subject gets the same refusal whether or not the version exists. */
+function readableVersion(call: Call): Version {
+  const { state, rights, subject } = call;
+  if (rights.mayRead(subject)) return versionOf(call, amongOf(call), namesakes(call, subject));
+  const number = versionNumberOf(call);
+  for (const each of namesakes(call, subject, () => true)) {
+    const version = state.version(each, number, number === LATEST ? 'live' : amongOf(call));
+    if (version !== undefined && rights.reaches(state, version)) return version;
+  }
+  throw rights.denial(subject);
 }
 
 export function listReferrers(call: Call): RegistryAnswer {

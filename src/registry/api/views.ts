@@ -55,8 +55,8 @@ async function foundTags({ state, parser, query }: Call, version: Version): Prom
 async function formatted({ state, parser, rights }: Call, version: Version, format: string): Promise<string | undefined> {
   // This form reveals the content of the references.
   if (format === 'resolved')
-    for (const { subject } of resolve(state, version.content, version.context).all)
-      rights.requireUnnamed('read', subject, 'a subject that this schema refers to');
+    for (const target of resolve(state, version.content, version.context).all)
+      rights.requireVersion(state, target, 'a subject that this schema refers to');
   const parsed = await parser.stored(state, version);
   return parser.work(() => parsed.formatted(format));
 }

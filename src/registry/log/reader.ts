@@ -56,6 +56,11 @@ export class Reader {
     this.#state = new State(options.md5);
   }
 
+  /** The state as far as it was read. */
+  get known(): State {
+    return this.#state;
+  }
+
   /** Reads to the end. Later reads update the returned state, but not the returned position. */
   end(signal: AbortSignal): Promise<{ readonly state: State; readonly position: LogPosition }> {
     return this.answer('fresh', signal, (state) => ({ state, position: this.#position }));
@@ -169,10 +174,10 @@ export class Reader {
   }
 
   /** Returns false if the page is unusable and the log must be read from the beginning. */
-  async #take({ records, next }: LogPage): Promise<boolean> {
-    if (next.topicId !== this.#position.topicId) this.#startOver();
-    else if (this.#isWhole && records.length !== next.offset - this.#position.offset) {
-      // Compaction has overtaken this reader, and the gap may have held a tombstone.
+  async #take({ records, next, startOffset }: LogPage): Promise<boolean> {
+    if (next.topicId !== this.#position.topicId) this.#startOver(startOffset);
+    else if (startOffset > this.#state.startOffset || (this.#isWhole && records.length !== next.offset - this.#position.offset)) {
+      // Records were deleted, or compaction has overtaken this reader and the gap may have held a tombstone.
       this.#startOver();
       return false;
     }
@@ -185,8 +190,8 @@ export class Reader {
     return true;
   }
 
-  #startOver(): void {
-    this.#state = new State(this.#options.md5);
+  #startOver(startOffset = 0): void {
+    this.#state = new State(this.#options.md5, startOffset);
     this.#position = NO_LOG;
     this.#isWhole = false;
     this.#confirmedAt = -Infinity;

@@ -5,6 +5,7 @@
 import { contextOf, DEFAULT_CONTEXT, inContext, qualified } from '../names.ts';
 import { guidOf, isSameContent, LATEST, type Md5 } from '../schemas/content.ts';
 import type { Config, Mode } from '../settings.ts';
+import type { SchemaId } from '../types.ts';
 import { type Entry, keyOf, type SchemaValue, statedGuid } from './records.ts';
 
 /** One version of a subject. Use `State.isDeleted` to check for a soft delete, because `deleted` reflects only the version's own record. */
@@ -28,6 +29,7 @@ export type Among = 'live' | 'all';
 export class State {
   readonly configs = new Map<string, Config>();
   readonly modes = new Map<string, Mode>();
+  readonly startOffset: number;
   readonly #md5: Md5;
   readonly #subjects = new Map<string, Map<number, Version>>();
   readonly #byId = new Index();
@@ -40,8 +42,10 @@ export class State {
   readonly #lastVersions = new Map<string, number>();
   readonly #otherSpellings = new Map<string, Set<string>>();
 
-  constructor(md5: Md5) {
+  /** `startOffset` is where the log begins. */
+  constructor(md5: Md5, startOffset = 0) {
     this.#md5 = md5;
+    this.startOffset = startOffset;
   }
 
   /** `key` is the key as the record spells it. */
@@ -99,6 +103,22 @@ export class State {
     return [...this.#only(this.#byReference.get(`${version} ${subject}`), among)];
   }
 
+  /** Whether a version that passes the test refers to this one, directly or through others. Soft-deleted versions count. */
+  isNeededBy(version: Version, test: (referrer: Version) => boolean): boolean {
+    const reached = new Set([version]);
+    for (const each of reached) {
+      const isLatest = this.version(each.subject, LATEST, 'live') === each;
+      for (const referrer of [
+        ...this.referringTo(each, 'all'),
+        ...(isLatest ? this.referringTo({ ...each, version: LATEST }, 'all') : []),
+      ]) {
+        if (!reached.has(referrer) && test(referrer)) return true;
+        reached.add(referrer);
+      }
+    }
+    return false;
+  }
+
   isDeleted(version: Version): boolean {
     return this.#deletedAt(version) !== undefined;
   }
@@ -108,13 +128,26 @@ export class State {
     return [...new Set([DEFAULT_CONTEXT, ...this.#contexts])].sort();
   }
 
+  /** Includes deleted contexts. */
+  contextsWithIds(): string[] {
+    return [...new Set([DEFAULT_CONTEXT, ...this.#lastIds.keys()])];
+  }
+
   hasContext(context: string): boolean {
     return context === DEFAULT_CONTEXT || this.#contexts.has(context);
   }
 
-  /** The highest id that the context ever had, or 0. */
+  /** The highest id that the context had in this log, or 0. Each id took a record, so deleted records had none above their number. */
   lastId(context: string): number {
-    return this.#lastIds.get(context) ?? 0;
+    return Math.max(this.#lastIds.get(context) ?? 0, this.startOffset);
+  }
+
+  ambiguousIds(): SchemaId[] {
+    return [...this.#byId.sets()].flatMap((versions) => {
+      const [first, ...others] = versions;
+      const isAmbiguous = first !== undefined && others.some(({ content }) => content.schema !== first.content.schema);
+      return isAmbiguous ? [{ context: first.context, id: first.id }] : [];
+    });
   }
 
   /** The highest version number that the subject ever had, or 0. */
@@ -180,6 +213,10 @@ class Index {
 
   get(key: string): ReadonlySet<Version> | undefined {
     return this.#sets.get(key);
+  }
+
+  sets(): Iterable<ReadonlySet<Version>> {
+    return this.#sets.values();
   }
 
   add(key: string, version: Version): void {

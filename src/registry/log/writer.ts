@@ -1,7 +1,8 @@
 /** A write reads the log to its end, decides, and appends if the log still ends there. Otherwise it starts again. */
 import type { Scheduler } from '../../base/environment.ts';
 import { Refusal } from '../errors.ts';
-import type { LogPage, LogPosition, LogRecord, SchemaLog } from '../types.ts';
+import { contextOf } from '../names.ts';
+import type { IdLedger, LogPage, LogPosition, LogRecord, SchemaId, SchemaLog } from '../types.ts';
 import { type Reader, TIMEOUT_MS, timedOut } from './reader.ts';
 import { type Entry, encodeEntry } from './records.ts';
 import type { State } from './state.ts';
@@ -21,13 +22,15 @@ const MAX_ATTEMPTS = 200;
 
 export class Writer {
   readonly #log: SchemaLog;
+  readonly #ids: IdLedger;
   readonly #reader: Reader;
   readonly #scheduler: Scheduler;
   /** The first one is writing. Calling an entry gives it its turn. */
   readonly #queue = new Set<() => void>();
   #waitingLength = 0;
 
-  constructor(log: SchemaLog, reader: Reader, scheduler: Scheduler) {
+  constructor(log: SchemaLog, ids: IdLedger, reader: Reader, scheduler: Scheduler) {
+    this.#ids = ids;
     this.#log = log;
     this.#reader = reader;
     this.#scheduler = scheduler;
@@ -72,22 +75,27 @@ export class Writer {
       for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
         const { state, position } = await reader.end(signal);
         // An append that returned false may still be in the log. Deciding again would then refuse a delete that succeeded.
-        if (append?.isInLog) return append.answer;
+        if (append?.isInLog) return await this.#finish(append, signal);
         if (append === undefined || append.end.topicId !== position.topicId || append.end.offset !== position.offset) {
           const { entries, answer } = await decide(state);
           if (entries.length === 0) return answer;
-          append = new Append(position, recordsOf(entries, state), answer);
+          append = new Append(position, recordsOf(entries, state), answer, idsOf(entries));
         }
         if (await this.#log.append(append.end, append.records, signal).finally(() => reader.appended())) {
           // Read it back, so that this broker can serve it if the log becomes unreachable.
           await reader.tryCatchUp(signal);
-          return append.answer;
+          return await this.#finish(append, signal);
         }
       }
       throw timedOut();
     } finally {
       reader.watcher = undefined;
     }
+  }
+
+  async #finish<T>({ end, ids, answer }: Append<T>, signal: AbortSignal): Promise<T> {
+    for (const id of ids) await this.#ids.keep(end.topicId, id, signal);
+    return answer;
   }
 }
 
@@ -96,9 +104,12 @@ class Append<T> {
   readonly end: LogPosition;
   readonly records: readonly LogRecord[];
   readonly answer: T;
+  /** The ids of the schemas that the records store. */
+  readonly ids: readonly SchemaId[];
   #seen = 0;
 
-  constructor(end: LogPosition, records: readonly LogRecord[], answer: T) {
+  constructor(end: LogPosition, records: readonly LogRecord[], answer: T, ids: readonly SchemaId[]) {
+    this.ids = ids;
     this.end = end;
     this.records = records;
     this.answer = answer;
@@ -112,6 +123,12 @@ class Append<T> {
     const own = this.records[this.#seen];
     if (own !== undefined && offset === this.end.offset + this.#seen && isSame(key, own.key) && isSame(value, own.value)) this.#seen++;
   }
+}
+
+function idsOf(entries: readonly Entry[]): SchemaId[] {
+  return entries.flatMap((entry) =>
+    entry.type === 'SCHEMA' && entry.value ? [{ context: contextOf(entry.subject), id: entry.value.id }] : [],
+  );
 }
 
 function recordsOf(entries: readonly Entry[], state: State): LogRecord[] {

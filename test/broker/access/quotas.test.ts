@@ -1,10 +1,12 @@
+import { create } from '@bufbuild/protobuf';
 import { describe, expect, it } from 'vitest';
+import { FlotillaError } from '../../../src/base/errors.ts';
 import type { Caller } from '../../../src/broker/access/caller.ts';
 import { MAX_ACCOUNTS, Quotas } from '../../../src/broker/access/quotas/quotas.ts';
 import { readableBytes, Throttle } from '../../../src/broker/access/quotas/throttle.ts';
 import { callOf } from '../../../src/broker/rpc/call.ts';
 import { withRequestQuota } from '../../../src/broker/rpc/request-quota.ts';
-import { Admin } from '../../../src/gen/flotilla/v1/admin_pb.ts';
+import { Admin, CreateTopicRequestSchema } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import { Controller } from '../../../src/gen/flotilla/v1/controller_pb.ts';
 import { emptyImage } from '../../../src/metadata/apply.ts';
 import { BROKER } from '../../../src/security/principal.ts';
@@ -12,6 +14,7 @@ import { entityKey, type Quota } from '../../../src/security/quota.ts';
 import { refusalOf } from '../../refusal.ts';
 import { call } from '../handlers.ts';
 import { ManualEnvironment } from '../manual-environment.ts';
+import { ClosedCluster } from './closed-cluster.ts';
 
 const alice: Caller = { principal: 'User:alice', host: '10.0.0.1', clientId: 'app', listener: 'CLIENT' };
 const PRODUCE = 'producer_byte_rate';
@@ -115,6 +118,20 @@ it("a request's time counts against request_percentage even if it fails, and cau
   expect(throttle.waitMs).toBe(500);
   expect(() => throttle.timed(alice, 5, work)).toThrow('refused');
   expect(throttle.waitMs).toBe(1000);
+});
+
+it('a claim to forward does not skip the quota of topic changes on a PLAINTEXT listener for clients', async () => {
+  await using open = await new ClosedCluster(1, () => ({}), true).start();
+  const { admin } = await open.client({});
+  await open.settle(admin.quotas.alter({ user: 'ANONYMOUS' }, { set: { controller_mutation_rate: 0.1 } }));
+  const channel = open.channel(1, 9001);
+  const codes = [];
+  for (const name of ['a', 'b']) {
+    const request = create(CreateTopicRequestSchema, { name, partitions: 5, forwarded: true });
+    codes.push((await open.settle(channel.unary(Admin.method.createTopic, request, { timeoutMs: 5_000 }))).error?.code);
+  }
+  channel.close();
+  expect(codes).toEqual([undefined, new FlotillaError('THROTTLING_QUOTA_EXCEEDED', '').number]);
 });
 
 it('only a caller that may be a broker can mark a call as forwarded, which exempts it from quotas', () => {

@@ -23,6 +23,7 @@ const oauth = {
   'sasl.oauthbearer.expected.issuer': 'https://issuer.example',
   'sasl.oauthbearer.expected.audience': 'flotilla',
 };
+const { 'sasl.oauthbearer.expected.audience': _, ...withoutAudience } = oauth;
 const authorizer = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
 
 describe('a configuration that protects less than it seems to is refused', () => {
@@ -46,7 +47,7 @@ describe('a configuration that protects less than it seems to is refused', () =>
     [{ ...tls, 'ssl.principal.mapping.rules': 'RULE:CN=(.*)/$1' }, /ssl\.principal\.mapping\.rules has RULE/],
     [{ ...sasl, 'sasl.enabled.mechanisms': 'GSSAPI' }, /list of PLAIN, SCRAM-SHA-256/],
     [{ ...oauth, 'sasl.oauthbearer.expected.issuer': '' }, /Set sasl\.oauthbearer\.expected\.issuer\.$/],
-    [{ ...oauth, 'sasl.oauthbearer.expected.audience': '' }, /Set sasl\.oauthbearer\.expected\.audience\.$/],
+    [withoutAudience, /Set sasl\.oauthbearer\.expected\.audience\. If tokens have no aud/],
     [{ ...oauth, 'sasl.oauthbearer.jwks.endpoint.url': 'https://me:word@issuer.example/keys' }, /^(?!.*word).*without a user name/],
     [authorizer, /PLAINTEXT and serves brokers/],
     [{ ...sasl, 'authorizer.class.name': 'com.example.Authorizer' }, /is not built in/],

@@ -10,6 +10,7 @@ import { SimWorld } from '../sim-world.ts';
 import { askRegistry, recordSchema } from './schema-world.ts';
 
 const SCHEMAS = { name: '_schemas', topicId: new Uint8Array() };
+const UNPROTECTED = { 'flotilla.unprotected.topics': '_schemas' };
 
 test('the first schema creates a compacted topic with three replicas, and reading creates no topic', async () => {
   await using world = await SimWorld.start();
@@ -54,7 +55,7 @@ test('a leader that is cut off acknowledges no append', async () => {
 });
 
 test('a _schemas that was created again is read from its beginning', async () => {
-  await using world = await SimWorld.start();
+  await using world = await SimWorld.start({ settings: UNPROTECTED });
   const { cluster, client } = world;
   await world.settle(askRegistry(cluster, 1, 'POST', '/subjects/old/versions', recordSchema('A')));
   await world.settle(client.admin.deleteTopic(SCHEMAS.name));
@@ -100,9 +101,9 @@ test('concurrent registrations during leader failures give each schema one id th
 
 test.each([
   ['more than one partition', { partitions: 2, configs: { 'cleanup.policy': 'compact' } }, /2 partitions.*Create it again/],
-  ['retention', { partitions: 1 }, /Retention would delete.*cleanup.policy=compact/],
+  ['retention', { partitions: 1, configs: { 'retention.ms': '1d' } }, /Retention would delete.*cleanup.policy=compact/],
 ])('a _schemas with %s refuses schemas, and the error says what to do', async (_, spec, message) => {
-  await using world = await SimWorld.start();
+  await using world = await SimWorld.start({ settings: UNPROTECTED });
   await world.settle(world.client.admin.createTopic({ name: '_schemas', ...spec }));
   const { status, body } = await world.settle(askRegistry(world.cluster, 1, 'POST', '/subjects/a/versions', recordSchema('A')));
   expect([status, body.message]).toEqual([500, expect.stringMatching(message)]);

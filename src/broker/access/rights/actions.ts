@@ -182,3 +182,11 @@ const table = {
 export type Action = keyof typeof table;
 
 export const actions: Readonly<Record<Action, ActionRow>> = table;
+
+/** The actions that a right is named after, if another right allows them too. */
+const namesakes: readonly ActionRow[] = [table['create-topic'], table['delete-topic'], table['get-producer-id']];
+
+/** The row that answers a question about a right, so that the answer is what the request itself would get. */
+export function rowOfRight({ operation, resourceType }: Pick<ActionRow, 'operation' | 'resourceType'>): ActionRow {
+  return namesakes.find((row) => row.operation === operation && row.resourceType === resourceType) ?? { operation, resourceType };
+}

@@ -9,11 +9,12 @@ import { quoted } from '../../../base/shown.ts';
 import type { MetadataView } from '../../../metadata/image.ts';
 import { PersistentMap } from '../../../metadata/persistent-map.ts';
 import { type AccessDecision, type AccessQuestion, type Acl, CLUSTER_NAME, type ResourceType } from '../../../security/acl.ts';
+import { aclProblemFinder } from '../../../security/acl-problems.ts';
 import { Authorizer } from '../../../security/authorizer.ts';
 import { BROKER } from '../../../security/principal.ts';
 import type { SecurityConfig } from '../../config/security.ts';
 import type { Caller } from '../caller.ts';
-import { type Action, type ActionRow, actions } from './actions.ts';
+import { type Action, type ActionRow, actions, rowOfRight } from './actions.ts';
 import type { Audit } from './audit.ts';
 
 export interface RightsOptions {
@@ -25,6 +26,12 @@ export interface RightsOptions {
 
 /** The name of a resource, or the id of a topic. Actions on the cluster need none. */
 export type Target = string | { readonly topicId: TopicId };
+
+export interface AclProblem {
+  readonly acl: Acl;
+  /** A sentence on why the ACL has no effect. */
+  readonly problem: string;
+}
 
 const NO_AUTHORIZER: AccessDecision = { allowed: true, reason: 'no-authorizer' };
 
@@ -48,6 +55,7 @@ export class Rights {
   /** The ACLs that {@link #authorizer} has indexed. */
   #indexed = PersistentMap.empty<string, Acl>();
   #willTellWatchers = false;
+  #examined: { readonly acls: unknown; readonly users: unknown; readonly problems: ReadonlyMap<string, AclProblem> } | undefined;
 
   constructor(options: RightsOptions) {
     this.#options = options;
@@ -83,9 +91,28 @@ export class Rights {
     return name !== undefined && this.#decideRow(caller, actions[action], name).allowed;
   }
 
-  /** Returns this broker's current decision and its reason. Nothing is audited. */
+  /** Whether an ACL denies the action, as opposed to none allowing it. Nothing is audited. */
+  forbids(caller: Pick<Caller, 'principal' | 'host'>, action: Action, name: string): boolean {
+    return this.isEnforced && this.#decideRow(caller, actions[action], name).acl?.permission === 'deny';
+  }
+
+  /** Returns the decision that a request would get now, and its reason. Nothing is audited. */
   decide(question: AccessQuestion): AccessDecision {
-    return this.isEnforced ? this.#current().decide(question) : NO_AUTHORIZER;
+    return this.isEnforced ? this.#decideRow(question, rowOfRight(question), question.resourceName) : NO_AUTHORIZER;
+  }
+
+  /** The stored ACLs that seem to have no effect, by `aclKey`. Also without an authorizer, while ACLs are being prepared. */
+  problems(): ReadonlyMap<string, AclProblem> {
+    const { acls, users } = this.#options.metadata.image.security;
+    if (this.#examined?.acls === acls && this.#examined.users === users) return this.#examined.problems;
+    const problemOf = aclProblemFinder(users.keys(), this.#options.security.superUsers);
+    const problems = new Map<string, AclProblem>();
+    for (const [key, acl] of acls) {
+      const problem = problemOf(acl);
+      if (problem !== undefined) problems.set(key, { acl, problem });
+    }
+    this.#examined = { acls, users, problems };
+    return problems;
   }
 
   /** Calls `changed` after ACLs have changed, before any more I/O is done. Returns a function that stops the watch. */

@@ -13,6 +13,7 @@ import type { SecurityImage } from '../../../metadata/security.ts';
 import { type SecurityRecord, withoutSecrets } from '../../../metadata/security-records.ts';
 import type { Call } from '../call.ts';
 import { type ControllerContext, decide } from '../decisions.ts';
+import { remainingAdministrator } from './last-administrator.ts';
 
 export interface SecurityContext extends ControllerContext {
   readonly cryptography: Cryptography;
@@ -54,7 +55,7 @@ const auditNames: Readonly<Record<SecurityRecord['type'], string>> = {
 
 /**
  * Resolves once the change is in effect on this broker. `plan` sees every change that any broker acknowledged before the call.
- * Errors: those of `plan` and of securityRecords, UNSUPPORTED_VERSION below feature level 5, REQUEST_TIMED_OUT.
+ * Errors: those of `plan`, securityRecords and remainingAdministrator, UNSUPPORTED_VERSION below feature level 5, REQUEST_TIMED_OUT.
  */
 export function changeSecurity<Result>(
   context: ControllerContext,
@@ -65,8 +66,9 @@ export function changeSecurity<Result>(
   const ask = async (controller: Controller, signal: AbortSignal) => {
     const security = await currentSecurity(context, controller, signal);
     const { result, ...change } = plan(security);
-    const operation = { type: 'changeSecurity', ...change } as const;
-    const effective = securityRecords(security, operation);
+    const effective = securityRecords(security, { type: 'changeSecurity', ...change });
+    const administrator = remainingAdministrator(context.broker.config.security, call.caller, security, effective);
+    const operation = { type: 'changeSecurity', ...change, requiredUsers: [...(change.requiredUsers ?? []), ...administrator] } as const;
     const { index } = await controller.operate(operation, { validateOnly }, signal);
     for (const record of validateOnly ? [] : effective) {
       context.broker.audit.changed(call.caller, auditNames[record.type], { ...withoutSecrets(record), type: undefined });

@@ -20,7 +20,8 @@ export const acl = v.object({
   patternType: v.picklist(patternTypes),
   host: v.string(),
 });
-export const aclList = v.object({ acls: v.array(acl) });
+const problem = s.noted(s.maybeString, 'Present if the rule seems to have no effect. Gives the reason.');
+export const aclList = v.object({ acls: v.array(v.object({ ...acl.entries, problem })) });
 
 const question = {
   principal: s.noted(v.string(), '`User:alice`, or just `alice`.'),
@@ -33,6 +34,7 @@ export const aclSpec = v.strictObject({
   ...question,
   patternType: v.optional(acl.entries.patternType, 'literal'),
   permission: v.optional(acl.entries.permission, 'allow'),
+  problem: s.noted(s.maybeString, 'Ignored, so that a listed ACL can be sent back.'),
 });
 const aclFilter = {
   ...v.partial(acl).entries,

@@ -1,0 +1,130 @@
+/**
+ * The topics that hold Flotilla's own state, and what each needs to stay intact. A row here is all that a new one takes:
+ * `operations/topic-guard.ts` refuses what would break the topic, and health reports what already has.
+ */
+import { OFFSETS_TOPIC, SCHEMAS_TOPIC, TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
+import type { MetadataImage, TopicImage } from '../../metadata/image.ts';
+import { SCHEMAS_LEVEL, TRANSACTIONS_LEVEL } from '../../metadata/records.ts';
+import type { BrokerConfig, TopicConfig } from './config.ts';
+import { obeyedTopic } from './dynamic-config.ts';
+import type { TopicKey } from './keys.ts';
+
+export interface NeededSetting {
+  readonly key: TopicKey;
+  /** A value that meets the need. */
+  readonly value: string;
+  readonly isMet: (config: TopicConfig) => boolean;
+  /** If true, `value` never replaces a broker's default, because it would delete records. */
+  readonly mustBeSet?: boolean;
+}
+
+export interface ProtectedTopic {
+  readonly name: string;
+  /** Completes "It holds …". */
+  readonly holds: string;
+  /** If false, the name belongs to an ordinary topic. */
+  readonly isInUse: (config: BrokerConfig, image: MetadataImage) => boolean;
+  /** The number of partitions that a client may create it with. If not set, only brokers create it. The number never changes. */
+  readonly partitions?: number;
+  readonly settings: readonly NeededSetting[];
+  /** Whether clients may produce to it. */
+  readonly takesRecords: (topicId: TopicImage['topicId'], image: MetadataImage) => boolean;
+  /** Whether `flotilla.unprotected.topics` lifts the protection. */
+  readonly canBeUnprotected: boolean;
+  /** A sentence on how to change the topic's content safely. */
+  readonly instead: string;
+}
+
+const HOUR_MS = 3_600_000;
+/** Kafka's default for `max.message.bytes`, rounded down. */
+const USUAL_BATCH_BYTES = 1_000_000;
+
+const neverExpires: readonly NeededSetting[] = [
+  { key: 'retention.ms', value: '-1', isMet: ({ deletes, retentionMs }) => !deletes || retentionMs < 0 },
+  { key: 'retention.bytes', value: '-1', isMet: ({ deletes, retentionBytes }) => !deletes || retentionBytes < 0 },
+  { key: 'retention.topic.bytes', value: '-1', isMet: ({ deletes, retentionTopicBytes }) => !deletes || retentionTopicBytes < 0 },
+];
+
+/** A log of records, of which the newest of each key is state. A copy from another cluster brings records of any age. */
+const compactedRecords: readonly NeededSetting[] = [
+  { key: 'cleanup.policy', value: 'compact', isMet: ({ compacts, deletes }) => compacts && !deletes, mustBeSet: true },
+  ...neverExpires,
+  {
+    key: 'max.message.bytes',
+    value: '2147483647',
+    isMet: ({ maxMessageBytes, largestBatchBytes }) => maxMessageBytes >= Math.min(USUAL_BATCH_BYTES, largestBatchBytes),
+  },
+  {
+    key: 'message.timestamp.before.max.ms',
+    value: '9223372036854775807',
+    isMet: ({ timestampBeforeMaxMs }) => timestampBeforeMaxMs >= Number.MAX_SAFE_INTEGER,
+  },
+  { key: 'message.timestamp.after.max.ms', value: String(HOUR_MS), isMet: ({ timestampAfterMaxMs }) => timestampAfterMaxMs >= HOUR_MS },
+];
+
+/** The log of a state machine, which trims the log itself. Its entries have no keys to compact by. */
+const stateMachineLog = {
+  settings: [{ key: 'cleanup.policy', value: 'delete', isMet: ({ compacts }) => !compacts }, ...neverExpires],
+  takesRecords: () => false,
+  canBeUnprotected: false,
+} as const satisfies Partial<ProtectedTopic>;
+
+export const protectedTopics: readonly ProtectedTopic[] = [
+  {
+    name: OFFSETS_TOPIC,
+    holds: 'the consumer groups and their offsets',
+    isInUse: () => true,
+    ...stateMachineLog,
+    instead: 'Use flotilla group reset or flotilla group delete to change a group.',
+  },
+  {
+    name: TRANSACTIONS_TOPIC,
+    holds: 'the state of all transactions',
+    isInUse: (_, { featureLevel }) => featureLevel >= TRANSACTIONS_LEVEL,
+    ...stateMachineLog,
+    instead: 'Use flotilla txn abort to end a transaction.',
+  },
+  {
+    name: SCHEMAS_TOPIC,
+    holds: 'the schemas that records refer to',
+    isInUse: ({ http }, { featureLevel }) => http.hasRegistry && featureLevel >= SCHEMAS_LEVEL,
+    partitions: 1,
+    settings: compactedRecords,
+    // Until the registry stores a schema there, a tool may copy another registry's topic into it.
+    takesRecords: (topicId, { schemaIds }) => schemaIds?.registryTopicId !== topicId,
+    canBeUnprotected: true,
+    instead: 'Use flotilla schema to change schemas.',
+  },
+];
+
+const byName = new Map(protectedTopics.map((row) => [row.name, row]));
+
+/** Returns undefined for an ordinary topic. */
+export function protectedTopic(name: string): ProtectedTopic | undefined {
+  return byName.get(name);
+}
+
+/** Whether an operator has lifted the topic's protection. */
+export function isUnprotected({ name, canBeUnprotected }: ProtectedTopic, { unprotectedTopics }: BrokerConfig): boolean {
+  return canBeUnprotected && unprotectedTopics.includes(name);
+}
+
+/** A topic's own settings, and the needed ones in place of the broker's defaults that would break it. */
+export function withNeededSettings({ name, configs }: Pick<TopicImage, 'name' | 'configs'>, defaults: TopicConfig): TopicImage['configs'] {
+  const row = byName.get(name);
+  if (row === undefined) return configs;
+  const { config } = obeyedTopic(configs, defaults);
+  const added = row.settings.filter(({ key, isMet, mustBeSet }) => !mustBeSet && !configs.has(key) && !isMet(config));
+  return new Map([...configs, ...added.map(({ key, value }) => [key, value] as const)]);
+}
+
+/** The needs that a topic with these settings of its own does not meet. */
+export function unmetNeeds(row: ProtectedTopic, configs: TopicImage['configs'], defaults: TopicConfig): readonly NeededSetting[] {
+  const { config } = obeyedTopic(withNeededSettings({ name: row.name, configs }, defaults), defaults);
+  return row.settings.filter(({ isMet }) => !isMet(config));
+}
+
+/** Formats needs as `KEY=VALUE`. */
+export function needsText(needs: readonly NeededSetting[]): string {
+  return needs.map(({ key, value }) => `${key}=${value}`).join(', ');
+}

@@ -1,0 +1,50 @@
+/** Finds stored ACLs that seem to have no effect. A DENY of that kind is dangerous, because it looks like a protection. */
+import type { Acl, AclOperation, ResourceType } from './acl.ts';
+import { principalName } from './principal.ts';
+
+/** The operations that a broker checks for each resource type, apart from `all`. */
+export const operationsOfType: Readonly<Record<ResourceType, readonly AclOperation[]>> = {
+  topic: ['read', 'write', 'create', 'delete', 'alter', 'describe', 'describe-configs', 'alter-configs'],
+  group: ['read', 'delete', 'describe', 'describe-configs', 'alter-configs'],
+  cluster: ['create', 'delete', 'alter', 'describe', 'cluster-action', 'describe-configs', 'alter-configs', 'idempotent-write'],
+  'transactional-id': ['write', 'describe'],
+  'delegation-token': ['describe'],
+  user: ['create-tokens', 'describe-tokens'],
+};
+
+/** `users` are the names that have a password. Returns a function that gives an ACL's problem as a sentence, or undefined. */
+export function aclProblemFinder(users: Iterable<string>, superUsers: ReadonlySet<string>): (acl: Acl) => string | undefined {
+  const names = new Set(users);
+  const byLowerCase = new Map(Array.from(names, (name) => [name.toLowerCase(), name]));
+  return (acl) => {
+    const { principal, permission } = acl;
+    if (!principal.startsWith('User:')) return `No login gives this principal. Add the rule for User:${principal} instead.`;
+    if (permission === 'deny' && superUsers.has(principal)) return 'The user is in super.users, so no rule can deny it anything.';
+    const name = principalName(principal);
+    return (names.has(name) ? undefined : nameProblem(name, byLowerCase)) ?? resourceProblem(acl);
+  };
+}
+
+/** Tokens and certificates can have any name, so a name that is only unknown is no problem. */
+function nameProblem(name: string, byLowerCase: ReadonlyMap<string, string>): string | undefined {
+  const similar = byLowerCase.get(name.toLowerCase());
+  if (similar !== undefined) return `The user with a password is spelled ${similar}, and case matters.`;
+  if (name !== name.trim()) return 'The name begins or ends with white space.';
+  if (name !== '*' && name.endsWith('*')) return 'A * stands for all users only if it is the whole name.';
+  if (/^[A-Z]+=.*[^\\], [A-Z]+=/.test(name)) return "A certificate's name has no space after its commas.";
+  return undefined;
+}
+
+function resourceProblem({ resourceType, resourceName, patternType, operation }: Acl): string | undefined {
+  if (operation !== 'all' && !operationsOfType[resourceType].includes(operation)) return `A ${resourceType} has no operation ${operation}.`;
+  if (resourceName === '*' && patternType === 'literal') return undefined;
+  if (resourceName.endsWith('*')) return 'A * is part of the name here. For a prefix, use the pattern type prefixed without it.';
+  const isUser = resourceName.startsWith('User:') || (patternType === 'prefixed' && 'User:'.startsWith(resourceName));
+  return resourceType === 'user' && !isUser ? `The resource of a user is named User:${resourceName}.` : undefined;
+}
+
+/** Formats an ACL for a log or a report: `deny User:bob read topic:orders`. */
+export function aclText({ permission, principal, operation, resourceType, resourceName, patternType, host }: Acl): string {
+  const resource = `${resourceType}:${resourceName}${patternType === 'prefixed' ? '*' : ''}`;
+  return `${permission} ${principal} ${operation} ${resource}${host === '*' ? '' : ` from ${host}`}`;
+}
