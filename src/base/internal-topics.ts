@@ -6,7 +6,7 @@ export const OFFSETS_TOPIC = '__consumer_offsets';
 /** Its partitions hold the logs of the transaction coordinators (src/coordinator/transaction). */
 export const TRANSACTIONS_TOPIC = '__transaction_state';
 
-/** The schema registry's log. It is an ordinary topic, as on Kafka. */
+/** The schema registry's log. It holds records, and is listed like an ordinary topic, as on Kafka. */
 export const SCHEMAS_TOPIC = '_schemas';
 
 /** A legal name that no topic should have. Clients request its metadata to get only the list of brokers. */

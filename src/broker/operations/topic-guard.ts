@@ -82,7 +82,7 @@ function guardedRow(broker: Guarded, name: string, call?: Asked): ProtectedTopic
 
 function refusal({ name, holds, canBeUnprotected }: ProtectedTopic, why: string, code: ErrorCode = 'INVALID_TOPIC_EXCEPTION') {
   const onPurpose = canBeUnprotected
-    ? ` To do this on purpose, first run flotilla config set cluster flotilla.unprotected.topics=${name}`
+    ? ` To do this on purpose, run \`flotilla config set cluster flotilla.unprotected.topics=${name}\` first.`
     : '';
   return new FlotillaError(code, `${name} is an internal topic that holds ${holds}. ${why}${onPurpose}`);
 }

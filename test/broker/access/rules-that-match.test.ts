@@ -97,7 +97,7 @@ async function withStoredUsers(settings: Settings) {
 }
 
 const AUTHORIZER = { 'authorizer.class.name': 'StandardAuthorizer' };
-const LAST = expect.stringMatching(/last known administrator.*flotilla.protect.last.administrator=false$/);
+const LAST = expect.stringMatching(/last known administrator.*flotilla.protect.last.administrator=false` first/);
 
 test('the last super user keeps the password that it can log in with, until the protection is turned off', async () => {
   const { closed, outcome, remove, admin } = await withStoredUsers({ ...AUTHORIZER, 'super.users': 'User:ann;User:nobody' });

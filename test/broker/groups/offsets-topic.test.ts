@@ -38,11 +38,11 @@ test('the topic is created for the first group, gains replicas as brokers return
   await world.settle(cluster.start(3));
   await cluster.time.run(30_000);
   expect(await replicas()).toEqual([3, 3]);
-  const refusal = /created when the first consumer group needs it/;
+  const refusal = /is an internal topic that holds the consumer groups/;
   await world.refused(client.admin.deleteTopic(OFFSETS_TOPIC), 'INVALID_TOPIC_EXCEPTION', refusal);
   await world.refused(client.admin.growTopic(OFFSETS_TOPIC, 60), 'INVALID_TOPIC_EXCEPTION', refusal);
   const producer = client.producer();
-  await world.refused(producer.send(OFFSETS_TOPIC, { value: 'x' }), 'INVALID_TOPIC_EXCEPTION', /holds no records/);
+  await world.refused(producer.send(OFFSETS_TOPIC, { value: 'x' }), 'INVALID_TOPIC_EXCEPTION', refusal);
   member.kill();
   world.assertAllUp();
 });

@@ -95,17 +95,17 @@ describe('creating a topic', () => {
   });
 });
 
-it('the offsets topic can be created, grown or deleted only by a request that a broker forwards', async () => {
+it('the offsets topic can be created only by a request that a broker forwards, and grown or deleted by none', async () => {
   const { context } = world();
   const offsets = { ...orders, name: OFFSETS_TOPIC, validateOnly: true };
   const grow = { type: 'growTopic', topic: OFFSETS_TOPIC, partitions: 9 } as const;
-  const tries = (how: Call) => [
-    createTopic(context, how, offsets),
-    deleteTopic(context, how, { name: OFFSETS_TOPIC, topicId: undefined }),
-    operate(context, how, grow, { validateOnly: true }),
-  ];
-  for (const tried of tries(call)) await expect(tried).rejects.toMatchObject({ code: 'INVALID_TOPIC_EXCEPTION' });
-  for (const tried of tries(forwarded)) await expect(tried).resolves.toBeDefined();
+  const refused = { code: 'INVALID_TOPIC_EXCEPTION' };
+  await expect(createTopic(context, call, offsets)).rejects.toMatchObject(refused);
+  await expect(createTopic(context, forwarded, offsets)).resolves.toBeDefined();
+  for (const how of [call, forwarded]) {
+    await expect(deleteTopic(context, how, { name: OFFSETS_TOPIC, topicId: undefined })).rejects.toMatchObject(refused);
+    await expect(operate(context, how, grow, { validateOnly: true })).rejects.toMatchObject(refused);
+  }
 });
 
 it('other decisions return once this broker sees them, and growing a topic returns once its partitions have leaders', async () => {

@@ -14,7 +14,7 @@ import { SimWorld } from '../sim-world.ts';
 
 const SCHEMAS = '_schemas';
 const OFFSETS = '__consumer_offsets';
-const ON_PURPOSE = /internal topic.*config set cluster flotilla.unprotected.topics=_schemas$/;
+const ON_PURPOSE = /internal topic.*config set cluster flotilla.unprotected.topics=_schemas` first/;
 const COMPACTED = { name: SCHEMAS, partitions: 1, configs: { 'cleanup.policy': 'compact' } };
 const SMALL = { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 1 };
 

@@ -96,8 +96,13 @@ export class Rights {
     return this.isEnforced && this.#decideRow(caller, actions[action], name).acl?.permission === 'deny';
   }
 
-  /** Returns the decision that a request would get now, and its reason. Nothing is audited. */
+  /** Returns the decision on exactly this right, as Kafka's authorized operations show it. Nothing is audited. */
   decide(question: AccessQuestion): AccessDecision {
+    return this.isEnforced ? this.#current().decide(question) : NO_AUTHORIZER;
+  }
+
+  /** Like {@link decide}, but returns what the request would get, which another right may allow too. */
+  decideRequest(question: AccessQuestion): AccessDecision {
     return this.isEnforced ? this.#decideRow(question, rowOfRight(question), question.resourceName) : NO_AUTHORIZER;
   }
 

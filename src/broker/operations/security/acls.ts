@@ -80,7 +80,7 @@ export function checkAccess(broker: BrokerContext, caller: Caller, asked: Access
   checkPrincipal(principal);
   if (host !== caller.host && addressBytes(host) === undefined)
     throw new FlotillaError('INVALID_REQUEST', `The host ${quoted(host)} is not an IP address. Use an address such as 10.0.0.7.`);
-  return broker.rights.decide({
+  return broker.rights.decideRequest({
     ...asked,
     host: plainAddress(host),
     resourceName: resourceType === 'cluster' ? CLUSTER_NAME : resourceName,

@@ -35,7 +35,7 @@ export function remainingAdministrator(
   if (remaining !== undefined) return before.users.has(remaining) ? [remaining] : [];
   throw new FlotillaError(
     'INVALID_REQUEST',
-    `${caller.principal} is the last known administrator, and could not alter the cluster after this change. Make the change as another administrator. To do it on purpose, first run flotilla config set cluster flotilla.protect.last.administrator=false`,
+    `${caller.principal} is the last known administrator, and could not alter the cluster after this change. Make the change as another administrator. To do it on purpose, run \`flotilla config set cluster flotilla.protect.last.administrator=false\` first.`,
   );
 }
 
