@@ -119,3 +119,23 @@ test('a controller of a quorum that began with one voter starts again if it is k
   await untilHealthy(world);
   expect(world.replicaOn(3)).toMatchObject({ quarantined: undefined, onProbation: false });
 });
+
+test('a broker is not ready while its metadata replica is quarantined or on probation', async () => {
+  await using world = await ControllersWorld.start({ brokers: 3 });
+  const { cluster } = world;
+  const victim = IDS.find((id) => id !== world.leader!.id)!;
+  const older = await snapshot(world, victim);
+  await world.controllersAre(...IDS);
+  await cluster.time.run(1_000);
+  cluster.kill(victim);
+  Object.assign(cluster.machine(victim), older);
+  await world.settle(cluster.start(victim));
+  const readiness = () => cluster.machine(victim).broker?.readiness;
+  expect(await cluster.time.runUntil(() => world.replicaOn(victim)?.quarantined !== undefined, 30_000)).toBe(true);
+  expect(readiness()?.reasons).toContain('its replica of the metadata log is damaged');
+  expect(await cluster.time.runUntil(() => world.replicaOn(victim)?.onProbation === true, 30_000)).toBe(true);
+  await cluster.time.run(1);
+  expect(readiness()?.reasons).toContain('its replica of the metadata log is being rebuilt from the other controllers');
+  await untilHealthy(world);
+  expect(readiness()).toEqual({ ready: true, reasons: [] });
+});

@@ -128,7 +128,7 @@ export function serveClients(all: Rooms, logins: Logins, stopping: AbortSignal):
   };
 }
 
-export function readinessOfRooms({ ground, held }: Rooms): () => Readiness {
+export function readinessOfRooms({ ground, held, quorum }: Rooms): () => Readiness {
   const { options, metadata, host, storage, stopping } = ground;
   const { environment, config } = options;
   const { assignedReplicas } = held.broker;
@@ -137,12 +137,14 @@ export function readinessOfRooms({ ground, held }: Rooms): () => Readiness {
   return () => {
     // Later elections are no reason to take it out of service.
     const isStarting = !wasReady && environment.monotonicMs() - startedMs < LEADERS_WITHIN_MS;
+    const { replicaState } = quorum.quorum;
     const now = readinessOf({
       image: metadata.image,
       brokerId: config.nodeId,
       incarnation: storage.incarnation,
       opening: assignedReplicas.unopened,
       leaderless: isStarting ? replicationOf(assignedReplicas, host).leaderless : 0,
+      metadataReplica: replicaState === 'leaderless' && !isStarting ? 'working' : replicaState,
       stopping: stopping(),
       awaitsUsers: awaitsInitialUsers(config.security, metadata.image),
       heldBack: machineTooEarly(config.machine, metadata.image.featureLevel),
