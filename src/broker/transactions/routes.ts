@@ -46,13 +46,13 @@ export class Routes {
     }
   }
 
-  /** Tries each live broker in turn, and then the direct link again. */
+  /** Tries each other broker in turn, and then the direct link again. Fenced ones come last: this broker's metadata may be old. */
   #takeNext(broker: BrokerId, failed: Detour | undefined): void {
     const { self, metadata, clock } = this.#options;
-    const [via] = [...metadata.image.brokers.values()]
-      .filter(({ brokerId, fenced }) => !fenced && brokerId !== self && brokerId !== broker && brokerId > (failed?.via ?? -1))
-      .map(({ brokerId }) => brokerId)
-      .sort((a, b) => a - b);
+    const others = [...metadata.image.brokers.values()]
+      .filter(({ brokerId }) => brokerId !== self && brokerId !== broker)
+      .sort((a, b) => Number(a.fenced) - Number(b.fenced) || a.brokerId - b.brokerId);
+    const via = others[others.findIndex(({ brokerId }) => brokerId === failed?.via) + 1]?.brokerId;
     if (via !== undefined) this.#detours.set(broker, { via, probeAtMs: clock.monotonicMs() + PROBE_INTERVAL_MS });
     else this.#detours.delete(broker);
   }

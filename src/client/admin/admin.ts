@@ -321,7 +321,7 @@ export class Admin {
    * Lists the transactional ids that the caller may describe, sorted, each with its newest transaction. It asks every live broker, so ids
    * that currently have no coordinator are missing. With `openOnly` (default: false), it lists only the ids whose transaction is ongoing,
    * committing or aborting. Kafka: ListTransactions (KIP-664).
-   * @throws UNSUPPORTED_VERSION (a broker's release has no transactions)
+   * @throws UNSUPPORTED_VERSION (a broker's release has no transactions), REQUEST_TIMED_OUT (also if some coordinator has no leader)
    */
   async listTransactions(options?: CallOptions & { readonly openOnly?: boolean | undefined }): Promise<TransactionDescription[]> {
     const { openOnly = false, ...call } = this.#read('listTransactions', options, { ...callReads, openOnly: flag });

@@ -26,10 +26,10 @@ beforeEach(() => {
 /** Calls broker 2, and returns the broker whose link the call took. */
 const way = () => routes.call(2 as BrokerId, (peer) => peer.enlist(undefined as never, 0)).catch(({ message }: Error) => Number(message));
 
-it('tries each live broker in turn, and moves on once for calls that fail together', async () => {
-  failures = { 2: 'NETWORK_EXCEPTION', 3: 'NETWORK_EXCEPTION', 5: 'NETWORK_EXCEPTION' };
+it('tries each broker in turn, fenced ones last, and moves on once for calls that fail together', async () => {
+  failures = { 2: 'NETWORK_EXCEPTION', 3: 'NETWORK_EXCEPTION', 4: 'NETWORK_EXCEPTION', 5: 'NETWORK_EXCEPTION' };
   expect(await Promise.all([way(), way()])).toEqual([2, 2]);
-  expect([await way(), await way(), await way()]).toEqual([3, 5, 2]);
+  expect([await way(), await way(), await way(), await way()]).toEqual([3, 5, 4, 2]);
 });
 
 it('keeps the direct link if the broker refuses', async () => {

@@ -209,7 +209,25 @@ def offsets():
     print("listed, altered and deleted offsets, records, the group and the topic", flush=True)
 
 
+def topic_created_again():
+    """librdkafka keeps its sequence for the new topic, and fails for good if the broker does not take it."""
+    name = f"{TOPIC}-again"
+    producer = Producer({"bootstrap.servers": BOOTSTRAP, "enable.idempotence": True, "batch.num.messages": 1})
+    for _ in range(2):
+        written = []
+        done(AdminClient.create_topics, [NewTopic(name, 1)])
+        until("new topic", lambda: producer.list_topics(name).topics[name].error is None)
+        for at in range(10):
+            producer.produce(name, str(at), on_delivery=lambda error, message: written.append((error, message.offset(), message.value())))
+        producer.flush(60)
+        check("records in a new topic", [(None, at, str(at).encode()) for at in range(10)], written)
+        done(AdminClient.delete_topics, [name])
+        until("end of the topic", lambda: name not in admin.list_topics().topics)
+    print("an idempotent producer went on in a topic that was created again", flush=True)
+
+
 create_topic()
+topic_created_again()
 produce_and_consume()
 group()
 offsets()
