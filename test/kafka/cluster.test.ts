@@ -129,6 +129,6 @@ describe('replicas', () => {
       const answer = await caller.ask(alterReplicaLogDirs, 2, { dirs: [{ path, topics: [{ name: 'orders', partitions: [partition] }] }] });
       return answer.results[0]?.partitions[0]?.errorCode;
     };
-    expect([await moved(logDir, 0), await moved(logDir, 99), await moved('/elsewhere', 0)]).toEqual([0, 9, 57]);
+    expect([await moved(logDir, 0), await moved(logDir, 99), await moved('/elsewhere', 0)]).toEqual([0, 3, 57]);
   });
 });

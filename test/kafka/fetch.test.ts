@@ -190,4 +190,17 @@ describe('DeleteRecords', () => {
     expect(await ask(2, -1)).toMatchObject({ errorCode: 0, lowWatermark: 4 });
     expect((await topic.fetch(12, 1)).errorCode).toBe(code('OFFSET_OUT_OF_RANGE'));
   });
+
+  test.each([
+    ['compact', { errorCode: 44, lowWatermark: -1 }, 0],
+    ['compact,delete', { errorCode: 0, lowWatermark: 1 }, code('OFFSET_OUT_OF_RANGE')],
+  ])('follows cleanup.policy=%s', async (policy, expected, ofFetch) => {
+    const name = policy.replace(',', '-');
+    const topic = await TopicCaller.open(world, name);
+    await world.send(topic.topic, 'a', 'b');
+    await world.settle(world.client.admin.alterTopicConfigs(name, { set: { 'cleanup.policy': policy } }));
+    const topics = [{ name, partitions: [{ partitionIndex: 0, offset: 1 }] }];
+    expect((await topic.caller.ask(deleteRecords, 2, { topics, timeoutMs: 5_000 })).topics[0]?.partitions).toMatchObject([expected]);
+    expect((await topic.fetch(12, 0)).errorCode).toBe(ofFetch);
+  });
 });

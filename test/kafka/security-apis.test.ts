@@ -4,6 +4,7 @@ import { type LogFields, type Logger, silentLogger } from '../../src/base/enviro
 import type { Caller } from '../../src/broker/access/caller.ts';
 import { SWEEP_INTERVAL_MS } from '../../src/broker/operations/security/token-sweeper.ts';
 import { alterClientQuotas } from '../../src/kafka/api/alter-client-quotas.ts';
+import { alterPartitionReassignments } from '../../src/kafka/api/alter-partition-reassignments.ts';
 import { alterUserScramCredentials } from '../../src/kafka/api/alter-user-scram-credentials.ts';
 import { createAcls } from '../../src/kafka/api/create-acls.ts';
 import { createDelegationToken } from '../../src/kafka/api/create-delegation-token.ts';
@@ -189,6 +190,12 @@ test('quotas: each entity gets its own result, and filters work as in Kafka', as
   expect([await selected(false, ['ip', 2], ['user', 2]), await selected(false, ['user', 0]), await selected(false, ['topic', 2])]).toEqual([
     42, 42, 35,
   ]);
+});
+
+test("a refused reassignment lists each partition, because Java's admin client takes a missing one for a broker's defect", async () => {
+  const topics = [{ name: 'orders', partitions: [0, 1].map((partitionIndex) => ({ partitionIndex, replicas: [1] })) }];
+  const { errorCode, responses } = await eve(alterPartitionReassignments, { timeoutMs: 1_000, topics });
+  expect([errorCode, ...codes(responses.flatMap(({ partitions }) => partitions))]).toEqual([31, 31, 31]);
 });
 
 describe('delegation tokens', () => {

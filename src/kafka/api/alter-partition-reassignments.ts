@@ -41,5 +41,13 @@ export const alterPartitionReassignments = defineApi({
     );
     return { allowReplicationFactorChange, ...outcomeOf(undefined), responses };
   },
-  refuse: ({ errorCode, errorMessage }) => ({ errorCode, errorMessage, responses: [] }),
+  // Java's admin client ignores the error of the whole request unless every partition has a result.
+  refuse: ({ errorCode, errorMessage }, { topics }) => ({
+    errorCode,
+    errorMessage,
+    responses: topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode, errorMessage })),
+    })),
+  }),
 });

@@ -1,4 +1,5 @@
 /** AlterReplicaLogDirs: moves replicas between a broker's directories. A Flotilla broker has only one, so nothing moves. */
+import { ErrorCodes } from '../../base/errors.ts';
 import { defineApi } from '../api.ts';
 import { NO_ERROR } from '../errors.ts';
 import { int16, int32, string } from '../wire/primitives.ts';
@@ -22,8 +23,14 @@ export const alterReplicaLogDirs = defineApi({
     const here = broker.config.dataDirectory;
     const replicas = [...broker.partitions.all()];
     const isHere = (topic: string, partition: number) => replicas.some((each) => each.topic === topic && each.partition === partition);
+    const { topicIds, topics: known } = broker.metadata.image;
+    const exists = (topic: string, partition: number) => {
+      const topicId = topicIds.get(topic);
+      return topicId !== undefined && known.get(topicId)?.partitions[partition] !== undefined;
+    };
     const errorOf = (path: string, topic: string, partition: number) => {
       if (path !== here) return LOG_DIR_NOT_FOUND;
+      if (!exists(topic, partition)) return ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION.code;
       return isHere(topic, partition) ? NO_ERROR : REPLICA_NOT_AVAILABLE;
     };
     const results = dirs.flatMap(({ path, topics }) =>

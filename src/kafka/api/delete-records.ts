@@ -1,10 +1,13 @@
 /** DeleteRecords: advances the start offsets of partitions. */
+import { obeyedTopic } from '../../broker/config/dynamic-config.ts';
 import { deleteRecords as deleteBefore } from '../../broker/operations/delete-records.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { kafkaError, NO_ERROR } from '../errors.ts';
 import type { Written } from '../wire/codec.ts';
 import { int16, int32, int64, string } from '../wire/primitives.ts';
 import { array, from, struct } from '../wire/schema.ts';
+
+const POLICY_VIOLATION = 44;
 
 const partitionResponse = struct({ partitionIndex: int32, lowWatermark: int64, errorCode: int16 });
 
@@ -47,9 +50,21 @@ async function deleted(
 ): Promise<Written<typeof partitionResponse>> {
   const partitionIndex = records.partition;
   try {
+    if (isOnlyCompacted(records.topic, call)) return { partitionIndex, errorCode: POLICY_VIOLATION, lowWatermark: -1 };
     const lowWatermark = await deleteBefore(call.operations, { ...call, timeoutMs: Math.max(0, timeoutMs) }, records);
     return { partitionIndex, errorCode: NO_ERROR, lowWatermark };
   } catch (error) {
     return { partitionIndex, errorCode: kafkaError(call.operations.broker, error).errorCode, lowWatermark: -1 };
   }
+}
+
+/**
+ * The oldest records of such a topic may be the current values of their keys. Kafka refuses to delete them, and tools that empty topics
+ * rely on that. Flotilla's own API allows it.
+ */
+function isOnlyCompacted(name: string, { operations: { broker }, caller }: KafkaCall): boolean {
+  broker.rights.check(caller, 'delete-records', name);
+  const topic = broker.metadata.image.topics.get(broker.partitions.topicIdOf(name));
+  const { compacts, deletes } = obeyedTopic(topic?.configs ?? new Map(), broker.config.topicDefaults).config;
+  return compacts && !deletes;
 }
