@@ -1,4 +1,4 @@
-/** A single Apache Kafka broker, as the source of a migration. */
+/** A single Apache Kafka broker, as the source of a migration or to compare with. */
 import { writeFile } from 'node:fs/promises';
 import { freePorts, TemporaryDirectory } from '../../processes.ts';
 import { Running } from '../running.ts';
@@ -17,7 +17,8 @@ export class RealKafka implements AsyncDisposable {
     this.#broker = broker;
   }
 
-  static async start(): Promise<RealKafka> {
+  /** `more` holds lines for `server.properties`. The listener for clients is called PLAINTEXT. */
+  static async start(more: readonly string[] = []): Promise<RealKafka> {
     const files = new TemporaryDirectory();
     const port = await freePorts(2);
     const addresses = [
@@ -37,7 +38,7 @@ export class RealKafka implements AsyncDisposable {
     ]);
     const rest = ['transaction.state.log.min.isr=1', 'group.initial.rebalance.delay.ms=0'];
     const settings = files.join('server.properties');
-    await writeFile(settings, [...addresses, ...roles, ...replicas, ...rest].join('\n'));
+    await writeFile(settings, [...addresses, ...roles, ...replicas, ...rest, ...more].join('\n'));
     const [file = '', ...args] = await javaCommand(KAFKA_VERSION, 'tools');
     await new Running(file, [...args, 'kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', settings]).finished;
     const [java = '', ...options] = await javaCommand(
