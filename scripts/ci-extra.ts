@@ -26,7 +26,8 @@ const seed = String(SEED);
 const workload = ['log', 'txn', 'process'][SEED % 3] ?? 'log';
 /** The commit selects a third of the operations tests. */
 const share = isWhole ? [] : [`--shard=${(SEED % 3) + 1}/3`];
-const storm = ['--nemesis', 'kill,pause,power,partition', '--seconds', workload === 'log' ? '45' : '35', '--seed', seed];
+/** A run has time for only some of the faults, and the commit selects which. */
+const storm = ['--nemesis', 'all', '--seconds', workload === 'log' ? '45' : '35', '--seed', seed];
 
 /** These steps are CPU-bound. They run concurrently at a lower priority, while the other steps wait for processes and timeouts. */
 const computing: readonly Step[] = [

@@ -17,7 +17,8 @@ const JEPSEN = ['test/jepsen-lite/main.ts', '--nemesis', 'alone', '--workload'];
 /** Each campaign gets a share of the time. The core simulator is fast, so its share is small. */
 const campaigns: readonly { readonly name: string; readonly share: number; readonly args: readonly string[] }[] = [
   { name: 'the Raft core', share: 0.15, args: [...SIM, '--core'] },
-  { name: 'the broker', share: 0.65, args: SIM },
+  { name: 'the broker', share: 0.55, args: SIM },
+  { name: 'records on real processes', share: 0.1, args: [...JEPSEN, 'log'] },
   { name: 'transactions on real processes', share: 0.1, args: [...JEPSEN, 'txn'] },
   { name: 'client.process on real processes', share: 0.1, args: [...JEPSEN, 'process'] },
 ];

@@ -20,7 +20,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     workload: { type: 'string', default: 'log' },
-    nemesis: { type: 'string', default: 'kill,pause' },
+    nemesis: { type: 'string', default: 'all' },
     minutes: { type: 'string' },
     seconds: { type: 'string' },
     seed: { type: 'string', default: String(Date.now() % 1e6) },
