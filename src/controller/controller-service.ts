@@ -133,6 +133,12 @@ function reportOf(request: ReportReplicasRequest): ReplicaReport {
       targetEpoch: Number(targetEpoch),
       voters: voters.map(replicaFromWire),
     })),
+    lagging: request.lagging.map(({ topicId, partition, leaderEpoch, brokers }) => ({
+      topicId: topicIdFromBytes(topicId),
+      partition,
+      leaderEpoch,
+      brokers: brokers as BrokerId[],
+    })),
     failed: request.failed.map(({ topicId, partition, replicaId, generation }) => ({
       topicId: topicIdFromBytes(topicId),
       partition,

@@ -15,6 +15,7 @@ import type { Operation, StateMachineReplica } from '../rsm/types.ts';
 import { LeaderBalancer, settledBrokers, type TransferLeadership } from './balance.ts';
 import type { ValidateBrokerConfigs } from './broker-configs.ts';
 import { evacuate, leavers, removals } from './evacuation.ts';
+import { laggingRecords } from './lagging.ts';
 import { LeaderSpread, preferenceRecords } from './leader-spread.ts';
 import { operationRecords } from './operations.ts';
 import { restoreReplicas } from './partition-recovery.ts';
@@ -314,9 +315,9 @@ export class QuorumController implements Controller {
   async reportReplicas(report: ReplicaReport, signal: AbortSignal): Promise<{ readonly index: number }> {
     const { index } = await this.#runtime.run((image) => {
       registered(image, report.brokerId, report.incarnation);
-      return { records: reportRecords(image, report), response: undefined };
+      return { records: [...reportRecords(image, report), ...laggingRecords(image, report)], response: undefined };
     }, signal);
-    this.#repairDue = true;
+    if (report.committed.length + report.failed.length > 0) this.#repairDue = true;
     return { index };
   }
 

@@ -423,7 +423,7 @@ class RemoteController implements Controller {
   }
 
   async reportReplicas(report: ReplicaReport, signal: AbortSignal): Promise<{ readonly index: number }> {
-    const { brokerId, incarnation, committed, failed } = report;
+    const { brokerId, incarnation, committed, failed, lagging = [] } = report;
     const message = create(ReportReplicasRequestSchema, {
       brokerId,
       incarnation: BigInt(incarnation),
@@ -435,6 +435,7 @@ class RemoteController implements Controller {
         targetEpoch: BigInt(each.targetEpoch),
         voters: each.voters.map(replicaToWire),
       })),
+      lagging: lagging.map(({ topicId, brokers, ...numbers }) => ({ ...numbers, topicId: topicIdToBytes(topicId), brokers: [...brokers] })),
       failed: failed.map(({ topicId, partition, generation, replicaId }) => ({
         topicId: topicIdToBytes(topicId),
         partition,

@@ -159,6 +159,16 @@ export interface ReplicaReport {
   readonly committed: readonly CommittedConfiguration[];
   /** Replicas on this broker that cannot be restored. */
   readonly failed: readonly FailedReplica[];
+  /** Ignored below feature level 9. */
+  readonly lagging?: readonly LaggingReport[];
+}
+
+/** The replicas of a partition that are not in sync, as its leader sees them. */
+export interface LaggingReport {
+  readonly topicId: TopicId;
+  readonly partition: number;
+  readonly leaderEpoch: number;
+  readonly brokers: readonly BrokerId[];
 }
 
 /** A replica that its broker cannot restore and that must be replaced. */

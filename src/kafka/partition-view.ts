@@ -8,7 +8,10 @@ import { brokerNode } from './brokers.ts';
  * because some clients, such as kafkajs, fail the whole request if any partition of any topic has no leader. Until that broker leads, it
  * answers NOT_LEADER_OR_FOLLOWER.
  */
-export function partitionView({ partition: partitionIndex, leader: known, leaderEpoch, replicas }: PartitionImage, call: KafkaCall) {
+export function partitionView(
+  { partition: partitionIndex, leader: known, leaderEpoch, replicas, lagging }: PartitionImage,
+  call: KafkaCall,
+) {
   const leader = leaderEpoch === 0 ? (known ?? replicas[0]?.brokerId) : known;
   const { operations, caller } = call;
   const { image } = operations.broker.metadata;
@@ -16,5 +19,6 @@ export function partitionView({ partition: partitionIndex, leader: known, leader
   const replicaNodes = replicas.map(({ brokerId }) => brokerId);
   const leaderId = leader !== undefined && isReached(leader) ? leader : -1;
   const offlineReplicas = replicaNodes.filter((brokerId) => !isReached(brokerId));
-  return { partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes: replicaNodes.filter(isReached), offlineReplicas };
+  const isrNodes = replicaNodes.filter((brokerId) => isReached(brokerId) && (brokerId === leader || lagging?.includes(brokerId) !== true));
+  return { partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas };
 }

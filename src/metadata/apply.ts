@@ -4,6 +4,7 @@
  */
 import { assert, must, unreachable } from '../base/assert.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
+import { type GroupConfigsRecord, noGroupConfigs, withGroupConfigs } from './group-configs.ts';
 import {
   ALL_ROLES,
   type BrokerRegistration,
@@ -14,16 +15,19 @@ import {
   type ReplicaAssignment,
   type TopicImage,
 } from './image.ts';
+import { withLagging, withoutBroker } from './lagging.ts';
 import { asCreated, committed, failed, leavingOf, recovered, targeted, withoutTarget } from './partition-replicas.ts';
 import { PersistentMap } from './persistent-map.ts';
-import type {
-  AddPartitionsRecord,
-  BrokerConfigRecord,
-  CreateTopicRecord,
-  MetadataRecord,
-  PartitionLeaderRecord,
-  SetTargetRecord,
-  SetTargetsRecord,
+import {
+  type AddPartitionsRecord,
+  type BrokerConfigRecord,
+  type CreateTopicRecord,
+  KAFKA_PARITY_LEVEL,
+  type MetadataRecord,
+  type PartitionLeaderRecord,
+  type RegisterBrokerRecord,
+  type SetTargetRecord,
+  type SetTargetsRecord,
 } from './records.ts';
 import { type SchemaIdsRecord, withSchemaId } from './schema-ids.ts';
 import { emptySecurity } from './security.ts';
@@ -36,6 +40,7 @@ export const emptyImage: MetadataImage = {
   featureLevel: 0,
   brokers: new Map(),
   brokerConfigs: new Map(),
+  groupConfigs: noGroupConfigs,
   removedDirectories: new Set(),
   topics: PersistentMap.empty(),
   topicIds: PersistentMap.empty(),
@@ -64,6 +69,7 @@ class Draft {
   #featureLevel: number;
   #brokers: ReadonlyMap<BrokerId, BrokerRegistration>;
   #brokerConfigs: MetadataImage['brokerConfigs'];
+  #groupConfigs: MetadataImage['groupConfigs'];
   #removedDirectories: ReadonlySet<DirectoryId>;
   #topics: PersistentMap<TopicId, TopicImage>;
   #topicIds: PersistentMap<string, TopicId>;
@@ -80,6 +86,7 @@ class Draft {
   readonly #configured = new Set<TopicId>();
   readonly #ledPartitions = new Map<TopicId, Set<number>>();
   readonly #movedPartitions = new Map<TopicId, Set<number>>();
+  readonly #laggingTopics = new Set<TopicId>();
   readonly #grownTopics = new Set<TopicId>();
   readonly #changedBrokers = new Set<BrokerId>();
 
@@ -89,6 +96,7 @@ class Draft {
     this.#featureLevel = image.featureLevel;
     this.#brokers = image.brokers;
     this.#brokerConfigs = image.brokerConfigs;
+    this.#groupConfigs = image.groupConfigs;
     this.#removedDirectories = image.removedDirectories;
     this.#topics = PersistentMap.from(image.topics);
     this.#topicIds = PersistentMap.from(image.topicIds);
@@ -104,10 +112,11 @@ class Draft {
     if ('topicId' in record) this.#applyToTopic(record);
     else if (isSecurityRecord(record)) this.#security = applySecurityRecord(this.#security, record);
     else if (record.type === 'schemaIds') this.#schemaIds = withSchemaId(this.#schemaIds, record);
+    else if (record.type === 'groupConfigs') this.#groupConfigs = withGroupConfigs(this.#groupConfigs, record);
     else this.#applyToCluster(record);
   }
 
-  #applyToCluster(record: Exclude<MetadataRecord, TopicRecord | SecurityRecord | SchemaIdsRecord>): void {
+  #applyToCluster(record: Exclude<MetadataRecord, TopicRecord | SecurityRecord | SchemaIdsRecord | GroupConfigsRecord>): void {
     switch (record.type) {
       case 'featureLevel':
         assert(record.level >= this.#featureLevel, 'the feature level never falls', record);
@@ -121,15 +130,12 @@ class Draft {
       case 'clusterSeparated':
         this.#clusterId = record.clusterId;
         return;
-      case 'registerBroker': {
-        const { type: _type, ...registration } = record;
-        // The state that an operator set carries over to the broker's next process and next disk.
-        const state = this.#brokers.get(record.brokerId)?.state ?? 'active';
-        this.#setBroker({ ...registration, fenced: false, state, roles: ALL_ROLES });
+      case 'registerBroker':
+        this.#register(record);
         return;
-      }
       case 'fenceBroker':
         this.#changeBroker(record.brokerId, { fenced: true });
+        this.#fallOutOfSync(record.brokerId);
         return;
       case 'unfenceBroker':
         this.#changeBroker(record.brokerId, { fenced: false });
@@ -208,6 +214,12 @@ class Draft {
         this.#changeReplicas(record.topicId, record.partition, (partition) => recovered(partition, record));
         this.#led(record.topicId, record.partition);
         return;
+      case 'laggingReplicas':
+        for (const { partition, brokers } of record.lists) {
+          const current = this.#partition(record.topicId, partition);
+          this.#changeLagging(record.topicId, current, withLagging(current, brokers));
+        }
+        return;
       case 'topicConfig':
         this.#setConfig(record.topicId, record.key, record.value);
         return;
@@ -226,6 +238,7 @@ class Draft {
       featureLevel: this.#featureLevel,
       brokers: this.#brokers,
       brokerConfigs: this.#brokerConfigs,
+      groupConfigs: this.#groupConfigs,
       removedDirectories: this.#removedDirectories,
       topics: this.#topics,
       topicIds: this.#topicIds,
@@ -245,6 +258,7 @@ class Draft {
       changedReplicas: this.#changed(this.#movedPartitions).filter(({ topic, partition }) =>
         this.#wasThere(topic.topicId, partition.partition),
       ),
+      changedLagging: [...this.#laggingTopics].filter((topicId) => !this.#created.has(topicId)).map((topicId) => this.#topic(topicId)),
       addedPartitions: [...this.#grownTopics].flatMap((topicId) => {
         const topic = this.#topic(topicId);
         return topic.partitions.filter(({ partition }) => !this.#wasThere(topicId, partition)).map((partition) => ({ topic, partition }));
@@ -270,6 +284,29 @@ class Draft {
 
   #topic(topicId: TopicId): TopicImage {
     return must(this.#topics.get(topicId), 'topic of a record', topicId);
+  }
+
+  #register({ type: _type, ...registration }: RegisterBrokerRecord): void {
+    const before = this.#brokers.get(registration.brokerId);
+    // The state that an operator set carries over to the broker's next process and next disk.
+    this.#setBroker({ ...registration, fenced: false, state: before?.state ?? 'active', roles: ALL_ROLES });
+    const isSameProcess = before?.directoryId === registration.directoryId && before.incarnation === registration.incarnation;
+    if (before !== undefined && !isSameProcess) this.#fallOutOfSync(registration.brokerId);
+  }
+
+  /** The one change whose cost grows with the cluster. It saves a record for each of the broker's replicas. */
+  #fallOutOfSync(brokerId: BrokerId): void {
+    if (this.#featureLevel < KAFKA_PARITY_LEVEL) return;
+    for (const { topicId, partitions } of this.#topics.values()) {
+      for (const current of this.#partitions.get(topicId) ?? partitions)
+        this.#changeLagging(topicId, current, withoutBroker(current, brokerId));
+    }
+  }
+
+  #changeLagging(topicId: TopicId, current: PartitionImage, changed: PartitionImage): void {
+    if (changed === current) return;
+    this.#setPartition(topicId, changed);
+    this.#laggingTopics.add(topicId);
   }
 
   #setBroker(registration: BrokerRegistration): void {
@@ -359,6 +396,7 @@ class Draft {
     this.#movedPartitions.delete(topicId);
     this.#configured.delete(topicId);
     this.#grownTopics.delete(topicId);
+    this.#laggingTopics.delete(topicId);
     // A topic that was created and deleted within one entry was never visible, so it is not reported.
     if (!this.#created.delete(topicId)) this.#deleted.push(must(this.#before.topics.get(topicId), 'topic before', topicId));
   }

@@ -18,11 +18,12 @@
  *         u8 target, [replicas of the target, replicas leaving], varint failed, for each: varint replicaId
  *       from format 3: varint owedReplicas, varint recoveries, for each: varint groupGeneration, varint replicaId, varint brokerId,
  *         varint endOffset, varint lastTerm, varint leaderEpoch, varint atMs
+ *     from format 6: the lagging replicas, as in lagging.ts
  *   from format 3:
  *     u8 hasControllers, [replicas wanted, voters, others], encoded as in the records setControllers and controllerMembers
  *     u8 hasRecovery, [the quorum's last recovery], encoded as in the record quorumRecovered but without nextProducerId
  *   from format 4: users, ACLs, quotas and delegation tokens, as in security-checkpoint.ts
- *   from format 6: the highest schema ids, as in schema-ids.ts
+ *   from format 6: the highest schema ids, as in schema-ids.ts, and the settings of groups, as in group-configs.ts
  *
  * A partition's `replicas` are: varint count, for each: varint replicaId, varint index into the d disks.
  *
@@ -31,6 +32,7 @@
 import { must } from '../base/assert.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import { ByteReader, ByteWriter, MalformedRecordError } from '../rsm/codec.ts';
+import { noGroupConfigs, readGroupConfigs, writeGroupConfigs } from './group-configs.ts';
 import {
   ALL_ROLES,
   type BrokerRegistration,
@@ -42,6 +44,7 @@ import {
   type ReplicaTarget,
   type TopicImage,
 } from './image.ts';
+import { readLagging, writeLagging } from './lagging.ts';
 import { asCreated } from './partition-replicas.ts';
 import { PersistentMap } from './persistent-map.ts';
 import {
@@ -101,6 +104,7 @@ export function encodeImage(image: MetadataImage): Uint8Array {
   if (format >= OPERATIONS_FORMAT) writeQuorum(w, image);
   if (format >= SECURITY_FORMAT) writeSecurity(w, image.security);
   if (format >= KAFKA_PARITY_FORMAT) writeSchemaIds(w, image.schemaIds);
+  if (format >= KAFKA_PARITY_FORMAT) writeGroupConfigs(w, image.groupConfigs);
   return w.finish();
 }
 
@@ -132,9 +136,22 @@ export function decodeImage(bytes: Uint8Array): MetadataImage {
   const quorum = format >= OPERATIONS_FORMAT ? readQuorum(r) : { controllers: undefined, recovery: undefined };
   const security = format >= SECURITY_FORMAT ? readSecurity(r) : emptySecurity;
   const schemaIds = format >= KAFKA_PARITY_FORMAT ? readSchemaIds(r) : undefined;
+  const groupConfigs = format >= KAFKA_PARITY_FORMAT ? readGroupConfigs(r) : noGroupConfigs;
   r.end();
   const numbers = { index, featureLevel, nextReplicaId, nextProducerId };
-  return { ...numbers, clusterId, brokers, brokerConfigs, removedDirectories, topics, topicIds, ...quorum, security, schemaIds };
+  return {
+    ...numbers,
+    clusterId,
+    brokers,
+    brokerConfigs,
+    groupConfigs,
+    removedDirectories,
+    topics,
+    topicIds,
+    ...quorum,
+    security,
+    schemaIds,
+  };
 }
 
 function writeQuorum(w: ByteWriter, { controllers, recovery }: MetadataImage): void {
@@ -200,6 +217,7 @@ function writeTopic(w: ByteWriter, topic: TopicImage, format: number): void {
     if (format !== FIRST_FORMAT) writeMoves(w, partition, disks);
     if (format >= OPERATIONS_FORMAT) writeRecoveries(w, partition);
   }
+  if (format >= KAFKA_PARITY_FORMAT) writeLagging(w, topic.partitions);
 }
 
 function writeMoves(w: ByteWriter, { configuration, targetEpoch, target, failed }: PartitionImage, disks: DiskTable): void {
@@ -267,7 +285,7 @@ function readTopic(r: ByteReader, format: number): TopicImage {
   const configs = r.strings();
   const disks = Array.from({ length: r.count(17) }, () => ({ brokerId: r.varint() as BrokerId, directoryId: r.uuid() as DirectoryId }));
   const partitions = Array.from({ length: r.count(4) }, (_, partition) => readPartition(r, partition, disks, format));
-  return { topicId, name, configs, partitions };
+  return { topicId, name, configs, partitions: format >= KAFKA_PARITY_FORMAT ? readLagging(r, partitions) : partitions };
 }
 
 function readPartition(r: ByteReader, partition: number, disks: readonly Disk[], format: number): PartitionImage {

@@ -1,4 +1,5 @@
 import type { BrokerRegistration, MetadataDelta, MetadataImage, PartitionImage, TopicImage } from './image.ts';
+import { sameLagging } from './lagging.ts';
 import { sameReplicas } from './partition-replicas.ts';
 import { sameSecurity } from './security-checkpoint.ts';
 
@@ -8,6 +9,7 @@ export function difference(before: MetadataImage, after: MetadataImage): Metadat
   const changedConfigs: TopicImage[] = [];
   const changedLeaders: { topic: TopicImage; partition: PartitionImage }[] = [];
   const changedReplicas: { topic: TopicImage; partition: PartitionImage }[] = [];
+  const changedLagging = new Set<TopicImage>();
   const addedPartitions: { topic: TopicImage; partition: PartitionImage }[] = [];
   for (const topic of after.topics.values()) {
     const earlier = before.topics.get(topic.topicId);
@@ -18,6 +20,7 @@ export function difference(before: MetadataImage, after: MetadataImage): Metadat
       const was = earlier?.partitions[partition.partition];
       if (partition.leader !== was?.leader || partition.leaderEpoch !== (was?.leaderEpoch ?? 0)) changedLeaders.push({ topic, partition });
       if (was !== undefined && !sameReplicas(was, partition)) changedReplicas.push({ topic, partition });
+      if (earlier !== undefined && !sameLagging(was ?? {}, partition)) changedLagging.add(topic);
       if (was === undefined && earlier !== undefined) addedPartitions.push({ topic, partition });
     }
   }
@@ -28,6 +31,7 @@ export function difference(before: MetadataImage, after: MetadataImage): Metadat
     changedConfigs,
     changedLeaders,
     changedReplicas,
+    changedLagging: [...changedLagging],
     addedPartitions,
     changedBrokers: [...after.brokers.values()].filter((broker) => !sameBroker(before.brokers.get(broker.brokerId), broker)),
     removedBrokers: [...before.brokers.keys()].filter((brokerId) => !after.brokers.has(brokerId)),

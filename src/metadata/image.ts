@@ -4,6 +4,7 @@
  */
 import { type Domains, domainsOf } from '../base/failure-domains.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
+import type { GroupConfigs } from './group-configs.ts';
 import type { SchemaIdsImage } from './schema-ids.ts';
 import type { SecurityImage } from './security.ts';
 
@@ -15,6 +16,8 @@ export interface MetadataImage {
   readonly brokers: ReadonlyMap<BrokerId, BrokerRegistration>;
   /** Settings by broker. The key `undefined` holds the cluster-wide defaults. */
   readonly brokerConfigs: ReadonlyMap<BrokerId | undefined, ReadonlyMap<string, string>>;
+  /** Empty below feature level 9. */
+  readonly groupConfigs: GroupConfigs;
   /** The directories of removed brokers. A broker that returns with one of them does so by mistake. */
   readonly removedDirectories: ReadonlySet<DirectoryId>;
   readonly topics: ReadonlyMap<TopicId, TopicImage>;
@@ -136,6 +139,8 @@ export interface PartitionImage {
   readonly target: ReplicaTarget | undefined;
   /** The named replicas that their brokers have permanently given up. */
   readonly failed: readonly ReplicaId[];
+  /** The brokers whose replicas are not in sync, sorted. Not set if there are none, or below feature level 9. See lagging.ts. */
+  readonly lagging?: readonly BrokerId[];
   /** The leader as last reported. `leaderEpoch` never decreases. */
   readonly leader: BrokerId | undefined;
   readonly leaderEpoch: number;
@@ -190,6 +195,8 @@ export interface MetadataDelta {
   readonly changedLeaders: readonly { readonly topic: TopicImage; readonly partition: PartitionImage }[];
   /** Existing partitions whose replicas, target or failed replicas changed. */
   readonly changedReplicas: readonly { readonly topic: TopicImage; readonly partition: PartitionImage }[];
+  /** Existing topics in which the lagging replicas of a partition changed. */
+  readonly changedLagging: readonly TopicImage[];
   /** Partitions that were added to existing topics. */
   readonly addedPartitions: readonly { readonly topic: TopicImage; readonly partition: PartitionImage }[];
   readonly changedBrokers: readonly BrokerRegistration[];

@@ -9,6 +9,7 @@ import {
   type ReplicaAssignment,
   type ReplicaTarget,
 } from './image.ts';
+import { withLagging } from './lagging.ts';
 import type { RecoverPartitionRecord, ReplicasCommittedRecord, SetTargetRecord } from './records.ts';
 
 const NO_CONFIGURATION = { term: 0, index: 0 };
@@ -85,7 +86,7 @@ export function withoutTarget(partition: PartitionImage): PartitionImage {
 export function committed(partition: PartitionImage, { term, index, replicas }: ReplicasCommittedRecord): PartitionImage {
   const { configuration } = partition;
   if (index <= configuration.index || term < configuration.term) return partition;
-  return pruned({ ...partition, replicas, configuration: { term, index } });
+  return withLagging(pruned({ ...partition, replicas, configuration: { term, index } }), partition.lagging ?? []);
 }
 
 export function failed(partition: PartitionImage, replicaId: ReplicaId): PartitionImage {
@@ -93,7 +94,7 @@ export function failed(partition: PartitionImage, replicaId: ReplicaId): Partiti
   return { ...partition, failed: [...partition.failed, replicaId] };
 }
 
-/** Compares everything except the leader. Compares contents, because diverged histories can use the same epochs and indexes differently. */
+/** Compares all but the leader and the lag, by contents, because diverged histories can use the same epochs and indexes differently. */
 export function sameReplicas(a: PartitionImage, b: PartitionImage): boolean {
   if (a === b) return true;
   return (

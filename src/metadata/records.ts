@@ -45,6 +45,8 @@
  *   27 to 34                   users, ACLs, quotas and delegation tokens (see security-records.ts)
  *   35    brokerMachine        varint brokerId, string machine. From feature level 8, follows registerBroker if a machine is set.
  *   36    schemaIds            uuid registryTopicId, string context, varint lastId. From feature level 9. See schema-ids.ts.
+ *   37    laggingReplicas      From feature level 9. See lagging.ts, which also adds an effect to records 3 and 4 from that level.
+ *   38    groupConfigs         From feature level 9. See group-configs.ts.
  *
  * `replicas` is: varint count, for each: varint replicaId, varint brokerId, uuid directoryId.
  *
@@ -65,6 +67,7 @@ import {
   type RecordCodec,
   recordCodec,
 } from '../rsm/codec.ts';
+import { type GroupConfigsRecord, groupConfigsBodies } from './group-configs.ts';
 import {
   type BrokerIntroduction,
   type BrokerState,
@@ -73,6 +76,7 @@ import {
   type QuorumRecovery,
   type ReplicaAssignment,
 } from './image.ts';
+import { type LaggingRecord, laggingBodies } from './lagging.ts';
 import type { SchemaIdsRecord } from './schema-ids.ts';
 import { type SecurityRecord, securityBodies } from './security-records.ts';
 
@@ -90,6 +94,8 @@ export type MetadataRecord =
   | { readonly type: 'allocateReplicaIds'; readonly nextReplicaId: number }
   | { readonly type: 'allocateProducerIds'; readonly nextProducerId: number }
   | SchemaIdsRecord
+  | LaggingRecord
+  | GroupConfigsRecord
   | SetTargetRecord
   | { readonly type: 'clearTarget'; readonly topicId: TopicId; readonly partition: number }
   | ReplicasCommittedRecord
@@ -401,6 +407,8 @@ const bodies: BodyCodecs<MetadataRecord> = {
     read: (r) => ({ type: 'clusterSeparated', clusterId: r.uuid() as ClusterId }),
   },
   ...securityBodies,
+  ...laggingBodies,
+  ...groupConfigsBodies,
   brokerMachine: {
     number: 35,
     write: (w, r) => w.varint(r.brokerId).string(r.machine),

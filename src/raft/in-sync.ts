@@ -3,6 +3,7 @@
  * one to two lag intervals ago (Kafka's replica.lag.time.max.ms). A new leader counts only what a voter has acknowledged to it.
  */
 import type { BrokerId } from '../base/ids.ts';
+import type { FollowerProgress } from './core/progress.ts';
 import type { RaftCore } from './core/raft.ts';
 
 export class InSync {
@@ -22,11 +23,16 @@ export class InSync {
     this.#now = commitIndex;
   }
 
-  /** Returns the in-sync voters in configuration order, including the leader. */
-  voters(core: RaftCore, isAlive: (broker: BrokerId) => boolean): readonly BrokerId[] {
+  /** Whether the follower is in sync, provided that its broker is alive. */
+  has({ matchIndex, damaged, silent, probation }: FollowerProgress): boolean {
+    return !damaged && !silent && probation === 0 && matchIndex >= this.#before;
+  }
+
+  /** Returns the in-sync voters that have the entry at `index`, in configuration order. The leader is always one of them. */
+  voters(core: RaftCore, isAlive: (broker: BrokerId) => boolean, index = 0): readonly BrokerId[] {
     const such = new Set([core.leader]);
-    for (const { replicaId, brokerId, matchIndex, damaged, silent, probation } of core.progress())
-      if (!damaged && !silent && probation === 0 && matchIndex >= this.#before && isAlive(brokerId)) such.add(replicaId);
+    for (const follower of core.progress())
+      if (this.has(follower) && follower.matchIndex >= index && isAlive(follower.brokerId)) such.add(follower.replicaId);
     return core.configuration.voters.filter(({ replicaId }) => such.has(replicaId)).map(({ brokerId }) => brokerId);
   }
 }

@@ -62,7 +62,6 @@ interface Rest {
 export class Quiescence {
   readonly #active = new Set<RaftReplica>();
   readonly #resting = new Map<RaftReplica, Rest>();
-  /** Groups that are led here and are quiesced without one of their replicas. */
   readonly #incomplete = new Set<RaftReplica>();
   /** Quiesced groups with entries in memory that are not in segments yet. */
   readonly #unwritten = new Set<RaftReplica>();
@@ -80,6 +79,10 @@ export class Quiescence {
   /** Groups that need ticks. */
   get active(): Iterable<RaftReplica> {
     return this.#active;
+  }
+  /** Groups that are led here and are quiesced without one of their replicas. */
+  get incomplete(): Iterable<RaftReplica> {
+    return this.#incomplete;
   }
   get activeCount(): number {
     return this.#active.size;

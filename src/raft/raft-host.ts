@@ -169,6 +169,11 @@ class GroupHost implements RaftHost, ReplicaHost {
     return this.#replicas.values();
   }
 
+  *degraded(ignores: (broker: BrokerId) => boolean): Iterable<Replica> {
+    for (const replicas of [this.#quiescence.active, this.#quiescence.incomplete])
+      for (const replica of replicas) if (replica.isDegraded(ignores)) yield replica;
+  }
+
   get(group: GroupKey): Replica | undefined {
     return this.#replicas.get(group);
   }

@@ -186,8 +186,13 @@ export class RaftReplica implements Replica {
     return this.core.durableOn(count);
   }
 
-  inSync(): readonly BrokerId[] {
-    return this.core.role === 'leader' ? this.#inSync.voters(this.core, (broker) => this.#host.isAlive(broker)) : [];
+  inSync(index = 0): readonly BrokerId[] {
+    return this.core.role === 'leader' ? this.#inSync.voters(this.core, (broker) => this.#host.isAlive(broker), index) : [];
+  }
+
+  /** See RaftHost.degraded. A follower whose broker is down is silent, and so not in sync. */
+  isDegraded(ignores: (broker: BrokerId) => boolean): boolean {
+    return this.core.progress().some((follower) => !this.#inSync.has(follower) && !ignores(follower.brokerId));
   }
 
   propose(proposal: Proposal): { readonly index: number; readonly term: number; readonly nextOffset: number } {

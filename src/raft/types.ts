@@ -94,8 +94,8 @@ export interface Replica {
   durableOn(count: number): number;
   /** The highest index durable here. */
   readonly durableIndex: number;
-  /** Returns the broker ids of the voters that are in sync (see in-sync.ts). Leader only. */
-  inSync(): readonly BrokerId[];
+  /** Returns the broker ids of the voters that are in sync (see in-sync.ts) and have the entry at `index`. Leader only. */
+  inSync(index?: number): readonly BrokerId[];
   /**
    * Appends to the leader's log synchronously, so ordering needs no lock. Either the entry commits or a `truncated` call follows.
    * Throws NOT_LEADER_OR_FOLLOWER, or THROTTLING_QUOTA_EXCEEDED if too much is uncommitted.
@@ -216,6 +216,11 @@ export interface RaftHost {
   abandon(group: GroupKey, settings: LogSettings, endOffset: number): Promise<boolean>;
   get(group: GroupKey): Replica | undefined;
   readonly replicas: Iterable<Replica>;
+  /**
+   * Yields the groups led here with a member that is not in sync, other than on the brokers to ignore. It does not visit the groups that
+   * are quiesced with all their members.
+   */
+  degraded(ignores: (broker: BrokerId) => boolean): Iterable<Replica>;
   /** Sets the brokers to talk to. The host keeps a stream to each. */
   setPeers(peers: readonly Peer[]): void;
   /** True while the broker's heartbeats arrive. */

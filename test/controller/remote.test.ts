@@ -41,6 +41,7 @@ const report: ReplicaReport = {
     },
   ],
   failed: [{ topicId: 'd'.repeat(32) as TopicId, partition: 0, generation: 3, replicaId: 9 as ReplicaId }],
+  lagging: [{ topicId: 'e'.repeat(32) as TopicId, partition: 2, leaderEpoch: 7, brokers: [3 as BrokerId] }],
 };
 
 const notController = new FlotillaError('NOT_CONTROLLER', 'not me');

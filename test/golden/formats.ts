@@ -140,9 +140,15 @@ const schemaIdRecords: readonly MetadataRecord[] = [
   { type: 'schemaIds', registryTopicId: [...securedImage.topics.keys()].sort()[0]!, context: '.eu', lastId: 7 },
   { type: 'schemaIds', registryTopicId: [...securedImage.topics.keys()].sort()[0]!, context: '.', lastId: 100_001 },
 ];
-const parityImage = applyRecords(machinesImage, machinesImage.index + 1, schemaIdRecords).image;
+const lists = [{ partition: 0, brokers: [...machinesImage.brokers.keys()] }];
+const lagAndGroupRecords: readonly MetadataRecord[] = [
+  { type: 'laggingReplicas', topicId: [...machinesImage.topics.keys()].sort()[0]!, lists },
+  { type: 'groupConfigs', groupId: 'billing', configs: new Map([['consumer.session.timeout.ms', '50000']]) },
+];
+const parityImage = applyRecords(machinesImage, machinesImage.index + 1, [...schemaIdRecords, ...lagAndGroupRecords]).image;
 const parityText = (of: MetadataImage) => ({
   ...securedText(of),
+  groupConfigs: [...of.groupConfigs],
   schemaIds: [of.schemaIds?.registryTopicId, [...(of.schemaIds?.lastIds ?? [])].sort()],
 });
 
@@ -477,6 +483,13 @@ export const formats: readonly Format[] = [
     write: () => encodeRecords(metadataCodec, schemaIdRecords),
     read: (bytes) => decodeRecords(metadataCodec, bytes),
     says: schemaIdRecords,
+    uncovered: 'all',
+  },
+  {
+    name: 'metadata-lag-and-groups-v0',
+    write: () => encodeRecords(metadataCodec, lagAndGroupRecords),
+    read: (bytes) => decodeRecords(metadataCodec, bytes),
+    says: lagAndGroupRecords,
     uncovered: 'all',
   },
   {

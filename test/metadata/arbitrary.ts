@@ -37,7 +37,7 @@ export function topicRecord(image: MetadataImage, number: number, partitions: re
 }
 
 export const formed: readonly MetadataRecord[] = [
-  { type: 'featureLevel', level: 8 },
+  { type: 'featureLevel', level: 9 },
   { type: 'clusterFormed', clusterId: uuid<ClusterId>(0xc1), nextReplicaId: 4 },
   brokerRecord(1),
   brokerRecord(2, 1, 'rack-b'),
@@ -85,7 +85,8 @@ const FOURTH = 4 as BrokerId;
 function recordFor(image: MetadataImage, choice: Choice): MetadataRecord {
   const { kind, a, b, c } = choice;
   if (kind === 25) return { type: 'brokerMachine', brokerId: ((b % 3) + 1) as BrokerId, machine: `machine-${c % 2}` };
-  if (kind > 20) return securityRecordFor(a, b, c);
+  if (kind === 26) return { type: 'groupConfigs', groupId: `group-${a % 3}`, configs: new Map(b % 3 === 0 ? [] : [['key', String(c)]]) };
+  if (kind > 20 && kind < 25) return securityRecordFor(a, b, c);
   const topics = [...image.topics.keys()].sort();
   const topicId = topics[a % Math.max(1, topics.length)];
   const broker = ((b % 3) + 1) as BrokerId;
@@ -95,6 +96,7 @@ function recordFor(image: MetadataImage, choice: Choice): MetadataRecord {
     return topicRecord(image, number + 1000 * (image.nextReplicaId % 7), partitions);
   }
   const partition = b % (image.topics.get(topicId)?.partitions.length ?? 1);
+  if (kind === 27) return { type: 'laggingReplicas', topicId, lists: [{ partition, brokers: [broker, FOURTH].slice(c % 3) }] };
   if (kind === 1) return { type: 'deleteTopic', topicId };
   if (kind === 2) return { type: 'topicConfig', topicId, key: `key-${b % 3}`, value: c % 3 === 0 ? undefined : String(c) };
   if (kind === 3) return { type: 'fenceBroker', brokerId: broker };
@@ -129,7 +131,7 @@ function recordFor(image: MetadataImage, choice: Choice): MetadataRecord {
   return { type: 'partitionLeader', topicId, partition, leader: broker, leaderEpoch: c % 20 };
 }
 
-const choice = fc.record({ kind: fc.nat(25), a: fc.nat(1000), b: fc.nat(1000), c: fc.nat(1000) });
+const choice = fc.record({ kind: fc.nat(27), a: fc.nat(1000), b: fc.nat(1000), c: fc.nat(1000) });
 const choices = (entries: number) => fc.array(fc.array(choice, { maxLength: 6 }), { maxLength: entries });
 
 /** Entries of a metadata log, each with its records. */
@@ -160,11 +162,11 @@ export function imagesOf(log: readonly (readonly MetadataRecord[])[]): MetadataI
 const LEVELS: Partial<Record<MetadataRecord['type'], number>> = {
   ...{ setTarget: 2, clearTarget: 2, replicasCommitted: 2, replicaFailed: 2 },
   ...{ brokerConfig: 3, brokerState: 3, removeBroker: 3, addPartitions: 3, setTargets: 3, setControllers: 3, controllerMembers: 3 },
-  ...{ processRoles: 3, quorumRecovered: 3, recoverPartition: 3, brokerMachine: 8 },
+  ...{ processRoles: 3, quorumRecovered: 3, recoverPartition: 3, brokerMachine: 8, laggingReplicas: 9, groupConfigs: 9 },
 };
 
 /** `branch` ensures that no two logs give a topic the same id. */
-function continued(before: MetadataRecord[][], entries: readonly Choice[][], { branch = 0, level = 8 } = {}): MetadataRecord[][] {
+function continued(before: MetadataRecord[][], entries: readonly Choice[][], { branch = 0, level = 9 } = {}): MetadataRecord[][] {
   const log = [...before];
   let image = imagesOf(log).at(-1) ?? emptyImage;
   for (const choices of entries) {

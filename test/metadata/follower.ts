@@ -8,6 +8,7 @@ export class Follower {
   readonly #topics = new Map<string, string>();
   readonly #leaders = new Map<string, string>();
   readonly #brokers = new Map<number, string>();
+  readonly #lagging = new Map<string, string>();
   readonly #replicas = new Map<string, string>();
   #configs: MetadataImage['brokerConfigs'] = new Map();
   #controllers: MetadataImage['controllers'];
@@ -35,6 +36,10 @@ export class Follower {
       expect(this.#replicas.has(keyOf(topic, partition))).toBe(true);
       this.#move(topic, partition);
     }
+    for (const topic of delta.changedLagging) {
+      expect(this.#topics.has(topic.topicId)).toBe(true);
+      for (const { partition, lagging = [] } of topic.partitions) this.#lagging.set(`${topic.topicId}-${partition}`, lagging.join());
+    }
     for (const { topic, partition } of delta.changedLeaders) {
       if (partition.leaderEpoch === 0) this.#leaders.delete(keyOf(topic, partition));
       else this.#leaders.set(keyOf(topic, partition), `${partition.leader} ${partition.leaderEpoch}`);
@@ -55,6 +60,7 @@ export class Follower {
       leaders: sorted(this.#leaders),
       brokers: [...this.#brokers].sort(),
       replicas: sorted(this.#replicas),
+      lagging: sorted(this.#lagging),
       configs: [...this.#configs].map(([brokerId, configs]) => [brokerId ?? 0, [...configs].sort()]).sort(),
       controllers: this.#controllers,
       security: securityText(this.#security),
@@ -65,7 +71,8 @@ export class Follower {
     this.#topics.set(topicId, JSON.stringify([...configs].sort()));
   }
 
-  #move(topic: TopicImage, { leader: _leader, leaderEpoch: _leaderEpoch, ...partition }: PartitionImage): void {
+  #move(topic: TopicImage, { leader: _leader, leaderEpoch: _leaderEpoch, lagging = [], ...partition }: PartitionImage): void {
+    this.#lagging.set(keyOf(topic, partition), lagging.join());
     this.#replicas.set(keyOf(topic, partition), JSON.stringify(partition, Object.keys(partition).sort().concat(NESTED)));
   }
 }

@@ -73,6 +73,7 @@ function addParts({ ground, held, membership, upkeep, security, schemas, callerC
   parts.add('expired tokens', security.tokenSweeper);
   parts.add('warnings about ACLs', security.aclWarnings);
   parts.add('reassignments', membership.reassignments);
+  parts.add('lag reports', membership.lagReports);
   parts.add('registration', membership.registration);
   parts.add('leaderships', membership.leaderships);
   parts.add('drain', membership.drain);

@@ -5,6 +5,7 @@ import type { CoordinatorTopic } from '../coordinators/topic.ts';
 import { OffsetsTopic } from '../groups/offsets-topic.ts';
 import { Drain, takesLeaderships } from '../membership/drain.ts';
 import { type HandOverOptions, handOverAll } from '../membership/hand-over.ts';
+import { LagReports } from '../membership/lag-reports.ts';
 import { Reassignments } from '../membership/reassignments.ts';
 import { Registration } from '../membership/registration.ts';
 import { topicOfTransactions } from '../transactions/coordinators.ts';
@@ -19,6 +20,7 @@ const HAND_OVER_SHARE = 0.5;
 export interface Membership {
   readonly registration: Registration;
   readonly reassignments: Reassignments;
+  readonly lagReports: LagReports;
   readonly offsetsTopic: OffsetsTopic;
   readonly transactionsTopic: CoordinatorTopic;
   /** Transfers leaderships to other brokers at shutdown. */
@@ -51,6 +53,7 @@ export function takePart(ground: Ground, { broker, coordinators, transactionCoor
   news.failedChanged = () => reassignments.changed();
   const voters = config.voters.map((voter) => voter.brokerId);
   const rooms = { controller, metadata, environment, log, voters, requestTimeoutMs: () => dynamic.now.requestTimeoutMs };
+  const lagReports = new LagReports({ ...rooms, brokerId: config.nodeId, incarnation: storage.incarnation, host: ground.host, partitions });
   const offsetsTopic = new OffsetsTopic({ ...rooms, config: () => dynamic.now.groups, isKeeper: () => coordinators.leads(0) });
   const transactionsTopic = topicOfTransactions(() => dynamic.now.transactions, {
     ...rooms,
@@ -63,7 +66,15 @@ export function takePart(ground: Ground, { broker, coordinators, transactionCoor
       log.info('broker.handed-over', { left: await handOverAll(handOver, leftMs * HAND_OVER_SHARE) });
     },
   };
-  return { registration, reassignments, offsetsTopic, transactionsTopic, leaderships, drain: new Drain({ ...handOver, metadata }) };
+  return {
+    registration,
+    reassignments,
+    lagReports,
+    offsetsTopic,
+    transactionsTopic,
+    leaderships,
+    drain: new Drain({ ...handOver, metadata }),
+  };
 }
 
 export function handOverOptions({ options, host, metadata }: Ground): HandOverOptions {

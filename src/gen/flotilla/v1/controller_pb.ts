@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/controller.proto.
  */
 export const file_flotilla_v1_controller: GenFile = /*@__PURE__*/
-  fileDesc("ChxmbG90aWxsYS92MS9jb250cm9sbGVyLnByb3RvEgtmbG90aWxsYS52MSKLAgoVUmVnaXN0ZXJCcm9rZXJSZXF1ZXN0EhEKCWJyb2tlcl9pZBgBIAEoDRIUCgxkaXJlY3RvcnlfaWQYAiABKAkSEwoLaW5jYXJuYXRpb24YAyABKAMSDAoEcmFjaxgEIAEoCRIvCglsaXN0ZW5lcnMYBSADKAsyHC5mbG90aWxsYS52MS5MaXN0ZW5lckFkZHJlc3MSFAoMcGVlcl9hZGRyZXNzGAYgASgJEisKCGZlYXR1cmVzGAcgAygLMhkuZmxvdGlsbGEudjEuRmVhdHVyZVJhbmdlEg0KBXJvbGVzGAggAygJEhIKCmNsdXN0ZXJfaWQYCSABKAkSDwoHbWFjaGluZRgKIAEoCSIwCg9MaXN0ZW5lckFkZHJlc3MSDAoEbmFtZRgBIAEoCRIPCgdhZGRyZXNzGAIgASgJIkIKDEZlYXR1cmVSYW5nZRIMCgRuYW1lGAEgASgJEhEKCW1pbl9sZXZlbBgCIAEoDRIRCgltYXhfbGV2ZWwYAyABKA0iOwoWUmVnaXN0ZXJCcm9rZXJSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yItsBChZCcm9rZXJIZWFydGJlYXRSZXF1ZXN0EhEKCWJyb2tlcl9pZBgBIAEoDRITCgtpbmNhcm5hdGlvbhgCIAEoAxItCgdsZWFkZXJzGAMgAygLMhwuZmxvdGlsbGEudjEuUGFydGl0aW9uTGVhZGVyEhAKCHN0b3BwaW5nGAQgASgIEhYKDm1ldGFkYXRhX2luZGV4GAUgASgDEhkKEW1heF9mZWF0dXJlX2xldmVsGAYgASgNEiUKBGxvYWQYByABKAsyFy5mbG90aWxsYS52MS5MZWFkZXJMb2FkImAKCkxlYWRlckxvYWQSDgoGd2VpZ2h0GAEgASgBEhIKCnBhcnRpdGlvbnMYAiABKA0SLgoIaGVhdmllc3QYAyADKAsyHC5mbG90aWxsYS52MS5QYXJ0aXRpb25XZWlnaHQiRgoPUGFydGl0aW9uV2VpZ2h0EhAKCHRvcGljX2lkGAEgASgMEhEKCXBhcnRpdGlvbhgCIAEoDRIOCgZ3ZWlnaHQYAyABKAEiXAoPUGFydGl0aW9uTGVhZGVyEhAKCHRvcGljX2lkGAEgASgMEhEKCXBhcnRpdGlvbhgCIAEoDRIOCgZsZWFkZXIYAyABKA0SFAoMbGVhZGVyX2Vwb2NoGAQgASgFIjwKF0Jyb2tlckhlYXJ0YmVhdFJlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3IiowEKFVJlcG9ydFJlcGxpY2FzUmVxdWVzdBIRCglicm9rZXJfaWQYASABKA0SEwoLaW5jYXJuYXRpb24YAiABKAMSNgoJY29tbWl0dGVkGAMgAygLMiMuZmxvdGlsbGEudjEuQ29tbWl0dGVkQ29uZmlndXJhdGlvbhIqCgZmYWlsZWQYBCADKAsyGi5mbG90aWxsYS52MS5GYWlsZWRSZXBsaWNhIqYBChZDb21taXR0ZWRDb25maWd1cmF0aW9uEhAKCHRvcGljX2lkGAEgASgMEhEKCXBhcnRpdGlvbhgCIAEoDRIUCgxsZWFkZXJfZXBvY2gYAyABKAUSDQoFaW5kZXgYBCABKAMSFAoMdGFyZ2V0X2Vwb2NoGAUgASgDEiwKBnZvdGVycxgGIAMoCzIcLmZsb3RpbGxhLnYxLlJlcGxpY2FJZGVudGl0eSJOCg9SZXBsaWNhSWRlbnRpdHkSEgoKcmVwbGljYV9pZBgBIAEoAxIRCglicm9rZXJfaWQYAiABKA0SFAoMZGlyZWN0b3J5X2lkGAMgASgJIlwKDUZhaWxlZFJlcGxpY2ESEAoIdG9waWNfaWQYASABKAwSEQoJcGFydGl0aW9uGAIgASgNEhIKCnJlcGxpY2FfaWQYAyABKAMSEgoKZ2VuZXJhdGlvbhgEIAEoDSJTChZSZXBvcnRSZXBsaWNhc1Jlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISFgoObWV0YWRhdGFfaW5kZXgYAiABKAMiFwoVRGVzY3JpYmVRdW9ydW1SZXF1ZXN0ItIBChZEZXNjcmliZVF1b3J1bVJlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISDgoGbGVhZGVyGAIgASgNEhQKDGxlYWRlcl9lcG9jaBgDIAEoAxIWCg5oaWdoX3dhdGVybWFyaxgEIAEoAxIpCgZ2b3RlcnMYBSADKAsyGS5mbG90aWxsYS52MS5RdW9ydW1NZW1iZXISLAoJb2JzZXJ2ZXJzGAYgAygLMhkuZmxvdGlsbGEudjEuUXVvcnVtTWVtYmVyIoEBCgxRdW9ydW1NZW1iZXISEQoJYnJva2VyX2lkGAEgASgNEhQKDGRpcmVjdG9yeV9pZBgCIAEoCRIWCg5sb2dfZW5kX29mZnNldBgDIAEoAxIVCg1sYXN0X2ZldGNoX21zGAQgASgDEhkKEWxhc3RfY2F1Z2h0X3VwX21zGAUgASgDIm0KFUZvbGxvd01ldGFkYXRhUmVxdWVzdBISCgpmcm9tX2luZGV4GAEgASgDEhEKCWJyb2tlcl9pZBgCIAEoDRIZChFxdW9ydW1fZ2VuZXJhdGlvbhgDIAEoDRISCgpjbHVzdGVyX2lkGAQgASgJIpsBChZGb2xsb3dNZXRhZGF0YVJlc3BvbnNlEisKB2VudHJpZXMYASADKAsyGi5mbG90aWxsYS52MS5NZXRhZGF0YUVudHJ5EhQKDGNvbW1pdF9pbmRleBgCIAEoAxISCgpjaGVja3BvaW50GAMgASgMEhgKEGNoZWNrcG9pbnRfaW5kZXgYBCABKAMSEAoIZGl2ZXJnZWQYBSABKAgiLwoNTWV0YWRhdGFFbnRyeRINCgVpbmRleBgBIAEoAxIPCgdwYXlsb2FkGAIgASgMMtgDCgpDb250cm9sbGVyElkKDlJlZ2lzdGVyQnJva2VyEiIuZmxvdGlsbGEudjEuUmVnaXN0ZXJCcm9rZXJSZXF1ZXN0GiMuZmxvdGlsbGEudjEuUmVnaXN0ZXJCcm9rZXJSZXNwb25zZRJcCg9Ccm9rZXJIZWFydGJlYXQSIy5mbG90aWxsYS52MS5Ccm9rZXJIZWFydGJlYXRSZXF1ZXN0GiQuZmxvdGlsbGEudjEuQnJva2VySGVhcnRiZWF0UmVzcG9uc2USWQoOUmVwb3J0UmVwbGljYXMSIi5mbG90aWxsYS52MS5SZXBvcnRSZXBsaWNhc1JlcXVlc3QaIy5mbG90aWxsYS52MS5SZXBvcnRSZXBsaWNhc1Jlc3BvbnNlElkKDkRlc2NyaWJlUXVvcnVtEiIuZmxvdGlsbGEudjEuRGVzY3JpYmVRdW9ydW1SZXF1ZXN0GiMuZmxvdGlsbGEudjEuRGVzY3JpYmVRdW9ydW1SZXNwb25zZRJbCg5Gb2xsb3dNZXRhZGF0YRIiLmZsb3RpbGxhLnYxLkZvbGxvd01ldGFkYXRhUmVxdWVzdBojLmZsb3RpbGxhLnYxLkZvbGxvd01ldGFkYXRhUmVzcG9uc2UwAWIGcHJvdG8z", [file_flotilla_v1_common]);
+  fileDesc("ChxmbG90aWxsYS92MS9jb250cm9sbGVyLnByb3RvEgtmbG90aWxsYS52MSKLAgoVUmVnaXN0ZXJCcm9rZXJSZXF1ZXN0EhEKCWJyb2tlcl9pZBgBIAEoDRIUCgxkaXJlY3RvcnlfaWQYAiABKAkSEwoLaW5jYXJuYXRpb24YAyABKAMSDAoEcmFjaxgEIAEoCRIvCglsaXN0ZW5lcnMYBSADKAsyHC5mbG90aWxsYS52MS5MaXN0ZW5lckFkZHJlc3MSFAoMcGVlcl9hZGRyZXNzGAYgASgJEisKCGZlYXR1cmVzGAcgAygLMhkuZmxvdGlsbGEudjEuRmVhdHVyZVJhbmdlEg0KBXJvbGVzGAggAygJEhIKCmNsdXN0ZXJfaWQYCSABKAkSDwoHbWFjaGluZRgKIAEoCSIwCg9MaXN0ZW5lckFkZHJlc3MSDAoEbmFtZRgBIAEoCRIPCgdhZGRyZXNzGAIgASgJIkIKDEZlYXR1cmVSYW5nZRIMCgRuYW1lGAEgASgJEhEKCW1pbl9sZXZlbBgCIAEoDRIRCgltYXhfbGV2ZWwYAyABKA0iOwoWUmVnaXN0ZXJCcm9rZXJSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yItsBChZCcm9rZXJIZWFydGJlYXRSZXF1ZXN0EhEKCWJyb2tlcl9pZBgBIAEoDRITCgtpbmNhcm5hdGlvbhgCIAEoAxItCgdsZWFkZXJzGAMgAygLMhwuZmxvdGlsbGEudjEuUGFydGl0aW9uTGVhZGVyEhAKCHN0b3BwaW5nGAQgASgIEhYKDm1ldGFkYXRhX2luZGV4GAUgASgDEhkKEW1heF9mZWF0dXJlX2xldmVsGAYgASgNEiUKBGxvYWQYByABKAsyFy5mbG90aWxsYS52MS5MZWFkZXJMb2FkImAKCkxlYWRlckxvYWQSDgoGd2VpZ2h0GAEgASgBEhIKCnBhcnRpdGlvbnMYAiABKA0SLgoIaGVhdmllc3QYAyADKAsyHC5mbG90aWxsYS52MS5QYXJ0aXRpb25XZWlnaHQiRgoPUGFydGl0aW9uV2VpZ2h0EhAKCHRvcGljX2lkGAEgASgMEhEKCXBhcnRpdGlvbhgCIAEoDRIOCgZ3ZWlnaHQYAyABKAEiXAoPUGFydGl0aW9uTGVhZGVyEhAKCHRvcGljX2lkGAEgASgMEhEKCXBhcnRpdGlvbhgCIAEoDRIOCgZsZWFkZXIYAyABKA0SFAoMbGVhZGVyX2Vwb2NoGAQgASgFIjwKF0Jyb2tlckhlYXJ0YmVhdFJlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3Ii0gEKFVJlcG9ydFJlcGxpY2FzUmVxdWVzdBIRCglicm9rZXJfaWQYASABKA0SEwoLaW5jYXJuYXRpb24YAiABKAMSNgoJY29tbWl0dGVkGAMgAygLMiMuZmxvdGlsbGEudjEuQ29tbWl0dGVkQ29uZmlndXJhdGlvbhIqCgZmYWlsZWQYBCADKAsyGi5mbG90aWxsYS52MS5GYWlsZWRSZXBsaWNhEi0KB2xhZ2dpbmcYBSADKAsyHC5mbG90aWxsYS52MS5MYWdnaW5nUmVwbGljYXMiXQoPTGFnZ2luZ1JlcGxpY2FzEhAKCHRvcGljX2lkGAEgASgMEhEKCXBhcnRpdGlvbhgCIAEoDRIUCgxsZWFkZXJfZXBvY2gYAyABKAUSDwoHYnJva2VycxgEIAMoDSKmAQoWQ29tbWl0dGVkQ29uZmlndXJhdGlvbhIQCgh0b3BpY19pZBgBIAEoDBIRCglwYXJ0aXRpb24YAiABKA0SFAoMbGVhZGVyX2Vwb2NoGAMgASgFEg0KBWluZGV4GAQgASgDEhQKDHRhcmdldF9lcG9jaBgFIAEoAxIsCgZ2b3RlcnMYBiADKAsyHC5mbG90aWxsYS52MS5SZXBsaWNhSWRlbnRpdHkiTgoPUmVwbGljYUlkZW50aXR5EhIKCnJlcGxpY2FfaWQYASABKAMSEQoJYnJva2VyX2lkGAIgASgNEhQKDGRpcmVjdG9yeV9pZBgDIAEoCSJcCg1GYWlsZWRSZXBsaWNhEhAKCHRvcGljX2lkGAEgASgMEhEKCXBhcnRpdGlvbhgCIAEoDRISCgpyZXBsaWNhX2lkGAMgASgDEhIKCmdlbmVyYXRpb24YBCABKA0iUwoWUmVwb3J0UmVwbGljYXNSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEhYKDm1ldGFkYXRhX2luZGV4GAIgASgDIhcKFURlc2NyaWJlUXVvcnVtUmVxdWVzdCLSAQoWRGVzY3JpYmVRdW9ydW1SZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEg4KBmxlYWRlchgCIAEoDRIUCgxsZWFkZXJfZXBvY2gYAyABKAMSFgoOaGlnaF93YXRlcm1hcmsYBCABKAMSKQoGdm90ZXJzGAUgAygLMhkuZmxvdGlsbGEudjEuUXVvcnVtTWVtYmVyEiwKCW9ic2VydmVycxgGIAMoCzIZLmZsb3RpbGxhLnYxLlF1b3J1bU1lbWJlciKBAQoMUXVvcnVtTWVtYmVyEhEKCWJyb2tlcl9pZBgBIAEoDRIUCgxkaXJlY3RvcnlfaWQYAiABKAkSFgoObG9nX2VuZF9vZmZzZXQYAyABKAMSFQoNbGFzdF9mZXRjaF9tcxgEIAEoAxIZChFsYXN0X2NhdWdodF91cF9tcxgFIAEoAyJtChVGb2xsb3dNZXRhZGF0YVJlcXVlc3QSEgoKZnJvbV9pbmRleBgBIAEoAxIRCglicm9rZXJfaWQYAiABKA0SGQoRcXVvcnVtX2dlbmVyYXRpb24YAyABKA0SEgoKY2x1c3Rlcl9pZBgEIAEoCSKbAQoWRm9sbG93TWV0YWRhdGFSZXNwb25zZRIrCgdlbnRyaWVzGAEgAygLMhouZmxvdGlsbGEudjEuTWV0YWRhdGFFbnRyeRIUCgxjb21taXRfaW5kZXgYAiABKAMSEgoKY2hlY2twb2ludBgDIAEoDBIYChBjaGVja3BvaW50X2luZGV4GAQgASgDEhAKCGRpdmVyZ2VkGAUgASgIIi8KDU1ldGFkYXRhRW50cnkSDQoFaW5kZXgYASABKAMSDwoHcGF5bG9hZBgCIAEoDDLYAwoKQ29udHJvbGxlchJZCg5SZWdpc3RlckJyb2tlchIiLmZsb3RpbGxhLnYxLlJlZ2lzdGVyQnJva2VyUmVxdWVzdBojLmZsb3RpbGxhLnYxLlJlZ2lzdGVyQnJva2VyUmVzcG9uc2USXAoPQnJva2VySGVhcnRiZWF0EiMuZmxvdGlsbGEudjEuQnJva2VySGVhcnRiZWF0UmVxdWVzdBokLmZsb3RpbGxhLnYxLkJyb2tlckhlYXJ0YmVhdFJlc3BvbnNlElkKDlJlcG9ydFJlcGxpY2FzEiIuZmxvdGlsbGEudjEuUmVwb3J0UmVwbGljYXNSZXF1ZXN0GiMuZmxvdGlsbGEudjEuUmVwb3J0UmVwbGljYXNSZXNwb25zZRJZCg5EZXNjcmliZVF1b3J1bRIiLmZsb3RpbGxhLnYxLkRlc2NyaWJlUXVvcnVtUmVxdWVzdBojLmZsb3RpbGxhLnYxLkRlc2NyaWJlUXVvcnVtUmVzcG9uc2USWwoORm9sbG93TWV0YWRhdGESIi5mbG90aWxsYS52MS5Gb2xsb3dNZXRhZGF0YVJlcXVlc3QaIy5mbG90aWxsYS52MS5Gb2xsb3dNZXRhZGF0YVJlc3BvbnNlMAFiBnByb3RvMw", [file_flotilla_v1_common]);
 
 /**
  * @generated from message flotilla.v1.RegisterBrokerRequest
@@ -340,6 +340,13 @@ export type ReportReplicasRequest = Message<"flotilla.v1.ReportReplicasRequest">
    * @generated from field: repeated flotilla.v1.FailedReplica failed = 4;
    */
   failed: FailedReplica[];
+
+  /**
+   * From feature level 9.
+   *
+   * @generated from field: repeated flotilla.v1.LaggingReplicas lagging = 5;
+   */
+  lagging: LaggingReplicas[];
 };
 
 /**
@@ -348,6 +355,42 @@ export type ReportReplicasRequest = Message<"flotilla.v1.ReportReplicasRequest">
  */
 export const ReportReplicasRequestSchema: GenMessage<ReportReplicasRequest> = /*@__PURE__*/
   messageDesc(file_flotilla_v1_controller, 9);
+
+/**
+ * The replicas of a partition that are not in sync, as its leader sees them.
+ *
+ * @generated from message flotilla.v1.LaggingReplicas
+ */
+export type LaggingReplicas = Message<"flotilla.v1.LaggingReplicas"> & {
+  /**
+   * @generated from field: bytes topic_id = 1;
+   */
+  topicId: Uint8Array;
+
+  /**
+   * @generated from field: uint32 partition = 2;
+   */
+  partition: number;
+
+  /**
+   * @generated from field: int32 leader_epoch = 3;
+   */
+  leaderEpoch: number;
+
+  /**
+   * Empty if all replicas are in sync again.
+   *
+   * @generated from field: repeated uint32 brokers = 4;
+   */
+  brokers: number[];
+};
+
+/**
+ * Describes the message flotilla.v1.LaggingReplicas.
+ * Use `create(LaggingReplicasSchema)` to create a new message.
+ */
+export const LaggingReplicasSchema: GenMessage<LaggingReplicas> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_controller, 10);
 
 /**
  * A configuration that is not joint and has no learners.
@@ -397,7 +440,7 @@ export type CommittedConfiguration = Message<"flotilla.v1.CommittedConfiguration
  * Use `create(CommittedConfigurationSchema)` to create a new message.
  */
 export const CommittedConfigurationSchema: GenMessage<CommittedConfiguration> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 10);
+  messageDesc(file_flotilla_v1_controller, 11);
 
 /**
  * @generated from message flotilla.v1.ReplicaIdentity
@@ -424,7 +467,7 @@ export type ReplicaIdentity = Message<"flotilla.v1.ReplicaIdentity"> & {
  * Use `create(ReplicaIdentitySchema)` to create a new message.
  */
 export const ReplicaIdentitySchema: GenMessage<ReplicaIdentity> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 11);
+  messageDesc(file_flotilla_v1_controller, 12);
 
 /**
  * @generated from message flotilla.v1.FailedReplica
@@ -458,7 +501,7 @@ export type FailedReplica = Message<"flotilla.v1.FailedReplica"> & {
  * Use `create(FailedReplicaSchema)` to create a new message.
  */
 export const FailedReplicaSchema: GenMessage<FailedReplica> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 12);
+  messageDesc(file_flotilla_v1_controller, 13);
 
 /**
  * @generated from message flotilla.v1.ReportReplicasResponse
@@ -482,7 +525,7 @@ export type ReportReplicasResponse = Message<"flotilla.v1.ReportReplicasResponse
  * Use `create(ReportReplicasResponseSchema)` to create a new message.
  */
 export const ReportReplicasResponseSchema: GenMessage<ReportReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 13);
+  messageDesc(file_flotilla_v1_controller, 14);
 
 /**
  * @generated from message flotilla.v1.DescribeQuorumRequest
@@ -495,7 +538,7 @@ export type DescribeQuorumRequest = Message<"flotilla.v1.DescribeQuorumRequest">
  * Use `create(DescribeQuorumRequestSchema)` to create a new message.
  */
 export const DescribeQuorumRequestSchema: GenMessage<DescribeQuorumRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 14);
+  messageDesc(file_flotilla_v1_controller, 15);
 
 /**
  * @generated from message flotilla.v1.DescribeQuorumResponse
@@ -543,7 +586,7 @@ export type DescribeQuorumResponse = Message<"flotilla.v1.DescribeQuorumResponse
  * Use `create(DescribeQuorumResponseSchema)` to create a new message.
  */
 export const DescribeQuorumResponseSchema: GenMessage<DescribeQuorumResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 15);
+  messageDesc(file_flotilla_v1_controller, 16);
 
 /**
  * @generated from message flotilla.v1.QuorumMember
@@ -588,7 +631,7 @@ export type QuorumMember = Message<"flotilla.v1.QuorumMember"> & {
  * Use `create(QuorumMemberSchema)` to create a new message.
  */
 export const QuorumMemberSchema: GenMessage<QuorumMember> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 16);
+  messageDesc(file_flotilla_v1_controller, 17);
 
 /**
  * @generated from message flotilla.v1.FollowMetadataRequest
@@ -626,7 +669,7 @@ export type FollowMetadataRequest = Message<"flotilla.v1.FollowMetadataRequest">
  * Use `create(FollowMetadataRequestSchema)` to create a new message.
  */
 export const FollowMetadataRequestSchema: GenMessage<FollowMetadataRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 17);
+  messageDesc(file_flotilla_v1_controller, 18);
 
 /**
  * @generated from message flotilla.v1.FollowMetadataResponse
@@ -667,7 +710,7 @@ export type FollowMetadataResponse = Message<"flotilla.v1.FollowMetadataResponse
  * Use `create(FollowMetadataResponseSchema)` to create a new message.
  */
 export const FollowMetadataResponseSchema: GenMessage<FollowMetadataResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 18);
+  messageDesc(file_flotilla_v1_controller, 19);
 
 /**
  * @generated from message flotilla.v1.MetadataEntry
@@ -692,7 +735,7 @@ export type MetadataEntry = Message<"flotilla.v1.MetadataEntry"> & {
  * Use `create(MetadataEntrySchema)` to create a new message.
  */
 export const MetadataEntrySchema: GenMessage<MetadataEntry> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 19);
+  messageDesc(file_flotilla_v1_controller, 20);
 
 /**
  * Calls from brokers to the metadata quorum.

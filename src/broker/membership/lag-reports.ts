@@ -1,0 +1,143 @@
+/**
+ * Tells the controller which replicas of the partitions led here are not in sync (see metadata/lagging.ts). A round compares the metadata
+ * with what the leaders see, and reports the differences, so a lost report is made up for by the next round. It looks only at partitions
+ * that lag in either view. A healthy partition is never reported.
+ */
+import type { Environment, Logger } from '../../base/environment.ts';
+import { messageOf } from '../../base/errors.ts';
+import { type BrokerId, decodeGroupKey, type TopicId } from '../../base/ids.ts';
+import type { Controller, LaggingReport } from '../../controller/types.ts';
+import type { MetadataDelta, MetadataView, PartitionImage } from '../../metadata/image.ts';
+import { sameLagging } from '../../metadata/lagging.ts';
+import { KAFKA_PARITY_LEVEL } from '../../metadata/records.ts';
+import type { RaftHost, Replica } from '../../raft/types.ts';
+import type { Partitions } from '../partition/partitions.ts';
+import { within } from '../time/deadline.ts';
+import { Rounds } from '../time/rounds.ts';
+
+const ROUND_INTERVAL_MS = 1_000;
+/** The rest follow in the next round. */
+const MAX_REPORTED_PARTITIONS = 20_000;
+
+export interface LagReportsOptions {
+  readonly brokerId: BrokerId;
+  readonly incarnation: number;
+  readonly controller: Pick<Controller, 'reportReplicas'>;
+  readonly host: Pick<RaftHost, 'degraded'>;
+  readonly partitions: Pick<Partitions, 'get'>;
+  readonly metadata: MetadataView;
+  readonly environment: Environment;
+  readonly log: Logger;
+  /** Read at each use. */
+  readonly requestTimeoutMs: () => number;
+}
+
+/** What a leader saw in one round. */
+interface Seen {
+  readonly commitIndex: number;
+  readonly inSync: readonly BrokerId[];
+}
+
+export class LagReports {
+  readonly #options: LagReportsOptions;
+  readonly #rounds: Rounds;
+  /** The partitions that have a replica here and lag in the metadata. */
+  readonly #listed = new Map<TopicId, readonly number[]>();
+  #lastRound = new Map<Replica, Seen>();
+  #lastRoundMs = 0;
+  #unsubscribe: (() => void) | undefined;
+
+  constructor(options: LagReportsOptions) {
+    this.#options = options;
+    this.#rounds = new Rounds(
+      options.environment,
+      () => ROUND_INTERVAL_MS,
+      () => this.#round(),
+    );
+  }
+
+  start(): void {
+    this.#unsubscribe = this.#options.metadata.subscribe((delta) => this.#follow(delta));
+    this.#rounds.start();
+  }
+
+  stop(): Promise<void> {
+    this.#unsubscribe?.();
+    return this.#rounds.stop();
+  }
+
+  #follow({ createdTopics, changedLagging, changedReplicas, deletedTopics }: MetadataDelta): void {
+    const isHere = ({ brokerId }: { readonly brokerId: BrokerId }) => brokerId === this.#options.brokerId;
+    for (const { topicId } of deletedTopics) this.#listed.delete(topicId);
+    for (const { topicId, partitions } of new Set([...createdTopics, ...changedLagging, ...changedReplicas.map(({ topic }) => topic)])) {
+      const listed = partitions.filter(({ lagging, replicas }) => lagging !== undefined && replicas.some(isHere));
+      const numbers = listed.map(({ partition }) => partition);
+      if (numbers.length === 0) this.#listed.delete(topicId);
+      else this.#listed.set(topicId, numbers);
+    }
+  }
+
+  async #round(): Promise<void> {
+    const { brokerId, incarnation, controller, metadata, environment, log, requestTimeoutMs } = this.#options;
+    if (metadata.image.featureLevel < KAFKA_PARITY_LEVEL) return;
+    const lagging = this.#differences().slice(0, MAX_REPORTED_PARTITIONS);
+    if (lagging.length === 0) return;
+    try {
+      await within(environment, requestTimeoutMs(), this.#rounds.signal, 'reporting replicas to the controller', async (signal) => {
+        const { index } = await controller.reportReplicas({ brokerId, incarnation, committed: [], failed: [], lagging }, signal);
+        await metadata.reached(index, signal);
+      });
+    } catch (error) {
+      if (!this.#rounds.signal.aborted) log.debug('replicas.report-failed', { error: messageOf(error) });
+    }
+    // A slow report leaves the commit indexes too old to show that a replica has caught up.
+    if (environment.monotonicMs() - this.#lastRoundMs > ROUND_INTERVAL_MS) this.#lastRound.clear();
+  }
+
+  #differences(): LaggingReport[] {
+    const { brokerId, host, partitions, metadata, environment } = this.#options;
+    const { topics, brokers } = metadata.image;
+    // The metadata lists a fenced broker's replicas until it returns, whatever their leaders say.
+    const isFenced = (id: BrokerId) => brokers.get(id)?.fenced === true;
+    const round = new Map<Replica, Seen>();
+    const reports: LaggingReport[] = [];
+    const look = (topicId: TopicId, image: PartitionImage | undefined) => {
+      if (image?.leader !== brokerId) return;
+      const { partition, leaderEpoch } = image;
+      const replica = partitions.get(topicId, partition)?.replica;
+      if (!replica?.leadership.ready || replica.leadership.term !== leaderEpoch || round.has(replica)) return;
+      const now = { commitIndex: replica.commitIndex, inSync: replica.inSync() };
+      round.set(replica, now);
+      const lagging = laggingOf(replica, image, now, this.#lastRound.get(replica), isFenced);
+      if (!sameLagging(image, { lagging })) reports.push({ topicId, partition, leaderEpoch, brokers: lagging });
+    };
+    for (const { group } of host.degraded(isFenced)) {
+      const { topicId, partition } = decodeGroupKey(group);
+      look(topicId, topics.get(topicId)?.partitions[partition]);
+    }
+    for (const [topicId, listed] of this.#listed) {
+      const images = topics.get(topicId)?.partitions ?? [];
+      for (const partition of listed) if (images[partition]?.lagging?.every(isFenced) === false) look(topicId, images[partition]);
+    }
+    this.#lastRound = round;
+    this.#lastRoundMs = environment.monotonicMs();
+    return reports;
+  }
+}
+
+/**
+ * A replica falls out if it was not in sync in two rounds, because a new leader needs a moment to hear from its followers. It returns once
+ * it has all that was committed in the last round. Under load it would rarely have all that is committed now.
+ */
+function laggingOf(
+  replica: Replica,
+  { replicas, lagging = [] }: PartitionImage,
+  now: Seen,
+  last: Seen | undefined,
+  isFenced: (brokerId: BrokerId) => boolean,
+): BrokerId[] {
+  const caughtUp = replica.inSync((last ?? now).commitIndex);
+  const lags = (id: BrokerId) =>
+    lagging.includes(id) ? isFenced(id) || !caughtUp.includes(id) : last?.inSync.includes(id) === false && !now.inSync.includes(id);
+  return [...new Set(replicas.map(({ brokerId }) => brokerId))].filter(lags).sort((a, b) => a - b);
+}

@@ -1,0 +1,23 @@
+/** Records the lagging replicas that partition leaders report. See metadata/lagging.ts. */
+import type { TopicId } from '../base/ids.ts';
+import type { MetadataImage } from '../metadata/image.ts';
+import { type LaggingList, type LaggingRecord, withLagging } from '../metadata/lagging.ts';
+import { KAFKA_PARITY_LEVEL } from '../metadata/records.ts';
+import type { ReplicaReport } from './types.ts';
+
+/** Ignores what a former leader reports. A fenced broker keeps lagging, because it may be behind when it returns. */
+export function laggingRecords(image: MetadataImage, { brokerId, lagging = [] }: ReplicaReport): LaggingRecord[] {
+  if (image.featureLevel < KAFKA_PARITY_LEVEL) return [];
+  const byTopic = new Map<TopicId, LaggingList[]>();
+  for (const { topicId, partition, leaderEpoch, brokers } of lagging) {
+    const known = image.topics.get(topicId)?.partitions[partition];
+    if (known?.leader !== brokerId || known.leaderEpoch !== leaderEpoch) continue;
+    const fenced = known.lagging?.filter((id) => image.brokers.get(id)?.fenced === true) ?? [];
+    const next = withLagging(known, [...brokers, ...fenced]);
+    if (next === known) continue;
+    const lists = byTopic.get(topicId) ?? [];
+    byTopic.set(topicId, lists);
+    lists.push({ partition, brokers: next.lagging ?? [] });
+  }
+  return Array.from(byTopic, ([topicId, lists]) => ({ type: 'laggingReplicas', topicId, lists }));
+}

@@ -1,0 +1,77 @@
+/**
+ * The replicas that are not in sync, so that every broker can tell Kafka's clients. The lists are for display only: no election, commit or
+ * repair reads them. A partition's leader reports its list. All replicas of a broker that is fenced or has restarted lag without a report,
+ * so they are never shown as in sync before their leaders have heard from them.
+ *
+ * `lists` are: varint partitions, for each: varint partition, varint brokers, for each: varint brokerId.
+ * The record: uuid topicId, lists. In a checkpoint, each topic ends with its lists that are not empty.
+ */
+import type { BrokerId, TopicId } from '../base/ids.ts';
+import type { BodyCodecs, ByteReader, ByteWriter } from '../rsm/codec.ts';
+import type { PartitionImage } from './image.ts';
+
+export interface LaggingList {
+  readonly partition: number;
+  readonly brokers: readonly BrokerId[];
+}
+
+/** Replaces the lists of some partitions of a topic. */
+export interface LaggingRecord {
+  readonly type: 'laggingReplicas';
+  readonly topicId: TopicId;
+  readonly lists: readonly LaggingList[];
+}
+
+export const laggingBodies: BodyCodecs<LaggingRecord> = {
+  laggingReplicas: {
+    number: 37,
+    write: (w, r) => writeLists(w.uuid(r.topicId), r.lists),
+    read: (r) => ({ type: 'laggingReplicas', topicId: r.uuid() as TopicId, lists: readLists(r) }),
+  },
+};
+
+/** Ignores brokers that have no replica of the partition. Returns the same partition if nothing changes. */
+export function withLagging(partition: PartitionImage, brokers: readonly BrokerId[]): PartitionImage {
+  const lagging = [...new Set(brokers)].filter((id) => partition.replicas.some(({ brokerId }) => brokerId === id)).sort((a, b) => a - b);
+  if (sameLagging(partition, { lagging })) return partition;
+  const { lagging: _before, ...rest } = partition;
+  return lagging.length === 0 ? rest : { ...rest, lagging };
+}
+
+/** The partition after a broker was fenced or has restarted. A sole replica has no leader to lag behind. */
+export function withoutBroker(partition: PartitionImage, away: BrokerId): PartitionImage {
+  const { replicas, lagging } = partition;
+  if (replicas.length === 1 || !replicas.some(({ brokerId }) => brokerId === away)) return partition;
+  return withLagging(partition, [...(lagging ?? []), away]);
+}
+
+export function sameLagging({ lagging: a }: Pick<PartitionImage, 'lagging'>, { lagging: b }: Pick<PartitionImage, 'lagging'>): boolean {
+  return (a?.length ?? 0) === (b?.length ?? 0) && (a?.every((brokerId, at) => brokerId === b?.[at]) ?? true);
+}
+
+export function writeLagging(w: ByteWriter, partitions: readonly PartitionImage[]): void {
+  const lists: LaggingList[] = [];
+  for (const { partition, lagging } of partitions) if (lagging !== undefined) lists.push({ partition, brokers: lagging });
+  writeLists(w, lists);
+}
+
+/** Returns the partitions with their lists. */
+export function readLagging(r: ByteReader, partitions: readonly PartitionImage[]): PartitionImage[] {
+  const lists = new Map(readLists(r).map(({ partition, brokers }) => [partition, brokers]));
+  return partitions.map((each) => (lists.has(each.partition) ? withLagging(each, lists.get(each.partition) ?? []) : each));
+}
+
+function writeLists(w: ByteWriter, lists: readonly LaggingList[]): void {
+  w.varint(lists.length);
+  for (const { partition, brokers } of lists) {
+    w.varint(partition).varint(brokers.length);
+    for (const brokerId of brokers) w.varint(brokerId);
+  }
+}
+
+function readLists(r: ByteReader): LaggingList[] {
+  return Array.from({ length: r.count(2) }, () => ({
+    partition: r.varint(),
+    brokers: Array.from({ length: r.count(1) }, () => r.varint() as BrokerId),
+  }));
+}
