@@ -8,13 +8,17 @@
  *   --pairs N        number of pairs (default 10)
  *   --megabytes N    MB produced per turn (default 32)
  *   --records N      records sent one at a time per turn (default 400)
+ *   --data NAME      the records to produce: flights (88 bytes), documents (1 KiB of JSON) or random (default)
+ *   --compression C  the producer's compression (default none)
  *   --json           print one object at the end
  */
 import { parseArgs } from 'node:util';
-import { type Client, connect, type Producer } from '../src/client/index.ts';
+import { must } from '../src/base/assert.ts';
+import { type Client, connect, type Producer, type ProducerOptions } from '../src/client/index.ts';
+import { dataSets } from './compression/data.ts';
 import { DevCluster } from './dev-cluster.ts';
 import { Figures, median, sum } from './figures.ts';
-import { makeTopic, measureLatency, measureProduce, RECORD_BYTES } from './measures.ts';
+import { makeTopic, measureLatency, RECORD_BYTES } from './measures.ts';
 
 const BROKERS = [1, 2, 3];
 const TURNS = 10;
@@ -28,12 +32,27 @@ const { values } = parseArgs({
     pairs: { type: 'string', default: '10' },
     megabytes: { type: 'string', default: '32' },
     records: { type: 'string', default: '400' },
+    data: { type: 'string', default: 'random' },
+    compression: { type: 'string', default: 'none' },
     json: { type: 'boolean', default: false },
   },
 });
 if (values.beside === undefined) throw new Error('Name the checkout to compare with: --beside DIRECTORY.');
 const turnBytes = Number(values.megabytes) * 1e6;
 const turnRecords = Number(values.records);
+const data = must(
+  (await dataSets()).find(({ name }) => name === values.data),
+  '--data must name a data set',
+);
+const compression = values.compression as ProducerOptions['compression'];
+
+/** Produces the data set in a loop, until its values add up to `bytes`. */
+async function produce(client: Client, bytes: number): Promise<void> {
+  await using producer = client.producer({ compression });
+  for (let sent = 0; sent * data.valueBytes < bytes; await producer.ready())
+    for (const end = sent + 256; sent < end; sent++) producer.enqueue('load', must(data.records[sent % data.records.length], 'a record'));
+  await producer.flush();
+}
 
 /** A fresh cluster, and the CPU seconds that its brokers have used in total. */
 class Measured implements AsyncDisposable {
@@ -41,7 +60,7 @@ class Measured implements AsyncDisposable {
   readonly #client: Client;
   readonly #producer: Producer;
   readonly #value = new Uint8Array(RECORD_BYTES);
-  #produce = { seconds: 0, bytes: 0 };
+  #produce = { seconds: 0, bytes: 0, elapsedMs: 0 };
   #single = { seconds: 0, records: 0 };
 
   private constructor(cluster: DevCluster, client: Client) {
@@ -54,7 +73,7 @@ class Measured implements AsyncDisposable {
     const cluster = await DevCluster.start({ quiet: true, ...(root !== undefined && { root }) });
     const client = await connect({ bootstrap: cluster.bootstrap });
     for (const topic of ['load', 'single']) await makeTopic(client, topic);
-    await measureProduce(client, 'load', { bytes: WARM_BYTES });
+    await produce(client, WARM_BYTES);
     await measureLatency(client, 'single', WARM_RECORDS);
     return new Measured(cluster, client);
   }
@@ -63,14 +82,20 @@ class Measured implements AsyncDisposable {
     return (this.#produce.seconds / this.#produce.bytes) * 1e9;
   }
 
+  get megabytesPerSecond(): number {
+    return this.#produce.bytes / 1e3 / this.#produce.elapsedMs;
+  }
+
   get perRecord(): number {
     return this.#single.seconds / this.#single.records;
   }
 
   async produce(): Promise<void> {
     const before = this.#cpuSeconds();
-    const { records } = await measureProduce(this.#client, 'load', { bytes: turnBytes });
-    this.#produce.bytes += records * RECORD_BYTES;
+    const sinceMs = performance.now();
+    await produce(this.#client, turnBytes);
+    this.#produce.elapsedMs += performance.now() - sinceMs;
+    this.#produce.bytes += turnBytes;
     this.#produce.seconds += this.#cpuSeconds() - before;
   }
 
@@ -113,5 +138,9 @@ figures.note('per GB, beside the other (median of pairs)', median(pairs.map(({ o
 figures.note(
   'per single record, beside the other (median of pairs)',
   median(pairs.map(({ own, other }) => own.perRecord / other.perRecord)),
+);
+figures.note(
+  'produce rate, beside the other (median of pairs)',
+  median(pairs.map(({ own, other }) => own.megabytesPerSecond / other.megabytesPerSecond)),
 );
 figures.end();
