@@ -24,6 +24,8 @@ export function batchOf(chunks: readonly Uint8Array[] | null, version: number, b
   }
   if (records.length <= BATCH_HEADER_BYTES) return records;
   if (batchSize(records) < records.length) throw invalid('has several record batches for a partition. Send one in each request');
+  // The request is whole, so the producer cut the batch. It would send the same bytes again after CORRUPT_MESSAGE.
+  if (batchSize(records) > records.length) throw invalid('has only a part of a record batch. Send a whole one');
   const codec = (records[BatchField.attributes + 1] as number) & BatchAttribute.compressionMask;
   if (codec === CompressionCodec.zstd && version < ZSTD_SINCE)
     throw new FlotillaError(

@@ -57,11 +57,10 @@ describe('a topic', () => {
     await world.refused(createTopic({ replicas: 4 }), 'INVALID_REPLICATION_FACTOR', /4 needs 4 live brokers, but there are 3/);
   });
 
-  it('cannot allow batches that are too large for a write-ahead log file', async () => {
-    const create = (bytes: string) => world.createTopic('large', { 'max.message.bytes': bytes });
-    await world.refused(create('8388609'), 'INVALID_CONFIG', /more than 8388608, half of the brokers' flotilla\.wal\.file\.bytes/);
-    const large = await create('8388608');
-    const producer = world.client.producer({ maxBatchBytes: 8 << 20 });
+  it('takes no batch that is too large for a write-ahead log file, whatever its max.message.bytes', async () => {
+    const large = await world.createTopic('large', { 'max.message.bytes': '20000000' });
+    const producer = world.client.producer({ maxBatchBytes: 16 << 20 });
+    await world.refused(producer.send('large', { value: 'x'.repeat(8 << 20) }), 'MESSAGE_TOO_LARGE', /at most 8388608/);
     const value = 'x'.repeat((8 << 20) - 200);
     await world.settle(producer.send('large', { value }));
     await world.settle(producer.close());

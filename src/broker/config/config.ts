@@ -40,6 +40,7 @@ export interface TopicConfig {
   readonly maxMessageBytes: number;
   /** The upper limit for maxMessageBytes. A larger setting counts as this. */
   readonly largestBatchBytes: number;
+  readonly maxDecompressedMessageBytes: number;
   readonly segmentBytes: number;
   readonly segmentMs: number;
   /** -1 means no limit. */
@@ -190,6 +191,7 @@ export function validateTopicConfig(configs: ReadonlyMap<string, string>, defaul
     ...defaults,
     minInsyncReplicas: (value('min.insync.replicas') as number | undefined) ?? defaults.minInsyncReplicas,
     maxMessageBytes: Math.min(maxMessageBytes, defaults.largestBatchBytes),
+    maxDecompressedMessageBytes: (value('max.decompressed.message.bytes') as number | undefined) ?? defaults.maxDecompressedMessageBytes,
     segmentBytes: (value('segment.bytes') as number | undefined) ?? defaults.segmentBytes,
     segmentMs: (value('segment.ms') as number | undefined) ?? defaults.segmentMs,
     retentionMs: (value('retention.ms') as number | undefined) ?? defaults.retentionMs,
@@ -416,6 +418,7 @@ function topicDefaults(values: Values): TopicConfig {
     minInsyncReplicas: number('min.insync.replicas'),
     maxMessageBytes: Math.min(number('message.max.bytes'), largestBatchBytes),
     largestBatchBytes,
+    maxDecompressedMessageBytes: number('max.decompressed.message.bytes'),
     segmentBytes: number('log.segment.bytes'),
     segmentMs: values.milliseconds('log.roll'),
     retentionMs: values.milliseconds('log.retention'),

@@ -185,16 +185,6 @@ export const idleTopicKeys: readonly IdleTopicKey[] = [
     noEffect: NOT_TIERED,
   },
   {
-    key: 'max.decompressed.message.bytes',
-    type: 'bytes',
-    default: '2147483639',
-    min: 1,
-    max: 2_147_483_639,
-    dynamic,
-    doc: 'Maximum size in bytes of a record before compression.',
-    noEffect: 'Brokers apply the same decompression limit to all topics.',
-  },
-  {
     ...flag,
     key: 'errors.deadletterqueue.group.enable',
     doc: 'Whether share groups may write dead letters to this topic.',

@@ -17,6 +17,8 @@ const INT32_MAX = 2_147_483_647;
 const GIB = 2 ** 30;
 const MIB = 1024 * 1024;
 const MAX_REPLICAS = 255;
+/** Kafka's limit, which is the size of Java's largest array. */
+const MAX_RECORD_BYTES = INT32_MAX - 8;
 
 /** Stands for "no limit", like Kafka's Long.MAX_VALUE. It is the largest integer that a number holds exactly. */
 const UNBOUNDED = Number.MAX_SAFE_INTEGER;
@@ -164,6 +166,15 @@ export const brokerKeys = [
     isBound: true,
     dynamic: true,
     doc: 'Maximum size in bytes of a record batch, after compression. A value above 32 MiB, or above half of flotilla.wal.file.bytes, counts as that limit.',
+  },
+  {
+    key: 'max.decompressed.message.bytes',
+    type: 'bytes',
+    default: String(MAX_RECORD_BYTES),
+    min: 1,
+    max: MAX_RECORD_BYTES,
+    dynamic: true,
+    doc: 'Maximum size in bytes of one record of a compressed batch, after decompression. The whole batch may decompress to at most 256 MiB.',
   },
   {
     key: 'log.segment.bytes',
@@ -570,6 +581,7 @@ export type BrokerKey = (typeof brokerKeys)[number]['key'];
 export const topicKeys = [
   { broker: 'min.insync.replicas', key: 'min.insync.replicas', type: 'int', min: 1, max: MAX_REPLICAS },
   { broker: 'message.max.bytes', key: 'max.message.bytes', type: 'bytes', min: 61, max: 32 * MIB, isBound: true },
+  { broker: 'max.decompressed.message.bytes', key: 'max.decompressed.message.bytes', type: 'bytes', min: 1, max: MAX_RECORD_BYTES },
   { broker: 'log.segment.bytes', key: 'segment.bytes', type: 'bytes', min: 14, max: INT32_MAX },
   { broker: 'log.roll.ms', key: 'segment.ms', type: 'duration', min: 1 },
   { broker: 'log.retention.ms', key: 'retention.ms', type: 'duration', min: -1 },

@@ -1,7 +1,7 @@
 /** The checks on a batch that do not depend on the content of the partition's log. */
 import type { Inspection } from '../../base/compute.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { hasLogAppendTime, maxTimestampOf, stampMaxTimestamp } from '../../record/batch.ts';
+import { hasLogAppendTime, isCompressedBatch, maxTimestampOf, stampMaxTimestamp } from '../../record/batch.ts';
 import type { BatchHeader, Crc32c } from '../../record/types.ts';
 import type { TopicConfig } from '../config/config.ts';
 import { RefusedRecordsError } from './refused-records.ts';
@@ -34,10 +34,16 @@ export function checkKind(header: BatchHeader, acks: Acks, hasTransactionalId: b
 
 /** Checks the records against the topic's settings. Errors: INVALID_RECORD, INVALID_TIMESTAMP. */
 export function checkRecords(batch: Uint8Array, inspection: Inspection, nowMs: number, config: TopicConfig, topic: string): void {
-  const { keyless } = inspection;
+  const { keyless, largestRecordBytes } = inspection;
   if (config.timestampType !== 'LogAppendTime') checkTimestamps(inspection, nowMs, config);
   else if (hasLogAppendTime(batch))
     throw new FlotillaError('INVALID_TIMESTAMP', 'The record batch claims LogAppendTime, which only a broker sets. Clear attribute bit 3.');
+  if (largestRecordBytes > config.maxDecompressedMessageBytes && isCompressedBatch(batch)) {
+    throw new FlotillaError(
+      'INVALID_RECORD',
+      `A record has ${largestRecordBytes} bytes decompressed, but max.decompressed.message.bytes=${config.maxDecompressedMessageBytes}. Send smaller records or raise the limit.`,
+    );
+  }
   if (config.compacts && keyless.length > 0) {
     throw new RefusedRecordsError(
       `Topic ${topic} is compacted (cleanup.policy), so it keeps the newest record of each key. Give every record a key, or alter cleanup.policy.`,

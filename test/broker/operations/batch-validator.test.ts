@@ -119,6 +119,15 @@ it('refuses a large batch without keys for a compacted topic', async () => {
   await expect(sent).rejects.toMatchObject({ code: 'INVALID_RECORD', records: expect.arrayContaining([0, 1]) });
 });
 
+it('refuses a compressed record above max.decompressed.message.bytes', async () => {
+  // Such a record has 8 bytes besides its value.
+  partition.configure({ ...defaults, maxDecompressedMessageBytes: 108 });
+  expect(await send(gzipped('b', new Uint8Array(101)))).toBe('INVALID_RECORD');
+  void send(gzipped('a', new Uint8Array(100)));
+  void send(batch(1, { value: 'v'.repeat(200) }));
+  expect(keys()).toEqual(['a', '']);
+});
+
 it('stores every odd batch that it takes so that each record has its own offset and its time', async () => {
   const odd = oddBatches(1_000_000);
   const produce = async (bytes: Uint8Array) => validator.produce(partition, bytes, options);

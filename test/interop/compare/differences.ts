@@ -129,13 +129,6 @@ export const differences: readonly Difference[] = [
     reason: 'A successful result has no message.',
   },
   {
-    api: 'Produce',
-    path: '*.errorCode',
-    kafka: '87',
-    flotilla: '2',
-    reason: 'A truncated batch gets CORRUPT_MESSAGE, which producers retry. Kafka returns INVALID_RECORD.',
-  },
-  {
     api: 'Fetch',
     path: '*.abortedTransactions',
     kafka: 'none',
