@@ -1,4 +1,4 @@
-/** Connects the SDK's client for the command line: with all codecs, no log except for long waits, and errors that refer to flags. */
+/** Connects the SDK's client for the command line: with all codecs, no log except for waits and skips, and errors that refer to flags. */
 import { silentLogger } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { connect } from '../client/connect.ts';
@@ -21,12 +21,12 @@ export async function connectCluster(
   }
 }
 
-/** Commands print their own messages, but only the client knows why it keeps retrying. */
+/** Commands print their own messages, but only the client knows why it keeps retrying, and what it skips. */
 export function waitLogger(tell: (text: string) => void): ClientLogger {
   return {
     ...silentLogger,
     warn: (event, fields) => {
-      if (event === 'operation.stalled') tell(String(fields?.['advice']));
+      if (event === 'operation.stalled' || event === 'batch.skipped') tell(String(fields?.['advice']));
     },
     info: (event, fields) => {
       if (event === 'operation.resumed') tell(`The wait is over: ${fields?.['operation']}.`);

@@ -51,6 +51,7 @@ export type { CallOptions } from './cluster/calls.ts';
 export { IncompatibleSchemaError, type SchemaDifference } from './cluster/registry.ts';
 export { connect } from './connect.ts';
 export type { ClientOptions, ConnectOptions } from './connect-options.ts';
+export { UnreadableBatchError } from './consumer/batch-decoder.ts';
 export type { Consumer } from './consumer/consumer.ts';
 export type { ConsumedBatch, ConsumerRecord } from './consumer/fetch-buffer.ts';
 export { type FetchOptions, OffsetOutOfRangeError } from './consumer/fetcher.ts';

@@ -10,7 +10,8 @@ import { FlotillaError } from '../base/errors.ts';
 import { AbortedRanges } from './aborted-ranges.ts';
 import { checkCrc, decodeBatch, readBatchHeader, splitBatches } from './batch.ts';
 import { cleanBatch } from './clean.ts';
-import { type Codecs, inspectBatch, MAX_DECOMPRESSED_BYTES } from './inspection.ts';
+import { MAX_DECOMPRESSED_BYTES } from './compression.ts';
+import { type Codecs, inspectBatch } from './inspection.ts';
 import { OffsetMap } from './offset-map.ts';
 import type { BatchHeader, Record } from './types.ts';
 

@@ -10,6 +10,9 @@ const remedies: Readonly<Record<CompressionName, string>> = {
   zstd: 'It comes with Node 22.15 and later. Run a newer Node.',
 };
 
+/** The largest size of a batch's records once they are decompressed. Brokers refuse larger batches, and the SDK reads up to this size. */
+export const MAX_DECOMPRESSED_BYTES = 256 << 20;
+
 /** A codec that can only decompress. */
 export type Decompression = Pick<Compression, 'name' | 'decompress'>;
 

@@ -11,9 +11,6 @@ import { isSingleFrame } from './framing.ts';
 import type { BatchHeader, CompressionName, Crc32c } from './types.ts';
 import { VarintReader, varintSize, writeVarint } from './varint.ts';
 
-/** The largest size of a batch's records once they are decompressed. Brokers refuse larger batches, and the SDK reads up to this size. */
-export const MAX_DECOMPRESSED_BYTES = 256 << 20;
-
 /** An inspection lists at most this many records without a key. */
 const MAX_KEYLESS = 100;
 /** Renumbering makes a record longer by at most this: four bytes in its offset delta, and one in its length. */

@@ -162,6 +162,7 @@ export function defineConsume(program: Command, choose: Choose): void {
         .choices(value.ISOLATIONS)
         .argParser(value.isolation),
     )
+    .option('--skip-unreadable', 'Steps over batches whose records cannot be decoded, and names them on stderr')
     .option('--rack <name>', 'Reads from replicas in this rack (broker.rack) if they are caught up, otherwise from the leaders')
     .option('--schema', 'Decodes keys and values that refer to a registered schema, and prints them as JSON')
     .addOption(format().default('value'))

@@ -26,6 +26,7 @@ export interface ConsumeOptions {
   readonly isolation?: Isolation;
   readonly rack?: string;
   readonly schema?: boolean;
+  readonly skipUnreadable?: boolean;
 }
 
 /** Prints a record. */
@@ -60,6 +61,7 @@ export async function consume(session: Session, topic: string, options: ConsumeO
     until: options.untilEnd === true ? 'end' : undefined,
     isolation: options.isolation,
     rack: options.rack,
+    skipUnreadable: options.skipUnreadable,
     signal: session.signal,
   });
   try {
@@ -87,7 +89,7 @@ function printer(session: Session, client: Client, options: ConsumeOptions): Pri
 
 /** Consumes as a member of a group. Printed records are committed, even after Ctrl-C, and the other members then take over immediately. */
 async function consumeAsMember(session: Session, topic: string, options: ConsumeOptions & { readonly group: string }): Promise<void> {
-  const { group, from = 'beginning', partition, untilEnd, max, isolation } = options;
+  const { group, from = 'beginning', partition, untilEnd, max, isolation, skipUnreadable } = options;
   if (partition !== undefined) throw new UsageError('A group assigns partitions to its members itself. Leave out --partition or --group.');
   if (typeof from === 'object' && 'offset' in from) {
     throw new UsageError(
@@ -97,7 +99,7 @@ async function consumeAsMember(session: Session, topic: string, options: Consume
   await using client = await session.connect();
   const chosen = await choosePartitions(client, topic, undefined, session.call);
   const ends = untilEnd === true ? await rangesOf(session, client, chosen, from, isolation) : undefined;
-  await using subscription = client.subscribe(topic, { group, from, isolation, clientId: 'flotilla consume' });
+  await using subscription = client.subscribe(topic, { group, from, isolation, skipUnreadable, clientId: 'flotilla consume' });
   const stop = () => subscription.stop();
   session.signal.addEventListener('abort', stop, { once: true });
   if (session.signal.aborted) return;

@@ -56,8 +56,8 @@ export class Consumer<Received = ConsumerRecord> implements AsyncIterable<Receiv
   /**
    * Iterates over the records. If the topic has types, keys and values are decoded. Otherwise they are views into the receive buffer, so
    * copy any that you keep for long.
-   * @throws {@link OffsetOutOfRangeError}; FlotillaError UNKNOWN_TOPIC_OR_PARTITION, CORRUPT_MESSAGE, UNSUPPORTED_COMPRESSION_TYPE,
-   *   ABORTED, NETWORK_EXCEPTION (the brokers advertise addresses that this client cannot reach)
+   * @throws {@link OffsetOutOfRangeError}; {@link UnreadableBatchError}; FlotillaError UNKNOWN_TOPIC_OR_PARTITION, CORRUPT_MESSAGE,
+   *   UNSUPPORTED_COMPRESSION_TYPE, ABORTED, NETWORK_EXCEPTION (the brokers advertise addresses that this client cannot reach)
    */
   [Symbol.asyncIterator](): AsyncIterator<Received> {
     return this.#fetcher.iterate(

@@ -1,9 +1,9 @@
 import type { AbortedTransaction } from '../../gen/flotilla/v1/data_pb.ts';
-import { type DecodeOptions, decodeBatch, readBatchHeader, splitBatches } from '../../record/batch.ts';
+import { readBatchHeader, splitBatches } from '../../record/batch.ts';
 import type { BatchHeader, Record, RecordHeader } from '../../record/types.ts';
-import type { Codecs } from '../cluster/cluster.ts';
 import type { Counts } from '../telemetry/statistics.ts';
 import { AbortedFilter } from './aborted-filter.ts';
+import type { BatchDecoder } from './batch-decoder.ts';
 import type { FetchStream } from './fetch-stream.ts';
 import type { FetchedPartition } from './fetched-partition.ts';
 
@@ -29,9 +29,6 @@ export interface ConsumedBatch {
   /** The batch's records, starting at the consumer's position. Each access decodes them again. */
   readonly records: readonly Record[];
 }
-
-/** The maximum decompressed size of one batch. */
-export const MAX_DECOMPRESSED_BYTES = 256 << 20;
 
 interface Chunk {
   readonly partition: FetchedPartition;
@@ -71,16 +68,16 @@ export class UndecodedBatch implements ConsumedBatch {
   readonly bytes: Uint8Array;
   readonly #source: FetchedPartition;
   readonly #from: number;
-  readonly #options: DecodeOptions;
+  readonly #decoder: BatchDecoder;
 
-  constructor(source: FetchedPartition, bytes: Uint8Array, header: BatchHeader, options: DecodeOptions) {
+  constructor(source: FetchedPartition, bytes: Uint8Array, header: BatchHeader, decoder: BatchDecoder) {
     this.topic = source.topic;
     this.partition = source.partition;
     this.header = header;
     this.bytes = bytes;
     this.#source = source;
     this.#from = source.position;
-    this.#options = options;
+    this.#decoder = decoder;
   }
 
   /** @internal */
@@ -94,7 +91,7 @@ export class UndecodedBatch implements ConsumedBatch {
   }
 
   get records(): readonly Record[] {
-    return decodeFrom(this.#from, this.bytes, this.header, this.#options);
+    return this.#decoder.recordsFrom(this.#from, this, this.bytes, this.header);
   }
 }
 
@@ -103,18 +100,11 @@ export function consumerRecord({ topic, partition }: FetchedPartition, { offset,
   return { topic, partition, offset, timestamp, key, value, headers };
 }
 
-/** Decodes the records of a batch, starting at `position`. */
-function decodeFrom(position: number, bytes: Uint8Array, header: BatchHeader, options: DecodeOptions): readonly Record[] {
-  const records = decodeBatch(bytes, options, header);
-  const first = records[0];
-  return first === undefined || first.offset >= position ? records : records.filter(({ offset }) => offset >= position);
-}
-
 /** Holds received data that is not yet delivered, in arrival order. Each batch is decoded when the reader reaches it. */
 export class FetchBuffer {
   /** Undefined if no topic uses a schema registry serde. */
   gate: BatchGate | undefined;
-  readonly #options: DecodeOptions;
+  readonly #decoder: BatchDecoder;
   readonly #counts: Counts;
   #chunks: Chunk[] = [];
   #head = 0;
@@ -122,9 +112,9 @@ export class FetchBuffer {
   #records: readonly Record[] = [];
   #record = 0;
 
-  constructor({ compression, crc32c, maxDecompressedBytes = MAX_DECOMPRESSED_BYTES }: Codecs, checkCrcs: boolean, counts: Counts) {
+  constructor(decoder: BatchDecoder, counts: Counts) {
+    this.#decoder = decoder;
     this.#counts = counts;
-    this.#options = { compression, maxBytes: maxDecompressedBytes, crc32c: checkCrcs ? crc32c : undefined };
   }
 
   add(
@@ -156,7 +146,7 @@ export class FetchBuffer {
       const found = this.#nextBatch();
       if (found === undefined || this.gate?.isWaiting) return undefined;
       const { chunk, bytes, header } = found;
-      const decoded = decodeFrom(chunk.partition.position, bytes, header, this.#options);
+      const decoded = this.#decoder.recordsFrom(chunk.partition.position, chunk.partition, bytes, header);
       const records = this.gate === undefined ? decoded : this.gate.prepare(chunk.partition.topic, decoded);
       if (records === undefined) return undefined;
       this.#records = records;
@@ -253,7 +243,7 @@ export class FetchBuffer {
   }
 
   #handOut(partition: FetchedPartition, bytes: Uint8Array, header: BatchHeader): UndecodedBatch {
-    const batch = new UndecodedBatch(partition, bytes, header, this.#options);
+    const batch = new UndecodedBatch(partition, bytes, header, this.#decoder);
     partition.position = header.baseOffset + header.lastOffsetDelta + 1;
     return batch;
   }

@@ -8,6 +8,7 @@ import { deniedAt, isDenied, isHandshakeFailure } from '../cluster/refusals.ts';
 import type { Where } from '../options/place.ts';
 import { LongWaits } from '../telemetry/long-waits.ts';
 import { Deferred, retryDelayMs } from '../wait.ts';
+import { BatchDecoder } from './batch-decoder.ts';
 import { FetchBuffer } from './fetch-buffer.ts';
 import { FetchStream, type FetchStreamOwner } from './fetch-stream.ts';
 import type { FetchedPartition } from './fetched-partition.ts';
@@ -36,6 +37,11 @@ export interface FetchOptions {
   readonly onOutOfRange?: 'beginning' | 'end' | undefined;
   /** Verify each batch's CRC32C. Default: true. */
   readonly checkCrcs?: boolean | undefined;
+  /**
+   * Steps over a batch whose records cannot be decoded, and logs the warning `batch.skipped`. Its records are lost to this reader.
+   * Default: throw {@link UnreadableBatchError}.
+   */
+  readonly skipUnreadable?: boolean | undefined;
 }
 
 export interface FetcherOptions extends FetchOptions {
@@ -124,7 +130,7 @@ export class Fetcher implements FetchStreamOwner {
     this.#cluster = cluster;
     this.#options = options;
     this.#closeOwner = closeOwner;
-    this.buffer = new FetchBuffer(cluster.codecs, options.checkCrcs ?? true, cluster.observer.counts);
+    this.buffer = new FetchBuffer(new BatchDecoder(cluster.codecs, options, cluster.observer), cluster.observer.counts);
     this.positions = new Positions(cluster, options.isolation, this.#closing.signal);
     this.#waits = new LongWaits(cluster.environment, cluster.observer.log, ({ topic, partition }) => `reading ${topic}-${partition}`);
     this.#watch();

@@ -88,6 +88,7 @@ export const fetchReads: Reads<FetchOptions> = {
   creditBytes: whole(1, Number.MAX_SAFE_INTEGER, ' of bytes'),
   onOutOfRange: readEnd,
   checkCrcs: flag,
+  skipUnreadable: flag,
 };
 
 /** @throws FlotillaError INVALID_REQUEST */

@@ -104,6 +104,7 @@ export function checkSubscribe(observer: Pick<Observer, 'warnOnce'>, subscribed:
       rack: read.rack,
       creditBytes: read.creditBytes,
       checkCrcs: read.checkCrcs,
+      skipUnreadable: read.skipUnreadable,
       onOutOfRange: from === 'end' ? 'end' : 'beginning',
       awaitTopics: true,
     },

@@ -8,8 +8,8 @@ import { Counts } from '../../../src/client/telemetry/statistics.ts';
 import type { AbortedTransaction } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { BatchAttribute, BatchField, stampBatch } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
-import { CompressionTable } from '../../../src/record/compression.ts';
 import { crc32c } from '../../../src/record/crc32c.ts';
+import { decoderWith } from './decoder.ts';
 
 interface Kind {
   readonly producerId?: number;
@@ -44,7 +44,7 @@ const stream = {
 beforeEach(() => {
   counts = new Counts();
   credit = 0;
-  buffer = new FetchBuffer({ compression: new CompressionTable(), crc32c }, true, counts);
+  buffer = new FetchBuffer(decoderWith({}), counts);
 });
 
 function partitionAt(position: number, number = 0): FetchedPartition {
@@ -159,7 +159,7 @@ describe('a seek', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         credit = 0;
-        buffer = new FetchBuffer({ compression: new CompressionTable(), crc32c }, true, new Counts());
+        buffer = new FetchBuffer(decoderWith({}), new Counts());
         const partitions = [partitionAt(0), partitionAt(0, 1)];
         const expected: number[][] = [[], []];
         let added = 0;
@@ -296,7 +296,7 @@ it('a corrupt batch throws on every read, unless CRC checks are off', () => {
   add(partition, bytes, 1);
   for (let time = 0; time < 2; time++) expect(next).toThrow(expect.objectContaining({ code: 'CORRUPT_MESSAGE' }));
   expect(partition.position).toBe(0);
-  const trusting = new FetchBuffer({ compression: new CompressionTable(), crc32c }, false, counts);
+  const trusting = new FetchBuffer(decoderWith({ checkCrcs: false }), counts);
   trusting.add(partition, bytes, 1, stream);
   expect(trusting.nextRecord((_partition, { offset }) => offset)).toBe(0);
 });

@@ -10,10 +10,10 @@ import { Counts } from '../../../src/client/telemetry/statistics.ts';
 import { defineTopic } from '../../../src/client/topics/topic.ts';
 import { stampBatch } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
-import { CompressionTable } from '../../../src/record/compression.ts';
 import { crc32c } from '../../../src/record/crc32c.ts';
 import { SeededRandom } from '../../../src/testing/world/random.ts';
 import { VirtualEnvironment, VirtualTime } from '../../../src/testing/world/virtual-environment.ts';
+import { decoderWith } from '../consumer/decoder.ts';
 
 let time: VirtualTime;
 let buffer: FetchBuffer;
@@ -25,7 +25,7 @@ const stream = { consumed() {} } as unknown as FetchStream;
 function begin(offset = 0, done: { first: number; last: number }[] = []): void {
   time = new VirtualTime();
   wakes = 0;
-  buffer = new FetchBuffer({ compression: new CompressionTable(), crc32c }, true, new Counts());
+  buffer = new FetchBuffer(decoderWith({}), new Counts());
   const fetcher = {
     buffer,
     closed: false,

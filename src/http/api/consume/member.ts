@@ -33,7 +33,7 @@ export class Member implements AsyncDisposable {
   #wake = () => {};
 
   private constructor(gateway: Gateway, input: MemberInput, decoder: Decoder) {
-    const { group, topic: topics, from, isolation } = input;
+    const { group, topic: topics, from, isolation, skipUnreadable } = input;
     this.id = `${gateway.served.broker.config.nodeId}.${randomUUID()}`;
     this.#gateway = gateway;
     this.#input = input;
@@ -42,7 +42,7 @@ export class Member implements AsyncDisposable {
     this.#signal = AbortSignal.any([gateway.signal, this.#late.signal]);
     this.#signal.addEventListener('abort', () => this.#wake(), { once: true });
     this.#subscription = gateway.client.subscribe(topics, {
-      ...{ group, from, isolation, ack: 'manual', creditBytes: CREDIT_BYTES, signal: this.#signal },
+      ...{ group, from, isolation, skipUnreadable, ack: 'manual', creditBytes: CREDIT_BYTES, signal: this.#signal },
       onRebalance: (event) => this.#rebalanced(event),
     });
   }

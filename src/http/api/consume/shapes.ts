@@ -1,6 +1,6 @@
 /** Request and response shapes of the consumer group endpoints. */
 import * as v from 'valibot';
-import { decodingInput, isolation, optional, partitionNumber, shownRecord, whole } from '../records/shapes.ts';
+import { decodingInput, isolation, optional, partitionNumber, shownRecord, skipUnreadable, whole } from '../records/shapes.ts';
 
 export const DEFAULT_WINDOW = 100;
 const MAX_WINDOW = 5_000;
@@ -20,6 +20,7 @@ export const memberInput = {
     `The stream ends if records wait this long and none is acknowledged. Default: ${DEFAULT_ACK_TIMEOUT_MS}.`,
   ),
   isolation: optional(isolation, 'Default: read_uncommitted.'),
+  skipUnreadable,
   ...decodingInput,
 };
 export type MemberInput = v.InferOutput<v.ObjectSchema<typeof memberInput, undefined>>;

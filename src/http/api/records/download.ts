@@ -55,7 +55,7 @@ async function* matchesOf(gateway: Gateway, topic: string, request: Download, ma
       'A download without a limit includes all matching records. Leave out timeoutMs and maxBytes.',
     );
   const behind = extent.partitions.map(({ partition, from, start, to }) => ({ partition, from, to: Math.min(start, to) }));
-  for await (const chunk of new Scan(gateway, topic, extent.isBackward ? behind : spansAhead(extent), request.isolation))
+  for await (const chunk of new Scan(gateway, topic, extent.isBackward ? behind : spansAhead(extent), request))
     yield await matcher.select(chunk);
 }
 

@@ -1,7 +1,7 @@
 /** Reads spans of a topic in chunks, and lets the event loop run between them. */
 import type { Consumer } from '../../../client/consumer/consumer.ts';
 import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
-import type { Isolation } from '../../../client/consumer/offsets.ts';
+import type { FetchOptions } from '../../../client/consumer/fetcher.ts';
 import { sizeOf } from './decoding.ts';
 import type { Span } from './extent.ts';
 import { type Gateway, nextTurn } from './gateway.ts';
@@ -10,6 +10,8 @@ import { type Gateway, nextTurn } from './gateway.ts';
 export const CREDIT_BYTES = 512 * 1024;
 const CHUNK_RECORDS = 500;
 const CHUNK_BYTES = 256 * 1024;
+
+type Reading = Pick<FetchOptions, 'isolation' | 'skipUnreadable'>;
 
 /** Yields the items that are available at once, up to a chunk's size and `room` items. It waits only for the first item of a chunk. */
 export async function* inChunks<Item>(
@@ -43,12 +45,13 @@ export async function consumerAt(
   { client, signal }: Gateway,
   topic: string,
   spans: readonly Span[],
-  options: { readonly isolation: Isolation | undefined; readonly until?: 'end'; readonly takesNewPartitions?: boolean },
+  options: Reading & { readonly until?: 'end'; readonly takesNewPartitions?: boolean },
 ): Promise<Consumer> {
-  const { isolation, until, takesNewPartitions } = options;
+  const { isolation, skipUnreadable, until, takesNewPartitions } = options;
   const topics = [takesNewPartitions ? topic : { topic, partitions: spans.map(({ partition }) => partition) }];
   const from = { offset: spans[0]?.from ?? 0 };
-  const consumer = client.consumer({ topics, from, until, isolation, signal, creditBytes: CREDIT_BYTES, onOutOfRange: 'beginning' });
+  const fetching = { isolation, skipUnreadable, creditBytes: CREDIT_BYTES };
+  const consumer = client.consumer({ topics, from, until, signal, ...fetching, onOutOfRange: 'beginning' });
   try {
     await consumer.readSpans(topic, spans);
     return consumer;
@@ -62,14 +65,14 @@ export async function consumerAt(
 export class Scan implements AsyncIterable<ConsumerRecord[]> {
   readonly #gateway: Gateway;
   readonly #topic: string;
-  readonly #isolation: Isolation | undefined;
+  readonly #reading: Reading;
   readonly #open: Map<number, Span>;
   #consumer: Consumer | undefined;
 
-  constructor(gateway: Gateway, topic: string, spans: readonly Span[], isolation: Isolation | undefined) {
+  constructor(gateway: Gateway, topic: string, spans: readonly Span[], reading: Reading) {
     this.#gateway = gateway;
     this.#topic = topic;
-    this.#isolation = isolation;
+    this.#reading = reading;
     this.#open = new Map(spans.filter(({ from, to }) => from < to).map((span) => [span.partition, span]));
   }
 
@@ -80,7 +83,7 @@ export class Scan implements AsyncIterable<ConsumerRecord[]> {
 
   async *[Symbol.asyncIterator](): AsyncGenerator<ConsumerRecord[]> {
     if (this.#open.size === 0) return;
-    const options = { isolation: this.#isolation, until: 'end' } as const;
+    const options = { ...this.#reading, until: 'end' } as const;
     await using consumer = await consumerAt(this.#gateway, this.#topic, [...this.#open.values()], options);
     this.#consumer = consumer;
     for await (const chunk of inChunks(consumer, sizeOf)) {

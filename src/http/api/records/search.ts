@@ -148,7 +148,7 @@ class Searcher {
   }
 
   #scan(spans: readonly Span[]): Scan {
-    return new Scan(this.#gateway, this.#topic, spans, this.#request.isolation);
+    return new Scan(this.#gateway, this.#topic, spans, this.#request);
   }
 
   #runOf({ partition }: { readonly partition: number }): Run {

@@ -182,6 +182,8 @@ const filterInput = {
   ),
 };
 
+export const skipUnreadable = optional(v.boolean(), 'Step over batches whose records cannot be decoded. Default: fail and name the batch.');
+
 const startInput = {
   partition: optional(v.array(partitionNumber), 'Default: all.'),
   from: optional(v.picklist(['beginning', 'end']), 'Where to start. Give only one of from, offset, time, cursor and group.'),
@@ -190,6 +192,7 @@ const startInput = {
   cursor: optional(v.string(), 'Continue where an earlier response stopped. Give the same filters again.'),
   group: optional(v.string(), 'Start at the offsets that this group has committed, and at the beginning where it has none.'),
   isolation: optional(isolation, 'Default: read_uncommitted.'),
+  skipUnreadable,
 };
 
 const untilInput = {

@@ -17,7 +17,7 @@ const SECOND_MS = 1_000;
  * update per second with the new cursor. Throws the errors of a search.
  */
 export async function* tail(gateway: Gateway, request: TailRequest): AsyncGenerator<TailUpdate> {
-  const { topic, isolation, maxPerSecond = Number.POSITIVE_INFINITY } = request;
+  const { topic, isolation, skipUnreadable, maxPerSecond = Number.POSITIVE_INFINITY } = request;
   const { environment } = gateway.served.broker;
   const matcher = await Matcher.open(gateway, request);
   const extent = await extentOf(gateway, topic, request, 'end');
@@ -30,7 +30,7 @@ export async function* tail(gateway: Gateway, request: TailRequest): AsyncGenera
   };
   const takesNewPartitions = (request.partition ?? []).length === 0;
   for (let spans = spansAhead(extent); ; ) {
-    await using consumer = await consumerAt(gateway, topic, spans, { isolation, takesNewPartitions });
+    await using consumer = await consumerAt(gateway, topic, spans, { isolation, skipUnreadable, takesNewPartitions });
     yield update([]);
     let toldMs = environment.monotonicMs();
     let second = { startMs: toldMs, records: 0 };
