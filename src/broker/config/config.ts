@@ -13,7 +13,7 @@ import { type ConnectionConfig, connectionConfig } from './connections.ts';
 import { type GroupConfig, groupConfig } from './groups.ts';
 import { type HttpConfig, httpConfig } from './http.ts';
 import { checkIdleSetting, idleTopicKey } from './idle-topic-keys.ts';
-import { type BrokerKey, brokerKeys, type TopicKey, topicKeys } from './keys.ts';
+import { type BrokerKey, brokerKeys } from './keys.ts';
 import {
   type Endpoint,
   type HttpEndpoint,
@@ -31,6 +31,7 @@ import { checkProtection, listenerOfProtocol } from './protection.ts';
 import { type SecurityConfig, type SecurityValues, securityConfig } from './security.ts';
 import { listenerSetting } from './security-keys.ts';
 import { type ConfigLayer, type ConfigSources, type EffectiveSetting, environmentName, readSettings, rowOf } from './sources.ts';
+import { type TopicKey, topicKeys } from './topic-keys.ts';
 import { type TransactionConfig, transactionConfig } from './transactions.ts';
 import { type ConfigKey, type ConfigValue, parseConfigValue } from './value.ts';
 

@@ -1,24 +1,24 @@
 /**
- * The tables of all settings. A key has Kafka's name if Kafka has the same setting. Flotilla's own keys begin with `flotilla.`. A `dynamic`
+ * The table of broker settings. A key has Kafka's name if Kafka has the same setting. Flotilla's own keys begin with `flotilla.`. A `dynamic`
  * key can be set for the cluster or for one broker at run time, and is read at each use. The other keys come from the broker's file,
  * because the broker needs them before it has the metadata.
  */
 
 import { connectionKeys } from './connections.ts';
 import { groupKeys } from './groups.ts';
-import { httpKeys, schemaValidations } from './http.ts';
+import { httpKeys } from './http.ts';
 import { machineKeys } from './machine.ts';
 import { processKeys } from './processes.ts';
 import { securityKeys } from './security-keys.ts';
 import { transactionKeys } from './transactions.ts';
 import type { ConfigKey } from './value.ts';
 
-const INT32_MAX = 2_147_483_647;
+export const INT32_MAX = 2_147_483_647;
 const GIB = 2 ** 30;
-const MIB = 1024 * 1024;
-const MAX_REPLICAS = 255;
+export const MIB = 1024 * 1024;
+export const MAX_REPLICAS = 255;
 /** Kafka's limit, which is the size of Java's largest array. */
-const MAX_RECORD_BYTES = INT32_MAX - 8;
+export const MAX_RECORD_BYTES = INT32_MAX - 8;
 
 /** Stands for "no limit", like Kafka's Long.MAX_VALUE. It is the largest integer that a number holds exactly. */
 const UNBOUNDED = Number.MAX_SAFE_INTEGER;
@@ -576,26 +576,3 @@ export const brokerKeys = [
 ] as const satisfies readonly ConfigKey[];
 
 export type BrokerKey = (typeof brokerKeys)[number]['key'];
-
-/** Topic settings. Each defaults to the broker setting named in `broker`. */
-export const topicKeys = [
-  { broker: 'min.insync.replicas', key: 'min.insync.replicas', type: 'int', min: 1, max: MAX_REPLICAS },
-  { broker: 'message.max.bytes', key: 'max.message.bytes', type: 'bytes', min: 61, max: 32 * MIB, isBound: true },
-  { broker: 'max.decompressed.message.bytes', key: 'max.decompressed.message.bytes', type: 'bytes', min: 1, max: MAX_RECORD_BYTES },
-  { broker: 'log.segment.bytes', key: 'segment.bytes', type: 'bytes', min: 14, max: INT32_MAX },
-  { broker: 'log.roll.ms', key: 'segment.ms', type: 'duration', min: 1 },
-  { broker: 'log.retention.ms', key: 'retention.ms', type: 'duration', min: -1 },
-  { broker: 'log.retention.bytes', key: 'retention.bytes', type: 'bytes', min: -1 },
-  { broker: 'log.retention.topic.bytes', key: 'retention.topic.bytes', type: 'bytes', min: -1 },
-  { broker: 'log.cleanup.policy', key: 'cleanup.policy', type: 'list', values: ['delete', 'compact'] },
-  { broker: 'log.cleaner.min.cleanable.ratio', key: 'min.cleanable.dirty.ratio', type: 'number', min: 0, max: 1 },
-  { broker: 'log.cleaner.min.compaction.lag.ms', key: 'min.compaction.lag.ms', type: 'duration', min: 0 },
-  { broker: 'log.cleaner.max.compaction.lag.ms', key: 'max.compaction.lag.ms', type: 'duration', min: 1 },
-  { broker: 'log.cleaner.delete.retention.ms', key: 'delete.retention.ms', type: 'duration', min: 0 },
-  { broker: 'log.message.timestamp.type', key: 'message.timestamp.type', type: 'enum', values: ['CreateTime', 'LogAppendTime'] },
-  { broker: 'log.message.timestamp.before.max.ms', key: 'message.timestamp.before.max.ms', type: 'duration', min: 0 },
-  { broker: 'log.message.timestamp.after.max.ms', key: 'message.timestamp.after.max.ms', type: 'duration', min: 0 },
-  { broker: 'flotilla.log.schema.validation', key: 'flotilla.schema.validation', type: 'enum', values: schemaValidations },
-] as const satisfies readonly (Omit<ConfigKey, 'default' | 'dynamic' | 'doc'> & { broker: BrokerKey })[];
-
-export type TopicKey = (typeof topicKeys)[number]['key'];

@@ -3,7 +3,8 @@ import { FlotillaError } from '../../base/errors.ts';
 import { nearest } from '../../base/nearest.ts';
 import { idleTopicKeys } from './idle-topic-keys.ts';
 import { formerTopicKey, kafkaKeys } from './kafka.ts';
-import { brokerKeys, topicKeys } from './keys.ts';
+import { brokerKeys } from './keys.ts';
+import { topicKeys } from './topic-keys.ts';
 
 /** The share of a name's letters that may differ for it to count as a misspelling of another name. */
 const WRONG_SHARE = 0.25;

@@ -7,7 +7,7 @@ import type { MetadataImage, TopicImage } from '../../metadata/image.ts';
 import { SCHEMAS_LEVEL, TRANSACTIONS_LEVEL } from '../../metadata/records.ts';
 import type { BrokerConfig, TopicConfig } from './config.ts';
 import { obeyedTopic } from './dynamic-config.ts';
-import type { TopicKey } from './keys.ts';
+import type { TopicKey } from './topic-keys.ts';
 
 export interface NeededSetting {
   readonly key: TopicKey;

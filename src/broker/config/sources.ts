@@ -7,10 +7,11 @@ import { nearest } from '../../base/nearest.ts';
 import { HIDDEN, Secret } from '../../base/secret.ts';
 import { unquoted } from '../../base/shown.ts';
 import { kafkaKeyOf } from './kafka.ts';
-import { brokerKeys, topicKeys } from './keys.ts';
+import { brokerKeys } from './keys.ts';
 import { loopbackWarning } from './listeners.ts';
 import { probableName, unknownBrokerKey } from './names.ts';
 import { isSecurityKey, listenerSetting } from './security-keys.ts';
+import { topicKeys } from './topic-keys.ts';
 import { beyondRange, type ConfigKey } from './value.ts';
 
 export type ConfigSource = 'default' | 'file' | 'environment' | 'command line' | 'cluster' | 'broker';

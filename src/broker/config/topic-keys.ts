@@ -1,0 +1,27 @@
+/** The table of topic settings that have an effect. idle-topic-keys.ts has Kafka's other ones. */
+import { schemaValidations } from './http.ts';
+import { type BrokerKey, INT32_MAX, MAX_RECORD_BYTES, MAX_REPLICAS, MIB } from './keys.ts';
+import type { ConfigKey } from './value.ts';
+
+/** Each defaults to the broker setting named in `broker`. */
+export const topicKeys = [
+  { broker: 'min.insync.replicas', key: 'min.insync.replicas', type: 'int', min: 1, max: MAX_REPLICAS },
+  { broker: 'message.max.bytes', key: 'max.message.bytes', type: 'bytes', min: 61, max: 32 * MIB, isBound: true },
+  { broker: 'max.decompressed.message.bytes', key: 'max.decompressed.message.bytes', type: 'bytes', min: 1, max: MAX_RECORD_BYTES },
+  { broker: 'log.segment.bytes', key: 'segment.bytes', type: 'bytes', min: 14, max: INT32_MAX },
+  { broker: 'log.roll.ms', key: 'segment.ms', type: 'duration', min: 1 },
+  { broker: 'log.retention.ms', key: 'retention.ms', type: 'duration', min: -1 },
+  { broker: 'log.retention.bytes', key: 'retention.bytes', type: 'bytes', min: -1 },
+  { broker: 'log.retention.topic.bytes', key: 'retention.topic.bytes', type: 'bytes', min: -1 },
+  { broker: 'log.cleanup.policy', key: 'cleanup.policy', type: 'list', values: ['delete', 'compact'] },
+  { broker: 'log.cleaner.min.cleanable.ratio', key: 'min.cleanable.dirty.ratio', type: 'number', min: 0, max: 1 },
+  { broker: 'log.cleaner.min.compaction.lag.ms', key: 'min.compaction.lag.ms', type: 'duration', min: 0 },
+  { broker: 'log.cleaner.max.compaction.lag.ms', key: 'max.compaction.lag.ms', type: 'duration', min: 1 },
+  { broker: 'log.cleaner.delete.retention.ms', key: 'delete.retention.ms', type: 'duration', min: 0 },
+  { broker: 'log.message.timestamp.type', key: 'message.timestamp.type', type: 'enum', values: ['CreateTime', 'LogAppendTime'] },
+  { broker: 'log.message.timestamp.before.max.ms', key: 'message.timestamp.before.max.ms', type: 'duration', min: 0 },
+  { broker: 'log.message.timestamp.after.max.ms', key: 'message.timestamp.after.max.ms', type: 'duration', min: 0 },
+  { broker: 'flotilla.log.schema.validation', key: 'flotilla.schema.validation', type: 'enum', values: schemaValidations },
+] as const satisfies readonly (Omit<ConfigKey, 'default' | 'dynamic' | 'doc'> & { broker: BrokerKey })[];
+
+export type TopicKey = (typeof topicKeys)[number]['key'];
