@@ -12,6 +12,7 @@ import { metrics } from '../src/broker/metrics/metrics.ts';
 import { processMetrics } from '../src/http/metrics.ts';
 import { apis } from '../src/kafka/apis.ts';
 import { table as differenceTable } from '../test/interop/compare/differences.ts';
+import { differences as methodDifferences } from '../test/interop/java/methods/differences.ts';
 import { mutantTable } from '../test/mutants/results.ts';
 import { cliReference } from './cli-reference.ts';
 import { dashboard } from './dashboard.ts';
@@ -37,6 +38,7 @@ export function parts(): readonly Part[] {
     { page: 'docs/kafka-compatibility.md', name: "Kafka's APIs", text: apiTable() },
     { page: 'docs/kafka-compatibility.md', name: 'topic settings without effect', text: idleTopicTable() },
     { page: 'docs/kafka-compatibility.md', name: 'differences in answers', text: differenceTable() },
+    { page: 'docs/kafka-compatibility-java.md', name: "differences in Java's methods", text: methodTable() },
     { page: 'docs/operations/from-kafka.md', name: "Kafka's other settings", text: kafkaTable() },
     { page: 'docs/reference/metrics.md', name: 'metrics', text: metricsTable() },
     { page: 'docs/security/rights.md', name: 'actions', text: actionTable() },
@@ -44,6 +46,13 @@ export function parts(): readonly Part[] {
     { page: 'docs/testing-your-code.md', name: 'loyalty.ts', text: source('examples/testing/loyalty.ts') },
     { page: 'docs/testing-your-code.md', name: 'loyalty.test.ts', text: source('examples/testing/loyalty.test.ts') },
   ];
+}
+
+function methodTable(): string {
+  return table(
+    ['methods', 'what differs', 'why'],
+    methodDifferences.map(({ methods, what, why }) => [methods, what, why]),
+  );
 }
 
 /** Returns the page with the part's text between its markers. */
