@@ -191,7 +191,7 @@ function partitionView(fetched: Fetched, isolation: Isolation, leaders: NamedLea
 }
 
 function failed(partitionIndex: number, errorCode: number): View {
-  return { partitionIndex, errorCode, highWatermark: -1, lastStableOffset: -1, abortedTransactions: null, records: [] };
+  return { partitionIndex, errorCode, highWatermark: -1, lastStableOffset: -1, abortedTransactions: [], records: [] };
 }
 
 /**

@@ -128,19 +128,13 @@ export const differences: readonly Difference[] = [
     flotilla: 'null',
     reason: 'A successful result has no message.',
   },
-  {
-    api: 'Fetch',
-    path: '*.abortedTransactions',
-    kafka: 'none',
-    flotilla: 'null',
-    reason: 'A partition with an error has null for its aborted transactions. Kafka sends an empty list.',
-  },
   ...['AddPartitionsToTxn', 'AddOffsetsToTxn', 'TxnOffsetCommit', 'EndTxn'].map((api) => ({
     api,
     what: 'another producer id',
     path: '*rrorCode',
     kafka: '49',
     reason: 'A producer is fenced if its transactional id belongs to another producer id. Kafka returns INVALID_PRODUCER_ID_MAPPING.',
+    why: 'The error names the cause, so a producer that was replaced is not mistaken for one whose id has expired.',
   })),
   {
     api: 'ListOffsets',
