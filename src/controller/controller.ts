@@ -23,7 +23,15 @@ import { checkPartitions, checkTopicName, collidingTopic } from './policy.ts';
 import { lostControllerRecords, type MetadataReplica, QuorumMembers } from './quorum-members.ts';
 import { type DescribesLog, type QuorumStatus, quorumStatus } from './quorum-status.ts';
 import { reassignRecords, reportRecords } from './reassignment.ts';
-import { checkRegistered, forgottenAddresses, type Identify, type Place, registrationRecords } from './registrations.ts';
+import {
+  checkDisplaced,
+  checkKeptAddress,
+  checkRegistered,
+  forgottenAddresses,
+  type Identify,
+  type Place,
+  registrationRecords,
+} from './registrations.ts';
 import { replaceLost } from './repair.ts';
 import { BrokerSessions } from './sessions.ts';
 import { alterConfigs, createTopicRecord, findTopic, leaderRecords } from './topics.ts';
@@ -253,13 +261,15 @@ export class QuorumController implements Controller {
       return answer?.cluster !== undefined && answer.cluster.clusterId !== cluster.clusterId ? undefined : answer;
     };
     const asked = this.active ? await checkRegistered(this.#runtime.newest, registration, identify) : undefined;
+    const displaced = this.active ? await checkDisplaced(this.#runtime.newest, registration, identify) : undefined;
     await this.#runtime.run((image) => {
-      const isLive = (broker: BrokerId) => this.#sessions.isLive(broker, environment.monotonicMs());
-      return { records: registrationRecords(image, registration, { asked, isLive }), response: undefined };
+      return { records: registrationRecords(image, registration, { asked, displaced, isLive: this.#isLive }), response: undefined };
     }, signal);
     this.#repairDue = true;
     this.#sessions.heard(brokerId, environment.monotonicMs());
   }
+
+  readonly #isLive = (broker: BrokerId): boolean => this.#sessions.isLive(broker, this.#options.environment.monotonicMs());
 
   /** Rejects with BROKER_ID_NOT_REGISTERED if the broker must register first, or register again. */
   async heartbeat(heartbeat: BrokerHeartbeat, signal: AbortSignal): Promise<void> {
@@ -269,6 +279,7 @@ export class QuorumController implements Controller {
       const reports = leaders.slice(from, from + LEADERS_PER_ENTRY);
       await this.#runtime.run((image) => {
         const known = registered(image, brokerId, incarnation);
+        checkKeptAddress(image, known, this.#isLive);
         this.#sessions.heard(brokerId, this.#options.environment.monotonicMs(), maxFeatureLevel, metadataIndex);
         const records = leaderRecords(image, reports);
         if (stopping !== known.fenced) records.push({ type: stopping ? 'fenceBroker' : 'unfenceBroker', brokerId });

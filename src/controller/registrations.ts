@@ -17,6 +17,8 @@ export type Identify = (address: string) => Promise<DirectoryIdentity | undefine
 export interface RegistrationCheck {
   /** The result of {@link checkRegistered}: the previous registration, whose process is known not to answer. */
   readonly asked: BrokerRegistration | undefined;
+  /** The result of {@link checkDisplaced}. */
+  readonly displaced?: BrokerRegistration | undefined;
   /** Reports whether the broker sent a heartbeat within its session timeout. */
   readonly isLive: (brokerId: BrokerId) => boolean;
 }
@@ -41,14 +43,31 @@ export async function checkRegistered(
 }
 
 /**
- * Returns the records that register the process.
+ * Returns the broker that is registered at the caller's address, if the caller answers there instead. That broker has died or moved, so the
+ * caller need not wait for its session to end. A process that registers again displaces nobody, or two brokers behind one load balancer
+ * would take turns.
+ */
+export async function checkDisplaced(
+  image: MetadataImage,
+  asks: RegisterBroker,
+  identify: Identify,
+): Promise<BrokerRegistration | undefined> {
+  const [other] = othersAt(image, asks);
+  if (other === undefined || image.brokers.get(asks.brokerId)?.incarnation === asks.incarnation) return undefined;
+  const answer = await identify(asks.peerAddress);
+  return answer?.directoryId === asks.directoryId && answer.incarnation === asks.incarnation ? other : undefined;
+}
+
+/**
+ * Returns the records that register the process, and that fence the broker that it displaces.
  * @throws DUPLICATE_BROKER_REGISTRATION if another disk is live with this broker id.
  * @throws DATA_DIRECTORY if the directory was removed from the cluster.
  * @throws INVALID_CONFIG if another live broker has the same address.
  * @throws BROKER_NOT_AVAILABLE if another process registered in the meantime.
  * @throws UNSUPPORTED_VERSION if a machine is given and the feature level is too low for that.
  */
-export function registrationRecords(image: MetadataImage, asks: RegisterBroker, { asked, isLive }: RegistrationCheck): MetadataRecord[] {
+export function registrationRecords(image: MetadataImage, asks: RegisterBroker, check: RegistrationCheck): MetadataRecord[] {
+  const { asked, displaced, isLive } = check;
   checkNotRemoved(image, asks);
   if (asks.machine !== undefined) checkLevel(image, MACHINES_LEVEL);
   const known = image.brokers.get(asks.brokerId);
@@ -57,14 +76,36 @@ export function registrationRecords(image: MetadataImage, asks: RegisterBroker, 
   } else if (known !== undefined && isOther(known, asks) && known.incarnation !== asked?.incarnation) {
     throw new FlotillaError('BROKER_NOT_AVAILABLE', `Another process has just registered as broker ${asks.brokerId}. Try again.`);
   }
-  checkAddress(image, asks, isLive);
-  return registered(asks, image.featureLevel);
+  const others = othersAt(image, asks);
+  const gone = others.find(({ brokerId, incarnation }) => brokerId === displaced?.brokerId && incarnation === displaced.incarnation);
+  checkAddress(
+    asks,
+    others.find((other) => other !== gone && isLive(other.brokerId)),
+  );
+  const records = registered(asks, image.featureLevel);
+  return gone === undefined ? records : [{ type: 'fenceBroker', brokerId: gone.brokerId }, ...records];
+}
+
+/**
+ * Checks a heartbeat's sender, which is about to be unfenced.
+ * @throws BROKER_ID_NOT_REGISTERED if another live broker has taken its address meanwhile.
+ */
+export function checkKeptAddress(image: MetadataImage, broker: BrokerRegistration, isLive: RegistrationCheck['isLive']): void {
+  const other = broker.fenced ? othersAt(image, broker).find(({ brokerId }) => isLive(brokerId)) : undefined;
+  if (other === undefined) return;
+  throw new FlotillaError(
+    'BROKER_ID_NOT_REGISTERED',
+    `Broker ${other.brokerId} has taken the address of broker ${broker.brokerId}, which must register again.`,
+  );
+}
+
+/** Returns the other unfenced brokers that are registered at this broker's address. */
+function othersAt({ brokers }: MetadataImage, { brokerId, peerAddress }: Pick<RegisterBroker, 'brokerId' | 'peerAddress'>) {
+  return [...brokers.values()].filter((other) => other.brokerId !== brokerId && other.peerAddress === peerAddress && !other.fenced);
 }
 
 /** If two brokers advertise one address, such as `localhost` on separate machines, callers reach the wrong broker or themselves. */
-function checkAddress({ brokers }: MetadataImage, { brokerId, peerAddress }: RegisterBroker, isLive: RegistrationCheck['isLive']): void {
-  const isThere = (other: BrokerRegistration) => other.brokerId !== brokerId && other.peerAddress === peerAddress && !other.fenced;
-  const other = [...brokers.values()].find((broker) => isThere(broker) && isLive(broker.brokerId));
+function checkAddress({ brokerId, peerAddress }: RegisterBroker, other: BrokerRegistration | undefined): void {
   if (other === undefined) return;
   throw new FlotillaError(
     'INVALID_CONFIG',

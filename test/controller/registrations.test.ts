@@ -1,7 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import type { BrokerId, DirectoryId } from '../../src/base/ids.ts';
 import type { DirectoryIdentity } from '../../src/controller/forming.ts';
-import { checkRegistered, forgottenAddresses, registrationRecords } from '../../src/controller/registrations.ts';
+import {
+  checkDisplaced,
+  checkKeptAddress,
+  checkRegistered,
+  forgottenAddresses,
+  registrationRecords,
+} from '../../src/controller/registrations.ts';
 import type { RegisterBroker } from '../../src/controller/types.ts';
 import { ALL_ROLES } from '../../src/metadata/image.ts';
 import { uuid } from '../metadata/arbitrary.ts';
@@ -101,6 +107,32 @@ describe('a registration', () => {
     const fenced = new Quorum();
     fenced.apply([{ type: 'fenceBroker', brokerId: 3 as BrokerId }]);
     expect(refusalOf(() => registrationRecords(fenced.image, beside, live(3)))).toBe('none');
+  });
+
+  test('displaces the broker at its address only if the new process answers there, and only at its first registration', async () => {
+    const beside = { ...process2, peerAddress: 'host3:9192' };
+    const displacedBy = (asks: RegisterBroker, answer: Partial<DirectoryIdentity> | undefined) =>
+      checkDisplaced(quorum.image, asks, async () => answer && { ...asks, cluster: undefined, ...answer });
+    expect(await displacedBy(beside, undefined)).toBeUndefined();
+    expect(await displacedBy(beside, { directoryId: uuid(0xd3) })).toBeUndefined();
+    expect(await displacedBy(beside, { incarnation: 7 })).toBeUndefined();
+    expect(await displacedBy({ ...beside, incarnation: 1 }, {})).toBeUndefined();
+    const displaced = await displacedBy(beside, {});
+    const records = registrationRecords(quorum.image, beside, { ...live(3), displaced });
+    expect(records).toMatchObject([
+      { type: 'fenceBroker', brokerId: 3 },
+      { type: 'registerBroker', brokerId: 2 },
+    ]);
+    // Another process of broker 3 has registered there since the probe.
+    const earlier = { ...displaced!, incarnation: 0 };
+    expect(refusalOf(() => registrationRecords(quorum.image, beside, { ...live(3), displaced: earlier }))).toMatch(/^INVALID_CONFIG/);
+
+    const after = new Quorum();
+    after.apply(records);
+    const heartbeat = (id: number, ...alive: number[]) =>
+      refusalOf(() => checkKeptAddress(after.image, after.image.brokers.get(id as BrokerId)!, live(...alive).isLive));
+    expect(heartbeat(3, 2)).toMatch(/^BROKER_ID_NOT_REGISTERED: Broker 2 has taken the address of broker 3/);
+    expect([heartbeat(3), heartbeat(2, 2, 3)]).toEqual(['none', 'none']);
   });
 
   test('of a removed directory is refused permanently', () => {

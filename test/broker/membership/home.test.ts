@@ -20,3 +20,17 @@ test.each<[string, (disk: SimDisk) => () => void]>([
   expect(refusals).toMatchObject([{ code: 'DUPLICATE_BROKER_REGISTRATION' }]);
   world.assertAllUp();
 });
+
+test('two brokers that are killed and return at each other’s address join before their sessions end', async () => {
+  await using world = await SimWorld.start({ brokers: 5, settings: { 'broker.session.timeout.ms': 60_000 } });
+  const { cluster } = world;
+  const [four, five] = [cluster.machine(4), cluster.machine(5)];
+  for (const { id } of [four, five]) cluster.kill(id);
+  [four.address, five.address] = [five.address, four.address];
+  for (const machine of [four, five]) {
+    await world.settle(cluster.start(machine.id));
+    await world.settle(machine.broker!.ready(new AbortController().signal), 5_000);
+    const there = [...machine.broker!.metadata!.brokers.values()].filter(({ peerAddress }) => peerAddress === machine.address);
+    expect(there.filter(({ fenced }) => !fenced).map(({ brokerId }) => brokerId)).toEqual([machine.id]);
+  }
+});
