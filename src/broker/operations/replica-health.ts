@@ -2,6 +2,7 @@
 import { METADATA_GROUP, METADATA_TOPIC_ID, type TopicId } from '../../base/ids.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { RaftHost, Replica } from '../../raft/types.ts';
+import { obeyedTopic } from '../config/dynamic-config.ts';
 import type { AssignedReplica } from '../partition/assigned-replicas.ts';
 import type { BrokerContext } from './context.ts';
 
@@ -24,7 +25,7 @@ export interface VoterLag {
   readonly brokers: readonly number[];
   /** Fewer replicas are in sync than min.insync.replicas requires. */
   readonly refusesRecords: boolean;
-  /** The value of min.insync.replicas if it exceeds the number of voters. Otherwise 0. */
+  /** The value of min.insync.replicas if it exceeds the voters of a partition that is being rebuilt after a recovery. Otherwise 0. */
   readonly unreachableMinInsync: number;
 }
 
@@ -56,6 +57,13 @@ export function* replicaHealth({ assignedReplicas, config }: BrokerContext, host
     const standing = takesPart ? standingOf(replica, config.nodeId, opened.minInsyncReplicas) : undefined;
     yield { topicId, partition, trouble: troubleOf(replica, host), standing };
   }
+}
+
+/** The min.insync.replicas of the topic of a local partition. Returns 0 for the log of a state machine, to which it does not apply. */
+export function minInsyncOf({ partitions, metadata, config }: BrokerContext, topicId: TopicId, partition: number): number {
+  const topic = metadata.image.topics.get(topicId);
+  if (topic === undefined || !partitions.get(topicId, partition)?.minInsyncReplicas) return 0;
+  return obeyedTopic(topic.configs, config.topicDefaults).config.minInsyncReplicas;
 }
 
 function notOpen({ failure, gaveUp }: AssignedReplica): ReplicaTrouble {

@@ -23,6 +23,7 @@ import { type MetadataDelta, type MetadataView, namedReplicas, type PartitionIma
 import type { TopicConfig } from '../config/config.ts';
 import { obeyedTopic } from '../config/dynamic-config.ts';
 import { withNeededSettings } from '../config/protected-topics.ts';
+import { configOfPartition } from './min-insync.ts';
 import { beingReplaced, movedAway } from './not-leader.ts';
 import { isDamaged, type OpenPartitionOptions, openPartition, type PartitionObservers } from './open-partition.ts';
 import { needsDistrust, type OutdatedCopy } from './outdated-copy.ts';
@@ -261,6 +262,10 @@ export class AssignedReplicas {
     for (const topic of delta.createdTopics) for (const partition of topic.partitions) this.#want(topic, partition, true);
     for (const { topic, partition } of [...delta.addedPartitions, ...delta.changedReplicas]) this.#want(topic, partition, true);
     for (const topic of delta.changedConfigs) this.#configure(topic);
+    for (const [topic, moved] of Map.groupBy(delta.changedReplicas, ({ topic }) => topic)) {
+      const opened = moved.flatMap(({ partition }) => this.#options.partitions.get(topic.topicId, partition.partition) ?? []);
+      this.#configure(topic, opened);
+    }
     const { brokerId, directoryId, incarnation } = this.#options;
     const self = delta.image.brokers.get(brokerId);
     if (this.#caughtUp || self?.incarnation !== incarnation || self.directoryId !== directoryId) return;
@@ -443,14 +448,16 @@ export class AssignedReplicas {
     const { topic, partition, replicaId } = wanted;
     const latest = this.#caughtUp && slot.wanted === wanted;
     if (needsDistrust(partition.replicas)) this.#options.outdated?.checkOwn(group, replicaId);
-    const opened = await openPartition(this.#options, this.#observers, { ...wanted, group, config: this.#configOf(topic), latest });
+    const config = configOfPartition(this.#configOf(topic), partition);
+    const opened = await openPartition(this.#options, this.#observers, { ...wanted, group, config, latest });
     slot.opened = opened;
     this.#held.set(partitionKeyOf(group), group);
     partitions.show(opened);
     const newest = metadata.image.topics.get(topic.topicId);
-    // The configuration may have changed while the replica was opening.
-    if (newest !== undefined && (newest.configs !== topic.configs || topicDefaults !== this.#options.topicDefaults))
-      opened.configure(this.#configOf(newest));
+    // The configuration or the number of replicas may have changed while the replica was opening.
+    const now = newest?.partitions[partition.partition];
+    if (newest !== undefined && (newest.configs !== topic.configs || now !== partition || topicDefaults !== this.#options.topicDefaults))
+      opened.configure(configOfPartition(this.#configOf(newest), now));
     // The replica may have been quarantined while its producer state was being restored.
     if (opened.replica.quarantined !== undefined) this.#hide(slot, beingReplaced(opened));
     this.#leadershipChanged(opened);
@@ -491,11 +498,10 @@ export class AssignedReplicas {
     awaited?.settle();
   }
 
-  #configure(topic: TopicImage): void {
-    const opened = [...this.#options.partitions.ofTopic(topic.topicId)];
+  #configure(topic: TopicImage, opened = [...this.#options.partitions.ofTopic(topic.topicId)]): void {
     if (opened.length === 0) return;
     const config = this.#configOf(topic);
-    for (const partition of opened) partition.configure(config);
+    for (const partition of opened) partition.configure(configOfPartition(config, topic.partitions[partition.partition]));
   }
 
   #configOf(topic: TopicImage): TopicConfig {

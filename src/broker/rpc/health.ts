@@ -36,7 +36,7 @@ import { loadedTopics } from '../operations/carried-load.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { flawsOf } from '../operations/flaws.ts';
 import { type HeldPartition, heldPartitions } from '../operations/held-partitions.ts';
-import { type ReplicaHealth, recoveredAlone, replicaHealth, type TroubleKind } from '../operations/replica-health.ts';
+import { minInsyncOf, type ReplicaHealth, recoveredAlone, replicaHealth, type TroubleKind } from '../operations/replica-health.ts';
 import type { HotKeys } from '../partition/hot-keys.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 import type { DiskRoom } from '../upkeep/disk-room.ts';
@@ -148,7 +148,10 @@ function addReplicas(answer: HealthResponse, caller: Caller, { context, host }: 
     if (standing === undefined) continue;
     let topic = topics.get(topicId);
     if (topic === undefined) {
-      topic = create(TopicReplicasSchema, { topicId: topicIdToBytes(topicId) });
+      topic = create(TopicReplicasSchema, {
+        topicId: topicIdToBytes(topicId),
+        minInsyncReplicas: minInsyncOf(context, topicId, partition),
+      });
       topics.set(topicId, topic);
       answer.topics.push(topic);
     }

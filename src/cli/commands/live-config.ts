@@ -1,7 +1,7 @@
 /** `flotilla config get | set | unset`: reads and changes the settings of topics, brokers and the cluster while brokers run. */
 import { alterConfigs } from '../../client/admin/alter-configs.ts';
 import type { Admin, ConfigOwner, DescribedConfig, TopicConfigChange } from '../../client/index.ts';
-import { tellAllUnwritable, tellUnwritable } from '../cluster/unwritable.ts';
+import { warnOfMinInsync, warnOfReplicas, warnOfTwoReplicas } from '../cluster/replica-warnings.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
@@ -86,10 +86,12 @@ async function change(session: Session, admin: Admin, owner: ConfigOwner, asked:
       await session.out.line(`${nameOf(owner)}: ${key}=${shownValue(value)} (${source}), ${effect}`);
     }
   }
+  for (const { key, value } of now)
+    if (key.endsWith('replication.factor') && value === '2') warnOfTwoReplicas(session, `${key} gives a topic`, 'Set it to 3.');
   const minInsync = now.find(({ key }) => key === 'min.insync.replicas')?.value;
   if (minInsync === undefined) return;
-  if (owner === 'cluster') await tellAllUnwritable(session, admin, Number(minInsync));
-  else if ('topic' in owner) await tellUnwritable(session, admin, owner.topic);
+  if (owner === 'cluster') await warnOfMinInsync(session, admin, Number(minInsync));
+  else if ('topic' in owner) await warnOfReplicas(session, admin, owner.topic);
 }
 
 /** The value that stands for "no limit", like Long.MAX_VALUE in Kafka. */

@@ -8,6 +8,7 @@ import type { OngoingReassignment } from '../../client/index.ts';
 import { MAX_REASSIGNMENTS } from '../../controller/reassignment.ts';
 import { planBalance } from '../../controller/replica-balance.ts';
 import { carryOut, type Move, nameOf, reassign } from '../cluster/moves.ts';
+import { warnOfTwoReplicas } from '../cluster/replica-warnings.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { formatPlan, type PlannedPartition, parsePlan } from '../files/reassignment.ts';
 import { fileName, textOf } from '../io.ts';
@@ -100,6 +101,8 @@ export async function applyPlan(session: Session, file: string, { wait = false }
   });
   await reassign(admin, moves, true, session.call);
   const changed = moves.filter(({ target }, at) => before[at]?.replicas.join() !== target.join());
+  const pair = moves.find(({ target }, at) => target.length === 2 && before[at]?.replicas.length !== 2);
+  if (pair !== undefined) warnOfTwoReplicas(session, `${nameOf(pair)} gets`, 'Give it three in the plan.');
   await session.out.json(formatPlan(before.filter(({ replicas }, at) => replicas.join() !== moves[at]?.target.join())));
   if (changed.length === 0) return void session.note('All replicas are already in place.');
   await reassign(admin, moves, false, session.call);

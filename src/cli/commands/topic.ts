@@ -6,7 +6,7 @@ import { escapedKey, keyText, type PartitionLoad, percent } from '../../client/h
 import type { Admin, PartitionInfo, TopicConfigChange, Where } from '../../client/index.ts';
 import { momentShown } from '../arguments/times.ts';
 import { carryOut } from '../cluster/moves.ts';
-import { tellUnwritable } from '../cluster/unwritable.ts';
+import { warnOfReplicas } from '../cluster/replica-warnings.ts';
 import { UsageError } from '../failures.ts';
 import { byteSize, count, integerText, shortDuration } from '../output/format.ts';
 import { table } from '../output/table.ts';
@@ -30,7 +30,7 @@ export async function createTopic(session: Session, name: string, options: Creat
     created = false;
   }
   if (!session.json) await session.out.line(created ? `created ${name}` : `${name} already exists`);
-  await tellUnwritable(session, client.admin, name);
+  await warnOfReplicas(session, client.admin, name);
   if (!session.json) return;
   const topic = await client.admin.describeTopic(name, session.call);
   await session.out.json({ name, topicId: topic.topicId, partitions: topic.partitions.length, created });
@@ -168,7 +168,7 @@ export async function alterTopic(session: Session, name: string, options: AlterT
   await using client = await session.connect();
   if (resizes) await resizeTopic(session, client.admin, name, options);
   if (configures) await configureTopic(session, client.admin, name, { set: config, remove });
-  await tellUnwritable(session, client.admin, name, replicas);
+  await warnOfReplicas(session, client.admin, name, replicas);
 }
 
 async function configureTopic(session: Session, admin: Admin, name: string, change: TopicConfigChange): Promise<void> {

@@ -142,6 +142,9 @@ function reportOf(answer: HealthResponse, clockMs: number): BrokerReport {
     brokers: answer.brokers,
     notReady: answer.notReady,
     replicas: new Map(answer.topics.map((topic) => [hex(topic.topicId), replicasOf(topic)])),
+    minInsyncReplicas: new Map(
+      answer.topics.flatMap(({ topicId, minInsyncReplicas: least }) => (least > 0 ? [[hex(topicId), least]] : [])),
+    ),
     loads: new Map(answer.loads.map((load) => [hex(load.topicId), topicLoadOf(load)])),
     troubles: answer.troubles.map(({ group, kind, detail }) => ({ group, kind: troubles[kind] ?? 'failed', detail })),
     troubleCount: answer.troubleCount,

@@ -9,6 +9,7 @@ import { flawFindings } from './flaws.ts';
 import { loadFindings } from './load.ts';
 import { machineFindings } from './machines.ts';
 import type { PartitionCondition } from './partitions.ts';
+import { replicaCountFindings } from './replica-counts.ts';
 import type { ClusterReport, ReplicaTroubleKind } from './reports.ts';
 import { securityFindings } from './security.ts';
 import { transactionFindings } from './transactions.ts';
@@ -41,6 +42,7 @@ export function assessHealth(report: ClusterReport): ClusterHealth {
     ...troubleFindings(view),
     ...brokerFindings(view),
     ...machineFindings(view),
+    ...replicaCountFindings(view),
     ...securityFindings(view),
     ...flawFindings(view),
     ...transactionFindings(view),
@@ -82,7 +84,7 @@ function conditionFindings({ conditions: tallies, notPreferred }: HealthView): H
   return findings;
 }
 
-/** Reported by topic, not by partition, because the topic's settings are wrong and no returning broker would fix them. */
+/** Reported by topic, because no returning broker would help. It concerns recovered partitions, and those that an older release leads. */
 function unwritableFindings({ unwritable, report }: HealthView): HealthFinding[] {
   const [first] = unwritable;
   if (first === undefined) return [];

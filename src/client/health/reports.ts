@@ -49,6 +49,8 @@ export interface BrokerReport {
   readonly notReady: readonly string[];
   /** The broker's replicas that participate in their groups, by topic id and then by partition. Empty if replicas were not requested. */
   readonly replicas: ReadonlyMap<string, ReadonlyMap<number, ReplicaReport>>;
+  /** The min.insync.replicas of the topics in `replicas`, by topic id. A release below feature level 9 reports none. */
+  readonly minInsyncReplicas?: ReadonlyMap<string, number> | undefined;
   /**
    * The produce traffic of the partitions that the broker leads, by topic id. Empty if replicas were not requested. Undefined for a legacy
    * broker.
@@ -115,7 +117,7 @@ export interface ReplicaReport {
   readonly lagging: readonly number[];
   /** Leader only: fewer replicas are in sync than min.insync.replicas requires. Always false for a release without the Health call. */
   readonly refusesRecords: boolean;
-  /** Leader only: min.insync.replicas, if the partition has fewer replicas than that. */
+  /** Leader only: min.insync.replicas, if the partition rejects records because it has fewer replicas than that. */
   readonly unreachableMinInsync?: number | undefined;
 }
 

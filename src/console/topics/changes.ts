@@ -58,6 +58,13 @@ export function AddPartitions({ topic: { name, topicId, partitions: now } }: Top
   );
 }
 
+/** Says how many brokers a partition with this many replicas can lose. */
+export function replicasHint(replicas: number): string {
+  const spare = Math.floor((replicas - 1) / 2);
+  if (spare > 0) return `A partition then stays available when ${count(spare)} of its brokers ${spare === 1 ? 'fails' : 'fail'}.`;
+  return `A partition then stops when one of its brokers fails${replicas === 2 ? ', unlike in Kafka. Use three' : ''}.`;
+}
+
 export function ChangeReplicas({ topic }: TopicProps) {
   const { name, topicId } = topic;
   const [replicas, setReplicas] = useState(String(replicasOf(topic)));
@@ -66,8 +73,7 @@ export function ChangeReplicas({ topic }: TopicProps) {
     return `${name} is moving to ${plural(Number(replicas), 'replica')}.`;
   };
   const command = { words: 'topic alter', args: [name], options: { replicas } };
-  const spare = Math.max(0, Math.floor((Number(replicas) - 1) / 2));
-  const hint = `A partition then ${spare === 0 ? 'stops when one of its brokers fails' : `stays available when ${count(spare)} of its brokers ${spare === 1 ? 'fails' : 'fail'}`}.`;
+  const hint = replicasHint(Number(replicas));
   return h(
     ActionDialog,
     { title: `Replicas of ${name}`, verb: 'Change replicas', command, run, disabled: !(Number(replicas) >= 1) },

@@ -5,6 +5,7 @@ import { go, href } from '../frame/address.ts';
 import { api } from '../frame/api.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { TextField } from '../parts/fields.ts';
+import { replicasHint } from './changes.ts';
 import { settingLines, settingsIn } from './setting-lines.ts';
 
 export interface Shape {
@@ -38,7 +39,13 @@ export function CreateTopic({ like }: { readonly like?: Shape }) {
       'div',
       { class: 'fields' },
       h(TextField, { label: 'Partitions', value: partitions, onChange: setPartitions, ...number }),
-      h(TextField, { label: 'Replicas', value: replicas, onChange: setReplicas, ...number }),
+      h(TextField, {
+        label: 'Replicas',
+        value: replicas,
+        onChange: setReplicas,
+        ...number,
+        ...(replicas === '2' && { hint: replicasHint(2) }),
+      }),
     ),
     h(TextField, {
       label: 'Settings',

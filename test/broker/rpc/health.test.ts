@@ -62,15 +62,18 @@ describe('with all brokers up', () => {
     for (const { broker } of world.cluster.machines) expect(broker?.readiness).toEqual({ ready: true, reasons: [] });
   });
 
-  it('a topic that can never accept a record is unavailable until its settings are fixed', async () => {
+  it('a topic with fewer replicas than min.insync.replicas takes records, and is noted until its settings are fixed', async () => {
     const { admin } = world.client;
     await world.settle(admin.createTopic({ name: 'locked', partitions: 2, replicas: 1, configs: { 'min.insync.replicas': '2' } }));
+    expect(await world.send({ name: 'locked', topicId: new Uint8Array() }, 'taken')).toEqual([0]);
     expect(await look()).toMatchObject({
-      status: 'unavailable',
-      findings: [{ kind: 'unwritable', count: 1, named: ['locked (1 replica of 2)'] }],
+      status: 'healthy',
+      findings: [{ kind: 'fewer-replicas-than-min-insync', count: 1, named: ['locked (1 replica of 2)'] }],
     });
     await world.settle(admin.alterTopicConfigs('locked', { remove: ['min.insync.replicas'] }));
-    expect((await look()).status).toBe('healthy');
+    expect((await look()).findings).toEqual([]);
+    await world.settle(admin.setReplicationFactor('locked', 2));
+    expect((await look()).findings).toContainEqual(expect.objectContaining({ kind: 'two-replicas', named: ['locked'] }));
     await world.settle(admin.deleteTopic('locked'));
   });
 

@@ -86,7 +86,7 @@ describe('config', () => {
     expect((await flotilla(['config', 'unset', 'topic/orders', 'flush.ms'], { cluster })).code).toBe(0);
   });
 
-  it('warns about topics that can no longer accept records', async () => {
+  it('warns about topics that have fewer replicas than min.insync.replicas', async () => {
     const cluster = new FakeCluster();
     for (const name of ['a', 'b', 'c']) cluster.add(name, 1, 1);
     Object.assign(cluster.topic('c'), { configs: { 'min.insync.replicas': '1' } });
@@ -94,13 +94,13 @@ describe('config', () => {
     expect([code, err.split('\n')]).toEqual([
       0,
       [
-        'a cannot accept records: min.insync.replicas=2 is more than its number of replicas (1).',
-        '  Run `flotilla topic alter a --replicas 2` or `flotilla config set topic/a min.insync.replicas=1`.',
+        'a acknowledges records on 1 replica, because it has fewer than min.insync.replicas=2.',
+        '  Run `flotilla topic alter a --replicas 3` or `flotilla config set topic/a min.insync.replicas=1`.',
         '  The same is true of 1 other topic. `flotilla cluster health` lists them.',
         '',
       ],
     ]);
-    expect((await flotilla(['config', 'set', 'topic/c', 'min.insync.replicas=3'], { cluster })).err).toContain('c cannot accept records');
+    expect((await flotilla(['config', 'set', 'topic/c', 'min.insync.replicas=3'], { cluster })).err).toContain('c acknowledges records');
     expect((await flotilla(['config', 'set', 'cluster', 'min.insync.replicas=1'], { cluster })).err).toBe('');
   });
 

@@ -14,17 +14,21 @@ describe('topic', () => {
     expect(audit.json).toMatchObject({ name: 'audit', partitions: 1, created: true });
   });
 
-  it('creates a topic that cannot accept records, but warns and suggests a fix', async () => {
+  it('creates a topic with too few replicas, but warns and suggests a fix', async () => {
     const cluster = new FakeCluster();
     const create = ['topic', 'create', 'orders', '--replicas', '1', '--config', 'min.insync.replicas=2'];
     const told =
-      'orders cannot accept records: min.insync.replicas=2 is more than its number of replicas (1).\n' +
-      '  Run `flotilla topic alter orders --replicas 2` or `flotilla config set topic/orders min.insync.replicas=1`.\n';
+      'orders acknowledges records on 1 replica, because it has fewer than min.insync.replicas=2.\n' +
+      '  Run `flotilla topic alter orders --replicas 3` or `flotilla config set topic/orders min.insync.replicas=1`.\n';
     expect(await flotilla(create, { cluster })).toMatchObject({ code: 0, out: 'created orders\n', err: told });
-    expect((await flotilla(['topic', 'alter', 'orders', '--replicas', '2'], { cluster })).err).toBe('');
+    expect((await flotilla(['topic', 'alter', 'orders', '--replicas', '2'], { cluster })).err).toMatch(/^orders has 2 replicas\. Unlike/);
+    expect((await flotilla(['topic', 'alter', 'orders', '--replicas', '3'], { cluster })).err).toBe('');
+    expect((await flotilla(['topic', 'create', 'pair', '--replicas', '2'], { cluster })).err).toMatch(
+      /^pair has 2 replicas.*\n.*--replicas 3/,
+    );
     cluster.add('audit', 1, 3);
     const alter = await flotilla(['topic', 'alter', 'audit', '--config', 'min.insync.replicas=4', '--json'], { cluster });
-    expect(alter).toMatchObject({ code: 0, err: expect.stringContaining('audit cannot accept records: min.insync.replicas=4') });
+    expect(alter).toMatchObject({ code: 0, err: expect.stringContaining('audit acknowledges records on 3 replicas') });
   });
 
   it('lists names, or objects with --json', async () => {

@@ -1,0 +1,18 @@
+/** As in Kafka, min.insync.replicas never requires more replicas than a partition has. */
+import type { PartitionImage } from '../../metadata/image.ts';
+import type { TopicConfig } from '../config/config.ts';
+
+/** Returns the topic's settings as they apply to one partition. */
+export function configOfPartition(config: TopicConfig, partition: PartitionImage | undefined): TopicConfig {
+  const replicas = partition === undefined ? Number.POSITIVE_INFINITY : countedReplicas(partition);
+  return replicas < config.minInsyncReplicas ? { ...config, minInsyncReplicas: replicas } : config;
+}
+
+/**
+ * A partition that gains or loses replicas counts the smaller number, so that the change refuses no record. A partition that was recovered
+ * from one survivor counts the replicas that it should have, because nobody asked for fewer copies.
+ */
+function countedReplicas({ replicas, target, groupGeneration, owedReplicas }: PartitionImage): number {
+  const wanted = (target?.replicas ?? replicas).length;
+  return groupGeneration > 0 ? wanted + owedReplicas : Math.min(replicas.length, wanted);
+}
