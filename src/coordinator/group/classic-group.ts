@@ -18,23 +18,15 @@ import {
   type ClassicSynced,
   MemberIdRequiredError,
 } from './classic-calls.ts';
-import {
-  answerUntil,
-  bytesOf,
-  ClassicMemberSession,
-  chosenProtocol,
-  commonProtocols,
-  isKnownToAll,
-  newMemberId,
-} from './classic-member.ts';
+import { answerUntil, bytesOf, ClassicMemberSession, chosenProtocol, commonProtocols, newMemberId } from './classic-member.ts';
 import { assignmentRecords, departureRecords, generationRecords, successionRecords } from './classic-records.ts';
 import { ClassicRoster, type ClassicSession, MAX_GROUP_BYTES } from './classic-roster.ts';
 import type { Group } from './image.ts';
 import type { ClassicCommitter } from './offsets.ts';
 import type { GroupRecord } from './records.ts';
 
-/** The maximum number of member ids that are issued but not used yet. The oldest is evicted first. */
-export const MAX_INVITED = 1_000;
+/** The maximum number of member ids that are issued but not used yet. The client of the oldest then has to ask for another. */
+export const MAX_INVITED = 20_000;
 /** The longest wait of a new member's JoinGroup. A member that is still alive retries. */
 export const NEW_MEMBER_MS = 300_000;
 
@@ -132,7 +124,7 @@ export class ClassicGroup {
     if (this.#invited.has(memberId)) return this.#add(memberId, join, signal);
     const member = this.#roster.find(join);
     const isSame = member.says(join.protocols);
-    member.joins(join);
+    this.#roster.setTerms(member, join);
     // A leader may have a reason to reassign that its metadata does not show, such as new partitions.
     const isAsked = this.#phase === 'stable' && memberId === this.#roster.leader;
     if (this.#phase !== 'preparing' && isSame && !isAsked) {
@@ -151,8 +143,8 @@ export class ClassicGroup {
     const { protocolType = this.#protocolType, protocol = this.#protocol, assignments } = sync;
     if (protocolType !== this.#protocolType || protocol !== this.#protocol) throw this.#inconsistent(protocolType, [protocol]);
     if (this.#phase === 'preparing') throw this.#rebalancing();
-    member.owesSync = false;
-    if (!this.#roster.members.some(({ owesSync }) => owesSync)) this.#deadline?.cancel();
+    this.#roster.owingSync.delete(member);
+    if (this.#roster.owingSync.size === 0) this.#deadline?.cancel();
     if (this.#phase === 'stable') {
       this.#listen(member);
       return this.#share(member);
@@ -266,7 +258,6 @@ export class ClassicGroup {
     const { leader } = this.#roster;
     const member: ClassicSession = new ClassicMemberSession(memberId, before.instanceId, join);
     member.assignment = before.assignment;
-    member.owesSync = before.owesSync;
     this.#roster.replace(before, member);
     const answer = this.#awaitJoin(member, signal);
     if (this.#phase !== 'stable' || chosenProtocol(this.#roster.members) !== this.#protocol) {
@@ -287,14 +278,14 @@ export class ClassicGroup {
     member.joining?.reject(this.#rebalancing());
     const answer = answerUntil<ClassicJoined>(signal, () => {
       if (member.joining !== answer) return;
-      member.joining = undefined;
+      this.#roster.setJoining(member, undefined);
       // A new member may not know its id, so it can only come back as a different member. For an existing member, the session timeout
       // starts now.
       if (!member.isNew) return void this.#listen(member);
       this.#roster.remove(member);
       this.#depart(`${member.memberId} disconnected`);
     });
-    member.joining = answer;
+    this.#roster.setJoining(member, answer);
     return answer.promise;
   }
 
@@ -331,7 +322,7 @@ export class ClassicGroup {
 
   /** Moves to the next generation, or to the empty state, if no member is still expected. */
   #goOn(): void {
-    const isWaiting = this.#isInitial || this.#invited.size > 0 || this.#roster.joined.length < this.size;
+    const isWaiting = this.#isInitial || this.#invited.size > 0 || this.#roster.joinedCount < this.size;
     if (this.#phase === 'preparing' && !isWaiting) this.#complete();
     else if (this.#phase === 'empty') this.#becomeEmpty();
   }
@@ -368,9 +359,11 @@ export class ClassicGroup {
     answers: readonly { readonly member: ClassicSession; readonly told: ClassicJoined }[],
     records: readonly GroupRecord[],
   ): void {
+    // These records remove the members that have departed.
+    this.#roster.takeDeparted();
     const waiting = answers.map(({ member, told }) => {
       const { joining } = member;
-      member.joining = undefined;
+      this.#roster.setJoining(member, undefined);
       member.isNew = false;
       member.expectNothing();
       return { member, told, joining };
@@ -388,9 +381,9 @@ export class ClassicGroup {
     this.#phase = 'completing';
     this.#isInitial = false;
     this.#isAssigning = false;
-    for (const member of this.#roster.members) member.owesSync = true;
+    for (const member of this.#roster.members) this.#roster.owingSync.add(member);
     this.#within(this.#roster.rebalanceTimeoutMs, () => {
-      const late = this.#roster.members.filter(({ owesSync }) => owesSync);
+      const late = [...this.#roster.owingSync];
       for (const member of late) this.#roster.remove(member);
       this.#depart(`${late.map(({ memberId }) => memberId).join(', ')} did not send SyncGroup in time`);
     });
@@ -424,7 +417,8 @@ export class ClassicGroup {
   /** Logs the departures, so that a later coordinator does not wait for members that are gone. */
   #recordDepartures(): void {
     const { newest, wallClockMs } = this.#options;
-    const records = departureRecords(newest(), this.#roster, wallClockMs());
+    const departed = this.#roster.takeDeparted();
+    const records = departureRecords(newest(), this.#roster, wallClockMs(), this.size === 0 ? undefined : departed);
     if (records.length > 0) this.#write(records, () => undefined);
   }
 
@@ -488,13 +482,13 @@ export class ClassicGroup {
   }
 
   #joined({ memberId }: ClassicSession): ClassicJoined {
-    const { leader, members } = this.#roster;
-    const described = members.map((each) => {
+    const { leader } = this.#roster;
+    const members = (leader === memberId ? this.#roster.members : []).map((each) => {
       return { memberId: each.memberId, instanceId: each.instanceId, metadata: each.metadata(this.#protocol) };
     });
     return {
       ...{ memberId, generation: this.#generation, protocolType: this.#protocolType, protocol: this.#protocol },
-      ...{ leader, members: leader === memberId ? described : [], skipAssignment: false },
+      ...{ leader, members, skipAssignment: false },
     };
   }
 
@@ -523,7 +517,7 @@ export class ClassicGroup {
       );
     }
     const isPreparing = this.#phase === 'preparing';
-    const size = isPreparing ? this.#roster.joined.length : this.size;
+    const size = isPreparing ? this.#roster.joinedCount : this.size;
     if (size < maxMembers || (isPreparing ? member?.joining : member) !== undefined) return;
     if (member !== undefined) {
       this.#roster.remove(member);
@@ -537,8 +531,7 @@ export class ClassicGroup {
 
   #checkProtocols({ protocolType, protocols }: ClassicJoin): void {
     if (this.size === 0) return;
-    const { members } = this.#roster;
-    if (protocolType === this.#protocolType && protocols.some(({ name }) => isKnownToAll(members, name))) return;
+    if (protocolType === this.#protocolType && protocols.some(({ name }) => this.#roster.isSupportedByAll(name))) return;
     throw this.#inconsistent(
       protocolType,
       protocols.map(({ name }) => name),

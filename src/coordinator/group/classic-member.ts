@@ -46,12 +46,10 @@ export class ClassicMemberSession<Joined, Synced> {
   isNew = false;
   terms: ClassicMemberTerms;
   assignment: Uint8Array = new Uint8Array();
-  /** Its pending JoinGroup, which waits for the other members. */
+  /** Its pending JoinGroup, which waits for the other members. The roster sets it. */
   joining: Answer<Joined> | undefined;
   /** Its pending SyncGroup, which waits for the leader. */
   syncing: Answer<Synced> | undefined;
-  /** True if it has been told the generation but has not sent SyncGroup yet. */
-  owesSync = false;
   #timer: Timer | undefined;
 
   constructor(memberId: string, instanceId: string, terms: ClassicMemberTerms) {

@@ -26,7 +26,7 @@ export function generationRecords(groupId: string, group: Group | undefined, nex
   const gone = [...(known?.keys() ?? [])].filter((memberId) => !joined.has(memberId));
   const told = members.map(detailsOf).filter((details) => !isSameMember(known?.get(details.memberId), details));
   return [
-    groupRecord(group ?? newGroup(groupId), { protocolType, epoch, assignor: protocol, emptySinceMs: 0 }),
+    groupRecord(group ?? newGroup(groupId), { protocolType, epoch, assignor: protocol, metadataIndex: 0, emptySinceMs: 0 }),
     { type: 'classicGeneration', groupId, leader, isOver: true },
     ...told.map((member): GroupRecord => ({ type: 'classicMember', groupId, member })),
     ...gone.map((memberId): GroupRecord => ({ type: 'memberRemoved', groupId, memberId })),
@@ -59,16 +59,17 @@ export function successionRecords(group: Group, before: string, member: Session,
 
 /**
  * Returns the records that remove all members that are not in `left`, and make the remaining ones rejoin. Returns none if no member has to
- * be removed.
+ * be removed. `candidates` are the only members to check. Default: all.
  */
 export function departureRecords(
   group: Group | undefined,
   left: { readonly leader: string; has(memberId: string): boolean },
   nowMs: number,
+  candidates?: readonly string[],
 ): GroupRecord[] {
   const members = group?.classic?.members;
   if (group === undefined || members === undefined) return [];
-  const gone = [...members.keys()].filter((memberId) => !left.has(memberId));
+  const gone = [...new Set(candidates ?? members.keys())].filter((memberId) => members.has(memberId) && !left.has(memberId));
   if (gone.length === 0) return [];
   const { groupId, epoch } = group;
   const removed = gone.map((memberId): GroupRecord => ({ type: 'memberRemoved', groupId, memberId }));

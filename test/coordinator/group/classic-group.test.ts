@@ -481,3 +481,22 @@ describe('members of the other group protocol', () => {
     expect(next.generation).toBeGreaterThan(3);
   });
 });
+
+it('a rebalance does work in proportion to the number of members', async () => {
+  const readsWith = async (count: number): Promise<number> => {
+    const large = await ClassicWorld.start();
+    let reads = 0;
+    const protocol = {
+      metadata: bytes('m'),
+      get name() {
+        reads++;
+        return 'range';
+      },
+    };
+    const members = await large.joinAll(...Array.from({ length: count }, () => ({ protocols: [protocol] })));
+    await large.syncAll(members);
+    await Promise.all(members.map(({ memberId }) => large.join({ memberId, protocols: [protocol] })));
+    return reads;
+  };
+  expect(await readsWith(200)).toBeLessThan(2.2 * (await readsWith(100)));
+});
