@@ -60,7 +60,7 @@ export const ErrorCodes = {
    * `partition.assignment.strategy` for all members.
    */
   INCONSISTENT_GROUP_PROTOCOL: { code: 23, retriable: false },
-  /** The group's name is empty or longer than 255 characters. Choose another name. */
+  /** The group's name is longer than 32,767 bytes, or is empty in a request that needs a name. Choose another name. */
   INVALID_GROUP_ID: { code: 24, retriable: false },
   /**
    * The member has left, its session timed out, or it did not release partitions in time. A non-member that commits to a group with members

@@ -14,11 +14,13 @@ export interface KafkaError {
 
 /** Flotilla's own codes start here. Kafka clients do not know them. */
 const OWN_CODES = 1_000;
+/** A message may quote a name of 32,767 bytes, and must not be longer than that itself. A character takes up to three bytes. */
+const MAX_MESSAGE_LENGTH = 10_000;
 
 /** Converts any thrown value for a Kafka client. Ends the process on a broken invariant, and logs unexpected errors. */
 export function kafkaError(broker: { readonly log: Logger; readonly fatal: (error: Error) => void }, error: unknown): KafkaError {
   const cause = failureOf(broker, error);
-  return { errorCode: codeOf(cause), errorMessage: cause.message, cause };
+  return { errorCode: codeOf(cause), errorMessage: cause.message.slice(0, MAX_MESSAGE_LENGTH), cause };
 }
 
 /** Converts the outcome of one item of a request, which an operation returned instead of throwing. */

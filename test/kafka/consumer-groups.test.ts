@@ -85,6 +85,17 @@ describe('members of the KIP-848 protocol', () => {
     expect(assignment?.topicPartitions).toEqual([{ topicId, partitions: [0, 1] }]);
   });
 
+  test('keep their place across a power cut, even if their join took megabytes of the log', async () => {
+    await topic('orders', 2);
+    const topics = ['orders', ...Array.from({ length: 10_000 }, (_, at) => `${at}`.padEnd(200, 't'))];
+    const a = member('a', { topics });
+    await until(() => a.held.size === 2);
+    await world.restartAll();
+    const { members } = await world.settle(world.client.admin.groups.describe('billing'));
+    expect(members.map(({ memberId }) => memberId)).toEqual(['a']);
+    a.kill();
+  });
+
   test('of different groups stay apart, even if their ids and group names are the same when joined by a slash', async () => {
     await topic('orders', 2);
     // With five groups in four partitions, two share a coordinator.

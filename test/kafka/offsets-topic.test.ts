@@ -1,5 +1,6 @@
 /** Reads __consumer_offsets as lag monitors do. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { must } from '../../src/base/assert.ts';
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../src/base/internal-topics.ts';
 import { deleteGroups } from '../../src/kafka/api/delete-groups.ts';
 import { endTxn } from '../../src/kafka/api/end-txn.ts';
@@ -137,6 +138,22 @@ test('the SDK reads the same records', async () => {
   const records = await world.take(consumer, all.length);
   await world.settle(consumer.close());
   expect(records.map((record) => ({ at: record.offset, time: record.timestamp, ...decoded(record) }))).toEqual(all);
+});
+
+test('a follower that catches up from a snapshot serves the same records', async () => {
+  const { nodeId } = await leader.ask(findCoordinator, 3, { key: 'any' });
+  const follower = (nodeId % 3) + 1;
+  world.cluster.powerCut(follower);
+  await commit('missed', 9, 3);
+  const { broker } = await world.settle(must(world.cluster.machine(nodeId).operations, 'the leader runs'));
+  const { log } = broker.partitions.find(broker.partitions.topicIdOf(OFFSETS_TOPIC), 0);
+  const missed = log.lastIndex;
+  await world.settle(log.dropBefore(missed + 1));
+  expect(log.firstReplicableIndex).toBeGreaterThan(missed);
+  await world.settle(world.cluster.start(follower));
+  await commit('missed', 10);
+  await world.cluster.time.run(10_000);
+  expect(await read(0, await KafkaCaller.connect(world, follower))).toEqual(await read(0));
 });
 
 test('every replica has the same records after a power cut, and a reader keeps its position', async () => {

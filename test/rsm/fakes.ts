@@ -9,9 +9,11 @@ import type { Configuration, Member, Proposal } from '../../src/raft/core/types.
 import type { Leadership, ReplicaOwner } from '../../src/raft/types.ts';
 import type { StateMachineReplica } from '../../src/rsm/types.ts';
 
+type Pending = { at: number; order: number; task: () => void };
+
 export class ManualEnvironment implements Environment {
   now = 0;
-  readonly #timers = new Set<{ at: number; order: number; task: () => void }>();
+  readonly #timers = new Set<Pending>();
   #order = 0;
   #random = 0x2545f491;
 
@@ -45,11 +47,15 @@ export class ManualEnvironment implements Environment {
   /** Runs the timers that are due within the next `ms`, and lets promises settle between them. */
   async advance(ms: number): Promise<void> {
     const until = this.now + ms;
-    for (;;) {
+    let lastFirst: Pending[] = [];
+    for (let sortedAt = -1; ; ) {
       await settled();
-      const due = [...this.#timers].filter(({ at }) => at <= until).sort((a, b) => a.at - b.at || a.order - b.order)[0];
+      if (sortedAt !== this.#order)
+        lastFirst = [...this.#timers].filter(({ at }) => at <= until).sort((a, b) => b.at - a.at || b.order - a.order);
+      sortedAt = this.#order;
+      let due = lastFirst.pop();
+      while (due !== undefined && !this.#timers.delete(due)) due = lastFirst.pop();
       if (due === undefined) break;
-      this.#timers.delete(due);
       this.now = Math.max(this.now, due.at);
       due.task();
     }

@@ -48,7 +48,7 @@ export const groupKeys = [
     min: 0,
     max: 64 * 1024,
     dynamic: true,
-    doc: 'Maximum size in bytes of the metadata string that a consumer may commit with an offset.',
+    doc: 'Maximum length of the metadata string that a consumer may commit with an offset. As in Kafka, it counts characters.',
   },
   {
     key: 'group.consumer.heartbeat.interval.ms',
@@ -89,9 +89,9 @@ export const groupKeys = [
   {
     key: 'group.consumer.max.size',
     type: 'int',
-    default: '2000',
+    default: '20000',
     min: 1,
-    max: 5_000,
+    max: 20_000,
     isBound: true,
     dynamic: true,
     doc: "Maximum number of members in a consumer group. For Kafka's classic group protocol, see group.max.size.",

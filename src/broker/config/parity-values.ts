@@ -13,6 +13,7 @@ import { type ConfigKey, parseOwnValue } from './value.ts';
 const formerRanges: Readonly<Record<string, Pick<ConfigKey, 'min' | 'max'>>> = {
   'cleanup.policy': { min: 1 },
   'log.cleanup.policy': { min: 1 },
+  'group.consumer.max.size': { max: 5_000 },
   'min.insync.replicas': { max: 7 },
   'default.replication.factor': { max: 7 },
 };

@@ -14,10 +14,10 @@ import type {
 } from '../../coordinator/group/classic-calls.ts';
 import type { ClassicGroups } from '../../coordinator/group/classic-groups.ts';
 import type { CommitOutcome } from '../../coordinator/group/offsets.ts';
-import { KAFKA_CLIENTS_LEVEL } from '../../metadata/records.ts';
+import { KAFKA_CLIENTS_LEVEL, KAFKA_PARITY_LEVEL } from '../../metadata/records.ts';
 import { type Call, inTime } from './call.ts';
 import { checkedAssignments, checkedJoin } from './classic-input.ts';
-import { checkGroupId, type GivenOffset } from './group-input.ts';
+import { checkNamedGroup, type GivenOffset } from './group-input.ts';
 import { type GivenCommit, GroupOperations, type GroupOperationsOptions } from './groups.ts';
 
 export { MemberIdRequiredError } from '../../coordinator/group/classic-calls.ts';
@@ -34,6 +34,8 @@ export interface GivenClassicCommit extends ClassicHeartbeat {
   /** A negative generation without a member id means that the consumer is not a member. */
   readonly generation: number;
   readonly offsets: Iterable<GivenOffset>;
+  /** How long to keep these offsets, in milliseconds. Negative for offsets.retention.minutes, which is also the default. */
+  readonly retentionMs?: number | undefined;
   readonly transaction?: GivenCommit['transaction'];
 }
 
@@ -112,16 +114,20 @@ export class ClassicGroupOperations {
    * INVALID_REQUEST, and GROUP_ID_NOT_FOUND, which OffsetCommit below version 9 reports as ILLEGAL_GENERATION.
    */
   async commitOffsets(
-    { groupId, memberId, instanceId, generation, offsets, transaction }: GivenClassicCommit,
+    { groupId, memberId, instanceId, generation, offsets: given, retentionMs = -1, transaction }: GivenClassicCommit,
     call: Call,
   ): Promise<readonly CommitOutcome[]> {
+    // A broker of an earlier release would drop the retention time from its state.
+    const hasOwn = retentionMs >= 0 && this.#options.context.metadata.image.featureLevel >= KAFKA_PARITY_LEVEL;
+    const own = { retentionMs: Math.min(Math.max(1, retentionMs), Number.MAX_SAFE_INTEGER) };
+    const offsets = hasOwn ? Array.from(given, (offset) => ({ ...offset, ...own })) : given;
     const commit = { groupId, memberId, memberEpoch: generation, kafkaInstanceId: instanceId, offsets, transaction };
     return this.#groups.commitOffsets(commit, call).catch(expected);
   }
 
   #admit(groupId: string, { caller }: Call): void {
     this.#options.context.rights.require(caller, 'be-member', groupId);
-    checkGroupId(groupId);
+    checkNamedGroup(groupId);
   }
 
   #inTime<T>(groupId: string, call: Call, what: string, ask: (groups: ClassicGroups) => Promise<T>): Promise<T> {

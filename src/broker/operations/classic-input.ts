@@ -5,14 +5,13 @@ import type { ClassicJoin, ClassicSync } from '../../coordinator/group/classic-c
 import { bytesOf } from '../../coordinator/group/classic-member.ts';
 import { MAX_GROUP_BYTES } from '../../coordinator/group/classic-roster.ts';
 import type { ClassicGroupConfig } from '../config/groups.ts';
+import { MAX_NAME_LENGTH } from './group-input.ts';
 
-/** Limit on one member's metadata, and on its assignment. This much fits in a log entry. */
-export const MAX_MEMBER_BYTES = 512 * 1024;
+/** Limit on one member's metadata, and on its assignment. By default, Kafka allows 1 MiB for all members together. */
+export const MAX_MEMBER_BYTES = 4 * 1024 * 1024;
 const MAX_REBALANCE_TIMEOUT_MS = 86_400_000;
 /** Clients list only a few protocols. The time to choose one is quadratic in their number. */
 const MAX_PROTOCOLS = 100;
-/** These names are sent to other clients, in older versions as strings of at most 32,767 bytes. A character takes up to three bytes. */
-const MAX_NAME_LENGTH = 10_000;
 
 /**
  * Returns a validated copy that shares no bytes with the request, so it is safe to keep. Errors: INVALID_SESSION_TIMEOUT,

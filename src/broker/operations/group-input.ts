@@ -3,15 +3,17 @@ import { copyOf } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { checkAssignor } from '../../coordinator/group/assignors.ts';
 import type { MemberDetails, OffsetRange, Subscription } from '../../coordinator/group/image.ts';
+import { MAX_STRING_BYTES } from '../../coordinator/group/kafka-records.ts';
 import { MAX_ACKNOWLEDGED_RANGES, type OffsetToCommit } from '../../coordinator/group/offsets.ts';
 import type { PartitionKey } from '../../coordinator/group/partition-key.ts';
 import { compilePattern } from '../../coordinator/group/topic-pattern.ts';
+import { utf8Size } from '../../record/utf8.ts';
 import type { GroupConfig } from '../config/groups.ts';
 
-const MAX_GROUP_ID_LENGTH = 255;
-const MAX_MEMBER_TEXT_LENGTH = 255;
+/** These names are sent to Kafka clients, as strings of at most 32,767 bytes. A character takes up to three bytes. */
+export const MAX_NAME_LENGTH = 10_000;
 /** Limit on the total size of a member's topic names. There can be thousands, because Kafka clients may resolve patterns themselves. */
-const MAX_SUBSCRIBED_BYTES = 256 * 1024;
+export const MAX_SUBSCRIBED_BYTES = 4 * 1024 * 1024;
 const MAX_USER_DATA_BYTES = 64 * 1024;
 const DEFAULT_REBALANCE_TIMEOUT_MS = 60_000;
 const MAX_REBALANCE_TIMEOUT_MS = 86_400_000;
@@ -39,12 +41,22 @@ export interface GivenOffset {
   readonly rewind: boolean;
   /** Deletes the partition's committed offset instead of setting `offset`. */
   readonly forgets?: boolean | undefined;
+  /** Replaces offsets.retention.minutes for this offset. Above 0. */
+  readonly retentionMs?: number | undefined;
 }
 
-/** Errors: INVALID_GROUP_ID. */
+/** The empty id is valid, because it is the default of Java consumers up to 2.1. Errors: INVALID_GROUP_ID. */
 export function checkGroupId(groupId: string): void {
-  if (groupId.length > 0 && groupId.length <= MAX_GROUP_ID_LENGTH) return;
-  throw new FlotillaError('INVALID_GROUP_ID', `A group id must have 1 to ${MAX_GROUP_ID_LENGTH} characters, not ${groupId.length}.`);
+  // A character takes up to three bytes of UTF-8.
+  const bytes = groupId.length * 3 <= MAX_STRING_BYTES ? 0 : utf8Size(groupId);
+  if (bytes > MAX_STRING_BYTES)
+    throw new FlotillaError('INVALID_GROUP_ID', `A group id can have at most ${MAX_STRING_BYTES} bytes, not ${bytes}.`);
+}
+
+/** As in Kafka, the group with the empty id has no members, and takes only plain commits. Errors: INVALID_GROUP_ID. */
+export function checkNamedGroup(groupId: string): void {
+  if (groupId === '') throw new FlotillaError('INVALID_GROUP_ID', 'This request needs a group id that is not empty.');
+  checkGroupId(groupId);
 }
 
 /** Errors: INVALID_REQUEST, INVALID_SESSION_TIMEOUT, INVALID_REGULAR_EXPRESSION, UNSUPPORTED_ASSIGNOR. */
@@ -52,8 +64,7 @@ export function checkedMember(given: GivenMember, config: GroupConfig): MemberDe
   const { memberId, instanceId, clientId, host, rack, subscription } = given;
   if (memberId === '') throw invalid('member_id is empty. A member must generate its own id, such as a UUID');
   for (const text of [memberId, instanceId, clientId, rack])
-    if (text.length > MAX_MEMBER_TEXT_LENGTH)
-      throw invalid(`A member's ids and rack can have at most ${MAX_MEMBER_TEXT_LENGTH} characters`);
+    if (text.length > MAX_NAME_LENGTH) throw invalid(`A member's ids and rack can have at most ${MAX_NAME_LENGTH} characters`);
   if (given.rebalanceTimeoutMs < 0) throw invalid(`rebalance_timeout_ms is ${given.rebalanceTimeoutMs}, but cannot be negative`);
   if (subscription === undefined) throw invalid('A member must join with a subscription');
   return {
@@ -93,22 +104,33 @@ export function checkedOffsets(offsets: Iterable<GivenOffset>, config: GroupConf
   return Array.from(offsets, (given) => [given.key, checkedOffset(given, config)] as const);
 }
 
+/** Kafka counts characters, despite the setting's name. */
+export function metadataRefusal({ length }: string, { maxMetadataBytes }: GroupConfig): FlotillaError | undefined {
+  if (length <= maxMetadataBytes) return undefined;
+  return new FlotillaError(
+    'OFFSET_METADATA_TOO_LARGE',
+    `The metadata of an offset has ${length} characters, more than offset.metadata.max.bytes=${maxMetadataBytes}.`,
+  );
+}
+
 function checkedOffset(
-  { metadata, leaderEpoch, rewind, forgets, ...given }: GivenOffset,
-  { maxMetadataBytes }: GroupConfig,
+  { metadata, leaderEpoch, rewind, forgets, retentionMs, ...given }: GivenOffset,
+  config: GroupConfig,
 ): OffsetToCommit {
   const offset = position(given.offset);
-  // A character takes up to three bytes of UTF-8.
-  const bytes = metadata.length * 3 <= maxMetadataBytes ? 0 : new TextEncoder().encode(metadata).length;
-  if (bytes > maxMetadataBytes) {
-    throw new FlotillaError(
-      'OFFSET_METADATA_TOO_LARGE',
-      `The metadata of an offset has ${bytes} bytes, more than offset.metadata.max.bytes=${maxMetadataBytes}.`,
-    );
-  }
+  const refusal = metadataRefusal(metadata, config);
+  if (refusal !== undefined) throw refusal;
   const acknowledged = given.acknowledged.map(({ first, last }) => ({ first: position(first), last: position(last) }));
   checkRanges(offset, acknowledged);
-  return { offset, leaderEpoch: Math.max(-1, leaderEpoch), metadata, acknowledged, rewind, forgets };
+  return {
+    offset,
+    leaderEpoch: Math.max(-1, leaderEpoch),
+    metadata,
+    acknowledged,
+    rewind,
+    forgets,
+    ...(retentionMs !== undefined && { retentionMs }),
+  };
 }
 
 function checkRanges(offset: number, ranges: readonly OffsetRange[]): void {

@@ -15,7 +15,7 @@ import type { Caller } from '../access/caller.ts';
 import type { Rights } from '../access/rights/rights.ts';
 import type { GroupConfig } from '../config/groups.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
-import { checkedMember, checkedSubscription, checkGroupId, type GivenMember } from './group-input.ts';
+import { checkedMember, checkedSubscription, checkNamedGroup, type GivenMember } from './group-input.ts';
 
 export interface GroupMemberOptions {
   readonly coordinators: Pick<GroupCoordinators, 'of' | 'redirected'>;
@@ -196,7 +196,7 @@ export class GroupMember implements MemberConnection {
     if (this.#groupId !== '') throw new FlotillaError('INVALID_REQUEST', 'A stream belongs to one member, which can join only once.');
     const { coordinators, config, rights, host } = this.#options;
     rights.require(this.caller, 'be-member', groupId);
-    checkGroupId(groupId);
+    checkNamedGroup(groupId);
     this.#groupId = groupId;
     this.#joinedWith = sequence;
     const member = checkedMember({ ...given, host }, config());

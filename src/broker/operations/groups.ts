@@ -38,7 +38,7 @@ import type { KnownLeader } from '../partition/not-leader.ts';
 import { type Call, inTime, timeoutOf } from './call.ts';
 import { describedClassicMembers } from './classic-members.ts';
 import type { BrokerContext } from './context.ts';
-import { checkedOffsets, checkGroupId, type GivenOffset } from './group-input.ts';
+import { checkedOffsets, checkGroupId, checkNamedGroup, type GivenOffset } from './group-input.ts';
 import { GroupMember, type MemberProtocol } from './group-member.ts';
 import { type VisibleGroup, visibleGroup } from './visible-group.ts';
 
@@ -126,7 +126,8 @@ export class GroupOperations {
     const { rights, config } = this.#context;
     if (producer !== undefined) rights.require(call.caller, 'transact', producer.transactionalId);
     rights.require(call.caller, 'commit-offsets', groupId);
-    checkGroupId(groupId);
+    if (producer === undefined) checkGroupId(groupId);
+    else checkNamedGroup(groupId);
     const offsets = checkedOffsets(commit.offsets, config.groups);
     const refusals = offsets.map(([key]) => rights.refusal(call.caller, 'change-topic-offsets', { topicId: topicOf(key) }));
     const allowed = new Map(offsets.filter((_, at) => refusals[at] === undefined));
@@ -269,6 +270,7 @@ export class GroupOperations {
   /** Errors: TOPIC_AUTHORIZATION_FAILED, GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC. */
   async deleteOffsets(groupId: string, partitions: Iterable<PartitionKey>, call: Call): Promise<void> {
     this.#context.rights.require(call.caller, 'delete-offsets', groupId);
+    checkNamedGroup(groupId);
     const keys = new Set(partitions);
     this.#requireOfKnownTopics(call, 'change-topic-offsets', keys);
     const topicName = (topicId: TopicId) => this.#context.metadata.image.topics.get(topicId)?.name;

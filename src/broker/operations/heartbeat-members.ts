@@ -143,7 +143,9 @@ export class HeartbeatMembers {
 }
 
 /** Errors: INVALID_REQUEST, UNSUPPORTED_ASSIGNOR. */
-function checkHeartbeat({ memberId, epoch, instanceId, rebalanceTimeoutMs, topics, pattern, assignor, held }: GivenHeartbeat): void {
+function checkHeartbeat(given: GivenHeartbeat): void {
+  const { groupId, memberId, epoch, instanceId, rebalanceTimeoutMs, topics, pattern, assignor, held } = given;
+  if (groupId === '') throw invalid('group_id is empty. A member must name its group');
   if (memberId === '') throw invalid('member_id is empty. A member must generate its own id, such as a UUID');
   if (epoch < LEAVES_TO_RETURN) throw invalid(`member_epoch ${epoch} is not valid. It must be -2 or more`);
   if (epoch === LEAVES_TO_RETURN && instanceId === '') throw invalid('Only a member with group.instance.id can leave with member_epoch -2');

@@ -125,7 +125,7 @@ export class GroupAdmin {
 
   /** @throws GROUP_ID_NOT_FOUND */
   async describe(group: string, options?: CallOptions): Promise<GroupDescription> {
-    const request = create(DescribeGroupRequestSchema, { groupId: readGroup(group, 'group') });
+    const request = create(DescribeGroupRequestSchema, { groupId: readListedGroup(group) });
     const call = this.#read('groups.describe', options, callReads);
     const answer = await this.#coordinator(group).call(Groups.method.describeGroup, request, ({ error }) => error, call);
     return {
@@ -190,7 +190,7 @@ export class GroupAdmin {
 
   /** Deletes a group with all its offsets. @throws GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP */
   async delete(group: string, options?: CallOptions): Promise<void> {
-    const request = create(DeleteGroupRequestSchema, { groupId: readGroup(group, 'group') });
+    const request = create(DeleteGroupRequestSchema, { groupId: readListedGroup(group) });
     const errorOf = ({ error }: DeleteGroupResponse, mayBeDone: boolean) => (mayBeDone ? unless('GROUP_ID_NOT_FOUND', error) : error);
     await this.#changes.make(`group ${group}`, this.#read('groups.delete', options, callReads), (left) =>
       this.#coordinator(group).call(Groups.method.deleteGroup, request, errorOf, left),
@@ -253,4 +253,9 @@ function offsetOf({ topic, topicId, partition, offset, metadata, acknowledged, c
     acknowledged: acknowledged.map(({ first, last }) => ({ first: Number(first), last: Number(last) })),
     committedAt: Number(committedAtMs),
   };
+}
+
+/** Kafka clients can commit offsets under the empty name, so a listed group may have it. */
+function readListedGroup(group: string): string {
+  return group === '' ? group : readGroup(group, 'group');
 }

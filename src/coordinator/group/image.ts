@@ -40,7 +40,7 @@ export interface Group {
   readonly assignmentEpoch: number;
   /** The assignor that computed the targets. Empty before the first assignment. */
   readonly assignor: string;
-  /** The metadata index that the targets are based on. A broker with older metadata does not change them. */
+  /** The metadata index that the targets are based on. A broker with older metadata does not change them. 0 if classic. */
   readonly metadataIndex: number;
   /** The wall clock time in milliseconds at which the group became empty. 0 if it has members or never had any. */
   readonly emptySinceMs: number;

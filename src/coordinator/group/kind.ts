@@ -87,7 +87,11 @@ export function toClassic(group: Group | undefined, metadata: MetadataImage): Gr
   const assigned = [...members.values()].map(({ memberId, held }): GroupRecord => {
     return { type: 'classicAssignment', groupId, memberId, assignment: writeAssignment(0, named(held.keys(), metadata)) };
   });
-  return [groupRecord(group, { assignor }), ...assigned, { type: 'classicGeneration', groupId, leader: '', isOver: true }];
+  return [
+    groupRecord(group, { assignor, metadataIndex: 0 }),
+    ...assigned,
+    { type: 'classicGeneration', groupId, leader: '', isOver: true },
+  ];
 }
 
 /** Converts partition keys to topic names, and omits deleted topics. */

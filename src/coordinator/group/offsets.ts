@@ -152,9 +152,14 @@ function checkOf(image: GroupsImage, commit: Commit, classic: ClassicMembership)
   }
   const { group, member } = findMember(image, groupId, memberId);
   const code = isTransactional || speaksClassic(group, memberId) ? 'ILLEGAL_GENERATION' : 'STALE_MEMBER_EPOCH';
+  // Kafka lets a current member commit any partition. That cannot undo another member's work if the group does not consume the topic.
+  const mayCommitOthers = kafkaInstanceId !== undefined && memberEpoch > 0 && memberEpoch === member.epoch;
+  let isConsumed: ReturnType<typeof consumption> | undefined;
   return (key) => {
     const givenAt = member.held.get(key);
     if (givenAt !== undefined && givenAt <= memberEpoch && memberEpoch <= member.epoch) return undefined;
+    isConsumed ??= consumption(group, () => undefined);
+    if (mayCommitOthers && !isConsumed(topicOf(key))) return undefined;
     return new FlotillaError(
       code,
       givenAt === undefined

@@ -1,11 +1,13 @@
 /** ConsumerGroupDescribe: describes groups with KIP-848 members, which include members that use Flotilla's SDK. */
 import { FlotillaError } from '../../base/errors.ts';
+import { checkNamedGroup } from '../../broker/operations/group-input.ts';
 import type { DescribedGroup } from '../../broker/operations/groups.ts';
 import { byNamedTopic } from '../../broker/operations/named-partitions.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
 import { groupError, ofGroup } from '../groups/errors.ts';
 import type { PartitionKey } from '../groups/partitions.ts';
+import { inSlices } from '../groups/slices.ts';
 import { hostOf, stateOf, typeOf } from '../groups/views.ts';
 import type { Written } from '../wire/codec.ts';
 import { boolean, int8, int16, int32, string, uuid } from '../wire/primitives.ts';
@@ -52,7 +54,7 @@ export const consumerGroupDescribe = defineApi({
   request: struct({ groupIds: array(string), includeAuthorizedOperations: boolean }),
   response: struct({ throttleTimeMs: from(0, int32), groups: array(group) }),
   answer: async ({ groupIds, includeAuthorizedOperations }, call) => {
-    return { groups: await Promise.all(groupIds.map((groupId) => describedGroup(groupId, includeAuthorizedOperations, call))) };
+    return { groups: await inSlices(call, groupIds, (groupId) => describedGroup(groupId, includeAuthorizedOperations, call)) };
   },
   refuse: (error, { groupIds }) => {
     const { errorCode, errorMessage } = ofGroup(error);
@@ -63,6 +65,8 @@ export const consumerGroupDescribe = defineApi({
 async function describedGroup(groupId: string, includesOperations: boolean, call: KafkaCall): Promise<Written<typeof group>> {
   const { broker, groups } = call.operations;
   try {
+    broker.rights.check(call.caller, 'describe-group', groupId);
+    checkNamedGroup(groupId);
     const described = await groups.describeGroup(groupId, call);
     if (typeOf(described) !== 'consumer') throw new FlotillaError('GROUP_ID_NOT_FOUND', `Group ${groupId} is not a consumer group.`);
     if (described.hidesAssignments)
@@ -91,7 +95,7 @@ function viewOf({ member: known, isClassic, assigned }: DescribedGroup['members'
   const { memberId, instanceId, rack, epoch, clientId, subscription, target } = known;
   return {
     ...{ memberId, instanceId: instanceId || null, rackId: rack || null, memberEpoch: epoch, clientId, clientHost: hostOf(known) },
-    ...{ subscribedTopicNames: subscription.topics, subscribedTopicRegex: subscription.pattern || null },
+    ...{ subscribedTopicNames: subscription.topics, subscribedTopicRegex: subscription.pattern },
     ...{ assignment: assignmentOf(assigned, call), targetAssignment: assignmentOf(target, call) },
     memberType: isClassic ? CLASSIC_MEMBER : CONSUMER_MEMBER,
   };

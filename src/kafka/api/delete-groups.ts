@@ -1,6 +1,8 @@
 /** DeleteGroups: deletes empty groups and their offsets. */
+
 import { defineApi, type KafkaCall } from '../api.ts';
 import { groupError, ofGroup } from '../groups/errors.ts';
+import { inSlices } from '../groups/slices.ts';
 import type { Written } from '../wire/codec.ts';
 import { int16, int32, string } from '../wire/primitives.ts';
 import { array, from, nullable, struct } from '../wire/schema.ts';
@@ -15,7 +17,7 @@ export const deleteGroups = defineApi({
   request: struct({ groupsNames: array(string) }),
   response: struct({ throttleTimeMs: from(0, int32), results: array(result) }),
   answer: async ({ groupsNames }, call) => ({
-    results: await Promise.all(Array.from(new Set(groupsNames), (groupId) => deleted(groupId, call))),
+    results: await inSlices(call, [...new Set(groupsNames)], (groupId) => deleted(groupId, call)),
   }),
   refuse: (error, { groupsNames }) => {
     const { errorCode, errorMessage } = ofGroup(error);

@@ -4,6 +4,7 @@ import type { DescribedGroup } from '../../broker/operations/groups.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
 import { groupError, ofGroup } from '../groups/errors.ts';
+import { inSlices } from '../groups/slices.ts';
 import { hostOf, protocolTypeOf, stateOf, typeOf } from '../groups/views.ts';
 import type { Written } from '../wire/codec.ts';
 import { boolean, bytes, int16, int32, string } from '../wire/primitives.ts';
@@ -42,15 +43,13 @@ export const describeGroups = defineApi({
   flexibleSince: 5,
   request: struct({ groups: array(string), includeAuthorizedOperations: from(3, boolean) }),
   response: struct({ throttleTimeMs: from(1, int32), groups: array(group) }),
-  answer: async ({ groups, includeAuthorizedOperations }, call) => {
-    const described = await Promise.all(groups.map((groupId) => describedGroup(groupId, call)));
-    if (!includeAuthorizedOperations) return { groups: described };
-    return {
-      groups: described.map((each) =>
-        each.errorCode === 0 ? { ...each, authorizedOperations: authorizedOperations(call, 'group', each.groupId) } : each,
-      ),
-    };
-  },
+  answer: async ({ groups, includeAuthorizedOperations }, call) => ({
+    groups: await inSlices(call, groups, async (groupId) => {
+      const described = await describedGroup(groupId, call);
+      if (!includeAuthorizedOperations || described.errorCode !== 0) return described;
+      return { ...described, authorizedOperations: authorizedOperations(call, 'group', groupId) };
+    }),
+  }),
   refuse: (error, { groups }) => {
     const { errorCode, errorMessage } = ofGroup(error);
     return { groups: groups.map((groupId) => ({ ...NOTHING, groupId, errorCode, errorMessage })) };
@@ -61,7 +60,7 @@ async function describedGroup(groupId: string, call: KafkaCall): Promise<Written
   const { broker, groups } = call.operations;
   try {
     const described = await groups.describeGroup(groupId, call);
-    if (typeOf(described) === 'classic') return viewOf(groupId, described);
+    if (described.size === 0 || typeOf(described) === 'classic') return viewOf(groupId, described);
     throw new FlotillaError('GROUP_ID_NOT_FOUND', `Group ${groupId} is not a classic group.`);
   } catch (error) {
     const { errorCode, errorMessage, cause } = groupError(broker, error);

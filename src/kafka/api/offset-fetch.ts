@@ -4,6 +4,7 @@ import { byNamedTopic } from '../../broker/operations/named-partitions.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { groupError, ofGroup } from '../groups/errors.ts';
 import { askedPartition, refusedTopics, UNKNOWN_TOPIC_ID, unknownPartition } from '../groups/partitions.ts';
+import { inSlices } from '../groups/slices.ts';
 import type { Read, Written } from '../wire/codec.ts';
 import { boolean, int16, int32, int64, NO_UUID, string, uuid } from '../wire/primitives.ts';
 import { array, between, from, nullable, struct, until } from '../wire/schema.ts';
@@ -52,7 +53,7 @@ export const offsetFetch = defineApi({
     groups: from(8, array(group)),
   }),
   answer: async ({ groupId, topics, groups, requireStable }, call) => {
-    if (call.version >= 8) return { groups: await Promise.all(groups.map((asked) => answered(asked, requireStable, call))) };
+    if (call.version >= 8) return { groups: await inSlices(call, groups, (asked) => answered(asked, requireStable, call)) };
     const named = topics?.map((topic) => ({ ...topic, topicId: NO_UUID })) ?? null;
     return answered({ groupId, memberId: null, memberEpoch: -1, topics: named }, requireStable, call);
   },

@@ -1,5 +1,6 @@
 /** What OffsetCommit and TxnOffsetCommit share: the offsets of a request, and an error code for each. */
 import type { GivenClassicCommit } from '../../broker/operations/classic-groups.ts';
+import { metadataRefusal } from '../../broker/operations/group-input.ts';
 import type { KafkaCall } from '../api.ts';
 import { type KafkaError, kafkaError, NO_ERROR } from '../errors.ts';
 import { type AskedTopic, askedPartition, refusedTopics, unknownPartition } from './partitions.ts';
@@ -16,6 +17,7 @@ export interface AskedCommit {
   readonly generationIdOrMemberEpoch: number;
   readonly memberId: string;
   readonly groupInstanceId: string | null;
+  readonly retentionTimeMs?: number;
   readonly topics: readonly (AskedTopic & { readonly partitions: readonly GivenOffset[] })[];
 }
 
@@ -33,24 +35,27 @@ export async function commit(
   transaction?: GivenClassicCommit['transaction'],
 ): Promise<CommitAnswer> {
   const { broker, classicGroups } = call.operations;
-  const { groupId, memberId, groupInstanceId, generationIdOrMemberEpoch: generation } = asked;
+  const { groupId, memberId, groupInstanceId, generationIdOrMemberEpoch: generation, retentionTimeMs: retentionMs } = asked;
   broker.rights.check(call.caller, 'commit-offsets', groupId);
   const refused = refusedTopics(call, 'change-topic-offsets', asked.topics);
   const allowed = asked.topics.filter((topic) => !refused.has(topic));
+  const byOffset = new Map<GivenOffset, number>();
   const known = allowed.flatMap((topic) =>
     topic.partitions.flatMap((given) => {
       const key = askedPartition(call, topic, given.partitionIndex);
-      return key === undefined ? [] : [[given, key] as const];
+      const refusal = key && metadataRefusal(given.committedMetadata ?? '', broker.config.groups);
+      if (refusal !== undefined) byOffset.set(given, refusal.number);
+      return key === undefined || refusal !== undefined ? [] : [[given, key] as const];
     }),
   );
   const offsets = known.map(([{ committedOffset, committedLeaderEpoch, committedMetadata }, key]) => ({
     ...{ key, offset: BigInt(Math.max(0, committedOffset)), leaderEpoch: committedLeaderEpoch, metadata: committedMetadata ?? '' },
     ...{ acknowledged: [], rewind: true, forgets: committedOffset < 0 },
   }));
-  const wanted = { groupId, memberId, instanceId: groupInstanceId ?? '', generation, offsets, transaction };
+  const wanted = { groupId, memberId, instanceId: groupInstanceId ?? '', generation, offsets, retentionMs, transaction };
   const outcomes = offsets.length === 0 ? [] : await classicGroups.commitOffsets(wanted, call);
   const codes = outcomes.map((outcome) => ('error' in outcome ? codeOf(kafkaError(broker, outcome.error)) : NO_ERROR));
-  const byOffset = new Map(known.map(([given], at) => [given, codes[at] ?? NO_ERROR]));
+  for (const [at, [given]] of known.entries()) byOffset.set(given, codes[at] ?? NO_ERROR);
   return answerTo(asked, (topic, given) => refused.get(topic) ?? byOffset.get(given) ?? unknownPartition(call, topic));
 }
 

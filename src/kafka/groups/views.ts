@@ -7,19 +7,20 @@ const classicStates = { empty: 'Empty', preparing: 'PreparingRebalance', complet
 const consumerStates = { empty: 'Empty', assigning: 'Assigning', reconciling: 'Reconciling', stable: 'Stable' } as const;
 
 /**
- * Members that use Flotilla's SDK are reported as KIP-848 members, which they are. An empty group has no type in Flotilla and is reported
- * as classic, because Kafka's tools ask for a KIP-848 group first and then fall back to a classic one.
+ * Members that use Flotilla's SDK are reported as KIP-848 members, which they are. An empty group has the type of its last members. Only
+ * the coordinator's own assignments have a metadata index.
  */
-export function typeOf({ size, classic }: ListedGroup): GroupType {
-  return size > 0 && classic === undefined ? 'consumer' : 'classic';
+export function typeOf({ group, size, classic }: ListedGroup): GroupType {
+  return classic === undefined && (size > 0 || group.metadataIndex > 0) ? 'consumer' : 'classic';
 }
 
 export function stateOf({ state, classic }: ListedGroup): string {
   return classic === undefined ? consumerStates[state] : classicStates[classic.phase];
 }
 
+/** Empty if the group has never had a member. */
 export function protocolTypeOf({ group, classic }: ListedGroup): string {
-  return classic?.protocolType ?? group.protocolType;
+  return classic?.protocolType ?? (group.epoch === 0 ? '' : group.protocolType);
 }
 
 /** An address in Java's format, which tools expect. */

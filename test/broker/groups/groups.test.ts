@@ -201,7 +201,7 @@ describe('membership', () => {
       [member('pattern', { pattern: '(' }), 'INVALID_REGULAR_EXPRESSION'],
       [member('assignor', { assignor: 'fair' }), 'UNSUPPORTED_ASSIGNOR'],
       [member('timeout', { join: { sessionTimeoutMs: 1 } }), 'INVALID_SESSION_TIMEOUT'],
-      [member('group', { groupId: 'x'.repeat(256) }), 'INVALID_GROUP_ID'],
+      [member('group', { groupId: 'x'.repeat(32_768) }), 'INVALID_GROUP_ID'],
     ] as const;
     for (const [refused, code] of refusals) {
       await until(() => refused.errors.length > 0);

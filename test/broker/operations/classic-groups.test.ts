@@ -162,7 +162,7 @@ describe('input from members', () => {
   test('an assignment that is too large fails the leader’s SyncGroup with an error that names the limit', async () => {
     const assignments = new Map([['m', new Uint8Array(MAX_MEMBER_BYTES + 1)]]);
     const sync = { groupId: 'g', memberId: 'm', instanceId: '', generation: 1, protocolType: undefined, protocol: undefined, assignments };
-    await expect(classic.syncGroup(sync, call)).rejects.toThrow('The assignment of member m has 524289 bytes, but the limit is 524288.');
+    await expect(classic.syncGroup(sync, call)).rejects.toThrow('The assignment of member m has 4194305 bytes, but the limit is 4194304.');
   });
 });
 

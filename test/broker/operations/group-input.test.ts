@@ -26,11 +26,10 @@ test('a member’s assignor data is copied out of the message that it came in', 
 });
 
 test.each([
-  ['g', 'none'],
-  ['g'.repeat(255), 'none'],
-  ['', 'INVALID_GROUP_ID: A group id must have 1 to 255 characters, not 0.'],
-  ['g'.repeat(256), 'INVALID_GROUP_ID: A group id must have 1 to 255 characters, not 256.'],
-])('the group id %j: %s', (groupId, refusal) => {
+  ['no characters', '', 'none'],
+  ['as many bytes as Kafka takes', 'g'.repeat(32_767), 'none'],
+  ['more bytes', 'é'.repeat(16_384), 'INVALID_GROUP_ID: A group id can have at most 32767 bytes, not 32768.'],
+])('a group id with %s', (_what, groupId, refusal) => {
   expect(refusalOf(() => checkGroupId(groupId))).toBe(refusal);
 });
 
@@ -68,8 +67,8 @@ describe('offsets to commit', () => {
     ],
     [
       'metadata that is too long',
-      { metadata: 'éèêëàù' },
-      'OFFSET_METADATA_TOO_LARGE: The metadata of an offset has 12 bytes, more than offset.metadata.max.bytes=10.',
+      { metadata: 'éèêëàùéèêëà' },
+      'OFFSET_METADATA_TOO_LARGE: The metadata of an offset has 11 characters, more than offset.metadata.max.bytes=10.',
     ],
   ])('are refused with %s', (_what, given, refusal) => {
     expect(refusalOf(() => checkedOffsets([{ ...plain, ...given }], config))).toContain(refusal);
@@ -97,8 +96,8 @@ describe('a member', () => {
     ['a subscription', { subscription: undefined }, 'INVALID_REQUEST: A member must join with a subscription.'],
     [
       'a rack name within the length limit',
-      { rack: 'r'.repeat(256) },
-      "INVALID_REQUEST: A member's ids and rack can have at most 255 characters.",
+      { rack: 'r'.repeat(10_001) },
+      "INVALID_REQUEST: A member's ids and rack can have at most 10000 characters.",
     ],
     [
       'a session timeout in the allowed range',
@@ -129,8 +128,8 @@ describe('a subscription', () => {
   it.each([
     [
       'names',
-      { topics: Array.from({ length: 2_000 }, (_, at) => `${at}`.padStart(200, 't')) },
-      'INVALID_REQUEST: The names of the subscribed topics have 400000 bytes, but the limit is 262144. Use a pattern.',
+      { topics: Array.from({ length: 21_000 }, (_, at) => `${at}`.padStart(200, 't')) },
+      'INVALID_REQUEST: The names of the subscribed topics have 4200000 bytes, but the limit is 4194304. Use a pattern.',
     ],
     ['user data', { userData: new Uint8Array(65_537) }, 'INVALID_REQUEST: user_data can have at most 65536 bytes.'],
     ['a pattern', { pattern: '(' }, 'INVALID_REGULAR_EXPRESSION: '],

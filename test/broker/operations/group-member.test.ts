@@ -88,7 +88,7 @@ describe('a member whose join is not committed yet', () => {
 it.each<[what: string, messages: Omit<MemberMessage, 'sequence'>[], message: string]>([
   ['sends anything before it joins', [{}], 'The first message of a member must be `join`.'],
   ['joins twice', [{ join }, { join }], 'A stream belongs to one member, which can join only once.'],
-  ['joins a group without a name', [{ join: { ...join, groupId: '' } }], 'A group id must have 1 to 255 characters, not 0.'],
+  ['joins a group without a name', [{ join: { ...join, groupId: '' } }], 'This request needs a group id that is not empty.'],
 ])('a member that %s gets an error and no further messages', async (_what, messages, message) => {
   await say(...messages);
   await say({}, { join });

@@ -99,7 +99,7 @@ describe('the coordinator of a group', () => {
   });
 
   it('is not looked up for an invalid group id, and the offsets topic is not created', async () => {
-    await expect(groups.findCoordinator('', call)).rejects.toMatchObject({ code: 'INVALID_GROUP_ID' });
+    await expect(groups.findCoordinator('g'.repeat(32_768), call)).rejects.toMatchObject({ code: 'INVALID_GROUP_ID' });
     expect(made).toBe(0);
   });
 

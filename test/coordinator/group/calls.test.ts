@@ -11,8 +11,10 @@ import { numberOf, type PartitionKey, partitionKey } from '../../../src/coordina
 import { MAX_DECISION_BYTES } from '../../../src/coordinator/group/records.ts';
 import type { MemberConnection } from '../../../src/coordinator/group/session.ts';
 import { PatternMatches } from '../../../src/coordinator/group/topic-pattern.ts';
+import { KAFKA_PARITY_LEVEL } from '../../../src/metadata/records.ts';
 import { FakeGroup, type FakeReplica, ManualEnvironment, outcome, settled } from '../../rsm/fakes.ts';
 import { details, subscription, Topics } from './fixtures.ts';
+import { decoded } from './kafka-reader.ts';
 
 /** A member's end of its stream. Records what the member was told, and why the stream ended. */
 class Stream implements MemberConnection {
@@ -576,4 +578,22 @@ describe('offsets', () => {
     await settled();
     expect([read.value, confirmed.value]).toEqual([1, 'resolved']);
   });
+});
+
+test('offsets that were committed below feature level 9 can be read as soon as the level is raised', async () => {
+  const world = await World.start();
+  await world.commit([partitionKey(world.topics.create(1, 1), 0)]);
+  expect(world.coordinator.records.endOffset).toBe(0);
+  world.topics.raise(KAFKA_PARITY_LEVEL);
+  await world.environment.advance(0);
+  const read = Array.from(world.coordinator.records.from(0), ({ encode }) => decoded(encode()));
+  expect(read).toMatchObject([{ key: 'g topic-1 0', value: { offset: 5 } }]);
+});
+
+test('one round of expiry removes everything that is due, even if that takes several entries', async () => {
+  const world = await World.start();
+  const key = partitionKey(world.topics.create(1, 1), 0);
+  await Promise.all(Array.from({ length: 70 }, (_, at) => world.commit([key], `${at}`.padEnd(30_000, 'g'))));
+  await world.coordinator.expire(10, 1);
+  expect([...world.coordinator.groups]).toEqual([]);
 });

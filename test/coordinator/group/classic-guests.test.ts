@@ -1,5 +1,5 @@
 /** Members of Kafka's classic protocol and of KIP-848 in one group, request by request. */
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import type { FlotillaError } from '../../../src/base/errors.ts';
 import type { TopicId } from '../../../src/base/ids.ts';
 import type { ClassicJoin, ClassicJoined } from '../../../src/coordinator/group/classic-calls.ts';
@@ -9,7 +9,7 @@ import { numberOf, partitionKey } from '../../../src/coordinator/group/partition
 import { neverAborted } from '../../rsm/fakes.ts';
 import { ClassicWorld, GROUP, REBALANCE_MS, SESSION_MS } from './classic-world.ts';
 import { consumerAssignment, consumerSubscription } from './consumer-bytes.ts';
-import { details } from './fixtures.ts';
+import { details, Topics } from './fixtures.ts';
 
 let world: ClassicWorld;
 let topicId: TopicId;
@@ -168,4 +168,15 @@ it('a KIP-848 member cannot join a classic group whose assignments have user dat
   await world.coordinator.classic.sync(GROUP, asked, neverAborted);
   expect(await codeOf(consumer('b'))).toBe('GROUP_ID_NOT_FOUND');
   await world.heartbeat(a);
+});
+
+it('a new coordinator does not send a classic member an assignment without a topic that it does not know yet', async () => {
+  const a = await alone();
+  await consumer('b');
+  const joined = await again(a);
+  const { store } = world.topics;
+  const stale = vi.spyOn(store, 'image', 'get').mockReturnValue(new Topics().store.image);
+  expect(await codeOf(share(joined))).toBe('REBALANCE_IN_PROGRESS');
+  stale.mockRestore();
+  expect(await share(joined)).toHaveLength(2);
 });

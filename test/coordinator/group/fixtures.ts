@@ -43,6 +43,10 @@ export class Topics {
     this.#apply({ type: 'topicConfig', topicId, key: 'retention.ms', value: '1' });
   }
 
+  raise(level: number): void {
+    this.#apply({ type: 'featureLevel', level });
+  }
+
   #apply(...records: MetadataRecord[]): void {
     const { image } = this.store;
     this.store.publish(metadataMachine.apply(image, image.index + 1, records).delta);

@@ -46,6 +46,21 @@ function withMember(): GroupsImage {
 }
 
 describe('commits', () => {
+  test('of a current Kafka member may name a topic that the group does not consume, but no partition of one that it does', () => {
+    const codesAt = (epoch: number) => {
+      const asked = {
+        ...commit(
+          [p1, other].map((key) => [key, at(9)]),
+          { id: 'm', epoch },
+        ),
+        kafkaInstanceId: '',
+      };
+      return Array.from(commitOffsets(withMember(), asked, 0).response.values(), (each) => ('error' in each ? each.error.code : 'none'));
+    };
+    expect(codesAt(5)).toEqual(['STALE_MEMBER_EPOCH', 'none']);
+    expect(codesAt(4)).toEqual(['STALE_MEMBER_EPOCH', 'STALE_MEMBER_EPOCH']);
+  });
+
   test.each([
     [2, 'STALE_MEMBER_EPOCH'],
     [3, undefined],

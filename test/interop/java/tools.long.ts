@@ -1,6 +1,8 @@
 /** The command-line tools that come with Kafka. */
 import { writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { OFFSETS_TOPIC } from '../../../src/base/internal-topics.ts';
+import { coordinatingPartition } from '../../../src/broker/coordinators/host.ts';
 import { TemporaryDirectory, until } from '../../processes.ts';
 import { brokers, endCluster, fresh, startCluster } from '../cluster.ts';
 import { isQuick } from '../quick.ts';
@@ -96,6 +98,25 @@ function atLength(): void {
     expect(await groups('--describe', '--group', group, '--offsets')).toMatch(/\s0\s+1\s+3\s+2\s/);
     expect(await groups('--delete-offsets', '--group', group, '--topic', `${topic}:0`)).toContain('Successful');
     expect(await groups('--delete', '--group', group)).toContain('was successful');
+  });
+
+  it("kafka-console-consumer reads __consumer_offsets with Kafka's formatters", async () => {
+    const [topic, group] = [await created(1), fresh('group')];
+    await produce(topic, '1\n2\n3\n');
+    await run('consumer.ConsoleConsumer', ['--topic', topic, '--from-beginning', '--max-messages', '2', '--group', group]);
+    const ends = await run('GetOffsetShell', ['--topic', OFFSETS_TOPIC]);
+    const partition = coordinatingPartition(group, ends.trim().split('\n').length);
+    const read = (formatter: string) =>
+      run('consumer.ConsoleConsumer', [
+        ...['--topic', OFFSETS_TOPIC, '--partition', `${partition}`, '--offset', 'earliest', '--timeout-ms', '5000'],
+        ...['--formatter', `org.apache.kafka.tools.consumer.${formatter}`],
+      ]);
+    expect(await read('OffsetsMessageFormatter')).toContain(
+      `"data":{"group":"${group}","topic":"${topic}","partition":0}},"value":{"version":3,"data":{"offset":2,`,
+    );
+    expect(await read('GroupMetadataMessageFormatter')).toContain(
+      `"data":{"group":"${group}"}},"value":{"version":3,"data":{"protocolType":"consumer","generation":2,"protocol":null,`,
+    );
   });
 
   it('kafka-consumer-groups shows the active members of both protocols', async () => {

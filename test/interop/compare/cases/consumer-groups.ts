@@ -1,6 +1,7 @@
 /** Cases for KIP-848 groups. A member joins, is described and leaves, and makes the usual mistakes. */
 import { consumerGroupDescribe } from '../../../../src/kafka/api/consumer-group-describe.ts';
 import { consumerGroupHeartbeat } from '../../../../src/kafka/api/consumer-group-heartbeat.ts';
+import { describeGroups } from '../../../../src/kafka/api/describe-groups.ts';
 import type { Written } from '../../../../src/kafka/wire/codec.ts';
 import { type Asked, asking, type Case } from '../case.ts';
 
@@ -27,5 +28,7 @@ export const consumerGroups: readonly Case[] = [
   beating('an epoch from the future', { memberEpoch: 99 }),
   beating('leaving', { memberEpoch: -1 }),
   describing('an empty group', groupOf),
+  asking(describeGroups, 'an empty consumer group', (asked) => ({ groups: [`${asked.topic('consumers')}-1`] })),
+  describing('a group without a name', () => ''),
   describing('a group that does not exist', (asked) => asked.topic('never')),
 ];

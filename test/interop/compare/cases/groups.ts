@@ -24,12 +24,18 @@ const GROUP = 0;
 const IDS_SINCE = 10;
 const idOf = async (asked: Asked) => (asked.version < IDS_SINCE ? NO_UUID : await asked.idOf(topicOf(asked)));
 
-const committing = (what: string, generation: number, memberId: string, committedMetadata: string | null = 'by a test'): Case =>
+/** Commits one partition for each text. */
+const commitOf = async (asked: Asked, metadata: readonly string[]) => {
+  const partitions = metadata.map((committedMetadata, partitionIndex) => ({ partitionIndex, committedOffset: 5, committedMetadata }));
+  const topics = [{ name: topicOf(asked), topicId: await idOf(asked), partitions }];
+  return { groupId: groupOf(asked), generationIdOrMemberEpoch: -1, memberId: '', topics };
+};
+
+const committing = (what: string, generation: number, memberId: string, metadata = 'by a test'): Case =>
   asking(offsetCommit, what, async (asked) => ({
-    ...{ groupId: groupOf(asked), generationIdOrMemberEpoch: generation, memberId },
-    topics: [
-      { name: topicOf(asked), topicId: await idOf(asked), partitions: [{ partitionIndex: 0, committedOffset: 5, committedMetadata }] },
-    ],
+    ...(await commitOf(asked, [metadata])),
+    generationIdOrMemberEpoch: generation,
+    memberId,
   }));
 
 const finding = (what: string, groupIdOf: (asked: Asked) => string): Case =>
@@ -56,6 +62,20 @@ export const groups: readonly Case[] = [
   { ...asking(listGroups, 'in a state that there is not', () => ({ statesFilter: ['Never'], typesFilter: [] })), since: 4 },
   asking(describeGroups, 'one', (asked) => ({ groups: [groupOf(asked)] })),
   asking(describeGroups, 'one that there is not', (asked) => ({ groups: [never(asked)] })),
+  asking(findCoordinator, 'of a group without a name', () => ({ key: '', keyType: GROUP, coordinatorKeys: [''] })),
+  asking(offsetCommit, 'to a group without a name', async (asked) => ({ ...(await commitOf(asked, [''])), groupId: '' })),
+  finding('offsets of a group without a name', () => ''),
+  asking(describeGroups, 'one without a name', () => ({ groups: [''] })),
+  asking(offsetDelete, 'of a group without a name', (asked) => ({
+    groupId: '',
+    topics: [{ name: topicOf(asked), partitions: [{ partitionIndex: 0 }] }],
+  })),
+  asking(deleteGroups, 'one without a name', () => ({ groupsNames: [''] })),
+  asking(offsetCommit, 'to a group with a long name', async (asked) => ({
+    ...(await commitOf(asked, [''])),
+    groupId: groupOf(asked).padEnd(32_767, 'g'),
+  })),
+  asking(offsetCommit, 'with much metadata for one of two partitions', (asked) => commitOf(asked, ['é'.repeat(4_096), 'e'.repeat(4_097)])),
   joining('for the first time', {}),
   joining('as a stranger', { memberId: 'stranger' }),
   joining('a group without a name', { groupId: '' }),
