@@ -15,11 +15,7 @@ export const NO_TOPIC = '__none';
 /** Names that Flotilla or Kafka reserves. Using one never creates a topic automatically. */
 const RESERVED: ReadonlySet<string> = new Set([OFFSETS_TOPIC, TRANSACTIONS_TOPIC, '__share_group_state', '__cluster_metadata']);
 
-export function isReserved(topic: string): boolean {
-  return RESERVED.has(topic);
-}
-
 /** As in Kafka, other names that begin with two underscores belong to users, such as Debezium's heartbeat topics. */
 export function isInternal(topic: string): boolean {
-  return isReserved(topic);
+  return RESERVED.has(topic);
 }

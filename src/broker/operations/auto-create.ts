@@ -1,7 +1,7 @@
 /** Creates topics on first use (auto.create.topics.enable). */
 
 import { FlotillaError } from '../../base/errors.ts';
-import { isReserved } from '../../base/internal-topics.ts';
+import { isInternal } from '../../base/internal-topics.ts';
 import { type Call, inTime, timeoutOf } from './call.ts';
 import type { ControllerContext } from './decisions.ts';
 import { failureOf } from './failures.ts';
@@ -26,7 +26,7 @@ export function autoCreateTopics(context: ControllerContext, call: Call, names: 
 async function knownOrMade(context: ControllerContext, call: Call, name: string): Promise<NamedTopic> {
   const { broker } = context;
   const known = visibleTopic(broker, call.caller, name);
-  if (known.error?.code !== 'UNKNOWN_TOPIC_OR_PARTITION' || !broker.config.autoCreateTopics || isReserved(name)) return known;
+  if (known.error?.code !== 'UNKNOWN_TOPIC_OR_PARTITION' || !broker.config.autoCreateTopics || isInternal(name)) return known;
   try {
     broker.rights.check(call.caller, 'create-topic', name);
     const timeoutMs = Math.min(PATIENCE_MS, timeoutOf(broker, call));

@@ -2,7 +2,7 @@
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { type BrokerId, mintUuid, type TopicId } from '../../base/ids.ts';
-import { isReserved } from '../../base/internal-topics.ts';
+import { isInternal } from '../../base/internal-topics.ts';
 import type { PlacePartitions } from '../../controller/types.ts';
 import type { TopicImage } from '../../metadata/image.ts';
 import { validateTopicConfig } from '../config/config.ts';
@@ -63,7 +63,7 @@ export function createTopics(
 async function createOne(context: SettingsContext, call: Call, topic: TopicToCreate, validateOnly: boolean): Promise<TopicCreated> {
   const { broker, dynamic } = context;
   broker.rights.check(call.caller, 'create-topic', topic.name);
-  if (isReserved(topic.name)) {
+  if (isInternal(topic.name)) {
     throw new FlotillaError('INVALID_TOPIC_EXCEPTION', `The name ${topic.name} is reserved for an internal topic. Choose another.`);
   }
   const configs = settingsOf(topic);

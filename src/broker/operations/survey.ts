@@ -1,6 +1,6 @@
 /** The end offsets, sizes, rates and record timestamps of the logs that this broker leads. Lag in seconds is computed from these. */
 import { FlotillaError } from '../../base/errors.ts';
-import { isReserved } from '../../base/internal-topics.ts';
+import { isInternal } from '../../base/internal-topics.ts';
 import { readBatchHeader, splitBatches } from '../../record/batch.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { Call } from './call.ts';
@@ -38,7 +38,7 @@ export async function recordTimes(context: BrokerContext, places: readonly Place
     if (signal?.aborted || environment.monotonicMs() > deadline) break;
     const topicId = metadata.image.topicIds.get(topic);
     const found = topicId === undefined || !Number.isSafeInteger(offset) ? undefined : partitions.get(topicId, partition);
-    times.push(found === undefined || isReserved(topic) ? NOT_KNOWN : await timeFrom(found, offset).catch(notKnown));
+    times.push(found === undefined || isInternal(topic) ? NOT_KNOWN : await timeFrom(found, offset).catch(notKnown));
   }
   return times;
 }

@@ -87,7 +87,7 @@ export interface PartitionOptions {
   readonly hotKeys?: Pick<HotKeys, 'appended'> | undefined;
   /** The topic's totals. Default: a private counter. */
   readonly totals?: TopicTotals | undefined;
-  /** False if the log belongs to a state machine, so clients cannot produce to it or read it. Default: true. */
+  /** False if the log belongs to a state machine, so clients cannot produce to it. See MachinePartition. Default: true. */
   readonly holdsRecords?: boolean;
   /** Called when this replica's role, term or readiness changes. */
   readonly leadershipChanged?: ((partition: Partition) => void) | undefined;
@@ -447,9 +447,8 @@ export class Partition implements Participant {
     this.#checkEpoch(leaderEpoch);
   }
 
-  /** Errors: OFFSET_OUT_OF_RANGE, INVALID_TOPIC_EXCEPTION. */
+  /** Errors: OFFSET_OUT_OF_RANGE. */
   checkReadable(from: number): void {
-    this.#checkRecords();
     const { leadership } = this.replica;
     const end = leadership.role === 'leader' && leadership.ready ? this.logEndOffset : Number.POSITIVE_INFINITY;
     if (from >= this.logStartOffset && from <= end) return;
@@ -568,10 +567,7 @@ export class Partition implements Participant {
 
   #checkRecords(): void {
     if (this.#holdsRecords) return;
-    throw new FlotillaError(
-      'INVALID_TOPIC_EXCEPTION',
-      `${this.topic} is an internal topic and holds no records. Inspect it with flotilla group or flotilla txn.`,
-    );
+    throw new FlotillaError('INVALID_TOPIC_EXCEPTION', `${this.topic} is an internal topic. Only the brokers write to it.`);
   }
 
   /** Errors: OFFSET_NOT_AVAILABLE. */

@@ -1,6 +1,6 @@
 /** DescribeTopicPartitions: a page of topics and their partitions, with a cursor for the next page. */
 import { FlotillaError } from '../../base/errors.ts';
-import { isReserved } from '../../base/internal-topics.ts';
+import { isInternal } from '../../base/internal-topics.ts';
 import { topicAsked, visibleTopics } from '../../broker/operations/topic-names.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
@@ -66,7 +66,7 @@ export const describeTopicPartitions = defineApi({
       const start = name === first?.topicName ? first.partitionIndex : 0;
       const shown = known.partitions.slice(start, start + left);
       topics.push({
-        ...{ errorCode: 0, name, topicId: known.topicId, isInternal: isReserved(name) },
+        ...{ errorCode: 0, name, topicId: known.topicId, isInternal: isInternal(name) },
         partitions: shown.map((each) => ({ errorCode: 0, ...partitionView(each, call), eligibleLeaderReplicas: [], lastKnownElr: [] })),
         topicAuthorizedOperations,
       });

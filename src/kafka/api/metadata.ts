@@ -1,7 +1,7 @@
 /** Metadata: the brokers, and the topics with their partition leaders. The request may create missing topics automatically. */
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
-import { isReserved } from '../../base/internal-topics.ts';
+import { isInternal } from '../../base/internal-topics.ts';
 import { autoCreateTopics } from '../../broker/operations/auto-create.ts';
 import { topicAsked, visibleTopics } from '../../broker/operations/topic-names.ts';
 import { type NamedTopic, topicNamed } from '../../broker/operations/topics.ts';
@@ -98,7 +98,7 @@ async function topicsOf(
 }
 
 function namedView({ name, topic: image, error }: NamedTopic, view: (image: TopicImage) => TopicView): TopicView {
-  return image === undefined ? { name, errorCode: outcomeOf(error).errorCode, isInternal: isReserved(name), partitions: [] } : view(image);
+  return image === undefined ? { name, errorCode: outcomeOf(error).errorCode, isInternal: isInternal(name), partitions: [] } : view(image);
 }
 
 function topicById(topicId: string, { operations: { broker }, caller }: KafkaCall, view: (image: TopicImage) => TopicView): TopicView {
@@ -112,7 +112,7 @@ function topicById(topicId: string, { operations: { broker }, caller }: KafkaCal
 
 function topicView({ name, topicId, partitions }: TopicImage, call: KafkaCall, includesOperations: boolean): TopicView {
   return {
-    ...{ errorCode: NO_ERROR, name, topicId, isInternal: isReserved(name) },
+    ...{ errorCode: NO_ERROR, name, topicId, isInternal: isInternal(name) },
     partitions: partitions.map((image) => {
       const shown = partitionView(image, call);
       return { errorCode: shown.leaderId === -1 ? leaderError(image, call) : NO_ERROR, ...shown };
