@@ -5,7 +5,7 @@
 import { concat } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Replica } from '../../raft/types.ts';
-import { stampBatch } from '../../record/batch.ts';
+import { readBatchHeader, stampBatch } from '../../record/batch.ts';
 import { BatchBuilder, recordSizeBound } from '../../record/builder.ts';
 import type { MachineRecord, MachineRecords } from '../../rsm/types.ts';
 import { LATEST_TIMESTAMP, MAX_TIMESTAMP, Partition, type PartitionOptions } from './partition.ts';
@@ -47,6 +47,10 @@ export class MachinePartition extends Partition {
     const { batches, nextOffset } = this.#batchesFrom(from, Math.min(maxBytes, MAX_READ_BYTES));
     if (batches.length === 0) return { chunks: [], bytes: 0, nextOffset: Math.max(from, this.highWatermark) };
     const chunk = concat(batches);
+    this.load.fetched(
+      chunk.length,
+      batches.reduce((sum, batch) => sum + readBatchHeader(batch).recordCount, 0),
+    );
     return { chunks: [chunk], bytes: chunk.length, nextOffset };
   }
 
