@@ -351,7 +351,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[]): Broker
         backoffMs: number('log.cleaner.backoff.ms'),
       },
       connections: connectionConfig(number, list),
-      groups: groupConfig(number),
+      groups: groupConfig(number, text('group.consumer.migration.policy') ?? ''),
       http: httpConfig(values),
       unprotectedTopics: list('flotilla.unprotected.topics'),
       transactions: transactionConfig(number),

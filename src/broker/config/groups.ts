@@ -97,6 +97,14 @@ export const groupKeys = [
     doc: "Maximum number of members in a consumer group. For Kafka's classic group protocol, see group.max.size.",
   },
   {
+    key: 'group.consumer.migration.policy',
+    type: 'enum',
+    default: 'bidirectional',
+    values: ['bidirectional', 'upgrade', 'downgrade', 'disabled'],
+    dynamic: false,
+    doc: "Whether a group may change its protocol while it has members. An upgrade lets other members join a group that uses Kafka's classic protocol. A downgrade makes the group classic again when they have left.",
+  },
+  {
     key: 'group.min.session.timeout.ms',
     type: 'duration',
     default: '6s',
@@ -140,6 +148,8 @@ export interface ClassicGroupConfig {
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
   readonly initialDelayMs: number;
+  readonly refusesUpgrade: boolean;
+  readonly refusesDowngrade: boolean;
   readonly maxMembers: number;
 }
 
@@ -158,7 +168,7 @@ export interface GroupConfig {
   readonly classic: ClassicGroupConfig;
 }
 
-export function groupConfig(number: (key: (typeof groupKeys)[number]['key']) => number): GroupConfig {
+export function groupConfig(number: (key: (typeof groupKeys)[number]['key']) => number, migrationPolicy: string): GroupConfig {
   return {
     topicPartitions: number('offsets.topic.num.partitions'),
     topicReplicas: number('offsets.topic.replication.factor'),
@@ -175,6 +185,8 @@ export function groupConfig(number: (key: (typeof groupKeys)[number]['key']) => 
       maxSessionTimeoutMs: number('group.max.session.timeout.ms'),
       initialDelayMs: number('group.initial.rebalance.delay.ms'),
       maxMembers: number('group.max.size'),
+      refusesUpgrade: migrationPolicy === 'downgrade' || migrationPolicy === 'disabled',
+      refusesDowngrade: migrationPolicy === 'upgrade' || migrationPolicy === 'disabled',
     },
   };
 }

@@ -151,7 +151,7 @@ const rows: readonly Row[] = [
       'controlled.shutdown.enable controlled.shutdown.max.retries controlled.shutdown.retry.backoff.ms initial.broker.registration.timeout.ms',
       'metadata.log.max.record.bytes.between.snapshots metadata.log.max.snapshot.interval.ms metadata.log.segment.ms',
       'metadata.max.idle.interval.ms metadata.max.retention.bytes metadata.max.retention.ms',
-      'group.consumer.assignors group.consumer.max.heartbeat.interval.ms group.consumer.migration.policy group.consumer.min.heartbeat.interval.ms',
+      'group.consumer.assignors group.consumer.max.heartbeat.interval.ms group.consumer.min.heartbeat.interval.ms',
       'group.coordinator.append.linger.ms group.coordinator.rebalance.protocols group.coordinator.threads',
       'offsets.commit.required.acks offsets.commit.timeout.ms offsets.load.buffer.size offsets.topic.compression.codec offsets.topic.segment.bytes',
       'alter.log.dirs.replication.quota.* controller.quota.* quota.window.* replication.quota.*',

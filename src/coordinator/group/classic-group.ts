@@ -51,6 +51,9 @@ export interface ClassicGroupSettings {
   readonly initialDelayMs: number;
   /** group.max.size */
   readonly maxMembers: number;
+  /** Both follow from group.consumer.migration.policy. Default: false. */
+  readonly refusesUpgrade?: boolean;
+  readonly refusesDowngrade?: boolean;
 }
 
 export class ClassicGroup {

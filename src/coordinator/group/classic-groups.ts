@@ -70,9 +70,14 @@ export class ClassicGroups implements ClassicMembership {
     return this.#own(groupId)?.size ?? 0;
   }
 
-  /** Throws GROUP_ID_NOT_FOUND if the group's members are not consumers, since consumers cannot share a group with them. */
+  /** Throws GROUP_ID_NOT_FOUND if the group's classic members are not consumers, or may not be converted. */
   checkOpen(groupId: string): void {
     const { size = 0, protocolType } = this.#groups.get(groupId) ?? {};
+    if (size > 0 && this.#options.settings().refusesUpgrade)
+      throw new FlotillaError(
+        'GROUP_ID_NOT_FOUND',
+        `Group ${groupId} has members that use Kafka's classic protocol, and group.consumer.migration.policy forbids an upgrade. Stop them first.`,
+      );
     if (size === 0 || protocolType === CONSUMER) return;
     throw new FlotillaError(
       'GROUP_ID_NOT_FOUND',

@@ -30,6 +30,8 @@ export interface ClassicGuestsOptions {
   readonly random: Random;
   readonly metadata: () => MetadataImage;
   readonly wallClockMs: () => number;
+  /** Whether a group stays as it is when only guests remain. */
+  readonly refusesDowngrade: () => boolean;
   readonly join: (join: Join, connection: MemberConnection) => Promise<void>;
   /** Returns undefined if the member is not in the log. */
   readonly session: (groupId: string, memberId: string) => MemberSession | undefined;
@@ -185,7 +187,7 @@ export class ClassicGuests {
       const guest = this.#options.session(groupId, memberId)?.connection;
       return guest instanceof Guest && guest.hasSynced && guest.told?.epoch === epoch;
     };
-    if (!isClassicAgain(group) || ![...group.members.keys()].every(isThere)) return;
+    if (this.#options.refusesDowngrade() || !isClassicAgain(group) || ![...group.members.keys()].every(isThere)) return;
     // If this fails, the next SyncGroup retries it.
     void this.#options.decide(groupId, (image) => toClassic(image.groups.get(groupId), this.#options.metadata())).catch(() => undefined);
   }

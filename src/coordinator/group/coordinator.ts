@@ -122,6 +122,7 @@ export class GroupCoordinator implements Participant {
     this.#watch = new ImageWatch(environment);
     const guests = new ClassicGuests({
       ...{ random: environment, wallClockMs: options.wallClockMs, metadata: () => options.metadata.image },
+      refusesDowngrade: () => options.classic().refusesDowngrade === true,
       join: (join, connection) => this.join(join, connection),
       session: (groupId, memberId) => this.#sessionOf(groupId, memberId),
       decide: (groupId, decide) => this.#decide(groupId, decide),

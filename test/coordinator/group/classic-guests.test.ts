@@ -180,3 +180,23 @@ it('a new coordinator does not send a classic member an assignment without a top
   stale.mockRestore();
   expect(await share(joined)).toHaveLength(2);
 });
+
+it('a policy that refuses upgrades keeps KIP-848 members out until the classic members have left', async () => {
+  world.settings = { ...world.settings, refusesUpgrade: true };
+  const a = await alone();
+  expect(await codeOf(consumer('b'))).toBe('GROUP_ID_NOT_FOUND');
+  await world.coordinator.classic.leave(GROUP, [{ memberId: a.memberId, instanceId: '' }]);
+  expect((await consumer('b'))()).toEqual([0, 1, 2, 3]);
+});
+
+it('a policy that refuses downgrades lets the coordinator go on assigning to the classic members', async () => {
+  world.settings = { ...world.settings, refusesDowngrade: true };
+  const a = await alone();
+  await consumer('b');
+  await share(await again(a));
+  await world.coordinator.leave(GROUP, 'b');
+  await turn();
+  const all = await again(a, 0, 1);
+  expect(await share(all)).toEqual([0, 1, 2, 3]);
+  expect([world.phase, await codeOf(world.heartbeat(all))]).toEqual(['none', 'none']);
+});

@@ -2,6 +2,7 @@
 import { crc32 } from 'node:zlib';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { ClassicIdentity, ClassicJoin, ClassicJoined, ClassicSynced } from '../../../src/coordinator/group/classic-calls.ts';
+import type { ClassicGroupSettings } from '../../../src/coordinator/group/classic-group.ts';
 import { GroupCoordinator } from '../../../src/coordinator/group/coordinator.ts';
 import { PatternMatches } from '../../../src/coordinator/group/topic-pattern.ts';
 import { FakeGroup, type FakeReplica, ManualEnvironment, neverAborted, settled } from '../../rsm/fakes.ts';
@@ -18,7 +19,7 @@ export class ClassicWorld {
   readonly topics = new Topics();
   readonly log = new FakeGroup();
   readonly replicas: { readonly replica: FakeReplica; readonly coordinator: GroupCoordinator }[] = [];
-  settings = { initialDelayMs: 500, maxMembers: 1_000 };
+  settings: ClassicGroupSettings = { initialDelayMs: 500, maxMembers: 1_000 };
   #leader = 0;
 
   static async start(): Promise<ClassicWorld> {
