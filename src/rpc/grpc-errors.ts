@@ -59,6 +59,10 @@ export function fromServiceError(error: Partial<ServiceError> & Error, address: 
     .replace(/ Resolution note: $/, '')
     .replace('Last error: Error: connect ', 'Last error: connect ');
   const failure = (code: ErrorCode, message: string) => new FlotillaError(code, message, { cause: error });
+  if (details === 'Received HTTP status code 413') {
+    const advice = 'Turn its limit off. In nginx, that is client_max_body_size 0.';
+    return failure('MESSAGE_TOO_LARGE', `A proxy at ${address} refuses this much data in one call (HTTP status 413). ${advice}`);
+  }
   switch (error.code) {
     case status.DEADLINE_EXCEEDED:
       return failure('REQUEST_TIMED_OUT', `${address} did not answer in time.`);

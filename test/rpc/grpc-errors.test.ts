@@ -39,6 +39,7 @@ it.each<[status, string, string, boolean, string]>([
   [status.INTERNAL, 'Received RST_STREAM with code 2 (Internal server error)', 'NETWORK_EXCEPTION', true, "can't be reached"],
   [status.UNAVAILABLE, 'no healthy upstream', 'NETWORK_EXCEPTION', true, "b1:9092 can't be reached: no healthy upstream"],
   [status.UNKNOWN, 'Received HTTP status code 500', 'NETWORK_EXCEPTION', true, "can't be reached"],
+  [status.UNKNOWN, 'Received HTTP status code 413', 'MESSAGE_TOO_LARGE', false, 'client_max_body_size 0'],
   [status.DEADLINE_EXCEEDED, 'Deadline exceeded', 'REQUEST_TIMED_OUT', true, 'did not answer in time'],
 ])('status %i, "%s", is %s', (code, details, known, retriable, message) => {
   expect(errorFor(code, details)).toEqual([known, retriable, expect.stringContaining(message)]);

@@ -1,7 +1,9 @@
 import type { DescMethod, MessageShape } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
+import { Data, type ProduceResponse } from '../../gen/flotilla/v1/data_pb.ts';
 import type { CallOptions, Connect, RpcChannel, RpcStream, StreamOptions, StreamReceiver } from '../../rpc/types.ts';
 import { isAnswer } from './connection-failure.ts';
+import { ProxiedProduce, type StreamLimit } from './proxied-produce.ts';
 
 /** The client's channels, one per address, shared by its producers, consumers and admin calls. */
 export class Channels {
@@ -73,6 +75,7 @@ class HeardChannel implements RpcChannel {
   readonly #channel: RpcChannel;
   readonly #underWay: { calls: number; streams: number };
   readonly #heard: () => void;
+  readonly #limit: StreamLimit = { bytes: Number.POSITIVE_INFINITY };
   #abandoned = false;
 
   constructor(channel: RpcChannel, underWay: { calls: number; streams: number }, heard: () => void) {
@@ -104,6 +107,16 @@ class HeardChannel implements RpcChannel {
   }
 
   stream<M extends DescMethod>(
+    method: M,
+    receiver: StreamReceiver<MessageShape<M['output']>>,
+    options: StreamOptions,
+  ): RpcStream<MessageShape<M['input']>> {
+    if (method !== (Data.method.produce as DescMethod)) return this.#stream(method, receiver, options);
+    const open = (each: StreamReceiver<ProduceResponse>) => this.#stream(Data.method.produce, each, options);
+    return new ProxiedProduce(open, receiver as StreamReceiver<never>, this.#limit) as RpcStream<never>;
+  }
+
+  #stream<M extends DescMethod>(
     method: M,
     receiver: StreamReceiver<MessageShape<M['output']>>,
     options: StreamOptions,

@@ -21,6 +21,16 @@ export function neverConnected(error: Error | undefined): boolean {
   return error.cause === undefined ? / refused the connection$/.test(error.message) : NO_CONNECTION.test(error.message);
 }
 
+/** True if a proxy has answered a call with HTTP status 413. */
+export function isRefusedAsTooLarge(error: unknown): error is FlotillaError {
+  return error instanceof FlotillaError && error.code === 'MESSAGE_TOO_LARGE' && error.message.includes('HTTP status 413');
+}
+
+/** True if the other side has reset a stream without a status. */
+export function isReset(error: Error | undefined): boolean {
+  return error?.message.includes('Received RST_STREAM') === true;
+}
+
 export interface ConnectionFailure {
   /** The system error code, such as ECONNREFUSED, if there is one. */
   readonly reason: string;

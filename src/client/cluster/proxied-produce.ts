@@ -1,0 +1,141 @@
+/**
+ * Gets batches through a proxy that limits the bytes of a whole stream, as nginx does with `client_max_body_size`. Once a stream has hit
+ * the limit, later ones stay below it: batches wait until all earlier ones are answered, and then go out in order on a new stream.
+ */
+import { create } from '@bufbuild/protobuf';
+import { FlotillaError } from '../../base/errors.ts';
+import { type ProduceBatch, type ProduceRequest, type ProduceResponse, ProduceResponseSchema } from '../../gen/flotilla/v1/data_pb.ts';
+import type { RpcStream, StreamReceiver } from '../../rpc/types.ts';
+import { isRefusedAsTooLarge, isReset } from './connection-failure.ts';
+
+const NGINX_DEFAULT_BYTES = 1 << 20;
+/** More than the other fields of a batch and the framing of its message need. */
+const BATCH_OVERHEAD_BYTES = 96;
+
+/** What is known about the way to one address. */
+export interface StreamLimit {
+  bytes: number;
+}
+
+/** One of the streams that carry the batches. */
+interface Leg {
+  readonly stream: RpcStream<ProduceRequest>;
+  bytes: number;
+  batches: number;
+  answered: number;
+  /** The correlation of the first batch. */
+  first: number;
+  /** The correlation of the batch that went past nginx's default limit, until it is answered. */
+  crossing: number | undefined;
+}
+
+export class ProxiedProduce implements RpcStream<ProduceRequest> {
+  readonly #open: (receiver: StreamReceiver<ProduceResponse>) => RpcStream<ProduceRequest>;
+  readonly #receiver: StreamReceiver<ProduceResponse>;
+  readonly #limit: StreamLimit;
+  #leg: Leg;
+  #waiting: ProduceBatch[] = [];
+  #isEnded = false;
+  #isCancelled = false;
+
+  constructor(
+    open: (receiver: StreamReceiver<ProduceResponse>) => RpcStream<ProduceRequest>,
+    receiver: StreamReceiver<ProduceResponse>,
+    limit: StreamLimit,
+  ) {
+    this.#open = open;
+    this.#receiver = receiver;
+    this.#limit = limit;
+    this.#leg = this.#newLeg();
+  }
+
+  send(message: ProduceRequest): boolean {
+    if (this.#isEnded || this.#isCancelled) return true;
+    this.#waiting = this.#waiting.length === 0 ? message.batches : [...this.#waiting, ...message.batches];
+    return this.#flush();
+  }
+
+  end(): void {
+    this.#isEnded = true;
+    this.#flush();
+  }
+
+  cancel(): void {
+    this.#isCancelled = true;
+    this.#waiting = [];
+    this.#leg.stream.cancel();
+  }
+
+  /** Sends the waiting batches that fit. Returns whether there is room for more. */
+  #flush(): boolean {
+    const [next] = this.#waiting;
+    if (next !== undefined && !this.#fits(next) && this.#leg.answered >= this.#leg.batches) {
+      const { stream } = this.#leg;
+      this.#leg = this.#newLeg();
+      stream.end();
+    }
+    const leg = this.#leg;
+    const batches: ProduceBatch[] = [];
+    for (const batch of this.#waiting) {
+      if (!this.#fits(batch)) break;
+      const before = leg.bytes;
+      leg.bytes += sizeOf(batch);
+      if (before <= NGINX_DEFAULT_BYTES && leg.bytes > NGINX_DEFAULT_BYTES) leg.crossing = batch.correlation;
+      if (leg.batches++ === 0) leg.first = batch.correlation;
+      batches.push(batch);
+    }
+    this.#waiting = this.#waiting.slice(batches.length);
+    const hasRoom = batches.length === 0 || leg.stream.send({ $typeName: 'flotilla.v1.ProduceRequest', batches });
+    if (this.#isEnded && this.#waiting.length === 0) leg.stream.end();
+    return hasRoom && this.#waiting.length === 0;
+  }
+
+  /** A batch above the limit gets a stream of its own, because the limit is only an estimate. */
+  #fits(batch: ProduceBatch): boolean {
+    return this.#leg.batches === 0 || this.#leg.bytes + sizeOf(batch) <= this.#limit.bytes;
+  }
+
+  #newLeg(): Leg {
+    let leg: Leg | undefined;
+    const isCurrent = () => leg === undefined || leg === this.#leg;
+    const stream = this.#open({
+      message: (response) => isCurrent() && this.#answered(response),
+      closed: (error) => isCurrent() && (leg === undefined ? this.#receiver.closed(error) : this.#closed(error)),
+      drained: () => isCurrent() && this.#waiting.length === 0 && this.#receiver.drained(),
+    });
+    leg = { stream, bytes: 0, batches: 0, answered: 0, first: 0, crossing: undefined };
+    return leg;
+  }
+
+  #answered(response: ProduceResponse): void {
+    const leg = this.#leg;
+    leg.answered += response.results.length;
+    if (leg.crossing !== undefined && response.results.some(({ correlation }) => correlation === leg.crossing)) leg.crossing = undefined;
+    this.#receiver.message(response);
+    if (this.#waiting.length > 0 && this.#flush()) this.#receiver.drained();
+  }
+
+  #closed(error: Error | undefined): void {
+    const { bytes, batches, first, crossing } = this.#leg;
+    const limit = this.#limit;
+    const isRefused = isRefusedAsTooLarge(error) && !this.#isCancelled;
+    if (isRefused) limit.bytes = Math.min(limit.bytes, bytes > NGINX_DEFAULT_BYTES ? NGINX_DEFAULT_BYTES : bytes / 2);
+    // Once a response has begun, nginx cannot send a status, and resets the stream instead.
+    else if (crossing !== undefined && isReset(error)) limit.bytes = Math.min(limit.bytes, NGINX_DEFAULT_BYTES);
+    if (isRefused && batches === 1) {
+      // This batch can never pass. As with a broker's refusal, the producer splits it, or fails its only record.
+      this.#leg = this.#newLeg();
+      const results = [{ correlation: first, error: { code: error.number, message: error.message } }];
+      this.#receiver.message(create(ProduceResponseSchema, { results }));
+      if (this.#flush()) this.#receiver.drained();
+      return;
+    }
+    this.#isCancelled = true;
+    this.#waiting = [];
+    this.#receiver.closed(isRefused ? new FlotillaError('NETWORK_EXCEPTION', error.message, { cause: error }) : error);
+  }
+}
+
+function sizeOf({ recordBatch, transactionalId }: ProduceBatch): number {
+  return recordBatch.length + 3 * transactionalId.length + BATCH_OVERHEAD_BYTES;
+}
