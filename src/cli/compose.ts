@@ -64,17 +64,16 @@ export async function composeBroker(
         unlimited: onlyForBrokers(config),
         admit: (host) => quotas.admit(host),
         tls: ({ name }) => tls?.serving(name),
-        protocols: ({ name }) => [
-          new SingleStreamProtocol({ listener: name, service, log }),
-          new GrpcProtocol({ listener: name, service, log }),
-          new KafkaProtocol({ listener: name, operations, log }),
-          new HttpProtocol({
-            routes: probes.routesOf(name),
-            site: { ...probes.entrance, listener: name, config, fatal },
-            names: namesOf(config),
-            log,
-          }),
-        ],
+        protocols: ({ name }) => {
+          const site = { ...probes.entrance, listener: name, config, fatal };
+          const http = new HttpProtocol({ routes: probes.routesOf(name), site, names: namesOf(config), log });
+          return [
+            new SingleStreamProtocol({ listener: name, service, log }),
+            new GrpcProtocol({ listener: name, service, log, requests: http.takeStream }),
+            new KafkaProtocol({ listener: name, operations, log }),
+            http,
+          ];
+        },
       }).then((ports) => {
         if (exposed.length > 0) log.warn('listener.exposed', { reason: exposureWarning(exposed) });
         return tls?.watchedWhileOpen(ports) ?? ports;

@@ -1,25 +1,25 @@
 /** Handles one request to the operational routes. Only the path, the query, the login and the Host header are read. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { messageOf } from '../base/errors.ts';
 import { certificateSubjectOf } from '../port/tls.ts';
 import { plainAddress } from '../security/address.ts';
-import { type HttpAnswer, type HttpRoutes, refusal } from './routes.ts';
+import { type HttpAnswer, type HttpResponse, type HttpRoutes, refusal } from './routes.ts';
 
 /** Returns the name or address in a Host header or an origin. */
 export function hostIn(authority = ''): string {
   return authority.replace(/:\d+$/, '');
 }
 
-export async function respond(request: IncomingMessage, response: ServerResponse, routes: HttpRoutes): Promise<void> {
+export async function respond(request: IncomingMessage, response: HttpResponse, routes: HttpRoutes): Promise<void> {
   const gone = new AbortController();
   response.once('close', () => gone.abort());
   const answer = await answerTo(request, routes, gone.signal).catch((error: unknown) => refusal(500, messageOf(error)));
   await send(response, answer);
 }
 
-export async function send(response: ServerResponse, answer: HttpAnswer): Promise<void> {
+export async function send(response: HttpResponse, answer: HttpAnswer): Promise<void> {
   // These responses go stale within a second.
   const headers = { 'cache-control': 'no-store' };
   if (!('content' in answer)) {

@@ -1,11 +1,14 @@
 /** Serves HTTP on connections that were accepted by a port that also speaks other protocols. */
-import type { IncomingMessage, Server, ServerOptions, ServerResponse } from 'node:http';
+import type { IncomingMessage, Server, ServerOptions } from 'node:http';
+import { constants, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
+import type { Http2Connection } from '../port/http2-requests.ts';
 import { isEncrypted } from '../port/tls.ts';
 import { respond, send } from './answer.ts';
 import { HttpError } from './errors.ts';
+import { requestOn, StreamResponse } from './http2.ts';
 import { PageRules, preflightHeaders } from './pages.ts';
-import type { HttpOptions } from './routes.ts';
+import type { HttpOptions, HttpResponse } from './routes.ts';
 import { refusal } from './routes.ts';
 import { MAX_CONNECTIONS, nodeHttp, REQUEST_TIMEOUT_MS } from './server.ts';
 import { Site } from './site.ts';
@@ -23,6 +26,9 @@ interface Connection {
   hasUsedSite: boolean;
   /** The number of unanswered requests. */
   waiting: number;
+  readonly isHttp2: boolean;
+  /** Closes the connection. One of HTTP/2 is only given back, because gRPC may still use it. */
+  readonly drop: () => void;
 }
 
 export class HttpConnections {
@@ -32,6 +38,8 @@ export class HttpConnections {
   readonly #server: Server;
   readonly #open = new Map<Socket, Connection>();
   readonly #closed = Promise.withResolvers<void>();
+  /** The open requests on HTTP/2 connections. Each counts as a connection, because it costs as much. */
+  #streams = 0;
   #isClosing = false;
 
   constructor(options: HttpOptions) {
@@ -41,35 +49,64 @@ export class HttpConnections {
     // Java's client offers an upgrade to HTTP/2 with ordinary requests.
     const shouldUpgradeCallback = ({ headers }: IncomingMessage) => headers.upgrade?.toLowerCase() === 'websocket';
     const settings: ServerOptions = { shouldUpgradeCallback, keepAliveTimeout: 0 };
-    this.#server = nodeHttp.createServer(settings, (request, response) => this.#answer(request, response));
+    this.#server = nodeHttp.createServer(settings, (request, response) => this.#answer(request.socket, request, response));
     this.#server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => this.#upgrade(request, socket, head));
   }
 
   take(socket: Socket): void {
     if (socket.destroyed) return;
-    if (this.#isClosing || this.#open.size >= (this.#options.site?.config.http.maxConnections ?? MAX_CONNECTIONS)) {
+    if (!this.#hasRoom) {
       socket.destroy();
       return;
     }
-    const connection: Connection = { timer: undefined, hasUsedSite: false, waiting: 0 };
-    this.#open.set(socket, connection);
-    this.#await(socket, connection);
-    socket.once('close', () => {
-      clearTimeout(connection.timer);
-      this.#open.delete(socket);
-      this.#closeWhenQuiet();
-    });
+    this.#add(socket);
     this.#server.emit('connection', socket);
     socket.resume();
+  }
+
+  takeStream(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, shared: Http2Connection): void {
+    const { socket } = shared;
+    if (stream.destroyed || stream.closed || socket.destroyed) return;
+    if (!this.#hasRoom) {
+      stream.close(constants.NGHTTP2_REFUSED_STREAM);
+      return;
+    }
+    if (!this.#open.has(socket)) this.#add(socket, shared);
+    this.#streams++;
+    stream.once('close', () => this.#streams--);
+    this.#answer(socket, requestOn(stream, headers, socket), new StreamResponse(stream));
+  }
+
+  get #hasRoom(): boolean {
+    return !this.#isClosing && this.#open.size + this.#streams < (this.#options.site?.config.http.maxConnections ?? MAX_CONNECTIONS);
+  }
+
+  #add(socket: Socket, shared?: Http2Connection): void {
+    const remove = (): void => {
+      clearTimeout(connection.timer);
+      socket.off('close', remove);
+      this.#open.delete(socket);
+      this.#closeWhenQuiet();
+    };
+    const drop = (): void => {
+      if (shared === undefined) return void socket.destroy();
+      remove();
+      shared.release();
+    };
+    const connection: Connection = { timer: undefined, hasUsedSite: false, waiting: 0, isHttp2: shared !== undefined, drop };
+    shared?.claim();
+    socket.once('close', remove);
+    this.#open.set(socket, connection);
+    this.#await(connection);
   }
 
   /** Lets probes finish, and ends all other requests with an error. Resolves when none is left. */
   close(): Promise<void> {
     this.#isClosing = true;
     this.#site?.close();
-    for (const [socket, connection] of this.#open) {
-      if (connection.waiting === 0) socket.destroy();
-      else if (connection.hasUsedSite) connection.timer = setTimeout(() => socket.destroy(), FAREWELL_MS);
+    for (const connection of this.#open.values()) {
+      if (connection.waiting === 0) connection.drop();
+      else if (connection.hasUsedSite) connection.timer = setTimeout(connection.drop, FAREWELL_MS);
     }
     this.#closeWhenQuiet();
     return this.#closed.promise;
@@ -84,13 +121,13 @@ export class HttpConnections {
     response.shouldKeepAlive = false;
     response.assignSocket(socket);
     response.once('finish', () => socket.destroySoon());
-    this.#answer(request, response, head);
+    this.#answer(socket, request, response, head);
   }
 
-  #answer(request: IncomingMessage, response: ServerResponse, head?: Buffer): void {
-    const { socket, headers, method, url = '/' } = request;
+  #answer(socket: Socket, request: IncomingMessage, response: HttpResponse, head?: Buffer): void {
+    const { headers, method, url = '/' } = request;
     const connection = this.#open.get(socket);
-    if (connection === undefined || connection.waiting >= MAX_PIPELINED) return void socket.destroy();
+    if (connection === undefined || (connection.waiting >= MAX_PIPELINED && !connection.isHttp2)) return void socket.destroy();
     if (!this.#isClosing) clearTimeout(connection.timer);
     connection.waiting++;
     response.once('close', () => this.#answered(socket, connection));
@@ -111,15 +148,15 @@ export class HttpConnections {
     }
   }
 
-  #await(socket: Socket, connection: Connection): void {
-    connection.timer = setTimeout(() => socket.destroy(), connection.hasUsedSite ? KEEP_ALIVE_MS : REQUEST_TIMEOUT_MS);
+  #await(connection: Connection): void {
+    connection.timer = setTimeout(connection.drop, connection.hasUsedSite ? KEEP_ALIVE_MS : REQUEST_TIMEOUT_MS);
   }
 
   #answered(socket: Socket, connection: Connection): void {
     if (--connection.waiting > 0) return;
     this.#closeWhenQuiet();
-    if (this.#isClosing) socket.end();
-    else if (!socket.destroyed) this.#await(socket, connection);
+    if (this.#isClosing && !connection.isHttp2) socket.end();
+    else if (!this.#isClosing && !socket.destroyed) this.#await(connection);
   }
 
   #closeWhenQuiet(): void {

@@ -1,19 +1,23 @@
 /** One request to the API, the registry or the console. It limits the request body and applies back-pressure to the response. */
 import { once } from 'node:events';
-import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { FlotillaError } from '../base/errors.ts';
+import { type RequestMemory, type Share, STALLED_MS } from '../port/request-memory.ts';
 import { HttpError } from './errors.ts';
+import type { HttpResponse } from './routes.ts';
 
 /** The largest body that is read as a whole. */
 export const MAX_BODY_BYTES = 16 * 1024 * 1024;
-/** The limit for all such bodies on one listener. */
-const MAX_HELD_BYTES = 8 * MAX_BODY_BYTES;
-/** How long a client may take to send such a body, and how long it may stop reading a response. */
+/** The limit on one listener for all such bodies, and for incomplete lines, objects and WebSocket messages. */
+export const MAX_HELD_BYTES = 8 * MAX_BODY_BYTES;
+/** How long a client may pause while it sends such a body, or while it reads a response. */
 export const STALL_TIMEOUT_MS = 30_000;
+/** A response is written in pieces of this size, which shows whether a slow client is still reading. */
+const PIECE_BYTES = 256 * 1024;
 
 /** State shared by the exchanges of a listener. */
 export interface Bounds {
-  heldBytes: number;
+  readonly memory: RequestMemory;
   readonly stallTimeoutMs: number;
 }
 
@@ -23,7 +27,7 @@ const ALWAYS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff
 
 export class Exchange {
   readonly request: IncomingMessage;
-  readonly response: ServerResponse;
+  readonly response: HttpResponse;
   readonly method: string;
   /** Percent-encoded, as received. */
   readonly path: string;
@@ -33,9 +37,11 @@ export class Exchange {
   readonly signal: AbortSignal;
   readonly #ending = new AbortController();
   readonly #bounds: Bounds;
-  #heldBytes = 0;
+  #share: Share | undefined;
+  /** True from the time that bytes are held until they are known to be complete. */
+  #isIncomplete = false;
 
-  constructor(request: IncomingMessage, response: ServerResponse, bounds: Bounds) {
+  constructor(request: IncomingMessage, response: HttpResponse, bounds: Bounds) {
     const { url = '/', method = 'GET' } = request;
     const at = url.indexOf('?');
     this.request = request;
@@ -57,17 +63,39 @@ export class Exchange {
     return Number(headers['content-length']) > 0 || headers['transfer-encoding'] !== undefined;
   }
 
+  /** True between {@link hold} and {@link release}. */
+  get isHolding(): boolean {
+    return this.#share !== undefined;
+  }
+
   abort(reason: FlotillaError): void {
     this.#ending.abort(reason);
   }
 
-  /** Releases the bytes that the body counted against the listener's limit. */
-  release(): void {
-    this.#bounds.heldBytes -= this.#heldBytes;
-    this.#heldBytes = 0;
+  /**
+   * Counts bytes from the client against the listener's limit, until {@link release}. If the client then stalls while others need the
+   * memory, the exchange is aborted with 408. Throws 429.
+   */
+  hold(bytes: number): void {
+    const why = `The rest did not arrive in ${STALLED_MS} ms, and other requests need the memory. Send it again.`;
+    const evicted = () => this.abort(new HttpError(408, 'REQUEST_TIMED_OUT', why));
+    this.#share ??= this.#bounds.memory.open({ isServed: () => !this.#isIncomplete, evicted });
+    this.#isIncomplete = true;
+    if (this.#share.tryAdd(bytes)) return;
+    this.signal.throwIfAborted();
+    throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', 'This broker holds too many request bodies. Try again.');
   }
 
-  /** Yields the body as it arrives, without a time limit. Throws 415 for a compressed body, or the signal's reason. */
+  /** Stops counting the bytes that have arrived so far. */
+  release(): void {
+    this.#share?.close();
+    this.#share = undefined;
+  }
+
+  /**
+   * Yields the body as it arrives, without a time limit. Each chunk is held until {@link release}. Throws 415 for a compressed body, 429,
+   * or the signal's reason.
+   */
   async *chunks(signal = this.signal): AsyncGenerator<Buffer> {
     const { request } = this;
     const encoding = request.headers['content-encoding']?.toLowerCase() ?? 'identity';
@@ -75,6 +103,8 @@ export class Exchange {
       throw new HttpError(415, 'INVALID_REQUEST', `The body has Content-Encoding ${encoding}. Send it uncompressed.`);
     for (;;) {
       const chunk = request.read() as Buffer | null;
+      if (chunk !== null) this.hold(chunk.length);
+      this.#isIncomplete = chunk === null && !request.complete;
       if (chunk !== null) yield chunk;
       else if (request.complete) return;
       else await once(request, 'readable', { signal }).catch(() => Promise.reject(signal.aborted ? signal.reason : clientGone()));
@@ -89,19 +119,23 @@ export class Exchange {
     if (!this.hasBody) return Buffer.alloc(0);
     // A small body usually arrives together with its headers.
     if (length > 0 && length === request.readableLength && request.headers['content-encoding'] === undefined) {
-      this.#hold(length, maxBytes);
+      this.hold(length);
+      this.#isIncomplete = false;
       const whole = request.read(length) as Buffer;
       request.resume();
       return whole;
     }
     const { stallTimeoutMs } = this.#bounds;
     const late = () =>
-      this.abort(new HttpError(408, 'REQUEST_TIMED_OUT', `The body did not arrive in ${stallTimeoutMs} ms. Send all of it.`));
+      this.abort(new HttpError(408, 'REQUEST_TIMED_OUT', `No more of the body arrived in ${stallTimeoutMs} ms. Send all of it.`));
     const timer = setTimeout(late, stallTimeoutMs);
     const chunks: Buffer[] = [];
+    let bytes = 0;
     try {
       for await (const chunk of this.chunks()) {
-        this.#hold(chunk.length, maxBytes);
+        bytes += chunk.length;
+        if (bytes > maxBytes) throw tooLarge(maxBytes);
+        timer.refresh();
         chunks.push(chunk);
       }
       return Buffer.concat(chunks);
@@ -128,7 +162,12 @@ export class Exchange {
     if (!request.complete && this.hasBody) response.shouldKeepAlive = false;
     const length = status === 204 || status === 304 ? {} : { 'content-length': Buffer.byteLength(body) };
     response.writeHead(status, { ...ALWAYS, ...headers, ...length });
-    this.#end(body);
+    if (body.length <= PIECE_BYTES) this.#end(body);
+    else {
+      const finish = () => this.#end('');
+      // The exchange's signal does not apply, because the response may be the error that it was aborted with.
+      this.#write(body, closing(response)).then(finish, () => response.destroy());
+    }
   }
 
   /**
@@ -141,7 +180,10 @@ export class Exchange {
     response.writeHead(status, { ...ALWAYS, 'x-accel-buffering': 'no', ...headers });
     response.flushHeaders();
     try {
-      for await (const chunk of chunks) if (!response.write(chunk)) await this.#drained();
+      for await (const chunk of chunks) {
+        if (chunk.length > PIECE_BYTES) await this.#write(chunk, this.signal);
+        else if (!response.write(chunk)) await this.#drained(this.signal);
+      }
       this.#end('');
     } catch (error) {
       response.destroy();
@@ -157,9 +199,18 @@ export class Exchange {
     response.once('close', () => clearTimeout(timer));
   }
 
-  async #drained(): Promise<void> {
-    const { response, signal } = this;
-    const stalled = () => this.abort(new FlotillaError('ABORTED', 'The client stopped reading the response for too long.'));
+  async #write(data: string | Uint8Array, signal: AbortSignal): Promise<void> {
+    const bytes = typeof data === 'string' ? Buffer.from(data) : data;
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES)
+      if (!this.response.write(bytes.subarray(at, at + PIECE_BYTES))) await this.#drained(signal);
+  }
+
+  async #drained(signal: AbortSignal): Promise<void> {
+    const { response } = this;
+    const stalled = () => {
+      this.abort(new FlotillaError('ABORTED', 'The client stopped reading the response for too long.'));
+      response.destroy();
+    };
     const timer = setTimeout(stalled, this.#bounds.stallTimeoutMs);
     try {
       await once(response, 'drain', { signal });
@@ -169,14 +220,13 @@ export class Exchange {
       clearTimeout(timer);
     }
   }
+}
 
-  #hold(bytes: number, maxBytes: number): void {
-    this.#heldBytes += bytes;
-    this.#bounds.heldBytes += bytes;
-    if (this.#heldBytes > maxBytes) throw tooLarge(maxBytes);
-    if (this.#bounds.heldBytes > MAX_HELD_BYTES)
-      throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', 'This broker holds too many request bodies. Try again.');
-  }
+function closing(response: HttpResponse): AbortSignal {
+  const closed = new AbortController();
+  if (response.destroyed) closed.abort();
+  else response.once('close', () => closed.abort());
+  return closed.signal;
 }
 
 export function clientGone(): FlotillaError {

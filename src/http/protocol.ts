@@ -1,6 +1,7 @@
-/** HTTP/1.1 as one of the protocols of a port. */
+/** HTTP as one of the protocols of a port. It takes HTTP/1.1 connections, and the HTTP/2 requests that gRPC passes on. */
 import type { Socket } from 'node:net';
 import { type FlotillaError, messageOf } from '../base/errors.ts';
+import type { Http2Requests } from '../port/http2-requests.ts';
 import { beginsWith, type Protocol } from '../port/protocol.ts';
 import { refuseInHttp } from '../port/refusal.ts';
 import type { HttpConnections } from './connections.ts';
@@ -21,18 +22,25 @@ export class HttpProtocol implements Protocol {
     return beginsWith(first, METHODS);
   }
 
-  /** Loads the HTTP code on demand, so a broker without HTTP clients never loads it. */
   take(socket: Socket): void {
+    this.#whenLoaded((connections) => connections.take(socket), socket);
+  }
+
+  readonly takeStream: Http2Requests = (stream, headers, connection) => {
+    // A stream that fails also closes, which is all that its request needs to know.
+    stream.on('error', () => {});
+    this.#whenLoaded((connections) => connections.takeStream(stream, headers, connection), connection.socket);
+  };
+
+  /** Loads the HTTP code on demand, so a broker without HTTP clients never loads it. */
+  #whenLoaded(serve: (connections: HttpConnections) => void, socket: Socket): void {
     this.#connections ??= import('./connections.ts').then((loaded) => new loaded.HttpConnections(this.#options));
-    this.#connections.then(
-      (connections) => connections.take(socket),
-      (error: unknown) => {
-        // The program's files may have been replaced while it runs. That must not crash it.
-        this.#connections = undefined;
-        this.#options.log.warn('http.load-failed', { error: messageOf(error) });
-        socket.destroy();
-      },
-    );
+    this.#connections.then(serve, (error: unknown) => {
+      // The program's files may have been replaced while it runs. That must not crash it.
+      this.#connections = undefined;
+      this.#options.log.warn('http.load-failed', { error: messageOf(error) });
+      socket.destroy();
+    });
   }
 
   refuse(socket: Socket, error: FlotillaError): void {

@@ -1,10 +1,19 @@
 /** Types for the operational HTTP routes. */
 import type { OutgoingHttpHeaders } from 'node:http';
-import type { Readable } from 'node:stream';
+import type { Readable, Writable } from 'node:stream';
 import type { Logger } from '../base/environment.ts';
 import type { Login } from '../broker/access/logins/logins.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
 import type { ServedOperations } from '../broker/operations/served.ts';
+
+/** The part of Node's `ServerResponse` that both versions of HTTP have. */
+export interface HttpResponse extends Writable {
+  shouldKeepAlive: boolean;
+  readonly headersSent: boolean;
+  setHeader(name: string, value: string): unknown;
+  writeHead(status: number, headers: OutgoingHttpHeaders): this;
+  flushHeaders(): void;
+}
 
 /** A JSON body, or other `content`. */
 export type HttpAnswer =

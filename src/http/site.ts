@@ -1,12 +1,14 @@
 /** Routes everything that a listener serves besides its probes. Each part is loaded at its first request. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import type { Logger } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { failureOf } from '../broker/operations/failures.ts';
+import { nodeEnvironment } from '../platform/environment.ts';
+import { RequestMemory } from '../port/request-memory.ts';
 import { isRegistryPath } from '../registry/paths.ts';
 import { confluentErrorBody, errorBody, errorHeaders, HttpError, statusOf } from './errors.ts';
-import { type Bounds, clientGone, Exchange, STALL_TIMEOUT_MS } from './exchange.ts';
-import type { SiteOptions } from './routes.ts';
+import { type Bounds, clientGone, Exchange, MAX_HELD_BYTES, STALL_TIMEOUT_MS } from './exchange.ts';
+import type { HttpResponse, SiteOptions } from './routes.ts';
 import { admit } from './visitor.ts';
 
 type Part = 'root' | 'console' | 'api' | 'registry';
@@ -45,7 +47,7 @@ export class Site {
   constructor(options: SiteOptions, log: Logger) {
     this.#options = options;
     this.#log = log;
-    this.#bounds = { heldBytes: 0, stallTimeoutMs: STALL_TIMEOUT_MS };
+    this.#bounds = { memory: new RequestMemory(nodeEnvironment, () => MAX_HELD_BYTES), stallTimeoutMs: STALL_TIMEOUT_MS };
   }
 
   has(url: string): boolean {
@@ -59,7 +61,7 @@ export class Site {
   }
 
   /** Never rejects. `head` is set for a WebSocket request, and holds the bytes that followed the request. */
-  async serve(request: IncomingMessage, response: ServerResponse, head: Buffer | undefined): Promise<void> {
+  async serve(request: IncomingMessage, response: HttpResponse, head: Buffer | undefined): Promise<void> {
     const exchange = new Exchange(request, response, this.#bounds);
     const { socket } = request;
     // Listen on the socket, because Node does not close a pipelined response that is still waiting for its turn.
@@ -78,7 +80,7 @@ export class Site {
     }
   }
 
-  refuse(request: IncomingMessage, response: ServerResponse, error: FlotillaError): void {
+  refuse(request: IncomingMessage, response: HttpResponse, error: FlotillaError): void {
     this.#fail(new Exchange(request, response, this.#bounds), error);
   }
 

@@ -26,8 +26,8 @@ interface Internals {
 }
 
 const HANDSHAKE_MS = 10_000;
-/** The first entry that the client also offers is chosen. Browsers and curl offer both versions, and HTTP/2 is only for gRPC here. */
-const ALPN = ['http/1.1', 'h2', 'http/1.0'];
+/** The first entry that the client also offers is chosen. A proxy that offers both versions can carry gRPC only over HTTP/2. */
+const ALPN = ['h2', 'http/1.1', 'http/1.0'];
 
 const UNKNOWN_AUTHORITY = 'is signed by an authority that the broker does not trust. Use another, or add it to ssl.truststore.location.';
 const REFUSALS: Readonly<Record<string, string>> = {

@@ -7,13 +7,11 @@ import { type Dialing, handshakeError, handshakeFailure, startTls } from './clie
 import { codecFor, FLOW_CONTROL_WINDOW_BYTES, MAX_MESSAGE_BYTES } from './grpc-codec.ts';
 import { crashOnInvariant, fromServiceError } from './grpc-errors.ts';
 import { FirstWord } from './grpc-first-word.ts';
+import { FALLBACK_KEEPALIVE, keepAlive, sessionOn } from './grpc-keepalive.ts';
 import type { CallOptions, ClientTls, Connect, RpcChannel, RpcStream, StreamOptions, StreamReceiver } from './types.ts';
 
 export type { ClientTls };
 
-/** These limit how long a silent connection can block its calls, or leave a group without a leader if it links brokers (hazard B18). */
-const KEEPALIVE_MS = 4_000;
-const KEEPALIVE_TIMEOUT_MS = 4_000;
 /** How long a connection attempt may take before a new one starts. */
 export const CONNECT_TIMEOUT_MS = 4_000;
 /** A restarting broker is back within a second, so reconnect just as fast. */
@@ -49,12 +47,13 @@ export class GrpcChannel implements RpcChannel {
 
   private open(): Client {
     const { tls } = this.dialing;
-    return new Client(this.address, this.firstWord.credentials(tls && ((socket) => this.secure(socket, tls()))), {
+    const watch = (socket: Socket) => keepAlive(socket, { session: () => sessionOn(socket), isUsed: () => this.openCalls.size > 0 });
+    const credentials = this.firstWord.credentials(tls && ((socket) => this.secure(socket, tls())), watch);
+    return new Client(this.address, credentials, {
       'grpc-node.flow_control_window': FLOW_CONTROL_WINDOW_BYTES,
       'grpc.max_receive_message_length': MAX_MESSAGE_BYTES,
       'grpc.max_send_message_length': MAX_MESSAGE_BYTES,
-      'grpc.keepalive_time_ms': KEEPALIVE_MS,
-      'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
+      ...FALLBACK_KEEPALIVE,
       'grpc.initial_reconnect_backoff_ms': MIN_RECONNECT_MS,
       'grpc.max_reconnect_backoff_ms': MAX_RECONNECT_MS,
       'grpc.dns_min_time_between_resolutions_ms': MIN_LOOKUP_MS,

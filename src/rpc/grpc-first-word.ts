@@ -20,8 +20,11 @@ export class FirstWord {
     return [...this.made].some(isSilent);
   }
 
-  /** Returns credentials for a client that replaces the previous one. `secure` starts TLS, and the handshake counts as silence. */
-  credentials(secure?: (socket: Socket) => TLSSocket): ChannelCredentials {
+  /**
+   * Returns credentials for a client that replaces the previous one. `secure` starts TLS, and the handshake counts as silence. `opened`
+   * gets the socket that gRPC will use.
+   */
+  credentials(secure?: (socket: Socket) => TLSSocket, opened?: (socket: Socket) => void): ChannelCredentials {
     const plain = credentials.createInsecure();
     const connector = plain._createSecureConnector.bind(plain);
     plain._createSecureConnector = (...given) => {
@@ -31,6 +34,7 @@ export class FirstWord {
         if (plain !== this.latest) return Promise.reject(new Error('The connection took so long that another one was started.'));
         const encrypted = secure?.(socket);
         this.await(encrypted ?? socket);
+        opened?.(encrypted ?? socket);
         return encrypted === undefined ? made.connect(socket) : handshakeOf(encrypted);
       };
       return { ...made, connect };

@@ -3,6 +3,7 @@ import { createServer } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { FlotillaError } from '../base/errors.ts';
 import { toTrailers } from './grpc-errors.ts';
+import { isCall } from './grpc-sessions.ts';
 
 const MAX_CALLS = 100;
 
@@ -13,8 +14,11 @@ export function refuseCalls(socket: Socket, error: FlotillaError): void {
     // Ignore errors from a client that disconnects before it has read the refusal.
     stream.on('error', () => {});
     if (stream.destroyed || stream.closed) return;
-    const status = headers['content-type']?.startsWith('application/grpc') ? 200 : 400;
-    stream.respond({ ':status': status, 'content-type': 'application/grpc', ...toTrailers(error) }, { endStream: true });
+    if (isCall(headers)) stream.respond({ ':status': 200, 'content-type': 'application/grpc', ...toTrailers(error) }, { endStream: true });
+    else {
+      stream.respond({ ':status': 400, 'content-type': 'text/plain; charset=utf-8' });
+      stream.end(`${error.message}\n`);
+    }
   });
   server.emit('connection', socket);
 }

@@ -1,23 +1,18 @@
-import type { Http2Server, ServerHttp2Session } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { Message } from '@bufbuild/protobuf';
-import {
-  type handleBidiStreamingCall,
-  Server,
-  ServerCredentials,
-  type ServerReadableStream,
-  type ServerUnaryCall,
-  type sendUnaryData,
-} from '@grpc/grpc-js';
+import { type handleBidiStreamingCall, Server, type ServerReadableStream, type ServerUnaryCall, type sendUnaryData } from '@grpc/grpc-js';
 import type { Logger } from '../base/environment.ts';
-import { FlotillaError, messageOf } from '../base/errors.ts';
+import { FlotillaError } from '../base/errors.ts';
+import type { Http2Requests } from '../port/http2-requests.ts';
 import { beginsWith, type Protocol } from '../port/protocol.ts';
 import { CallCertificates } from './grpc-certificates.ts';
-import { codecFor, FLOW_CONTROL_WINDOW_BYTES, MAX_MESSAGE_BYTES } from './grpc-codec.ts';
+import { codecFor, MAX_MESSAGE_BYTES } from './grpc-codec.ts';
 import { crashOnInvariant, logFailedCall, toServiceError } from './grpc-errors.ts';
+import { FALLBACK_KEEPALIVE } from './grpc-keepalive.ts';
 import { LoginDeadlines } from './grpc-login-deadlines.ts';
 import { refuseCalls } from './grpc-refusal.ts';
 import { ServerStream } from './grpc-server-stream.ts';
+import { GrpcSessions, MAX_CONCURRENT_STREAMS } from './grpc-sessions.ts';
 import type { Admission, CallContext, RpcService, StreamHandler, UnaryHandler } from './types.ts';
 
 export interface GrpcOptions {
@@ -25,12 +20,9 @@ export interface GrpcOptions {
   readonly listener: string;
   readonly service: RpcService;
   readonly log: Logger;
+  /** Serves the requests that are not gRPC calls. Default: they get status 415. */
+  readonly requests?: Http2Requests | undefined;
 }
-
-/** Keepalives also close connections whose peer has vanished, or has sent nothing after its first bytes. */
-const KEEPALIVE_MS = 4_000;
-const KEEPALIVE_TIMEOUT_MS = 4_000;
-const MAX_CONCURRENT_STREAMS = 1_000;
 
 /** Serves `service` over gRPC on the connections that it is given. */
 export class GrpcProtocol implements Protocol {
@@ -38,7 +30,7 @@ export class GrpcProtocol implements Protocol {
   private readonly listener: string;
   private readonly log: Logger;
   private readonly grpc: Server;
-  private readonly connections: ReturnType<Server['createConnectionInjector']>;
+  private readonly sessions: GrpcSessions;
   private readonly streams = new Set<ServerStream>();
   private readonly certificates = new CallCertificates();
   /** Undefined if the listener requires no login. */
@@ -46,23 +38,22 @@ export class GrpcProtocol implements Protocol {
   private calls = 0;
   private onQuiet: (() => void) | undefined;
 
-  constructor({ listener, service, log }: GrpcOptions) {
+  constructor({ listener, service, log, requests }: GrpcOptions) {
     this.listener = listener;
     this.log = log;
     this.grpc = new Server({
       'grpc.max_receive_message_length': MAX_MESSAGE_BYTES,
       'grpc.max_send_message_length': MAX_MESSAGE_BYTES,
       'grpc.max_concurrent_streams': MAX_CONCURRENT_STREAMS,
-      'grpc.keepalive_time_ms': KEEPALIVE_MS,
-      'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
+      ...FALLBACK_KEEPALIVE,
       'grpc.enable_channelz': 0,
     });
     const admit = service.admissionOn?.(listener);
     this.deadlines = admit && new LoginDeadlines();
     for (const [key, handler] of service.unary) this.registerUnary(key, handler, admit);
     for (const [key, handler] of service.streams) this.registerStream(key, handler);
-    this.connections = this.grpc.createConnectionInjector(ServerCredentials.createInsecure());
-    this.tuneSessions();
+    const failed = (error: string) => log.debug('grpc.session-failed', { listener, error });
+    this.sessions = new GrpcSessions(this.grpc, { deadlines: this.deadlines, requests, failed });
   }
 
   recognizes(first: Buffer): boolean | undefined {
@@ -72,7 +63,7 @@ export class GrpcProtocol implements Protocol {
   take(socket: Socket): void {
     this.certificates.add(socket);
     this.deadlines?.add(socket);
-    this.connections.injectConnection(socket);
+    this.sessions.add(socket);
   }
 
   refuse(socket: Socket, error: FlotillaError): void {
@@ -165,21 +156,6 @@ export class GrpcProtocol implements Protocol {
   private failed(key: string, error: unknown): ReturnType<typeof toServiceError> {
     logFailedCall(this.log, key, error);
     return toServiceError(error);
-  }
-
-  /**
-   * Unlike its client, gRPC's server has no option for the HTTP/2 windows, and it does not report failed sessions. This method uses its
-   * HTTP/2 server, which is not public API. If that is missing, everything still works, but uploads are slower.
-   */
-  private tuneSessions(): void {
-    const { http2Servers } = this.grpc as unknown as { readonly http2Servers?: ReadonlyMap<Http2Server, unknown> };
-    for (const server of http2Servers?.keys() ?? []) {
-      server.on('session', (session: ServerHttp2Session) => {
-        session.settings({ initialWindowSize: FLOW_CONTROL_WINDOW_BYTES, maxConcurrentStreams: MAX_CONCURRENT_STREAMS });
-        session.setLocalWindowSize(FLOW_CONTROL_WINDOW_BYTES);
-      });
-      server.on('sessionError', (error) => this.log.debug('grpc.session-failed', { listener: this.listener, error: messageOf(error) }));
-    }
   }
 }
 

@@ -8,7 +8,9 @@ import type { ServedOperations } from '../../src/broker/operations/served.ts';
 import { type Bounds, Exchange } from '../../src/http/exchange.ts';
 import { HttpGuard } from '../../src/http/guard.ts';
 import { admit } from '../../src/http/visitor.ts';
+import { RequestMemory, STALLED_MS } from '../../src/port/request-memory.ts';
 import { basic, LoginRig, ORIGIN } from '../broker/access/login-rig.ts';
+import { ManualEnvironment } from '../broker/manual-environment.ts';
 import { Caller } from '../port/speaking.ts';
 
 let server: Server;
@@ -18,7 +20,7 @@ afterEach(() => {
 });
 
 async function requested(text: string, given: Partial<Bounds> = {}) {
-  const bounds = { heldBytes: 0, stallTimeoutMs: 60_000, ...given };
+  const bounds = { memory: new RequestMemory(new ManualEnvironment(), () => 1_000), stallTimeoutMs: 60_000, ...given };
   server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const caller = new Caller((server.address() as AddressInfo).port, text);
@@ -35,9 +37,9 @@ it('a body that comes in pieces is read whole, and counts until the exchange is 
   caller.socket.write('1\r\nc\r\n');
   await new Promise(setImmediate);
   caller.socket.write('0\r\n\r\n');
-  expect([await text, bounds.heldBytes]).toEqual(['abc', 3]);
+  expect([await text, bounds.memory.usedBytes]).toEqual(['abc', 3]);
   exchange.release();
-  expect(bounds.heldBytes).toBe(0);
+  expect(bounds.memory.usedBytes).toBe(0);
 });
 
 it('half a body is never taken for the whole', async () => {
@@ -60,8 +62,20 @@ it('a body without a length is refused at the limit, and its connection ends', a
 });
 
 it('the bodies of all requests together have a bound', async () => {
-  const { exchange } = await requested(post('Content-Length: 2', 'ab'), { heldBytes: 128 * 1024 * 1024 - 1 });
+  const { exchange, bounds } = await requested(post('Content-Length: 2', 'ab'));
+  bounds.memory.open({ isServed: () => true, evicted() {} }).set(999);
   await expect(exchange.bytes()).rejects.toMatchObject({ code: 'THROTTLING_QUOTA_EXCEEDED' });
+});
+
+it('a stalled body gives way to one that needs its memory', async () => {
+  const environment = new ManualEnvironment();
+  const memory = new RequestMemory(environment, () => 10);
+  const { exchange } = await requested(post('Content-Length: 10', 'stalled'), { memory });
+  const text = exchange.text();
+  await expect.poll(() => memory.usedBytes).toBe(7);
+  environment.advance(STALLED_MS);
+  expect(memory.open({ isServed: () => true, evicted() {} }).tryAdd(4)).toBe(true);
+  await expect(text).rejects.toMatchObject({ status: 408 });
 });
 
 it('a client that reads nothing stops the stream, and is cut off', async () => {

@@ -56,7 +56,8 @@ const answerOf = async (socket: Socket): Promise<string> => String((await once(s
 
 describe('a listener with TLS', () => {
   test.each([
-    [['h2', 'http/1.1'], 'http/1.1'],
+    [['h2', 'http/1.1'], 'h2'],
+    [['http/1.1'], 'http/1.1'],
     [['grpc-exp', 'h2'], 'h2'],
     [[], false],
   ])('answers ALPN %j with %s, and serves the request', async (offered, chosen) => {

@@ -9,8 +9,10 @@ import type { ApiRequest, SocketEndpoint } from './endpoint.ts';
 
 /** The largest message from a client. */
 export const MAX_MESSAGE_BYTES = 2 * 1024 * 1024;
-/** A client that has not answered a ping when the next one is due is disconnected. */
+/** A client is disconnected if it has neither sent nor read anything from one ping to the next. The ping may wait behind messages. */
 const PING_INTERVAL_MS = 30_000;
+/** The header and the mask of a client's ping or pong. */
+const CONTROL_FRAME_BYTES = 6;
 const NORMAL = 1000;
 const FAILED = 1011;
 
@@ -37,7 +39,8 @@ export async function serveSocket(endpoint: SocketEndpoint, request: ApiRequest<
     isAlive = false;
     raw.ping();
   }, PING_INTERVAL_MS);
-  raw.on('pong', alive);
+  exchange.request.socket.on('data', alive).on('drain', alive);
+  holdPartialMessages(raw, exchange);
   raw.on('error', (error) => exchange.abort(new FlotillaError('INVALID_REQUEST', `The WebSocket failed: ${sentenceOf(error)}`)));
   raw.on('close', () => exchange.abort(clientGone()));
   try {
@@ -51,6 +54,40 @@ export async function serveSocket(endpoint: SocketEndpoint, request: ApiRequest<
   } finally {
     clearInterval(pings);
   }
+}
+
+/** Counts the bytes of an incomplete message against the listener's limit. */
+function holdPartialMessages(raw: WebSocket, exchange: Exchange): void {
+  let hasEnded = false;
+  let controlBytes = 0;
+  const control = (payload: Buffer) => {
+    controlBytes += CONTROL_FRAME_BYTES + payload.length;
+  };
+  raw.on('ping', control).on('pong', control);
+  raw.on('message', () => {
+    hasEnded = true;
+  });
+  const { socket } = exchange.request;
+  // This runs after the library has parsed the chunk.
+  const count = ({ length }: Buffer): void => {
+    try {
+      if (hasEnded) exchange.release();
+      else if (length > controlBytes) exchange.hold(length - controlBytes);
+    } catch (error) {
+      if (!(error instanceof FlotillaError)) throw error;
+      exchange.abort(error);
+    }
+    hasEnded = false;
+    controlBytes = 0;
+  };
+  socket.on('data', count);
+  const stop = (): void => {
+    socket.off('data', count);
+    // A client in the middle of a message cannot answer the close, and the library would keep that message meanwhile.
+    if (exchange.isHolding) setImmediate(() => raw.terminate());
+  };
+  exchange.signal.addEventListener('abort', stop, { once: true });
+  raw.once('close', () => exchange.release());
 }
 
 /** Returns undefined if the handshake was invalid. The error response has then been sent. */

@@ -9,6 +9,7 @@ import { MAX_JSON_BYTES, parseExact } from '../api/records/exact-json.ts';
 import { type Gateway, nextTurn, Turn } from '../api/records/gateway.ts';
 import { inRounds, isRefusal, type Outcome, senderOf, sizeOf } from '../api/records/sender.ts';
 import { confluentErrorBody, HttpError } from '../errors.ts';
+import type { Exchange } from '../exchange.ts';
 import { objectsOf } from './concatenated.ts';
 import { type ProduceRequest, partReport, produceRequest, type ReadRecord, RecordReader } from './record-reader.ts';
 import { badRequest, clusterEndpoint, inConfluentsTerms, type View } from './resource.ts';
@@ -117,12 +118,16 @@ function lines(reports: readonly Report[]): string {
 }
 
 /** The body is read only as fast as the records are acknowledged. A body that breaks off gets one last report. */
-async function* stream(delivery: Delivery, first: Buffer[], rest: AsyncIterable<Buffer[]>, signal: AbortSignal): AsyncGenerator<string> {
+async function* stream(delivery: Delivery, first: Buffer[], rest: AsyncIterable<Buffer[]>, exchange: Exchange): AsyncGenerator<string> {
   try {
     for await (const reports of delivery.reports(first, requestOf)) yield lines(reports);
-    for await (const objects of rest) for await (const reports of delivery.reports(objects, requestOf)) yield lines(reports);
+    exchange.release();
+    for await (const objects of rest) {
+      for await (const reports of delivery.reports(objects, requestOf)) yield lines(reports);
+      exchange.release();
+    }
   } catch (error) {
-    if (signal.aborted || !(error instanceof FlotillaError)) throw error;
+    if (exchange.signal.aborted || !(error instanceof FlotillaError)) throw error;
     yield lines([failureOf(error)]);
   }
 }
@@ -146,7 +151,7 @@ export const recordEndpoints = [
       const objects = objectsOf(request.exchange.chunks(), MAX_JSON_BYTES);
       const first = await objects.next();
       if (first.done) throw new HttpError(422, 'INVALID_REQUEST', 'The body is empty. Send a record.');
-      return new Content(JSON_TYPE, stream(new Delivery(view, request, request.input.topic_name), first.value, objects, request.signal));
+      return new Content(JSON_TYPE, stream(new Delivery(view, request, request.input.topic_name), first.value, objects, request.exchange));
     },
   }),
   clusterEndpoint({

@@ -19,6 +19,11 @@ export class CsvRows {
     this.#keyColumn = keyColumn;
   }
 
+  /** True while a quoted cell continues on the next line. */
+  get isInRow(): boolean {
+    return this.#open !== undefined;
+  }
+
   /** Returns undefined if the line does not complete a record. `what` begins a message: `Line 3`. Throws INVALID_REQUEST. */
   take(line: string, what: string): object | undefined {
     if (this.#open === undefined && (line === '' || line === '\r')) return undefined;

@@ -121,6 +121,7 @@ async function produceStream(gateway: Gateway, input: ProduceInput, exchange: Ex
       } finally {
         await (outgoing.length === 0 ? nextTurn() : upload.send(outgoing));
       }
+      if (csv?.isInRow !== true) exchange.release();
     }
     csv?.end();
     return { sent: upload.sent, records: [] };

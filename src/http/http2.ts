@@ -1,0 +1,78 @@
+/**
+ * Presents an HTTP/2 stream as a request and a response of HTTP/1.1 on a connection of their own. Node's compatibility API does not fit,
+ * because it reports a body that was cut off as complete, and ends a response that is destroyed as if it were whole.
+ */
+import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
+import { constants, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
+import type { Socket } from 'node:net';
+import { Writable } from 'node:stream';
+import { isEncrypted } from '../port/tls.ts';
+import type { HttpResponse } from './routes.ts';
+import { nodeHttp } from './server.ts';
+
+/** The request's `socket` is the stream, with the address and the certificate of the real socket. */
+export function requestOn(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, socket: Socket): IncomingMessage {
+  const tls = isEncrypted(socket) && {
+    encrypted: true,
+    authorized: socket.authorized,
+    getPeerCertificate: () => socket.getPeerCertificate(),
+  };
+  const request = new nodeHttp.IncomingMessage(Object.assign(stream, { remoteAddress: socket.remoteAddress }, tls) as unknown as Socket);
+  const { ':method': method, ':path': url = '/', ':authority': host = headers.host, ':scheme': _, ...others } = headers;
+  const isChunked = !stream.endAfterHeaders && headers['content-length'] === undefined;
+  Object.assign(request, { method, url, headers: { ...others, host, ...(isChunked && { 'transfer-encoding': 'chunked' }) } });
+  request._read = () => void stream.resume();
+  stream.on('data', (chunk: Buffer) => request.push(chunk) || stream.pause());
+  stream.once('end', () => {
+    // Node also ends a stream that was reset.
+    if (stream.aborted || stream.closed) return;
+    request.complete = true;
+    request.push(null);
+  });
+  if (headers.expect?.toLowerCase() === '100-continue') stream.additionalHeaders({ ':status': 100 });
+  return request;
+}
+
+export class StreamResponse extends Writable implements HttpResponse {
+  /** Has no effect. Only the stream ends with the response. */
+  shouldKeepAlive = true;
+  headersSent = false;
+  readonly #stream: ServerHttp2Stream;
+  readonly #headers: OutgoingHttpHeaders = {};
+
+  constructor(stream: ServerHttp2Stream) {
+    super();
+    this.#stream = stream;
+    stream.once('close', () => this.destroy());
+  }
+
+  setHeader(name: string, value: string): void {
+    this.#headers[name] = value;
+  }
+
+  writeHead(status: number, headers: OutgoingHttpHeaders): this {
+    if (!this.#stream.destroyed && !this.#stream.closed) this.#stream.respond({ ...this.#headers, ...headers, ':status': status });
+    this.headersSent = true;
+    return this;
+  }
+
+  flushHeaders(): void {}
+
+  /** The stream has already ended if the response can have no body, as for HEAD. It closes if a write fails. */
+  override _write(chunk: Buffer, _: string, done: () => void): void {
+    if (this.#stream.writable) this.#stream.write(chunk, () => done());
+    else done();
+  }
+
+  override _final(done: () => void): void {
+    this.#stream.end(() => done());
+  }
+
+  override _destroy(_: Error | null, done: () => void): void {
+    const stream = this.#stream;
+    // This tells the client to stop sending a body that was not read (RFC 9113, 8.1).
+    if (this.writableFinished) stream.resume().close(constants.NGHTTP2_NO_ERROR);
+    else stream.destroy(new Error('The response was cut off.'));
+    done();
+  }
+}

@@ -1,0 +1,71 @@
+/**
+ * Closes an HTTP/2 connection whose peer is gone. gRPC's own keepalive gives each ping a fixed time. But a ping waits behind the bytes that
+ * were sent before it, and so does its answer, so that would also close a healthy connection on a slow link. Here any received byte shows
+ * that the peer is alive, and a ping gets the time that the link needs for the bytes ahead of it.
+ */
+import type { Http2Session } from 'node:http2';
+import type { Socket } from 'node:net';
+
+/** Time is counted in ticks, so that a pause of this process does not count as the peer's silence. */
+export const TICK_MS = 2_000;
+/** The time from one ping to the next, if it is answered. */
+const PING_MS = 4_000;
+/** How long the peer may be silent after a ping with little ahead of it (hazard B18). */
+const MIN_SILENCE_MS = 4_000;
+const MAX_SILENCE_MS = 300_000;
+/** The speed that is assumed until the link has shown a higher one: 128 kbit/s. */
+const SLOWEST_BYTES_PER_MS = 16;
+
+/** gRPC's own keepalive stays on, for the case that its session is out of reach. It must not end a connection before this file does. */
+export const FALLBACK_KEEPALIVE = { 'grpc.keepalive_time_ms': 60_000, 'grpc.keepalive_timeout_ms': MAX_SILENCE_MS } as const;
+
+export interface Watched {
+  /** Returns undefined while the socket has no session. */
+  readonly session: () => Pick<Http2Session, 'ping' | 'destroyed'> | undefined;
+  /** No ping is sent while this is false, because proxies may punish pings on a connection without calls. Default: true. */
+  readonly isUsed?: () => boolean;
+}
+
+/** Watches the socket until it closes. */
+export function keepAlive(socket: Socket, { session, isUsed = () => true }: Watched): void {
+  let bytesPerMs = SLOWEST_BYTES_PER_MS;
+  /** The bytes that were written before the last answered ping, and the time since that ping was sent. */
+  let arrived = { bytes: 0, agoMs: 0 };
+  let ping: { readonly bytes: number; agoMs: number; silentMs: number } | undefined;
+  let bytesRead = 0;
+  const send = (): void => {
+    const open = session();
+    if (open === undefined || open.destroyed) return;
+    const sent = { bytes: socket.bytesWritten, agoMs: 0, silentMs: 0 };
+    ping = sent;
+    open.ping((error) => {
+      // A session that is shutting down cancels its pings. It may finish its streams for as long as it receives bytes.
+      if (error) return;
+      ping = undefined;
+      bytesPerMs = Math.max(bytesPerMs, (sent.bytes - arrived.bytes) / (arrived.agoMs + TICK_MS));
+      arrived = sent;
+    });
+  };
+  const tick = (): void => {
+    const isHeard = socket.bytesRead !== bytesRead;
+    bytesRead = socket.bytesRead;
+    arrived.agoMs += TICK_MS;
+    if (ping === undefined) {
+      // The wait for a peer's first bytes has its own, growing timeout.
+      if (arrived.agoMs >= PING_MS && bytesRead > 0 && isUsed()) send();
+      return;
+    }
+    ping.agoMs += TICK_MS;
+    ping.silentMs = isHeard ? 0 : ping.silentMs + TICK_MS;
+    const transferMs = (ping.bytes - arrived.bytes) / bytesPerMs;
+    if (ping.silentMs >= Math.min(Math.max(MIN_SILENCE_MS, TICK_MS + transferMs), MAX_SILENCE_MS)) socket.destroy();
+  };
+  const timer = setInterval(tick, TICK_MS).unref();
+  socket.once('close', () => clearInterval(timer));
+}
+
+/** Returns the client session that runs on a socket. gRPC does not show it, but Node keeps it in a private field of the socket. */
+export function sessionOn(socket: Socket): Http2Session | undefined {
+  const fields = Reflect.ownKeys(socket).map((key) => Object.getOwnPropertyDescriptor(socket, key)?.value);
+  return fields.find((value) => value?.constructor?.name === 'ClientHttp2Session');
+}

@@ -1,0 +1,93 @@
+/**
+ * The HTTP/2 sessions under gRPC's server. That server has no options for windows or for other requests than calls, and it does not report
+ * failed sessions. So this file uses its HTTP/2 server, which is not public API. If that is missing, calls still work.
+ */
+import type { Http2Server, Http2Session, IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
+import type { Socket } from 'node:net';
+import { type Server, ServerCredentials } from '@grpc/grpc-js';
+import { messageOf } from '../base/errors.ts';
+import type { Http2Connection, Http2Requests } from '../port/http2-requests.ts';
+import { FLOW_CONTROL_WINDOW_BYTES } from './grpc-codec.ts';
+import { keepAlive } from './grpc-keepalive.ts';
+import type { LoginDeadlines } from './grpc-login-deadlines.ts';
+
+export const MAX_CONCURRENT_STREAMS = 1_000;
+/** The window of a stream until the connection's first call. The broker holds this much of an upload that it is not ready to read. */
+const REQUEST_WINDOW_BYTES = 256 * 1024;
+
+export interface SessionsOptions {
+  readonly deadlines: LoginDeadlines | undefined;
+  readonly requests: Http2Requests | undefined;
+  readonly failed: (why: string) => void;
+}
+
+interface Served extends Http2Connection {
+  hasCalls: boolean;
+}
+
+export class GrpcSessions {
+  readonly #options: SessionsOptions;
+  readonly #injector: ReturnType<Server['createConnectionInjector']>;
+  readonly #served = new WeakMap<Http2Session, Served>();
+  /** The socket that is being passed to gRPC, which opens its session synchronously. */
+  #adding: Socket | undefined;
+
+  constructor(grpc: Server, options: SessionsOptions) {
+    this.#options = options;
+    this.#injector = grpc.createConnectionInjector(ServerCredentials.createInsecure());
+    const { http2Servers } = grpc as unknown as { readonly http2Servers?: ReadonlyMap<Http2Server, unknown> };
+    for (const server of http2Servers?.keys() ?? []) {
+      const ofGrpc = server.listeners('stream');
+      server.removeAllListeners('stream');
+      server.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
+        if (!this.#divert(stream, headers)) for (const listener of ofGrpc) listener(stream, headers);
+      });
+      server.on('session', (session: ServerHttp2Session) => this.#opened(session));
+      server.on('sessionError', (error) => options.failed(messageOf(error)));
+    }
+  }
+
+  add(socket: Socket): void {
+    this.#adding = socket;
+    this.#injector.injectConnection(socket);
+    this.#adding = undefined;
+  }
+
+  #opened(session: ServerHttp2Session): void {
+    const socket = this.#adding;
+    if (socket === undefined) return;
+    const { deadlines } = this.#options;
+    const served: Served = {
+      socket,
+      hasCalls: false,
+      claim: () => deadlines?.suspend(socket),
+      release: () => {
+        deadlines?.resume(socket);
+        if (!served.hasCalls) session.close();
+      },
+    };
+    this.#served.set(session, served);
+    session.settings({ initialWindowSize: REQUEST_WINDOW_BYTES, maxConcurrentStreams: MAX_CONCURRENT_STREAMS });
+    session.setLocalWindowSize(FLOW_CONTROL_WINDOW_BYTES);
+    keepAlive(socket, { session: () => session });
+  }
+
+  /** Returns false if the stream is for gRPC. */
+  #divert(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): boolean {
+    const { session } = stream;
+    const { requests } = this.#options;
+    const served = session && this.#served.get(session);
+    if (session === undefined || served === undefined) return false;
+    if (requests !== undefined && !isCall(headers)) {
+      requests(stream, headers, served);
+      return true;
+    }
+    if (!served.hasCalls && !session.destroyed) session.settings({ initialWindowSize: FLOW_CONTROL_WINDOW_BYTES });
+    served.hasCalls = true;
+    return false;
+  }
+}
+
+export function isCall(headers: IncomingHttpHeaders): boolean {
+  return headers['content-type']?.startsWith('application/grpc') === true;
+}
