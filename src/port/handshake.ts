@@ -1,6 +1,7 @@
 /** The server's side of the TLS handshake. */
 import type { Socket } from 'node:net';
 import { type SecureContext, TLSSocket } from 'node:tls';
+import { Alert, prepareAlert } from './certificate-alert.ts';
 
 export interface ServerTls {
   /** Called for each connection, so that new certificates take effect. */
@@ -8,9 +9,16 @@ export interface ServerTls {
   readonly clientAuth: 'none' | 'requested' | 'required';
 }
 
+/** Why a client's certificate is not accepted. */
+export interface Refusal {
+  readonly why: string;
+  /** Sends the reason as a TLS alert, instead of in words. Call it once the client has sent data, and write nothing afterwards. */
+  alert(): void;
+}
+
 export interface HandshakeEvents {
-  /** `refusal` is the reason why the client's certificate is not accepted. Such a client may be told the reason, but must not be served. */
-  done(socket: TLSSocket, refusal: string | undefined): void;
+  /** A client with a `refusal` may be told the reason, but must not be served. */
+  done(socket: TLSSocket, refusal: Refusal | undefined): void;
   /** The connection is closed. This may also be called after `done`. */
   failed(error: NodeJS.ErrnoException): void;
 }
@@ -29,11 +37,17 @@ const HANDSHAKE_MS = 10_000;
 /** The first entry that the client also offers is chosen. A proxy that offers both versions can carry gRPC only over HTTP/2. */
 const ALPN = ['h2', 'http/1.1', 'http/1.0'];
 
-const UNKNOWN_AUTHORITY = 'is signed by an authority that the broker does not trust. Use another, or add it to ssl.truststore.location.';
-const REFUSALS: Readonly<Record<string, string>> = {
-  CERT_HAS_EXPIRED: 'has expired. Renew it.',
-  CERT_NOT_YET_VALID: "is not valid yet. Wait, or correct the broker's clock.",
-  INVALID_PURPOSE: 'is not meant for clients. Issue one with the extended key usage clientAuth.',
+type Reason = readonly [alert: number, words: string];
+
+const UNKNOWN_AUTHORITY: Reason = [
+  Alert.unknownCa,
+  'is signed by an authority that the broker does not trust. Use another, or add it to ssl.truststore.location.',
+];
+const NO_CERTIFICATE: Reason = [Alert.badCertificate, 'The client showed no certificate.'];
+const REFUSALS: Readonly<Record<string, Reason>> = {
+  CERT_HAS_EXPIRED: [Alert.certificateExpired, 'has expired. Renew it.'],
+  CERT_NOT_YET_VALID: [Alert.badCertificate, "is not valid yet. Wait, or correct the broker's clock."],
+  INVALID_PURPOSE: [Alert.unsupportedCertificate, 'is not meant for clients. Issue one with the extended key usage clientAuth.'],
   CERT_SIGNATURE_FAILURE: UNKNOWN_AUTHORITY,
   DEPTH_ZERO_SELF_SIGNED_CERT: UNKNOWN_AUTHORITY,
   SELF_SIGNED_CERT_IN_CHAIN: UNKNOWN_AUTHORITY,
@@ -49,11 +63,12 @@ export function shakeHands(plain: Socket, { context, clientAuth }: ServerTls, ev
     secureContext: context(),
     ALPNProtocols: ALPN,
     requestCert: clientAuth !== 'none',
-    // This only makes OpenSSL send its alert to a client that presents no certificate. `refusalOf` checks a presented certificate.
+    // This only makes OpenSSL send its alert to a client that presents no certificate. `reasonOf` checks a presented certificate.
     rejectUnauthorized: clientAuth === 'required',
   }) as TLSSocket & Internals;
   // Without this call, Node swallows errors and leaves a broken connection open.
   socket._releaseControl();
+  const sendAlert = clientAuth === 'none' ? undefined : prepareAlert(socket, plain);
   const deadline = setTimeout(() => socket.destroy(new Error('The TLS handshake took too long.')), HANDSHAKE_MS);
   socket.once('close', () => clearTimeout(deadline));
   socket.on('error', (error) => {
@@ -65,13 +80,15 @@ export function shakeHands(plain: Socket, { context, clientAuth }: ServerTls, ev
     if (socket.destroyed) return;
     socket.secureConnecting = false;
     const isShown = clientAuth !== 'none' && socket.getPeerCertificate().raw !== undefined;
-    const refusal = isShown ? refusalOf(socket) : clientAuth === 'required' ? 'The client showed no certificate.' : undefined;
-    socket.authorized = isShown && refusal === undefined;
-    events.done(socket, refusal);
+    const reason = isShown ? reasonOf(socket) : clientAuth === 'required' ? NO_CERTIFICATE : undefined;
+    socket.authorized = isShown && reason === undefined;
+    events.done(socket, reason && { why: reason[1], alert: () => sendAlert?.(reason[0]) });
   });
 }
 
-function refusalOf({ ssl }: Internals): string | undefined {
+function reasonOf({ ssl }: Internals): Reason | undefined {
   const error = ssl.verifyError();
-  return error ? `The client's certificate ${REFUSALS[error.code ?? ''] ?? `is refused: ${error.message}.`}` : undefined;
+  if (!error) return undefined;
+  const [alert, words] = REFUSALS[error.code ?? ''] ?? [Alert.badCertificate, `is refused: ${error.message}.`];
+  return [alert, `The client's certificate ${words}`];
 }

@@ -92,9 +92,15 @@ export class Reception {
     shakeHands(plain, tls, {
       done: (socket, refusal) => {
         if (refusal === undefined) return this.#serve(socket, arrival);
-        this.#warn(refusal, arrival.from, refusal);
+        const { why, alert } = refusal;
+        this.#warn(why, arrival.from, why);
         const close = (): void => void socket.destroy();
-        readFirstBytes(socket, this.#refusing, { spoken: (protocol) => refuse(protocol, socket, refusal), foreign: close, silent: close });
+        const foreign = (): void => {
+          alert();
+          // Closing with unread bytes would reset the connection, and the alert could be lost.
+          closedSoon(socket).prependOnceListener('end', close);
+        };
+        readFirstBytes(socket, this.#refusing, { spoken: (protocol) => refuse(protocol, socket, why), foreign, silent: close });
       },
       failed: ({ code, reason, message }: NodeJS.ErrnoException & { reason?: string }) => {
         if (code?.startsWith('ERR_SSL_')) this.#warn(code, arrival.from, reason ?? code);

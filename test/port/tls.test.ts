@@ -13,7 +13,7 @@ import { testCertificates } from '../security/certificates.ts';
 import { brokerTls, settingsOf } from './secured.ts';
 import { Caller, Echo, Heard, portWith } from './speaking.ts';
 
-const { ca, broker, client, foreign } = await testCertificates();
+const { ca, broker, client, foreign, expired } = await testCertificates();
 const HELLO = '\x16\x03\x01\x02\x00\x01';
 const GET = 'GET /healthz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n';
 
@@ -108,11 +108,20 @@ describe('a listener with TLS', () => {
 
   test('passes a client with a bad certificate to no protocol, and tells an HTTP client why', async () => {
     const { call, taken, refusals } = await serve({ clientAuth: 'requested' });
-    await once(call('?', foreign).resume(), 'close');
+    await expect(answerOf(call('?', foreign))).rejects.toThrow('alert unknown ca');
+    await once(call('?', { ...foreign, maxVersion: 'TLSv1.2' }).resume(), 'close');
     expect(await answerOf(call(GET, foreign))).toMatch(/^HTTP\/1.1 400 .*does not trust/s);
     expect(taken).toEqual([]);
     expect(refusals()).toMatchObject([{ why: expect.stringContaining('does not trust') }]);
   });
+
+  test.each(['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'])(
+    'sends an alert for an expired certificate if the protocol has no words for it, with %s',
+    async (ciphers) => {
+      const { call } = await serve({ clientAuth: 'required' });
+      await expect(answerOf(call('?', { ...expired, ciphers }))).rejects.toThrow('alert certificate expired');
+    },
+  );
 
   test('refuses plain text, tells an HTTP client to use https, and logs one line', async () => {
     const { port, taken, refusals } = await serve();

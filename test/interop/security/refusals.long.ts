@@ -39,10 +39,9 @@ for (const mechanism of ['PLAIN', 'SCRAM-SHA-512'] as const)
     expect.soft(unknown, client).toBe(wrong);
   });
 
-// Node checks a certificate after the handshake and cannot send an alert then, so Kafka's clients only see their connections close.
 const badCertificate: Readonly<Record<Tried, readonly [expired: RegExp, foreign: RegExp]>> = {
-  java: [/TimeoutException/, /TimeoutException/],
-  kafkajs: [/Closed connection/, /Closed connection/],
+  java: [/SslAuthenticationException/, /SslAuthenticationException/],
+  kafkajs: [/alert certificate expired/, /alert unknown ca/],
   sdk: [/SSL_HANDSHAKE_FAILED.*has expired/, /SSL_HANDSHAKE_FAILED.*does not trust/],
 };
 

@@ -1,0 +1,58 @@
+/**
+ * Tells a client with a TLS alert that its certificate is refused. Kafka's clients need that to report the cause instead of retrying.
+ *
+ * Node always lets the handshake succeed, and has no call that sends an alert. But in TLS 1.3 a client expects this alert only after its
+ * handshake, as an ordinary encrypted record. So this file writes that one record (RFC 8446, sections 5.2, 5.3, 6 and 7.3):
+ *
+ *   u8 23 | u16 0x0303 | u16 length | encrypted: u8 level (2, fatal), u8 description, u8 type (21, alert) | 16 bytes of tag
+ */
+import { type CipherGCMTypes, createCipheriv, createHmac } from 'node:crypto';
+import { writeSync } from 'node:fs';
+import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+
+export const Alert = { badCertificate: 42, unsupportedCertificate: 43, certificateExpired: 45, unknownCa: 48 } as const;
+
+const SUITES: Readonly<Record<string, readonly [cipher: string, keyBytes: number, hash: string]>> = {
+  TLS_AES_128_GCM_SHA256: ['aes-128-gcm', 16, 'sha256'],
+  TLS_AES_256_GCM_SHA384: ['aes-256-gcm', 32, 'sha384'],
+  TLS_CHACHA20_POLY1305_SHA256: ['chacha20-poly1305', 32, 'sha256'],
+};
+const HEADER = Buffer.of(23, 3, 3, 0, 19);
+const NONCE_BYTES = 12;
+
+/**
+ * Call this before the handshake. The returned function sends an alert, and does nothing in TLS 1.2. Call it once the client has sent data,
+ * and write nothing to the socket afterwards. `plain` is the connection under it.
+ */
+export function prepareAlert(socket: TLSSocket, plain: Socket): (description: number) => void {
+  let secret: Buffer | undefined;
+  let handshakeBytes: number | undefined;
+  socket.on('keylog', (line) => {
+    const [label, , hex = ''] = line.toString().trim().split(' ');
+    if (label === 'SERVER_TRAFFIC_SECRET_0') secret = Buffer.from(hex, 'hex');
+    // This one is derived when the client's last handshake message arrives.
+    else if (label === 'CLIENT_TRAFFIC_SECRET_0') handshakeBytes = plain.bytesWritten;
+  });
+  return (description) => {
+    const suite = SUITES[socket.getCipher()?.standardName];
+    // The alert must be the first record with its key, because a record's number is its nonce. So it cannot follow a session ticket.
+    if (secret === undefined || suite === undefined || plain.bytesWritten !== handshakeBytes) return;
+    const [name, keyBytes, hash] = suite;
+    const nonce = expand(hash, secret, 'iv', NONCE_BYTES);
+    const cipher = createCipheriv(name as CipherGCMTypes, expand(hash, secret, 'key', keyBytes), nonce).setAAD(HEADER);
+    const record = Buffer.concat([HEADER, cipher.update(Buffer.of(2, description, 21)), cipher.final(), cipher.getAuthTag()]);
+    try {
+      writeSync((plain as unknown as { readonly _handle: { readonly fd: number } })._handle.fd, record);
+    } catch {
+      // The client has left, or sockets have no file descriptors, as on Windows. The connection is closed in any case.
+    }
+  };
+}
+
+/** HKDF-Expand-Label with an empty context, for at most one block of output. */
+function expand(hash: string, secret: Buffer, label: string, bytes: number): Buffer {
+  const full = Buffer.from(`tls13 ${label}`);
+  const info = Buffer.concat([Buffer.of(0, bytes, full.length), full, Buffer.of(0, 1)]);
+  return createHmac(hash, secret).update(info).digest().subarray(0, bytes);
+}
