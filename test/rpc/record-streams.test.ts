@@ -116,6 +116,15 @@ test('streams beyond the limit share one connection, and one that ends makes roo
   expect(got.closes).toContainEqual(expect.objectContaining({ code: 'CLOSED' }));
 });
 
+test('behind a proxy, streams of records share a connection that carries no calls', async () => {
+  const { server, open, channel } = await serve(older);
+  await open();
+  await open();
+  await vi.waitUntil(() => server.connections === 1, 20_000);
+  await channel.unary(Data.method.listOffsets, create(Data.method.listOffsets.input), { timeoutMs: 20_000 }).catch(() => undefined);
+  expect(server.connections).toBe(2);
+});
+
 test('streams that fell back to grpc-js free their connection slots for later streams', async () => {
   let refusals = MAX_OWN_CONNECTIONS;
   const { server, open } = await serve((options) => {

@@ -12,6 +12,8 @@ import { HEADER_BYTES, malformed } from './frames.ts';
 interface Call {
   readonly dialer: Dialer;
   readonly grpc: RpcChannel;
+  /** Returns the channel for the stream if the other side has answered as an ordinary HTTP/2 server. Default: `grpc`. */
+  readonly ordinary?: () => RpcChannel;
   readonly method: DescMethod;
   readonly receiver: StreamReceiver<Message>;
   readonly options: StreamOptions;
@@ -44,10 +46,11 @@ export class CallerStream implements RpcStream<Message> {
   }
 
   #read(socket: Socket): void {
-    const { dialer, grpc, method, receiver } = this.#call;
+    const { dialer, grpc, ordinary, method, receiver } = this.#call;
     const output = codecFor(method.output);
     this.#connection = new Connection(socket, grpc.address, {
-      settings: (payload) => this.#begin(payload.equals(dialer.greeting.settings.subarray(HEADER_BYTES))),
+      settings: (payload) =>
+        this.#begin(payload.equals(dialer.greeting.settings.subarray(HEADER_BYTES)) ? undefined : (ordinary?.() ?? grpc)),
       headers: (headers, isLast) => isLast && this.#close(fromTrailers(headers, grpc.address)),
       message: (bytes) => receiver.message(output.deserialize(bytes)),
       ended: () => this.#close(malformed('no status at the end of its stream')),
@@ -80,22 +83,23 @@ export class CallerStream implements RpcStream<Message> {
   }
 
   #failed(error: Error): void {
-    if (this.#call.isOptional && this.#early !== undefined && !this.#isClosed) this.#begin(false);
+    if (this.#call.isOptional && this.#early !== undefined && !this.#isClosed) this.#begin(this.#call.grpc);
     else this.#close(error);
   }
 
-  #begin(isSingleStream: boolean): void {
+  /** Opens the stream on its own connection, or else on `instead`. */
+  #begin(instead: RpcChannel | undefined): void {
     const early = this.#early;
     if (early === undefined) return;
     this.#early = undefined;
     const { grpc, method, receiver, options, released } = this.#call;
-    if (isSingleStream) {
+    if (instead === undefined) {
       const request = { ':method': 'POST', ':scheme': 'http', ':path': `/${methodKey(method)}`, ':authority': grpc.address };
       this.#connection?.sendHeaders({ ...request, 'content-type': 'application/grpc', te: 'trailers', ...options.headers }, false);
     } else {
       this.#connection?.destroy();
       released();
-      this.#overGrpc = grpc.stream(method, receiver, options);
+      this.#overGrpc = instead.stream(method, receiver, options);
     }
     for (const task of early) task();
     if (early.length > 0) receiver.drained();

@@ -1,4 +1,4 @@
-/** Channels that give some streams their own connection. All other calls share one grpc-js connection. */
+/** Channels that give some streams their own connection. All other calls go through grpc-js. */
 import type { Message } from '@bufbuild/protobuf';
 import { type Dialing, dialingWith } from '../client-tls.ts';
 import { GrpcChannel } from '../grpc-channel.ts';
@@ -56,13 +56,19 @@ function clientChannel(address: string, dialing: Dialing): RpcChannel {
   const grpc = new GrpcChannel(address, dialing);
   const streams = new Set<CallerStream>();
   let isClosed = false;
+  // Streams of records without their own connection share one apart from calls. On a slow link they would hold up a group's heartbeats.
+  let forRecords: GrpcChannel | undefined;
+  const ordinary = (): GrpcChannel => {
+    forRecords ??= new GrpcChannel(address, dialing);
+    return forRecords;
+  };
   return {
     address,
     unary: (method, request, options) => grpc.unary(method, request, options),
     stream(method, receiver, options) {
-      const isOwn = !isClosed && streams.size < MAX_OWN_CONNECTIONS && RECORDS_GREETING.carries(method);
-      const dialer = isOwn ? Dialer.to(address, dialing, RECORDS_GREETING) : undefined;
-      if (dialer === undefined) return grpc.stream(method, receiver, options);
+      if (isClosed || !RECORDS_GREETING.carries(method)) return grpc.stream(method, receiver, options);
+      const dialer = streams.size < MAX_OWN_CONNECTIONS ? Dialer.to(address, dialing, RECORDS_GREETING) : undefined;
+      if (dialer === undefined) return ordinary().stream(method, receiver, options);
       const released = (): void => {
         streams.delete(stream);
         dialer.close();
@@ -74,6 +80,7 @@ function clientChannel(address: string, dialing: Dialing): RpcChannel {
         receiver: receiver as StreamReceiver<Message>,
         options,
         released,
+        ordinary,
         isOptional: true,
       });
       streams.add(stream);
@@ -82,6 +89,7 @@ function clientChannel(address: string, dialing: Dialing): RpcChannel {
     close() {
       isClosed = true;
       for (const stream of streams) stream.cancel();
+      forRecords?.close();
       grpc.close();
     },
   };
