@@ -10,6 +10,9 @@ import { isEncrypted } from '../port/tls.ts';
 import type { HttpResponse } from './routes.ts';
 import { nodeHttp } from './server.ts';
 
+/** HTTP/2 forbids these headers (RFC 9113, 8.2.2). */
+const OF_A_CONNECTION = new Set(['connection', 'keep-alive', 'transfer-encoding', 'upgrade']);
+
 /** The request's `socket` is the stream, with the address and the certificate of the real socket. */
 export function requestOn(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, socket: Socket): IncomingMessage {
   const tls = isEncrypted(socket) && {
@@ -51,7 +54,8 @@ export class StreamResponse extends Writable implements HttpResponse {
   }
 
   writeHead(status: number, headers: OutgoingHttpHeaders): this {
-    if (!this.#stream.destroyed && !this.#stream.closed) this.#stream.respond({ ...this.#headers, ...headers, ':status': status });
+    const allowed = Object.entries({ ...this.#headers, ...headers }).filter(([name]) => !OF_A_CONNECTION.has(name));
+    if (!this.#stream.destroyed && !this.#stream.closed) this.#stream.respond({ ...Object.fromEntries(allowed), ':status': status });
     this.headersSent = true;
     return this;
   }

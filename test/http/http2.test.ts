@@ -51,6 +51,18 @@ test('one connection carries a gRPC call, probes, the registry and large bodies 
   expect(pages.filter(([status, text]) => status === 200 && JSON.parse(text).records[0].value === value)).toHaveLength(40);
 });
 
+test.each([
+  ['GET', '/api/live'],
+  ['GET', '/console/'],
+  ['GET', '/console'],
+  ['PUT', '/api/topics'],
+  ['POST', '/livez'],
+  ['GET', '/nothing'],
+])('%s %s gets the status that it gets in HTTP/1.1', async (method, path) => {
+  const { status } = await fetch(cluster.url + path, { method, redirect: 'manual' });
+  expect((await answerTo(opened().request(path, { ':method': method }).end()))[0]).toBe(status);
+});
+
 test('the rules for web pages apply to the authority', async () => {
   const { request } = opened();
   expect((await answerTo(request('/api/topics', { ':authority': 'other.example' })))[0]).toBe(403);
