@@ -2,7 +2,15 @@ import { defineConfig } from 'vitest/config';
 import type { InlineConfig } from 'vitest/node';
 
 export const shared = {
-  exclude: ['test/console/**', 'test/docker/**', 'test/faults/**', 'test/kubernetes/real/**', 'test/languages/**', 'test/operations/**'],
+  exclude: [
+    'test/console/**',
+    'test/docker/**',
+    'test/faults/**',
+    'test/kubernetes/real/**',
+    'test/languages/**',
+    'test/operations/**',
+    'test/proxies/**',
+  ],
   setupFiles: ['test/seeds-setup.ts'],
   // Generous, for busy machines. A test that hangs still fails.
   testTimeout: 60_000,

@@ -1,7 +1,7 @@
 /**
- * `npm run ci:extra [-- --all] [-- PART-OF-A-NAME …]` runs the checks that are too slow for `npm test`. It needs Node and Chromium. A step
- * that needs other tools reports what it skips. A run takes under 20 minutes on two slow cores, because the longest steps rotate between
- * commits. `--all` runs everything.
+ * `npm run ci:extra [-- --all] [-- PART-OF-A-NAME …]` runs the checks that are too slow for `npm test`. It needs Node, Chromium, nginx,
+ * HAProxy and Caddy. A step that needs other tools reports what it skips. A run takes under 20 minutes on two slow cores, because the
+ * longest steps rotate between commits. `--all` runs everything.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -67,6 +67,11 @@ const steps: readonly Step[] = [
     name: 'the console in Chromium',
     command: [...tool('vitest', 'vitest'), 'run', '--config', 'test/console/vitest.config.ts'],
     alone: 'npm run test:console',
+  },
+  {
+    name: 'behind nginx, HAProxy and Caddy',
+    command: [...tool('vitest', 'vitest'), 'run', '--config', 'test/proxies/vitest.config.ts'],
+    alone: 'npm run test:proxies',
   },
   npm('demo', 'demo', 'src/cli/demo/proof.ts'),
   npm('API reference', 'reference', 'scripts/reference.ts'),
