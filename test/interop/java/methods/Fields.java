@@ -6,7 +6,9 @@ import java.util.regex.Pattern;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.common.*;
+import org.apache.kafka.common.acl.AclBinding;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.quota.ClientQuotaEntity;
 import org.apache.kafka.common.security.token.delegation.DelegationToken;
 
 /**
@@ -101,13 +103,14 @@ final class Fields {
     if (value instanceof PartitionInfo info) return String.valueOf(info.partition());
     if (value instanceof ConsumerRecord<?, ?> record) return record.topic() + "-" + record.partition() + "@" + record.offset();
     if (value instanceof ConfigResource resource) return resource.type() + " " + resource.name();
+    if (value instanceof ClientQuotaEntity entity) return new TreeMap<>(entity.entries()).toString();
     if (value instanceof GroupListing group) return group.groupId();
     if (value instanceof ConsumerGroupListing group) return group.groupId();
     if (value instanceof MemberDescription member) return member.clientId();
     if (value instanceof TransactionListing transaction) return transaction.transactionalId();
     if (value instanceof ScramCredentialInfo credential) return credential.mechanism().name();
     if (value instanceof DelegationToken token) return token.tokenInfo().ownerAsString();
-    if (value instanceof org.apache.kafka.common.acl.AclBinding acl) return acl.pattern().name() + " " + acl.entry().operation();
+    if (value instanceof AclBinding acl) return acl.pattern().name() + " " + acl.entry().operation();
     if (value instanceof DeleteAclsResult.FilterResult result) return nameOf(result.binding());
     return null;
   }

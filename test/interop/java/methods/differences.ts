@@ -116,6 +116,16 @@ export const differences: readonly Difference[] = [
     cases: [['describeProducers*', '*.coordinatorEpoch', '0', '2']],
   },
   {
+    methods: '`describeConsumerGroups`, `groupMetadata`',
+    what: 'With the `consumer` protocol, the first epoch of a group is 1. In Kafka it is 2.',
+    why: 'Clients only compare epochs, and the SDK has the same ones.',
+    cases: [
+      ['consumer.groupMetadata (consumer)', '*.generationId', '2', '1'],
+      ['describeConsumerGroups*', '*Epoch', '2', '1'],
+      ['describeConsumerGroups: without members', '*.groupEpoch', '3', '2'],
+    ],
+  },
+  {
     methods: '`describeConsumerGroups`',
     what: 'With the `consumer` protocol, a static member that has closed keeps its epoch, and its group is `Stable`. Kafka shows -2 and `Reconciling`.',
     why: 'No partition is moving, and a restart of the member writes nothing until it is back.',
