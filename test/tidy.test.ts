@@ -20,7 +20,7 @@ const allowed: Record<string, readonly string[]> = {
   security: ['base'],
   schema: ['base', 'record'],
   registry: ['base', 'schema'],
-  platform: ['base', 'record'],
+  platform: ['base', 'record', 'schema'],
   storage: ['base', 'record', 'raft/core'],
   raft: ['base', 'raft/core', 'storage'],
   rsm: ['base', 'raft', 'raft/core'],

@@ -19,6 +19,7 @@ import { nodeEnvironment } from '../platform/environment.ts';
 import { openFileLimit } from '../platform/limits.ts';
 import type { ProcessLogger } from '../platform/logger.ts';
 import { threadedCryptography } from '../platform/password-thread.ts';
+import { SchemaThread } from '../platform/schema-thread.ts';
 import { openPorts } from '../port/port.ts';
 import { CompressionTable } from '../record/compression.ts';
 import { brokerDials } from '../rpc/broker-dials.ts';
@@ -85,6 +86,7 @@ export async function composeBroker(
     crc32c: nativeCrc32c,
     compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]),
     compute: new WorkerCompute(),
+    schemaWorker: new SchemaThread(),
     cryptography: threadedCryptography(),
     openTokenVerifier: async (rules) => new (await import('../platform/token-verifier.ts')).JwtVerifier(rules, log),
   });

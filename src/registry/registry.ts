@@ -2,6 +2,7 @@
 import { must } from '../base/assert.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import type { SchemaName } from '../schema/framing.ts';
+import type { SchemaWorker } from '../schema/questions.ts';
 import { type Call, ok } from './api/call.ts';
 import { Denial, Rights } from './api/rights.ts';
 import { routeOf } from './api/routes.ts';
@@ -28,6 +29,8 @@ import type {
 export interface RegistryOptions extends ReaderOptions {
   readonly clusterId: string;
   readonly ids: IdLedger;
+  /** Examines large schemas. Default: the event loop does. */
+  readonly worker?: SchemaWorker | undefined;
 }
 
 /** In UTF-16 code units. It leaves room for the longest schema with its quotes escaped. */
@@ -44,7 +47,7 @@ export class Registry implements SchemaRegistry {
     this.#options = options;
     this.#reader = new Reader(options);
     this.#writer = new Writer(options.log, options.ids, this.#reader, options.environment);
-    this.#parser = new Parser(options.environment);
+    this.#parser = new Parser(options.environment, options.worker);
     this.#matcher = new Matcher(this.#parser, options.md5);
   }
 
@@ -68,7 +71,14 @@ export class Registry implements SchemaRegistry {
       const first = here[0] ?? all[0];
       if (first === undefined) return undefined;
       const versions = here.filter((each) => !state.isDeleted(each)).map((each) => ({ subject: each.subject, version: each.version }));
-      return { id: first.id, parsed: await this.#parser.stored(state, first), versions };
+      const examined = await this.#parser.stored(state, first);
+      return {
+        id: first.id,
+        versions,
+        get parsed() {
+          return examined.parsed;
+        },
+      };
     };
     try {
       return await this.#reader.answer(isFresh ? 'fresh' : 'recent', signal, ask);
@@ -127,6 +137,7 @@ export class Registry implements SchemaRegistry {
 function refusalFor({ code, message }: FlotillaError): Refusal {
   if (code === 'INVALID_SCHEMA') return new Refusal(code, message);
   if (code === 'MESSAGE_TOO_LARGE') return new Refusal('TOO_LARGE', `The change is too large for the topic _schemas: ${message}`);
+  if (code === 'THROTTLING_QUOTA_EXCEEDED') return new Refusal('TOO_MANY_WRITES', message);
   if (code === 'UNSUPPORTED_VERSION') return new Refusal('NOT_PERMITTED', `The registry cannot store this yet: ${message}`);
   const isLate = code === 'REQUEST_TIMED_OUT' || code === 'ABORTED';
   return new Refusal(isLate ? 'TIMED_OUT' : 'STORE_FAILED', `The registry cannot use its store: ${message}`);

@@ -84,6 +84,7 @@ export interface RegistryAccess {
 
 export interface FoundSchema {
   readonly id: number;
+  /** A large schema is parsed on the event loop when this is first read. */
   readonly parsed: ParsedSchema;
   /** Its versions in the context of the subject that was given, without soft-deleted ones. */
   readonly versions: readonly { readonly subject: string; readonly version: number }[];

@@ -8,6 +8,7 @@ import type { MakeCore, PeerIdentity, PeerTransport } from '../../raft/types.ts'
 import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
 import type { Connect, Dial, RpcService, StreamHandler } from '../../rpc/types.ts';
+import type { SchemaWorker } from '../../schema/questions.ts';
 import type { CertificateInUse } from '../access/certificate.ts';
 import type { Logins } from '../access/logins/logins.ts';
 import type { Quotas } from '../access/quotas/quotas.ts';
@@ -45,6 +46,8 @@ export interface BrokerOptions {
   readonly compression: CompressionTable;
   /** For compaction, and to inspect large batches. Closed with the broker. */
   readonly compute: Compute;
+  /** Parses and compares large schemas. Closed with the broker. Default: the event loop does that. */
+  readonly schemaWorker?: SchemaWorker | undefined;
   /** For logins. Closed with the broker. */
   readonly cryptography: Cryptography & { close?(): Promise<void> };
   /** Required if a listener accepts OAUTHBEARER. Called for the first token. */

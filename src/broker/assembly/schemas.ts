@@ -34,7 +34,7 @@ export function keepSchemas(ground: Ground, held: Held, quorum: Quorum): SchemaR
   const open = async (ignoresOtherPartitions: boolean): Promise<SchemaRegistry> => {
     const { Registry } = await import('../../registry/registry.ts');
     const log = new TopicLog({ metadata, environment, compression, crc32c, partitions, topic, leaderAt, ignoresOtherPartitions });
-    return new Registry({ log, ids, environment, logger, clusterId: cluster.clusterId, md5 });
+    return new Registry({ log, ids, environment, logger, clusterId: cluster.clusterId, md5, worker: options.schemaWorker });
   };
   let opened: Promise<SchemaRegistry> | undefined;
   let loaded: SchemaRegistry | undefined;
@@ -50,7 +50,8 @@ export function keepSchemas(ground: Ground, held: Held, quorum: Quorum): SchemaR
     return loaded;
   };
   const checks = new RecordChecks({ environment, compression, crc32c, subjects: new TopicSubjects(registry, environment) });
-  return { registry, leader, checks, start: () => topic.start(), stop: () => topic.stop() };
+  const stop = async () => void (await Promise.all([topic.stop(), options.schemaWorker?.close()]));
+  return { registry, leader, checks, start: () => topic.start(), stop };
 }
 
 function topicOfSchemas({ options, metadata, dynamic }: Ground, { broker }: Held, { controller }: Quorum): CoordinatorTopic {

@@ -58,7 +58,7 @@ export async function parsePosted(call: Call, given: Content): Promise<Posted> {
 }
 
 export async function withTags(call: Call, posted: Posted, changes: TagChanges): Promise<Posted> {
-  return parsePosted(call, { ...posted.content, schema: await retagged(posted.parsed, changes) });
+  return parsePosted(call, { ...posted.content, schema: await retagged(posted.parsed.parsed, changes) });
 }
 
 /**

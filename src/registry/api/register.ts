@@ -60,7 +60,7 @@ async function readRegistration(call: Call): Promise<Registration> {
   }
   let posted = await parsePosted(call, content);
   const [add, remove] = [readTagged(body.objects('schemaTagsToAdd')), readTagged(body.objects('schemaTagsToRemove'))];
-  const inherit = latest && body.flag('propagateSchemaTags') ? await tagsIn(await call.parser.stored(call.state, latest)) : [];
+  const inherit = latest && body.flag('propagateSchemaTags') ? await tagsIn((await call.parser.stored(call.state, latest)).parsed) : [];
   const isRetagged = add.length + remove.length > 0;
   if (isRetagged || inherit.length > 0) posted = await withTags(call, posted, { add, remove, inherit });
   return { posted, id: id < 0 ? undefined : id, version: version || (isRetagged ? LATEST : undefined) };
@@ -95,7 +95,7 @@ async function newVersion(call: Call, { posted, version: asked }: Registration):
   const content = {
     ...terms,
     metadata: isNumbered ? withVersion(terms.metadata, number) : terms.metadata,
-    schema: posted.normalize ? posted.parsed.normalized : posted.parsed.canonical,
+    schema: await posted.parsed.text(posted.normalize ? 'normalized' : 'canonical'),
   };
   // The canonical text can be longer than the one that was sent, and must parse again.
   checkLength(content);

@@ -48,7 +48,7 @@ export async function shownContent(call: Call, version: Version): Promise<Conten
 async function foundTags({ state, parser, query }: Call, version: Version): Promise<Tagged[] | undefined> {
   const wanted = query.getAll('findTags');
   if (wanted.length === 0) return undefined;
-  const all = await tagsIn(await parser.stored(state, version));
+  const all = await tagsIn((await parser.stored(state, version)).parsed);
   return all.filter(({ tags }) => wanted.includes('*') || tags.some((tag) => wanted.includes(tag)));
 }
 
@@ -57,6 +57,5 @@ async function formatted({ state, parser, rights }: Call, version: Version, form
   if (format === 'resolved')
     for (const target of resolve(state, version.content, version.context).all)
       rights.requireVersion(state, target, 'a subject that this schema refers to');
-  const parsed = await parser.stored(state, version);
-  return parser.work(() => parsed.formatted(format));
+  return (await parser.stored(state, version)).formatted(format);
 }

@@ -1,8 +1,9 @@
 /** Compares a new schema with earlier versions according to the subject's level, and reports which consumers each difference breaks. */
-import type { CompareOptions, Difference, ParsedSchema } from '../../schema/types.ts';
+import type { CompareOptions, Difference } from '../../schema/types.ts';
 import { Refusal } from '../errors.ts';
 import type { State, Version } from '../log/state.ts';
 import type { ConfigInForce } from '../settings.ts';
+import type { ExaminedSchema } from './examined.ts';
 import { type Metadata, propertyOf } from './metadata.ts';
 import { asOutcome, type Parser } from './parser.ts';
 
@@ -26,7 +27,7 @@ export interface Comparison {
   readonly state: State;
   readonly parser: Parser;
   readonly config: ConfigInForce;
-  readonly parsed: ParsedSchema;
+  readonly parsed: ExaminedSchema;
   readonly metadata: Metadata | undefined;
   /** The oldest first. */
   readonly earlier: readonly Version[];
@@ -46,7 +47,7 @@ export async function compare(comparison: Comparison): Promise<Verdict> {
   for (const stored of level === 'NONE' ? [] : versionsToCheck(comparison)) {
     const old = await parser.stored(state, stored).catch(asOutcome);
     for (const direction of directions) {
-      for (const { kind, path, reason } of await parser.work(() => differencesOf(parsed, old, direction, options))) {
+      for (const { kind, path, reason } of await differencesOf(parsed, old, direction, options)) {
         if (differences.length === MAX_DIFFERENCES || length > MAX_DIFFERENCES_LENGTH)
           return verdict(`These are the first ${differences.length} differences. There are more.`);
         differences.push({ kind, path, reason, version: stored.version, direction });
@@ -64,12 +65,12 @@ function versionsToCheck({ config, metadata, earlier }: Comparison): Version[] {
   return level.endsWith('_TRANSITIVE') ? group.reverse() : group.slice(-1);
 }
 
-function differencesOf(
-  parsed: ParsedSchema,
-  old: ParsedSchema | Refusal,
+async function differencesOf(
+  parsed: ExaminedSchema,
+  old: ExaminedSchema | Refusal,
   direction: Direction,
   options: CompareOptions,
-): readonly Difference[] {
+): Promise<readonly Difference[]> {
   if (old instanceof Refusal) {
     const reason = `The old version cannot be parsed, so nothing can be checked. Delete it, or set the level to NONE. ${old.message}`;
     return [{ kind: 'OLD_SCHEMA_INVALID', path: '/', reason }];

@@ -3,17 +3,17 @@
  * canonical form.
  */
 import { hex } from '../../base/bytes.ts';
-import type { ParsedSchema } from '../../schema/types.ts';
 import { Refusal } from '../errors.ts';
 import type { State, Version } from '../log/state.ts';
 import { qualified } from '../names.ts';
 import { type Content, isSameJson, type Md5, type Reference } from './content.ts';
+import type { ExaminedSchema } from './examined.ts';
 import { propertyOf, VERSION_PROPERTY, withoutVersion } from './metadata.ts';
 import { asOutcome, type Parser } from './parser.ts';
 
 export interface Wanted {
   readonly content: Content;
-  readonly parsed: ParsedSchema;
+  readonly parsed: ExaminedSchema;
   readonly normalize: boolean;
 }
 
@@ -36,7 +36,7 @@ export class Matcher {
   async find(state: State, versions: readonly Version[], { content, parsed, normalize }: Wanted): Promise<Version | undefined> {
     const form = normalize ? 'normalized' : 'canonical';
     const candidates = versions.filter((version) => hasSameTerms(version.content, content)).reverse();
-    const text = parsed[form];
+    const text = await parsed.text(form);
     const exact = candidates.find((version) => version.content.schema === text && hasReferences(version, content.references));
     if (exact !== undefined) return exact;
     const digest = this.#digestOf(text);
@@ -56,15 +56,15 @@ export class Matcher {
     const known = digests.get(key);
     if (known !== undefined) return known;
     const parsed = await this.#parse(state, version, isInlined).catch(asOutcome);
-    const digest = parsed instanceof Refusal ? '' : this.#digestOf(parsed[form]);
+    const digest = parsed instanceof Refusal ? '' : this.#digestOf(await parsed.text(form));
     digests.set(key, digest);
     return digest;
   }
 
-  async #parse(state: State, version: Version, isInlined: boolean): Promise<ParsedSchema> {
+  async #parse(state: State, version: Version, isInlined: boolean): Promise<ExaminedSchema> {
     const parsed = await this.#parser.stored(state, version);
     if (!isInlined) return parsed;
-    const schema = await this.#parser.work(() => parsed.formatted('resolved') ?? '');
+    const schema = (await parsed.formatted('resolved')) ?? '';
     return this.#parser.stored(state, { ...version, content: { ...version.content, schema, references: [] } });
   }
 

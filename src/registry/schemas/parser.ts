@@ -3,23 +3,29 @@ import type { Clock, Scheduler } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/shown.ts';
 import { loadFormat } from '../../schema/formats.ts';
-import { type ParsedSchema, schemaTypes } from '../../schema/types.ts';
+import type { SchemaWorker } from '../../schema/questions.ts';
+import { type SchemaSource, schemaTypes } from '../../schema/types.ts';
 import { Refusal } from '../errors.ts';
 import type { State, Version } from '../log/state.ts';
 import type { Content } from './content.ts';
+import { ExaminedSchema, MAX_LENGTH_ON_LOOP } from './examined.ts';
 import { MAX_TOTAL_LENGTH, type Resolved, resolve } from './references.ts';
 
 const MAX_CACHED = 1_000;
 /** After this much continuous work, yield to Raft and other requests. */
 const SLICE_MS = 10;
 
+/** Shared by all parsers, because they may share a worker. */
+let lastExamined = 0;
+
 interface Cached {
-  readonly outcome: ParsedSchema | Refusal;
+  readonly outcome: Promise<ExaminedSchema | Refusal>;
   readonly length: number;
 }
 
 export class Parser {
   readonly #environment: Clock & Scheduler;
+  readonly #worker: SchemaWorker | undefined;
   /** The least recently used comes first. */
   readonly #cache = new Map<string, Cached>();
   /** These numbers identify stored schemas in the cache keys. */
@@ -28,17 +34,19 @@ export class Parser {
   #cachedLength = 0;
   #busyMs = 0;
 
-  constructor(environment: Clock & Scheduler) {
+  /** Without a worker, all schemas are parsed on the event loop. */
+  constructor(environment: Clock & Scheduler, worker?: SchemaWorker) {
+    this.#worker = worker;
     this.#environment = environment;
   }
 
   /** Throws an INVALID_SCHEMA Refusal. */
-  async stored(state: State, { content, context }: Version): Promise<ParsedSchema> {
+  async stored(state: State, { content, context }: Version): Promise<ExaminedSchema> {
     return this.#parse(content, resolve(state, content, context), String(this.#serialOf(content)));
   }
 
   /** Throws an INVALID_SCHEMA Refusal. */
-  posted(content: Content, resolved: Resolved): Promise<ParsedSchema> {
+  posted(content: Content, resolved: Resolved): Promise<ExaminedSchema> {
     return this.#parse(content, resolved, JSON.stringify([content.schemaType, content.references]) + content.schema);
   }
 
@@ -59,18 +67,27 @@ export class Parser {
     }
   }
 
-  async #parse({ schemaType }: Content, { source, all, length }: Resolved, own: string): Promise<ParsedSchema> {
+  async #parse({ schemaType }: Content, { source, all, length }: Resolved, own: string): Promise<ExaminedSchema> {
     const key = `${all.map(({ content }) => this.#serialOf(content)).join()} ${own}`;
-    let outcome = this.#cache.get(key)?.outcome;
-    if (outcome === undefined) {
-      const type = schemaTypes.find((each) => each === schemaType);
-      if (type === undefined) throw new Refusal('INVALID_SCHEMA', `Flotilla cannot parse schemas of the type ${quoted(schemaType)}.`);
-      const format = await loadFormat(type);
-      outcome = await this.work(() => format.parse(source)).catch(asOutcome);
-    }
+    const outcome = this.#cache.get(key)?.outcome ?? this.#examine(schemaType, source, length).catch(asOutcome);
     this.#keep(key, { outcome, length: Math.max(length, key.length) });
-    if (outcome instanceof Refusal) throw outcome;
-    return outcome;
+    const examined = await outcome.catch((error: unknown) => {
+      // The worker failed, which says nothing about the schema.
+      this.#drop(key);
+      throw error;
+    });
+    if (examined instanceof Refusal) throw examined;
+    return examined;
+  }
+
+  async #examine(schemaType: string, source: SchemaSource, length: number): Promise<ExaminedSchema> {
+    const type = schemaTypes.find((each) => each === schemaType);
+    if (type === undefined) throw new Refusal('INVALID_SCHEMA', `Flotilla cannot parse schemas of the type ${quoted(schemaType)}.`);
+    const worker = length > MAX_LENGTH_ON_LOOP ? this.#worker : undefined;
+    return ExaminedSchema.of({
+      ...{ format: await loadFormat(type), serial: ++lastExamined, source, work: (task) => this.work(task) },
+      worker: worker && { ask: (question) => worker.ask(question).catch(asRefusal) },
+    });
   }
 
   #keep(key: string, cached: Cached): void {
@@ -93,6 +110,11 @@ export class Parser {
     this.#serials.set(content, serial);
     return serial;
   }
+}
+
+function asRefusal(error: unknown): never {
+  if (!(error instanceof FlotillaError && error.code === 'INVALID_SCHEMA')) throw error;
+  throw new Refusal('INVALID_SCHEMA', `The schema is not valid. ${error.message}`);
 }
 
 /** A `catch` handler that returns the Refusal for an unparsable schema and rethrows any other error. */
