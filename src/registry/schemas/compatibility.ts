@@ -6,6 +6,7 @@ import type { ConfigInForce } from '../settings.ts';
 import type { ExaminedSchema } from './examined.ts';
 import { type Metadata, propertyOf } from './metadata.ts';
 import { asOutcome, type Parser } from './parser.ts';
+import { reservedFieldMessages } from './reserved-fields.ts';
 
 /** `backward`: the new schema reads what an old one wrote. `forward`: an old schema reads what the new one writes. */
 export type Direction = 'backward' | 'forward';
@@ -17,9 +18,8 @@ export interface VersionDifference extends Difference {
 }
 
 export interface Verdict {
-  /** Empty if the schema is compatible. */
   readonly differences: readonly VersionDifference[];
-  /** One for each difference, and one more if there are too many to list. */
+  /** One for each difference and each misuse of a reserved field, and one more if there are too many. Empty if the schema is compatible. */
   readonly messages: readonly string[];
 }
 
@@ -42,7 +42,9 @@ export async function compare(comparison: Comparison): Promise<Verdict> {
   const directions = (['backward', 'forward'] as const).filter((each) => level.startsWith('FULL') || level.startsWith(each.toUpperCase()));
   const options = { isLenient: config.compatibilityPolicy === 'LENIENT' };
   const differences: VersionDifference[] = [];
-  const verdict = (...more: string[]) => ({ differences, messages: [...differences.map(messageOf), ...more] });
+  const previous = comparison.earlier.at(-1)?.content.metadata;
+  const reserved = config.validateFields ? await reservedFieldMessages(parsed, comparison.metadata, previous) : [];
+  const verdict = (...more: string[]) => ({ differences, messages: [...reserved.slice(0, MAX_DIFFERENCES), ...differences.map(messageOf), ...more] });
   let length = 0;
   for (const stored of level === 'NONE' ? [] : versionsToCheck(comparison)) {
     const old = await parser.stored(state, stored).catch(asOutcome);

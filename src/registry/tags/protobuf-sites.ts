@@ -58,3 +58,8 @@ function siteOf(owner: { readonly options?: Message | undefined }, madeOptions: 
     },
   };
 }
+
+/** The fields of the messages that are not nested. `serialized` is base64 of a FileDescriptorProto. */
+export function protobufFieldNames(serialized: string): string[] {
+  return fromBinary(FileDescriptorProtoSchema, base64Decode(serialized)).messageType.flatMap(({ field }) => field.map(({ name }) => name));
+}
