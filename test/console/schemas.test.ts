@@ -114,3 +114,16 @@ test('a broker without a registry and without downloads says so, and offers neit
   await person.sees('hello');
   expect(await person.button('Download').count()).toBe(0);
 });
+
+test('the dialog that deletes _schemas says that the schemas go with it, and shows the refusal', async () => {
+  await cluster.client.admin.schemas.register('kept', { type: 'AVRO', schema: money });
+  await using tab = await visit(browser, cluster.url);
+  const person = personAt(tab.page);
+  await tab.open('#/topics/_schemas?tab=settings');
+  await person.press('Delete');
+  await person.sees('These records are the schemas of the registry.');
+  await person.fill({ 'Type _schemas to confirm': '_schemas' });
+  await person.button('Delete topic').click();
+  await person.sees('flotilla.unprotected.topics=_schemas');
+  expect(await cluster.client.admin.schemas.subjects()).toContain('kept');
+});

@@ -44,7 +44,10 @@ export async function compare(comparison: Comparison): Promise<Verdict> {
   const differences: VersionDifference[] = [];
   const previous = comparison.earlier.at(-1)?.content.metadata;
   const reserved = config.validateFields ? await reservedFieldMessages(parsed, comparison.metadata, previous) : [];
-  const verdict = (...more: string[]) => ({ differences, messages: [...reserved.slice(0, MAX_DIFFERENCES), ...differences.map(messageOf), ...more] });
+  const verdict = (...more: string[]) => ({
+    differences,
+    messages: [...reserved.slice(0, MAX_DIFFERENCES), ...differences.map(messageOf), ...more],
+  });
   let length = 0;
   for (const stored of level === 'NONE' ? [] : versionsToCheck(comparison)) {
     const old = await parser.stored(state, stored).catch(asOutcome);

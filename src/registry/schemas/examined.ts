@@ -1,4 +1,4 @@
-/** A valid schema, and what the registry asks about it. Questions about a large schema go to a worker thread, because Raft shares the event loop. */
+/** A valid schema, and what the registry asks about it. A worker thread answers for a large one, because Raft shares the event loop. */
 import { answerQuestion, type NumberedSource, type SchemaAnswer, type SchemaQuestion, type SchemaWorker } from '../../schema/questions.ts';
 import type { CompareOptions, Difference, ParsedSchema, SchemaFormat, SchemaSource, SchemaType } from '../../schema/types.ts';
 

@@ -30,7 +30,8 @@ async function topLevelFields(schema: ExaminedSchema): Promise<string[]> {
     const { protobufFieldNames } = await import('../tags/protobuf-sites.ts');
     return protobufFieldNames((await schema.formatted('serialized')) ?? '');
   }
-  const root: { readonly type?: unknown; readonly fields?: readonly { readonly name: string }[]; readonly properties?: object } = JSON.parse(schema.canonical);
+  const root: { readonly type?: unknown; readonly fields?: readonly { readonly name: string }[]; readonly properties?: object } =
+    JSON.parse(schema.canonical);
   if (schema.type === 'JSON') return Object.keys(root.properties ?? {});
   return root.type === 'record' ? (root.fields ?? []).map(({ name }) => name) : [];
 }
