@@ -107,7 +107,9 @@ export function rowOf(key: string): ConfigKey | undefined {
 function settingOf({ key, type, default: standard, dynamic, doc, isSecret }: ConfigKey, layers: readonly ConfigLayer[]): EffectiveSetting {
   // Templates for Kafka's files leave the security settings empty when security is off.
   const ignoresEmpty = type !== 'string' && isSecurityKey(key);
-  const layer = layers.find(([, given]) => given.has(key) && !(ignoresEmpty && given.get(key)?.trim() === ''));
+  const filled = layers.find(([, given]) => given.has(key) && !(ignoresEmpty && given.get(key)?.trim() === ''));
+  // An empty audience turns its check off, but never overrides an audience from another source.
+  const layer = filled ?? (key === 'sasl.oauthbearer.expected.audience' ? layers.find(([, given]) => given.has(key)) : undefined);
   const value = layer === undefined ? standard : layer[1].get(key);
   const setting = { key, value, source: layer?.[0] ?? 'default', dynamic, doc };
   return isSecret === true && value ? { ...setting, value: HIDDEN, secret: new Secret(value) } : setting;

@@ -157,3 +157,11 @@ describe('secrets', () => {
     expect(JSON.stringify([problems, warnings])).not.toContain(word);
   });
 });
+
+it("an empty audience turns the check off, but a template's empty value never overrides a real one", () => {
+  const key = 'sasl.oauthbearer.expected.audience';
+  const audiences = (file: object, set: string[]) =>
+    [...loadConfig({ file: { 'node.id': 1, ...file }, set }).security.listeners.values()][0]?.sasl?.oauth?.audiences;
+  expect(audiences(withoutAudience, [`${key}=`])).toEqual([]);
+  expect(audiences(oauth, [`${key}=`, `listener.name.sasl_plaintext.${key}=`])).toEqual(['flotilla']);
+});
