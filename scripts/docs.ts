@@ -3,6 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { actions } from '../src/broker/access/rights/actions.ts';
+import { groupSettingKeys } from '../src/broker/config/group-settings.ts';
 import { idleTopicKeys } from '../src/broker/config/idle-topic-keys.ts';
 import { inKafka, kafkaSettings } from '../src/broker/config/kafka.ts';
 import { brokerKeys } from '../src/broker/config/keys.ts';
@@ -33,6 +34,7 @@ export function parts(): readonly Part[] {
   return [
     { page: 'docs/reference/broker-keys.md', name: 'broker configuration', text: brokerTable() },
     { page: 'docs/reference/topic-keys.md', name: 'topic configuration', text: topicTable() },
+    { page: 'docs/reference/group-keys.md', name: 'group configuration', text: groupTable() },
     { page: 'docs/reference/cli.md', name: 'commands', text: cliReference() },
     { page: 'docs/reference/errors.md', name: 'errors', text: errorReference() },
     { page: 'docs/kafka-compatibility.md', name: "Kafka's APIs", text: apiTable() },
@@ -108,6 +110,13 @@ function topicTable(): string {
       if (broker === undefined) throw new Error(`${topic.key} falls back to ${topic.broker}, which is not a broker key.`);
       return [`\`${topic.key}\``, `\`${topic.broker}\``, allowedOf({ ...broker, ...topic }), broker.doc, inKafka[topic.broker] ?? ''];
     }),
+  );
+}
+
+function groupTable(): string {
+  return table(
+    ['group key', 'default', 'allowed', 'meaning', 'why it has no effect'],
+    groupSettingKeys.map((row) => [`\`${row.key}\``, `\`${row.broker ?? row.default}\``, allowedOf(row), row.doc, row.noEffect ?? '']),
   );
 }
 

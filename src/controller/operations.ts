@@ -21,6 +21,7 @@ import { hasSchemaId, type SchemaIdsRecord } from '../metadata/schema-ids.ts';
 import type { Configuration } from '../raft/core/types.ts';
 import { brokerConfigRecords, type ValidateBrokerConfigs } from './broker-configs.ts';
 import { brokerStateRecords, machineStateRecords } from './broker-state.ts';
+import { groupConfigsRecords } from './group-configs.ts';
 import { placePartitionsRecords, placeTopicRecords } from './manual-placement.ts';
 import { recoverPartitionRecords } from './partition-recovery.ts';
 import { controllersRecords } from './quorum-members.ts';
@@ -68,6 +69,9 @@ export function operationRecords(image: MetadataImage, operation: Operation, inp
       return recoverPartitionRecords(image, operation, input.atMs);
     case 'alterBrokerConfigs':
       return brokerConfigRecords(image, operation, input.validateBrokerConfigs);
+    case 'setGroupConfigs':
+      checkLevel(image, KAFKA_PARITY_LEVEL);
+      return groupConfigsRecords(image, operation);
     case 'placeTopic':
       return placeTopicRecords(image, operation, input.validateTopicConfig);
     case 'placePartitions':

@@ -75,6 +75,7 @@ export type Operation =
   | ({ readonly type: 'keepSchemaId' } & Omit<SchemaIdsRecord, 'type'>)
   | RecoverPartition
   | AlterBrokerConfigs
+  | SetGroupConfigs
   | PlaceTopic
   | PlacePartitions
   | ChangeSecurity;
@@ -142,6 +143,14 @@ export interface AlterBrokerConfigs {
   readonly remove: readonly string[];
   /** The settings that the change is based on. The change is applied only if they are still exactly the current settings. */
   readonly before?: Readonly<Record<string, string>> | undefined;
+}
+
+/** Replaces the settings of a group, if they are still those in `before`. */
+export interface SetGroupConfigs {
+  readonly type: 'setGroupConfigs';
+  readonly groupId: string;
+  readonly configs: Readonly<Record<string, string>>;
+  readonly before: Readonly<Record<string, string>>;
 }
 
 export interface Reassignment {

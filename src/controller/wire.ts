@@ -3,7 +3,12 @@ import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { unreachable } from '../base/assert.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../base/errors.ts';
 import { type BrokerId, type DirectoryId, isUuid, type ReplicaId, type TopicId, topicIdFromBytes, topicIdToBytes } from '../base/ids.ts';
-import type { OperateRequest, OperateRequestSchema, PlacedPartition } from '../gen/flotilla/v1/admin_pb.ts';
+import type {
+  OperateRequest,
+  OperateRequestSchema,
+  PlacedPartition,
+  RecoverPartition as RecoverPartitionOnWire,
+} from '../gen/flotilla/v1/admin_pb.ts';
 import { type ConfigEntry, ErrorSchema, type Error as WireError, BrokerState as WireState } from '../gen/flotilla/v1/common_pb.ts';
 import {
   type DescribeQuorumResponse,
@@ -115,6 +120,11 @@ export function operationToWire(operation: Operation): NonNullable<MessageInitSh
       const expected = before === undefined ? {} : { before: { configs: configsToWire(Object.entries(before)) } };
       return { case: 'alterBrokerConfigs', value: { brokerId, set: configsToWire(Object.entries(set)), remove: [...remove], ...expected } };
     }
+    case 'setGroupConfigs': {
+      const { groupId, configs, before } = operation;
+      const value = { groupId, configs: configsToWire(Object.entries(configs)), before: configsToWire(Object.entries(before)) };
+      return { case: 'setGroupConfigs', value };
+    }
     case 'placeTopic': {
       const { topicId, name, configs, partitions } = operation;
       const value = { topicId: topicIdToBytes(topicId), name, configs: configsToWire(Object.entries(configs)) };
@@ -183,28 +193,26 @@ export function operationFromWire({ operation }: OperateRequest): Operation {
       const { add, remove } = operation.value;
       return { type: 'changeControllers', add: add as BrokerId[], remove: remove as BrokerId[] };
     }
-    case 'recoverPartition': {
-      const { topic, topicId, partition, generation, replicaId, endOffset, lastTerm, term, force } = operation.value;
-      const numbers = {
-        partition,
-        generation,
-        replicaId: Number(replicaId) as ReplicaId,
-        endOffset: Number(endOffset),
-        lastTerm: Number(lastTerm),
-        term: Number(term),
-      };
-      return { type: 'recoverPartition', topic, topicId: optionalTopicIdFromBytes(topicId), ...numbers, force };
-    }
+    case 'recoverPartition':
+      return recoveryFromWire(operation.value);
     case 'alterBrokerConfigs': {
       const { brokerId, set, remove, before } = operation.value;
       const of = brokerId === 0 ? undefined : (brokerId as BrokerId);
-      const expected = before && Object.fromEntries(configsFromWire(before.configs));
-      return { type: 'alterBrokerConfigs', brokerId: of, set: Object.fromEntries(configsFromWire(set)), remove, before: expected };
+      return { type: 'alterBrokerConfigs', brokerId: of, set: settingsOf(set), remove, before: before && settingsOf(before.configs) };
+    }
+    case 'setGroupConfigs': {
+      const { groupId, configs, before } = operation.value;
+      return { type: 'setGroupConfigs', groupId, configs: settingsOf(configs), before: settingsOf(before) };
     }
     case 'placeTopic': {
       const { topicId, name, configs, partitions } = operation.value;
-      const settings = Object.fromEntries(configsFromWire(configs));
-      return { type: 'placeTopic', topicId: topicIdFromBytes(topicId), name, configs: settings, partitions: placesFromWire(partitions) };
+      return {
+        type: 'placeTopic',
+        topicId: topicIdFromBytes(topicId),
+        name,
+        configs: settingsOf(configs),
+        partitions: placesFromWire(partitions),
+      };
     }
     case 'placePartitions': {
       const { topic, topicId, present, partitions } = operation.value;
@@ -228,6 +236,23 @@ export function operationFromWire({ operation }: OperateRequest): Operation {
     default:
       return unreachable(operation);
   }
+}
+
+function recoveryFromWire(wire: RecoverPartitionOnWire): Operation {
+  const { topic, topicId, partition, generation, replicaId, endOffset, lastTerm, term, force } = wire;
+  const numbers = {
+    partition,
+    generation,
+    replicaId: Number(replicaId) as ReplicaId,
+    endOffset: Number(endOffset),
+    lastTerm: Number(lastTerm),
+    term: Number(term),
+  };
+  return { type: 'recoverPartition', topic, topicId: optionalTopicIdFromBytes(topicId), ...numbers, force };
+}
+
+function settingsOf(entries: readonly ConfigEntry[]): Readonly<Record<string, string>> {
+  return Object.fromEntries(configsFromWire(entries));
 }
 
 function securityChangesOf(bytes: Uint8Array): SecurityRecord[] {

@@ -2,6 +2,7 @@
  * Shared by AlterConfigs and IncrementalAlterConfigs: refuses resources that have no settings in Flotilla, and returns results in request
  * order.
  */
+import { FlotillaError } from '../base/errors.ts';
 import type { ConfigResource } from '../broker/operations/config-resources.ts';
 import type { Outcome } from '../broker/operations/outcomes.ts';
 import { type KafkaError, outcomeOf } from './errors.ts';
@@ -10,29 +11,36 @@ import type { Written } from './wire/codec.ts';
 import { int8, int16, string } from './wire/primitives.ts';
 import { nullable, struct } from './wire/schema.ts';
 
-const INVALID_REQUEST = 42;
-
 export const resourceResult = struct({ errorCode: int16, errorMessage: nullable(string), resourceType: int8, resourceName: string });
 
 type Result = Written<typeof resourceResult>;
 
-/** `change` gets the result of `changeOf` for each resource that has settings, and returns outcomes in the same order. */
+/**
+ * `change` gets the result of `changeOf` for each resource that has settings, and returns outcomes in the same order. If `changeOf` throws
+ * a FlotillaError, only that resource is refused.
+ */
 export async function alteredResources<Asked extends AskedResource, Change>(
   asked: readonly Asked[],
   changeOf: (resource: Asked, named: ConfigResource) => Change,
   change: (changes: readonly Change[]) => Promise<readonly Outcome<ConfigResource>[]>,
 ): Promise<readonly Result[]> {
-  const known = asked.flatMap((resource) => {
-    const named = resourceOf(resource);
-    return named === undefined ? [] : [changeOf(resource, named)];
+  const changes: Change[] = [];
+  const refusals = asked.map((resource) => {
+    try {
+      const named = resourceOf(resource);
+      if (named === undefined) throw new FlotillaError('INVALID_REQUEST', withoutSettings(resource));
+      changes.push(changeOf(resource, named));
+      return undefined;
+    } catch (error) {
+      if (error instanceof FlotillaError) return error;
+      throw error;
+    }
   });
-  const outcomes = [...(await change(known))];
-  return asked.map((resource) => {
-    const { resourceType, resourceName } = resource;
-    const named = { resourceType, resourceName };
-    if (resourceOf(resource) !== undefined) return { ...named, ...outcomeOf(outcomes.shift()?.error) };
-    return { ...named, errorCode: INVALID_REQUEST, errorMessage: withoutSettings(resource) };
-  });
+  const outcomes = (await change(changes)).values();
+  return asked.map(({ resourceType, resourceName }, at) => ({
+    ...{ resourceType, resourceName },
+    ...outcomeOf(refusals[at] ?? outcomes.next().value?.error),
+  }));
 }
 
 export function refusedResources({ errorCode, errorMessage }: KafkaError, asked: readonly AskedResource[]): readonly Result[] {

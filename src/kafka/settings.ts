@@ -11,6 +11,7 @@ const sources: Readonly<Record<NonNullable<DescribedSetting['source']>, number>>
   environment: 4,
   'command line': 4,
   default: 5,
+  group: 8,
 };
 
 /** DescribeConfigsResponse.ConfigType. */
@@ -56,15 +57,18 @@ export interface AskedResource {
   readonly resourceName: string;
 }
 
-/** Returns undefined if the resource has no settings in Flotilla. */
+/** Returns undefined if the resource has no settings in Flotilla. A broker's loggers are a setting of that broker. */
 export function resourceOf({ resourceType, resourceName: name }: AskedResource): ConfigResource | undefined {
   if (resourceType === ResourceType.topic) return { type: 'topic', name };
-  return resourceType === ResourceType.broker ? { type: 'broker', name } : undefined;
+  if (resourceType === ResourceType.group) return { type: 'group', name };
+  const isOfBroker = resourceType === ResourceType.broker || (resourceType === ResourceType.brokerLogger && name !== '');
+  return isOfBroker ? { type: 'broker', name } : undefined;
 }
 
 /** The error message for a resource without settings. */
 export function withoutSettings({ resourceType }: AskedResource): string {
-  const kind = Object.entries(ResourceType).find(([, number]) => number === resourceType)?.[0];
-  const what = { brokerLogger: 'Broker loggers', clientMetrics: 'Client metrics', group: 'Groups' }[kind ?? ''];
-  return `${what ?? `Resources of type ${resourceType}`} have no settings here. Only topics and brokers do.`;
+  if (resourceType === ResourceType.brokerLogger) return 'Loggers belong to one broker. Give its id.';
+  if (resourceType === ResourceType.clientMetrics)
+    return 'Brokers do not collect metrics from clients, so a subscription would have no effect.';
+  return `Resources of type ${resourceType} have no settings. Topics, groups and brokers do.`;
 }

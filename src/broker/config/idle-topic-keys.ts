@@ -16,9 +16,10 @@ export interface IdleTopicKey extends ConfigKey {
 }
 
 const SYNCED = 'A batch is always synced to disk before it is acknowledged.';
-const AS_PRODUCED = 'Batches are stored as the producer compressed them.';
+const AS_PRODUCED = 'Batches are stored as the producer compressed them, so that no write waits for the broker to compress it again.';
 const NOT_TIERED = "Flotilla has no tiered storage. All records stay on the brokers' disks.";
-const THROTTLED = 'The broker setting leader.replication.throttled.rate applies to all replicas that catch up or move.';
+const THROTTLED =
+  'The broker setting leader.replication.throttled.rate applies to all replicas that catch up or move, and never slows the others, so it needs no list.';
 const NO_SHARE_GROUPS = 'Flotilla has no share groups.';
 const INDEXED = 'Flotilla uses a different kind of segment index, which needs no setting.';
 
@@ -79,7 +80,8 @@ export const idleTopicKeys: readonly IdleTopicKey[] = [
     min: 0,
     dynamic,
     doc: 'How long files are kept after their records are deleted.',
-    noEffect: 'The broker setting log.segment.delete.delay.ms applies to all topics.',
+    noEffect:
+      'Retention frees disk space without a delay. The data of a deleted topic waits for the broker setting log.segment.delete.delay.ms.',
   },
   {
     key: 'flush.messages',
@@ -119,7 +121,7 @@ export const idleTopicKeys: readonly IdleTopicKey[] = [
     min: 0,
     dynamic,
     doc: 'Maximum random time that is subtracted from segment.ms, so that segments do not all roll at once.',
-    noEffect: 'No jitter is applied to segment.ms.',
+    noEffect: 'Producers are answered from the write-ahead log, so they do not wait while segments roll.',
   },
   {
     ...flag,
@@ -131,7 +133,8 @@ export const idleTopicKeys: readonly IdleTopicKey[] = [
     ...flag,
     key: 'unclean.leader.election.enable',
     doc: 'Whether a replica that lacks acknowledged records may become leader if no other replica can.',
-    noEffect: 'A partition that has lost its majority resumes only when an operator runs flotilla partition recover.',
+    noEffect:
+      'Acknowledged records are never given up automatically. A partition that has lost its majority resumes when an operator runs flotilla partition recover.',
   },
   { ...throttledReplicas, key: 'leader.replication.throttled.replicas', doc: 'Replicas whose replication is throttled on the leader.' },
   { ...throttledReplicas, key: 'follower.replication.throttled.replicas', doc: 'Replicas whose replication is throttled on the follower.' },

@@ -1,7 +1,7 @@
 /**
- * The table of broker settings. A key has Kafka's name if Kafka has the same setting. Flotilla's own keys begin with `flotilla.`. A `dynamic`
- * key can be set for the cluster or for one broker at run time, and is read at each use. The other keys come from the broker's file,
- * because the broker needs them before it has the metadata.
+ * The table of broker settings. A key has Kafka's name if Kafka has the same setting. Flotilla's own keys begin with `flotilla.`. A
+ * `dynamic` key can be set for the cluster or for one broker at run time, and is read at each use. The other keys come from the broker's
+ * file, because the broker needs them before it has the metadata.
  */
 
 import { connectionKeys } from './connections.ts';

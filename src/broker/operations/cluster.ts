@@ -10,6 +10,7 @@ import { controllerIds } from '../membership/controllers.ts';
 import { type Call, inTime } from './call.ts';
 import type { BrokerContext } from './context.ts';
 import { type ControllerContext, controllerFor, decide } from './decisions.ts';
+import { checkGroupConfigs } from './group-configs.ts';
 import { guardCreation, guardGrowth } from './topic-guard.ts';
 import { hasLeaders, nameOf, partitionCount, refuseHiddenCollision, targetOf } from './topics.ts';
 
@@ -127,6 +128,7 @@ export async function operate(
   options: { readonly validateOnly: boolean },
 ): Promise<{ readonly index: number }> {
   context.broker.rights.require(call.caller, actionOf[operation.type], resourceOf(operation));
+  if (operation.type === 'setGroupConfigs') checkGroupConfigs(context.broker, operation);
   if (operation.type === 'placeTopic') {
     const { name, partitions, configs } = operation;
     refuseHiddenCollision(context.broker, call.caller, name);
@@ -159,6 +161,7 @@ const actionOf: Readonly<Record<Operation['type'], Action>> = {
   changeMachineState: 'change-broker-state',
   changeControllers: 'change-controllers',
   alterBrokerConfigs: 'alter-broker-configs',
+  setGroupConfigs: 'alter-group-configs',
   changeSecurity: 'act-as-broker',
   keepSchemaId: 'act-as-broker',
 };
@@ -173,6 +176,7 @@ function addedPartitions(broker: BrokerContext, operation: Operation): number | 
 /** Returns undefined if the resource is the cluster. */
 function resourceOf(operation: Operation): Target | undefined {
   if (operation.type === 'placeTopic') return operation.name;
+  if (operation.type === 'setGroupConfigs') return operation.groupId;
   if (operation.type !== 'growTopic' && operation.type !== 'placePartitions') return undefined;
   return targetOf({ name: operation.topic, topicId: operation.topicId });
 }

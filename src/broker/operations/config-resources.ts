@@ -1,4 +1,4 @@
-/** Topic, broker and cluster settings in the form that Kafka's tools use: many resources per call, each with its own result. */
+/** Topic, group, broker and cluster settings as Kafka's tools use them: many resources per call, each with its own result. */
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import { quoted } from '../../base/shown.ts';
@@ -6,14 +6,15 @@ import { checkTopicName } from '../../controller/policy.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { type Call, inTime } from './call.ts';
 import { operate } from './cluster.ts';
-import { type ConfigOwner, clusterConfigs, describeConfigs, type SettingsContext, topicConfigs } from './describe-configs.ts';
+import { type ConfigOwner, clusterConfigs, describeConfigs, groupConfigs, type SettingsContext, topicConfigs } from './describe-configs.ts';
+import { checkConfiguredGroup } from './group-configs.ts';
 import type { ClusterContext, DescribedSetting } from './other-brokers.ts';
 import { each, type Outcome, refuseTwice } from './outcomes.ts';
 import { alterTopicConfigs } from './topics.ts';
 
 export interface ConfigResource {
-  readonly type: 'topic' | 'broker';
-  /** A topic name, a broker id, or empty for the cluster. */
+  readonly type: 'topic' | 'group' | 'broker';
+  /** A topic name, a group id, a broker id, or empty for the cluster. */
   readonly name: string;
 }
 
@@ -24,7 +25,7 @@ export interface ResourceToDescribe extends ConfigResource {
 }
 
 /**
- * Returns all settings of a topic or broker. For the cluster, returns only the settings that are set cluster-wide.
+ * Returns all settings of a topic, group or broker. For the cluster, returns only the settings that are set cluster-wide.
  * Errors per resource: UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST (the broker is unknown or down), those of OtherBrokers.
  */
 export function describeResources(
@@ -52,9 +53,10 @@ export interface SettingChange {
 
 /**
  * Changes settings, atomically per resource. Kafka: IncrementalAlterConfigs. A concurrent change does not lose an appended item.
- * Errors per resource: UNKNOWN_TOPIC_OR_PARTITION, INVALID_CONFIG (for a topic: an unknown key, an invalid value, or `append` to a setting
- * that is not a list), INVALID_REQUEST (the same cases for a broker or the cluster, as in Kafka, or a duplicate key or resource, a missing
- * value, or an unknown broker), UNSUPPORTED_VERSION (broker settings below feature level 3), NOT_CONTROLLER, REQUEST_TIMED_OUT.
+ * Errors per resource: UNKNOWN_TOPIC_OR_PARTITION, INVALID_CONFIG (for a topic or group: an unknown key, an invalid value, or `append` to
+ * what is not a list), INVALID_REQUEST (the same cases for a broker or the cluster, as in Kafka, or a duplicate key or resource, a missing
+ * value, or an unknown broker), UNSUPPORTED_VERSION (broker settings below feature level 3, group settings below 9), NOT_CONTROLLER,
+ * REQUEST_TIMED_OUT.
  */
 export function alterResources(
   context: SettingsContext,
@@ -121,9 +123,9 @@ function alterEach<R extends ConfigResource>(
   });
 }
 
-/** Errors: TOPIC_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED. */
+/** Errors: TOPIC_, GROUP_ or CLUSTER_AUTHORIZATION_FAILED. */
 function checkRight({ broker }: SettingsContext, { caller }: Call, verb: 'describe' | 'alter', { type, name }: ConfigResource): void {
-  broker.rights.check(caller, `${verb}-${type}-configs`, type === 'topic' ? name : undefined);
+  broker.rights.check(caller, `${verb}-${type}-configs`, type === 'broker' ? undefined : name);
 }
 
 interface Alteration {
@@ -141,11 +143,12 @@ async function alter(
   for (;;) {
     const { image } = broker.metadata;
     const before = setOf(image, owner);
-    const change = plan.changeOf(before, () =>
-      owner.type === 'topic' ? topicConfigs(before, dynamic, image.brokerConfigs) : clusterConfigs(before),
-    );
+    const describe = owner.type === 'topic' ? topicConfigs : owner.type === 'group' ? groupConfigs : clusterConfigs;
+    const change = plan.changeOf(before, () => describe(before, dynamic, image.brokerConfigs));
+    // A group's settings are replaced as a whole.
+    const buildsOn = plan.buildsOn || owner.type === 'group';
     try {
-      await decideOn(context, call, owner, { ...change, validateOnly, before: plan.buildsOn ? before : undefined });
+      await decideOn(context, call, owner, { ...change, validateOnly, before: buildsOn ? before : undefined });
       return;
     } catch (error) {
       if (!(error instanceof FlotillaError) || error.code !== 'INVALID_UPDATE_VERSION') throw error;
@@ -156,7 +159,8 @@ async function alter(
 }
 
 /** Returns the settings that are explicitly set for the owner. Errors: UNKNOWN_TOPIC_OR_PARTITION. */
-function setOf({ topicIds, topics, brokerConfigs }: MetadataImage, owner: ConfigOwner): Settings {
+function setOf({ topicIds, topics, brokerConfigs, groupConfigs: ofGroups }: MetadataImage, owner: ConfigOwner): Settings {
+  if (owner.type === 'group') return ofGroups.get(owner.groupId) ?? new Map();
   if (owner.type !== 'topic') return brokerConfigs.get(owner.type === 'broker' ? owner.brokerId : undefined) ?? new Map();
   const topicId = topicIds.get(owner.topic);
   const topic = topicId && topics.get(topicId);
@@ -207,6 +211,12 @@ async function decideOn(
     await alterTopicConfigs(context, call, { name: owner.topic, set, remove, before, validateOnly });
     return;
   }
+  if (owner.type === 'group') {
+    const configs = Object.fromEntries([...(before ?? []), ...set].filter(([key]) => !remove.includes(key)));
+    const operation = { type: 'setGroupConfigs', groupId: owner.groupId, configs, before: Object.fromEntries(before ?? []) } as const;
+    await operate(context, call, operation, { validateOnly });
+    return;
+  }
   const brokerId = owner.type === 'broker' ? owner.brokerId : undefined;
   const expected = before && Object.fromEntries(before);
   const kept = Object.fromEntries([...set].filter(([key]) => !beside.has(key)));
@@ -233,15 +243,19 @@ function identityOf({ type, name }: ConfigResource): ConfigResource {
 }
 
 function titleOf({ type, name }: ConfigResource): string {
-  if (type === 'topic') return `topic ${name}`;
+  if (type !== 'broker') return `${type} ${name}`;
   return name === '' ? 'the cluster' : `broker ${name}`;
 }
 
-/** Errors: INVALID_REQUEST, INVALID_TOPIC_EXCEPTION. */
+/** Errors: INVALID_REQUEST, INVALID_TOPIC_EXCEPTION, INVALID_GROUP_ID. */
 function ownerOf({ type, name }: ConfigResource): ConfigOwner {
   if (type === 'topic') {
     checkTopicName(name);
     return { type, topic: name };
+  }
+  if (type === 'group') {
+    checkConfiguredGroup(name);
+    return { type, groupId: name };
   }
   if (name === '') return { type: 'cluster' };
   if (!/^\d{1,10}$/.test(name))

@@ -8,6 +8,7 @@ import type { BrokerId } from '../../base/ids.ts';
 import type { MetadataImage, TopicImage } from '../../metadata/image.ts';
 import { type BrokerConfig, topicRows } from '../config/config.ts';
 import { type DynamicConfig, type Ignored, obeyedTopic } from '../config/dynamic-config.ts';
+import { groupSettingKeys } from '../config/group-settings.ts';
 import { idleTopicKeys } from '../config/idle-topic-keys.ts';
 import { type BrokerKey, brokerKeys } from '../config/keys.ts';
 import { withNeededSettings } from '../config/protected-topics.ts';
@@ -22,6 +23,7 @@ import type { ClusterContext, DescribedSetting, SettingSynonym } from './other-b
 /** The resource that settings belong to. */
 export type ConfigOwner =
   | { readonly type: 'topic'; readonly topic: string }
+  | { readonly type: 'group'; readonly groupId: string }
   | { readonly type: 'broker'; readonly brokerId: BrokerId }
   | { readonly type: 'cluster' };
 
@@ -31,8 +33,8 @@ export interface SettingsContext extends ControllerContext {
 }
 
 /**
- * Errors: TOPIC_ or CLUSTER_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST (the broker is unknown or down), those of
- * OtherBrokers.
+ * Errors: TOPIC_, GROUP_ or CLUSTER_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST (the broker is unknown or down),
+ * those of OtherBrokers.
  */
 export async function describeConfigs(
   cluster: ClusterContext,
@@ -42,6 +44,7 @@ export async function describeConfigs(
 ): Promise<readonly DescribedSetting[]> {
   const { config, metadata, partitions, rights } = cluster.broker;
   if (of.type === 'topic') rights.require(call.caller, 'describe-topic-configs', of.topic);
+  else if (of.type === 'group') rights.require(call.caller, 'describe-group-configs', of.groupId);
   else rights.require(call.caller, 'describe-broker-configs');
   const { topics, brokerConfigs: set } = metadata.image;
   switch (of.type) {
@@ -49,6 +52,8 @@ export async function describeConfigs(
       const topic = must(topics.get(partitions.topicIdOf(of.topic)), 'a topic that has an id');
       return topicConfigs(withNeededSettings(topic, config.topicDefaults), dynamic, set);
     }
+    case 'group':
+      return groupConfigs(metadata.image.groupConfigs.get(of.groupId) ?? new Map<string, string>(), dynamic, set);
     case 'cluster':
       return clusterConfigs(set.get(undefined) ?? new Map<string, string>());
     case 'broker':
@@ -98,6 +103,25 @@ export function clusterConfigs(set: ReadonlyMap<string, string>): readonly Descr
       const synonyms = [{ key, plainValue: plainValue(row, value), source }] as const;
       return withFacts(row, { key, value, source, sourceKey: undefined, dynamic, doc, problem: undefined, synonyms });
     });
+}
+
+/** The effective settings of a group that has these overrides. `set` holds the dynamic broker settings. */
+export function groupConfigs(
+  configs: ReadonlyMap<string, string>,
+  dynamic: DynamicConfig,
+  set: MetadataImage['brokerConfigs'],
+): readonly DescribedSetting[] {
+  return groupSettingKeys.map((row) => {
+    const { key, doc, broker, noEffect } = row;
+    const standard =
+      broker === undefined ? ({ key: undefined, value: row.default, source: 'default' } as const) : inherited(dynamic.now, broker);
+    const value = configs.get(key);
+    const own = value === undefined ? [] : [{ key, plainValue: plainValue(row, value), source: 'group' } as const];
+    const synonyms = [...own, ...synonymsOf(broker === undefined ? [] : [broker], dynamic, set)];
+    const origin =
+      value === undefined ? { ...standard, sourceKey: standard.key } : ({ value, source: 'group', sourceKey: undefined } as const);
+    return { ...withFacts(row, { ...origin, key, dynamic: true, doc, problem: undefined, synonyms }), noEffect };
+  });
 }
 
 const topicTable: readonly ConfigKey[] = [...topicRows, ...idleTopicKeys];

@@ -20,7 +20,7 @@ import { checkedMember, checkedSubscription, checkNamedGroup, type GivenMember }
 export interface GroupMemberOptions {
   readonly coordinators: Pick<GroupCoordinators, 'of' | 'redirected'>;
   /** Read on each use. */
-  readonly config: () => GroupConfig;
+  readonly config: (groupId: string) => GroupConfig;
   readonly rights: Rights;
   readonly caller: Caller;
   /** The host that the member connects from, for display. */
@@ -114,9 +114,14 @@ export class GroupMember implements MemberConnection {
     return this.#sessionTimeoutMs;
   }
 
+  /** Whether the group's settings have a different session timeout than the member. */
+  get hasOtherSessionTimeout(): boolean {
+    return this.#sessionTimeoutMs !== this.#options.config(this.#groupId).sessionTimeoutMs;
+  }
+
   /** How often the member must send a message: at least three times per session timeout. */
   get heartbeatIntervalMs(): number {
-    return Math.max(1, Math.min(this.#options.config().heartbeatIntervalMs, Math.floor(this.#sessionTimeoutMs / 3)));
+    return Math.max(1, Math.min(this.#options.config(this.#groupId).heartbeatIntervalMs, Math.floor(this.#sessionTimeoutMs / 3)));
   }
 
   /** True once the member gets no more responses. */
@@ -199,7 +204,7 @@ export class GroupMember implements MemberConnection {
     checkNamedGroup(groupId);
     this.#groupId = groupId;
     this.#joinedWith = sequence;
-    const member = checkedMember({ ...given, host }, config());
+    const member = checkedMember({ ...given, host }, config(groupId));
     this.#requireTopics(member.subscription.topics);
     this.#unwatch = rights.watch(() => this.#checkRights());
     const coordinator = coordinators.of(groupId);

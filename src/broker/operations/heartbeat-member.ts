@@ -57,6 +57,10 @@ export class HeartbeatMember implements MemberProtocol {
     this.#member = options.open(this);
   }
 
+  get hasOtherSessionTimeout(): boolean {
+    return this.#member.hasOtherSessionTimeout;
+  }
+
   /** The epoch in the last response. */
   get toldEpoch(): number {
     return this.#toldEpoch;

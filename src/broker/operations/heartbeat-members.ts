@@ -86,7 +86,9 @@ export class HeartbeatMembers {
     const isWhole = given.rebalanceTimeoutMs !== undefined && (topics ?? pattern) !== undefined && held !== undefined;
     // Another caller that uses the member's id must not inherit its rights.
     const isOwn = !this.#options.context.rights.isEnforced || member?.isOf(call.caller);
-    if (member !== undefined && isOwn && !isWhole && epoch === member.toldEpoch) {
+    // A member gets a changed session timeout by returning. It waits while its epoch is behind, because it could be fenced.
+    const isRetimed = member?.hasOtherSessionTimeout === true && (await this.#find(given)).epoch === epoch;
+    if (member !== undefined && isOwn && !isWhole && !isRetimed && epoch === member.toldEpoch) {
       const isSame = topics === undefined && pattern === undefined && assignor === undefined;
       return member.say({ subscription: isSame ? undefined : subscriptionOf(given, (await this.#find(given)).subscription), held });
     }

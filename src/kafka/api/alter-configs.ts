@@ -1,7 +1,9 @@
-/** AlterConfigs: replaces all settings of topics, brokers or the cluster. This older API resets any setting that is not listed. */
+/** AlterConfigs: replaces all settings of topics, groups, brokers or the cluster. This older API resets those that are not listed. */
+import { FlotillaError } from '../../base/errors.ts';
 import { replaceResources } from '../../broker/operations/config-resources.ts';
 import { alteredResources, refusedResources, resourceResult } from '../altered-resources.ts';
 import { defineApi } from '../api.ts';
+import { ResourceType } from '../settings.ts';
 import { boolean, int8, int32, string } from '../wire/primitives.ts';
 import { array, from, nullable, struct } from '../wire/schema.ts';
 
@@ -20,7 +22,11 @@ export const alterConfigs = defineApi({
   answer: async ({ resources, validateOnly }, call) => ({
     responses: await alteredResources(
       resources,
-      ({ configs }, named) => ({ ...named, configs: configs.map(({ name: key, value }) => ({ key, value })) }),
+      ({ resourceType, configs }, named) => {
+        if (resourceType === ResourceType.brokerLogger)
+          throw new FlotillaError('INVALID_REQUEST', 'Change loggers with IncrementalAlterConfigs.');
+        return { ...named, configs: configs.map(({ name: key, value }) => ({ key, value })) };
+      },
       (known) => replaceResources(call.operations, call, known, { validateOnly }),
     ),
   }),

@@ -1,14 +1,24 @@
-/** DescribeConfigs: the settings of topics, brokers and the cluster, with the source of each value. */
+/** DescribeConfigs: the settings of topics, groups, brokers and the cluster, with the source of each value. */
+import { FlotillaError } from '../../base/errors.ts';
+import { slicesOf } from '../../base/slices.ts';
 import { describeResources } from '../../broker/operations/config-resources.ts';
 import type { DescribedSetting } from '../../broker/operations/other-brokers.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
+import { asRootLogger, LOG_LEVEL_KEY } from '../broker-loggers.ts';
 import { NO_ERROR, outcomeOf } from '../errors.ts';
 import { ResourceType, resourceOf, sourceNumber, toldOf, typeNumber, withoutSettings } from '../settings.ts';
 import type { Read, Written } from '../wire/codec.ts';
+import { LongArray, longArray } from '../wire/long-array.ts';
 import { boolean, int8, int16, int32, string } from '../wire/primitives.ts';
 import { array, from, nullable, struct } from '../wire/schema.ts';
 
 const INVALID_REQUEST = 42;
+const FLEXIBLE_SINCE = 4;
+/** Describing this many takes a few milliseconds. Other clients are served between two slices. */
+const SLICE_RESOURCES = 25;
+/** A few bytes of a request ask for kilobytes. This is enough for 100,000 topics, or for 25,000 with their documentation. */
+const MAX_RESPONSE_BYTES = 256 * 2 ** 20;
+const TOO_LARGE = 'The response would exceed 256 MiB. Describe fewer resources at a time.';
 
 /** Kafka sends an empty message here, although other APIs send null. */
 const DESCRIBED = { errorCode: NO_ERROR, errorMessage: '' } as const;
@@ -40,10 +50,18 @@ export const describeConfigs = defineApi({
   key: 32,
   name: 'DescribeConfigs',
   versions: [1, 4],
-  flexibleSince: 4,
+  flexibleSince: FLEXIBLE_SINCE,
   request,
-  response: struct({ throttleTimeMs: from(0, int32), results: array(result) }),
-  answer: async (asked, call) => ({ results: await Promise.all(asked.resources.map((each) => described(each, asked, call))) }),
+  response: struct({ throttleTimeMs: from(0, int32), results: longArray(result) }),
+  answer: async (asked, call) => {
+    const results = new LongArray(result, { number: call.version, flexible: call.version >= FLEXIBLE_SINCE });
+    for await (const slice of slicesOf(asked.resources, call.operations.broker.environment, SLICE_RESOURCES)) {
+      results.add(await Promise.all(slice.map((each) => described(each, asked, call))));
+      call.signal?.throwIfAborted();
+      if (results.bytes > MAX_RESPONSE_BYTES) throw new FlotillaError('INVALID_REQUEST', TOO_LARGE);
+    }
+    return { results };
+  },
   refuse: ({ errorCode, errorMessage }, { resources }) => ({
     results: resources.map(({ resourceType, resourceName }) => ({ errorCode, errorMessage, resourceType, resourceName, configs: [] })),
   }),
@@ -60,7 +78,8 @@ async function described(
   // There are no client metrics subscriptions, so the result is empty and not an error.
   if (resourceType === ResourceType.clientMetrics) return { ...named, ...DESCRIBED, configs: [] };
   if (known === undefined) return { ...named, errorCode: INVALID_REQUEST, errorMessage: withoutSettings(asked), configs: [] };
-  const [outcome] = await describeResources(call.operations, call, [{ ...known, keys }]);
+  const isLogger = resourceType === ResourceType.brokerLogger;
+  const [outcome] = await describeResources(call.operations, call, [{ ...known, keys: isLogger ? [LOG_LEVEL_KEY] : keys }]);
   const configOf = (setting: DescribedSetting): Written<typeof config> => ({
     ...toldOf(setting),
     synonyms: includeSynonyms ? setting.synonyms.map((each) => synonymOf(each, setting)) : [],
@@ -68,7 +87,8 @@ async function described(
     documentation: includeDocumentation ? setting.doc : null,
   });
   if (outcome?.configs === undefined) return { ...named, ...outcomeOf(outcome?.error), configs: [] };
-  return { ...named, ...DESCRIBED, configs: outcome.configs.map(configOf) };
+  if (!isLogger) return { ...named, ...DESCRIBED, configs: outcome.configs.map(configOf) };
+  return { ...named, ...DESCRIBED, configs: outcome.configs.map(asRootLogger).filter(({ name }) => !keys?.length || keys.includes(name)) };
 }
 
 function synonymOf({ key, plainValue, source }: DescribedSetting['synonyms'][number], { sensitive }: DescribedSetting) {

@@ -1,5 +1,5 @@
 /** Fetch: returns record batches as they are stored. */
-import type { ErrorCode } from '../../base/errors.ts';
+import { type ErrorCode, ErrorCodes } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { type Fetched, Fetches, type FetchPosition } from '../../broker/operations/fetch.ts';
 import { RecordsLostError } from '../../broker/operations/losses.ts';
@@ -190,8 +190,14 @@ function partitionView(fetched: Fetched, isolation: Isolation, leaders: NamedLea
   };
 }
 
+/** Kafka sends an empty list of aborted transactions with these errors, and null with the others. */
+const REFUSED_BEFORE_READING: ReadonlySet<number> = new Set(
+  [ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, ErrorCodes.UNKNOWN_TOPIC_ID, ErrorCodes.TOPIC_AUTHORIZATION_FAILED].map(({ code }) => code),
+);
+
 function failed(partitionIndex: number, errorCode: number): View {
-  return { partitionIndex, errorCode, highWatermark: -1, lastStableOffset: -1, abortedTransactions: [], records: [] };
+  const abortedTransactions = REFUSED_BEFORE_READING.has(errorCode) ? [] : null;
+  return { partitionIndex, errorCode, highWatermark: -1, lastStableOffset: -1, abortedTransactions, records: [] };
 }
 
 /**

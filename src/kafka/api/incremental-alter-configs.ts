@@ -1,8 +1,10 @@
-/** IncrementalAlterConfigs: changes some settings of topics, brokers or the cluster, and keeps the others. */
+/** IncrementalAlterConfigs: changes some settings of topics, groups, brokers or the cluster, and keeps the others. */
 import { FlotillaError } from '../../base/errors.ts';
 import { alterResources, type SettingChange } from '../../broker/operations/config-resources.ts';
 import { alteredResources, refusedResources, resourceResult } from '../altered-resources.ts';
 import { defineApi } from '../api.ts';
+import { asLevelChange } from '../broker-loggers.ts';
+import { ResourceType } from '../settings.ts';
 import { boolean, int8, int32, string } from '../wire/primitives.ts';
 import { array, from, nullable, struct } from '../wire/schema.ts';
 
@@ -28,10 +30,10 @@ export const incrementalAlterConfigs = defineApi({
   answer: async ({ resources, validateOnly }, call) => ({
     responses: await alteredResources(
       resources,
-      ({ configs }, named) => ({
-        ...named,
-        changes: configs.map(({ name: key, configOperation, value }) => ({ key, operation: operationOf(configOperation), value })),
-      }),
+      ({ resourceType, configs }, named) => {
+        const changes = configs.map(({ name: key, configOperation, value }) => ({ key, operation: operationOf(configOperation), value }));
+        return { ...named, changes: resourceType === ResourceType.brokerLogger ? changes.map(asLevelChange) : changes };
+      },
       (known) => alterResources(call.operations, call, known, { validateOnly }),
     ),
   }),

@@ -37,5 +37,6 @@ export const listConfigResources = defineApi({
 
 function namesOf(resourceType: number, call: KafkaCall): readonly string[] {
   if (resourceType === ResourceType.topic) return visibleTopics(call.operations.broker, call.caller).map(({ name }) => name);
-  return resourceType === ResourceType.broker ? liveBrokers(call).map(({ nodeId }) => String(nodeId)) : [];
+  if (resourceType === ResourceType.group) return [...call.operations.broker.metadata.image.groupConfigs.keys()];
+  return resourceType === ResourceType.clientMetrics ? [] : liveBrokers(call).map(({ nodeId }) => String(nodeId));
 }

@@ -7,6 +7,8 @@ export class LongArray<In> {
   readonly #write: (writer: WireWriter, element: In) => void;
   readonly chunks: Uint8Array[] = [];
   length = 0;
+  /** The encoded size of the elements. */
+  bytes = 0;
 
   constructor(element: Type<unknown, In>, version: Version) {
     this.#write = element.at(version).write;
@@ -16,6 +18,7 @@ export class LongArray<In> {
   add(elements: readonly In[]): void {
     const writer = new WireWriter();
     for (const element of elements) this.#write(writer, element);
+    this.bytes += writer.length;
     this.chunks.push(...writer.finish());
     this.length += elements.length;
   }

@@ -140,7 +140,14 @@ const ofKafkaTopics = [
   kafka('IncrementalAlterConfigs', 'alter-configs topic', ofTopic),
 ];
 
+const ofGroup = ({ groupId }: { readonly groupId: string }) => ({
+  resources: [{ resourceType: 32, resourceName: groupId, configurationKeys: null, configs: [] }],
+});
+
 const ofKafkaGroups = [
+  kafka('DescribeConfigs', 'describe-configs group', ofGroup),
+  kafka('AlterConfigs', 'alter-configs group', ofGroup),
+  kafka('IncrementalAlterConfigs', 'alter-configs group', ofGroup),
   kafka('FindCoordinator', 'describe group', ({ groupId }) => ({ coordinatorKeys: [groupId] })),
   kafka(
     'JoinGroup',

@@ -28,6 +28,7 @@ export const differences: readonly Difference[] = [
     kafka: 'null',
     flotilla: 'a text',
     reason: 'Every error has a message, even if Kafka sends only the code.',
+    why: 'The message says what to do.',
   },
   {
     api: '*',
@@ -40,22 +41,26 @@ export const differences: readonly Difference[] = [
     api: 'ApiVersions',
     path: 'apiKeys*',
     reason: 'Flotilla supports a different set of APIs and versions. See the table of APIs.',
+    why: "A client learns at once that a feature is missing. The APIs between Kafka's own brokers have no use here.",
   },
   {
     api: 'ApiVersions',
     path: '*Features[*',
     reason:
       'Flotilla lists its own features. `flotilla.version` replaces `metadata.version`, and other features are listed only if Flotilla implements them.',
+    why: 'A tool can raise only the levels that mean something here.',
   },
   {
     api: 'Metadata',
     path: 'topics[unmade-*',
     reason: 'An auto-created topic is usually in the first response. Kafka first reports it as unknown.',
+    why: 'The first record does not wait for a retry.',
   },
   {
     api: 'CreateTopics',
     path: 'topics[a_topic-*',
     reason: 'If two names in one request differ only by `.` and `_`, one is refused. Kafka checks this only against existing topics.',
+    why: 'Their metrics would have the same name.',
   },
   ...['CreateTopics', 'DescribeConfigs'].flatMap((api): readonly Difference[] => [
     {
@@ -64,6 +69,7 @@ export const differences: readonly Difference[] = [
       kafka: '3',
       flotilla: '5',
       reason: 'Kafka sets `min.insync.replicas` for the cluster when it is formatted. Flotilla reports it as a default until you set it.',
+      why: "A value for the cluster would override the one in the brokers' files.",
     },
     {
       api,
@@ -71,45 +77,60 @@ export const differences: readonly Difference[] = [
       kafka: absent,
       flotilla: there,
       reason: "The response also lists Flotilla's own settings, and settings from Kafka releases after 4.3.",
+      why: "Kafka's tools can show and change every setting.",
     },
   ]),
   {
     api: 'DescribeConfigs',
     path: '*.configs[*].synonyms*',
     reason: 'Synonyms list only the broker settings that apply in Flotilla. Topic settings that have no effect have no synonyms.',
+    why: 'A synonym always names a setting that you can change with effect.',
+  },
+  {
+    api: 'DescribeConfigs',
+    what: 'loggers',
+    path: 'results[1].configs[*',
+    reason: 'The only logger is `root`. It is the broker setting `flotilla.log.level`, so its level survives a restart.',
+    why: 'Events have [names](reference/log-events.md) to filter by, instead of Java classes.',
   },
   {
     api: 'DescribeConfigs',
     path: 'results[1]*',
     reason:
       'Brokers have different settings, and some defaults differ. See the table of settings. More settings can change without a restart.',
+    why: 'You see the settings that the broker really uses.',
   },
   {
     api: 'DescribeConfigs',
     path: 'results[]*',
     reason: 'The cluster-wide settings differ, because Kafka sets `min.insync.replicas` there when it is formatted.',
+    why: "A value for the cluster would override the one in the brokers' files.",
   },
   {
     api: 'DescribeConfigs',
+    what: 'metrics of clients',
     path: 'results[some]*',
-    reason: 'Groups and client metrics have no settings of their own. Groups use the broker settings.',
+    reason: 'There are no subscriptions to client metrics (KIP-714), and none can be created.',
+    why: 'Brokers do not collect metrics from clients, so a subscription would promise data that never arrives.',
   },
-  {
-    api: 'ListConfigResources',
-    path: 'configResources*',
-    reason: 'You cannot set the level of a single logger. `flotilla.log.level` applies to the whole broker.',
-  },
+  ...['consumer.session.timeout.ms', 'consumer.heartbeat.interval.ms'].map((key) => ({
+    ...{ api: 'DescribeConfigs', path: `*.configs[${key}].value` },
+    reason: 'By default, a group has a session timeout of 10 s and a heartbeat every 2 s. Kafka has 45 s and 5 s.',
+    why: 'The partitions of a consumer that has crashed move sooner.',
+  })),
   {
     api: 'IncrementalAlterConfigs',
     path: 'responses[*].errorCode',
     kafka: '-1',
     flotilla: '42',
     reason: 'An unknown operation gets INVALID_REQUEST. Kafka returns UNKNOWN_SERVER_ERROR.',
+    why: 'The error says that the request is at fault.',
   },
   {
     api: 'ElectLeaders',
     path: 'replicaElectionResults*',
     reason: 'The response to an election for all partitions lists only the topics that needed one.',
+    why: 'Kafka adds the other topics without partitions. They say nothing, and a cluster may have thousands.',
   },
   { api: 'DescribeQuorum', path: '*highWatermark', reason: 'The length of the metadata log.', isOfRun: true },
   { api: 'DescribeQuorum', path: '*logEndOffset', reason: 'The length of the metadata log.', isOfRun: true },
@@ -119,14 +140,21 @@ export const differences: readonly Difference[] = [
     kafka: 'none',
     flotilla: 'some',
     reason: 'Controllers always have a directory id. In Kafka they have one only in a dynamic quorum.',
+    why: 'You can always add and replace controllers.',
   },
-  { api: 'DescribeQuorum', path: 'nodes[*].listeners[*]', reason: 'Controllers use the same listeners as brokers.' },
+  {
+    api: 'DescribeQuorum',
+    path: 'nodes[*].listeners[*]',
+    reason: 'Controllers use the same listeners as brokers.',
+    why: 'A broker needs only one port.',
+  },
   {
     api: 'UpdateFeatures',
     path: 'results[*].errorMessage',
     kafka: 'a text',
     flotilla: 'null',
     reason: 'A successful result has no message.',
+    why: 'Kafka sends the text `NONE`, which a program can mistake for an error.',
   },
   ...['AddPartitionsToTxn', 'AddOffsetsToTxn', 'TxnOffsetCommit', 'EndTxn'].map((api) => ({
     api,
@@ -142,6 +170,7 @@ export const differences: readonly Difference[] = [
     kafka: '35',
     flotilla: '0',
     reason: 'A lookup of the largest timestamp works in every version. Kafka refuses it up to version 6.',
+    why: 'Older clients can use it too.',
   },
   {
     api: 'ListOffsets',
@@ -151,10 +180,11 @@ export const differences: readonly Difference[] = [
   },
   {
     api: 'ListOffsets',
+    what: 'the newest time',
     path: '*.leaderEpoch',
     kafka: 'none',
     flotilla: 'some',
-    reason: 'The response has the leader epoch even if no record is at or after the requested timestamp.',
+    reason: 'A lookup of the largest timestamp works in every version. Kafka refuses it up to version 6.',
   },
   {
     api: 'DescribeGroups',

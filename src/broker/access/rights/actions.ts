@@ -97,6 +97,8 @@ const table = {
     note: 'The list omits the groups for which the caller lacks this right.',
   },
   'describe-group': { ...group('describe'), kafka: ['DescribeGroups', 'ConsumerGroupDescribe'], grpc: ['DescribeGroup'] },
+  'describe-group-configs': { ...group('describe-configs'), kafka: ['DescribeConfigs'] },
+  'alter-group-configs': { ...group('alter-configs'), isChange, kafka: ['AlterConfigs', 'IncrementalAlterConfigs'], grpc: ['Operate'] },
   'delete-group': { ...group('delete'), isChange, kafka: ['DeleteGroups'], grpc: ['DeleteGroup'] },
 
   'find-transaction-coordinator': { ...transactionalId('describe'), kafka: ['FindCoordinator'], grpc: ['FindTransactionCoordinator'] },

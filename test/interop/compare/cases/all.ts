@@ -2,6 +2,7 @@
 import type { Case } from '../case.ts';
 import { cluster } from './cluster.ts';
 import { consumerGroups } from './consumer-groups.ts';
+import { emptyOrNull } from './empty-or-null.ts';
 import { groups } from './groups.ts';
 import { records } from './records.ts';
 import { replicas } from './replicas.ts';
@@ -16,6 +17,7 @@ export const cases: readonly Case[] = [
   ...cluster,
   ...security,
   ...replicas,
+  ...emptyOrNull,
   ...records,
   ...groups,
   ...consumerGroups,

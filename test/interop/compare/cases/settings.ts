@@ -1,4 +1,4 @@
-/** Settings of topics, brokers and the cluster. */
+/** Settings of topics, groups, brokers and the cluster. */
 import { alterConfigs } from '../../../../src/kafka/api/alter-configs.ts';
 import { describeConfigs } from '../../../../src/kafka/api/describe-configs.ts';
 import { incrementalAlterConfigs } from '../../../../src/kafka/api/incremental-alter-configs.ts';
@@ -8,6 +8,8 @@ import { type Asked, asking, type Case } from '../case.ts';
 
 const topicOf = (asked: Asked) => ({ resourceType: ResourceType.topic, resourceName: `${asked.topic('a-topic')}-6` });
 const brokerOf = ({ brokerId }: Asked) => ({ resourceType: ResourceType.broker, resourceName: String(brokerId) });
+const loggersOf = (asked: Asked) => ({ ...brokerOf(asked), resourceType: ResourceType.brokerLogger });
+const groupOf = (asked: Asked) => ({ resourceType: ResourceType.group, resourceName: asked.topic('configured') });
 const cluster = () => ({ resourceType: ResourceType.broker, resourceName: '' });
 
 type ResourceOf = (asked: Asked) => { readonly resourceType: number; readonly resourceName: string };
@@ -68,7 +70,29 @@ const changes: readonly Case[] = [
   replacing('a null', topicOf, { name: 'retention.ms', value: null }),
   replacing('a value that is none', topicOf, { name: 'retention.ms', value: 'long' }),
   replacing('a topic that there is not', (asked) => ({ ...topicOf(asked), resourceName: asked.topic('never') })),
+  changing('a batch size above 32 MiB', topicOf, set('max.message.bytes', '52428800')),
+  changing('nearly the longest time', topicOf, set('retention.ms', '9223372036854775000')),
+  changing('no policy', topicOf, set('cleanup.policy', '')),
+  changing('a negative size', topicOf, set('retention.bytes', '-5')),
+  changing('many replicas in sync', topicOf, set('min.insync.replicas', '1000')),
+  changing('a list with a gap', topicOf, set('leader.replication.throttled.replicas', '0:1,')),
+  describing('a topic with large values', topicOf, ['max.message.bytes', 'retention.ms', 'cleanup.policy', 'retention.bytes']),
   replacing('nothing', topicOf),
+  changing('a group', groupOf, set('consumer.session.timeout.ms', '50000'), set('share.auto.offset.reset', 'by_duration:PT1H')),
+  describing('a group that sets some', groupOf),
+  changing('a setting that no group has', groupOf, set('retention.ms', '1')),
+  changing('a session that is too short', groupOf, set('consumer.session.timeout.ms', '5')),
+  changing('a start that is none', groupOf, set('share.auto.offset.reset', 'by_duration:1h')),
+  changing('more of what is no list in a group', groupOf, { name: 'share.isolation.level', value: 'a', configOperation: 2 }),
+  changing(
+    'a group without a name',
+    () => ({ resourceType: ResourceType.group, resourceName: '' }),
+    set('share.isolation.level', 'read_committed'),
+  ),
+  asking(listConfigResources, 'a group that has settings', () => ({ resourceTypes: [ResourceType.group] })),
+  replacing('nothing of a group', groupOf),
+  changing('a logger that there is not', loggersOf, set('never.heard.of', 'INFO')),
+  changing('a level that there is not', loggersOf, set('root', 'LOUD')),
 ];
 
 export const settings: readonly Case[] = [
@@ -83,7 +107,8 @@ export const settings: readonly Case[] = [
   describing('the cluster', cluster),
   describing('metrics of clients', () => ({ resourceType: ResourceType.clientMetrics, resourceName: 'some' })),
   describing('a group', () => ({ resourceType: ResourceType.group, resourceName: 'some' })),
-  describing('loggers', (asked) => ({ ...brokerOf(asked), resourceType: ResourceType.brokerLogger })),
+  describing('loggers', loggersOf),
+  describing('a group without a name', () => ({ resourceType: ResourceType.group, resourceName: '' })),
   describing('a type that nobody knows', () => ({ resourceType: 77, resourceName: 'some' })),
   asking(listConfigResources, 'brokers', () => ({ resourceTypes: [ResourceType.broker] })),
   asking(listConfigResources, 'groups and metrics', () => ({ resourceTypes: [ResourceType.group, ResourceType.clientMetrics] })),

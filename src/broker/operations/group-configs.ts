@@ -1,0 +1,24 @@
+/** The settings of single groups. config-resources.ts describes and changes them. */
+import { FlotillaError } from '../../base/errors.ts';
+import type { SetGroupConfigs } from '../../controller/types.ts';
+import { groupConfigWith, validateGroupSettings } from '../config/group-settings.ts';
+import type { GroupConfig } from '../config/groups.ts';
+import type { BrokerContext } from './context.ts';
+import { checkGroupId } from './group-input.ts';
+
+/** The settings that apply to the group now. */
+export function configOfGroup({ config, metadata }: Pick<BrokerContext, 'config' | 'metadata'>, groupId: string): GroupConfig {
+  return groupConfigWith(config.groups, metadata.image.groupConfigs.get(groupId));
+}
+
+/** Errors: INVALID_REQUEST, INVALID_GROUP_ID. */
+export function checkConfiguredGroup(groupId: string): void {
+  if (groupId === '') throw new FlotillaError('INVALID_REQUEST', 'The name of the group is empty. Use broker settings for all groups.');
+  checkGroupId(groupId);
+}
+
+/** Errors: INVALID_REQUEST, INVALID_GROUP_ID, INVALID_CONFIG. */
+export function checkGroupConfigs({ config }: BrokerContext, { groupId, configs, before }: SetGroupConfigs): void {
+  checkConfiguredGroup(groupId);
+  validateGroupSettings(new Map(Object.entries(configs)), new Map(Object.entries(before)), config.groups);
+}
