@@ -101,7 +101,7 @@ export const ErrorCodes = {
   TOPIC_ALREADY_EXISTS: { code: 36, retriable: false },
   /** The number of partitions must be from 1 to 100,000, and can only grow. Choose another number. */
   INVALID_PARTITIONS: { code: 37, retriable: false },
-  /** The number of replicas is below 1, or above the number of live machines. Ask for fewer, or add brokers. */
+  /** The number of replicas is below 1, or too few machines exist or are live. Ask for fewer, or start or add brokers. */
   INVALID_REPLICATION_FACTOR: { code: 38, retriable: false },
   /** The assignment is empty, or names a broker that is unknown, down, drained, leaving or listed twice. Name other brokers. */
   INVALID_REPLICA_ASSIGNMENT: { code: 39, retriable: false },

@@ -35,6 +35,13 @@ describe('Produce', () => {
     expect(await topic.values()).toEqual(Array.from({ length: LAST + 1 }, (_, version) => `v${version}`));
   });
 
+  test('does not throttle a batch that exceeds queued.max.request.bytes by itself, because no retry could succeed', async () => {
+    await using small = await SimWorld.start({ settings: { 'queued.max.request.bytes': '1MiB', 'message.max.bytes': '2MiB' } });
+    const topic = await TopicCaller.open(small, 'large');
+    const sent = async (bytes: number) => (await topic.produce(9, batch(1, { timestamp, value: 'x'.repeat(bytes) })))?.errorCode;
+    expect([await sent(1_500_000), await sent(2_500_000)]).toEqual([0, code('MESSAGE_TOO_LARGE')]);
+  });
+
   test('frees the buffer of its request once segments have the batch', async () => {
     const topic = await TopicCaller.open(world, 'freed');
     using receive = vi.spyOn(KafkaSession.prototype, 'receive');

@@ -159,7 +159,8 @@ export class Appends {
   #checkRoom(): void {
     const { queuedMaxRequestBytes } = this.#context.config;
     const batches = this.#batches + this.#unread();
-    if (this.#bytes <= queuedMaxRequestBytes && batches <= MAX_BATCHES_IN_FLIGHT) return;
+    // A batch that exceeds the limit by itself would be sent again for ever. The partition decides whether it is too large.
+    if ((this.#bytes <= queuedMaxRequestBytes || this.#batches === 1) && batches <= MAX_BATCHES_IN_FLIGHT) return;
     throw new FlotillaError(
       'THROTTLING_QUOTA_EXCEEDED',
       `This connection has ${this.#bytes} bytes in ${batches} batches in flight, more than ` +

@@ -37,6 +37,7 @@ import type { OffsetsTopic } from '../groups/offsets-topic.ts';
 import type { KnownLeader } from '../partition/not-leader.ts';
 import { type Call, inTime, timeoutOf } from './call.ts';
 import { describedClassicMembers } from './classic-members.ts';
+import { configOfGroup } from './group-configs.ts';
 import type { BrokerContext } from './context.ts';
 import { checkedOffsets, checkGroupId, checkNamedGroup, type GivenOffset } from './group-input.ts';
 import { GroupMember, type MemberProtocol } from './group-member.ts';
@@ -110,7 +111,7 @@ export class GroupOperations {
 
   /** Creates a member that is about to join. `host` is the host that it connects from, for display. */
   member(caller: Caller, host: string, protocol: MemberProtocol): GroupMember {
-    const config = () => this.#context.config.groups;
+    const config = (groupId: string) => configOfGroup(this.#context, groupId);
     return new GroupMember({ coordinators: this.#coordinators, config, rights: this.#context.rights, caller, host }, protocol);
   }
 
