@@ -16,7 +16,7 @@ const INVALID_REQUEST = 42;
 const FLEXIBLE_SINCE = 4;
 /** Describing this many takes a few milliseconds. Other clients are served between two slices. */
 const SLICE_RESOURCES = 25;
-/** A few bytes of a request ask for kilobytes. This is enough for 100,000 topics, or for 25,000 with their documentation. */
+/** A few bytes of a request ask for kilobytes. This is enough for 100,000 topics without their documentation. */
 const MAX_RESPONSE_BYTES = 256 * 2 ** 20;
 const TOO_LARGE = 'The response would exceed 256 MiB. Describe fewer resources at a time.';
 

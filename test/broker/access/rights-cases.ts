@@ -375,6 +375,7 @@ const operations: Readonly<Record<NonNullable<Operation['case']>, RightsCase>> =
   changeBrokerState: operate('alter cluster', () => ({ case: 'changeBrokerState', value: { brokerId: 1, state: BrokerState.ACTIVE } })),
   changeControllers: operate('alter cluster', () => ({ case: 'changeControllers', value: { add: [1] } })),
   alterBrokerConfigs: operate('alter-configs cluster', () => ({ case: 'alterBrokerConfigs', value: {} })),
+  setGroupConfigs: operate('alter-configs group', ({ groupId }) => ({ case: 'setGroupConfigs', value: { groupId } })),
   recoverPartition: operate('alter cluster', ({ name: topic }) => ({ case: 'recoverPartition', value: { topic, replicaId: 99n } }), {
     gets: 'INELIGIBLE_REPLICA',
   }),
