@@ -14,6 +14,7 @@ import { describeClientQuotas } from '../../src/kafka/api/describe-client-quotas
 import { describeDelegationToken } from '../../src/kafka/api/describe-delegation-token.ts';
 import { describeUserScramCredentials } from '../../src/kafka/api/describe-user-scram-credentials.ts';
 import { expireDelegationToken } from '../../src/kafka/api/expire-delegation-token.ts';
+import { incrementalAlterConfigs } from '../../src/kafka/api/incremental-alter-configs.ts';
 import { renewDelegationToken } from '../../src/kafka/api/renew-delegation-token.ts';
 import type { Api, ApiDefinition, KafkaCall } from '../../src/kafka/api.ts';
 import { kafkaError } from '../../src/kafka/errors.ts';
@@ -196,6 +197,14 @@ test("a refused reassignment lists each partition, because Java's admin client t
   const topics = [{ name: 'orders', partitions: [0, 1].map((partitionIndex) => ({ partitionIndex, replicas: [1] })) }];
   const { errorCode, responses } = await eve(alterPartitionReassignments, { timeoutMs: 1_000, topics });
   expect([errorCode, ...codes(responses.flatMap(({ partitions }) => partitions))]).toEqual([31, 31, 31]);
+});
+
+test('a change of a logger is checked for the right first, and then for its name', async () => {
+  const resources = [
+    { resourceType: 8, resourceName: String(brokerId), configs: [{ name: 'missing', configOperation: 0, value: 'WARN' }] },
+  ];
+  const ask = async (caller: typeof eve) => codes((await caller(incrementalAlterConfigs, { resources, validateOnly: false })).responses);
+  expect([await ask(eve), await ask(admin)]).toEqual([[31], [40]]);
 });
 
 describe('delegation tokens', () => {

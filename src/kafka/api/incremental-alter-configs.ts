@@ -32,7 +32,9 @@ export const incrementalAlterConfigs = defineApi({
       resources,
       ({ resourceType, configs }, named) => {
         const changes = configs.map(({ name: key, configOperation, value }) => ({ key, operation: operationOf(configOperation), value }));
-        return { ...named, changes: resourceType === ResourceType.brokerLogger ? changes.map(asLevelChange) : changes };
+        if (resourceType !== ResourceType.brokerLogger) return { ...named, changes };
+        call.operations.broker.rights.check(call.caller, 'alter-broker-configs');
+        return { ...named, changes: changes.map(asLevelChange) };
       },
       (known) => alterResources(call.operations, call, known, { validateOnly }),
     ),

@@ -50,7 +50,10 @@ final class ClusterSteps extends Methods {
   static void otherSettings() throws Exception {
     var loggers = new ConfigResource(ConfigResource.Type.BROKER_LOGGER, String.valueOf(BROKER));
     var metrics = new ConfigResource(ConfigResource.Type.CLIENT_METRICS, "everything");
-    ask("describeConfigs: loggers", a -> a.describeConfigs(List.of(loggers)).all().get().keySet());
+    ask("describeConfigs: loggers", a -> {
+      Config config = a.describeConfigs(List.of(loggers)).all().get().get(loggers);
+      return Map.of("source of root", config.get("root").source(), "has others", config.entries().size() > 1);
+    });
     ask("incrementalAlterConfigs: an unknown logger", a -> a.incrementalAlterConfigs(Map.of(loggers, List.of(set("missing", "WARN")))));
     change("incrementalAlterConfigs: client metrics", a ->
         a.incrementalAlterConfigs(Map.of(metrics, List.of(set("interval.ms", "60000")))));

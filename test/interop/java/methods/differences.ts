@@ -66,14 +66,10 @@ export const differences: readonly Difference[] = [
     ],
   },
   {
-    methods: '`describeConfigs`, `incrementalAlterConfigs`, `listConfigResources`',
-    what: 'Loggers have no settings. Asking for them gives `InvalidRequestException`.',
-    why: "Kafka's loggers are named after its classes. `flotilla.log.level` sets a broker's level while it runs.",
-    cases: [
-      ['describeConfigs: loggers*', '*', '*', INVALID],
-      ['incrementalAlterConfigs: an unknown logger*', '*', '*', INVALID],
-      ['listConfigResources', '*[BROKER_LOGGER 1]', OBJECT, ABSENT],
-    ],
+    methods: '`describeConfigs`',
+    what: 'The only logger of a broker is `root`.',
+    why: "Kafka's other loggers are named after its classes. Flotilla's events have names to filter by.",
+    cases: [['describeConfigs: loggers', 'result[has others]', 'true', 'false']],
   },
   {
     methods: '`incrementalAlterConfigs`, `listConfigResources`, `listClientMetricsResources`',
