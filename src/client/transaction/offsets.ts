@@ -55,6 +55,11 @@ export class PendingOffsets {
     return this.#consumed.size === 0 && this.#positions.size === 0;
   }
 
+  /** True while a subscription waits for {@link settle} before it commits some of its partitions. */
+  get holdsPartitions(): boolean {
+    return this.#reserved.length > 0;
+  }
+
   /** Adds all offsets, or throws and adds none. */
   add(done: unknown): void {
     if (Array.isArray(done)) this.#addConsumed(listOf(consumed, 'records')(done, 'The commitOffsets argument'));

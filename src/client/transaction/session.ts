@@ -19,10 +19,12 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { TransactionCoordinator } from '../cluster/coordinator.ts';
 import { isDenied } from '../cluster/refusals.ts';
 import type { ProducerSettings } from '../producer/options.ts';
+import { sleep } from '../wait.ts';
 import { aborted, TransactionOutcomeUnknownError } from './errors.ts';
 
 /** After this long without a transaction, the id may have expired. One call renews it, so that the next transaction does not fail. */
 export const IDLE_MS = 60_000;
+const SETTLE_AGAIN_MS = 1_000;
 
 /** The commit or abort of one transaction, across all its attempts. */
 interface Ending {
@@ -106,9 +108,20 @@ export class ProducerSession {
     await this.#settling;
   }
 
+  /** Repeats the pending commit until it gets a final response or the producer closes. Never throws. */
+  async keepSettling(): Promise<void> {
+    const { signal } = this.#closing;
+    for (const ending = this.#ending; ending !== undefined && this.#ending === ending && !signal.aborted; ) {
+      await sleep(this.#cluster.environment, SETTLE_AGAIN_MS, signal).catch(() => {});
+      if (this.#ending === ending && !signal.aborted) await this.settle().catch(() => {});
+    }
+  }
+
   /** Cancels the calls in flight. */
   close(): void {
     this.#closing.abort(new FlotillaError('CLOSED', 'The producer is closed.'));
+    // No response will come, and the subscription must not wait for one. As after fencing, the records stay unacknowledged.
+    this.#ending?.onSettled?.(false);
   }
 
   async #init(): Promise<ProducerIdentity> {

@@ -90,6 +90,8 @@ export class Transactor {
       if (identity) await this.#session.commit(identity, awaitsMarkers, (hasCommitted) => transaction.offsets.settle(hasCommitted));
     } catch (error) {
       const isUnknown = error instanceof TransactionOutcomeUnknownError;
+      // Until the outcome is known, nothing else can commit those partitions, and this producer may run no further transaction.
+      if (isUnknown && transaction.offsets.holdsPartitions) void this.#session.keepSettling();
       const told = isUnknown ? error : this.#explain(asFailure(error));
       this.#ended(transaction, isUnknown ? 'unknown' : 'aborted', told);
       throw told;

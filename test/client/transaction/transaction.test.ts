@@ -382,3 +382,31 @@ describe('transactions of one producer', () => {
     expect(call).toEqual(failure('TRANSACTION_OUTCOME_UNKNOWN'));
   });
 });
+
+describe("a commit in doubt releases a subscription's partitions", () => {
+  let events: string[];
+  let isAnswered: boolean;
+  beforeEach(async () => {
+    events = [];
+    isAnswered = false;
+    brokers.answer(Groups.method.findCoordinator, { coordinator: { brokerId: 1, address: 'b1:9400' } });
+    brokers.answer(Groups.method.commitOffsets, {});
+    brokers.answer(Transactions.method.endTransaction, () => (isAnswered ? { producer: { producerId: 7n, epoch: 9 } } : never));
+    // This is a mock of a subscription's record.
+    const reserved = { commit: { group: 'g', memberId: 'm', memberEpoch: 1, offsets: [] }, release: () => void events.push('released') };
+    const record = { ack: () => void events.push('acknowledged'), offsetSource: { reserve: async () => reserved } };
+    expect(await run((tx) => tx.commitOffsets(record))).toEqual(failure('TRANSACTION_OUTCOME_UNKNOWN'));
+    expect(events).toEqual([]);
+  });
+
+  it('once the coordinator is back, even if the producer is idle', async () => {
+    isAnswered = true;
+    await brokers.time.run(5_000);
+    expect(events).toEqual(['acknowledged', 'released']);
+  });
+
+  it('when the producer closes', async () => {
+    await brokers.settle(producer.close({ deadlineMs: 100 }));
+    expect(events).toEqual(['released']);
+  });
+});
