@@ -165,10 +165,10 @@ export class PartitionQueue implements StreamedQueue {
 
   /**
    * Responses can arrive in any order, and the broker remembers only a producer's last five batches. The window therefore starts at the
-   * oldest unresolved batch, even if later ones are resolved.
+   * oldest unresolved batch, even if later ones are resolved. Batches that wait for a new producer id do not count.
    */
   #inWindow(ordinal: number): boolean {
-    const oldest = this.#batches[0];
+    const oldest = this.#resetting ? this.#batches.find(({ baseSequence }) => baseSequence >= 0) : this.#batches[0];
     return oldest === undefined || ordinal - oldest.ordinal < this.#settings.maxInFlight;
   }
 
