@@ -191,6 +191,8 @@ describe('an unreachable advertised address', () => {
 });
 
 describe('an offline broker', () => {
+  const STALLED = expect.stringMatching(/^operation\.stalled: Still retrying after 5 s: writing to spread-2\./) as string;
+
   beforeEach(() => {
     for (const broker of BROKERS) doors.set(addressOf(broker), addressOf(broker));
   });
@@ -208,7 +210,7 @@ describe('an offline broker', () => {
     await wait(producer.send('spread', record));
     cluster.kill(2);
     expect(await away(2, producer.send('spread', record))).toMatchObject({ offset: 1 });
-    expect(warnings).toEqual([]);
+    expect(warnings).toEqual([STALLED]);
     await wait(client.close());
   });
 
@@ -216,7 +218,7 @@ describe('an offline broker', () => {
     cluster.kill(2);
     const client = await outside();
     expect(await away(2, client.producer().send('spread', { value: 'x', partition: ledBy.get(2) }))).toMatchObject({ offset: 0 });
-    expect(warnings).toEqual([]);
+    expect(warnings).toEqual([STALLED]);
     await wait(client.close());
   });
 
@@ -269,7 +271,7 @@ describe('an offline broker', () => {
     await cluster.clock.advance(LONG_MS);
     heal();
     expect(await wait(sent)).toMatchObject({ offset: 0 });
-    expect(warnings).toEqual([]);
+    expect(warnings).toEqual([STALLED]);
     await wait(client.close());
   });
 });
