@@ -2,11 +2,14 @@ import { sleep } from '../../src/client/wait.ts';
 import type { SimCluster } from '../../src/testing/world/cluster.ts';
 import type { SeededRandom } from '../../src/testing/world/random.ts';
 import { GroupMember, Ledger } from './group-member.ts';
+import { demandProgress } from './progress.ts';
 
 const MAX_MEMBERS = 4;
 /** The maximum times between two membership changes and between two commits. */
 const CHANGE_MS = 6_000;
 const COMMIT_MS = 400;
+/** With more partitions than this, each commits less often, so that the world costs no more. */
+const BUSY_PARTITIONS = 8;
 const SETTLED_MS = 100;
 
 export interface GroupLoadOptions {
@@ -63,13 +66,20 @@ export class GroupLoad {
     }
   }
 
-  /** After all faults are healed, checks that every partition has an owner and no acknowledged commit is lost. */
+  /** After all faults are healed, checks that every partition has an owner that can commit, and that no acknowledged commit is lost. */
   async finish(): Promise<void> {
     const { cluster, partitions } = this.#options;
     const { environment } = cluster.client('groups');
     const isWhole = () => this.#members.reduce((sum, { held }) => sum + held.size, 0) === partitions;
     while (!isWhole()) await sleep(environment, SETTLED_MS);
-    for (const member of this.#members) for (const key of member.held) await this.#begin(member, key);
+    const keys = this.#members.flatMap(({ held }) => [...held]);
+    const places = keys.map((key) => ({ key, topic: key.slice(0, key.indexOf('-')), partition: Number(key.slice(key.indexOf('-') + 1)) }));
+    await demandProgress(environment, 'the group load', places, async ({ key }) => {
+      const owner = this.#members.find(({ held }) => held.has(key));
+      if (owner === undefined) return false;
+      const { results, error } = await owner.commit(key, (await this.#begin(owner, key)) + 1);
+      return error === undefined && results[0]?.error === undefined;
+    });
     for (const member of this.#members) member.kill();
   }
 
@@ -95,7 +105,7 @@ export class GroupLoad {
     const tenure = member.tenureOf(key);
     const has = () => member.tenureOf(key) === tenure && !signal.aborted;
     for (let next = await this.#begin(member, key); has(); next++) {
-      await sleep(member.environment, random.between(0, COMMIT_MS));
+      await sleep(member.environment, random.between(0, COMMIT_MS * Math.max(1, this.#options.partitions / BUSY_PARTITIONS)));
       if (!has()) return;
       const { results, error } = await member.commit(key, next + 1);
       // The member may not know yet that it was removed or must release the partition.

@@ -8,6 +8,7 @@ import type { Identity } from '../kafka/group-link.ts';
 import { HeartbeatMember } from '../kafka/heartbeat-member.ts';
 import { SessionReader } from '../kafka/session-reader.ts';
 import { Ledger } from './group-member.ts';
+import { demandProgress } from './progress.ts';
 
 /** Kafka's group.protocol. */
 export type GroupProtocol = 'classic' | 'consumer';
@@ -105,12 +106,13 @@ export class KafkaGroup {
     const { environment } = this.#options.cluster.client(this.name);
     const isShared = () => this.#workers.reduce((sum, { member }) => sum + member.held.size, 0) === this.#partitions.size;
     while (!isShared()) await sleep(environment, LOOK_MS);
-    for (const { key, topic, partition } of this.#partitions.values()) {
-      const { reader } = this.#workers[0] as Worker;
-      let end: number | undefined;
-      while (end === undefined) end = await reader.endOf(topic, partition);
-      while ((this.#floors.get(key) ?? 0) < end) await sleep(environment, LOOK_MS);
-    }
+    const { reader } = this.#workers[0] as Worker;
+    const ends = new Map<string, number | undefined>();
+    await demandProgress(environment, `the group ${this.name}`, [...this.#partitions.values()], async ({ key, topic, partition }) => {
+      const end = ends.get(key) ?? (await reader.endOf(topic, partition));
+      ends.set(key, end);
+      return end !== undefined && (this.#floors.get(key) ?? 0) >= end;
+    });
     for (const worker of [...this.#workers]) this.#remove(worker, true);
   }
 

@@ -5,6 +5,7 @@ import type { SeededRandom } from '../../src/testing/world/random.ts';
 import { ClusterClient, type Leader } from '../kafka/cluster-client.ts';
 import { IdempotentProducer, type ProducedRecord } from '../kafka/idempotent-producer.ts';
 import { SessionReader } from '../kafka/session-reader.ts';
+import { demandProgress, type Partition } from './progress.ts';
 import { type GroupProtocol, KafkaGroup, type SharedPartition } from './workload-kafka-groups.ts';
 
 /** Clients of a world that speak Kafka's protocol. */
@@ -62,7 +63,6 @@ const FIRST_PRODUCER = 100;
 /** The maximum number of in-flight records per producer. */
 const MAX_UNANSWERED = 200;
 const BURST = 10;
-const LOOK_MS = 100;
 
 /** Kafka protocol producers, consumers and groups. They use the same topics and the same history as the SDK's clients. */
 export class KafkaLoad {
@@ -104,11 +104,10 @@ export class KafkaLoad {
   async finish(): Promise<void> {
     await Promise.all(this.#groups.map((group) => group.finish()));
     for (const { client, reader } of this.#readers) {
-      for (const [topic, partition] of this.#places()) {
-        let end: number | undefined;
-        while (end === undefined) end = await reader.endOf(topic, partition);
-        while ((reader.positionOf(topic, partition) ?? 0) < end) await sleep(client.environment, LOOK_MS);
-      }
+      await demandProgress(client.environment, client.name, this.#places(), async ({ topic, partition }) => {
+        const end = await reader.endOf(topic, partition);
+        return end !== undefined && (reader.positionOf(topic, partition) ?? 0) >= end;
+      });
     }
     for (const client of this.#clients) client.kill();
   }
@@ -141,6 +140,12 @@ export class KafkaLoad {
       }
       await sleep(client.environment, random.between(0, 4 * sendEveryMs * BURST));
     }
+    await demandProgress(client.environment, client.name, this.#places(), async ({ topic, partition }) => {
+      const { record, acknowledged } = begin(producer, topics.indexOf(topic) * partitions + partition);
+      const offset = await handle.send(topic, partition, record);
+      if (offset !== undefined) acknowledged(offset);
+      return offset !== undefined;
+    });
     await Promise.all(sends);
     client.kill();
   }
@@ -158,20 +163,20 @@ export class KafkaLoad {
     });
     this.#readers.push({ client, reader });
     await client.refresh(topics);
-    for (const [topic, partition] of this.#places()) reader.seek(topic, partition, 0);
+    for (const { topic, partition } of this.#places()) reader.seek(topic, partition, 0);
   }
 
   #group(protocol: GroupProtocol, client: ClusterClient): KafkaGroup {
-    const shared = this.#places().map(([topic, partition]): SharedPartition => {
+    const shared = this.#places().map(({ topic, partition }): SharedPartition => {
       const { topicId } = client.leaderOf(topic, partition) as Leader;
       return { topic, partition, key: `${topicId}-${partition}` };
     });
     return new KafkaGroup({ ...this.#options, random: this.#options.random.fork(), protocol, partitions: shared });
   }
 
-  #places(): (readonly [topic: string, partition: number])[] {
+  #places(): Partition[] {
     const { topics, partitions } = this.#options;
-    return topics.flatMap((topic) => Array.from({ length: partitions }, (_, partition) => [topic, partition] as const));
+    return topics.flatMap((topic) => Array.from({ length: partitions }, (_, partition) => ({ topic, partition })));
   }
 
   #open(name: string): ClusterClient {

@@ -11,6 +11,8 @@ export interface WorkloadShape {
   readonly consumers: number;
   /** Milliseconds between two sends of a producer, on average. */
   readonly sendEveryMs: number;
+  /** Whether a producer's burst goes to every partition twice, so that records queue behind others in flight on all of them at once. */
+  readonly sweeps?: boolean | undefined;
   /** The maximum size that a value is padded to. */
   readonly valueBytes: number;
   readonly deliveryTimeoutMs: number;
@@ -32,6 +34,8 @@ export interface WorkloadShape {
   readonly rests: boolean;
   /** A consumer group reads the topics, and its members come and go. */
   readonly groups: boolean;
+  /** A group of the SDK's subscriptions reads the topics, in place of all consumers but one. */
+  readonly subscriptions?: boolean | undefined;
   /** Set if there are clients that use Kafka's protocol. */
   readonly kafka?: KafkaShape | undefined;
 }
@@ -85,8 +89,22 @@ export function drawWorkload(random: SeededRandom, brokers: number): WorkloadSha
   };
 }
 
+/** Spreads a lighter load over many partitions. */
+export function widened(shape: WorkloadShape, random: SeededRandom): WorkloadShape {
+  const lighter = { topics: 1, producers: 1, consumers: 1, sendEveryMs: 50, valueBytes: 16, segmentBytes: 1 << 30 };
+  return { ...shape, ...lighter, partitions: random.pick([16, 16, 32]), replicas: Math.min(3, shape.replicas), sweeps: true };
+}
+
 /** A minimal load for worlds that focus on transactions. */
 export const LIGHT_WORKLOAD: Partial<WorkloadShape> = {
   ...{ topics: 1, partitions: 1, producers: 1, consumers: 0, sendEveryMs: 500, valueBytes: 16 },
-  ...{ administers: false, deletesRecords: false, rests: false, groups: false, compaction: undefined, kafka: undefined },
+  ...{
+    administers: false,
+    deletesRecords: false,
+    rests: false,
+    groups: false,
+    subscriptions: false,
+    compaction: undefined,
+    kafka: undefined,
+  },
 };

@@ -10,6 +10,7 @@ import type { Operation } from '../jepsen-lite/checker.ts';
 import type { ProducedRecord } from '../kafka/idempotent-producer.ts';
 import { KeyedRecords } from './compacted.ts';
 import { CompactedReaders, type Place } from './compacted-readers.ts';
+import { demandProgress } from './progress.ts';
 import { saslOf } from './security.ts';
 import { Tide } from './tide.ts';
 import { Administration } from './workload-administration.ts';
@@ -17,6 +18,7 @@ import { GroupLoad } from './workload-groups.ts';
 import { KafkaLoad, type KafkaShape } from './workload-kafka.ts';
 import { Resizing } from './workload-resizing.ts';
 import type { CompactionShape, WorkloadShape } from './workload-shape.ts';
+import { SubscriptionLoad } from './workload-subscriptions.ts';
 
 type Acknowledged = Extract<Operation, { outcome: 'ok' }>;
 type Send = Extract<Operation, { type: 'send' }>;
@@ -30,9 +32,10 @@ export interface Host {
 /** Faults may keep every broker down for more than a minute. The liveness phase checks whether clients can connect afterwards. */
 const CONNECT_MS = 600_000;
 /** Timeouts for offset queries. A short timeout leaves a paused leader with queries that were sent after it was deposed. */
-const OBSERVE_MS = [100, 500, 3_000];
+const OBSERVE_MS = [100, 500, 5_000];
 /** The maximum number of in-flight records per producer. With more, the slowest networks would stay busy long after healing. */
 const MAX_UNANSWERED = 1_000;
+const BURST = 20;
 /** Readers that change replicas. */
 const WALKERS = 2;
 const text = new TextDecoder();
@@ -60,6 +63,9 @@ export class Workload {
   readonly #administration: Administration;
   readonly #groups: GroupLoad | undefined;
   readonly #kafka: KafkaLoad | undefined;
+  readonly #subscriptions: SubscriptionLoad | undefined;
+  /** The current consumer of each client that reads. */
+  readonly #following = new Map<Host, Consumer>();
   readonly #tide: Tide;
   #acknowledged = 0;
   #clients = 0;
@@ -99,6 +105,12 @@ export class Workload {
       });
     }
     if (shape.kafka !== undefined) this.#kafka = this.#kafkaLoad(shape.kafka, ofKafka);
+    if (shape.subscriptions === true) {
+      this.#subscriptions = new SubscriptionLoad({
+        ...{ cluster, random: random.fork(), signal: this.#stop.signal, places: this.#places(), open: () => this.#open(), idOf },
+        failed: (error) => this.#fail(error),
+      });
+    }
   }
 
   #kafkaLoad(shape: KafkaShape, random: SeededRandom): KafkaLoad {
@@ -113,7 +125,7 @@ export class Workload {
       rests: (topic) => this.#tide.rests(topic),
       newConsumer: () => ++this.#consumers,
       polled: (consumer, topic, partition, records) => this.#poll(consumer, { topic, partition, records }),
-      failed: (error) => this.failures.push(error instanceof Error ? error : new Error(messageOf(error))),
+      failed: (error) => this.#fail(error),
     });
   }
 
@@ -151,7 +163,8 @@ export class Workload {
     }
     await client.close();
     for (let producer = 1; producer <= producers; producer++) this.#run(this.#produce(producer));
-    for (let consumer = 0; consumer < consumers; consumer++) this.#run(this.#consume());
+    for (let consumer = 0; consumer < (this.#subscriptions ? Math.min(1, consumers) : consumers); consumer++) this.#run(this.#consume());
+    if (this.#subscriptions !== undefined) this.#run(this.#subscriptions.run());
     this.#run(this.#observe());
     if (compaction !== undefined) for (let walker = 0; walker < WALKERS; walker++) this.#run(this.#walk(compaction.deleteRetentionMs));
     if (this.shape.administers || this.shape.deletesRecords) this.#run(this.#administration.run());
@@ -169,17 +182,30 @@ export class Workload {
     await client.close();
   }
 
-  /** Ends the producers, which deliver what they hold. */
+  /** Ends the producers, which deliver what they hold and write once more to every partition. Call this when all faults are healed. */
   async stopSending(): Promise<void> {
     this.#stop.abort();
     await Promise.all(this.#work.splice(0));
   }
 
-  /** Checks that existing topics accept records and deleted topics are gone. */
+  /** Checks that existing topics accept records, deleted topics are gone, and every reader gets on with every partition. */
   async useCreated(): Promise<void> {
-    await this.#administration.finish();
-    await this.#groups?.finish();
-    await this.#kafka?.finish();
+    const readers = [...this.#following].map(([host, consumer]) => this.#demandReading(host, consumer));
+    const groups = [this.#groups?.finish(), this.#subscriptions?.finish(({ number }) => this.#ends.get(number) ?? 0)];
+    await Promise.all([this.#administration.finish(), ...readers, ...groups, this.#kafka?.finish()]);
+  }
+
+  /** A consumer with little credit may be minutes behind. It is enough that it advances and hears of the producers' last records. */
+  #demandReading({ environment }: Host, consumer: Consumer): Promise<void> {
+    const seen = new Map<Place, number>();
+    return demandProgress(environment, `the consumer of ${environment.name}`, this.#places(), (place) => {
+      const { topic, partition, number } = place;
+      const end = this.#ends.get(number) ?? 0;
+      if (!hasStarted(consumer, place)) return false;
+      const position = consumer.position(topic, partition) ?? -1;
+      if (!seen.has(place)) seen.set(place, position);
+      return position >= end || (position > (seen.get(place) ?? 0) && (consumer.highWatermark(topic, partition) ?? 0) >= end);
+    });
   }
 
   /** Ends all consumers. Their clients stay. */
@@ -193,6 +219,7 @@ export class Workload {
     if (this.compacted === undefined) await this.#readAll();
     else await this.#readCompacted();
     for (const [group, handled] of this.#kafka?.handled ?? []) this.#checkHandled(group, handled);
+    if (this.#subscriptions !== undefined) this.#checkHandled(this.#subscriptions.name, this.#subscriptions.handled);
   }
 
   /** Checks that the group has read every acknowledged record, except those that may have been deleted before it reached them. */
@@ -258,7 +285,11 @@ export class Workload {
   }
 
   #run(work: Promise<unknown>): void {
-    this.#work.push(work.catch((error: unknown) => this.failures.push(error instanceof Error ? error : new Error(messageOf(error)))));
+    this.#work.push(work.catch((error: unknown) => this.#fail(error)));
+  }
+
+  #fail(error: unknown): void {
+    this.failures.push(error instanceof Error ? error : new Error(messageOf(error)));
   }
 
   async #open(): Promise<Host> {
@@ -272,7 +303,8 @@ export class Workload {
 
   async #produce(producer: number): Promise<void> {
     const { environment, client } = await this.#open();
-    const { deliveryTimeoutMs, maxInFlight, maxBatchBytes, sendEveryMs, topics, partitions } = this.shape;
+    const { deliveryTimeoutMs, maxInFlight, maxBatchBytes, sendEveryMs, topics, partitions, sweeps = false } = this.shape;
+    const places = topics * partitions;
     const options: ProducerOptions = {
       deliveryTimeoutMs,
       maxInFlight,
@@ -284,30 +316,37 @@ export class Workload {
     let unanswered = 0;
     const answered = () => unanswered--;
     while (!this.#stop.signal.aborted) {
-      const burst = this.#random.chance(0.1) ? 20 : 1;
+      const isBurst = this.#random.chance(sweeps ? 0.5 : 0.1);
+      const burst = !isBurst ? 1 : sweeps ? 2 * places : BURST;
       for (let i = 0; i < burst; i++) {
-        const place = this.#random.below(topics * partitions);
+        const place = isBurst && sweeps ? i % places : this.#random.below(places);
+        // The second round follows within a round trip.
+        if (sweeps && i === places) await sleep(environment, this.#random.between(0, this.#cluster.network.shape.maxDelayMs));
         if (this.#tide.rests(Math.floor(place / partitions)) || unanswered >= MAX_UNANSWERED) continue;
         unanswered++;
         sends.push(this.#send(handle, producer, place, false).finally(answered));
       }
       await sleep(environment, this.#random.between(0, 2 * sendEveryMs * burst));
     }
+    await demandProgress(environment, `producer ${producer}`, this.#places(), ({ number }) => this.#send(handle, producer, number, false));
     await Promise.all(sends);
     await client.close();
   }
 
-  async #send(handle: ReturnType<Client['producer']>, producer: number, place: number, must: boolean): Promise<void> {
+  /** Resolves with whether the record was acknowledged. */
+  async #send(handle: ReturnType<Client['producer']>, producer: number, place: number, must: boolean): Promise<boolean> {
     const { partitions } = this.shape;
     const { record, slot } = this.#begin(producer, place);
     try {
       const { offset } = await handle.send(nameOf(Math.floor(place / partitions)), { ...record, partition: place % partitions });
       this.#acknowledge(slot, offset);
+      return true;
     } catch (error) {
       if (must) throw error;
       if (!(error instanceof FlotillaError)) throw error;
       if (!ALLOWED.has(error.code)) this.failures.push(error);
       if (wasNotAppended(error)) this.history[slot] = { ...(this.history[slot] as Send), outcome: 'fail' };
+      return false;
     }
   }
 
@@ -390,9 +429,12 @@ export class Workload {
         told.set(place, start);
         this.#startIsAtLeast(place, start);
       } catch (error) {
-        if (!(error instanceof FlotillaError) || error.code !== 'REQUEST_TIMED_OUT') throw error;
+        timedOut(error);
       }
     }
+    await demandProgress(environment, 'the client that asks for offsets', this.#places(), ({ topic, partition }) =>
+      client.admin.listOffsets([{ topic, partition, at: 'end' }], { timeoutMs: 3_000 }).then(() => true, timedOut),
+    );
     await client.close();
   }
 
@@ -405,15 +447,16 @@ export class Workload {
   }
 
   async #consume(): Promise<void> {
-    const { client, environment } = await this.#open();
+    const host = await this.#open();
     // Not awaited with the producers: it reads until all is read back.
-    const reading = this.#read(client, environment).catch((error: unknown) => {
-      if (!this.#stopReading.signal.aborted) this.failures.push(error instanceof Error ? error : new Error(messageOf(error)));
+    const reading = this.#read(host).catch((error: unknown) => {
+      if (!this.#stopReading.signal.aborted) this.#fail(error);
     });
     this.#reading.push(reading);
   }
 
-  async #read(client: Client, environment: VirtualEnvironment): Promise<void> {
+  async #read(host: Host): Promise<void> {
+    const { client, environment } = host;
     const { signal } = this.#stopReading;
     while (!signal.aborted) {
       const id = ++this.#consumers;
@@ -427,9 +470,11 @@ export class Workload {
         rack: id % 2 === 0 ? rackOf(1 + (id % this.#cluster.machines.length)) : undefined,
         signal,
       });
+      this.#following.set(host, consumer);
       let left = this.#random.chance(0.3) ? this.#random.below(300) : Number.POSITIVE_INFINITY;
       for await (const batch of consumer.batches()) {
         this.#poll(id, batch);
+        if (this.#stop.signal.aborted) continue;
         if (--left <= 0) break;
         if (this.#random.chance(0.02)) await sleep(environment, this.#random.between(0, 500));
       }
@@ -439,8 +484,9 @@ export class Workload {
 
   #poll(consumer: number, batch: { readonly topic: string; readonly partition: number; readonly records: readonly Polled[] }) {
     const partition = Number(batch.topic.slice(1)) * this.shape.partitions + batch.partition;
-    const records = batch.records.map(({ offset, value, headers }) => {
-      const id = text.decode(headers[0]?.value ?? value ?? undefined).split(' ')[0] ?? '';
+    const records = batch.records.map((record) => {
+      const { offset } = record;
+      const id = idOf(record);
       this.compacted?.records.seen(id, offset);
       return { offset, value: id };
     });
@@ -472,6 +518,25 @@ interface Polled {
   readonly offset: number;
   readonly value: Uint8Array | null;
   readonly headers: readonly { readonly value: Uint8Array | null }[];
+}
+
+function idOf({ value, headers }: Polled): string {
+  return text.decode(headers[0]?.value ?? value ?? undefined).split(' ')[0] ?? '';
+}
+
+/** A consumer knows no partition until it has found its start offsets. */
+function hasStarted(consumer: Consumer, { topic, partition }: Place): boolean {
+  try {
+    return consumer.position(topic, partition) !== undefined;
+  } catch {
+    return false;
+  }
+}
+
+/** Throws every other error. */
+function timedOut(error: unknown): false {
+  if (error instanceof FlotillaError && error.code === 'REQUEST_TIMED_OUT') return false;
+  throw error;
 }
 
 function compactionConfigs({ deletes, dirtyRatio, deleteRetentionMs, minLagMs, maxLagMs }: CompactionShape): Record<string, string> {

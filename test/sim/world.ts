@@ -4,11 +4,12 @@ import type { NetworkShape } from '../../src/testing/world/network-link.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
 import { type Breakage, drawBreakage } from './breakage.ts';
 import { COMMON_FAULTS } from './faults/faults.ts';
+import { pauseTwice } from './faults/freezes.ts';
 import { stepFaults } from './faults/steps.ts';
 import { drawSecurity } from './security.ts';
 import { drawTransactions, type TransactionShape } from './transactions/shape.ts';
 import { drawKafka } from './workload-kafka.ts';
-import { drawCompaction, drawWorkload, type WorkloadShape } from './workload-shape.ts';
+import { drawCompaction, drawWorkload, type WorkloadShape, widened } from './workload-shape.ts';
 
 /** The kinds and density of a seed's faults. Omitting some kinds lets the others reach deeper states (swarm testing). */
 export interface Weather {
@@ -79,7 +80,11 @@ export function drawWorld(seed: number, overrides: Overrides = {}): World {
   const [ofCluster, ofSettings, ofNetwork, ofDisk, ofWeather, ofWorkload, ofBreakage, ofSeeds, ofCompaction, ofListeners, ofKafka] = parts;
   const ofSecurity = random.fork();
   const ofTransactions = random.fork();
+  const ofClients = random.fork();
   const swarm = overrides.swarm ?? true;
+  const drawsFreezes = ofClients.chance(0.25);
+  const isWide = ofClients.chance(0.12) && swarm;
+  const freezes = drawsFreezes || isWide || !swarm;
   const clientListener = swarm && ofListeners.chance(0.3);
   const drawnSecure = ofSecurity.chance(0.25);
   const secure = overrides.secure ?? (swarm && drawnSecure);
@@ -87,12 +92,16 @@ export function drawWorld(seed: number, overrides: Overrides = {}): World {
   const brokers = overrides.brokers ?? (swarm ? drawnBrokers : 3);
   const controllers = Math.min(brokers, ofCluster.pick([3, 3, 3, 5]));
   const latencyMs = ofDisk.pick([0, 0.3, 2, 10]);
-  const compaction = ofCompaction.chance(0.3) ? drawCompaction(ofCompaction) : undefined;
-  const drawn = { ...drawWorkload(ofWorkload, brokers), kafka: drawKafka(ofKafka) };
+  const compaction = ofCompaction.chance(0.3) && !isWide ? drawCompaction(ofCompaction) : undefined;
+  const shape = drawWorkload(ofWorkload, brokers);
+  // A world pays for one group of gRPC clients at most.
+  const narrow = { ...shape, subscriptions: ofClients.chance(0.6) && !shape.groups, kafka: drawKafka(ofKafka) };
+  const drawn = isWide ? widened(narrow, ofClients) : narrow;
   const workload = { ...keepingUp(drawn, latencyMs), compaction, ...overrides.workload };
   const drawsTransactions = ofTransactions.chance(0.25);
   const transactions = (overrides.transactions ?? (swarm && drawsTransactions)) ? drawTransactions(ofTransactions) : undefined;
-  const weather = drawWeather(ofWeather, swarm, { ...overrides, without: [...(overrides.without ?? []), ...tooMuchFor(workload)] });
+  const common = drawWeather(ofWeather, swarm, { ...overrides, without: [...(overrides.without ?? []), ...tooMuchFor(workload)] });
+  const weather = freezes && overrides.faults === undefined ? withFreezes(common, isWide) : common;
   const aims = transactions !== undefined && overrides.faults === undefined;
   return {
     seed,
@@ -101,7 +110,7 @@ export function drawWorld(seed: number, overrides: Overrides = {}): World {
     clientListener,
     secure,
     settings: {
-      ...drawSettings(ofSettings, swarm),
+      ...drawSettings(ofSettings, swarm, isWide),
       ...(workload.compaction !== undefined && drawCleaner(ofCompaction)),
       ...(transactions !== undefined && transactionSettings(workload)),
       ...(secure && drawSecurity(ofSecurity, clientListener)),
@@ -143,11 +152,13 @@ function keepingUp(shape: WorkloadShape, latencyMs: number): WorkloadShape {
   // The groups' topic has three replicas, and the permanent faults must leave two of them.
   const mayGroup = shape.replicas >= 3;
   const kafka = shape.kafka && { ...shape.kafka, groups: mayGroup ? shape.kafka.groups : [] };
-  return { ...shape, segmentBytes: Math.max(shape.segmentBytes, least), groups: shape.groups && mayGroup, kafka };
+  const groups = { groups: shape.groups && mayGroup, subscriptions: shape.subscriptions === true && mayGroup };
+  return { ...shape, segmentBytes: Math.max(shape.segmentBytes, least), ...groups, kafka };
 }
 
-function drawSettings(random: SeededRandom, swarm: boolean): Record<string, string | number> {
-  const election = random.pick([300, 1_000, 1_000, 2_000]);
+function drawSettings(random: SeededRandom, swarm: boolean, isWide: boolean): Record<string, string | number> {
+  // The fastest heartbeats on many partitions would be most of a world's cost.
+  const election = Math.max(isWide ? 1_000 : 0, random.pick([300, 1_000, 1_000, 2_000]));
   const drawn = {
     'flotilla.wal.file.bytes': random.pick(['1MiB', '1MiB', '2MiB']),
     'flotilla.wal.file.count': random.pick([2, 3, 4]),
@@ -178,6 +189,11 @@ function transactionSettings({ replicas, compaction }: WorkloadShape): Record<st
     'transaction.state.log.replication.factor': replicas,
     ...(compaction === undefined && { 'log.cleaner.backoff.ms': 500 }),
   };
+}
+
+/** In a world with many partitions, about half of the occurrences are double pauses. */
+function withFreezes(weather: Weather, isWide: boolean): Weather {
+  return { ...weather, faults: [...weather.faults, ...Array<string>(isWide ? weather.faults.length : 1).fill(pauseTwice.name)] };
 }
 
 /** Makes about half of the occurrences target the steps of transactions. */

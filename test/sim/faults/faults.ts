@@ -1,6 +1,7 @@
 import { copyFaults } from './copies.ts';
 import { diskFaults } from './disk.ts';
 import type { Fault } from './fault.ts';
+import { pauseTwice } from './freezes.ts';
 import { logFaults } from './log.ts';
 import { membershipFaults } from './membership.ts';
 import { networkFaults } from './network.ts';
@@ -14,4 +15,4 @@ const drawn = [...processFaults, ...networkFaults, ...diskFaults, ...membershipF
 export const COMMON_FAULTS: readonly string[] = drawn.map(({ name }) => name);
 
 /** All faults by name. */
-export const FAULTS: ReadonlyMap<string, Fault> = new Map([...drawn, ...stepFaults].map((fault) => [fault.name, fault]));
+export const FAULTS: ReadonlyMap<string, Fault> = new Map([...drawn, pauseTwice, ...stepFaults].map((fault) => [fault.name, fault]));

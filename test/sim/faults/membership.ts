@@ -84,7 +84,7 @@ async function setState(channel: RpcChannel, brokerId: number, state: BrokerStat
   return error === undefined;
 }
 
-async function asOperator(cluster: SimCluster, random: SeededRandom, work: (channel: RpcChannel) => Promise<void>): Promise<void> {
+export async function asOperator(cluster: SimCluster, random: SeededRandom, work: (channel: RpcChannel) => Promise<void>): Promise<void> {
   const environment = new VirtualEnvironment(cluster.time, random.fork());
   const connect = loggedIn(cluster, 'operator', cluster.network.connectFrom('operator', environment));
   const channel = connect(random.pick(cluster.machines).address);

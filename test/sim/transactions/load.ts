@@ -2,6 +2,7 @@
 import type { Client } from '../../../src/client/client.ts';
 import { sleep } from '../../../src/client/wait.ts';
 import type { ClusterClient } from '../../kafka/cluster-client.ts';
+import { demandProgress } from '../progress.ts';
 import { Owners } from './owners.ts';
 import { Pipeline } from './pipeline.ts';
 import { askGroupOffset, askStableOffset, fetchFrom, readWithSdk } from './readers.ts';
@@ -9,7 +10,8 @@ import { Reading } from './reading.ts';
 import { drawRecord } from './records.ts';
 import { compareReplicas } from './replica-states.ts';
 import { expectCode, Scene, type SceneOptions } from './scene.ts';
-import { COMPACTED, configsOf, placesOf, WRITTEN } from './shape.ts';
+import { SdkProducer } from './sdk-producer.ts';
+import { COMPACTED, configsOf, type Place, placesOf, WRITTEN } from './shape.ts';
 import { Watch } from './watch.ts';
 
 /** How long a transaction may stay open beyond its timeout without a fault. Calls between brokers may be waiting on dead connections. */
@@ -17,6 +19,8 @@ const SLACK_MS = 10_000;
 /** The time limit for `client.process` to catch up after all faults are healed. */
 const CATCH_UP_MS = 50_000;
 const LOOK_MS = 100;
+/** The maximum time between two transactions of the producer that lives through all faults. */
+const SURVIVOR_MS = 3_000;
 
 export class TransactionLoad {
   readonly scene: Scene;
@@ -26,6 +30,8 @@ export class TransactionLoad {
   readonly #ids: readonly string[];
   #work: Promise<unknown>[] = [];
   #checkedMs = 0;
+  /** The producer that lives through all faults. `transact` runs one transaction, and says whether it committed. */
+  #survivor: { readonly client: Client; transact(places: readonly Place[]): Promise<boolean> } | undefined;
 
   constructor(options: Omit<SceneOptions, 'signal'>) {
     this.scene = new Scene({ ...options, signal: this.#stop.signal });
@@ -51,6 +57,7 @@ export class TransactionLoad {
       ...owners.map((each) => each.run()),
       ...(this.#pipeline === undefined ? [] : [this.#pipeline.run()]),
       this.#sendPlain(operator),
+      this.#survive(),
       scene.sdkClient('txn-reader').client.then((client) => this.#readWithSdk(client)),
       this.#repeat('txn-fetcher', this.#fetcher()),
       this.#repeat('txn-ends', (client) => askStableOffset(scene, client, scene.random.pick(logs))),
@@ -96,6 +103,11 @@ export class TransactionLoad {
 
   /** After all faults are healed, waits for open transactions to end by themselves and for `client.process` to catch up. */
   async finish(): Promise<void> {
+    const { environment, shape } = this.scene;
+    // A producer runs one transaction at a time, so these take turns.
+    const commits = async (place: Place) => (await this.#survivor?.transact([place])) === true;
+    await demandProgress(environment, 'the transactional producer', placesOf(WRITTEN, shape), commits);
+    await this.#survivor?.client.close();
     await this.#untilNoneIsOpen();
     await this.#pipeline?.finish(CATCH_UP_MS);
     await this.#untilNoneIsOpen();
@@ -137,6 +149,33 @@ export class TransactionLoad {
     const client = this.scene.kafkaClient('txn-last-offsets');
     for (const id of this.#ids) while (!(await askGroupOffset(this.scene, client, id))) await client.pause();
     client.kill();
+  }
+
+  /** The other producers are killed or fenced before long. This one keeps its client, its streams and its id to the end. */
+  async #survive(): Promise<void> {
+    const { attempts, environment, random, signal, shape } = this.scene;
+    const owner = { transactionalId: 'survivor', isFenced: false };
+    const options = { transactionalId: owner.transactionalId, transactionTimeoutMs: shape.timeoutMs, deliveryTimeoutMs: 5_000 };
+    const client = await this.scene.sdkClient('txn-survivor').client;
+    let producer = new SdkProducer(client, options);
+    const transact = async (places: readonly Place[]) => {
+      const attempt = attempts.begin(owner);
+      const used = producer;
+      const told = await used.transact(async (writes) => {
+        await writes.send(places.map((place) => drawRecord(random, place, attempt.nextRecord())));
+        attempt.commits();
+        return 'commit';
+      });
+      if (told === 'commit' || told === 'abort') attempt.ended(told, 'the answer to its producer');
+      // A delayed duplicate of its own first request can fence it.
+      if (told === 'fenced' && used === producer) producer = new SdkProducer(client, options);
+      return told === 'commit';
+    };
+    this.#survivor = { client, transact };
+    while (!signal.aborted) {
+      await transact(placesOf(WRITTEN, shape));
+      await sleep(environment, random.between(0, SURVIVOR_MS), signal).catch(() => {});
+    }
   }
 
   /** Non-transactional records are interleaved with the others, and make segments roll. */
