@@ -188,41 +188,27 @@ export const differences: readonly Difference[] = [
   },
   {
     api: 'DescribeGroups',
-    path: 'groups[*].protocolType',
-    kafka: '""',
-    flotilla: '"consumer"',
-    reason: 'A group that only has offsets is reported with the protocol type `consumer`. Kafka sends an empty string.',
-  },
-  {
-    api: 'ConsumerGroupDescribe',
-    what: 'an empty group',
+    what: 'an empty consumer group',
     path: 'groups*',
-    reason: 'A group without members counts as a classic group. Clients then fall back to DescribeGroups, which describes it.',
+    reason: 'An empty group whose members used the `consumer` protocol is described as empty. Kafka says that it does not exist.',
+    why: 'Tools that know only DescribeGroups can show and reset the offsets of every stopped group.',
   },
-  ...['ConsumerGroupHeartbeat', 'ConsumerGroupDescribe'].map((api) => ({
-    ...{ api, path: '*Epoch', kafka: '2', flotilla: '1' },
+  ...[
+    { api: 'ConsumerGroupHeartbeat', kafka: '2', flotilla: '1' },
+    { api: 'ConsumerGroupDescribe', kafka: '2', flotilla: '1' },
+    { api: 'ConsumerGroupDescribe', what: 'an empty group' },
+  ].map((where) => ({
+    ...{ ...where, path: '*Epoch' },
     reason: 'The first epoch of a group is 1. In Kafka it is 2.',
+    why: 'Clients only compare epochs and send them back, so any number works.',
   })),
-  {
-    api: 'ConsumerGroupDescribe',
-    path: '*.subscribedTopicRegex',
-    kafka: '""',
-    flotilla: 'null',
-    reason: 'A member without a pattern has null. Kafka sends an empty string.',
-  },
   {
     api: 'ConsumerGroupHeartbeat',
     path: 'heartbeatIntervalMs',
     kafka: '5000',
     flotilla: '2000',
     reason: 'By default, members send a heartbeat every 2 s. In Kafka they send one every 5 s.',
-  },
-  {
-    api: 'ConsumerGroupHeartbeat',
-    path: 'errorCode',
-    kafka: '42',
-    flotilla: '24',
-    reason: 'An empty group id gets INVALID_GROUP_ID, as in JoinGroup. Kafka returns INVALID_REQUEST.',
+    why: 'Members learn of a new assignment from their heartbeats, so partitions move sooner. `group.consumer.heartbeat.interval.ms` sets it.',
   },
 ];
 
