@@ -16,12 +16,14 @@ import { syncGroup } from '../../src/kafka/api/sync-group.ts';
 import { txnOffsetCommit } from '../../src/kafka/api/txn-offset-commit.ts';
 import { decodeBatch, splitBatches } from '../../src/record/batch.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
+import { GuardedCluster } from '../broker/access/guarded-cluster.ts';
 import { SimWorld } from '../broker/sim-world.ts';
 import { decoded } from '../coordinator/group/kafka-reader.ts';
 import { KafkaCaller } from './caller.ts';
 import { coordinatorOf } from './group-caller.ts';
 
 const OFFSET_OUT_OF_RANGE = 1;
+const TOPIC_AUTHORIZATION_FAILED = 29;
 const compression = new CompressionTable([]);
 
 let world: SimWorld;
@@ -165,4 +167,13 @@ test('every replica has the same records after a power cut, and a reader keeps i
   for (const brokerId of [1, 2, 3]) expect(await read(0, await KafkaCaller.connect(world, brokerId))).toEqual(all);
   const topics = [{ topic: OFFSETS_TOPIC, partitions: [{ partition: 0, currentLeaderEpoch: -1, leaderEpoch: 1 }] }];
   expect((await leader.ask(offsetForLeaderEpoch, 4, { topics })).topics[0]?.partitions).toMatchObject([{ errorCode: 0, endOffset: end }]);
+});
+
+test('with an authorizer, a reader needs the right to read the topic, and none on the groups', async () => {
+  await using guarded = await GuardedCluster.open();
+  await guarded.commit('billing', await guarded.topic('orders'));
+  const alice = await guarded.logIn();
+  expect(await guarded.settle(fetching(alice, 0))).toMatchObject({ errorCode: TOPIC_AUTHORIZATION_FAILED, records: [] });
+  await guarded.grant(`read topic ${OFFSETS_TOPIC}`);
+  expect(await guarded.settle(fetching(alice, 0))).toMatchObject({ errorCode: 0, records: [{ key: 'billing orders 0' }] });
 });
