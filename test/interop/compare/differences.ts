@@ -226,7 +226,7 @@ export function reasonFor(found: Found): Difference | undefined {
 }
 
 export function matches(pattern: string, text: string): boolean {
-  const parts = pattern.split('*').map((part) => part.replaceAll(/[.[\]]/g, '\\$&'));
+  const parts = pattern.split('*').map((part) => part.replaceAll(/[.[\]()]/g, '\\$&'));
   return new RegExp(`^${parts.join('.*')}$`, 's').test(text);
 }
 

@@ -114,7 +114,7 @@ export const differences: readonly Difference[] = [
   {
     methods: '`describeConsumerGroups`, `groupMetadata`',
     what: 'With the `consumer` protocol, the first epoch of a group is 1. In Kafka it is 2.',
-    why: 'Clients only compare epochs, and the SDK has the same ones.',
+    why: 'Clients only compare epochs and send them back, so any number works.',
     cases: [
       ['consumer.groupMetadata (consumer)', '*.generationId', '2', '1'],
       ['describeConsumerGroups*', '*Epoch', '2', '1'],
