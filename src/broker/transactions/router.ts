@@ -2,10 +2,9 @@
 import { InvariantError } from '../../base/assert.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
-import type { BrokerId } from '../../base/ids.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { pause } from '../../base/pause.ts';
-import { numberOf, type PartitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
+import { numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
 import type { Enlistment } from '../../coordinator/transaction/participant.ts';
 import type { MetadataView, TopicImage } from '../../metadata/image.ts';
 import type { Marker } from '../../record/marker.ts';
@@ -13,6 +12,7 @@ import { coordinatingPartition } from '../coordinators/host.ts';
 import { imageOfTopic } from '../coordinators/topic.ts';
 import type { Partitions } from '../partition/partitions.ts';
 import { checkTransactionalId, checkTransactionsLevel } from './coordinators.ts';
+import { LeaderSearch } from './leader-search.ts';
 import type { TransactionPeer, Writer } from './peer.ts';
 import type { Routes } from './routes.ts';
 
@@ -34,10 +34,12 @@ export interface TransactionRouterOptions {
 
 export class TransactionRouter {
   readonly #options: TransactionRouterOptions;
+  readonly #search: LeaderSearch;
   readonly #stopping = new AbortController();
 
   constructor(options: TransactionRouterOptions) {
     this.#options = options;
+    this.#search = new LeaderSearch(options.environment);
   }
 
   async stop(): Promise<void> {
@@ -86,13 +88,13 @@ export class TransactionRouter {
    * Retries until the marker has committed, the topic is deleted, or the signal fires. No error justifies leaving a transaction half done.
    */
   async writeMarker(partition: PartitionKey, marker: Marker, metadataIndex: number, signal: AbortSignal): Promise<void> {
-    const { metadata, log, routes } = this.#options;
+    const { metadata, log } = this.#options;
     for (let tries = 0; !signal.aborted; tries++) {
       const topic = metadata.image.topics.get(topicOf(partition));
       // Older metadata may simply not include the topic yet.
-      if (topic === undefined && metadata.image.index >= metadataIndex) return;
+      if (topic === undefined && metadata.image.index >= metadataIndex) return this.#search.forget(partition);
       try {
-        return await routes.call(this.#leaderOf(topic, numberOf(partition)), (peer) => peer.writeMarker(partition, marker));
+        return await this.#atLeader(topic, numberOf(partition), (peer) => peer.writeMarker(partition, marker));
       } catch (error) {
         if (error instanceof InvariantError) throw error;
         if (tries === TRIES_BEFORE_WARNING)
@@ -107,12 +109,12 @@ export class TransactionRouter {
     signal: AbortSignal | undefined,
     ask: (peer: TransactionPeer) => Promise<T>,
   ): Promise<T> {
-    const { environment, metadata, routes } = this.#options;
+    const { environment, metadata } = this.#options;
     const deadlineMs = environment.monotonicMs() + FIND_COORDINATOR_MS;
     for (let tries = 0; ; tries++) {
       try {
         const topic = this.#topic();
-        return await routes.call(this.#leaderOf(topic, choose(topic.partitions.length)), ask);
+        return await this.#atLeader(topic, choose(topic.partitions.length), ask);
       } catch (error) {
         if (!(error instanceof FlotillaError) || !error.retriable) throw error;
         checkTransactionsLevel(metadata.image.featureLevel);
@@ -132,11 +134,15 @@ export class TransactionRouter {
     throw new FlotillaError('COORDINATOR_NOT_AVAILABLE', `This broker does not know ${TRANSACTIONS_TOPIC} yet.`);
   }
 
-  #leaderOf(topic: TopicImage | undefined, partition: number): BrokerId {
+  /** Makes one attempt. */
+  #atLeader<T>(topic: TopicImage | undefined, partition: number, ask: (peer: TransactionPeer) => Promise<T>): Promise<T> {
+    const { partitions, routes } = this.#options;
     const image = topic?.partitions[partition];
-    const leader = topic && image && (this.#options.partitions.newerLeader(topic.topicId, image) ?? image).leader;
-    if (leader !== undefined) return leader;
-    throw new FlotillaError('LEADER_NOT_AVAILABLE', 'The partition has no leader at the moment.');
+    if (topic === undefined || image === undefined)
+      throw new FlotillaError('LEADER_NOT_AVAILABLE', 'This broker does not know the partition yet.');
+    const { leader } = partitions.newerLeader(topic.topicId, image) ?? image;
+    const known = { key: partitionKey(topic.topicId, partition), leader, replicas: image.replicas.map(({ brokerId }) => brokerId) };
+    return this.#search.call(known, (broker) => routes.call(broker, ask));
   }
 
   #pause(tries: number, signal: AbortSignal): Promise<void> {

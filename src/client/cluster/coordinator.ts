@@ -11,6 +11,8 @@ import { type FailedCall, isFinalRefusal, isHandshakeFailure, throwIfUntrusted }
 
 /** The timeout for one attempt, so that a hung broker leaves time to try the others. */
 const ATTEMPT_TIMEOUT_MS = 3_000;
+/** After this many NOT_COORDINATOR answers, each lookup begins with another broker. The usual one may be cut off from the coordinator. */
+const TRUSTED_LOOKUPS = 5;
 
 /** Asks one broker for the coordinator. */
 type Lookup = (
@@ -37,12 +39,17 @@ class Coordinator {
     this.#address = error?.leader?.address || undefined;
   }
 
-  /** Returns the coordinator's address, asking each broker at most once. Throws the last broker's FlotillaError, which may be retriable. */
-  async find(signal: AbortSignal): Promise<string> {
+  /**
+   * Returns the coordinator's address, asking each broker at most once. The first `skipped` brokers are asked last. Throws the last
+   * broker's FlotillaError, which may be retriable.
+   */
+  async find(signal: AbortSignal, skipped = 0): Promise<string> {
     if (this.#address !== undefined) return this.#address;
     const { metadata, channels } = this.#cluster;
     const failures: FailedCall[] = [];
-    for (const address of metadata.addresses()) {
+    const addresses = metadata.addresses();
+    const first = skipped % addresses.length;
+    for (const address of [...addresses.slice(first), ...addresses.slice(0, first)]) {
       throwIfAborted(signal);
       try {
         const call = { timeoutMs: ATTEMPT_TIMEOUT_MS, signal };
@@ -81,19 +88,21 @@ class Coordinator {
     const deadline = environment.monotonicMs() + (options?.timeoutMs ?? DEFAULT_CALL_TIMEOUT_MS);
     const { signal, release } = linkSignals(options?.signal, closing);
     let mayBeDone = false;
+    let refusals = 0;
     try {
       for (let round = 1; ; round++) {
         let failure: FlotillaError;
         const left = deadline - environment.monotonicMs();
         try {
           const timeoutMs = Math.max(1, Math.ceil(Math.min(left, ATTEMPT_TIMEOUT_MS)));
-          const address = await this.find(signal);
+          const address = await this.find(signal, Math.max(0, refusals - TRUSTED_LOOKUPS));
           const answer = await reach.watch(address, channels.get(address).unary(method, request, { timeoutMs, signal }));
           const error = errorOf(answer, mayBeDone);
           if (error === undefined) return answer;
           failure = fromWire(error);
           if (!isRetriable(error)) throw failure;
-          if (failure.code !== 'COORDINATOR_LOAD_IN_PROGRESS') this.moved(error);
+          if (failure.code === 'NOT_COORDINATOR') refusals++;
+          if (failure.code !== 'COORDINATOR_LOAD_IN_PROGRESS') this.moved(refusals > TRUSTED_LOOKUPS ? undefined : error);
         } catch (error) {
           throwIfAborted(signal);
           if (!mayPass(error)) throw error;

@@ -4,6 +4,7 @@ import { FlotillaError } from '../../../src/base/errors.ts';
 import type { TopicId } from '../../../src/base/ids.ts';
 import { TRANSACTIONS_TOPIC } from '../../../src/base/internal-topics.ts';
 import type { Partitions } from '../../../src/broker/partition/partitions.ts';
+import { SEARCH_AFTER_MS } from '../../../src/broker/transactions/leader-search.ts';
 import type { TransactionPeer } from '../../../src/broker/transactions/peer.ts';
 import { TransactionRouter } from '../../../src/broker/transactions/router.ts';
 import { partitionKey } from '../../../src/coordinator/group/partition-key.ts';
@@ -17,7 +18,11 @@ const marker = { producerId: 1, epoch: 1, serial: 1, outcome: 'commit' } as cons
 const enlistment = { transactionalId: 'pay', producerId: 1, epoch: 0, partition, adds: true };
 const ledBy = (topicId: TopicId, ...leaders: number[]) => ({
   topicId,
-  partitions: leaders.map((leader, partition) => ({ partition, leader })),
+  partitions: leaders.map((leader, partition) => ({
+    partition,
+    leader,
+    replicas: (topicId === orders ? [1, 2, 3] : [leader]).map((brokerId) => ({ brokerId })),
+  })),
 });
 
 let environment: ManualEnvironment;
@@ -55,6 +60,17 @@ describe('a marker', () => {
 
   it('is not needed for a deleted topic', async () => {
     expect(await outcomeAfter(0, write(10))).toBeUndefined();
+  });
+
+  it('finds a leader that the metadata does not name, and goes there at once the next time', async () => {
+    image.topics.set(orders, ledBy(orders, 1));
+    const refusing = { writeMarker: failing('NOT_LEADER_OR_FOLLOWER') };
+    peers = { 1: refusing, 2: refusing, 3: { writeMarker: async () => {} } };
+    const first = write(10);
+    expect([await outcomeAfter(SEARCH_AFTER_MS - 400, first), await outcomeAfter(3_000, first)]).toEqual(['waits', undefined]);
+    expect(await outcomeAfter(0, write(10))).toBeUndefined();
+    peers = { 1: refusing, 2: { writeMarker: async () => {} }, 3: refusing };
+    expect(await outcomeAfter(3_000, write(10))).toBeUndefined();
   });
 
   it('waits for a topic that this broker does not know yet, and is retried after any refusal', async () => {
