@@ -20,6 +20,8 @@ const SUITES: Readonly<Record<string, readonly [cipher: string, keyBytes: number
 };
 const HEADER = Buffer.of(23, 3, 3, 0, 19);
 const NONCE_BYTES = 12;
+/** The record of a session ticket that holds only a session id. OpenSSL sends two after the handshake, even if it resumes no sessions. */
+const TICKET_BYTES = 79;
 
 /**
  * Call this before the handshake. The returned function sends an alert, and does nothing in TLS 1.2. Call it once the client has sent data,
@@ -34,12 +36,14 @@ export function prepareAlert(socket: TLSSocket, plain: Socket): (description: nu
     // This one is derived when the client's last handshake message arrives.
     else if (label === 'CLIENT_TRAFFIC_SECRET_0') handshakeBytes = plain.bytesWritten;
   });
-  return (description) => {
+  const send = (description: number): void => {
     const suite = SUITES[socket.getCipher()?.standardName];
-    // The alert must be the first record with its key, because a record's number is its nonce. So it cannot follow a session ticket.
-    if (secret === undefined || suite === undefined || plain.bytesWritten !== handshakeBytes) return;
+    // A record's nonce includes the number of records before it. If that is unknown, no alert is better than a nonce that is used twice.
+    const sequence = (plain.bytesWritten - (handshakeBytes ?? Number.NaN)) / TICKET_BYTES;
+    if (secret === undefined || suite === undefined || !Number.isInteger(sequence)) return;
     const [name, keyBytes, hash] = suite;
     const nonce = expand(hash, secret, 'iv', NONCE_BYTES);
+    nonce.writeUint32BE((nonce.readUint32BE(NONCE_BYTES - 4) ^ sequence) >>> 0, NONCE_BYTES - 4);
     const cipher = createCipheriv(name as CipherGCMTypes, expand(hash, secret, 'key', keyBytes), nonce).setAAD(HEADER);
     const record = Buffer.concat([HEADER, cipher.update(Buffer.of(2, description, 21)), cipher.final(), cipher.getAuthTag()]);
     try {
@@ -48,6 +52,8 @@ export function prepareAlert(socket: TLSSocket, plain: Socket): (description: nu
       // The client has left, or sockets have no file descriptors, as on Windows. The connection is closed in any case.
     }
   };
+  // If the client's data came together with its handshake, Node writes the tickets only after it has delivered that data.
+  return (description) => void setImmediate(send, description);
 }
 
 /** HKDF-Expand-Label with an empty context, for at most one block of output. */

@@ -123,6 +123,14 @@ describe('a listener with TLS', () => {
     },
   );
 
+  test('sends the alert also to a client whose first data comes apart from its handshake', async () => {
+    const { port, refusals } = await serve({ clientAuth: 'required' });
+    const socket = connect({ host: '127.0.0.1', port, ca, ...expired });
+    await vi.waitUntil(() => refusals().length > 0, 20_000);
+    socket.write('?');
+    await expect(answerOf(socket)).rejects.toThrow('alert certificate expired');
+  });
+
   test('refuses plain text, tells an HTTP client to use https, and logs one line', async () => {
     const { port, taken, refusals } = await serve();
     expect(await new Caller(port, GET).closed).toMatch(/^HTTP\/1.1 400 .*Use https:/s);
