@@ -1,5 +1,6 @@
 /** Checks that production brokers apply settings while they run. There is one test for each group of settings. */
 import { describe, expect, it } from 'vitest';
+import { batch } from './batches.ts';
 import { SimWorld } from './sim-world.ts';
 
 const KIB = 1024;
@@ -195,11 +196,10 @@ describe('changes to broker settings at run time', () => {
     await using world = await SimWorld.start();
     const topic = await world.createTopic('orders');
     const stream = world.produceStream(await world.leaderOf(topic));
-    const big = { topicId: topic.topicId, recordBatch: new Uint8Array(1100 * KIB) };
-    const [malformed] = await stream.produce(big);
-    expect(malformed?.error?.message).not.toMatch(/queued\.max/);
+    const big = () => ({ topicId: topic.topicId, recordBatch: batch(1, { value: 'x'.repeat(600 * KIB) }) });
+    expect((await stream.produce(big(), big())).map(({ error }) => error)).toEqual([undefined, undefined]);
     await set(world, undefined, { 'queued.max.request.bytes': '1MiB' });
-    const [tooMuch] = await stream.produce(big);
+    const tooMuch = (await stream.produce(big(), big())).find(({ error }) => error !== undefined);
     expect(tooMuch?.error?.message).toMatch(/queued\.max\.request\.bytes=1048576/);
   });
 

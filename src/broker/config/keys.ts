@@ -373,7 +373,7 @@ export const brokerKeys = [
     min: MIB,
     max: INT32_MAX,
     dynamic: true,
-    doc: 'Maximum bytes per connection that may wait to be committed. Further batches are rejected with THROTTLING_QUOTA_EXCEEDED.',
+    doc: 'Maximum bytes per connection that may wait to be committed, unless they are one batch. Further batches are rejected with THROTTLING_QUOTA_EXCEEDED.',
   },
   {
     key: 'broker.heartbeat.interval.ms',

@@ -46,7 +46,7 @@ describe('Kafka’s value for no limit', () => {
     expect(topic({ 'max.message.bytes': '2147483647' }).maxMessageBytes).toBe(32 * 2 ** 20);
     expect(loadConfig({ set: ['node.id=1', 'log.retention.hours=2147483647', 'group.consumer.max.size=2147483647'] })).toMatchObject({
       topicDefaults: { retentionMs: 2_147_483_647 * 3_600_000 },
-      groups: { maxMembers: 5_000 },
+      groups: { maxMembers: 20_000 },
     });
   });
 

@@ -49,6 +49,8 @@ describe('deleting records', () => {
   it('times out at the caller’s timeout', async () => {
     const cluster = { ...world(), others: { deleteRecords: () => new Promise<number>(() => {}) } as never };
     const waits = deleteRecords(cluster, { ...call, timeoutMs: 50 }, upTo(1));
+    // The guard of internal topics answers first.
+    await new Promise(setImmediate);
     cluster.environment.advance(50);
     await expect(waits).rejects.toMatchObject({
       code: 'REQUEST_TIMED_OUT',
