@@ -8,12 +8,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /**
- * The last commit at feature level 7. It is the newest that can be upgraded to this release, and downgraded to until level 8 is finalized.
+ * The last commit at feature level 8. It is the newest that can be upgraded to this release, and downgraded to until level 9 is finalized.
  * When the feature level rises, change this to the last commit before the rise. That commit must work with the current node_modules.
  */
-export const BASE = '36dbfcc393aa58f25df2f1df4a1d82c359aa9825';
+export const BASE = 'c576a3ee4129d2a20b0ae98a9ada368060d87a01';
 /** The feature level of {@link BASE}. */
-export const BASE_LEVEL = 7;
+export const BASE_LEVEL = 8;
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 

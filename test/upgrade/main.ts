@@ -17,6 +17,7 @@ import { LogWorkload } from '../jepsen-lite/workloads/log.ts';
 import { flotillaLog } from '../jepsen-lite/workloads/log-client.ts';
 import { BASE, BASE_LEVEL } from './base.ts';
 import { IDS, MixedCluster } from './cluster.ts';
+import { checkBeforeFinalizing, checkFinalized, leaveBehind } from './newest-level.ts';
 
 /** The metadata record types that releases at the base's feature level can read. */
 const OLDER_RECORDS: readonly string[] = [
@@ -46,6 +47,7 @@ const OLDER_RECORDS: readonly string[] = [
   'quorumRecovered',
   'recoverPartition',
   'clusterSeparated',
+  'brokerMachine',
 ];
 const PASS_MS = 30_000;
 /** Each group has an offset in every topic that was created since the group was. */
@@ -94,6 +96,7 @@ console.log(valid ? 'valid' : 'INVALID');
 process.exitCode = valid ? 0 : 1;
 
 async function upgrade(): Promise<void> {
+  await leaveBehind(client);
   const controller = await controllerId();
   const [first = 0, second = 0] = IDS.filter((id) => id !== controller);
 
@@ -117,7 +120,7 @@ async function upgrade(): Promise<void> {
     await cluster.roll('newer', [first, controller]);
     assert.deepEqual(await features(), { finalized: BASE_LEVEL, available: FEATURE_LEVEL });
     await operate('all-newer');
-    await machineWaits(first);
+    await checkBeforeFinalizing(client);
   });
   await phase(`feature level ${FEATURE_LEVEL} is finalized, and used`, () => finalize(first));
   if (!values.short) await phase(`a broker of the older release refuses to start at level ${FEATURE_LEVEL}`, () => noWayBack(second));
@@ -138,27 +141,11 @@ async function finalize(id: number): Promise<void> {
   assert.equal(code, 0, err);
   assert.deepEqual(await features(), { finalized: FEATURE_LEVEL, available: FEATURE_LEVEL });
   await operate('finalized');
+  await checkFinalized(client);
   await transact('gone-back');
   await checkRecords('gone-back');
   await cluster.whole();
   await nameMachine(id);
-}
-
-/** A broker with broker.machine logs what to do, and does not join until it is started without that setting. */
-async function machineWaits(id: number): Promise<void> {
-  await cluster.stop(id);
-  const broker = cluster.launch(id, 'newer', ['--set', 'broker.machine=big-1']);
-  const deadline = performance.now() + PASS_MS;
-  while (!broker.log.includes('broker.machine-too-early')) {
-    assert.ok(
-      performance.now() < deadline,
-      `a broker with broker.machine did not warn about the feature level: ${broker.log.slice(-2_000)}`,
-    );
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
-  await cluster.stop(id);
-  await cluster.start(id, 'newer');
-  await cluster.whole();
 }
 
 /** Sets broker.machine on a broker from before the upgrade, and checks that an older client can still describe the cluster. */
