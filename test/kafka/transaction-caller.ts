@@ -71,6 +71,11 @@ export class TransactionCaller {
     return errorCode;
   }
 
+  /** As librdkafka does after a batch has failed for good. */
+  skipSequence(): void {
+    this.#sequence++;
+  }
+
   async commitOffset(version: number, committedOffset = 1, member: object = {}): Promise<number | undefined> {
     const { names } = this.topic;
     const topics = [{ ...names, partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: null }] }];

@@ -96,6 +96,18 @@ describe('a producer', () => {
     expect([await caller.end(4, true), await committed(caller)]).toEqual([0, { lastStableOffset: 2, abortedFrom: [] }]);
   });
 
+  test('must be aborted if its topic is created again meanwhile, and the next one commits', async () => {
+    const caller = await open('replaced');
+    expect([await caller.addPartitions(3), await caller.produce(10)]).toEqual([[0], 0]);
+    await world.settle(world.client.admin.deleteTopic('replaced'));
+    await world.settle(world.client.admin.createTopic({ name: 'replaced', partitions: 1, replicas: 1 }));
+    expect([await caller.produce(10), await caller.produce(10)]).toEqual([code('NOT_ENOUGH_REPLICAS'), code('INVALID_TXN_STATE')]);
+    caller.skipSequence();
+    expect([await caller.end(4, false), await caller.addPartitions(3)]).toEqual([0, [0]]);
+    expect([await caller.produce(10), await caller.produce(10)]).toEqual([code('NOT_ENOUGH_REPLICAS'), 0]);
+    expect([await caller.end(4, true), await committed(caller)]).toEqual([0, { lastStableOffset: 2, abortedFrom: [] }]);
+  });
+
   test('adds all of its partitions or none', async () => {
     const caller = await open('partial');
     expect(await caller.addPartitions(3, [0, 9])).toEqual([code('OPERATION_NOT_ATTEMPTED'), code('UNKNOWN_TOPIC_OR_PARTITION')]);

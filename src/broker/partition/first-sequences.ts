@@ -47,7 +47,7 @@ export class FirstSequences {
     );
   }
 
-  /** Call this when the producer has a batch in the log. */
+  /** Call this when the producer has a batch in the log, or will not send its earliest batch again. */
   forget(producerId: number): void {
     this.#earliest.delete(producerId);
   }

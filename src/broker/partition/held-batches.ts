@@ -21,6 +21,8 @@ export interface TransactionalBatch {
    * Appends the batch, answers it as a duplicate, or throws. Without a serial it returns undefined if the batch would begin a transaction.
    */
   readonly append: (serial: number | undefined) => Promise<ProduceResult> | undefined;
+  /** Called if the coordinator refuses the batch for good. */
+  readonly refused?: () => void;
 }
 
 interface Held {
@@ -70,7 +72,9 @@ export class HeldBatches {
       // The answer applies only to this batch. A later batch may belong to the producer's next transaction.
       this.#tryAppend(held, serial);
     } catch (error) {
-      if (held.question === question) this.#fail(held, error);
+      if (held.question !== question) return;
+      if (error instanceof FlotillaError && !error.retriable) held.batch.refused?.();
+      this.#fail(held, error);
       return;
     }
     this.#goOn(header.producerId);

@@ -262,7 +262,8 @@ export class Partition implements Participant {
       this.state.onClosed = (error) => this.#held?.rejectAll(error);
     }
     const append = (serial: number | undefined) => this.#appendToTransaction(batch, header, options, serial);
-    return this.#held.take({ header, deadlineMs: options.deadlineMs, enlist, append });
+    const refused = () => this.#producers.forgetFirstSequence(header.producerId);
+    return this.#held.take({ header, deadlineMs: options.deadlineMs, enlist, append, refused });
   }
 
   /** `serial` is the coordinator's answer, if it was asked about this batch. Returns undefined if the coordinator must be asked. */

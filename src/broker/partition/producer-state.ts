@@ -136,6 +136,11 @@ export class ProducerState {
     throw outOfOrder(producerId, epoch, firstSequence, expected);
   }
 
+  /** Call this if an unknown producer's batch has failed for good. librdkafka skips its sequence, so nobody must wait for it. */
+  forgetFirstSequence(producerId: number): void {
+    this.#firstSequences?.forget(producerId);
+  }
+
   #firstOfUnknown(producerId: number, epoch: number, sequence: number, term: number | undefined): number {
     if (this.size >= this.#maxProducers) throw tooManyProducers(this.#maxProducers);
     if (term === undefined) return 0;
