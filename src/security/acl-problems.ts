@@ -39,6 +39,9 @@ function resourceProblem({ resourceType, resourceName, patternType, operation }:
   if (operation !== 'all' && !operationsOfType[resourceType].includes(operation)) return `A ${resourceType} has no operation ${operation}.`;
   if (resourceName === '*' && patternType === 'literal') return undefined;
   if (resourceName.endsWith('*')) return 'A * is part of the name here. For a prefix, use the pattern type prefixed without it.';
+  // The subjects of schemas use the rights of topics, and their names have more characters than topics' names.
+  if (resourceType === 'topic' && /[*,+?|^\\()[\]{}]|\$$/.test(resourceName))
+    return 'No topic has such a name. A rule takes no pattern or list, but only one name or one prefix.';
   const isUser = resourceName.startsWith('User:') || (patternType === 'prefixed' && 'User:'.startsWith(resourceName));
   return resourceType === 'user' && !isUser ? `The resource of a user is named User:${resourceName}.` : undefined;
 }

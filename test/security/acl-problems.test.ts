@@ -18,6 +18,9 @@ test.each<[Partial<Acl>, RegExp]>([
   [{ resourceType: 'group', operation: 'write' }, /no operation write/],
   [{ resourceName: 'orders-*' }, /prefixed/],
   [{ resourceName: '*', patternType: 'prefixed' }, /part of the name/],
+  [{ resourceName: '*-eu' }, /No topic has such a name/],
+  [{ resourceName: 'orders-.+' }, /no pattern/],
+  [{ resourceName: 'orders,refunds' }, /or list/],
   [{ resourceType: 'user', operation: 'create-tokens', resourceName: 'bob' }, /User:bob/],
 ])('%j has a problem', (change, problem) => {
   expect(problemOf({ ...usual, ...change })).toMatch(problem);

@@ -70,6 +70,13 @@ test('stored rules without effect are listed, logged and found by health, and ca
   expect(await guarded.settle(admin.acls.delete(listed.slice(0, 1)))).toEqual([dead]);
 });
 
+test("a rule in the wrong case is found for a user whose password is in the broker's file", async () => {
+  await using guarded = await GuardedCluster.open();
+  const { acls } = (await guarded.client({ sasl: BOB })).admin;
+  await guarded.settle(acls.create({ ...ORDERS, principal: 'Bob', permission: 'deny' }));
+  expect(await guarded.settle(acls.list({ principal: 'Bob' }))).toMatchObject([{ problem: expect.stringContaining('spelled bob') }]);
+});
+
 /** Ann and Ben have stored passwords, and nobody is in the brokers' files. */
 async function withStoredUsers(settings: Settings) {
   const closed = await new ClosedCluster(1, () => CLOSED).start();

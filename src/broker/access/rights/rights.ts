@@ -18,7 +18,7 @@ import { type Action, type ActionRow, actions, rowOfRight } from './actions.ts';
 import type { Audit } from './audit.ts';
 
 export interface RightsOptions {
-  readonly security: Pick<SecurityConfig, 'hasAuthorizer' | 'allowsWithoutAcl' | 'superUsers'>;
+  readonly security: Pick<SecurityConfig, 'hasAuthorizer' | 'allowsWithoutAcl' | 'superUsers' | 'listeners'>;
   readonly metadata: MetadataView;
   readonly environment: Pick<Scheduler, 'soon'>;
   readonly audit: Pick<Audit, 'access'>;
@@ -110,7 +110,9 @@ export class Rights {
   problems(): ReadonlyMap<string, AclProblem> {
     const { acls, users } = this.#options.metadata.image.security;
     if (this.#examined?.acls === acls && this.#examined.users === users) return this.#examined.problems;
-    const problemOf = aclProblemFinder(users.keys(), this.#options.security.superUsers);
+    const { listeners, superUsers } = this.#options.security;
+    const configured = [...listeners.values()].flatMap(({ sasl }) => [...(sasl?.plainUsers.keys() ?? [])]);
+    const problemOf = aclProblemFinder([...users.keys(), ...configured], superUsers);
     const problems = new Map<string, AclProblem>();
     for (const [key, acl] of acls) {
       const problem = problemOf(acl);
