@@ -42,6 +42,8 @@ export class SpecReplica {
   promises = new Promises();
   /** Non-zero if the replica cannot prove its past votes and acknowledgements. The number identifies the process lifetime. */
   probation = 0;
+  /** The highest term before any probation. A newer copy of the disk may return after an older one has run. */
+  #highestTerm = 0;
   /** A leader's knowledge of members on probation. */
   probations = new Map<number, Probation>();
   /** Responses to the current campaign. */
@@ -114,7 +116,8 @@ export class SpecReplica {
   /** The disk's contents are or may be lost, so the replica may restart with any older state. */
   #beginProbation(after: Observed): void {
     this.#take('BeginProbation');
-    must(after.term <= this.term, 'came back with a term that it never had');
+    this.#highestTerm = Math.max(this.#highestTerm, this.term);
+    must(after.term <= this.#highestTerm, 'came back with a term that it never had');
     this.promises = new Promises();
     this.disk.lose();
   }

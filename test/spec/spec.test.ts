@@ -46,6 +46,14 @@ describe('the specification', () => {
     expect(lines).toBeGreaterThan(1000);
   });
 
+  test('a replica on probation may start with any term that an earlier process had, and with no higher one', () => {
+    const [first] = traceOf('paper-5.2-election-and-log-replication.txt') as [TraceEvent];
+    const starts = (...terms: number[]) =>
+      terms.map((term, probation) => ({ ...first, what: { ...first.what, probation }, after: { ...first.after, term } }));
+    expect(checked(starts(6, 5, 6)).events).toBe(3);
+    expect(() => checked(starts(6, 5, 7))).toThrow('a term that it never had');
+  });
+
   describe('does not allow', () => {
     const honest = traceOf('paper-5.2-election-and-log-replication.txt');
     const firstOf = (type: TraceEvent['what']['type'], is: (event: TraceEvent) => boolean = () => true) =>
