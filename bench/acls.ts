@@ -32,7 +32,7 @@ export function noteAcls(figures: Figures, count: number): void {
   for (const [name, spread] of Object.entries(spreads)) {
     const all = Array.from({ length: count }, (_, n) => spread(n));
     const metadata = new MetadataStore();
-    const security = { hasAuthorizer: true, allowsWithoutAcl: false, superUsers: new Set<string>() };
+    const security = { hasAuthorizer: true, allowsWithoutAcl: false, superUsers: new Set<string>(), listeners: new Map() };
     const rights = new Rights({ security, metadata, environment: nodeEnvironment, audit: { access() {} } });
     metadata.publish(applyRecords(metadata.image, 1, [{ type: 'featureLevel', level: SECURITY_LEVEL }]));
     const addMs = timed(() => {

@@ -109,7 +109,7 @@ describe('a record', () => {
     await world.settle(producer.close());
   });
 
-  it.each([Number.NaN, 1.5, -1, 2 ** 60, Number.POSITIVE_INFINITY])('cannot have the timestamp %s', async (timestamp) => {
+  it.each([Number.NaN, 1.5, -2, 2 ** 60, Number.POSITIVE_INFINITY])('cannot have the timestamp %s', async (timestamp) => {
     const producer = world.client.producer();
     await world.refused(producer.send('orders', { value: 'x', timestamp }), 'INVALID_TIMESTAMP', /timestamp/);
     expect(producer.bufferedBytes).toBe(0);

@@ -24,7 +24,9 @@ export async function checkBeforeFinalizing(client: Client): Promise<void> {
   assert.notEqual(await sendUnreadable(client), 0);
   await assert.rejects(client.admin.alterTopicConfigs(TOPIC, LARGE), /needs feature level 9/);
   await using consumer = client.consumer({ topics: [TOPIC], from: 'beginning', until: 'end', skipUnreadable: true });
-  assert.deepEqual(await Array.fromAsync(consumer, ({ offset }) => offset), [3]);
+  const offsets: number[] = [];
+  for await (const { offset } of consumer) offsets.push(offset);
+  assert.deepEqual(offsets, [3]);
 }
 
 export async function checkFinalized(client: Client): Promise<void> {

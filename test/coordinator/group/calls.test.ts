@@ -581,7 +581,9 @@ describe('offsets', () => {
 });
 
 test('offsets that were committed below feature level 9 can be read as soon as the level is raised', async () => {
-  const world = await World.start();
+  const world = new World();
+  world.topics = new Topics(KAFKA_PARITY_LEVEL - 1);
+  await world.takeOver();
   await world.commit([partitionKey(world.topics.create(1, 1), 0)]);
   expect(world.coordinator.records.endOffset).toBe(0);
   world.topics.raise(KAFKA_PARITY_LEVEL);

@@ -1,7 +1,7 @@
 import type { TopicId } from '../../../src/base/ids.ts';
 import type { MemberDetails, Subscription } from '../../../src/coordinator/group/image.ts';
 import { metadataMachine } from '../../../src/metadata/machine.ts';
-import type { MetadataRecord } from '../../../src/metadata/records.ts';
+import { KAFKA_PARITY_LEVEL, type MetadataRecord } from '../../../src/metadata/records.ts';
 import { MetadataStore } from '../../../src/metadata/view.ts';
 import { formed, topicRecord } from '../../metadata/arbitrary.ts';
 
@@ -9,8 +9,8 @@ import { formed, topicRecord } from '../../metadata/arbitrary.ts';
 export class Topics {
   readonly store = new MetadataStore();
 
-  constructor() {
-    this.#apply(...formed);
+  constructor(level = KAFKA_PARITY_LEVEL) {
+    this.#apply(...formed.map((record) => (record.type === 'featureLevel' ? { ...record, level } : record)));
   }
 
   /** Creates `topic-N` with the given number of partitions. */

@@ -49,7 +49,7 @@ class Replica {
 }
 
 test('a reader that follows the end knows exactly the committed offsets, whenever the level is raised', () => {
-  const before = topicsOfHistories.store.image;
+  const before = { ...topicsOfHistories.store.image, featureLevel: KAFKA_PARITY_LEVEL - 1 };
   const property = fc.property(history, fc.nat(10), fc.integer({ min: 1, max: 4 }), (entries, raisedAt, readsEvery) => {
     const leader = new Replica();
     const seen = new Map<string, unknown>();
