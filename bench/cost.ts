@@ -3,7 +3,8 @@
  * other checkout needs its node_modules. Both clusters use this checkout's client.
  *
  * A machine's speed changes from second to second, and V8's optimized code varies by a few percent between processes. Each pair therefore
- * uses two fresh clusters, which take short turns. Put TMPDIR in memory to leave the disk out of the measurement.
+ * uses two fresh clusters, which take short turns. The cluster that starts first costs up to a tenth more, so the checkouts take turns at
+ * that too: use an even number of pairs. Put TMPDIR in memory to leave the disk out of the measurement.
  *
  *   --pairs N        number of pairs (default 10)
  *   --megabytes N    MB produced per turn (default 32)
@@ -119,11 +120,13 @@ class Measured implements AsyncDisposable {
 const figures = new Figures(values.json);
 const pairs: { readonly own: Measured; readonly other: Measured }[] = [];
 for (let pair = 1; pair <= Number(values.pairs); pair++) {
-  await using own = await Measured.start();
-  await using other = await Measured.start(values.beside);
+  const isOwnFirst = pair % 2 === 1;
+  await using first = await Measured.start(isOwnFirst ? undefined : values.beside);
+  await using second = await Measured.start(isOwnFirst ? values.beside : undefined);
+  const [own, other] = isOwnFirst ? [first, second] : [second, first];
   for (let turn = 0; turn < TURNS; turn++) {
     // Alternate the order, because the first cluster affects the state of the machine for the second.
-    const order = turn % 2 === 0 ? [own, other] : [other, own];
+    const order = turn % 2 === 0 ? [first, second] : [second, first];
     for (const each of order) await each.produce();
     for (const each of order) await each.sendSingles();
   }
@@ -134,13 +137,13 @@ for (let pair = 1; pair <= Number(values.pairs); pair++) {
 }
 figures.note("brokers' CPU seconds per GB", median(pairs.map(({ own }) => own.perGB)));
 figures.note("brokers' CPU milliseconds per single record", 1000 * median(pairs.map(({ own }) => own.perRecord)));
-figures.note('per GB, beside the other (median of pairs)', median(pairs.map(({ own, other }) => own.perGB / other.perGB)));
-figures.note(
-  'per single record, beside the other (median of pairs)',
-  median(pairs.map(({ own, other }) => own.perRecord / other.perRecord)),
-);
-figures.note(
-  'produce rate, beside the other (median of pairs)',
-  median(pairs.map(({ own, other }) => own.megabytesPerSecond / other.megabytesPerSecond)),
-);
+/** The geometric mean of the pairs' ratios, in which the effect of starting first cancels out. */
+const ratio = (of: (cluster: Measured) => number) =>
+  Math.exp(sum(pairs.map(({ own, other }) => Math.log(of(own) / of(other)))) / pairs.length);
+const compared: Record<string, (cluster: Measured) => number> = {
+  'per GB': ({ perGB }) => perGB,
+  'per single record': ({ perRecord }) => perRecord,
+  'produce rate': ({ megabytesPerSecond }) => megabytesPerSecond,
+};
+for (const [name, of] of Object.entries(compared)) figures.note(`${name}, beside the other (geometric mean of pairs)`, ratio(of));
 figures.end();
