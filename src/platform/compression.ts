@@ -2,12 +2,12 @@ import * as zlib from 'node:zlib';
 import { FlotillaError } from '../base/errors.ts';
 import { type BackgroundCompression, tooLarge } from '../record/compression.ts';
 import type { Compression } from '../record/types.ts';
-import { firstZstdFrameSize, zstdInJavaScript } from '../record/zstd/frames.ts';
+import { firstZstdFrameSize, statedZstdSize, zstdInJavaScript } from '../record/zstd/frames.ts';
 
 export const gzipCompression: Compression = {
   name: 'gzip',
   compress: (bytes) => zlib.gzipSync(bytes),
-  decompress: (bytes, maxBytes) => bounded(maxBytes, () => zlib.gunzipSync(bytes, { maxOutputLength: maxBytes })),
+  decompress: (bytes, maxBytes) => bounded(maxBytes, () => zlib.gunzipSync(bytes, outputOptions(statedGzipSize(bytes), maxBytes))),
 };
 
 /** Undefined if Node has no zstd (before 22.15). */
@@ -19,7 +19,7 @@ export const zstdCompression: Compression | undefined =
         // Node's decoder stops after the first frame without an error.
         decompress: (bytes, maxBytes) =>
           firstZstdFrameSize(bytes) === bytes.length
-            ? bounded(maxBytes, () => zlib.zstdDecompressSync(bytes, { maxOutputLength: maxBytes }))
+            ? bounded(maxBytes, () => zlib.zstdDecompressSync(bytes, outputOptions(statedZstdSize(bytes), maxBytes)))
             : zstdInJavaScript.decompress(bytes, maxBytes),
       }
     : undefined;
@@ -66,6 +66,20 @@ export function damaged(name: string): FlotillaError {
 
 function outputOf(start: (done: zlib.CompressCallback) => void): Promise<Uint8Array> {
   return new Promise((resolve, reject) => start((error, output) => (error ? reject(error) : resolve(output))));
+}
+
+/** A false size wastes at most this much memory. */
+const MAX_CHUNK_BYTES = 4 << 20;
+
+/** Node joins its output chunks by copying them. It needs only one if that is larger than the output. */
+function outputOptions(statedBytes: number | undefined, maxBytes: number) {
+  const chunkSize = Math.min((statedBytes ?? zlib.constants.Z_DEFAULT_CHUNK) + 1, maxBytes, MAX_CHUNK_BYTES);
+  return { maxOutputLength: maxBytes, chunkSize: Math.max(chunkSize, zlib.constants.Z_DEFAULT_CHUNK) };
+}
+
+/** A gzip member ends with its decompressed size. */
+function statedGzipSize(bytes: Uint8Array): number | undefined {
+  return bytes.length < 4 ? undefined : new DataView(bytes.buffer, bytes.byteOffset).getUint32(bytes.length - 4, true);
 }
 
 function bounded(maxBytes: number, decompress: () => Uint8Array): Uint8Array {

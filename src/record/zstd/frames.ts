@@ -50,6 +50,11 @@ export function firstZstdFrameSize(bytes: Uint8Array): number | undefined {
   return bytes.length - input.rest.length;
 }
 
+/** Returns the decompressed size that the frame at the start of the bytes states, if it states one. */
+export function statedZstdSize(bytes: Uint8Array): number | undefined {
+  return readFrameHeader(new ByteReader(bytes.subarray(4))).size;
+}
+
 function readFrame(input: ByteReader, output: Output): void {
   const { size, checksumBytes } = readFrameHeader(input);
   output.beginFrame();
