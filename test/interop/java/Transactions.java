@@ -73,6 +73,9 @@ public class Transactions {
       } catch (ExecutionException error) {
         check("the error of a record after the timeout", InvalidProducerEpochException.class, error.getCause().getClass());
       }
+      // Java's sender fails the record first, and only then notes that it needs a new epoch. An abort in between keeps the old one. The
+      // same thread fetches metadata, so this call returns after both.
+      producer.partitionsFor(topic("barrier"));
       producer.abortTransaction();
       producer.beginTransaction();
       producer.send(new ProducerRecord<>(topic, "in time"));
