@@ -40,6 +40,8 @@ export interface SerdeFormat {
   readonly own: OwnSchema;
   /** The `format` in which writers' schemas are fetched. Default: their text. */
   readonly fetchedAs?: string;
+  /** Set if the encoding depends on how the registry stores the schema. Gets it in the format `fetchedAs`, and throws if it does not fit. */
+  readonly checkRegistered?: ((schema: string) => void) | undefined;
   /** Encodes a value, without the frame that holds the schema id. */
   encode(value: unknown): Uint8Array;
   /** @throws IncompatibleSchemaError. Any other error is reported as INVALID_SCHEMA. */
@@ -98,7 +100,13 @@ export function registrySerde<Output, Input>(format: SerdeFormat, options: Schem
       encode(value) {
         return frame(0, format.encode(value));
       },
-      identify: async (place) => (await registered(new SchemaAdmin(place.cluster), format, subjectAt(place), options)).id,
+      async identify(place) {
+        const subject = subjectAt(place);
+        const schemas = new SchemaAdmin(place.cluster);
+        const { id } = await registered(schemas, format, subject, options);
+        format.checkRegistered?.((await schemas.byId(id, { format: format.fetchedAs, subject })).schema);
+        return id;
+      },
       async reader(place, writer) {
         const subject = subjectAt(place);
         const schemas = new SchemaAdmin(place.cluster);

@@ -5,7 +5,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/shown.ts';
 import type { SchemaCodec } from '../types.ts';
 import { decodeJson, encodeJson } from './json.ts';
-import { indexesOf, readIndexes, writeIndexes } from './message-indexes.ts';
+import { indexesOf, nestedAt, readIndexes, writeIndexes } from './message-indexes.ts';
 import { checkWire } from './wire-check.ts';
 
 interface Body {
@@ -75,9 +75,8 @@ export class ProtobufCodec implements SchemaCodec {
     return { message, bytes: body.subarray(read.length) };
   }
 
-  /** Confluent's JavaScript client does not count map entries, so an index that points at one is interpreted that client's way. */
   #nested(parent: DescMessage, index: number): DescMessage | undefined {
-    const proto = parent.proto.nestedType[index];
-    return proto && (this.#registry.getMessage(`${parent.typeName}.${proto.name}`) ?? parent.nestedMessages[index]);
+    const proto = nestedAt(parent.proto, index);
+    return proto && this.#registry.getMessage(`${parent.typeName}.${proto.name}`);
   }
 }

@@ -5,6 +5,7 @@
  * count. `[0]`, the first message, is written as the single byte 0.
  */
 import type { DescMessage } from '@bufbuild/protobuf';
+import type { DescriptorProto } from '@bufbuild/protobuf/wkt';
 import { MAX_DEPTH } from '../types.ts';
 
 export interface MessageIndexes {
@@ -15,10 +16,21 @@ export interface MessageIndexes {
 
 const MAX_VARINT_BYTES = 5;
 
-/** Returns positions in the descriptor. The entry type of a map field counts too, as in Confluent's Java and Python clients. */
-export function indexesOf(message: DescMessage): number[] {
+/**
+ * Returns positions in the descriptor. The entry type of a map field counts too, as in Confluent's Java and Python clients. A normalized
+ * schema has those types last, so they do not count for it.
+ */
+export function indexesOf(message: DescMessage, isNormalized = false): number[] {
   const { parent, file } = message;
-  return parent === undefined ? [file.messages.indexOf(message)] : [...indexesOf(parent), parent.proto.nestedType.indexOf(message.proto)];
+  if (parent === undefined) return [file.messages.indexOf(message)];
+  const index = isNormalized ? parent.nestedMessages.indexOf(message) : parent.proto.nestedType.indexOf(message.proto);
+  return [...indexesOf(parent, isNormalized), index];
+}
+
+/** Confluent's JavaScript client does not count map entries, so an index that points at one is interpreted that client's way. */
+export function nestedAt({ nestedType }: DescriptorProto, index: number): DescriptorProto | undefined {
+  const nested = nestedType[index];
+  return nested?.options?.mapEntry ? nestedType.filter(({ options }) => !options?.mapEntry)[index] : nested;
 }
 
 export function writeIndexes(indexes: readonly number[]): Uint8Array {

@@ -1,5 +1,5 @@
 /** Tests the registry's serdes on a simulated cluster. test/interop/schemas tests them with other clients. */
-import { toBinary } from '@bufbuild/protobuf';
+import { create, createFileRegistry, toBinary } from '@bufbuild/protobuf';
 import { base64Encode } from '@bufbuild/protobuf/wire';
 import { FileDescriptorProtoSchema, FieldDescriptorProto_Type as Type } from '@bufbuild/protobuf/wkt';
 import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from 'vitest';
@@ -192,6 +192,42 @@ describe('protobuf', () => {
     ]);
     const [changed] = await values(name, protobuf(message('Order', { Order: { id: Type.STRING, total: Type.SINT32 } })));
     expect(changed).toMatchObject({ cause: { differences: [{ path: 'shop.Order.total' }] } });
+  });
+});
+
+describe('a Protobuf message that is nested behind a map', () => {
+  const text = (name: string, number: number) => ({ name, number, type: Type.STRING, label: 1, jsonName: name });
+  const nestedType = [
+    { name: 'TagsEntry', field: [text('key', 1), text('value', 2)], options: { mapEntry: true } },
+    { name: 'Sent', field: [text('to', 1)] },
+    { name: 'Returned', field: [text('why', 1)] },
+  ];
+  const field = [{ name: 'tags', number: 1, type: Type.MESSAGE, label: 3, typeName: '.Parcel.TagsEntry', jsonName: 'tags' }];
+  const file = create(FileDescriptorProtoSchema, {
+    ...{ name: 'parcel.proto', syntax: 'proto3' },
+    messageType: [{ name: 'Parcel', field, nestedType }],
+  });
+  const types = createFileRegistry(file, () => undefined);
+  const serde = (name: string, normalize = false) => protobuf(types.getMessage(`Parcel.${name}`)!, { normalize });
+
+  test.each([false, true])('is read as itself and as no other, with normalize %s', async (normalize) => {
+    const name = await newTopic();
+    await send(name, serde('Sent', normalize), { to: 'a' } as never);
+    await send(name, serde('Returned', normalize), { why: 'b' } as never);
+    const other = { cause: { differences: [{ kind: 'MESSAGE_MISMATCH' }] } };
+    expect(await values(name, serde('Sent'))).toMatchObject([{ to: 'a' }, other]);
+    expect(await values(name, serde('Returned'))).toMatchObject([other, { why: 'b' }]);
+  });
+
+  test.each(['Sent', 'Returned'])('is not written with normalize if the subject has the schema as it was declared: %s', async (type) => {
+    const name = await newTopic();
+    const schema = base64Encode(toBinary(FileDescriptorProtoSchema, file));
+    await client.admin.schemas.register(`${name}-value`, { type: 'PROTOBUF', schema });
+    const strict = protobuf(types.getMessage(`Parcel.${type}`)!, { normalize: true, autoRegister: false });
+    await expect(send(name, strict, {} as never)).rejects.toMatchObject({
+      code: 'INVALID_SCHEMA',
+      message: expect.stringContaining('normalize'),
+    });
   });
 });
 
