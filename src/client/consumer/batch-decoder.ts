@@ -23,7 +23,7 @@ export class UnreadableBatchError extends FlotillaError {
   /** The offset after the batch's last record. */
   readonly nextOffset: number;
 
-  constructor({ topic, partition }: TopicPartition, header: BatchHeader, cause: FlotillaError) {
+  constructor({ topic, partition }: { readonly topic: string; readonly partition: number }, header: BatchHeader, cause: FlotillaError) {
     const nextOffset = header.baseOffset + header.lastOffsetDelta + 1;
     const what = `The batch at offsets ${header.baseOffset} to ${nextOffset - 1} of ${topic}-${partition} cannot be read.`;
     super(cause.code, `${what} ${cause.message} Continue at offset ${nextOffset}, or read with skipUnreadable (--skip-unreadable).`, {

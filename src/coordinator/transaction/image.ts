@@ -19,7 +19,8 @@ const textEncoder = new TextEncoder();
 type ById = PersistentMap<string, Transaction>;
 
 export class TransactionsImage {
-  static readonly empty = new TransactionsImage(SortedRecords.empty(recordLayout), PersistentMap.empty(), PersistentMap.empty(), 0);
+  // In the compiled package, the class's name is an alias that is set only after this line has run.
+  static readonly empty: TransactionsImage = new this(SortedRecords.empty(recordLayout), PersistentMap.empty(), PersistentMap.empty(), 0);
   /** The status of an id that is also an object may be outdated. */
   readonly #encoded: SortedRecords;
   /** The idle ids that have changed since they were encoded. */
