@@ -29,7 +29,10 @@ async function produce(): Promise<void> {
 
 async function consume(): Promise<void> {
   const consumer = kafka.consumer({ groupId: group, maxWaitTimeInMs: 500 });
-  consumer.on(consumer.events.CRASH, ({ payload }) => fail(payload.error));
+  consumer.on(consumer.events.CRASH, ({ payload: { error, restart } }) => {
+    // kafkajs forgets each broker that closes a connection. If all did so at once, it restarts, and only then learns the reason.
+    if (!restart || error.name !== 'KafkaJSNoBrokerAvailableError') fail(error);
+  });
   await consumer.connect();
   await consumer.subscribe({ topic, fromBeginning: true });
   await consumer.run({ eachMessage: async ({ message }) => application.got(String(message.value)) });
