@@ -40,7 +40,7 @@ export interface SerdeFormat {
   readonly own: OwnSchema;
   /** The `format` in which writers' schemas are fetched. Default: their text. */
   readonly fetchedAs?: string;
-  /** Set if the encoding depends on how the registry stores the schema. Gets it in the format `fetchedAs`, and throws if it does not fit. */
+  /** Set if the encoding depends on how the registry stores the schema. Gets it as `fetchedAs`, and throws if it does not fit. */
   readonly checkRegistered?: ((schema: string) => void) | undefined;
   /** Encodes a value, without the frame that holds the schema id. */
   encode(value: unknown): Uint8Array;
