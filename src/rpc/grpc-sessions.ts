@@ -78,7 +78,8 @@ export class GrpcSessions {
     const { requests } = this.#options;
     const served = session && this.#served.get(session);
     if (session === undefined || served === undefined) return false;
-    if (requests !== undefined && !isCall(headers)) {
+    // gRPC answers 415 if one of its methods is called with another content type.
+    if (requests !== undefined && !isCall(headers) && !headers[':path']?.startsWith('/flotilla.v1.')) {
       requests(stream, headers, served);
       return true;
     }
