@@ -144,15 +144,30 @@ describe('a read_committed reader', () => {
   });
 });
 
-test('process writes each input once, in the order of its key', () => {
-  const once = new ExactlyOnce(setUp().findings);
-  const record = (id: string, offset = 0) => ({ id, offset, key: 'key', span: undefined });
-  for (const [offset, id] of ['a', 'b', 'c'].entries()) once.input(record(id, offset));
-  once.output(record(outputOf('b')));
-  expect(once.missing).toEqual(['a', 'c']);
-  expect(() => once.output(record(outputOf('b')))).toThrow('twice');
-  expect(() => once.output(record(outputOf('x')))).toThrow('without a committed input');
-  expect(() => once.output(record(outputOf('a')))).toThrow('after a later input');
+describe('process', () => {
+  const record = (id: string, offset: number) => ({ id, offset, key: 'key', span: undefined });
+  /** The inputs are a, b and c, and the output of b is at offset 5. */
+  const processed = () => {
+    const once = new ExactlyOnce(setUp().findings);
+    for (const [offset, id] of ['a', 'b', 'c'].entries()) once.input(record(id, offset));
+    once.output(record(outputOf('b'), 5));
+    return once;
+  };
+
+  test('writes each input once, in the order of its key', () => {
+    const once = processed();
+    expect(once.missing).toEqual(['a', 'c']);
+    expect(() => once.output(record(outputOf('b'), 6))).toThrow('twice');
+    expect(() => once.output(record(outputOf('x'), 6))).toThrow('without a committed input');
+    expect(() => once.output(record(outputOf('a'), 6))).toThrow('after a later input');
+    expect(() => once.output(record(outputOf('c'), 4))).toThrow('before an earlier input');
+  });
+
+  test('keeps the order if an earlier output is committed by a later marker', () => {
+    const once = processed();
+    once.output(record(outputOf('a'), 4));
+    expect(once.missing).toEqual(['c']);
+  });
 });
 
 test('replicas at rest agree with the log and with each other', () => {
