@@ -32,7 +32,9 @@ test('three machines with two processes each keep all records and stay writable 
   await world.cluster.time.run(6_000);
   expect(await machinesOf(world, 'orders')).toEqual(Array(6).fill('abc'));
   expect(await world.settle(admin.listReassignments())).toEqual([]);
-  await world.refused(admin.createTopic({ name: 'more', replicas: 3 }), 'INVALID_REPLICATION_FACTOR', /there are 2 live machines/);
+  await world.refused(admin.createTopic({ name: 'more', replicas: 4 }), 'INVALID_REPLICATION_FACTOR', /there are 2 live machines/);
+  await world.settle(admin.createTopic({ name: 'more', replicas: 3 }));
+  expect(await machinesOf(world, 'more')).toEqual(['abc']);
   await world.refused(admin.changeMachineState('B', 'draining'), 'INELIGIBLE_REPLICA', /Without machine b, /);
   await world.settle(admin.groups.resetOffsets('readers', [{ topic: 'orders', partition: 0, offset: 0 }]));
   expect(await machinesOf(world, OFFSETS_TOPIC)).toEqual(['bc', 'bc']);

@@ -48,10 +48,11 @@ describe('a broker that advertises the wrong port', () => {
     const ended = await Promise.all(commands.map((argv) => flotilla(argv, 'a record')));
     for (const [at, { code, out, err }] of ended.entries()) {
       expect({ argv: commands[at], code, out }).toEqual({ argv: commands[at], code: 1, out: '' });
-      expect(err).toContain(`${saying}. Set advertised.listeners on that broker`);
-      expect(err.split('\n')).toHaveLength(2);
+      // On a slow machine, a command says that it is still waiting before it gives up.
+      const lines = err.split('\n').filter((line) => !line.includes('Still retrying after'));
+      expect(lines).toEqual([expect.stringContaining(`${saying}. Set advertised.listeners on that broker`), '']);
     }
-    expect(ended[0]?.err).toMatch(/^flotilla: Line 1: orders-[01]: not appended\. Broker 1 advertises/);
+    expect(ended[0]?.err).toMatch(/^flotilla: Line 1: orders-[01]: not appended\. Broker 1 advertises/m);
   });
 
   it('is reported by `cluster health` and `cluster describe`', async () => {
