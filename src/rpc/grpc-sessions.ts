@@ -78,8 +78,7 @@ export class GrpcSessions {
     const { requests } = this.#options;
     const served = session && this.#served.get(session);
     if (session === undefined || served === undefined) return false;
-    // gRPC answers 415 if one of its methods is called with another content type.
-    if (requests !== undefined && !isCall(headers) && !headers[':path']?.startsWith('/flotilla.v1.')) {
+    if (requests !== undefined && !isForGrpc(headers)) {
       requests(stream, headers, served);
       return true;
     }
@@ -87,6 +86,11 @@ export class GrpcSessions {
     served.hasCalls = true;
     return false;
   }
+}
+
+/** gRPC also gets a request for one of its methods that has another content type, and answers 415 as its specification asks. */
+function isForGrpc(headers: IncomingHttpHeaders): boolean {
+  return isCall(headers) || headers[':path']?.startsWith('/flotilla.v1.') === true;
 }
 
 export function isCall(headers: IncomingHttpHeaders): boolean {

@@ -73,7 +73,7 @@ export function controllerFor({ local, controller }: ControllerContext, { forwar
 }
 
 /** How long a call waits for metadata that its caller has already seen. After that, the caller should ask another broker. */
-const METADATA_PATIENCE_MS = 2_000;
+const METADATA_TIMEOUT_MS = 2_000;
 
 /**
  * Resolves once this broker has the metadata up to an index that the caller got from another broker. Errors: REQUEST_TIMED_OUT, ABORTED.
@@ -82,7 +82,7 @@ export async function awaitMetadata(broker: BrokerContext, index: number, signal
   const { metadata } = broker;
   const isAhead = index > metadata.image.index;
   if (!isAhead) return;
-  await inTime(broker, { signal, timeoutMs: METADATA_PATIENCE_MS }, `waiting for metadata of index ${index}`, (allowance) =>
+  await inTime(broker, { signal, timeoutMs: METADATA_TIMEOUT_MS }, `waiting for metadata of index ${index}`, (allowance) =>
     metadata.reached(index, allowance.signal),
   );
 }
