@@ -4,6 +4,7 @@ import { quoted } from '../base/shown.ts';
 import type { SecurityImage } from '../metadata/security.ts';
 import { applySecurityRecord } from '../metadata/security-apply.ts';
 import type { SecurityRecord } from '../metadata/security-records.ts';
+import { administratorTest } from '../security/administrators.ts';
 import { userPrincipal } from '../security/principal.ts';
 import { checkSecurityRecord } from './security-policy.ts';
 import type { ChangeSecurity } from './types.ts';
@@ -17,10 +18,10 @@ export const MAX_TOKENS_PER_REQUESTER = 1_000;
 
 const kinds = { users: 'users', acls: 'ACLs', quotas: 'entities with quotas', tokens: 'delegation tokens' } as const;
 
-/** Throws the errors of checkSecurityRecord, INVALID_REQUEST if a limit is exceeded, RESOURCE_NOT_FOUND or DELEGATION_TOKEN_NOT_FOUND. */
+/** Throws the errors of checkSecurityRecord, INVALID_REQUEST, RESOURCE_NOT_FOUND or DELEGATION_TOKEN_NOT_FOUND. */
 export function securityRecords(
   before: SecurityImage,
-  { changes, onlyAsFirstUsers, requiredUsers = [] }: ChangeSecurity,
+  { changes, onlyAsFirstUsers, requiredUsers = [], requiredAdministrator }: ChangeSecurity,
 ): SecurityRecord[] {
   if (onlyAsFirstUsers === true && before.hadUsers) return [];
   checkChangeCount(changes.length);
@@ -36,6 +37,7 @@ export function securityRecords(
     after = next;
   }
   checkTotals(before, after);
+  if (requiredAdministrator !== undefined) checkAdministrator(after, requiredAdministrator);
   return [...records, ...orphanedTokens(after, records)];
 }
 
@@ -62,6 +64,15 @@ function checkTotals(before: SecurityImage, after: SecurityImage): void {
     if (after[kind].size > Math.max(MAX_TOTALS[kind], before[kind].size))
       throw new FlotillaError('INVALID_REQUEST', `A cluster can have at most ${MAX_TOTALS[kind]} ${kinds[kind]}. Remove some first.`);
   }
+}
+
+function checkAdministrator({ acls }: SecurityImage, required: NonNullable<ChangeSecurity['requiredAdministrator']>): void {
+  const { principal, host, allowsWithoutAcl } = required;
+  if (administratorTest({ superUsers: new Set(), allowsWithoutAcl }, acls.values(), host)(principal)) return;
+  throw new FlotillaError(
+    'INVALID_REQUEST',
+    `Another change has just taken the right to alter the cluster from ${principal}, so this one could lock everybody out. Look at \`flotilla acl list\`, and try again.`,
+  );
 }
 
 /** A token logs in as its owner, so it is removed together with the owner's last credential. */

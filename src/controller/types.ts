@@ -89,6 +89,8 @@ export interface ChangeSecurity {
   readonly onlyAsFirstUsers?: boolean;
   /** Refused if one of these users does not exist, so that nobody gets a token while being removed. */
   readonly requiredUsers?: readonly string[];
+  /** Refused if afterwards the ACLs would not let this principal alter the cluster from this host. */
+  readonly requiredAdministrator?: { readonly principal: string; readonly host: string; readonly allowsWithoutAcl: boolean } | undefined;
 }
 
 /** A topic whose replicas the user places explicitly. */

@@ -135,9 +135,9 @@ export function operationToWire(operation: Operation): NonNullable<MessageInitSh
       return { case: 'placePartitions', value: { ...named(operation), present, partitions: placesToWire(partitions) } };
     }
     case 'changeSecurity': {
-      const { changes, onlyAsFirstUsers = false, requiredUsers = [] } = operation;
-      const value = { changes: encodeRecords(securityCodec, changes), onlyAsFirstUsers, requiredUsers: [...requiredUsers] };
-      return { case: 'changeSecurity', value };
+      const { changes, onlyAsFirstUsers = false, requiredUsers = [], requiredAdministrator } = operation;
+      const conditions = { onlyAsFirstUsers, requiredUsers: [...requiredUsers], requiredAdministrator };
+      return { case: 'changeSecurity', value: { changes: encodeRecords(securityCodec, changes), ...conditions } };
     }
     default:
       return unreachable(operation);
@@ -225,8 +225,8 @@ export function operationFromWire({ operation }: OperateRequest): Operation {
       };
     }
     case 'changeSecurity': {
-      const { changes, onlyAsFirstUsers, requiredUsers } = operation.value;
-      return { type: 'changeSecurity', changes: securityChangesOf(changes), onlyAsFirstUsers, requiredUsers };
+      const { changes, onlyAsFirstUsers, requiredUsers, requiredAdministrator } = operation.value;
+      return { type: 'changeSecurity', changes: securityChangesOf(changes), onlyAsFirstUsers, requiredUsers, requiredAdministrator };
     }
     case undefined:
       throw new FlotillaError(

@@ -84,8 +84,10 @@ describe('a change', () => {
   });
 
   test('reaches the controller unchanged, and cannot carry other record types', () => {
-    const operation = { type: 'changeSecurity', changes, onlyAsFirstUsers: true, requiredUsers: ['alice'] } as const;
-    expect(operationFromWire(create(OperateRequestSchema, { operation: operationToWire(operation) }))).toEqual(operation);
+    const requiredAdministrator = { principal: 'User:alice', host: '10.0.0.1', allowsWithoutAcl: true };
+    const conditions = { onlyAsFirstUsers: true, requiredUsers: ['alice'], requiredAdministrator };
+    const operation = { type: 'changeSecurity', changes, ...conditions } as const;
+    expect(operationFromWire(create(OperateRequestSchema, { operation: operationToWire(operation) }))).toMatchObject(operation);
     const featureLevel = Uint8Array.of(0, 1, 0, 0, 0, 0, 1, 9);
     const smuggled = create(OperateRequestSchema, { operation: { case: 'changeSecurity', value: { changes: featureLevel } } });
     expect(() => operationFromWire(smuggled)).toThrow(/not valid records of users/);

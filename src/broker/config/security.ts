@@ -275,3 +275,8 @@ function secretOf(value: ConfigValue): Secret | undefined {
 function fail(message: string): never {
   throw new FlotillaError('INVALID_CONFIG', message);
 }
+
+/** The names that the listeners' settings give a PLAIN password. */
+export function configuredUsers({ listeners }: Pick<SecurityConfig, 'listeners'>): string[] {
+  return [...listeners.values()].flatMap(({ sasl }) => [...(sasl?.plainUsers.keys() ?? [])]);
+}

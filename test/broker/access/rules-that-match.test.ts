@@ -1,6 +1,6 @@
 /** Tests that a rule means the same to whoever adds it, checks it and enforces it, and that the last administrator stays one. */
 import { expect, onTestFinished, test } from 'vitest';
-import { createAcls } from '../../../src/broker/operations/security/acls.ts';
+import { createAcls, deleteAcls } from '../../../src/broker/operations/security/acls.ts';
 import { alterUsers, type UserChange } from '../../../src/broker/operations/security/users.ts';
 import type { ServedOperations } from '../../../src/broker/operations/served.ts';
 import { createTopic } from '../../../src/broker/operations/topics.ts';
@@ -100,7 +100,7 @@ async function withStoredUsers(settings: Settings) {
   const remove = (by: string, name: string, mechanisms: UserChange['remove'] = 'others') =>
     alterUsers(served, callAs(`User:${by}`), { items: [{ name, set: [], remove: mechanisms }], allOrNothing: true });
   const admin = async () => (await closed.client({ sasl: { username: 'ann', password: 'secret', allowPlaintext: true } })).admin;
-  return { closed, outcome, remove, admin };
+  return { closed, served, outcome, remove, admin };
 }
 
 const AUTHORIZER = { 'authorizer.class.name': 'StandardAuthorizer' };
@@ -143,4 +143,25 @@ test.each([
   );
   expect(await outcome(Promise.all(outcomes))).toBe('done');
   expect((await Promise.all(outcomes)).sort()).toEqual([false, true]);
+});
+
+test.each([
+  ['remove their own ACL', 'allow', ['ann', 'ben']],
+  ['remove each other’s ACL', 'allow', ['ben', 'ann']],
+  ['deny themselves', 'deny', ['ann', 'ben']],
+] as const)('of two administrators who %s at once, one stays', async (_, permission, losers) => {
+  const { closed, served } = await withStoredUsers({ ...AUTHORIZER, 'allow.everyone.if.no.acl.found': 'true' });
+  const names = ['ann', 'ben'];
+  const rule = (name: string) => ({ ...aclOf('alter cluster'), principal: `User:${name}` });
+  // Without any ACL, the cluster would be open to everybody again.
+  const items = [aclOf('describe cluster'), ...names.map(rule)];
+  await closed.settle(createAcls(served, callAs('User:ann'), { items, allOrNothing: true }));
+  const changes = losers.map((loser, at) => {
+    const batch = { items: [{ ...rule(loser), permission }], allOrNothing: true };
+    return (permission === 'deny' ? createAcls : deleteAcls)(served, callAs(`User:${names[at]}`), batch);
+  });
+  expect(await closed.settle(Promise.allSettled(changes))).toMatchObject([
+    { status: 'fulfilled' },
+    { status: 'rejected', reason: { code: 'INVALID_REQUEST', message: expect.stringContaining('could lock everybody out') } },
+  ]);
 });

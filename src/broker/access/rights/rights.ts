@@ -12,7 +12,7 @@ import { type AccessDecision, type AccessQuestion, type Acl, CLUSTER_NAME, type 
 import { aclProblemFinder } from '../../../security/acl-problems.ts';
 import { Authorizer } from '../../../security/authorizer.ts';
 import { BROKER } from '../../../security/principal.ts';
-import type { SecurityConfig } from '../../config/security.ts';
+import { configuredUsers, type SecurityConfig } from '../../config/security.ts';
 import type { Caller } from '../caller.ts';
 import { type Action, type ActionRow, actions, rowOfRight } from './actions.ts';
 import type { Audit } from './audit.ts';
@@ -110,9 +110,8 @@ export class Rights {
   problems(): ReadonlyMap<string, AclProblem> {
     const { acls, users } = this.#options.metadata.image.security;
     if (this.#examined?.acls === acls && this.#examined.users === users) return this.#examined.problems;
-    const { listeners, superUsers } = this.#options.security;
-    const configured = [...listeners.values()].flatMap(({ sasl }) => [...(sasl?.plainUsers.keys() ?? [])]);
-    const problemOf = aclProblemFinder([...users.keys(), ...configured], superUsers);
+    const { security } = this.#options;
+    const problemOf = aclProblemFinder([...users.keys(), ...configuredUsers(security)], security.superUsers);
     const problems = new Map<string, AclProblem>();
     for (const [key, acl] of acls) {
       const problem = problemOf(acl);

@@ -67,8 +67,9 @@ export function changeSecurity<Result>(
     const security = await currentSecurity(context, controller, signal);
     const { result, ...change } = plan(security);
     const effective = securityRecords(security, { type: 'changeSecurity', ...change });
-    const administrator = remainingAdministrator(context.broker.config.security, call.caller, security, effective);
-    const operation = { type: 'changeSecurity', ...change, requiredUsers: [...(change.requiredUsers ?? []), ...administrator] } as const;
+    const remaining = remainingAdministrator(context.broker.config.security, call.caller, security, effective);
+    const requiredUsers = [...(change.requiredUsers ?? []), ...(remaining.requiredUsers ?? [])];
+    const operation = { type: 'changeSecurity', ...change, ...remaining, requiredUsers } as const;
     const { index } = await controller.operate(operation, { validateOnly }, signal);
     for (const record of validateOnly ? [] : effective) {
       context.broker.audit.changed(call.caller, auditNames[record.type], { ...withoutSecrets(record), type: undefined });

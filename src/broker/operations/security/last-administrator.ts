@@ -1,17 +1,17 @@
 /** Keeps the last administrator from locking everybody out. An administrator can log in and has `alter` on the cluster. */
 import { FlotillaError } from '../../../base/errors.ts';
+import type { ChangeSecurity } from '../../../controller/types.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
 import { applySecurityRecord } from '../../../metadata/security-apply.ts';
 import type { SecurityRecord } from '../../../metadata/security-records.ts';
-import { CLUSTER_NAME } from '../../../security/acl.ts';
-import { Authorizer } from '../../../security/authorizer.ts';
+import { administratorTest } from '../../../security/administrators.ts';
 import { ANONYMOUS, principalName, userPrincipal } from '../../../security/principal.ts';
 import type { Caller } from '../../access/caller.ts';
-import type { SecurityConfig } from '../../config/security.ts';
+import { configuredUsers, type SecurityConfig } from '../../config/security.ts';
 
 /**
- * Returns the stored user that the cluster then depends on, if there is one. The controller must check that it still exists, because two
- * administrators may remove each other at once.
+ * Returns what the controller must check of the administrator that remains: that it still exists, and still has its right. Two
+ * administrators may lock each other out at once, through different brokers.
  *
  * Apart from the caller, only users with a password count. Nothing shows that anybody holds a token or a certificate for another name.
  * Errors: INVALID_REQUEST.
@@ -21,18 +21,21 @@ export function remainingAdministrator(
   caller: Caller,
   before: SecurityImage,
   changes: readonly SecurityRecord[],
-): string[] {
-  if (!config.protectsLastAdministrator || !changes.some(mayLockOut)) return [];
+): Pick<ChangeSecurity, 'requiredUsers' | 'requiredAdministrator'> {
+  if (!config.protectsLastAdministrator || !changes.some(mayLockOut)) return {};
   const after = changes.reduce(applySecurityRecord, before);
-  const ofCluster = [...after.acls.values()].filter(({ resourceType }) => resourceType === 'cluster');
-  const authorizer = new Authorizer(config, ofCluster);
-  const right = { host: caller.host, operation: 'alter', resourceType: 'cluster', resourceName: CLUSTER_NAME } as const;
-  const mayAlter = (principal: string) => !config.hasAuthorizer || authorizer.decide({ ...right, principal }).allowed;
+  const { host } = caller;
+  const mayAlter = config.hasAuthorizer ? administratorTest(config, after.acls.values(), host) : () => true;
+  const keepsRight = (principal: string) =>
+    config.hasAuthorizer && !config.superUsers.has(principal)
+      ? { requiredAdministrator: { principal, host, allowsWithoutAcl: config.allowsWithoutAcl } }
+      : {};
   const [had, have] = [passwordUsers(config, before), passwordUsers(config, after)];
   const own = principalName(caller.principal);
-  if ((caller.principal === ANONYMOUS || !had.has(own)) && mayAlter(caller.principal)) return [];
+  if ((caller.principal === ANONYMOUS || !had.has(own)) && mayAlter(caller.principal)) return keepsRight(caller.principal);
   const remaining = [...(have.has(own) ? [own] : []), ...have].find((name) => mayAlter(userPrincipal(name)));
-  if (remaining !== undefined) return before.users.has(remaining) ? [remaining] : [];
+  if (remaining !== undefined)
+    return { requiredUsers: before.users.has(remaining) ? [remaining] : [], ...keepsRight(userPrincipal(remaining)) };
   throw new FlotillaError(
     'INVALID_REQUEST',
     `${caller.principal} is the last known administrator, and could not alter the cluster after this change. Make the change as another administrator. To do it on purpose, run \`flotilla config set cluster flotilla.protect.last.administrator=false\` first.`,
@@ -45,11 +48,10 @@ function mayLockOut(change: SecurityRecord): boolean {
 }
 
 /** The names that have a password which some listener accepts. */
-function passwordUsers({ listeners }: SecurityConfig, { users }: SecurityImage): ReadonlySet<string> {
-  const all = [...listeners.values()].flatMap(({ sasl }) => sasl ?? []);
-  const mechanisms = new Set(all.flatMap((sasl) => sasl.mechanisms));
+function passwordUsers(config: SecurityConfig, { users }: SecurityImage): ReadonlySet<string> {
+  const mechanisms = new Set([...config.listeners.values()].flatMap(({ sasl }) => sasl?.mechanisms ?? []));
   const stored = [...users].filter(([, credentials]) =>
     credentials.some((each) => mechanisms.has('PLAIN') || mechanisms.has(each.mechanism)),
   );
-  return new Set([...all.flatMap(({ plainUsers }) => [...plainUsers.keys()]), ...stored.map(([name]) => name)]);
+  return new Set([...configuredUsers(config), ...stored.map(([name]) => name)]);
 }
