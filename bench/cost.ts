@@ -1,6 +1,6 @@
 /**
  * `node bench/cost.ts --beside DIRECTORY` compares the brokers' CPU time per GB and per single record with that of another checkout. The
- * other checkout needs its node_modules. Both clusters use this checkout's client.
+ * other checkout needs its node_modules. Each cluster is used through the SDK of its own checkout, so the produce rate compares the SDKs too.
  *
  * A machine's speed changes from second to second, and V8's optimized code varies by a few percent between processes. Each pair therefore
  * uses two fresh clusters, which take short turns. The cluster that starts first costs up to a tenth more, so the checkouts take turns at
@@ -13,9 +13,12 @@
  *   --compression C  the producer's compression (default none)
  *   --json           print one object at the end
  */
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { must } from '../src/base/assert.ts';
-import { type Client, connect, type Producer, type ProducerOptions } from '../src/client/index.ts';
+import type { Client, Producer, ProducerOptions } from '../src/client/index.ts';
+import * as ownSdk from '../src/client/index.ts';
 import { dataSets } from './compression/data.ts';
 import { DevCluster } from './dev-cluster.ts';
 import { Figures, median, sum } from './figures.ts';
@@ -72,7 +75,8 @@ class Measured implements AsyncDisposable {
 
   static async start(root?: string): Promise<Measured> {
     const cluster = await DevCluster.start({ quiet: true, ...(root !== undefined && { root }) });
-    const client = await connect({ bootstrap: cluster.bootstrap });
+    const sdk: typeof ownSdk = root === undefined ? ownSdk : await import(pathToFileURL(resolve(root, 'src/client/index.ts')).href);
+    const client = await sdk.connect({ bootstrap: cluster.bootstrap });
     for (const topic of ['load', 'single']) await makeTopic(client, topic);
     await produce(client, WARM_BYTES);
     await measureLatency(client, 'single', WARM_RECORDS);
