@@ -1,6 +1,6 @@
 /**
  * `node bench/cost.ts --beside DIRECTORY` compares the brokers' CPU time per GB and per single record with that of another checkout. The
- * other checkout needs its node_modules. Each cluster is used through the SDK of its own checkout, so the produce rate compares the SDKs too.
+ * other checkout needs its node_modules. Each cluster is used through its own checkout's SDK, so the rate compares the SDKs too.
  *
  * A machine's speed changes from second to second, and V8's optimized code varies by a few percent between processes. Each pair therefore
  * uses two fresh clusters, which take short turns. The cluster that starts first costs up to a tenth more, so the checkouts take turns at
