@@ -1,16 +1,7 @@
 /** Finds stored ACLs that seem to have no effect. A DENY of that kind is dangerous, because it looks like a protection. */
-import type { Acl, AclOperation, ResourceType } from './acl.ts';
+import { hasOperation } from '../base/acl-operations.ts';
+import type { Acl } from './acl.ts';
 import { principalName } from './principal.ts';
-
-/** The operations that a broker checks for each resource type, apart from `all`. */
-export const operationsOfType: Readonly<Record<ResourceType, readonly AclOperation[]>> = {
-  topic: ['read', 'write', 'create', 'delete', 'alter', 'describe', 'describe-configs', 'alter-configs'],
-  group: ['read', 'delete', 'describe', 'describe-configs', 'alter-configs'],
-  cluster: ['create', 'delete', 'alter', 'describe', 'cluster-action', 'describe-configs', 'alter-configs', 'idempotent-write'],
-  'transactional-id': ['write', 'describe'],
-  'delegation-token': ['describe'],
-  user: ['create-tokens', 'describe-tokens'],
-};
 
 /** `users` are the names that have a password. Returns a function that gives an ACL's problem as a sentence, or undefined. */
 export function aclProblemFinder(users: Iterable<string>, superUsers: ReadonlySet<string>): (acl: Acl) => string | undefined {
@@ -36,7 +27,7 @@ function nameProblem(name: string, byLowerCase: ReadonlyMap<string, string>): st
 }
 
 function resourceProblem({ resourceType, resourceName, patternType, operation }: Acl): string | undefined {
-  if (operation !== 'all' && !operationsOfType[resourceType].includes(operation)) return `A ${resourceType} has no operation ${operation}.`;
+  if (!hasOperation(resourceType, operation)) return `A ${resourceType} has no operation ${operation}.`;
   if (resourceName === '*' && patternType === 'literal') return undefined;
   if (resourceName.endsWith('*')) return 'A * is part of the name here. For a prefix, use the pattern type prefixed without it.';
   // The subjects of schemas use the rights of topics, and their names have more characters than topics' names.

@@ -1,10 +1,10 @@
 /** Parses and formats ACLs in their command-line form: `alice read,write topic:orders`. */
 
+import { hasOperation, operationsOfType } from '../../base/acl-operations.ts';
 import { principalOf } from '../../base/principal-text.ts';
 import { printable, quoted, unquoted } from '../../base/shown.ts';
 import { wordSpelled } from '../../client/options/values.ts';
 import { type Acl, type AclOperation, aclOperations, CLUSTER_NAME, type ResourceType, resourceTypes } from '../../security/acl.ts';
-import { operationsOfType } from '../../security/acl-problems.ts';
 import { UsageError } from '../failures.ts';
 
 export type Resource = Pick<Acl, 'resourceType' | 'resourceName' | 'patternType'>;
@@ -41,7 +41,7 @@ export function aclsOf({ user, operations, resources, deny, host = '*' }: AclWor
 
 /** Rejects a rule that no request can match, because it would neither protect nor allow anything. @throws UsageError */
 export function assertMeaningful({ operation, resourceType }: Pick<Acl, 'operation' | 'resourceType'>): void {
-  if (operation === 'all' || operationsOfType[resourceType].includes(operation)) return;
+  if (hasOperation(resourceType, operation)) return;
   throw new UsageError(`A ${resourceType} has no operation ${operation}. Use ${operationsOfType[resourceType].join(', ')} or all.`);
 }
 

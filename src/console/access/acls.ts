@@ -1,6 +1,8 @@
 /** Lists, adds and removes ACLs, and grants roles. */
+
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
+import { operationsOfType } from '../../base/acl-operations.ts';
 import type { Acl, AclList } from '../../http/api/admin/access.ts';
 import { api } from '../frame/api.ts';
 import { useGet } from '../frame/load.ts';
@@ -11,18 +13,7 @@ import { plural } from '../parts/format.ts';
 import { Badge, Button, type Parent } from '../parts/layout.ts';
 import { Empty, loaded, Notice } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
-import {
-  aclText,
-  commandsOf,
-  flawOf,
-  type Operation,
-  operationsOf,
-  patternOf,
-  principalOf,
-  type ResourceType,
-  resourceText,
-  roles,
-} from './rules.ts';
+import { aclText, commandsOf, flawOf, type Operation, patternOf, principalOf, type ResourceType, resourceText, roles } from './rules.ts';
 
 const PATTERN = 'A name, a prefix such as orders-*, or * for all.';
 
@@ -108,7 +99,7 @@ function AddAcl() {
   const [form, setForm] = useState({ user: '', permission: 'allow', type: 'topic', operation: 'read', name: '', host: '' });
   const field = (name: keyof typeof form) => ({ value: form[name], onChange: (value: string) => setForm({ ...form, [name]: value }) });
   const type = form.type as ResourceType;
-  const operations: readonly Operation[] = [...operationsOf[type], 'all'];
+  const operations: readonly Operation[] = [...operationsOfType[type], 'all'];
   const operation = operations.find((each) => each === form.operation) ?? operations[0] ?? 'all';
   const permission = form.permission === 'deny' ? 'deny' : 'allow';
   const acl: Acl = {
@@ -127,7 +118,7 @@ function AddAcl() {
       { class: 'fields' },
       h(SelectField, { label: 'Permission', ...field('permission'), options: ['allow', 'deny'] }),
       h(SelectField, { label: 'Operation', ...field('operation'), value: operation, options: operations }),
-      h(SelectField, { label: 'On', ...field('type'), options: Object.keys(operationsOf) }),
+      h(SelectField, { label: 'On', ...field('type'), options: Object.keys(operationsOfType) }),
     ),
     type !== 'cluster' && h(TextField, { label: 'Name', ...field('name'), hint: PATTERN }),
     h(TextField, { label: 'From', ...field('host'), hint: 'An IP address or a CIDR range. Leave empty for any address.' }),

@@ -1,5 +1,7 @@
 /** Checks whether a user may perform an operation. The form is kept in the URL, and the broker's own authorizer answers. */
+
 import { h } from 'preact';
+import { operationsOfType } from '../../base/acl-operations.ts';
 import type { AccessDecision } from '../../http/api/admin/access.ts';
 import { useParameter } from '../frame/address.ts';
 import { api } from '../frame/api.ts';
@@ -8,9 +10,9 @@ import { CommandLine } from '../parts/command.ts';
 import { SelectField, TextField } from '../parts/fields.ts';
 import { Card } from '../parts/layout.ts';
 import { loaded, Notice } from '../parts/states.ts';
-import { aclText, operationsOf, patternOf, principalOf, type ResourceType, resourceText } from './rules.ts';
+import { aclText, patternOf, principalOf, type ResourceType, resourceText } from './rules.ts';
 
-const types = Object.keys(operationsOf) as ResourceType[];
+const types = Object.keys(operationsOfType) as ResourceType[];
 
 function why({ reason, acl, allowed }: AccessDecision) {
   if (acl !== undefined) return ['This ACL decides: ', h('code', null, aclText(acl))];
@@ -27,7 +29,7 @@ export function Check() {
   const [name, setName] = useParameter('name');
   const [host, setHost] = useParameter('host');
   const resourceType = types.find((each) => each === chosenType) ?? 'topic';
-  const operations = operationsOf[resourceType];
+  const operations = operationsOfType[resourceType];
   const operation = operations.find((each) => each === chosenOperation) ?? operations[0] ?? 'read';
   const resourceName = resourceType === 'cluster' ? patternOf('cluster', '').resourceName : name.trim();
   const query = { principal: principalOf(user), operation, resourceType, resourceName, host: host.trim() };

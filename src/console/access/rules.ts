@@ -9,16 +9,6 @@ export type Operation = Acl['operation'];
 
 const CLUSTER = 'kafka-cluster';
 
-/** The operations that brokers check for each resource type. */
-export const operationsOf: Readonly<Record<ResourceType, readonly Operation[]>> = {
-  topic: ['read', 'write', 'create', 'delete', 'alter', 'describe', 'describe-configs', 'alter-configs'],
-  group: ['read', 'delete', 'describe', 'describe-configs', 'alter-configs'],
-  cluster: ['describe', 'alter', 'create', 'delete', 'cluster-action', 'describe-configs', 'alter-configs', 'idempotent-write'],
-  'transactional-id': ['write', 'describe'],
-  'delegation-token': ['describe'],
-  user: ['create-tokens', 'describe-tokens'],
-};
-
 export const roles = {
   'read-only': {
     label: 'Read-only',
