@@ -49,7 +49,7 @@ export async function visit(browser: Browser, url: string, options: BrowserConte
   page.on('console', (message) => {
     // Chromium logs every refused call, and tests provoke those. A missing file of the console is an error.
     const isRefusedCall = /^(?:Failed to load resource|WebSocket connection)/.test(message.text());
-    const isOwnFile = message.text().includes('404') && message.location().url.includes('/console/');
+    const isOwnFile = message.text().includes('status of 404') && message.location().url.includes('/console/');
     if (message.type() === 'error' && (!isRefusedCall || isOwnFile)) problems.push(`${message.text()} (${message.location().url})`);
   });
   return {
