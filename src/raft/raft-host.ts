@@ -151,7 +151,10 @@ class GroupHost implements RaftHost, ReplicaHost {
       log,
       replica: (group) => this.#replicas.get(group),
       isAlive: (broker) => this.isAlive(broker),
-      irreparable: (replica, reason) => this.quarantined(replica, reason),
+      irreparable: (replica, reason) => {
+        replica.irreparable = reason;
+        this.quarantined(replica, reason);
+      },
     });
     storage.onDamage = (group, index) => this.#repairs.suspect(group, index);
     this.#tickedAt = environment.monotonicMs();

@@ -80,6 +80,8 @@ export class RepairExchange {
         without = first < log.firstReplicableIndex ? 'gone' : 'notNow';
       }
     }
+    // After 'gone', the asker may give up its log. A metadata quorum of three could not go on with two voters on probation.
+    if (without === 'gone' && replica.onProbation) without = 'notNow';
     if (!replica.closed) this.#send(to, { type: 'give', group, from: replica.replicaId, to: from, id, first, entries, without });
   }
 

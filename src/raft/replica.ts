@@ -78,6 +78,7 @@ export class RaftReplica implements Replica {
   /** Managed by the turn loop. */
   scheduled = false;
   closed = false;
+  irreparable: string | undefined;
   /** The followers with a catch-up read queued or in flight. Managed by catch-up.ts. */
   reading: ReadonlySet<ReplicaId> = NOBODY;
 

@@ -121,6 +121,8 @@ export interface Replica {
   readonly quiesced: boolean;
   /** Why this open replica takes no part: a majority of the voters has a different log (hazard B29). Undefined if it takes part. */
   readonly quarantined: string | undefined;
+  /** Why the replica must be rebuilt although it takes part: it has damaged entries that no peer can supply. Otherwise undefined. */
+  readonly irreparable: string | undefined;
   /** True if the replica is quarantined because its committed entries differ from the majority's. State derived from them is wrong too. */
   readonly hasDiverged: boolean;
   /** True if the replica could not prove its log intact. It takes part again once it has everything that it could have acknowledged. */

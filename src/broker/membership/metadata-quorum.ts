@@ -223,10 +223,10 @@ export class MetadataQuorum {
     }
   }
 
-  /** Whether the local replica is quarantined and can be restored from the others now. */
+  /** Whether the local replica is quarantined or irreparable, and can be restored from the others now. */
   get #mayReturn(): boolean {
     const { replica, mayReturn } = this.#member ?? {};
-    const isOut = mayReturn === true && replica?.quarantined !== undefined;
+    const isOut = mayReturn === true && (replica?.quarantined ?? replica?.irreparable) !== undefined;
     return isOut && this.#returns < MAX_RETURNS && this.#options.environment.monotonicMs() >= this.#returnMs;
   }
 
@@ -236,7 +236,8 @@ export class MetadataQuorum {
     const { environment, host, log } = this.#options;
     this.#returns++;
     this.#returnMs = environment.monotonicMs() + RETURN_INTERVAL_MS;
-    log.warn('controller.returns', { replicaId: replica.replicaId, reason: replica.quarantined, left: MAX_RETURNS - this.#returns });
+    const reason = replica.quarantined ?? replica.irreparable;
+    log.warn('controller.returns', { replicaId: replica.replicaId, reason, left: MAX_RETURNS - this.#returns });
     await this.#discardState(controller);
     await host.close(METADATA_GROUP);
     if (replica.hasDiverged) await this.#learnAnew();

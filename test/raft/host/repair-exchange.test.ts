@@ -114,6 +114,13 @@ describe('a replica that is asked for entries', () => {
     ]);
   });
 
+  test('does not say that entries are gone while it is on probation', async () => {
+    Object.assign(replica, { onProbation: true });
+    want(1, 3);
+    await environment.run(0);
+    expect(sent).toMatchObject([{ type: 'give', entries: [], without: 'notNow' }]);
+  });
+
   test('does not respond if it was closed meanwhile', async () => {
     want(2, 3);
     replica.closed = true;
