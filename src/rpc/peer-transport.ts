@@ -174,7 +174,11 @@ export class RpcPeerTransport implements PeerTransport {
     return {
       message: (frame) => {
         if (streams.get(brokerId) !== incoming) return;
-        if (lane === 'heartbeat') incoming.heardMs = this.options.environment.monotonicMs();
+        if (lane === 'heartbeat') {
+          incoming.heardMs = this.options.environment.monotonicMs();
+          // When the peer called, a half-open connection to its old address may still have seemed to work.
+          this.follow(brokerId, address);
+        }
         this.started.frame(brokerId, lane, frame.payload);
       },
       closed: (error) => {

@@ -290,6 +290,25 @@ describe('duplicate and moved brokers', () => {
     expect(a.host.events).not.toContain('disconnected 2 raft');
   });
 
+  test('a moved broker is found even if its old address still seemed to respond when it called', async () => {
+    const [a, former] = await pair();
+    const moved = new Broker(B);
+    Object.assign(moved.identity, { address: await moved.listen() });
+    moved.transport.setPeers([peerOf(a, a.server?.addresses.get('peer') as string)]);
+    // The old streams must not come back and replace those of the moved broker.
+    former.transport.setPeers([]);
+    await moved.host.until('connected 1 heartbeat');
+    await former.stop();
+    const beats = setInterval(() => moved.transport.send(A, 'heartbeat', [Uint8Array.of(1)]), 20);
+    const appends = setInterval(() => a.transport.send(B, 'raft', [Uint8Array.of(1)]), 20);
+    try {
+      await moved.host.until('frame 1 raft');
+      expect(moved.host.frames.map((frame) => [...frame])).toContainEqual([1]);
+    } finally {
+      for (const timer of [beats, appends]) clearInterval(timer);
+    }
+  });
+
   test("a peer that claims this broker's own address is dialled at its known address", async () => {
     const former = new Broker(B);
     const atB = await former.listen();
