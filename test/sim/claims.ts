@@ -46,7 +46,9 @@ export class Claims {
     const contacts = (environment && this.#contacts.get(environment)) ?? [];
     const heard = contacts.filter(({ hindered, hinderedAtFirst }) => hindered() === hinderedAtFirst);
     const told = heard.flatMap(({ registered }) => registered() ?? []).filter((known) => known.directoryId === directoryId);
-    const rival = heard.find(({ machine }) => machine.id === brokerId && (this.#isNamed(machine) || told.some(isOf(machine))));
+    // A process on a new, empty disk is no copy. The controller decides between two directories.
+    const copies = heard.filter(({ machine }) => machine.id === brokerId && identityOn(machine.disk).directoryId === directoryId);
+    const rival = copies.find(({ machine }) => this.#isNamed(machine) || told.some(isOf(machine)));
     if (rival !== undefined) this.#failed(`${host} takes part, while ${rival.machine.host} runs on a copy of its disk, and answers`);
     if (!this.#lineages.isBehind(disk)) return 'alone';
     if (identityOn(disk).outdated) return 'outdated';
