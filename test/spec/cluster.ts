@@ -95,7 +95,10 @@ export class TraceChecker {
       return;
     }
     this.coverage.took('Start');
-    group.replicas.set(replica, new SpecReplica(replica, this.coverage, new SpecLog(log), electionTicks, after));
+    const started = new SpecReplica(replica, this.coverage, new SpecLog(log), electionTicks, after);
+    // A replica that is added to an outdated or damaged directory is on probation from its first start.
+    started.probation = probation;
+    group.replicas.set(replica, started);
   }
 
   #group(name: string): Group {

@@ -54,6 +54,23 @@ describe('the specification', () => {
     expect(() => checked(starts(6, 5, 7))).toThrow('a term that it never had');
   });
 
+  test('a replica that is on probation from its first start confirms no read', () => {
+    const [first] = traceOf('paper-5.2-election-and-log-replication.txt') as [TraceEvent];
+    const { replica, after } = first;
+    const envelope = { term: after.term, readContext: 3 };
+    const heartbeat = { ...envelope, type: 'heartbeat', from: 9, to: replica, commit: 0, quiesce: false, verdict: false, over: 0 };
+    const answers = (readContext: number) =>
+      [
+        { ...first, what: { ...first.what, probation: 1 } },
+        ...[
+          { type: 'receive', message: heartbeat },
+          { type: 'send', message: { ...envelope, type: 'heartbeatResponse', from: replica, to: 9, readContext, awake: false } },
+        ].map((what) => ({ group: first.group, replica, what, after: { ...after, leader: 9 } })),
+      ] as TraceEvent[];
+    expect(checked(answers(0)).events).toBe(3);
+    expect(() => checked(answers(3))).toThrow('a heartbeat that it never got');
+  });
+
   describe('does not allow', () => {
     const honest = traceOf('paper-5.2-election-and-log-replication.txt');
     const firstOf = (type: TraceEvent['what']['type'], is: (event: TraceEvent) => boolean = () => true) =>
