@@ -66,6 +66,8 @@ export class KafkaGroup {
   /** The highest acknowledged commit, and the highest attempted commit, per partition. */
   readonly #floors = new Map<string, number>();
   readonly #tried = new Map<string, number>();
+  /** The committed offset that the newest owner found. It is above the floor if the owner before died while its commit was in flight. */
+  readonly #found = new Map<string, number>();
   /** Values that members have read while the partition was theirs. */
   readonly handled = new Set<string>();
   #born = 0;
@@ -111,7 +113,7 @@ export class KafkaGroup {
     await demandProgress(environment, `the group ${this.name}`, [...this.#partitions.values()], async ({ key, topic, partition }) => {
       const end = ends.get(key) ?? (await reader.endOf(topic, partition));
       ends.set(key, end);
-      return end !== undefined && (this.#floors.get(key) ?? 0) >= end;
+      return end !== undefined && Math.max(this.#floors.get(key) ?? 0, this.#found.get(key) ?? 0) >= end;
     });
     for (const worker of [...this.#workers]) this.#remove(worker, true);
   }
@@ -202,6 +204,7 @@ export class KafkaGroup {
       const tried = this.#tried.get(key) ?? -1;
       if (committed < floor) this.#fail(`${topic}-${partition} is committed up to ${committed}, and ${floor} was acknowledged`);
       if (committed > tried) this.#fail(`${topic}-${partition} is committed up to ${committed}, and nobody got further than ${tried}`);
+      this.#found.set(key, committed);
       return committed;
     }
     return -1;
