@@ -89,11 +89,12 @@ export class Leader {
   /**
    * Reports whether a learner has the entries that were committed one to two ticks ago, and receives new ones as they come. Requiring the
    * current commit index would be too strict. Under continuous writes, a learner that is a round trip away never reaches it (thesis 4.2.1,
-   * hazard B15).
+   * hazard B15). A learner on probation has not caught up, because as a voter it would not count.
    */
   hasCaughtUp(id: ReplicaId): boolean {
     const progress = this.#progress.get(id);
-    return progress?.state === 'replicate' && progress.matchIndex >= Math.min(this.#committedBefore, this.#log.commitIndex);
+    if (progress?.state !== 'replicate' || progress.probation > 0) return false;
+    return progress.matchIndex >= Math.min(this.#committedBefore, this.#log.commitIndex);
   }
 
   setConfiguration(configuration: Configuration): void {
