@@ -257,7 +257,8 @@ export class SpecReplica {
     }
     const isPromise = (type === 'vote' && message.pre) || (type === 'voteResponse' && message.pre && message.granted);
     if (term > this.term && !isPromise) this.#adoptTerm(term, type === 'append' || type === 'heartbeat' ? message.from : 0);
-    if (term < this.term && type !== 'pull') {
+    const isAhead = type === 'voteResponse' && message.pre && message.lastIndex > 0;
+    if (term < this.term && type !== 'pull' && !isAhead) {
       this.promises.mayReject(message.from);
       this.#take('IgnoreStale');
       return;

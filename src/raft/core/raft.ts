@@ -169,7 +169,7 @@ export class RaftCore {
     if (message.type === 'vote') this.#leader?.isMissedBy(message.from);
     if (this.#isDisruptive(message)) return;
     if (message.term > this.#elector.term) this.#meetHigherTerm(message);
-    else if (message.term < this.#elector.term && message.type !== 'pull') {
+    else if (message.term < this.#elector.term && !holdsInAnyTerm(message)) {
       this.#meetLowerTerm(message);
       return;
     }
@@ -473,4 +473,12 @@ export class RaftCore {
     this.#follower.damage = damage;
     this.#becomeFollower(this.#elector.term);
   }
+}
+
+/**
+ * Whether the message counts although its term is older. A pre-vote changes no term, so a voter whose log is ahead may stay in an older
+ * term. If its refusal were dropped, the pre-candidate would never pull from it (hazard B17).
+ */
+function holdsInAnyTerm(message: Message): boolean {
+  return message.type === 'pull' || (message.type === 'voteResponse' && message.pre && message.lastIndex > 0);
 }
