@@ -225,7 +225,8 @@ export function operationFromWire({ operation }: OperateRequest): Operation {
       };
     }
     case 'changeSecurity': {
-      const { changes, onlyAsFirstUsers, requiredUsers, requiredAdministrator } = operation.value;
+      const { changes, onlyAsFirstUsers, requiredUsers, requiredAdministrator: given } = operation.value;
+      const requiredAdministrator = given && { principal: given.principal, host: given.host, allowsWithoutAcl: given.allowsWithoutAcl };
       return { type: 'changeSecurity', changes: securityChangesOf(changes), onlyAsFirstUsers, requiredUsers, requiredAdministrator };
     }
     case undefined:

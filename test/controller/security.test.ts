@@ -87,7 +87,7 @@ describe('a change', () => {
     const requiredAdministrator = { principal: 'User:alice', host: '10.0.0.1', allowsWithoutAcl: true };
     const conditions = { onlyAsFirstUsers: true, requiredUsers: ['alice'], requiredAdministrator };
     const operation = { type: 'changeSecurity', changes, ...conditions } as const;
-    expect(operationFromWire(create(OperateRequestSchema, { operation: operationToWire(operation) }))).toMatchObject(operation);
+    expect(operationFromWire(create(OperateRequestSchema, { operation: operationToWire(operation) }))).toEqual(operation);
     const featureLevel = Uint8Array.of(0, 1, 0, 0, 0, 0, 1, 9);
     const smuggled = create(OperateRequestSchema, { operation: { case: 'changeSecurity', value: { changes: featureLevel } } });
     expect(() => operationFromWire(smuggled)).toThrow(/not valid records of users/);
