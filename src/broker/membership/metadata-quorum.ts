@@ -133,7 +133,7 @@ export class MetadataQuorum {
     const replica = this.#member?.replica;
     if (!this.#binding.held) return undefined;
     if (replica === undefined) return 'opening';
-    if (replica.quarantined !== undefined) return 'quarantined';
+    if (replica.quarantined !== undefined || this.#reasonToReturn !== undefined) return 'quarantined';
     if (replica.onProbation) return 'probation';
     return replica.leadership.leader === undefined ? 'leaderless' : 'working';
   }
@@ -210,7 +210,7 @@ export class MetadataQuorum {
     if (held && environment.monotonicMs() - this.#askedMs >= ASK_INTERVAL_MS) {
       await this.#giveWay([...new Set([...controllerAddresses(metadata.image, here), ...configuredAddresses(here)])]);
     } else if (recovery !== undefined && recovery.generation > generation) await this.#bind({ generation: recovery.generation });
-    else if (this.#mayReturn) await this.#return();
+    else if (this.#reasonToReturn !== undefined && environment.monotonicMs() >= this.#returnMs) await this.#return();
     else if (controllers === undefined) return;
     else {
       const named = this.#named(controllers);
@@ -223,20 +223,20 @@ export class MetadataQuorum {
     }
   }
 
-  /** Whether the local replica is quarantined or irreparable, and can be restored from the others now. */
-  get #mayReturn(): boolean {
-    const { replica, mayReturn } = this.#member ?? {};
-    const isOut = mayReturn === true && (replica?.quarantined ?? replica?.irreparable) !== undefined;
-    return isOut && this.#returns < MAX_RETURNS && this.#options.environment.monotonicMs() >= this.#returnMs;
+  /** Why the local replica is to be restored from the others. Undefined if it is sound, or if it may not return. */
+  get #reasonToReturn(): string | undefined {
+    if (this.#member?.mayReturn !== true || this.#returns >= MAX_RETURNS) return undefined;
+    const { quarantined, irreparable } = this.#member.replica;
+    return quarantined ?? irreparable;
   }
 
   /** Closes and reopens the replica. It returns with an empty log and on probation, as after a process restart. */
   async #return(): Promise<void> {
     const { controller, replica } = must(this.#member, 'a returning replica is open');
     const { environment, host, log } = this.#options;
+    const reason = this.#reasonToReturn;
     this.#returns++;
     this.#returnMs = environment.monotonicMs() + RETURN_INTERVAL_MS;
-    const reason = replica.quarantined ?? replica.irreparable;
     log.warn('controller.returns', { replicaId: replica.replicaId, reason, left: MAX_RETURNS - this.#returns });
     await this.#discardState(controller);
     await host.close(METADATA_GROUP);
