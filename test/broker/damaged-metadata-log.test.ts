@@ -20,14 +20,16 @@ test('a controller is rebuilt without a restart if the others have dropped its d
   const { disk, broker } = cluster.machine(victim);
   const segment = disk.files().find((path) => path.includes(`/groups/${METADATA_TOPIC_ID}`) && /\.(?:log|entries)$/.test(path))!;
   disk.corrupt(segment, 100, 1);
-  const scrub = async () => {
-    broker!.scrubber!.scrubNow();
-    await cluster.time.run(10_000);
-    return broker!.scrubber!.status.findings;
-  };
 
-  expect(await scrub()).not.toEqual([]);
-  expect(await scrub()).toEqual([]);
+  broker!.scrubber!.scrubNow();
+  expect(await cluster.time.runUntil(() => world.replicaOn(victim)?.irreparable !== undefined, 10_000)).toBe(true);
+  expect(broker!.readiness.reasons).toEqual(['its replica of the metadata log is damaged']);
+  await cluster.time.run(10_000);
+  expect(broker!.scrubber!.status.findings).not.toEqual([]);
+  broker!.scrubber!.scrubNow();
+  await cluster.time.run(10_000);
+  expect(broker!.scrubber!.status.findings).toEqual([]);
+  expect(broker!.readiness.ready).toBe(true);
   expect(cluster.machine(victim).broker).toBe(broker);
   expect(world.replicaOn(victim)).toMatchObject({ quarantined: undefined, irreparable: undefined, onProbation: false });
   // The victim counts again. Otherwise the quorum could not commit with another controller down.
