@@ -298,8 +298,7 @@ describe('the house is in order', () => {
   });
 
   test('files stay readable: 600 lines at most', () => {
-    const long = sources
-      .filter((path) => roomOf(path) !== 'gen')
+    const long = [...sources.filter((path) => roomOf(path) !== 'gen'), ...files(join(root, 'test'))]
       .map((path) => ({ path: relative(root, path), lines: readFileSync(path, 'utf8').split('\n').length }))
       .filter(({ lines }) => lines > 600);
     expect(long).toEqual([]);

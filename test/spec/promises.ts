@@ -111,7 +111,8 @@ export function checkSent(replica: SpecReplica, message: TraceMessage): ActionNa
       must(promises.led.has(message.term), () => `a heartbeat of term ${message.term}, which it does not lead`);
       if (message.over > 0) endsProbation(replica, message);
       must(
-        message.commit <= Math.max(replica.match.get(message.to) ?? 0, replica.probations.get(message.to)?.match ?? 0) &&
+        message.commit <=
+          Math.max(replica.followers.match.get(message.to) ?? 0, replica.followers.probations.get(message.to)?.match ?? 0) &&
           message.commit <= replica.commit,
         () => `a heartbeat commits ${message.commit} ahead`,
       );
@@ -169,8 +170,8 @@ function remember<T>(map: Map<string, T>, key: string, value: T): void {
 }
 
 /** A replica is known to have everything that it may have acknowledged only once it has an entry that committed without it. */
-function endsProbation({ commit, probations }: SpecReplica, { to, over }: Extract<TraceMessage, { type: 'heartbeat' }>): void {
-  const probation = probations.get(to);
+function endsProbation({ commit, followers }: SpecReplica, { to, over }: Extract<TraceMessage, { type: 'heartbeat' }>): void {
+  const probation = followers.probations.get(to);
   must(probation?.number === over, () => `ends a probation of ${to} that it knows nothing of`);
   const { mark, match } = probation;
   must(

@@ -7,6 +7,7 @@ import { EntryKind } from '../../src/raft/core/entry.ts';
 import type { Role } from '../../src/raft/core/types.ts';
 import type { ActionName, Coverage } from './actions.ts';
 import { Disk } from './disk.ts';
+import { Followers } from './followers.ts';
 import type { SpecLog } from './log.ts';
 import { LogChange } from './log-change.ts';
 import { changeTo, checkLeftJoint, membersOf, votersOf } from './members.ts';
@@ -17,14 +18,7 @@ import type { Happening, Observed, TraceEvent, TraceMessage } from './trace.ts';
 
 type MessageOf<T extends TraceMessage['type']> = Extract<TraceMessage, { type: T }>;
 
-interface Probation {
-  readonly number: number;
-  /** An entry that the leader appended after it learned of the probation. */
-  readonly mark: number;
-  match: number;
-  told: boolean;
-}
-
+const COMPARED = ['role', 'term', 'vote', 'leader', 'commit', 'lastIndex', 'lastTerm', 'durable', 'rests', 'isDamaged'] as const;
 const NO_TICKS = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY] as const;
 
 export class SpecReplica {
@@ -44,8 +38,6 @@ export class SpecReplica {
   probation = 0;
   /** The highest term before any probation. A newer copy of the disk may return after an older one has run. */
   #highestTerm = 0;
-  /** A leader's knowledge of members on probation. */
-  probations = new Map<number, Probation>();
   /** Responses to the current campaign. */
   #granted = new Set<number>();
   #refused = new Set<number>();
@@ -59,8 +51,7 @@ export class SpecReplica {
   readonly #electionTicks: number;
   /** The commit index at the last tick, and at the one before. */
   #committedAtTicks: readonly [number, number] = NO_TICKS;
-  /** A leader's knowledge of what each member holds. */
-  match = new Map<number, number>();
+  followers = new Followers();
   #change = new LogChange(undefined);
 
   constructor(id: number, coverage: Coverage, log: SpecLog, electionTicks: number, start: Observed) {
@@ -194,7 +185,7 @@ export class SpecReplica {
     must(this.log.configurationIndex <= this.commit && before.outgoing.length === 0, 'changed members while a change was under way');
     must(this.log.termAt(this.commit) === this.term, 'changed members before an entry of its own term was committed');
     const least = Math.min(this.commit, this.#committedAtTicks[1]);
-    this.#take(changeTo(target, before, (id) => (this.match.get(id) ?? 0) >= least));
+    this.#take(changeTo(target, before, (id) => (this.followers.match.get(id) ?? 0) >= least));
     this.#change.appendOwn(this, (kind) => kind === EntryKind.config);
   }
 
@@ -425,38 +416,11 @@ export class SpecReplica {
     if (lastIndex > 0) this.#isBehind = true;
   }
 
-  #appendAnswered({ from, rejected, matchIndex, probation }: MessageOf<'appendResponse'>): void {
-    if (this.role !== 'leader' || matchIndex > this.log.last) {
-      this.#take('IgnoreStale');
-      return;
-    }
-    const known = this.probations.get(from);
-    if (probation > 0 && known?.number !== probation) {
-      this.#take('LearnProbation');
-      this.match.delete(from);
-      this.probations.set(from, { number: probation, mark: this.log.last + 1, match: 0, told: false });
-      if (this.#change.next !== undefined) this.#change.appendOwn(this, (kind) => kind === EntryKind.noop);
-      return;
-    }
-    if (probation > 0 && known !== undefined) {
-      // A member on probation does not count towards a majority.
-      if (!rejected) known.match = Math.max(known.match, matchIndex);
-      this.#take(rejected ? 'LearnRejection' : 'LearnMatch');
-      return;
-    }
-    if (known !== undefined && !known.told) {
-      this.#take('IgnoreStale');
-      return;
-    }
-    // What it acknowledged on probation counts from now on.
-    if (known !== undefined) this.match.set(from, known.match);
-    this.probations.delete(from);
-    if (rejected) {
-      this.#take('LearnRejection');
-      return;
-    }
-    this.#take('LearnMatch');
-    if (matchIndex > (this.match.get(from) ?? 0)) this.match.set(from, matchIndex);
+  #appendAnswered(message: MessageOf<'appendResponse'>): void {
+    const isStale = this.role !== 'leader' || message.matchIndex > this.log.last;
+    const action = isStale ? 'IgnoreStale' : this.followers.learn(message, this.log.last);
+    this.#take(action);
+    if (action === 'LearnProbation' && this.#change.next !== undefined) this.#change.appendOwn(this, (kind) => kind === EntryKind.noop);
   }
 
   #toldToCampaign(after: Observed): void {
@@ -552,7 +516,7 @@ export class SpecReplica {
     }
     must(this.commit === this.log.last && this.disk.index === this.log.last, 'rests before all of its log is durable and committed');
     if (this.role === 'leader') {
-      const whole = membersOf(this.log.configuration).filter((id) => id === this.id || this.match.get(id) === this.log.last);
+      const whole = membersOf(this.log.configuration).filter((id) => id === this.id || this.followers.match.get(id) === this.log.last);
       must(holdsMajority(this.log.configuration, new Set(whole)), () => `rests when only ${whole} have all of its log`);
       this.#take('Rest');
     } else {
@@ -577,15 +541,14 @@ export class SpecReplica {
     this.#committedAtTicks = NO_TICKS;
     this.role = 'leader';
     this.leader = this.id;
-    this.match = new Map();
-    this.probations = new Map();
+    this.followers = new Followers();
     this.promises.led.add(this.term);
     this.#change.appendOwn(this, (kind) => kind === EntryKind.noop);
   }
 
   #lead(after: Observed): void {
     if (after.commit > this.commit) {
-      const held = (id: number) => (id === this.id ? this.disk.index : (this.match.get(id) ?? 0));
+      const held = (id: number) => (id === this.id ? this.disk.index : (this.followers.match.get(id) ?? 0));
       must(after.commit <= reachedByMajority(this.log.configuration, held), () => `commits ${after.commit}, which no majority holds`);
       must(
         this.log.termAt(after.commit) === this.term,
@@ -616,23 +579,12 @@ export class SpecReplica {
   }
 
   #compare(after: Observed): void {
-    same('role', this.role, after.role);
-    same('term', this.term, after.term);
-    same('vote', this.vote, after.vote);
-    same('leader', this.leader, after.leader);
-    same('commit', this.commit, after.commit);
-    same('lastIndex', this.log.last, after.lastIndex);
-    same('lastTerm', this.log.lastTerm, after.lastTerm);
-    same('durable', this.disk.index, after.durable);
-    same('rests', this.rests, after.rests);
-    same('isDamaged', this.isDamaged, after.isDamaged);
+    const { role, term, vote, leader, commit, rests, isDamaged, log, disk } = this;
+    const own = { role, term, vote, leader, commit, lastIndex: log.last, lastTerm: log.lastTerm, durable: disk.index, rests, isDamaged };
+    for (const key of COMPARED) if (own[key] !== after[key]) throw new Rejected(`${key} should be ${own[key]}, and is ${after[key]}`);
   }
 
   #take(action: ActionName): void {
     this.coverage.took(action);
   }
-}
-
-function same<K extends keyof Observed>(key: K, own: Observed[K], shown: Observed[K]): void {
-  if (own !== shown) throw new Rejected(`${key} should be ${own}, and is ${shown}`);
 }

@@ -1,4 +1,3 @@
-import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { BrokerId, ReplicaId } from '../../../src/base/ids.ts';
@@ -8,7 +7,7 @@ import { MAX_SUBSCRIBERS } from '../../../src/broker/partition/partition-state.t
 import { nodeCompressions } from '../../../src/platform/compression.ts';
 import { nativeCompressions } from '../../../src/platform/compression-native.ts';
 import { EntryKind } from '../../../src/raft/core/entry.ts';
-import { readBatchHeader, stampBatch, statedCrc } from '../../../src/record/batch.ts';
+import { readBatchHeader } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { cleanBatch } from '../../../src/record/clean.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
@@ -30,8 +29,6 @@ function send(bytes: Uint8Array, how: ProduceOptions) {
   answer.catch(() => undefined);
   return answer;
 }
-
-const noSignal = new AbortController().signal;
 
 let fake: FakeReplica;
 let environment: ManualEnvironment;
@@ -465,155 +462,6 @@ describe('min.insync.replicas', () => {
     expect(await outcome(single.produce(batch(1), options()))).toBe('NOT_ENOUGH_REPLICAS');
     expect(fake.entries).toHaveLength(0);
   });
-});
-
-describe('read and listOffsets', () => {
-  it('serves committed batches only, and waits at their end', async () => {
-    void send(batch(2), options());
-    void send(batch(2), options());
-    fake.commitTo(1);
-    expect(await partition.read(0, 1 << 20, 'read_uncommitted')).toMatchObject({ nextOffset: 2 });
-    expect(await partition.read(3, 1 << 20, 'read_uncommitted')).toMatchObject({ bytes: 0, nextOffset: 3 });
-    await expect(partition.read(5, 1 << 20, 'read_committed')).rejects.toThrow(/Offset 5 is out of range\. orders-0 holds offsets 0 to 2/);
-    fake.fakeLog.logStartOffset = 1;
-    expect(await outcome(partition.read(0, 1 << 20, 'read_uncommitted'))).toBe('OFFSET_OUT_OF_RANGE');
-    fake.become({ role: 'follower' });
-    expect(await partition.read(50, 1 << 20, 'read_uncommitted')).toMatchObject({ bytes: 0 });
-  });
-
-  it('confirms leadership and applies committed entries before it returns the latest offset', async () => {
-    void send(batch(2), options());
-    const latest = partition.listOffsets(-1, 1000, noSignal);
-    expect(await outcome(latest)).toBe('pending');
-    fake.readIndexes[0]!.resolve(1);
-    expect(await outcome(latest)).toBe('pending');
-    fake.commitTo(1);
-    expect(await outcome(latest)).toEqual({ offset: 2, leaderEpoch: 1 });
-  });
-
-  it('cannot return the latest offset before the first commit of its term', async () => {
-    fake.become({ ready: false });
-    expect(await outcome(partition.listOffsets(-1, 1000, noSignal))).toBe('OFFSET_NOT_AVAILABLE');
-    fake.become({ role: 'follower' });
-    expect(await outcome(partition.listOffsets(-1, 1000, noSignal))).toBe('NOT_LEADER_OR_FOLLOWER');
-    // But any replica knows the earliest offset.
-    expect(await outcome(partition.listOffsets(-2, 1000, noSignal))).toEqual({ offset: 0, leaderEpoch: 1 });
-  });
-
-  it('finds offsets by timestamp, and the earliest offset', async () => {
-    void send(batch(1, { timestamp: 10 }), options());
-    void send(batch(1, { timestamp: 20 }), options());
-    fake.commitTo(2);
-    const ask = async (timestamp: number) => {
-      const answer = partition.listOffsets(timestamp, 1000, noSignal);
-      fake.readIndexes.at(-1)!.resolve(2);
-      return (await answer).offset;
-    };
-    expect(await ask(15)).toBe(1);
-    expect(await ask(21)).toBeUndefined();
-    expect(await ask(-2)).toBe(0);
-    await expect(ask(-7)).rejects.toThrow(/-1 \(latest\)/);
-  });
-
-  it('finds a record without a timestamp by the time of its append', async () => {
-    void send(batch(1, { timestamp: 10 }), options());
-    void send(batch(2, { timestamp: -1 }), options());
-    fake.commitTo(2);
-    const answer = partition.listOffsets(11, 1000, noSignal);
-    fake.readIndexes.at(-1)!.resolve(2);
-    expect(await answer).toMatchObject({ offset: 1, timestamp: environment.wallMs() });
-  });
-
-  it('finds the first record with the highest timestamp, and returns the timestamps of the records that it finds', async () => {
-    const ask = async (timestamp: number) => {
-      const answer = partition.listOffsets(timestamp, 1000, noSignal);
-      fake.readIndexes.at(-1)!.resolve(fake.entries.length);
-      return await answer;
-    };
-    expect(await ask(-3)).toMatchObject({ offset: undefined });
-    for (const timestamp of [10, 40, 30, 40, 20]) void send(batch(1, { timestamp }), options());
-    fake.commitTo(5);
-    expect(await ask(-3)).toMatchObject({ offset: 1, timestamp: 40 });
-    expect(await ask(15)).toMatchObject({ offset: 1, timestamp: 40 });
-    expect(await ask(0)).toMatchObject({ offset: 0, timestamp: 10 });
-  });
-
-  it.each(['none', 'gzip', 'lz4'] as const)(
-    'finds the exact record in a batch by timestamp, if it has the codec: %s',
-    async (compression) => {
-      const codec = [...nodeCompressions, ...nativeCompressions].find(({ name }) => name === compression);
-      const builder = (...times: readonly number[]) => {
-        const built = new BatchBuilder({ crc32c, compression: codec });
-        for (const time of times) built.append(null, new TextEncoder().encode('v'.repeat(100)), [], time);
-        return built.build();
-      };
-      // As a follower gets them, because a leader takes only what it can read.
-      for (const [at, payload] of [builder(10, 30, 20), builder(40, 50, 60)].entries()) {
-        stampBatch(payload, 3 * at, 1);
-        fake.receive(1, { kind: EntryKind.batch, payload, recordCount: 3, payloadChecksum: statedCrc(payload) });
-      }
-      fake.commitTo(2);
-      const ask = async (timestamp: number) => {
-        const answer = partition.listOffsets(timestamp, 1000, noSignal);
-        fake.readIndexes.at(-1)!.resolve(2);
-        return (await answer).offset;
-      };
-      // This broker has no lz4, so it returns the start of the batch in which a reader finds the record.
-      const exact = compression !== 'lz4';
-      expect(await ask(10)).toBe(0);
-      expect(await ask(11)).toBe(exact ? 1 : 0);
-      expect(await ask(31)).toBe(3);
-      expect(await ask(55)).toBe(exact ? 5 : 3);
-      expect(await ask(61)).toBeUndefined();
-      // A deleted record is not found, but the rest of its batch is.
-      fake.fakeLog.logStartOffset = 2;
-      expect(await ask(25)).toBe(exact ? 3 : 2);
-      expect(await ask(15)).toBe(2);
-    },
-  );
-});
-
-it('acknowledges exactly what commits, whatever happens in between', async () => {
-  const action = fc.oneof(
-    { weight: 5, arbitrary: fc.constant('produce') },
-    { weight: 2, arbitrary: fc.constant('resend') },
-    { weight: 3, arbitrary: fc.constant('commit') },
-    { weight: 1, arbitrary: fc.constant('lose') },
-  );
-  await fc.assert(
-    fc.asyncProperty(fc.array(action, { maxLength: 40 }), async (actions) => {
-      const replica = new FakeReplica();
-      const tested = await openPartition(replica, new ManualEnvironment());
-      const acknowledged = new Map<number, number>();
-      let sequence = 0;
-      for (const what of actions) {
-        if (what === 'commit') replica.commitTo(replica.commitIndex + 1);
-        else if (what === 'lose') {
-          replica.become({ role: 'follower', term: replica.leadership.term + 1 });
-          replica.truncateTo(replica.commitIndex);
-          replica.become({ role: 'leader', term: replica.leadership.term + 1 });
-          sequence = tested.highWatermark;
-        } else {
-          if (what === 'resend' && sequence > 0) sequence--;
-          const sent = sequence++;
-          tested.produce(batch(1, { producer: [7, 0, sent] }), options()).then(
-            ({ baseOffset }) => acknowledged.set(sent, baseOffset),
-            () => undefined,
-          );
-        }
-        await outcome(Promise.resolve());
-      }
-      for (const [sent, offset] of acknowledged) {
-        expect(offset).toBe(sent);
-        expect(offset).toBeLessThan(tested.highWatermark);
-        expect(readBatchHeader(replica.fakeLog.entries[offset]!.payload).baseSequence).toBe(sent);
-      }
-      expect(replica.fakeLog.entries.map(({ payload }) => readBatchHeader(payload).baseSequence)).toEqual(
-        replica.fakeLog.entries.map((_, at) => at),
-      );
-    }),
-    { numRuns: 100 },
-  );
 });
 
 describe('a compacted topic', () => {

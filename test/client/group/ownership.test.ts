@@ -1,102 +1,32 @@
-/** Tests what a subscription reads, commits, reports and releases as partitions are assigned and revoked. */
+/** Tests what a subscription reads, reports and releases as partitions are assigned and revoked. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { type ErrorCode, ErrorCodes, FlotillaError } from '../../../src/base/errors.ts';
-import type { Client } from '../../../src/client/client.ts';
+import { FlotillaError } from '../../../src/base/errors.ts';
 import type { SubscribeOptions } from '../../../src/client/group/subscribe-options.ts';
-import type { Subscription } from '../../../src/client/group/subscription.ts';
 import { Admin } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';
-import { type CommittedOffset, Groups } from '../../../src/gen/flotilla/v1/group_pb.ts';
-import { stampBatch } from '../../../src/record/batch.ts';
-import { BatchBuilder } from '../../../src/record/builder.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
-import { ScriptedBrokers, type Told } from '../scripted-brokers.ts';
+import {
+  assign,
+  brokers,
+  client,
+  commits,
+  events,
+  give,
+  joined,
+  method,
+  reader,
+  reconnect,
+  refused,
+  released,
+  setCommitted,
+  startBrokers,
+  topicId,
+} from './scripted-member.ts';
 
-const { method } = Groups;
-const topicId = new Uint8Array(16).fill(0xa1);
-
-let brokers: ScriptedBrokers;
-let client: Client;
-/** The group's committed offsets, by partition. */
-let group: Record<number, Told<CommittedOffset>>;
-let events: string[];
-
-beforeEach(async () => {
-  const partitions = [0, 1, 2].map((partition) => ({ partition, leader: 1, leaderEpoch: 1, replicas: [1] }));
-  brokers = new ScriptedBrokers(1, { topics: [{ name: 't', topicId, partitions }] });
-  group = { 0: { offset: 0n }, 1: { offset: 0n }, 2: { offset: 0n } };
-  events = [];
-  brokers.answer(method.findCoordinator, { coordinator: { brokerId: 1, address: 'b1:9400' } });
-  brokers.answer(method.fetchOffsets, ({ partitions: asked }) => ({
-    offsets: asked.flatMap(({ partitions: [partition = 0] }) => (group[partition] ? [{ topicId, partition, ...group[partition] }] : [])),
-  }));
-  brokers.answer(method.commitOffsets, ({ offsets }) => ({ results: offsets.map(({ offset }) => ({ offset })) }));
-  brokers.answer(Data.method.listOffsets, ({ partitions: asked }) => ({
-    results: asked.map((each) => ({ ...each, offset: each.timestamp === -2n ? 0n : 50n })),
-  }));
-  client = await brokers.client();
-  await brokers.settle(client.admin.listOffsets([{ topic: 't', partition: 0, at: 'end' }]));
-});
-
-/** Returns a member that has had a response from its coordinator. */
-async function joined(options: Partial<SubscribeOptions> = {}) {
-  const onRebalance: SubscribeOptions['onRebalance'] = ({ kind, partitions }) =>
-    void events.push(`${kind} ${partitions.map(({ partition }) => partition).join(' ')}`);
-  const subscription = client.subscribe('t', { group: 'g', onRebalance, ...options });
-  await brokers.time.run(1);
-  return subscription;
-}
-let revision = 0;
-async function assign(...partitions: number[]): Promise<void> {
-  const assignment = { revision: ++revision, partitions: [{ topic: 't', topicId, partitions }] };
-  const { sent } = brokers.stream(method.member);
-  brokers
-    .stream(method.member)
-    .say({ sequence: sent.at(-1)?.sequence, memberEpoch: 4, heartbeatIntervalMs: 1e6, sessionTimeoutMs: 1e9, assignment });
-  await brokers.time.run(1);
-}
-const released = () =>
-  brokers
-    .stream(method.member)
-    .sent.flatMap(({ held }) => held ?? [])
-    .at(-1)
-    ?.partitions.flatMap(({ partitions }) => partitions);
-
-/** Sends a partition's records with these offsets. */
-function give(partition: number, from: number, to: number): void {
-  const builder = new BatchBuilder({ crc32c });
-  for (let offset = from; offset < to; offset++) builder.append(null, new Uint8Array(1), [], 0);
-  const recordBatches = builder.build();
-  stampBatch(recordBatches, from, 1);
-  const stream = brokers.stream(Data.method.fetch);
-  const { partitionHandle, generation } = stream.sent.flatMap(({ set }) => set).findLast((each) => each.partition === partition)!;
-  stream.say({ results: [{ partitionHandle, generation, recordBatches, nextOffset: BigInt(to), highWatermark: 100n, leaderEpoch: 1 }] });
-}
-type Received = { offset: number; partition: number; ack(): void };
-const reader = (subscription: Subscription<never>) => {
-  const iterator = subscription[Symbol.asyncIterator]() as unknown as AsyncIterator<Received>;
-  return async (count: number) => {
-    const records: Received[] = [];
-    while (records.length < count) records.push((await brokers.settle(iterator.next())).value);
-    return records;
-  };
-};
-const commits = () =>
-  brokers.calls('CommitOffsets').map(({ request }) => {
-    const { offsets } = request as {
-      offsets: { partition?: number; offset?: string; rewind?: boolean; acknowledged?: { first?: string; last: string }[] }[];
-    };
-    return offsets.map(({ partition = 0, offset = '0', rewind = false, acknowledged = [] }) =>
-      [`${partition}@${offset}`, ...acknowledged.map(({ first = '0', last }) => `${first}-${last}`), ...(rewind ? ['rewind'] : [])].join(
-        ' ',
-      ),
-    );
-  });
-const refused = (code: ErrorCode) => ({ code: ErrorCodes[code].code, message: `${code}!`, retriable: ErrorCodes[code].retriable });
+beforeEach(startBrokers);
 
 describe('an assigned partition', () => {
   it('is read from the committed offset, skipping acknowledged ranges', async () => {
-    group = { 0: { offset: 3n, acknowledged: [{ first: 4n, last: 5n }] } };
+    setCommitted({ 0: { offset: 3n, acknowledged: [{ first: 4n, last: 5n }] } });
     const subscription = await joined();
     await assign(0);
     give(0, 3, 8);
@@ -113,8 +43,8 @@ describe('an assigned partition', () => {
       const partitions = [0].map((partition) => ({ partition, leader: 1, leaderEpoch: 1, replicas: [1] }));
       const metadata = { brokers: [{ brokerId: 1, address: 'b1:9400' }], topics: [{ name: 't', topicId, partitions }] };
       brokers.answer(Admin.method.metadata, metadata);
-      client = await brokers.client();
-      group = {};
+      await reconnect();
+      setCommitted({});
       const subscription = await joined({ from });
       await brokers.time.run(100);
       partitions.push({ partition: 1, leader: 1, leaderEpoch: 1, replicas: [1] });
@@ -237,7 +167,7 @@ describe('a revoked partition', () => {
     await assign();
     first?.ack();
     await brokers.time.run(1);
-    group = { 0: { offset: 1n } };
+    setCommitted({ 0: { offset: 1n } });
     await assign(0);
     expect(events).toEqual(['assigned 0', 'revoking 0', 'assigned 0']);
     expect(subscription.partitions).toMatchObject([{ position: 1, committed: 1, inHand: 0 }]);
@@ -277,7 +207,7 @@ describe('a partition that is assigned again', () => {
     first?.ack();
     await brokers.time.run(10);
     expect(events).toEqual(['assigned 0', 'revoking 0']);
-    group = { 0: { offset: 2n } };
+    setCommitted({ 0: { offset: 2n } });
     second?.ack();
     await brokers.time.run(10);
     expect([commits().at(-1), events.at(-1), released()]).toEqual([['0@2'], 'assigned 0', [0]]);
@@ -382,213 +312,6 @@ describe('a partition that the member no longer owns', () => {
     record?.ack();
     await brokers.time.run(1);
     expect(brokers.stream(method.member).sent.map(({ join, held }) => [join?.held.length, held])).toEqual([[1, undefined]]);
-  });
-});
-
-describe('a commit', () => {
-  it('stores the start position before any record is done, so that the next member starts there too', async () => {
-    group = {};
-    const subscription = await joined({ from: 'end' });
-    await assign(0);
-    await brokers.settle(subscription.commit());
-    expect(commits()).toEqual([['0@50']]);
-  });
-
-  it('contains only the changes since the last one', async () => {
-    const subscription = await joined({ ack: 'manual', commitIntervalMs: 1e6 });
-    await assign(0, 1);
-    const read = reader(subscription as never);
-    give(0, 0, 4);
-    const records = await read(4);
-    await brokers.settle(subscription.commit());
-    for (const at of [0, 2]) records[at]?.ack();
-    await brokers.settle(subscription.commit());
-    await brokers.settle(subscription.commit());
-    records[1]?.ack();
-    await brokers.settle(subscription.commit());
-    expect(commits()).toEqual([['0@1 2-2'], ['0@3']]);
-    expect(brokers.calls('CommitOffsets')[0]?.request).toMatchObject({ groupId: 'g', memberEpoch: 4 });
-  });
-
-  it('is sent automatically in each interval with progress', async () => {
-    const subscription = await joined({ ack: 'manual', commitIntervalMs: 700 });
-    await assign(0);
-    await brokers.time.run(5_000);
-    expect(commits()).toEqual([]);
-    give(0, 0, 1);
-    const [record] = await reader(subscription as never)(1);
-    record?.ack();
-    await brokers.time.run(700);
-    expect(commits()).toEqual([['0@1']]);
-    await brokers.time.run(5_000);
-    expect(commits()).toHaveLength(1);
-  });
-
-  it('is repeated in full after a failure', async () => {
-    const subscription = await joined({ ack: 'manual', commitIntervalMs: 1e6 });
-    await assign(0);
-    give(0, 0, 3);
-    const records = await reader(subscription as never)(3);
-    records[1]?.ack();
-    brokers.answer(method.commitOffsets, { error: refused('INVALID_REQUEST') });
-    await expect(brokers.settle(subscription.commit())).rejects.toMatchObject({ code: 'INVALID_REQUEST' });
-    brokers.answer(method.commitOffsets, ({ offsets }) => ({ results: offsets.map(({ offset }) => ({ offset })) }));
-    await brokers.settle(subscription.commit());
-    expect(commits()).toEqual([['0@0 1-1'], ['0@0 1-1']]);
-    expect(subscription.partitions).toMatchObject([{ committed: 0, inHand: 2 }]);
-  });
-
-  it('requested while another is in flight includes the work done since', async () => {
-    const subscription = await joined({ ack: 'manual', commitIntervalMs: 1e6 });
-    await assign(0);
-    give(0, 0, 2);
-    const [first, second] = await reader(subscription as never)(2);
-    brokers.answer(method.commitOffsets, async ({ offsets }) => {
-      await brokers.pass(100);
-      return { results: offsets.map(({ offset }) => ({ offset })) };
-    });
-    first?.ack();
-    const early = subscription.commit();
-    await brokers.time.run(10);
-    second?.ack();
-    await brokers.settle(Promise.all([early, subscription.commit(), subscription.commit()]));
-    expect(commits()).toEqual([['0@1'], ['0@2']]);
-  });
-
-  it('in flight while records are acknowledged out of order is followed by one that includes them', async () => {
-    const subscription = await joined({ ack: 'manual', commitIntervalMs: 1e6 });
-    await assign(0);
-    give(0, 0, 4);
-    const records = await reader(subscription as never)(4);
-    brokers.answer(method.commitOffsets, async ({ offsets }) => {
-      await brokers.pass(100);
-      return { results: offsets.map(({ offset }) => ({ offset })) };
-    });
-    records[1]?.ack();
-    const committing = subscription.commit();
-    await brokers.time.run(10);
-    records[3]?.ack();
-    await brokers.settle(committing);
-    await brokers.settle(subscription.commit());
-    await brokers.settle(subscription.commit());
-    expect(commits()).toEqual([['0@0 1-1'], ['0@0 1-1 3-3']]);
-  });
-
-  it('requested while another is in flight is sent even if the first fails, and only the first caller gets the error', async () => {
-    const subscription = await joined({ ack: 'manual', commitIntervalMs: 1e6 });
-    await assign(0);
-    give(0, 0, 2);
-    const [first, second] = await reader(subscription as never)(2);
-    brokers.answer(method.commitOffsets, async ({ offsets }) => {
-      if (commits().length > 1) return { results: offsets.map(({ offset }) => ({ offset })) };
-      await brokers.pass(100);
-      return { error: refused('INVALID_REQUEST') };
-    });
-    first?.ack();
-    const early = subscription.commit().catch(({ code }: FlotillaError) => code);
-    await brokers.time.run(10);
-    second?.ack();
-    expect(await brokers.settle(Promise.all([early, subscription.commit()]))).toEqual(['INVALID_REQUEST', undefined]);
-    expect(commits()).toEqual([['0@1'], ['0@2']]);
-  });
-
-  it('that is automatic and gets rejected is repeated at the next interval', async () => {
-    const subscription = await joined({ ack: 'manual', commitIntervalMs: 700 });
-    await assign(0);
-    give(0, 0, 3);
-    const records = await reader(subscription as never)(3);
-    brokers.answer(method.commitOffsets, { error: refused('INVALID_REQUEST') });
-    records[1]?.ack();
-    await brokers.time.run(700);
-    brokers.answer(method.commitOffsets, ({ offsets }) => ({ results: offsets.map(({ offset }) => ({ offset })) }));
-    await brokers.time.run(5_000);
-    expect(commits()).toEqual([['0@0 1-1'], ['0@0 1-1']]);
-  });
-
-  it('rewinds once after a backward seek, and not after a forward seek', async () => {
-    const subscription = await joined({ commitIntervalMs: 1e6 });
-    group = { 0: { offset: 20n } };
-    await assign(0);
-    for (const to of [30, 5, 7]) {
-      await brokers.settle(subscription.seek('t', 0, to));
-      await brokers.settle(subscription.commit());
-      await brokers.settle(subscription.commit());
-    }
-    expect(commits()).toEqual([['0@30'], ['0@5 rewind'], ['0@7']]);
-  });
-
-  it('in flight during a backward seek is followed by one that rewinds', async () => {
-    const subscription = await joined({ commitIntervalMs: 1e6 });
-    await assign(0);
-    await brokers.settle(subscription.seek('t', 0, 30));
-    brokers.answer(method.commitOffsets, async ({ offsets }) => {
-      await brokers.pass(100);
-      return { results: offsets.map(({ offset }) => ({ offset })) };
-    });
-    const committing = subscription.commit();
-    await brokers.time.run(10);
-    await subscription.seek('t', 0, 3);
-    await brokers.settle(committing);
-    await brokers.settle(subscription.commit());
-    expect(commits()).toEqual([['0@30'], ['0@3 rewind']]);
-  });
-
-  it('fails, and leaves the committed offset unchanged, if another member now owns the partition', async () => {
-    const subscription = await joined({ commitIntervalMs: 1e6 });
-    group = { 0: { offset: 5n } };
-    await assign(0);
-    await brokers.settle(subscription.seek('t', 0, 30));
-    brokers.answer(method.commitOffsets, { results: [{ error: refused('STALE_MEMBER_EPOCH') }] });
-    const refusal = { code: 'STALE_MEMBER_EPOCH', partitions: [{ topic: 't', partition: 0 }] };
-    await expect(brokers.settle(subscription.commit())).rejects.toMatchObject(refusal);
-    expect(subscription.partitions).toMatchObject([{ committed: 5 }]);
-  });
-
-  it('repeats an acknowledgement out of order that was refused, and fails if the partition is lost while it waits', async () => {
-    const subscription = await joined({ ack: 'manual', commitIntervalMs: 1e6 });
-    group = { 0: { offset: 0n } };
-    await assign(0);
-    give(0, 0, 2);
-    (await reader(subscription as never)(2))[1]?.ack();
-    brokers.answer(method.commitOffsets, async () => {
-      await brokers.pass(100);
-      return { results: [{ error: refused('UNSTABLE_OFFSET_COMMIT') }] };
-    });
-    await expect(brokers.settle(subscription.commit())).rejects.toMatchObject({ code: 'UNSTABLE_OFFSET_COMMIT' });
-    const both = Promise.allSettled([subscription.commit(), brokers.pass(10).then(() => subscription.commit())]);
-    await brokers.time.run(50);
-    brokers.stream(method.member).say({ error: refused('UNKNOWN_MEMBER_ID') });
-    expect(await brokers.settle(both)).toMatchObject([
-      { reason: { code: 'UNSTABLE_OFFSET_COMMIT' } },
-      { reason: { code: 'STALE_MEMBER_EPOCH' } },
-    ]);
-  });
-
-  it('does not rewind if the group is further ahead', async () => {
-    const subscription = await joined({ ack: 'manual', commitIntervalMs: 1e6 });
-    await assign(0);
-    give(0, 0, 2);
-    const records = await reader(subscription as never)(2);
-    brokers.answer(method.commitOffsets, { results: [{ offset: 9n }] });
-    for (const record of records) {
-      record.ack();
-      await brokers.settle(subscription.commit());
-    }
-    expect(commits()).toEqual([['0@1'], ['0@2']]);
-  });
-
-  it('that is unanswered is not retried after the subscription closes', async () => {
-    const subscription = await joined({ ack: 'manual', commitIntervalMs: 700 });
-    await assign(0);
-    give(0, 0, 1);
-    const [record] = await reader(subscription as never)(1);
-    brokers.answer(method.commitOffsets, () => new Promise<never>(() => {}));
-    record?.ack();
-    await brokers.time.run(800);
-    await brokers.settle(subscription.close({ deadlineMs: 100 }));
-    await brokers.settle(client.close({ deadlineMs: 100 }));
-    await brokers.time.run(60_000);
-    expect([commits(), brokers.time.nextEventMs]).toEqual([[['0@1']], Number.POSITIVE_INFINITY]);
   });
 });
 
