@@ -15,11 +15,14 @@ interface Speakers {
 /**
  * Checks two rules for copied disks. Once the later of two processes on copies of one disk is heard, the earlier is never heard again. A
  * cluster that runs on copies and its original never call each other.
+ *
+ * A copy that advertises the original's address receives no Raft message, so it can only ask for pre-votes, which promise nothing. The
+ * original may take over from it (rule 1 of docs/adr/0016), and those requests go on until the controller refuses the copy.
  */
 export function watchRivals(cluster: SimCluster, failed: (message: string) => void): void {
   const voices = new Voices(failed);
   cluster.onHeard = (from, lane, frame) => {
-    if (cluster.copied > 0 && lane !== 'bulk') voices.heard(from, lane, frame);
+    if (cluster.copied > 0 && lane !== 'bulk') voices.heard(from, lane, frame, isReachable(cluster, from));
   };
   // Clients of the other cluster count as its machines.
   cluster.network.onCall = (from, to) => {
@@ -35,9 +38,12 @@ class Voices {
     this.#failed = failed;
   }
 
-  heard(from: VirtualEnvironment, lane: Exclude<Lane, 'bulk'>, frame: Uint8Array): void {
+  heard(from: VirtualEnvironment, lane: Exclude<Lane, 'bulk'>, frame: Uint8Array, isReachable: boolean): void {
     const messages = lane === 'raft' ? decodeFrame(frame) : decodeHeartbeat(frame).messages;
-    for (const { group, message } of messages) this.#spoke(group, message.from, from);
+    for (const { group, message } of messages) {
+      const isPreVote = message.type === 'vote' && message.pre;
+      if (isReachable || !isPreVote) this.#spoke(group, message.from, from);
+    }
   }
 
   #spoke(group: GroupKey, replica: ReplicaId, by: VirtualEnvironment): void {
@@ -51,6 +57,12 @@ class Voices {
     speakers.before.add(speakers.now);
     speakers.now = by;
   }
+}
+
+/** Whether the process listens at the address that it advertises. */
+function isReachable(cluster: SimCluster, { machine }: VirtualEnvironment): boolean {
+  if (!(machine instanceof SimMachine) || !cluster.copies.has(machine)) return true;
+  return machine.settings()['advertised.listeners'] === undefined;
 }
 
 function isApart({ machine }: VirtualEnvironment): boolean {
