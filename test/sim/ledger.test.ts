@@ -33,6 +33,12 @@ test('a campaign that goes on is one line, and the next begins where it ended', 
   expect(totalOf(campaigns)).toMatchObject({ seeds: 4, counted: 2, failed: [4], effects: { kill: 6 } });
 });
 
+test('a failed seed counts once, by its last run', () => {
+  const first = campaign(1, [report(1, 600), failed(2, 'seed 2: lost'), failed(3, 'seed 3: lost'), failed(4, 'seed 4: lost')]);
+  const again = campaign(2, [report(2, 600), failed(3, 'seed 3: lost')]);
+  expect(totalOf([first, again])).toMatchObject({ seeds: 4, counted: 2, failed: [4, 3] });
+});
+
 test('distributions add up', () => {
   const summary = Array.from({ length: 100 }, (_, i) => summaryOf(report(i, 900 + 2 * i))).reduce(add, EMPTY);
   const { operations = {} } = summary.figures;

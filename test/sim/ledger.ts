@@ -83,8 +83,13 @@ export function nextSeed(campaigns: readonly Campaign[]): number {
   return 1 + Math.max(0, ...campaigns.map(({ to }) => to));
 }
 
+/** A failed seed that a later campaign ran again counts only there. The code is the same, so only the simulator can have changed. */
 export function totalOf(campaigns: readonly Campaign[]): SummaryData {
-  return campaigns.reduce((sum, { summary }) => add(sum, summary), EMPTY);
+  return campaigns.reduce((sum, { summary }, at) => {
+    const later = campaigns.slice(at + 1);
+    const failed = summary.failed.filter((seed) => !later.some(({ from, to }) => from <= seed && seed <= to));
+    return add(sum, { ...summary, failed, seeds: summary.seeds - (summary.failed.length - failed.length) });
+  }, EMPTY);
 }
 
 function filesOf(path: string): string[] {
