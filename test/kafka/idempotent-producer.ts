@@ -166,7 +166,7 @@ export class IdempotentProducer {
       answer = response?.responses[0]?.partitionResponses[0];
     }
     const isDone = !lane.batches.includes(batch) || this.#hear(lane, batch, answer);
-    if (!isDone) await client.refresh([...client.leaders.keys()]);
+    if (!isDone) await client.refresh([...new Set([topic, ...client.leaders.keys()])]);
     batch.isFlying = false;
     this.#pump(lane);
   }
