@@ -122,6 +122,8 @@ export class QuorumController implements Controller {
   #evacuated: { readonly image: MetadataImage; readonly leaving: string } | undefined;
   /** The number of partitions that the last evacuation pass could not move. */
   #stranded = 0;
+  /** True while the metadata has addresses from before this controller moved. */
+  #hasFormerAddresses = false;
   /** Aborts the controller's own operations when it stops leading. */
   #leading = new AbortController();
 
@@ -260,6 +262,7 @@ export class QuorumController implements Controller {
       const answer = await this.#options.identify(address);
       return answer?.cluster !== undefined && answer.cluster.clusterId !== cluster.clusterId ? undefined : answer;
     };
+    if (this.#hasFormerAddresses) await this.#forgetAddresses(signal);
     const asked = this.active ? await checkRegistered(this.#runtime.newest, registration, identify) : undefined;
     const displaced = this.active ? await checkDisplaced(this.#runtime.newest, registration, identify) : undefined;
     await this.#runtime.run((image) => {
@@ -361,7 +364,7 @@ export class QuorumController implements Controller {
     this.#stuck = 0;
     this.#evacuated = undefined;
     logger.info('controller.activated', { term: this.#runtime.leadership.term, index: this.#runtime.appliedIndex });
-    this.#forgetAddresses();
+    this.#checkMoved();
     this.#recordQuorum();
     this.#members?.start();
     // Randomize the first tick, so that several clusters on one machine do not tick together.
@@ -376,12 +379,24 @@ export class QuorumController implements Controller {
   }
 
   /** Runs before any other decision, so that no broker is contacted at an address from before a move or from the original of a copy. */
-  #forgetAddresses(): void {
+  #checkMoved(): void {
     const { here, logger } = this.#options;
-    if (forgottenAddresses(this.#runtime.newest, here).length === 0) return;
+    this.#hasFormerAddresses = forgottenAddresses(this.#runtime.newest, here).length > 0;
+    if (!this.#hasFormerAddresses) return;
     const advice = 'The brokers have moved. The address of each broker is known again once it registers.';
     logger.warn('addresses.forgotten', { here: here.peerAddress, advice });
-    void this.#decide('forget former addresses', (image) => ({ records: forgottenAddresses(image, here), response: undefined }));
+    this.#tryToForgetAddresses();
+  }
+
+  /** The attempt fails while the leadership is being transferred, and that transfer may fail too. */
+  #tryToForgetAddresses(): void {
+    this.#forgetAddresses(this.#leading.signal).catch((error: unknown) => this.#decisionFailed('forget former addresses', error));
+  }
+
+  /** No broker registers until this has succeeded, so a repeated call forgets no new address. */
+  async #forgetAddresses(signal: AbortSignal): Promise<void> {
+    await this.#runtime.run((image) => ({ records: forgottenAddresses(image, this.#options.here), response: undefined }), signal);
+    this.#hasFormerAddresses = false;
   }
 
   /** Records the id of a new cluster or of a copy with a new id. Also records the controllers, once the feature level supports that. */
@@ -406,6 +421,7 @@ export class QuorumController implements Controller {
     const { environment, settings, logger } = this.#options;
     const now = environment.monotonicMs();
     const image = this.#runtime.state;
+    if (this.#hasFormerAddresses) this.#tryToForgetAddresses();
     this.#recordQuorum();
     if (lostControllerRecords(image).length > 0) {
       void this.#decide('replace lost controllers', (newest) => ({ records: lostControllerRecords(newest), response: undefined }));
@@ -493,8 +509,12 @@ export class QuorumController implements Controller {
     try {
       await this.#runtime.run(operation, this.#leading.signal);
     } catch (error) {
-      this.#options.logger.info('controller.decision-failed', { what, reason: messageOf(error) });
+      this.#decisionFailed(what, error);
     }
+  }
+
+  #decisionFailed(what: string, error: unknown): void {
+    this.#options.logger.info('controller.decision-failed', { what, reason: messageOf(error) });
   }
 }
 

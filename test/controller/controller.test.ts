@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { FlotillaError } from '../../src/base/errors.ts';
 import type { BrokerId, ClusterId, TopicId } from '../../src/base/ids.ts';
 import { SETTLED_MS } from '../../src/controller/balance.ts';
 import { MAX_PARTITIONS } from '../../src/controller/policy.ts';
@@ -199,6 +200,30 @@ describe('QuorumController', () => {
     former.replica.group.elect(moved.replica);
     await settled();
     expect(addresses()).toEqual(['moved:1', 'moved:2', '']);
+  });
+
+  test.each(['a registration', 'the next tick'])('a moved controller that could not forget the addresses does so at %s', async (when) => {
+    const former = await cluster(3);
+    const { group } = former.replica;
+    const moved = new Node(group, 1);
+    moved.address = 'moved:1';
+    for (const [key, value] of former.store.map) moved.store.map.set(key, value);
+    moved.answers.set('h2:1', { brokerId: 2 as BrokerId, directoryId: directory(2), cluster: undefined, incarnation: 1 });
+    await moved.open();
+    group.refusal = new FlotillaError('NOT_LEADER_OR_FOLLOWER', 'Leadership is moving.');
+    group.elect(moved.replica);
+    await settled();
+    const register = () => moved.register(2, { incarnation: 2, address: 'moved:2' });
+    await expect(register()).rejects.toMatchObject({ retriable: true });
+    expect(moved.identified).toEqual([]);
+
+    group.refusal = undefined;
+    await (when === 'a registration' ? register() : moved.environment.advance(1_000));
+    expect([1, 2, 3].map((id) => moved.broker(id)?.peerAddress)).toEqual(['', when === 'a registration' ? 'moved:2' : '', '']);
+    await register();
+    await moved.environment.advance(1_000);
+    expect(moved.broker(2)?.peerAddress).toBe('moved:2');
+    expect(moved.identified).toEqual([]);
   });
 
   test('the first leader of a copy records its own cluster id and keeps the feature level', async () => {

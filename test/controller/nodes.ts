@@ -43,6 +43,8 @@ export class Node {
   address: string;
   /** The identity that each address returns when asked. */
   readonly answers = new Map<string, DirectoryIdentity>();
+  /** The addresses that were asked. */
+  readonly identified: string[] = [];
 
   constructor(group: FakeGroup, broker: number, environment = new ManualEnvironment()) {
     this.environment = environment;
@@ -65,7 +67,10 @@ export class Node {
       validateBrokerConfigs: () => undefined,
       isAlive: () => true,
       here: { brokerId: this.brokerId, peerAddress: this.address },
-      identify: async (address) => this.answers.get(address),
+      identify: async (address) => {
+        this.identified.push(address);
+        return this.answers.get(address);
+      },
       transfer: async (topicId, partition, to) => void this.transfers.push({ topicId, partition, to }),
       leaderChanged: () => void this.leaderChanges++,
       failed: (error) => {
