@@ -57,14 +57,22 @@ test('after a disk is restored from an older snapshot, its metadata replica is r
 });
 
 /** Restarts the cluster, in which broker 3 has a disk that knows the topics 'theirs' and 'also-theirs' instead of 'ours'. */
-async function diverge(world: ControllersWorld): Promise<void> {
+async function diverge(world: ControllersWorld, { isOutdated = false } = {}): Promise<void> {
   const { cluster } = world;
   const restartWith = async (disks: Awaited<ReturnType<typeof snapshots>>) => {
     for (const id of IDS) cluster.powerCut(id);
     for (const [id, disk] of disks) Object.assign(cluster.machine(id), disk);
-    for (const id of IDS) await world.settle(cluster.start(id));
+    for (const id of IDS) {
+      // Only brokers that have replayed their metadata can tell broker 3 that its disk is outdated.
+      if (isOutdated && id === 3) for (const other of [1, 2]) await world.ready(other);
+      await world.settle(cluster.start(id));
+    }
   };
   const copies = await snapshots(world);
+  if (isOutdated) {
+    cluster.kill(3);
+    await world.restart(3);
+  }
   await create(world, 'ours');
   await untilHealthy(world);
   const ours = await snapshots(world);
@@ -87,6 +95,13 @@ async function expectOurs(world: ControllersWorld): Promise<void> {
 test('a disk copy that diverged elsewhere and restarts with the rest of the cluster is rebuilt from the majority', async () => {
   await using world = await ControllersWorld.start({ brokers: 3 });
   await diverge(world);
+  await expectOurs(world);
+});
+
+test('a disk copy that diverged elsewhere is rebuilt from the majority, also if the original has restarted since', async () => {
+  await using world = await ControllersWorld.start({ brokers: 3 });
+  await diverge(world, { isOutdated: true });
+  expect(world.replicaOn(3)).toBeUndefined();
   await expectOurs(world);
 });
 

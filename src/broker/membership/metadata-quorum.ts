@@ -110,6 +110,8 @@ export class MetadataQuorum {
   #returnMs = 0;
   /** The time since which the local replica has had no leader or has lacked this process's registration. Undefined if it is up to date. */
   #hungrySince: number | undefined;
+  /** True while the replica of an outdated directory stays closed, because this process is not registered yet. */
+  #awaitsRegistration = false;
   #changing: Promise<void> | undefined;
   #forgetting: Promise<void> | undefined;
   readonly #stopping = new AbortController();
@@ -181,7 +183,9 @@ export class MetadataQuorum {
     this.#follow();
     this.#changing ??= this.#change()
       // The next check retries.
-      .catch((error: unknown) => this.#options.log.error('controller.change-failed', { error: messageOf(error) }))
+      .catch((error: unknown) => {
+        if (!this.#stopped) this.#options.log.error('controller.change-failed', { error: messageOf(error) });
+      })
       .finally(() => {
         this.#changing = undefined;
       });
@@ -211,16 +215,20 @@ export class MetadataQuorum {
       await this.#giveWay([...new Set([...controllerAddresses(metadata.image, here), ...configuredAddresses(here)])]);
     } else if (recovery !== undefined && recovery.generation > generation) await this.#bind({ generation: recovery.generation });
     else if (this.#reasonToReturn !== undefined && environment.monotonicMs() >= this.#returnMs) await this.#return();
-    else if (controllers === undefined) return;
+    else if (this.#awaitsRegistration) await this.#catchUp();
     else {
-      const named = this.#named(controllers);
-      if (held && named === undefined && last < nextReplicaId) await this.#letGo();
+      const named = controllers && this.#named(controllers);
+      if (held && controllers !== undefined && named === undefined && last < nextReplicaId) await this.#letGo();
       else if (named !== undefined && named > last) {
         if (held) await this.#letGo();
         await this.#bind({ replicaId: named, held: true });
         await this.#open(named);
       } else if (held && this.#member === undefined) await this.#open(last as ReplicaId);
     }
+  }
+
+  #isRegisteredIn({ brokers }: MetadataImage): boolean {
+    return brokers.get(this.#options.config.nodeId)?.incarnation === this.#options.incarnation;
   }
 
   /** Why the local replica is to be restored from the others. Undefined if it is sound, or if it may not return. */
@@ -254,21 +262,35 @@ export class MetadataQuorum {
 
   /** Replaces this broker's metadata, which came from a diverged log, with the metadata of the other brokers. */
   async #learnAnew(): Promise<void> {
-    const { metadata, environment, config, incarnation, failed } = this.#options;
+    try {
+      await this.#reload();
+    } catch (error) {
+      const what = 'The metadata log of this broker diverged from that of the other controllers, and has been set aside.';
+      if (!this.#stopped)
+        this.#options.failed(new FlotillaError('STORAGE_ERROR', `${what} Restart the broker to continue with their log.`));
+      throw error;
+    }
+  }
+
+  /** An outdated directory may also have gone on with a history of its own, so its metadata is replaced and not continued. */
+  async #catchUp(): Promise<void> {
+    await this.#reload();
+    this.#awaitsRegistration = false;
+    this.#options.environment.after(0, () => this.#look());
+  }
+
+  /** Loads the other brokers' metadata from its beginning, and replaces this broker's once it includes this process. */
+  async #reload(): Promise<void> {
+    const { metadata, environment } = this.#options;
     const theirs = new MetadataStore();
     const follower = this.#followerInto(theirs);
     follower.start();
     try {
       // Metadata that contains this registration is at least as recent as this process.
-      const knowsThis = ({ brokers }: MetadataImage) => brokers.get(config.nodeId)?.incarnation === incarnation;
       await within(environment, LEARN_TIMEOUT_MS, this.#stopping.signal, 'reloading the metadata from other brokers', (signal) =>
-        until(theirs, knowsThis, signal),
+        until(theirs, (image) => this.#isRegisteredIn(image), signal),
       );
       metadata.correct(theirs.image);
-    } catch (error) {
-      const what = 'The metadata log of this broker diverged from that of the other controllers, and has been set aside.';
-      if (!this.#stopped) failed(new FlotillaError('STORAGE_ERROR', `${what} Restart the broker to continue with their log.`));
-      throw error;
     } finally {
       follower.stop();
     }
@@ -304,13 +326,20 @@ export class MetadataQuorum {
   }
 
   async #open(replicaId: ReplicaId): Promise<void> {
-    const { cluster, host, metadata, store, log, openController } = this.#options;
+    const { cluster, host, metadata, store, log, outdated, openController } = this.#options;
     const controller = await openController();
     const voters = metadata.image.controllers?.voters ?? cluster.voters;
     const isFounder = cluster.voters.some((voter) => voter.replicaId === replicaId);
     // With fewer than three voters, the others could not restore what this replica loses.
     const mayReturn = voters.length >= 3 || (metadata.image.index === 0 && (await store.get(RETURNING_KEY)) !== undefined);
-    if (mayReturn) await this.#options.outdated?.distrustMetadata();
+    if (mayReturn) await outdated?.distrustMetadata();
+    // The newer process may only be cut off. It keeps its place until this one is registered, and would lack what this one acknowledges.
+    // Waiting costs the quorum nothing, because the replica would be on probation.
+    this.#awaitsRegistration = mayReturn && outdated !== undefined && !this.#isRegisteredIn(metadata.image);
+    if (this.#awaitsRegistration) {
+      this.#member = undefined;
+      return this.#discardState(controller);
+    }
     const replica = await host.open({
       group: METADATA_GROUP,
       replicaId,
@@ -363,7 +392,7 @@ export class MetadataQuorum {
   /** Follows the log from other brokers, unless the local replica is a voter that is in contact with a leader. */
   #follow(): void {
     // The other brokers' log does not continue a diverged history.
-    if (this.#isFed() || this.#member?.replica.hasDiverged === true) {
+    if (this.#isFed() || this.#awaitsRegistration || this.#member?.replica.hasDiverged === true) {
       this.#follower?.stop();
       this.#follower = undefined;
       return;
@@ -390,14 +419,14 @@ export class MetadataQuorum {
   #isFed(): boolean {
     const replica = this.#member?.replica;
     if (replica === undefined) return false;
-    const { metadata, environment, cluster, config, incarnation } = this.#options;
-    const { controllers, brokers } = metadata.image;
+    const { metadata, environment, cluster } = this.#options;
+    const { controllers } = metadata.image;
     const isHere = ({ replicaId }: { readonly replicaId: ReplicaId }) => replicaId === replica.replicaId;
     const isVoter =
       controllers === undefined ? cluster.voters.some(isHere) : controllers.wanted.some(isHere) && controllers.voters.some(isHere);
     if (!isVoter) return false;
     // Stale metadata may lack the current controllers' addresses. This replica then hears from them but cannot respond.
-    const isUpToDate = replica.leadership.leader !== undefined && brokers.get(config.nodeId)?.incarnation === incarnation;
+    const isUpToDate = replica.leadership.leader !== undefined && this.#isRegisteredIn(metadata.image);
     if (isUpToDate) this.#hungrySince = undefined;
     else this.#hungrySince ??= environment.monotonicMs();
     return this.#hungrySince === undefined || environment.monotonicMs() - this.#hungrySince < FOLLOW_AFTER_MS;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { METADATA_GROUP } from '../../../src/base/ids.ts';
+import { type BrokerId, METADATA_GROUP } from '../../../src/base/ids.ts';
 import { ControllersWorld } from '../controllers-world.ts';
 import { SimWorld } from '../sim-world.ts';
 
@@ -53,4 +53,24 @@ test('a metadata replica missing from an older disk copy returns on probation', 
   await world.controllersAre(1, 2, 4);
   await world.change([3], [4]);
   await world.controllersAre(1, 2, 3);
+});
+
+test('an older disk copy takes no part in the metadata quorum while the unreachable original may still return', async () => {
+  await using world = await ControllersWorld.start({ brokers: 3 });
+  const { cluster } = world;
+  const id = [1, 2, 3].find((each) => each !== world.leader!.id)!;
+  const copy = cluster.copy(id, { unsynced: false });
+  cluster.kill(id);
+  await world.restart(id);
+  await cluster.time.run(1_000);
+  cluster.network.isolate(cluster.machine(id).host);
+  await world.settle(cluster.startCopy(copy));
+
+  const replica = () => [...copy.broker!.replicas].find(({ group }) => group === METADATA_GROUP);
+  expect(await cluster.time.runUntil(() => replica() !== undefined, 10_000)).toBe(true);
+  // Until then the controller would refuse the copy in favour of the original, which lacks what the copy has acknowledged.
+  expect(cluster.machine(world.leader!.id).broker!.metadata!.brokers.get(id as BrokerId)?.incarnation).toBe(copy.incarnation);
+  expect(replica()?.onProbation).toBe(true);
+  expect(await cluster.time.runUntil(() => replica()?.onProbation === false, 30_000)).toBe(true);
+  cluster.discard(copy);
 });
