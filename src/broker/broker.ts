@@ -19,7 +19,7 @@ import type { BrokerOptions, Served } from './assembly/options.ts';
 import { Parts } from './assembly/parts.ts';
 import { listenersForBrokers } from './config/broker-listeners.ts';
 import type { BrokerConfig } from './config/config.ts';
-import { passOnUntil } from './membership/hand-over.ts';
+import { passOnUntil, passOnWhileForgotten } from './membership/hand-over.ts';
 import { type Asker, type Home, identifyHandler, openHome } from './membership/home.ts';
 import { type Readiness, readinessOf } from './membership/readiness.ts';
 import type { Observation } from './metrics/observation.ts';
@@ -229,6 +229,7 @@ class RunningBroker implements Broker {
         () => {
           this.#listening.serving(assembly.serveClients(this.#listening.logins, this.#stopping.signal));
           this.#awaitRemoval(assembly);
+          void passOnWhileForgotten(metadata, this.#stopping.signal, handOverOptions(assembly.ground));
           void assembly.ground.outdated?.settle(() => allInOrder(assembly), this.#stopping.signal);
         },
         () => undefined,

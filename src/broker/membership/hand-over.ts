@@ -1,13 +1,15 @@
 /**
- * Transfers the leaderships of a broker that is draining, stopping or has not joined yet. They go to in-sync voters, so that clients need
- * not wait for an election.
+ * Transfers the leaderships of a broker that is draining, stopping or not registered. They go to in-sync voters, so that clients need not
+ * wait for an election.
  */
 import type { Environment, Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
 import { type BrokerId, formatGroupKey, METADATA_GROUP } from '../../base/ids.ts';
 import { pause } from '../../base/pause.ts';
+import type { MetadataImage, MetadataView } from '../../metadata/image.ts';
 import type { RaftHost, Replica } from '../../raft/types.ts';
 import { within } from '../time/deadline.ts';
+import { until } from '../time/image-wait.ts';
 
 /** The maximum number of transfers in flight. */
 export const MAX_CONCURRENT_TRANSFERS = 64;
@@ -74,7 +76,7 @@ export async function handOverAll(options: HandOverOptions, ms: number): Promise
 }
 
 /** How long a broker may take to join its cluster before it transfers the leaderships that it has won. */
-export const JOIN_PATIENCE_MS = 5_000;
+export const JOIN_TIMEOUT_MS = 5_000;
 
 /**
  * Repeatedly transfers leaderships until `joined` fires. A broker that has not joined serves no clients but can win elections. If it cannot
@@ -84,9 +86,24 @@ export const JOIN_PATIENCE_MS = 5_000;
 export async function passOnUntil(joined: AbortSignal, options: HandOverOptions): Promise<void> {
   const limits = { wanted: ({ group }: Replica) => group !== METADATA_GROUP, toAnyone: true, signal: joined };
   for (;;) {
-    await pause(options.environment, JOIN_PATIENCE_MS, joined);
+    await pause(options.environment, JOIN_TIMEOUT_MS, joined);
     if (joined.aborted) return;
-    await handOver(options, JOIN_PATIENCE_MS, limits);
+    await handOver(options, JOIN_TIMEOUT_MS, limits);
+  }
+}
+
+/**
+ * Does the same whenever a controller that moved has forgotten this broker's addresses, until `stopping` fires. Clients cannot find the
+ * broker before it has registered again, and it may be unable to reach the controller.
+ */
+export async function passOnWhileForgotten(metadata: MetadataView, stopping: AbortSignal, options: HandOverOptions): Promise<void> {
+  const isForgotten = ({ brokers }: MetadataImage) => brokers.get(options.brokerId)?.peerAddress === '';
+  // The waits reject only when the broker stops.
+  const wait = (wanted: (image: MetadataImage) => boolean) => until(metadata, wanted, stopping).catch(() => undefined);
+  for (await wait(isForgotten); !stopping.aborted; await wait(isForgotten)) {
+    const known = new AbortController();
+    void wait((image) => !isForgotten(image)).then(() => known.abort());
+    await passOnUntil(known.signal, options);
   }
 }
 

@@ -1,13 +1,16 @@
 import { expect, it } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
-import { type BrokerId, METADATA_GROUP, type ReplicaId } from '../../../src/base/ids.ts';
+import { type BrokerId, type DirectoryId, METADATA_GROUP, type ReplicaId } from '../../../src/base/ids.ts';
 import {
   handOver,
   handOverAll,
-  JOIN_PATIENCE_MS,
+  JOIN_TIMEOUT_MS,
   MAX_CONCURRENT_TRANSFERS,
   passOnUntil,
+  passOnWhileForgotten,
 } from '../../../src/broker/membership/hand-over.ts';
+import { applyRecords } from '../../../src/metadata/apply.ts';
+import { MetadataStore } from '../../../src/metadata/view.ts';
 import type { RaftHost } from '../../../src/raft/types.ts';
 import { FakeReplica } from '../fake-replica.ts';
 import { ManualEnvironment, settled } from '../manual-environment.ts';
@@ -42,17 +45,17 @@ it('a broker that cannot join hands over its leaderships, except the metadata gr
     environment.advance(ms);
     await new Promise((resolve) => setImmediate(resolve));
   };
-  await pass(JOIN_PATIENCE_MS - 1);
+  await pass(JOIN_TIMEOUT_MS - 1);
   expect(moved).toEqual([]);
   await pass(1);
   expect(moved).toEqual([[partition.group, 3]]);
   // The broker is elected again.
   partition.become({ role: 'leader' });
-  await pass(JOIN_PATIENCE_MS);
+  await pass(JOIN_TIMEOUT_MS);
   expect(moved).toHaveLength(2);
   partition.become({ role: 'leader' });
   joined.abort();
-  await pass(10 * JOIN_PATIENCE_MS);
+  await pass(10 * JOIN_TIMEOUT_MS);
   expect(moved).toHaveLength(2);
   expect(environment.timers).toBe(0);
 });
@@ -140,9 +143,38 @@ it('a broker that has joined keeps the leaderships that it has not handed over y
   const { tried, options, environment } = leaderOf(MAX_CONCURRENT_TRANSFERS + 1, () => new Promise(() => {}));
   const joined = new AbortController();
   void passOnUntil(joined.signal, options);
-  environment.advance(JOIN_PATIENCE_MS);
+  environment.advance(JOIN_TIMEOUT_MS);
   await settled();
   joined.abort();
   await settled();
   expect([tried.length, environment.timers]).toEqual([MAX_CONCURRENT_TRANSFERS, 0]);
+});
+
+it('a broker hands over its leaderships whenever its address stays forgotten, and keeps them otherwise', async () => {
+  const { tried, options, environment } = leaderOf(1, () => Promise.reject(new Error('refused')));
+  const metadata = new MetadataStore();
+  const listAt = async (peerAddress: string) => {
+    const own = { brokerId: options.brokerId, directoryId: 'a'.repeat(32) as DirectoryId, incarnation: 1, rack: undefined };
+    const record = { type: 'registerBroker', ...own, listeners: new Map(), peerAddress } as const;
+    metadata.publish(applyRecords(metadata.image, metadata.image.index + 1, [record]));
+    await settled();
+  };
+  const triesAfterWaiting = async () => {
+    environment.advance(JOIN_TIMEOUT_MS);
+    await settled();
+    return tried.length;
+  };
+  const stopping = new AbortController();
+  await listAt('here:1');
+  const passing = passOnWhileForgotten(metadata, stopping.signal, options);
+  expect(await triesAfterWaiting()).toBe(0);
+  await listAt('');
+  expect(await triesAfterWaiting()).toBe(1);
+  await listAt('here:1');
+  expect(await triesAfterWaiting()).toBe(1);
+  await listAt('');
+  expect(await triesAfterWaiting()).toBe(2);
+  stopping.abort();
+  await passing;
+  expect(environment.timers).toBe(0);
 });
