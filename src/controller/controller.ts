@@ -390,7 +390,7 @@ export class QuorumController implements Controller {
 
   /** The attempt fails while the leadership is being transferred, and that transfer may fail too. */
   #tryToForgetAddresses(): void {
-    this.#forgetAddresses(this.#leading.signal).catch((error: unknown) => this.#decisionFailed('forget former addresses', error));
+    void this.#attempt('forget former addresses', (signal) => this.#forgetAddresses(signal));
   }
 
   /** No broker registers until this has succeeded, so a repeated call forgets no new address. */
@@ -504,17 +504,17 @@ export class QuorumController implements Controller {
     for (const record of removed) if (record.type === 'removeBroker') logger.info('broker.decommissioned', { broker: record.brokerId });
   }
 
-  /** Runs an operation that the controller starts itself. If it fails, the next tick decides again. */
-  async #decide(what: string, operation: Operation<MetadataImage, MetadataRecord, undefined>): Promise<void> {
-    try {
-      await this.#runtime.run(operation, this.#leading.signal);
-    } catch (error) {
-      this.#decisionFailed(what, error);
-    }
+  #decide(what: string, operation: Operation<MetadataImage, MetadataRecord, undefined>): Promise<void> {
+    return this.#attempt(what, (signal) => this.#runtime.run(operation, signal));
   }
 
-  #decisionFailed(what: string, error: unknown): void {
-    this.#options.logger.info('controller.decision-failed', { what, reason: messageOf(error) });
+  /** Runs work that the controller starts itself. If it fails, the next tick decides again. */
+  async #attempt(what: string, work: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
+    try {
+      await work(this.#leading.signal);
+    } catch (error) {
+      this.#options.logger.info('controller.decision-failed', { what, reason: messageOf(error) });
+    }
   }
 }
 

@@ -100,7 +100,9 @@ export async function passOnWhileForgotten(metadata: MetadataView, stopping: Abo
   const isForgotten = ({ brokers }: MetadataImage) => brokers.get(options.brokerId)?.peerAddress === '';
   // The waits reject only when the broker stops.
   const wait = (wanted: (image: MetadataImage) => boolean) => until(metadata, wanted, stopping).catch(() => undefined);
-  for (await wait(isForgotten); !stopping.aborted; await wait(isForgotten)) {
+  for (;;) {
+    await wait(isForgotten);
+    if (stopping.aborted) return;
     const known = new AbortController();
     void wait((image) => !isForgotten(image)).then(() => known.abort());
     await passOnUntil(known.signal, options);
