@@ -411,6 +411,8 @@ export class GroupCoordinator implements Participant {
       memberId,
     });
     const gaveUp = (why: string): void => {
+      // The removal would commit after the join, whose answer promises the member a whole session. If the join fails, this is called again.
+      if (this.#joining.has(sessionKey(groupId, memberId))) return;
       this.#options.log.info('group.member-removed', { group: groupId, member: memberId, client: member.clientId, why });
       this.leave(groupId, memberId).catch((error: unknown) =>
         this.#options.log.info('group.member-removal-failed', { group: groupId, reason: messageOf(error) }),

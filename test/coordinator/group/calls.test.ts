@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
+import type { MemberDetails } from '../../../src/coordinator/group/image.ts';
 import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/partition-key.ts';
 import { MAX_DECISION_BYTES } from '../../../src/coordinator/group/records.ts';
 import { KAFKA_PARITY_LEVEL } from '../../../src/metadata/records.ts';
@@ -116,6 +117,49 @@ describe('a member', () => {
     expect([a.tasks.length, b.tasks.length, a.assigned, b.assigned]).toEqual([1, 1, [], [0, 1]]);
     await world.alive(11_000, 'a', 'b');
     expect([a.assigned, b.assigned, world.group()?.assignor]).toEqual([[], [0], 'uniform']);
+  });
+});
+
+describe('a member whose session runs out while its join is not answered', () => {
+  const { sessionTimeoutMs } = details('a', []);
+
+  async function rejoining(more: Partial<MemberDetails>) {
+    const world = await World.start();
+    world.topics.create(1, 1);
+    await world.join('a');
+    await world.environment.advance(sessionTimeoutMs - 1);
+    world.log.autoCommit = false;
+    const stream = new Stream();
+    const joined = world.coordinator.join({ groupId: 'g', member: details('a', ['topic-1'], more), epoch: 0, held: new Set() }, stream);
+    return { world, stream, joined };
+  }
+
+  test.each([sessionTimeoutMs, 3 * sessionTimeoutMs])('keeps its partitions for the %i ms that the answer promises', async (promisedMs) => {
+    const { world, stream, joined } = await rejoining({ sessionTimeoutMs: promisedMs });
+    await world.environment.advance(sessionTimeoutMs + 2_000);
+    world.log.commit(world.log.log.committed + 1);
+    await joined;
+    world.log.autoCommit = true;
+    world.log.commit();
+    await world.environment.advance(promisedMs - 1);
+    expect([stream.assigned, stream.ended]).toEqual([[0], undefined]);
+    await world.environment.advance(1);
+    expect(stream.ended).toMatchObject({ code: 'UNKNOWN_MEMBER_ID' });
+  });
+
+  test('is removed once the join has been refused', async () => {
+    const world = await World.start();
+    world.topics.create(1, 1);
+    await world.join('a');
+    const { promise, resolve } = Promise.withResolvers<void>();
+    world.log.confirmation = promise;
+    const refused = world.coordinator.join({ groupId: 'g', member: details('a', ['topic-1']), epoch: 7, held: new Set() }, new Stream());
+    await world.environment.advance(sessionTimeoutMs);
+    expect(world.group()?.members.has('a')).toBe(true);
+    resolve();
+    await expect(refused).rejects.toMatchObject({ code: 'FENCED_MEMBER_EPOCH' });
+    await world.environment.advance(1_000);
+    expect(world.group()?.members.has('a')).toBe(false);
   });
 });
 
