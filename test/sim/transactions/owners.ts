@@ -85,17 +85,22 @@ export class Owners {
 
   async #live(instance: Instance, producer: Producer): Promise<void> {
     const { attempts, findings, random, signal, shape } = this.#scene;
+    const works: Promise<TransactionOutcome>[] = [];
     while (!signal.aborted) {
       let attempt: Attempt | undefined;
       const told = await producer.transact((writes) => {
         attempt = attempts.begin(instance);
-        return this.#work(instance, attempt, writes);
+        const work = this.#work(instance, attempt, writes);
+        works.push(work);
+        return work;
       });
       if (told === 'commit' || told === 'abort') attempt?.ended(told, 'the answer to its producer');
       findings.count(`${this.#style} told ${told}`);
       if (told === 'fenced') break;
       await sleep(instance.environment, random.between(0, 2 * shape.pauseMs));
     }
+    // The SDK ends a transaction that times out without waiting for its callback, which may still stall.
+    await Promise.allSettled(works);
     await producer.close();
     this.#living.delete(instance);
   }
