@@ -448,6 +448,7 @@ export class AssignedReplicas {
     const { topic, partition, replicaId } = wanted;
     const latest = this.#caughtUp && slot.wanted === wanted;
     if (needsDistrust(partition.replicas)) this.#options.outdated?.checkOwn(group, replicaId);
+    if (partition.failed.includes(replicaId)) await this.#checkHeld(group, replicaId);
     const config = configOfPartition(this.#configOf(topic), partition);
     const opened = await openPartition(this.#options, this.#observers, { ...wanted, group, config, latest });
     slot.opened = opened;
@@ -462,6 +463,16 @@ export class AssignedReplicas {
     if (opened.replica.quarantined !== undefined) this.#hide(slot, beingReplaced(opened));
     this.#leadershipChanged(opened);
     log.debug('partition.opened', { topic: topic.name, partition: partition.partition, replicaId });
+  }
+
+  /**
+   * A successor in this directory deletes the data of a failed replica. If that replacement is cancelled, the failed replica is wanted
+   * again, and must not come back empty under its old identity (hazard B14).
+   */
+  async #checkHeld(group: GroupKey, replicaId: ReplicaId): Promise<void> {
+    if ((await this.#options.replicaOf(group)) === replicaId) return;
+    const what = `Replica ${replicaId} of ${formatGroupKey(group)} stays offline and will be replaced.`;
+    throw new FlotillaError('STORAGE_ERROR', `${what} It has failed, and its data is gone.`);
   }
 
   async #remove(slot: Slot, why: 'deleted' | 'moved'): Promise<void> {

@@ -336,6 +336,22 @@ it('a replica that differs from the majority is marked failed, stops serving, an
   expect([failed(), isOpen(), removed, replicas]).toEqual([[], true, [group], [1, 2]]);
 });
 
+it('does not create a failed replica again when its replacement in the same directory is cancelled (B14)', async () => {
+  const { replicas, failed, replay, isOpen } = secondProcess([group], { holds: 2 as ReplicaId });
+  await replay(registered(2), created, { type: 'replicaFailed', topicId, partition: 0, replicaId: 1 as ReplicaId }, ...moveTo(1, on(2)));
+  await replay({ type: 'setTarget', topicId, partition: 0, epoch: 2, replicas: [on(1)], leaving: [on(2)] });
+  await replay(...movedTo(7, on(1)));
+  expect([replicas, failed(), isOpen()]).toEqual([[2], [1], false]);
+  await replay(...moveTo(3, on(3)));
+  expect([replicas, failed(), isOpen()]).toEqual([[2, 3], [], true]);
+});
+
+it('opens a failed replica whose data is still there, since it may only have failed to open', async () => {
+  const { replay, isOpen } = secondProcess([group]);
+  await replay(registered(2), created, { type: 'replicaFailed', topicId, partition: 0, replicaId: 1 as ReplicaId });
+  expect(isOpen()).toBe(true);
+});
+
 it('a replica that is not intact is marked failed until it is replaced, but only once the metadata is current', async () => {
   const { failed, replay } = secondProcess([group], { notWhole: true });
   await replay(registered(1), created);
