@@ -24,6 +24,7 @@ import { type Asker, type Home, identifyHandler, openHome } from './membership/h
 import { type Readiness, readinessOf } from './membership/readiness.ts';
 import type { Observation } from './metrics/observation.ts';
 import type { ServedOperations } from './operations/served.ts';
+import type { RebuildProgress } from './partition/outdated-copy.ts';
 import { withRequestQuota } from './rpc/request-quota.ts';
 import { Switchboard } from './rpc/switchboard.ts';
 import { until } from './time/image-wait.ts';
@@ -230,7 +231,7 @@ class RunningBroker implements Broker {
           this.#listening.serving(assembly.serveClients(this.#listening.logins, this.#stopping.signal));
           this.#awaitRemoval(assembly);
           void passOnWhileForgotten(metadata, this.#stopping.signal, handOverOptions(assembly.ground));
-          void assembly.ground.outdated?.settle(() => allInOrder(assembly), this.#stopping.signal);
+          void assembly.ground.outdated?.settle(rebuildProgress(assembly), this.#stopping.signal);
         },
         () => undefined,
       )
@@ -301,10 +302,12 @@ class RunningBroker implements Broker {
   }
 }
 
-/** Whether all replicas are open and no failed replica is waiting to be replaced. */
-function allInOrder({ held }: Assembly): boolean {
+function rebuildProgress({ held, quorum }: Assembly): RebuildProgress {
   const { assignedReplicas } = held.broker;
-  return assignedReplicas.unopened === 0 && [...assignedReplicas.failed()].length === 0;
+  return {
+    isMetadataChecked: () => quorum.quorum.hasCheckedReplica,
+    isComplete: () => assignedReplicas.unopened === 0 && [...assignedReplicas.failed()].length === 0,
+  };
 }
 
 function supersededBy({ brokerId, directoryId, peerAddress }: BrokerRegistration): FlotillaError {

@@ -51,6 +51,12 @@ export interface CopyOrigin {
   readonly incarnation: number;
 }
 
+/** An outdated directory that has joined the cluster. Its replica of the metadata log needs no further check. */
+export interface Rebuilding {
+  /** Replicas from this id on were assigned to this copy, and not to the newer one. */
+  readonly firstOwnReplica: ReplicaId;
+}
+
 export interface DirectoryIdentity {
   readonly version: number;
   readonly directoryId: DirectoryId;
@@ -68,8 +74,11 @@ export interface DirectoryIdentity {
   readonly incarnation: number;
   /** The previous incarnations, newest first, at most {@link MAX_EARLIER}. */
   readonly earlier?: readonly number[];
-  /** The directory is an older copy. Its replicas may have forgotten votes and records, and are replaced. Default: false. */
-  readonly outdated?: boolean;
+  /**
+   * The directory is an older copy. Its replicas may have forgotten votes and records, and are replaced. A release that does not know
+   * {@link Rebuilding} reads it as true, which is safe. Default: false.
+   */
+  readonly outdated?: boolean | Rebuilding;
   /** Not set if the directory has the cluster id that it was formatted with. */
   readonly copy?: CopyOrigin;
 }
@@ -214,8 +223,8 @@ export function metadataReplicaOf({ directoryId, controllerVoters, metadataRepli
 }
 
 /** The binding is durable when this resolves. Call it before the replica is created, and before it is deleted. */
-export async function bindMetadataReplica(access: Access, metadataReplica: MetadataReplicaBinding): Promise<void> {
-  await publish(access, { ...(await initialised(access)), metadataReplica });
+export function bindMetadataReplica(access: Access, metadataReplica: MetadataReplicaBinding): Promise<void> {
+  return update(access, (identity) => ({ ...identity, metadataReplica }));
 }
 
 /** Assigns this process its incarnation. Call it once, while holding the directory's lock, before contacting any other broker. */
@@ -243,10 +252,24 @@ export async function succeedNewerCopy(access: Access, newer: number, random: Ra
   return next;
 }
 
+/** Records which replicas of the outdated copy are its own, so that a restart does not replace them again. */
+export function noteRebuilding(access: Access, firstOwnReplica: ReplicaId): Promise<void> {
+  return update(access, (identity) => ({ ...identity, outdated: { firstOwnReplica } }));
+}
+
 /** Clears the `outdated` mark, once the replicas of the outdated copy have been dealt with. */
-export async function noteUpToDate(access: Access): Promise<void> {
-  const { outdated: _outdated, ...identity } = await initialised(access);
-  await publish(access, identity);
+export function noteUpToDate(access: Access): Promise<void> {
+  return update(access, ({ outdated: _outdated, ...identity }) => identity);
+}
+
+/** The last update of each directory. It never rejects. */
+const updates = new WeakMap<Access, Promise<unknown>>();
+
+/** Several parts of a running broker change the identity. They take turns, or one would undo the change of another. */
+function update(access: Access, change: (identity: DirectoryIdentity) => DirectoryIdentity): Promise<void> {
+  const done = Promise.resolve(updates.get(access)).then(async () => publish(access, change(await initialised(access))));
+  updates.set(access, Promise.allSettled([done]));
+  return done;
 }
 
 function following({ incarnation, earlier = [] }: DirectoryIdentity, former: number, random: Random) {

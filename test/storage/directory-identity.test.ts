@@ -9,6 +9,7 @@ import {
   initDirectory,
   metadataReplicaOf,
   nextIncarnation,
+  noteRebuilding,
   noteUpToDate,
   readDirectory,
   readIdentityFile,
@@ -183,6 +184,23 @@ describe('the incarnations of a directory', () => {
     expect((await succeedNewerCopy(access, 5, seeded(3))).incarnation).toBeGreaterThan(after.incarnation);
     await noteUpToDate(access);
     expect(await readDirectory(access)).not.toHaveProperty('outdated');
+  });
+
+  it('keep the progress of a rebuild across a restart, but not if yet another copy has run', async () => {
+    await init();
+    await succeedNewerCopy(access, 2 ** 30, seeded(3));
+    await noteRebuilding(access, 7 as ReplicaId);
+    expect((await nextIncarnation(access, seeded(3))).outdated).toEqual({ firstOwnReplica: 7 });
+    expect((await succeedNewerCopy(access, 2 ** 31, seeded(3))).outdated).toBe(true);
+  });
+
+  it('keep both of two changes that overlap', async () => {
+    await init();
+    await succeedNewerCopy(access, 2 ** 30, seeded(3));
+    const metadataReplica = { replicaId: 9 as ReplicaId, held: true, generation: 0 };
+    await Promise.all([bindMetadataReplica(access, metadataReplica), noteUpToDate(access)]);
+    const identity = await readDirectory(access);
+    expect([identity?.metadataReplica, identity?.outdated]).toEqual([metadataReplica, undefined]);
   });
 });
 

@@ -138,5 +138,7 @@ async function openDirectory(
     failed: fatal,
     reserveReleased: () => news.reserveReleased(),
   });
-  return { storage, outdated: claimed.outdated ? new OutdatedCopy({ access: home.access, storage, environment, log }) : undefined };
+  if (!claimed.outdated) return { storage, outdated: undefined };
+  const rebuilding = claimed.outdated === true ? undefined : claimed.outdated;
+  return { storage, outdated: new OutdatedCopy({ access: home.access, rebuilding, storage, environment, log }) };
 }

@@ -8,7 +8,7 @@ import { validateTopicConfig, withoutUnknown } from '../config/config.ts';
 import { validateDynamicConfig } from '../config/dynamic-config.ts';
 import { SCHEMA_VALIDATION } from '../config/http.ts';
 import { checkValuesLevel } from '../config/parity-values.ts';
-import { controllerAddresses, controllerHint } from '../membership/controllers.ts';
+import { allAddresses, controllerAddresses, controllerHint } from '../membership/controllers.ts';
 import { MetadataQuorum } from '../membership/metadata-quorum.ts';
 import type { ControllerContext } from '../operations/decisions.ts';
 import type { ClusterContext } from '../operations/other-brokers.ts';
@@ -29,7 +29,8 @@ export function joinQuorum(ground: Ground, cluster: ClusterContext): Quorum {
   const controller = routeController({
     local: () => (quorum.controller?.active ? quorum.controller : undefined),
     leaderAddress: () => (hint()?.brokerId === config.nodeId ? undefined : hint()?.address),
-    addresses: () => controllerAddresses(metadata.image, here),
+    // Metadata that is not being updated may list the controllers at addresses that they have left.
+    addresses: () => (quorum.awaitsRegistration ? allAddresses : controllerAddresses)(metadata.image, here),
     clusterId,
     connect,
     environment,
@@ -43,7 +44,7 @@ export function joinQuorum(ground: Ground, cluster: ClusterContext): Quorum {
     incarnation: storage.incarnation,
     hasLog: storage.groups().includes(METADATA_GROUP),
     host,
-    outdated,
+    outdated: outdated?.doubtsMetadata ? outdated : undefined,
     store,
     metadata,
     openController: () => openController(ground, cluster, () => controller.leaderChanged()),

@@ -77,7 +77,7 @@ export interface MetadataQuorumOptions {
   /** True if the directory held data of the metadata log when the process started. */
   readonly hasLog: boolean;
   readonly host: Pick<RaftHost, 'open' | 'close' | 'remove'>;
-  /** Present if the data directory is an outdated copy. */
+  /** Present if the data directory is an outdated copy whose metadata replica no earlier process has checked. */
   readonly outdated?: OutdatedCopy | undefined;
   readonly store: StateStore;
   readonly metadata: MetadataStore;
@@ -110,8 +110,9 @@ export class MetadataQuorum {
   #returnMs = 0;
   /** The time since which the local replica has had no leader or has lacked this process's registration. Undefined if it is up to date. */
   #hungrySince: number | undefined;
-  /** True while the replica of an outdated directory stays closed, because this process is not registered yet. */
   #awaitsRegistration = false;
+  /** The last replica that was checked for being on an outdated directory. */
+  #checked: ReplicaId | undefined;
   #changing: Promise<void> | undefined;
   #forgetting: Promise<void> | undefined;
   readonly #stopping = new AbortController();
@@ -128,6 +129,19 @@ export class MetadataQuorum {
 
   get replica(): Replica | undefined {
     return this.#member?.replica;
+  }
+
+  /** True while the replica of an outdated directory stays closed, because this process is not registered yet. */
+  get awaitsRegistration(): boolean {
+    return this.#awaitsRegistration;
+  }
+
+  /** False while a replica that is assigned to this directory has not been checked for being outdated. */
+  get hasCheckedReplica(): boolean {
+    const { controllers } = this.#options.metadata.image;
+    const { replicaId, held } = this.#binding;
+    const named = controllers && this.#named(controllers);
+    return (named ?? 0) <= replicaId && (!held || this.#checked === replicaId);
   }
 
   /** Undefined if the directory holds no replica of the metadata log. */
@@ -333,6 +347,7 @@ export class MetadataQuorum {
     // With fewer than three voters, the others could not restore what this replica loses.
     const mayReturn = voters.length >= 3 || (metadata.image.index === 0 && (await store.get(RETURNING_KEY)) !== undefined);
     if (mayReturn) await outdated?.distrustMetadata();
+    this.#checked = replicaId;
     // The newer process may only be cut off. It keeps its place until this one is registered, and would lack what this one acknowledges.
     // Waiting costs the quorum nothing, because the replica would be on probation.
     this.#awaitsRegistration = mayReturn && outdated !== undefined && !this.#isRegisteredIn(metadata.image);

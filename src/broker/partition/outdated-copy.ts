@@ -3,12 +3,13 @@
  * (claim.ts). Its replicas may have forgotten votes and records. If a majority can do without them, partition replicas are replaced, and
  * the metadata replica returns on probation.
  */
+import { must } from '../../base/assert.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { formatGroupKey, type GroupKey, METADATA_GROUP, type ReplicaId } from '../../base/ids.ts';
 import { pause } from '../../base/pause.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
-import { type Access, noteUpToDate } from '../../storage/directory.ts';
+import { type Access, noteRebuilding, noteUpToDate, type Rebuilding } from '../../storage/directory.ts';
 import type { BrokerStorage } from '../../storage/storage.ts';
 
 /** How often to check whether all replicas have been handled. */
@@ -16,9 +17,18 @@ const LOOK_MS = 1_000;
 
 export interface OutdatedCopyOptions {
   readonly access: Access;
+  /** Present if an earlier process on this copy has joined the cluster. */
+  readonly rebuilding: Rebuilding | undefined;
   readonly storage: Pick<BrokerStorage, 'distrust'>;
   readonly environment: Environment;
   readonly log: Logger;
+}
+
+export interface RebuildProgress {
+  /** Whether the assigned replica of the metadata log, if any, has passed {@link OutdatedCopy.distrustMetadata} or needs no distrust. */
+  readonly isMetadataChecked: () => boolean;
+  /** Whether all partition replicas are open or replaced. */
+  readonly isComplete: () => boolean;
 }
 
 /** With two voters, every majority includes the other voter, which has forgotten nothing. With one voter, there is no other copy. */
@@ -28,10 +38,16 @@ export function needsDistrust(voters: readonly unknown[]): boolean {
 
 export class OutdatedCopy {
   readonly #options: OutdatedCopyOptions;
-  #firstOwnReplica = Number.POSITIVE_INFINITY;
+  #firstOwnReplica: ReplicaId | undefined;
 
   constructor(options: OutdatedCopyOptions) {
     this.#options = options;
+    this.#firstOwnReplica = options.rebuilding?.firstOwnReplica;
+  }
+
+  /** Whether no earlier process has checked the replica of the metadata log. */
+  get doubtsMetadata(): boolean {
+    return this.#options.rebuilding === undefined;
   }
 
   /** Call this before the metadata replica is opened, if it {@link needsDistrust}. The mark is durable when the promise resolves. */
@@ -44,7 +60,7 @@ export class OutdatedCopy {
    * trusted.
    */
   registered({ nextReplicaId }: Pick<MetadataImage, 'nextReplicaId'>): void {
-    this.#firstOwnReplica = nextReplicaId as ReplicaId;
+    this.#firstOwnReplica ??= nextReplicaId as ReplicaId;
   }
 
   /**
@@ -53,21 +69,29 @@ export class OutdatedCopy {
    * @throws STORAGE_ERROR if the replica must be replaced
    */
   checkOwn(group: GroupKey, replicaId: ReplicaId): void {
-    if (replicaId >= this.#firstOwnReplica) return;
+    if (this.#firstOwnReplica !== undefined && replicaId >= this.#firstOwnReplica) return;
     const why = 'It was on a newer copy of this data directory, and may have cast votes and acknowledged records that this copy lacks.';
     throw new FlotillaError('STORAGE_ERROR', `Replica ${replicaId} of ${formatGroupKey(group)} stays offline and will be replaced. ${why}`);
   }
 
-  /** Waits until all replicas are open or replaced, and then records that the next start need not check them again. */
-  async settle(isDealtWith: () => boolean, signal: AbortSignal): Promise<void> {
-    const { access, environment, log } = this.#options;
-    while (!isDealtWith() && !signal.aborted) await pause(environment, LOOK_MS, signal);
-    if (signal.aborted) return;
+  /** Records the progress of the rebuild, so that a restart does not discard what was rebuilt. Call this after {@link registered}. */
+  async settle({ isMetadataChecked, isComplete }: RebuildProgress, signal: AbortSignal): Promise<void> {
+    const { access, log } = this.#options;
+    const firstOwnReplica = must(this.#firstOwnReplica, 'the process is registered');
     try {
+      if (!(await this.#until(isMetadataChecked, signal))) return;
+      if (this.doubtsMetadata) await noteRebuilding(access, firstOwnReplica);
+      if (!(await this.#until(isComplete, signal))) return;
       await noteUpToDate(access);
       log.info('directory.up-to-date', { path: access.path });
     } catch (error) {
       log.warn('directory.stays-outdated', { path: access.path, error: messageOf(error) });
     }
+  }
+
+  /** Resolves with false if the signal fires first. */
+  async #until(holds: () => boolean, signal: AbortSignal): Promise<boolean> {
+    while (!holds() && !signal.aborted) await pause(this.#options.environment, LOOK_MS, signal);
+    return !signal.aborted;
   }
 }

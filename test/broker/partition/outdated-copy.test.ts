@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
 import { type BrokerId, METADATA_GROUP } from '../../../src/base/ids.ts';
+import { CHECKPOINT_IDLE_MS } from '../../../src/rsm/runtime.ts';
+import { hostOf } from '../../../src/testing/world/cluster.ts';
+import { identityOn } from '../../sim/lineages.ts';
 import { ControllersWorld } from '../controllers-world.ts';
 import { SimWorld } from '../sim-world.ts';
 
@@ -73,4 +76,52 @@ test('an older disk copy takes no part in the metadata quorum while the unreacha
   expect(replica()?.onProbation).toBe(true);
   expect(await cluster.time.runUntil(() => replica()?.onProbation === false, 30_000)).toBe(true);
   cluster.discard(copy);
+});
+
+test('a restart keeps the replicas that an older disk copy has already rebuilt', async () => {
+  await using world = await SimWorld.start();
+  const { cluster } = world;
+  const machine = cluster.machine(3);
+  const topic = await world.createTopic('orders');
+  await world.send(topic, 'a');
+  const older = cluster.copyDisk(machine, machine, true);
+  cluster.kill(3);
+  await world.settle(cluster.start(3));
+  await cluster.time.run(1_000);
+  cluster.kill(3);
+  machine.replaceDisk(older);
+  await world.settle(cluster.start(3));
+  const metadataReplica = () => [...machine.broker!.replicas].find(({ group }) => group === METADATA_GROUP);
+  expect(await cluster.time.runUntil(() => replicasOf(world).length === 1 && metadataReplica()?.onProbation === false, 10_000)).toBe(true);
+  const rebuilt = replicasOf(world)[0]?.replicaId;
+
+  cluster.kill(3);
+  expect(identityOn(machine.disk).outdated).toBeDefined();
+  await world.settle(cluster.start(3));
+  expect(await cluster.time.runUntil(() => metadataReplica() !== undefined, 10_000)).toBe(true);
+  expect(metadataReplica()?.onProbation).toBe(false);
+  expect(await cluster.time.runUntil(() => identityOn(machine.disk).outdated === undefined, 10_000)).toBe(true);
+  expect(replicasOf(world).map(({ replicaId }) => replicaId)).toEqual([rebuilt]);
+  expect(await world.readAll(topic, 1)).toEqual(['a']);
+});
+
+test('an older disk copy joins although the other controllers have moved since it was made', async () => {
+  await using world = await ControllersWorld.start({ brokers: 3 });
+  const { cluster } = world;
+  const machine = cluster.machine(3);
+  await cluster.time.run(CHECKPOINT_IDLE_MS + 1_000);
+  const older = cluster.copyDisk(machine, machine, true);
+  for (const id of [1, 2]) {
+    cluster.kill(id);
+    cluster.machine(id).address = `${hostOf(id)}:9100`;
+    await world.restart(id);
+  }
+  cluster.kill(3);
+  await world.restart(3);
+  await cluster.time.run(1_000);
+
+  cluster.kill(3);
+  machine.replaceDisk(older);
+  await world.restart(3);
+  expect(await cluster.time.runUntil(() => world.replicaOn(3)?.onProbation === false, 30_000)).toBe(true);
 });
