@@ -16,6 +16,11 @@ const FLAGS = [
 ];
 /** A seed takes this long only if it is stuck in a loop. */
 const SEED_TIMEOUT_MS = 300_000;
+/**
+ * A world ends with work in progress. Node never collects a signal of AbortSignal.any that still has a listener, and that can keep the
+ * whole world in memory. So a process is replaced long before its heap is full.
+ */
+const SEEDS_PER_PROCESS = 100;
 
 export interface SeedsOptions {
   readonly from: number;
@@ -48,11 +53,13 @@ export async function runSeeds({ from, count, jobs, order, goOn, report }: Seeds
   await Promise.all(Array.from({ length: Math.max(1, Math.min(jobs, count)) }, work));
 }
 
-/** A process that runs one seed at a time. It is replaced if it exits during a seed. */
+/** A process that runs one seed at a time. It is replaced if it exits during a seed, and after {@link SEEDS_PER_PROCESS}. */
 class Worker {
   #child: ChildProcess | undefined;
+  #seeds = 0;
 
   run(order: SeedOrder): Promise<SeedReport> {
+    if (this.#seeds++ % SEEDS_PER_PROCESS === 0) this.end();
     this.#child ??= fork(WORKER, { execArgv: FLAGS, stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
     const child = this.#child;
     return new Promise((resolve) => {

@@ -90,6 +90,11 @@ export function identityOn(disk: SimDisk): Identity {
   return must(identities[0], 'one of them can be read');
 }
 
+/** Whether a process has found that the disk is an older copy, and has not finished rebuilding it. */
+export function isOutdated(disk: SimDisk): boolean {
+  return IDENTITY_FILES.every((name) => disk.files().includes(`data/${name}`)) && Boolean(identityOn(disk).outdated);
+}
+
 /** Whether the process ran on this disk, or on its original before the copy was made. */
 export function hasRun(disk: SimDisk, process: number): boolean {
   const { incarnation, earlier = [] } = identityOn(disk);

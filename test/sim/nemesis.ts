@@ -11,7 +11,7 @@ import { canLose } from './faults/copies.ts';
 import type { Fault, Occurrence } from './faults/fault.ts';
 import { FAULTS } from './faults/faults.ts';
 import type { Steps } from './faults/steps.ts';
-import { Lineages } from './lineages.ts';
+import { isOutdated, Lineages } from './lineages.ts';
 import type { Weather } from './world.ts';
 
 /** The longest time until a supervisor restarts a process that exited by itself. */
@@ -112,8 +112,11 @@ export class Nemesis {
   /** Called continually. */
   look(): void {
     this.#lineages.look();
-    const { machines } = this.#cluster;
-    if (machines.some(({ wiped }) => wiped) && allWhole(this.#cluster)) for (const machine of machines) machine.wiped = false;
+    const { machines, copies } = this.#cluster;
+    if (!machines.some(({ wiped }) => wiped) || !allWhole(this.#cluster)) return;
+    // The replicas of a cut-off original look whole, although an outdated copy is about to take its place.
+    if ([...machines, ...copies].some(({ apart, disk }) => !apart && isOutdated(disk))) return;
+    for (const machine of machines) machine.wiped = false;
   }
 
   /** Occurrences that took effect. */
