@@ -51,7 +51,8 @@ export class Claims {
     const rival = copies.find(({ machine }) => this.#isNamed(machine) || told.some(isOf(machine)));
     if (rival !== undefined) this.#failed(`${host} takes part, while ${rival.machine.host} runs on a copy of its disk, and answers`);
     if (!this.#lineages.isBehind(disk)) return 'alone';
-    if (identityOn(disk).outdated) return 'outdated';
+    // A disk that is being rebuilt trusts its new replicas, so it must learn anew that it is behind.
+    if (identityOn(disk).outdated === true) return 'outdated';
     const newer = told.find(({ incarnation }) => !hasRun(disk, incarnation));
     if (newer !== undefined)
       this.#failed(`${host} takes part, and does not know that its disk is older than incarnation ${newer.incarnation}`);
