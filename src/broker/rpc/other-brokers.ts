@@ -37,7 +37,7 @@ export interface BrokerChannelsOptions {
 export class BrokerChannels implements OtherBrokers {
   readonly #options: BrokerChannelsOptions;
   readonly #channels = new Map<string, RpcChannel>();
-  readonly #links = new Map<BrokerId, TransactionLink>();
+  readonly #links = new Map<BrokerId, { readonly address: string | undefined; readonly link: TransactionLink }>();
 
   constructor(options: BrokerChannelsOptions) {
     this.#options = options;
@@ -45,12 +45,7 @@ export class BrokerChannels implements OtherBrokers {
 
   /** Makes transaction calls to a broker, over the stream to `via`. */
   transactionPeer(broker: BrokerId, via = broker): TransactionPeer {
-    let link = this.#links.get(via);
-    if (link === undefined) {
-      link = new TransactionLink(this.#options.environment, () => this.#channel(via));
-      this.#links.set(via, link);
-    }
-    return link.peer(via === broker ? undefined : broker);
+    return this.#linkTo(via).peer(via === broker ? undefined : broker);
   }
 
   schemasLeader(broker: BrokerId): SchemasLeader {
@@ -58,7 +53,7 @@ export class BrokerChannels implements OtherBrokers {
   }
 
   close(): void {
-    for (const link of this.#links.values()) link.close();
+    for (const { link } of this.#links.values()) link.close('This broker is stopping.');
     for (const channel of this.#channels.values()) channel.close();
     this.#channels.clear();
   }
@@ -115,13 +110,26 @@ export class BrokerChannels implements OtherBrokers {
     return answer;
   }
 
+  /** A link is bound to one address. Another broker may take over that address, and would keep the stream open and refuse every call. */
+  #linkTo(broker: BrokerId): TransactionLink {
+    const address = this.#options.addressOf(broker);
+    const known = this.#links.get(broker);
+    if (known !== undefined && known.address === address) return known.link;
+    known?.link.close(`Broker ${broker} has moved.`);
+    const link = new TransactionLink(this.#options.environment, () => this.#channelAt(broker, address));
+    this.#links.set(broker, { address, link });
+    return link;
+  }
+
   #channel(broker: BrokerId): RpcChannel {
-    const { addressOf, connect } = this.#options;
-    const address = addressOf(broker);
+    return this.#channelAt(broker, this.#options.addressOf(broker));
+  }
+
+  #channelAt(broker: BrokerId, address: string | undefined): RpcChannel {
     if (address === undefined) throw new FlotillaError('BROKER_NOT_AVAILABLE', `Broker ${broker} is not registered. Try again.`);
     let channel = this.#channels.get(address);
     if (channel === undefined) {
-      channel = connect(address);
+      channel = this.#options.connect(address);
       this.#channels.set(address, channel);
     }
     return channel;

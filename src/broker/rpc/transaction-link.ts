@@ -42,7 +42,7 @@ export class TransactionLink {
   #heardMs = 0;
   #timer: Timer | undefined;
 
-  /** `channel` returns a channel to the broker's current address. */
+  /** `channel` returns a channel to the other broker. */
   constructor(environment: Environment, channel: () => RpcChannel) {
     this.#environment = environment;
     this.#channel = channel;
@@ -53,8 +53,9 @@ export class TransactionLink {
     return new RemotePeer((call) => this.#call(call, forwardTo));
   }
 
-  close(): void {
-    this.#drop('This broker is stopping.');
+  /** Fails the calls in flight with this reason. */
+  close(why: string): void {
+    this.#drop(why);
   }
 
   #call(call: Question, forwardTo: BrokerId | undefined): Promise<PeerAnswer> {
