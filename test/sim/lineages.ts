@@ -12,8 +12,11 @@ interface Life {
   readonly incarnation: number;
 }
 
-/** How much of a process's writes a disk has. A copy made while the process was running has only the beginning. */
-type Share = 'all' | 'beginning';
+/**
+ * How much of a process's writes a disk has. A copy made while the process was running has only the beginning. A rival that was not
+ * registered yet has written nothing that counts, until it wins the registration after all.
+ */
+type Share = 'all' | 'beginning' | 'unless registered';
 
 /** The ground truth of which processes ran on which disk. A disk is *behind* if it lacks what a process did on another copy. */
 export class Lineages {
@@ -22,6 +25,8 @@ export class Lineages {
   readonly #ofDisk = new WeakMap<SimDisk, ReadonlyMap<Life, Share>>();
   /** By broker: the last process that the cluster registered. */
   readonly #registered = new Map<BrokerId, Life>();
+  /** The incarnations that the cluster has registered, in that order. */
+  readonly #everRegistered = new Set<number>();
   #newestIndex = 0;
 
   constructor(cluster: SimCluster) {
@@ -37,14 +42,25 @@ export class Lineages {
 
   /** Records that a process has joined. What its disk lacked is written off, because the broker knows about the loss. */
   began({ disk }: SimMachine, { directoryId, incarnation }: PeerIdentity): void {
-    this.#lives.push({ directoryId, incarnation });
-    this.#ofDisk.set(disk, new Map(this.#lives.filter((life) => life.directoryId === directoryId).map((life) => [life, 'all'])));
+    this.look();
+    const known = this.#livesOn(disk);
+    const isRival = (life: Life) => known.get(life) !== 'all' && !this.#everRegistered.has(life.incarnation);
+    const earlier = this.#lives.filter((life) => life.directoryId === directoryId);
+    const shares = new Map<Life, Share>(earlier.map((life) => [life, isRival(life) ? 'unless registered' : 'all']));
+    const life = { directoryId, incarnation };
+    this.#lives.push(life);
+    this.#ofDisk.set(disk, shares.set(life, 'all'));
   }
 
   isBehind(disk: SimDisk): boolean {
     const known = this.#livesOn(disk);
     const directoryId = [...known.keys()].at(-1)?.directoryId;
-    return this.#lives.some((life) => life.directoryId === directoryId && known.get(life) !== 'all');
+    // A process that is registered after a rival has replaced what the rival did.
+    const order = [...this.#everRegistered];
+    const newest = Math.max(...[...known].map(([life, share]) => (share === 'unless registered' ? -1 : order.indexOf(life.incarnation))));
+    const has = (life: Life) =>
+      known.get(life) === 'all' || (known.get(life) === 'unless registered' && order.indexOf(life.incarnation) <= newest);
+    return this.#lives.some((life) => life.directoryId === directoryId && !has(life));
   }
 
   /**
@@ -66,7 +82,11 @@ export class Lineages {
       if (image === undefined || image.index <= this.#newestIndex) continue;
       this.#newestIndex = image.index;
       // Incarnation 0 means that the quorum has moved and forgotten the process.
-      for (const broker of image.brokers.values()) if (broker.incarnation !== 0) this.#registered.set(broker.brokerId, broker);
+      for (const registered of image.brokers.values()) {
+        if (registered.incarnation === 0) continue;
+        this.#registered.set(registered.brokerId, registered);
+        this.#everRegistered.add(registered.incarnation);
+      }
     }
   }
 

@@ -93,7 +93,7 @@ export class Nemesis {
 
   /**
    * Restores the newest disk once the refused process has exited. If that disk is gone, wipes the older one, provided that other brokers
-   * have all its data.
+   * have all its data, or that it already counts as lost.
    */
   #replaceUntold(machine: SimMachine): void {
     if (this.#cluster.copies.has(machine)) return;
@@ -102,7 +102,7 @@ export class Nemesis {
     this.#after(0, () => {
       this.#cluster.kill(machine.id);
       if (newest !== undefined) machine.replaceDisk(newest);
-      else if (canLose(this.#cluster, machine)) {
+      else if (machine.wiped || canLose(this.#cluster, machine)) {
         this.#cluster.wipe(machine.id);
         this.#lose(machine);
       }
