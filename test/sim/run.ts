@@ -308,7 +308,9 @@ class Simulation {
       await this.#settle(this.#workload.compareCompacted(), HEALED_MS);
       compacted.readers.checkWalks();
     }
-    const verdict = check(this.#workload.history, this.#workload.starts, (value) => compacted?.records.mayBeGone(value) ?? false);
+    const history = [...this.#workload.history];
+    await this.#settle(this.#workload.updateStarts(), HEALED_MS);
+    const verdict = check(history, this.#workload.starts, (value) => compacted?.records.mayBeGone(value) ?? false);
     if (!verdict.valid) throw new Violation(`anomalies: ${JSON.stringify(verdict.anomalies)}`);
     if (verdict.sends.ok === 0) throw new Violation('nothing was acknowledged: the run proves nothing');
     await this.#transact('comparing transactions on all replicas', (load) => load.compare());

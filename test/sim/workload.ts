@@ -272,6 +272,13 @@ export class Workload {
     await client.close();
   }
 
+  /** Slow consumers and retention both go on after the read-back, so a later poll may pass over records that were deleted since. */
+  async updateStarts(): Promise<void> {
+    const { client } = await this.#open();
+    await this.#findStarts(client);
+    await client.close();
+  }
+
   async #findStarts(client: Client): Promise<void> {
     const { topics, partitions } = this.shape;
     const places = Array.from({ length: topics * partitions }, (_, place) => place);
