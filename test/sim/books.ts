@@ -32,8 +32,6 @@ const CLOSE_MS = 60_000;
 const STOP_MS = 10_000;
 /** The time for messages that are in flight when the last process closes. */
 const DELIVERED_MS = 5;
-/** The time for messages that were sent before the network was calmed. A refused connection waits on a timer of its client. */
-const DELAYED_MS = 1_000;
 
 /** The interface to a simulation's live clients. */
 export interface Readers {
@@ -45,7 +43,6 @@ export interface Readers {
 export async function balanceBooks(cluster: SimCluster, readers: Readers): Promise<void> {
   const { time } = cluster;
   calm(cluster);
-  await time.run(DELAYED_MS);
   const clients = () => readers.opened.flatMap(({ client, environment }) => inHandOf(environment.name, client));
   await untilNothing(cluster, async () => [...(await inHand(cluster, AT_REST)), ...clients()]);
   await time.settle(readers.stopReading(), CLOSE_MS);

@@ -4,6 +4,7 @@
  */
 import { create, type DescMessage, type DescMethod, type Message, type MessageShape } from '@bufbuild/protobuf';
 import { countReferences } from '../../base/counted-buffers.ts';
+import type { Timer } from '../../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { codecFor } from '../../rpc/grpc-codec.ts';
 import { MessageParts } from '../../rpc/message-parts.ts';
@@ -39,7 +40,7 @@ export class SimChannel implements RpcChannel {
   readonly #network: CallNetwork;
   readonly #host: string;
   readonly #environment: VirtualEnvironment;
-  #pipes = new Set<{ cancel(error: FlotillaError): void }>();
+  readonly #calls = new Set<{ cancel(error: FlotillaError): void }>();
   #closed = false;
 
   constructor(network: CallNetwork, host: string, environment: VirtualEnvironment, address: string) {
@@ -103,7 +104,7 @@ export class SimChannel implements RpcChannel {
 
   close(): void {
     this.#closed = true;
-    for (const pipe of [...this.#pipes]) pipe.cancel(new FlotillaError('CLOSED', `The channel to ${this.address} was closed.`));
+    for (const call of [...this.#calls]) call.cancel(new FlotillaError('CLOSED', `The channel to ${this.address} was closed.`));
   }
 
   #call<M extends DescMethod>(
@@ -112,10 +113,12 @@ export class SimChannel implements RpcChannel {
     headers: Readonly<Record<string, string>>,
   ): RpcStream<MessageShape<M['input']>> {
     let ended = false;
+    let refusal: Timer | undefined;
     const closeClient = (error: Error | undefined) => {
       if (ended) return;
       ended = true;
-      this.#pipes.delete(handle);
+      refusal?.cancel();
+      this.#calls.delete(handle);
       if (!this.#environment.killed) receiver.closed(error);
     };
     const pipe = this.#closed ? undefined : this.#network.open(this.#host, this.#environment, this.address, method.name);
@@ -125,12 +128,13 @@ export class SimChannel implements RpcChannel {
         closeClient(error);
       },
     };
+    const cancel = () => handle.cancel(new FlotillaError('ABORTED', 'The stream was cancelled.'));
+    this.#calls.add(handle);
     if (pipe === undefined) {
-      const delay = this.#network.delayMs(this.#host, this.address);
-      this.#environment.after(delay, () => closeClient(new FlotillaError('NETWORK_EXCEPTION', `${this.address} refused the connection`)));
-      return { send: () => false, end: () => {}, cancel: () => closeClient(new FlotillaError('ABORTED', 'The stream was cancelled.')) };
+      const refuse = () => closeClient(new FlotillaError('NETWORK_EXCEPTION', `${this.address} refused the connection`));
+      refusal = this.#environment.after(this.#network.delayMs(this.#host, this.address), refuse);
+      return { send: () => false, end: () => {}, cancel };
     }
-    this.#pipes.add(handle);
     const server = new ServerSide(this.#network, pipe, method, headers, this.#network.peerOf(this.#host), {
       message: (bytes) => {
         if (ended) return;
@@ -159,7 +163,7 @@ export class SimChannel implements RpcChannel {
       end: () => {
         if (!ended) pipe.push('up', 0, () => server.end());
       },
-      cancel: () => handle.cancel(new FlotillaError('ABORTED', 'The stream was cancelled.')),
+      cancel,
     };
   }
 }
