@@ -1,150 +1,16 @@
 import { create } from '@bufbuild/protobuf';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { silentLogger } from '../../../src/base/environment.ts';
-import { FlotillaError } from '../../../src/base/errors.ts';
-import {
-  type BrokerId,
-  type DirectoryId,
-  encodeGroupKey,
-  formatGroupKey,
-  type GroupKey,
-  METADATA_GROUP,
-  type ReplicaId,
-} from '../../../src/base/ids.ts';
-import { AssignedReplicas, MAX_CONCURRENT_CHANGES, MAX_OPENING_MS } from '../../../src/broker/partition/assigned-replicas.ts';
-import { Partitions } from '../../../src/broker/partition/partitions.ts';
+import { encodeGroupKey, formatGroupKey, METADATA_GROUP, type ReplicaId } from '../../../src/base/ids.ts';
 import { describeReplicasHandler } from '../../../src/broker/rpc/raft-groups.ts';
 import { DescribeReplicasRequestSchema, RaftRole } from '../../../src/gen/flotilla/v1/raft_groups_pb.ts';
 import { applyRecords } from '../../../src/metadata/apply.ts';
 import { type MetadataImage, namedReplicas } from '../../../src/metadata/image.ts';
-import type { CreateTopicRecord, MetadataRecord } from '../../../src/metadata/records.ts';
-import { MetadataStore } from '../../../src/metadata/view.ts';
-import type { RaftHost, ReplicaOptions } from '../../../src/raft/types.ts';
-import { CompressionTable } from '../../../src/record/compression.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
-import type { Heir } from '../../../src/storage/types.ts';
-import { defaults } from '../batches.ts';
-import { FakeReplica, topicId } from '../fake-replica.ts';
+import type { MetadataRecord } from '../../../src/metadata/records.ts';
+import { topicId } from '../fake-replica.ts';
 import { call, contextOf } from '../handlers.ts';
 import { ManualEnvironment } from '../manual-environment.ts';
-
-const brokerId = 1 as BrokerId;
-const { directoryId } = new FakeReplica().configuration.voters[0]!;
-const group = encodeGroupKey({ topicId, partition: 0, groupGeneration: 0 });
-const created: CreateTopicRecord = {
-  type: 'createTopic',
-  topicId,
-  name: 'orders',
-  configs: new Map(),
-  firstReplicaId: 1,
-  disks: [{ brokerId, directoryId }],
-  partitions: [[0]],
-};
-const registered = (incarnation: number): MetadataRecord => ({
-  type: 'registerBroker',
-  brokerId,
-  directoryId,
-  incarnation,
-  rack: undefined,
-  listeners: new Map(),
-  peerAddress: 'here:1',
-});
-
-/** The second process on a directory. Records what it opens and removes as it replays the metadata. */
-function secondProcess(
-  held: readonly GroupKey[],
-  { damaged = false, notWhole = false, rotted = false, refusals = 0, opens = Promise.resolve(), leads = true, holds = 1 as ReplicaId } = {},
-) {
-  const environment = new ManualEnvironment();
-  let left = refusals;
-  const opened: GroupKey[] = [];
-  const replicas: ReplicaId[] = [];
-  const closed: GroupKey[] = [];
-  const removed: GroupKey[] = [];
-  const warned: unknown[] = [];
-  /** What happened to replicas whose group was abandoned. */
-  const handed: unknown[] = [];
-  const fakes: FakeReplica[] = [];
-  const refuse = () => {
-    if (left-- > 0) throw Object.assign(new Error('EIO'), { code: 'EIO' });
-  };
-  const host = {
-    open: async ({ group, replicaId, latest, owner }: ReplicaOptions) => {
-      opened.push(group);
-      if (rotted && latest !== true) throw new FlotillaError('DATA_DIRECTORY', 'nobody can tell whose it is');
-      replicas.push(replicaId);
-      await opens;
-      if (notWhole) throw new FlotillaError('STORAGE_ERROR', 'not whole');
-      refuse();
-      const fake = Object.assign(new FakeReplica({ voters: 1 }), { replicaId });
-      fakes.push(fake);
-      if (!leads) fake.leadership = { role: 'follower', term: 1, leader: undefined, ready: false };
-      const { replica } = fake;
-      if (damaged) replica.log.scanBatchHeaders = () => Promise.reject(new FlotillaError('STORAGE_ERROR', 'damaged'));
-      fake.owner = owner(replica);
-      return replica;
-    },
-    close: async (group: GroupKey) => void closed.push(group),
-    remove: async (group: GroupKey) => {
-      refuse();
-      removed.push(group);
-    },
-    inherit: async (former: GroupKey, { group, term }: Heir) => {
-      refuse();
-      handed.push([former, group, term]);
-    },
-    abandon: async (group: GroupKey, _settings: unknown, endOffset: number) => {
-      refuse();
-      handed.push([group, endOffset]);
-      return true;
-    },
-    // Damaged data cannot be repaired here.
-    untilWhole: async () => false,
-  } as unknown as RaftHost;
-  const metadata = new MetadataStore();
-  const partitions = new Partitions(brokerId, metadata);
-  const assignedReplicas = new AssignedReplicas({
-    partitions,
-    brokerId,
-    directoryId,
-    incarnation: 2,
-    held: new Set(held),
-    replicaOf: async () => holds,
-    host,
-    metadata,
-    topicDefaults: defaults,
-    environment,
-    crc32c,
-    compression: new CompressionTable(),
-    checkRoom: () => {},
-    log: { ...silentLogger, warn: (...said) => void warned.push(said) },
-    leadershipChanged: () => {},
-  });
-  assignedReplicas.start();
-  const replay = async (...records: MetadataRecord[]) => {
-    metadata.publish(applyRecords(metadata.image, metadata.image.index + 1, records));
-    await new Promise((resolve) => setImmediate(resolve));
-  };
-  const failed = () => [...assignedReplicas.failed()].map((one) => one.replicaId);
-  const isOpen = () => partitions.get(topicId, 0) !== undefined;
-  return {
-    opened,
-    closed,
-    removed,
-    warned,
-    environment,
-    replay,
-    partitions,
-    assignedReplicas,
-    metadata,
-    replicas,
-    failed,
-    isOpen,
-    fakes,
-    handed,
-  };
-}
+import { brokerId, created, elsewhere, group, movedTo, moveTo, on, registered, secondProcess, turn } from './second-process.ts';
 
 it('opens the replicas in the directory at once', async () => {
   const { opened, replay } = secondProcess([group]);
@@ -215,7 +81,7 @@ it('retries opening a replica after a disk error, with increasing delays', async
   const { opened, environment, replay } = secondProcess([group], { refusals: 2 });
   const pass = async (ms: number) => {
     environment.advance(ms);
-    await new Promise((resolve) => setImmediate(resolve));
+    await turn();
   };
   await replay(registered(1));
   await replay(created);
@@ -238,20 +104,6 @@ it('logs replicas that the metadata no longer knows, and does not remove them (B
   expect(warned).toEqual([['partition.orphans', expect.objectContaining({ count: 1, groups: [formatGroupKey(group)] })]]);
   expect(removed).toEqual([]);
 });
-
-const on = (replicaId: number, broker = brokerId, directory = directoryId) => ({
-  replicaId: replicaId as ReplicaId,
-  brokerId: broker,
-  directoryId: directory,
-});
-const elsewhere = on(2, 2 as BrokerId, 'e'.repeat(32) as DirectoryId);
-const moveTo = (epoch: number, ...replicas: ReturnType<typeof on>[]): MetadataRecord[] => [
-  { type: 'setTarget', topicId, partition: 0, epoch, replicas, leaving: [] },
-];
-const movedTo = (index: number, ...replicas: ReturnType<typeof on>[]): MetadataRecord[] => [
-  { type: 'replicasCommitted', topicId, partition: 0, term: 1, index, replicas },
-  { type: 'clearTarget', topicId, partition: 0 },
-];
 
 it('opens a replica that is a move’s target, and removes it once the metadata names only others', async () => {
   const { replicas, removed, replay, isOpen } = secondProcess([]);
@@ -320,7 +172,7 @@ it('a late retry for a replica that has moved away does not affect its successor
   await replay(...moveTo(2, on(3)));
   expect([replicas.at(-1), isOpen()]).toEqual([3, true]);
   environment.advance(100_000);
-  await new Promise((resolve) => setImmediate(resolve));
+  await turn();
   expect([removed, isOpen()]).toEqual([[group], true]);
 });
 
@@ -364,138 +216,6 @@ it('a replica that is not intact is marked failed until it is replaced, but only
   expect(failed()).toEqual([2]);
   await replay({ type: 'deleteTopic', topicId });
   expect(failed()).toEqual([]);
-});
-
-const many: MetadataRecord = { ...created, partitions: Array.from({ length: 3 * MAX_CONCURRENT_CHANGES }, () => [0]) };
-
-it('opens replicas with limited concurrency, and continues after failures', async () => {
-  const opens = Promise.withResolvers<void>();
-  const { opened, partitions, environment, replay } = secondProcess([], { opens: opens.promise, refusals: MAX_CONCURRENT_CHANGES + 1 });
-  await replay(registered(2), many);
-  expect(opened).toHaveLength(MAX_CONCURRENT_CHANGES);
-  opens.resolve();
-  await turn();
-  expect(new Set(opened).size).toBe(many.partitions.length);
-  expect([...partitions.all()]).toHaveLength(many.partitions.length - MAX_CONCURRENT_CHANGES - 1);
-  environment.advance(1_000);
-  await turn();
-  expect([[...partitions.all()].length, environment.timers]).toEqual([many.partitions.length, 0]);
-});
-
-it('stopping waits for the replicas that are being opened, and opens no more', async () => {
-  const opens = Promise.withResolvers<void>();
-  const { opened, assignedReplicas, replay } = secondProcess([], { opens: opens.promise });
-  await replay(registered(2), many);
-  const stopping = watched(assignedReplicas.stop());
-  await turn();
-  expect(stopping).toEqual({ over: false });
-  opens.resolve();
-  await turn();
-  expect([stopping, opened.length]).toEqual([{ over: true }, MAX_CONCURRENT_CHANGES]);
-});
-
-it('the latest metadata wins if it changes while a replica is being opened', async () => {
-  for (const [last, expected] of [
-    [[{ type: 'deleteTopic', topicId } as MetadataRecord], { isOpen: false, replicas: [1], removed: 1 }],
-    [[...moveTo(1, elsewhere), ...movedTo(7, elsewhere)], { isOpen: false, replicas: [1], removed: 1 }],
-    [[...moveTo(1, on(3)), ...movedTo(7, on(3))], { isOpen: true, replicas: [1, 3], removed: 1 }],
-    [
-      [...moveTo(1, elsewhere), { type: 'clearTarget', topicId, partition: 0 } as MetadataRecord],
-      { isOpen: true, replicas: [1], removed: 0 },
-    ],
-  ] as const) {
-    const opens = Promise.withResolvers<void>();
-    const { isOpen, replicas, removed, replay } = secondProcess([], { opens: opens.promise });
-    await replay(registered(2), created);
-    for (const record of last) await replay(record);
-    opens.resolve();
-    await turn();
-    expect({ isOpen: isOpen(), replicas, removed: removed.length }).toEqual(expected);
-  }
-});
-
-it('a partition applies topic settings that change while it is being opened, and afterwards', async () => {
-  const opens = Promise.withResolvers<void>();
-  const { assignedReplicas, partitions, replay } = secondProcess([], { opens: opens.promise });
-  const told = (value: string | undefined): MetadataRecord => ({ type: 'topicConfig', topicId, key: 'max.message.bytes', value });
-  await replay(registered(2), created);
-  await replay(told('2048'));
-  expect([assignedReplicas.unopened, [...assignedReplicas.all()].length]).toEqual([1, 1]);
-  opens.resolve();
-  await turn();
-  expect([assignedReplicas.unopened, partitions.get(topicId, 0)?.maxMessageBytes]).toEqual([0, 2048]);
-  await replay(told('4096'));
-  expect(partitions.get(topicId, 0)?.maxMessageBytes).toBe(4096);
-  await replay(told(undefined));
-  expect(partitions.get(topicId, 0)?.maxMessageBytes).toBe(defaults.maxMessageBytes);
-});
-
-/** Tracks whether a wait is over. Returns undefined if there is no wait. */
-function watched(waits: Promise<void> | undefined): { over: boolean } | undefined {
-  if (waits === undefined) return undefined;
-  const wait = { over: false };
-  void waits.then(() => {
-    wait.over = true;
-  });
-  return wait;
-}
-
-const turn = () => new Promise((resolve) => setImmediate(resolve));
-
-it('requests for a partition whose only replica is being opened wait until it leads', async () => {
-  const opens = Promise.withResolvers<void>();
-  const { assignedReplicas, replay, fakes } = secondProcess([group], { opens: opens.promise, leads: false });
-  await replay(registered(2), created);
-  const wait = watched(assignedReplicas.opening(topicId, 0));
-  opens.resolve();
-  await turn();
-  expect(wait).toEqual({ over: false });
-  expect(watched(assignedReplicas.opening(topicId, 0))).toEqual({ over: false });
-  fakes[0]!.become({ role: 'leader', leader: { replicaId: 1 as ReplicaId, brokerId } });
-  await turn();
-  expect(wait).toEqual({ over: true });
-  expect(assignedReplicas.opening(topicId, 0)).toBeUndefined();
-});
-
-it('requests do not wait for a partition that may be led elsewhere, is not here, or cannot be opened', async () => {
-  const shared = secondProcess([group], { leads: false });
-  await shared.replay(registered(2), { ...created, disks: [{ brokerId, directoryId }, elsewhere], partitions: [[0, 1]] } as MetadataRecord);
-  expect(shared.assignedReplicas.opening(topicId, 0)).toBeUndefined();
-  expect(shared.assignedReplicas.opening(topicId, 1)).toBeUndefined();
-  const opens = Promise.withResolvers<void>();
-  const broken = secondProcess([group], { opens: opens.promise, notWhole: true });
-  await broken.replay(registered(2), created);
-  const wait = watched(broken.assignedReplicas.opening(topicId, 0));
-  opens.resolve();
-  await turn();
-  expect([wait, broken.assignedReplicas.opening(topicId, 0)]).toEqual([{ over: true }, undefined]);
-});
-
-it('the wait for an opening partition ends after a time limit, on deletion, and when the broker stops', async () => {
-  const opens = Promise.withResolvers<void>();
-  const { partitions, assignedReplicas, environment, replay } = secondProcess([group], { opens: opens.promise, leads: false });
-  await replay(registered(2), created);
-  const wait = watched(assignedReplicas.opening(topicId, 0));
-  environment.advance(MAX_OPENING_MS - 1);
-  await turn();
-  expect(wait).toEqual({ over: false });
-  environment.advance(1);
-  await turn();
-  expect(wait).toEqual({ over: true });
-  expect(() => partitions.find(topicId, 0)).toThrow('no open replica');
-  opens.resolve();
-  await turn();
-  const deleted = watched(assignedReplicas.opening(topicId, 0));
-  await replay({ type: 'deleteTopic', topicId });
-  expect(deleted).toEqual({ over: true });
-
-  const stopping = secondProcess([group], { leads: false });
-  await stopping.replay(registered(2), created);
-  const last = watched(stopping.assignedReplicas.opening(topicId, 0));
-  await stopping.assignedReplicas.stop();
-  await turn();
-  expect([last, stopping.assignedReplicas.opening(topicId, 0)]).toEqual([{ over: true }, undefined]);
-  expect([environment.timers, stopping.environment.timers]).toEqual([0, 0]);
 });
 
 /** Returns records that may follow an image. The partition is created, moved, left alone, recovered or deleted for good. */

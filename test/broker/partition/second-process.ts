@@ -1,0 +1,149 @@
+/** The assigned replicas of a restarted broker, on a mock Raft host, and the metadata records that tests replay to them. */
+import { silentLogger } from '../../../src/base/environment.ts';
+import { FlotillaError } from '../../../src/base/errors.ts';
+import { type BrokerId, type DirectoryId, encodeGroupKey, type GroupKey, type ReplicaId } from '../../../src/base/ids.ts';
+import { AssignedReplicas } from '../../../src/broker/partition/assigned-replicas.ts';
+import { Partitions } from '../../../src/broker/partition/partitions.ts';
+import { applyRecords } from '../../../src/metadata/apply.ts';
+import type { CreateTopicRecord, MetadataRecord } from '../../../src/metadata/records.ts';
+import { MetadataStore } from '../../../src/metadata/view.ts';
+import type { RaftHost, ReplicaOptions } from '../../../src/raft/types.ts';
+import { CompressionTable } from '../../../src/record/compression.ts';
+import { crc32c } from '../../../src/record/crc32c.ts';
+import type { Heir } from '../../../src/storage/types.ts';
+import { defaults } from '../batches.ts';
+import { FakeReplica, topicId } from '../fake-replica.ts';
+import { ManualEnvironment } from '../manual-environment.ts';
+
+export const brokerId = 1 as BrokerId;
+export const { directoryId } = new FakeReplica().configuration.voters[0]!;
+export const group = encodeGroupKey({ topicId, partition: 0, groupGeneration: 0 });
+export const created: CreateTopicRecord = {
+  type: 'createTopic',
+  topicId,
+  name: 'orders',
+  configs: new Map(),
+  firstReplicaId: 1,
+  disks: [{ brokerId, directoryId }],
+  partitions: [[0]],
+};
+export const registered = (incarnation: number): MetadataRecord => ({
+  type: 'registerBroker',
+  brokerId,
+  directoryId,
+  incarnation,
+  rack: undefined,
+  listeners: new Map(),
+  peerAddress: 'here:1',
+});
+
+/** The second process on a directory. Records what it opens and removes as it replays the metadata. */
+export function secondProcess(
+  held: readonly GroupKey[],
+  { damaged = false, notWhole = false, rotted = false, refusals = 0, opens = Promise.resolve(), leads = true, holds = 1 as ReplicaId } = {},
+) {
+  const environment = new ManualEnvironment();
+  let left = refusals;
+  const opened: GroupKey[] = [];
+  const replicas: ReplicaId[] = [];
+  const closed: GroupKey[] = [];
+  const removed: GroupKey[] = [];
+  const warned: unknown[] = [];
+  /** What happened to replicas whose group was abandoned. */
+  const handed: unknown[] = [];
+  const fakes: FakeReplica[] = [];
+  const refuse = () => {
+    if (left-- > 0) throw Object.assign(new Error('EIO'), { code: 'EIO' });
+  };
+  const host = {
+    open: async ({ group, replicaId, latest, owner }: ReplicaOptions) => {
+      opened.push(group);
+      if (rotted && latest !== true) throw new FlotillaError('DATA_DIRECTORY', 'nobody can tell whose it is');
+      replicas.push(replicaId);
+      await opens;
+      if (notWhole) throw new FlotillaError('STORAGE_ERROR', 'not whole');
+      refuse();
+      const fake = Object.assign(new FakeReplica({ voters: 1 }), { replicaId });
+      fakes.push(fake);
+      if (!leads) fake.leadership = { role: 'follower', term: 1, leader: undefined, ready: false };
+      const { replica } = fake;
+      if (damaged) replica.log.scanBatchHeaders = () => Promise.reject(new FlotillaError('STORAGE_ERROR', 'damaged'));
+      fake.owner = owner(replica);
+      return replica;
+    },
+    close: async (group: GroupKey) => void closed.push(group),
+    remove: async (group: GroupKey) => {
+      refuse();
+      removed.push(group);
+    },
+    inherit: async (former: GroupKey, { group, term }: Heir) => {
+      refuse();
+      handed.push([former, group, term]);
+    },
+    abandon: async (group: GroupKey, _settings: unknown, endOffset: number) => {
+      refuse();
+      handed.push([group, endOffset]);
+      return true;
+    },
+    // Damaged data cannot be repaired here.
+    untilWhole: async () => false,
+  } as unknown as RaftHost;
+  const metadata = new MetadataStore();
+  const partitions = new Partitions(brokerId, metadata);
+  const assignedReplicas = new AssignedReplicas({
+    partitions,
+    brokerId,
+    directoryId,
+    incarnation: 2,
+    held: new Set(held),
+    replicaOf: async () => holds,
+    host,
+    metadata,
+    topicDefaults: defaults,
+    environment,
+    crc32c,
+    compression: new CompressionTable(),
+    checkRoom: () => {},
+    log: { ...silentLogger, warn: (...said) => void warned.push(said) },
+    leadershipChanged: () => {},
+  });
+  assignedReplicas.start();
+  const replay = async (...records: MetadataRecord[]) => {
+    metadata.publish(applyRecords(metadata.image, metadata.image.index + 1, records));
+    await turn();
+  };
+  const failed = () => [...assignedReplicas.failed()].map((one) => one.replicaId);
+  const isOpen = () => partitions.get(topicId, 0) !== undefined;
+  return {
+    opened,
+    closed,
+    removed,
+    warned,
+    environment,
+    replay,
+    partitions,
+    assignedReplicas,
+    metadata,
+    replicas,
+    failed,
+    isOpen,
+    fakes,
+    handed,
+  };
+}
+
+export const on = (replicaId: number, broker = brokerId, directory = directoryId) => ({
+  replicaId: replicaId as ReplicaId,
+  brokerId: broker,
+  directoryId: directory,
+});
+export const elsewhere = on(2, 2 as BrokerId, 'e'.repeat(32) as DirectoryId);
+export const moveTo = (epoch: number, ...replicas: ReturnType<typeof on>[]): MetadataRecord[] => [
+  { type: 'setTarget', topicId, partition: 0, epoch, replicas, leaving: [] },
+];
+export const movedTo = (index: number, ...replicas: ReturnType<typeof on>[]): MetadataRecord[] => [
+  { type: 'replicasCommitted', topicId, partition: 0, term: 1, index, replicas },
+  { type: 'clearTarget', topicId, partition: 0 },
+];
+
+export const turn = () => new Promise((resolve) => setImmediate(resolve));
