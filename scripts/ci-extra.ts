@@ -54,7 +54,7 @@ const steps: readonly Step[] = [
   { name: 'slow tests', command: [...tool('vitest', 'vitest'), 'run', '--project=slow'], alone: 'npx vitest run --project=slow' },
   npm('jepsen-lite', 'jepsen', 'test/jepsen-lite/main.ts', '--workload', workload, ...storm),
   npm('kill -9 of all brokers, a few', 'kill-all', 'test/jepsen-lite/kill-all.ts', '--kills', '3', '--seed', seed),
-  npm('upgrade from the release before, and back', 'test:upgrade', 'test/upgrade/main.ts', '--short'),
+  npm('upgrade from the release before, and back', 'test:upgrade', 'test/upgrade/main.ts', ...(isWhole ? [] : ['--short'])),
   npm('disks that fail, hang and fill up', 'test:faults', 'scripts/faults-test.ts'),
   npm('clients in Python and Go', 'test:languages', 'scripts/languages-test.ts'),
   npm("people's Kafka clients and tools, a case of each", 'test:interop', 'scripts/interop-test.ts', '--quick'),

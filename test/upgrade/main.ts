@@ -226,7 +226,7 @@ async function noWayBack(id: number): Promise<void> {
     ended !== undefined && ended.code !== 0,
     `a broker of the older release keeps running at feature level ${FEATURE_LEVEL}: ${broker.log.slice(-2_000)}`,
   );
-  assert.match(ended.err, /feature level|upgrade the broker/);
+  assert.match(ended.err, /feature level|Upgrade the broker/);
   await cluster.start(id, 'newer');
 }
 
