@@ -1,16 +1,10 @@
-import { defineConfig } from 'vitest/config';
+/** One project for each tier of tests. docs/testing.md describes the tiers. */
+import { defaultExclude, defineConfig } from 'vitest/config';
 import type { InlineConfig } from 'vitest/node';
+import { globOf, TIERS, type Tier } from './scripts/checks/tiers.ts';
 
-export const shared = {
-  exclude: [
-    'test/console/**',
-    'test/docker/**',
-    'test/faults/**',
-    'test/kubernetes/real/**',
-    'test/languages/**',
-    'test/operations/**',
-    'test/proxies/**',
-  ],
+/** For tests that run within the worker's process. */
+export const inProcess = {
   setupFiles: ['test/seeds-setup.ts'],
   // Generous, for busy machines. A test that hangs still fails.
   testTimeout: 60_000,
@@ -24,40 +18,36 @@ export const shared = {
   execArgv: ['--heap-growing-percent=50'],
 } satisfies InlineConfig;
 
-/** These tests mock a module, which needs Vite's module runner. Node loads all other tests directly, which is a fifth faster. */
-const mocking = ['test/sim/claims.test.ts'];
-/** A heap snapshot takes a minute in a worker that has run other files. */
-const isolated = ['test/http/profiles.test.ts'];
-/** These take too long for `npm test`. `npm run ci:extra` runs them. */
-const slow = [
-  'test/model/model.test.ts',
-  'test/broker/{leader-spread,leaving,live-config,misfortunes}.test.ts',
-  'test/storage/corruption/corruption.test.ts',
-  'test/storage/cleaning-crashes.test.ts',
-  'test/sim/compacted.test.ts',
-  'test/mutants/generated/generated.test.ts',
-  'test/client/package.e2e.test.ts',
-  'test/http/api/{bounds,confluent,rights}.test.ts',
-  'test/schema/protobuf/{bounds,compiler}.test.ts',
-];
-const byNode = { experimental: { viteModuleRunner: false, nodeLoader: false } };
+const withProcesses = {
+  setupFiles: inProcess.setupFiles,
+  testTimeout: 300_000,
+  // On a new machine, a hook may have to download a language's packages or build an image.
+  hookTimeout: 600_000,
+  expect: { poll: { timeout: 20_000 } },
+  pool: 'forks',
+  maxWorkers: 2,
+  // A test machine may not reach the registry of Ryuk's image. The tests remove their own containers instead.
+  env: { TESTCONTAINERS_RYUK_DISABLED: 'true' },
+} satisfies InlineConfig;
+
+const options: Record<Tier, InlineConfig> = {
+  unit: { ...inProcess, exclude: [...defaultExclude, ...TIERS.slice(1).map(globOf)] },
+  sim: { ...inProcess, testTimeout: 180_000 },
+  e2e: withProcesses,
+  long: { ...withProcesses, testTimeout: 900_000, maxWorkers: 1 },
+};
 
 export default defineConfig({
   test: {
-    maxWorkers: shared.maxWorkers,
-    projects: [
-      { test: { ...shared, name: 'mocking', include: mocking } },
-      { test: { ...shared, ...byNode, name: 'isolated', include: isolated, isolate: true } },
-      { test: { ...shared, ...byNode, name: 'slow', include: slow } },
-      {
-        test: {
-          ...shared,
-          name: 'node',
-          include: ['test/**/*.test.ts', 'examples/**/*.test.ts'],
-          exclude: [...shared.exclude, ...mocking, ...isolated, ...slow],
-          ...byNode,
-        },
+    projects: TIERS.map((tier, groupOrder) => ({
+      test: {
+        ...options[tier],
+        name: tier,
+        include: [globOf(tier)],
+        sequence: { groupOrder },
+        // Node loads the modules itself, which is a fifth faster. So `vi.mock` does not work.
+        experimental: { viteModuleRunner: false, nodeLoader: false },
       },
-    ],
+    })),
   },
 });

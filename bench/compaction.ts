@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Latencies, Pace } from '../src/cli/bench/measure.ts';
 import { type Client, connect } from '../src/client/index.ts';
-import { DevCluster, usageOf } from './dev-cluster.ts';
+import { DevCluster, usageOf } from '../test/dev-cluster.ts';
 import type { Figures } from './figures.ts';
 import { produceWhile, RECORD_BYTES } from './measures.ts';
 

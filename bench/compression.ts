@@ -1,6 +1,7 @@
 /**
- * `npm run bench:compression` measures each compression setting of the producer in turn on three brokers, and prints the medians of several
- * rounds. The data sets are `flights` (the demo's records), `documents` (eleven flights each, 1 KiB) and `random` (incompressible, 1 KiB).
+ * `npx node bench/compression.ts` measures each compression setting of the producer in turn on three brokers, and prints the medians of
+ * several rounds. The data sets are `flights` (the demo's records), `documents` (eleven flights each, 1 KiB) and `random` (incompressible,
+ * 1 KiB).
  *
  *   --peers DIR              also measure Apache Kafka, with the script DIR/kafka/kafka (see bench/peers.ts)
  *   --rounds N               number of rounds (default 3)

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:console` measures the console in Chromium, on three brokers with many topics and groups.
+ * `npx node bench/console.ts` measures the console in Chromium, on three brokers with many topics and groups.
  *
  *   --topics N, --groups N   numbers of topics and groups (default 10,000 and 2,000); each group lags in its own topic
  *   --replicas N             replicas per topic (default 1)
@@ -12,7 +12,7 @@ import { parseArgs } from 'node:util';
 import { concurrently } from '../src/client/admin/concurrently.ts';
 import { type Client, connect } from '../src/client/index.ts';
 import { launchChromium, visit } from '../test/console/chromium.ts';
-import { DevCluster } from './dev-cluster.ts';
+import { DevCluster } from '../test/dev-cluster.ts';
 import { Figures, median, sum } from './figures.ts';
 import { makeTopic, measureProduce } from './measures.ts';
 

@@ -19,8 +19,8 @@ import { parseArgs } from 'node:util';
 import { must } from '../src/base/assert.ts';
 import type { Client, Producer, ProducerOptions } from '../src/client/index.ts';
 import * as ownSdk from '../src/client/index.ts';
+import { DevCluster } from '../test/dev-cluster.ts';
 import { dataSets } from './compression/data.ts';
-import { DevCluster } from './dev-cluster.ts';
 import { Figures, median, sum } from './figures.ts';
 import { makeTopic, measureLatency, RECORD_BYTES } from './measures.ts';
 

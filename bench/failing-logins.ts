@@ -11,7 +11,7 @@ import { parentPort, Worker, workerData } from 'node:worker_threads';
 import { must } from '../src/base/assert.ts';
 import { ErrorCodes } from '../src/base/errors.ts';
 import { connect } from '../src/client/index.ts';
-import { DevCluster } from './dev-cluster.ts';
+import { DevCluster } from '../test/dev-cluster.ts';
 import { type Figures, median } from './figures.ts';
 import { type Latency, makeTopic, measureLatency } from './measures.ts';
 

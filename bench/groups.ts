@@ -1,6 +1,6 @@
 /** Measures what many Raft groups cost a broker when they are idle, and how fast they fail over when their leader dies. */
 import { type Client, connect, FlotillaError } from '../src/client/index.ts';
-import { DevCluster, type Usage } from './dev-cluster.ts';
+import { DevCluster, type Usage } from '../test/dev-cluster.ts';
 import type { Figures } from './figures.ts';
 import { makeTopic } from './measures.ts';
 

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:http` measures the throughput and memory use of the REST API and the schema registry, on three broker processes.
+ * `npx node bench/http.ts` measures the throughput and memory use of the REST API and the schema registry, on three broker processes.
  *
  *   --only LIST     any of produce, lookups, memory (default: all)
  *   --seconds N     duration of each rate measurement (default 8)
@@ -10,8 +10,8 @@ import { createConnection, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { type Client, connect } from '../src/client/index.ts';
+import { DevCluster } from '../test/dev-cluster.ts';
 import { loadConsole } from '../test/http/load-console.ts';
-import { DevCluster } from './dev-cluster.ts';
 import { chosen, Figures, median } from './figures.ts';
 import { makeTopic, measureProduce } from './measures.ts';
 

@@ -2,12 +2,12 @@
  * `node bench/kafka-clients.ts --peers DIR` runs Kafka's Java producer and consumer against Flotilla and Apache Kafka in turn, and prints
  * medians and ratios. Both have three brokers and three replicas. Flotilla syncs on a majority, and Kafka writes to the page cache.
  *
- *   --peers DIR     as for `npm run bench:peers` (default $FLOTILLA_PEERS); only `kafka/kafka` is needed
+ *   --peers DIR     as for `npx node bench/peers.ts` (default $FLOTILLA_PEERS); only `kafka/kafka` is needed
  *   --rounds N      number of rounds (default 3)
  *   --megabytes N   MB for each figure, after a warm-up (default 600)
  */
 import { parseArgs } from 'node:util';
-import { DevCluster } from './dev-cluster.ts';
+import { DevCluster } from '../test/dev-cluster.ts';
 import { median } from './figures.ts';
 import { JavaClient } from './peers/java-client.ts';
 import { BOOTSTRAP } from './peers/kafka.ts';

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:load` produces 1 KiB records to three brokers as fast as possible. Each figure is the median of the rounds.
+ * `npx node bench/load.ts` produces 1 KiB records to three brokers as fast as possible. Each figure is the median of the rounds.
  *
  *   --only cost          CPU time, memory and event loop delay with 3 partitions, and the disk's own limit
  *   --only partitions    throughput with many partitions, alternating with a cluster that has 3
@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { pageAligned } from '../src/base/bytes.ts';
 import { type Client, connect, FlotillaError } from '../src/client/index.ts';
-import { DevCluster } from './dev-cluster.ts';
+import { DevCluster } from '../test/dev-cluster.ts';
 import { chosen, Figures, median } from './figures.ts';
 import { type Amount, makeTopic, measureProduce, RECORD_BYTES } from './measures.ts';
 import { cpuSecondsOf, largestResident } from './peers/system.ts';

@@ -30,7 +30,7 @@
  *   --json                   print one object at the end
  *   --plot FILE              write an SVG of throughput over time and latency by percentile
  *
- * Results depend on the machine and its current load. `npm run bench:peers` measures other systems in the same run for comparison.
+ * Results depend on the machine and its current load. `npx node bench/peers.ts` measures other systems in the same run for comparison.
  */
 
 import { fork } from 'node:child_process';
@@ -39,11 +39,11 @@ import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Client, connect } from '../src/client/index.ts';
+import { DevCluster, type Usage, usageOf, writtenByDisk } from '../test/dev-cluster.ts';
 import { noteAcls } from './acls.ts';
 import { measureBarePipeline } from './bare-pipeline.ts';
 import { noteChecker } from './checker.ts';
 import { noteCompaction } from './compaction.ts';
-import { DevCluster, type Usage, usageOf, writtenByDisk } from './dev-cluster.ts';
 import { noteFailingLogins } from './failing-logins.ts';
 import { chosen, Figures, sum } from './figures.ts';
 import { noteFailover, noteIdle } from './groups.ts';

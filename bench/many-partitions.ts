@@ -7,7 +7,7 @@ import { Admin, MetadataRequestSchema } from '../src/gen/flotilla/v1/admin_pb.ts
 import { HealthRequestSchema } from '../src/gen/flotilla/v1/health_pb.ts';
 import { grpcConnect } from '../src/rpc/grpc-channel.ts';
 import { METADATA_INDEX_HEADER, type RpcChannel } from '../src/rpc/types.ts';
-import { DevCluster } from './dev-cluster.ts';
+import { DevCluster } from '../test/dev-cluster.ts';
 import { type Figures, percentile } from './figures.ts';
 import { untilWhole } from './planned-restarts.ts';
 

@@ -2,7 +2,7 @@
 import { fork } from 'node:child_process';
 import { join } from 'node:path';
 import { type Client, connect } from '../src/client/index.ts';
-import { DevCluster } from './dev-cluster.ts';
+import { DevCluster } from '../test/dev-cluster.ts';
 import type { Figures } from './figures.ts';
 import { makeTopic } from './measures.ts';
 

@@ -3,7 +3,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, connect } from '../src/client/index.ts';
-import { DevCluster } from './dev-cluster.ts';
+import { DevCluster } from '../test/dev-cluster.ts';
 import type { Figures } from './figures.ts';
 import { produceWhile } from './measures.ts';
 import { noteJudged, untilWhole } from './planned-restarts.ts';

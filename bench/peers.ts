@@ -1,6 +1,6 @@
 /**
- * `npm run bench:peers` measures Flotilla, Apache Kafka and NATS JetStream in turn for several rounds, and prints the medians in one table.
- * A machine's speed varies over time, so only figures from the same run are comparable.
+ * `npx node bench/peers.ts` measures Flotilla, Apache Kafka and NATS JetStream in turn for several rounds, and prints the medians in one
+ * table. A machine's speed varies over time, so only figures from the same run are comparable.
  *
  *   --peers DIR              directory with the other systems' scripts (default $FLOTILLA_PEERS); MISSING below describes them
  *   --rounds N               number of rounds (default 3)

@@ -1,7 +1,7 @@
 /** Measures how planned restarts affect a producer. Each broker in turn gets SIGTERM and is started again, once the cluster is healthy. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, connect, FlotillaError } from '../src/client/index.ts';
-import { DevCluster } from './dev-cluster.ts';
+import { DevCluster } from '../test/dev-cluster.ts';
 import { type Figures, percentile } from './figures.ts';
 import { type Judged, SteadyLoad } from './steady-load.ts';
 

@@ -1,6 +1,6 @@
 /**
- * `npm run bench:processes` compares one broker process with several on one machine, alternately. It uses 1 KiB records, one replica, and 4
- * × N partitions for both. It reads /proc, so it needs Linux.
+ * `npx node bench/processes.ts` compares one broker process with several on one machine, alternately. It uses 1 KiB records, one replica,
+ * and 4 × N partitions for both. It reads /proc, so it needs Linux.
  *
  *   --processes N   number of processes to compare with one (default 2)
  *   --rounds N      number of rounds (default 3)
@@ -12,8 +12,8 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { connect } from '../src/client/index.ts';
 import { brokerHeapFlags, brokerMallocSettings } from '../src/platform/heap.ts';
+import { usageOf } from '../test/dev-cluster.ts';
 import { BrokerUnderTest, freePorts, TemporaryDirectory, until } from '../test/processes.ts';
-import { usageOf } from './dev-cluster.ts';
 import { Figures, median, sum } from './figures.ts';
 import { makeTopic, measureProduce, RECORD_BYTES } from './measures.ts';
 

@@ -1,7 +1,7 @@
 /** Measures throughput under a quota of 10 MB per second. It uses one partition, because each broker enforces a quota separately. */
 import { silentLogger } from '../src/base/environment.ts';
 import { connect } from '../src/client/index.ts';
-import { DevCluster } from './dev-cluster.ts';
+import { DevCluster } from '../test/dev-cluster.ts';
 import type { Figures } from './figures.ts';
 import { makeTopic, measureConsume, measureProduce } from './measures.ts';
 

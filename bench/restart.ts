@@ -1,6 +1,6 @@
 /** Measures how long a broker takes to restart with many partitions, and after a kill -9 with a full write-ahead log. */
 import { type Client, connect, FlotillaError } from '../src/client/index.ts';
-import { DevCluster } from './dev-cluster.ts';
+import { DevCluster } from '../test/dev-cluster.ts';
 import type { Figures } from './figures.ts';
 import { makeGroups } from './groups.ts';
 import { makeTopic, produceWhile } from './measures.ts';

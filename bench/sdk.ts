@@ -9,7 +9,7 @@ import { Acks, Data, ProduceRequestSchema } from '../src/gen/flotilla/v1/data_pb
 import { nativeCrc32c } from '../src/platform/crc32c.ts';
 import { BatchBuilder } from '../src/record/builder.ts';
 import { grpcConnect } from '../src/rpc/grpc-channel.ts';
-import { DevCluster } from './dev-cluster.ts';
+import { DevCluster } from '../test/dev-cluster.ts';
 import { ENDLESS_TOPIC, endlessClient } from './endless-cluster.ts';
 import { type Figures, median } from './figures.ts';
 import { makeTopic } from './measures.ts';

@@ -3,7 +3,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { connect } from '../src/client/index.ts';
-import { DevCluster, usageOf } from './dev-cluster.ts';
+import { DevCluster, usageOf } from '../test/dev-cluster.ts';
 import { type Figures, median, sum } from './figures.ts';
 import { makeTopic, measureProduce, RECORD_BYTES } from './measures.ts';
 

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:start [-- --rounds N] [-- --code FOLDER]...` measures the time from spawning `flotilla dev` to its ready line, as a
+ * `npx node bench/start.ts [--rounds N] [-- --code FOLDER]...` measures the time from spawning `flotilla dev` to its ready line, as a
  * multiple of the start time of bare Node, and the memory of an idle broker. FOLDER is a clone (default: this one) or a package
  * (`dist/flotilla`). Several folders are measured alternately.
  */
@@ -10,8 +10,8 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { usageOf } from '../test/dev-cluster.ts';
 import { freePorts } from '../test/processes.ts';
-import { usageOf } from './dev-cluster.ts';
 
 /** The pause after the first start, in which the brokers save their compiled code, and after the last, in which they go idle. */
 const IDLE_MS = 3_500;

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '../src/client/index.ts';
-import { DevCluster } from './dev-cluster.ts';
+import { DevCluster } from '../test/dev-cluster.ts';
 import { type Figures, median } from './figures.ts';
 import { makeTopic, RECORD_BYTES } from './measures.ts';
 import type { Mark } from './timeline-probe.ts';

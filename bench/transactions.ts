@@ -1,12 +1,12 @@
 /**
- * `npm run bench:transactions -- --peers DIR` starts clusters of three brokers and measures the cost of transactions. bench/README.md
+ * `npx node bench/transactions.ts --peers DIR` starts clusters of three brokers and measures the cost of transactions. bench/README.md
  * describes the method.
  *
  *   --only rate        single-record transactions per second with Kafka's Java client, compared with Apache Kafka; needs Java and Maven
  *   --only share       rate of `client.process` with 100 ms transactions, relative to the same pipeline without transactions
  *   --only latency     time from a producer through `client.process` to a read_committed reader, with 100 ms and 10 ms transactions
  *   --only kill        time from kill -9 of a coordinator until its open transactions have ended
- *   --peers DIR        as for `npm run bench:peers` (default $FLOTILLA_PEERS); without it, `rate` measures only Flotilla
+ *   --peers DIR        as for `npx node bench/peers.ts` (default $FLOTILLA_PEERS); without it, `rate` measures only Flotilla
  *   --rounds N         rounds of `rate`, `share` and `kill` (default 3)
  *   --seconds N        duration of a round of `rate`, and of each measurement of `latency` (default 10)
  *   --warm-up N        seconds of warm-up for each system before `rate` (default 40)

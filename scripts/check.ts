@@ -1,11 +1,45 @@
-/** `npm run check`: checks formatting, lint, types and the .proto files, and then runs the same tests as `npm test`. */
-import { runSteps, tool } from './steps.ts';
+/** `npm run check` runs steps of the checks on the working tree. See USAGE. */
+import { execFileSync } from 'node:child_process';
+import { parseArgs } from 'node:util';
+import { appendResult } from './checks/results.ts';
+import { runSteps } from './checks/run.ts';
+import { STAGES, STEPS, type Step, stepsNamed } from './checks/steps.ts';
+import { root } from './steps.ts';
 
-runSteps([
-  { name: 'format and lint', command: [...tool('@biomejs/biome', 'biome'), 'check', '.'] },
-  { name: 'types', command: [...tool('typescript', 'tsc'), '-p', 'tsconfig.json'] },
-  { name: 'types of the pure folders', command: [...tool('typescript', 'tsc'), '-p', 'tsconfig.pure.json'] },
-  { name: 'types of the console', command: [...tool('typescript', 'tsc'), '-p', 'tsconfig.console.json'] },
-  { name: 'proto lint', command: [...tool('@bufbuild/buf', 'buf'), 'lint'] },
-  { name: 'tests', command: [...tool('vitest', 'vitest'), 'run', '--project=!slow'] },
-]);
+const namesIn = (stage: string) => STEPS.flatMap((step) => (step.stage === stage ? [step.name] : [])).join(' ');
+const USAGE = `npm run check                 lint, types and npm test: what every change must pass
+npm run check -- STEP...      only these steps
+npm run check -- --ci         what CI runs after npm test
+
+${STAGES.map((stage) => `${stage.padEnd(6)} ${namesIn(stage)}`).join('\n')}`;
+const OPTIONS = { ci: { type: 'boolean' }, record: { type: 'string' }, help: { type: 'boolean', short: 'h' } } as const;
+
+function parse(): { steps: readonly Step[]; record: string | undefined } {
+  try {
+    const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true });
+    if (values.help) {
+      console.log(USAGE);
+      process.exit(0);
+    }
+    const usual = STEPS.filter(({ name, stage }) => (values.ci ? stage !== 'long' && name !== 'test' : stage === 'quick'));
+    return { steps: positionals.length > 0 ? stepsNamed(positionals) : usual, record: values.record };
+  } catch (error) {
+    console.error(`${(error as Error).message}\n\n${USAGE}`);
+    process.exit(2);
+  }
+}
+
+const { steps, record } = parse();
+const started = performance.now();
+const failed: string[] = [];
+await runSteps(steps, (outcome) => {
+  if (!outcome.passed) failed.push(outcome.step);
+  // `npm run test:all` passes this option, in a clone that has no uncommitted changes.
+  if (record === undefined) return;
+  const commit = execFileSync('git', ['rev-parse', 'HEAD'], { cwd: root, encoding: 'utf8' }).trim();
+  appendResult(record, { ...outcome, commit, at: new Date().toISOString() });
+});
+const seconds = Math.round((performance.now() - started) / 1000);
+if (failed.length === 0) console.log(`${steps.length} of ${steps.length} steps passed, ${seconds} s`);
+else console.error(`\n${failed.length} of ${steps.length} steps failed. To repeat them: npm run check -- ${failed.join(' ')}`);
+process.exitCode = failed.length === 0 ? 0 : 1;

@@ -1,13 +1,11 @@
 /**
- * `npm run test:install` tests a fresh checkout. It copies the tracked files to an empty directory, runs `npm ci`, and runs the `flotilla`
- * command. It does so on this machine and, if a Docker engine has the image, in a container with the oldest supported Node.
+ * Tests a fresh checkout. It copies the tracked files to an empty directory, runs `npm ci`, and runs the `flotilla` command. With
+ * `--container` it does so in a container with the oldest supported Node, whose image `.ci/node-image 20` provides.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { hasEngine, hasImage } from './engine.ts';
-import { SKIPPED } from './steps.ts';
 import { copyTracked } from './tracked.ts';
 
 const OLDEST_NODE_IMAGE = 'node:20-bookworm-slim';
@@ -24,11 +22,8 @@ const EXPECTED = [/flotilla topic create/, /controller\.quorum\.voters/, /^v24\.
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-install-'));
 try {
   copyTracked(directory);
-  judge('here', run('sh', ['-c', script()], bareEnvironment()));
-  if (!hasEngine()) console.log(`${SKIPPED}install in ${OLDEST_NODE_IMAGE}: no docker engine`);
-  else if (!hasImage(OLDEST_NODE_IMAGE)) console.log(`${SKIPPED}install in ${OLDEST_NODE_IMAGE}: the engine does not have that image`);
+  if (!process.argv.includes('--container')) judge('here', run('sh', ['-c', script()], bareEnvironment()));
   else {
-    rmSync(join(directory, 'node_modules'), { recursive: true });
     const mount = ['--volume', `${directory}:/flotilla`, '--workdir', '/flotilla', '--network', 'host'];
     judge(OLDEST_NODE_IMAGE, run('docker', ['run', '--rm', ...mount, OLDEST_NODE_IMAGE, 'sh', '-c', script()], process.env));
   }

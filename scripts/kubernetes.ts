@@ -6,13 +6,12 @@ import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root, SKIPPED } from './steps.ts';
+import { TOOLS } from './checks/tools.ts';
+import { root } from './steps.ts';
 
 const CHART = 'deploy/helm/flotilla';
 /** The source and destination of the alert rules. The chart needs a copy, because it cannot read files outside its folder. */
 export const alerts = ['deploy/observability/alerts.yml', `${CHART}/alerts.yml`] as const;
-/** The version to suggest for `go install helm.sh/helm/v3/cmd/helm@…`. Other versions render the same output. */
-const HELM = 'v3.19.0';
 /** The oldest version that the chart supports. Helm has no default version if it was built from source. */
 const KUBERNETES = '1.28.0';
 
@@ -49,9 +48,9 @@ function render(rendition: Rendition): string {
 
 if (import.meta.main) {
   const check = process.argv.includes('--check');
-  if (spawnSync('helm', ['version']).status !== 0) {
-    console.log(`${SKIPPED}rendering the Helm chart: no helm (go install helm.sh/helm/v3/cmd/helm@${HELM})`);
-    process.exit(check ? 0 : 1);
+  if (!TOOLS.helm.isPresent()) {
+    console.error(`helm is missing. ${TOOLS.helm.remedy}`);
+    process.exit(1);
   }
   const [from, to] = alerts;
   if (!check) copyFileSync(join(root, from), join(root, to));

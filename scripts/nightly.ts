@@ -1,6 +1,7 @@
 /**
- * `npm run nightly [-- HOURS]` runs campaigns of the simulators and of jepsen-lite for HOURS hours (default 8), and adds the results to
- * their ledgers. Ctrl-C lets the current seeds finish and skips the remaining campaigns. The next run continues from the recorded results.
+ * `npx node scripts/nightly.ts [HOURS]` runs campaigns of the simulators and of jepsen-lite for HOURS hours (default 8), and adds the
+ * results to their ledgers. Ctrl-C lets the current seeds finish and skips the remaining campaigns. The next run continues from the
+ * recorded results.
  */
 import { spawn } from 'node:child_process';
 import { root } from './steps.ts';

@@ -1,6 +1,7 @@
 /**
- * `npm run test:package` installs Flotilla into an empty project, from the packed archive and from a git URL. It compiles and runs a strict
- * TypeScript program (test/package), and runs a JavaScript program, the command and three brokers. Then it tries older Node versions.
+ * `npm run check -- package` installs Flotilla into an empty project, from the packed archive and from a git URL. It compiles and runs a
+ * strict TypeScript program (test/package), and runs a JavaScript program, the command and three brokers. Then it tries older Node
+ * versions.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,7 +11,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { loadConsole } from '../test/http/load-console.ts';
 import { freePorts } from '../test/processes.ts';
-import { root, SKIPPED, tool } from './steps.ts';
+import { root, tool } from './steps.ts';
 import { copyTracked } from './tracked.ts';
 
 const READY_WITHIN_MS = 60_000;
@@ -119,7 +120,7 @@ try {
   await works(cloned);
   console.log('from a git URL: installs, compiles and runs');
   if (process.platform !== 'linux' || process.arch !== 'x64')
-    console.log(`${SKIPPED}older Node versions: they are tested only on Linux x64`);
+    console.log('ran: without older Node versions, which are tested only on Linux x64');
   else {
     for (const major of [10, 14, 18]) holds(packed, /^flotilla needs Node 2\d.*, and this is Node 1\d.*\n$/, [oldNode(major), COMMAND], 1);
     const node20 = oldNode(20);

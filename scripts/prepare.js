@@ -7,7 +7,7 @@
  * - To install flotilla from a git URL, npm makes its own clone and then packs it. The script turns that clone into the built package,
  *   because Node does not strip types under `node_modules`. package.json may change only in that clone, but npm also runs `prepare` for
  *   `npm pack` and for linked clones. `_PACOTE_NO_PREPARE_` is set only in that clone (pacote's lib/git.js, since npm 7). If a later npm
- *   renames the variable, `npm run test:package` fails.
+ *   renames the variable, `npm run check -- package` fails.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, linkSync, symlinkSync } from 'node:fs';

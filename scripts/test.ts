@@ -1,47 +1,51 @@
 /**
- * `npm test` runs the tests, including those with real processes, in under 5 minutes, and prints the counts. Arguments are passed to
- * vitest. The slow tests and those that need Docker (`npm run test:docker`) run separately, as the last lines of output say.
+ * `npm test` runs the unit tests, and then kills a leader among three real brokers under load. It ends with what it left out.
+ * `npm test -- PATH` runs the tests under that path instead, whatever their tier. All arguments are passed to vitest.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { hasEngine } from './engine.ts';
+import { join, relative } from 'node:path';
+import { type Tier, testFiles, tierOf } from './checks/tiers.ts';
 import { root, tool } from './steps.ts';
 
 interface Report {
   readonly numPassedTests: number;
   readonly numFailedTests: number;
   readonly numPendingTests: number;
+  readonly testResults: readonly { readonly name: string; readonly startTime: number; readonly endTime: number }[];
 }
 
-const directory = mkdtempSync(join(tmpdir(), 'flotilla-test-'));
-const file = join(directory, 'report.json');
-const [node, ...vitest] = tool('vitest', 'vitest');
-const given = process.argv.slice(2);
-const chosen = given.length > 0 ? given : ['--project=!slow'];
-const result = spawnSync(
-  node as string,
-  [...vitest, 'run', '--reporter=default', '--reporter=json', `--outputFile.json=${file}`, ...chosen],
-  {
-    cwd: root,
-    stdio: 'inherit',
-  },
-);
-let report: Report | undefined;
-try {
-  report = JSON.parse(readFileSync(file, 'utf8')) as Report;
-} catch {
-  console.error('vitest wrote no report.');
+/** A slower unit file is named, but does not fail the run: the machine may be busy. */
+const SLOW_FILE_MS = 5_000;
+
+const run = ([file = '', ...args]: readonly string[]) => spawnSync(file, args, { cwd: root, stdio: 'inherit' }).status ?? 1;
+const vitest = (...args: string[]) => run([...tool('vitest', 'vitest'), 'run', ...args]);
+
+function runUnitTests(): { status: number; report: Report } {
+  const directory = mkdtempSync(join(tmpdir(), 'flotilla-test-'));
+  const file = join(directory, 'report.json');
+  try {
+    const status = vitest('--project=unit', '--reporter=dot', '--reporter=json', `--outputFile.json=${file}`);
+    return { status, report: JSON.parse(readFileSync(file, 'utf8')) as Report };
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
 }
-rmSync(directory, { recursive: true, force: true });
-if (report === undefined) process.exit(1);
-if (given.length === 0) console.log('slow tests: not run; run them with npm run ci:extra');
+
+if (process.argv.length > 2) process.exit(vitest(...process.argv.slice(2)));
+
+const { status, report } = runUnitTests();
+const failover = run([process.execPath, 'src/cli/demo/proof.ts']);
+
+console.log('');
+for (const { name, startTime, endTime } of report.testResults.filter((file) => file.endTime - file.startTime > SLOW_FILE_MS))
+  console.log(`slow: ${relative(root, name)} took ${Math.round((endTime - startTime) / 1000)} s. Make it cheaper, or change its tier.`);
+const tiers = testFiles().map(tierOf);
+const count = (tier: Tier) => tiers.filter((each) => each === tier).length;
+console.log(`left out: ${count('sim')} files of simulations and ${count('e2e')} with real processes. Run npm run check -- --ci.`);
+console.log(`left out: ${count('long')} files of long tests. Run npm run test:all.`);
+console.log(`three real brokers with a leader killed: ${failover === 0 ? 'passed' : 'FAILED'}`);
 const skipped = report.numPendingTests === 0 ? '' : `, ${report.numPendingTests} skipped`;
-console.log(
-  hasEngine()
-    ? 'docker tests: not run; run them with npm run test:docker'
-    : 'docker tests: not run; the image, compose and upgrade tests need a Docker engine',
-);
 console.log(`${report.numPassedTests} passed, ${report.numFailedTests} failed${skipped}`);
-process.exit(result.status ?? 1);
+process.exitCode = status === 0 && failover === 0 ? 0 : 1;

@@ -6,8 +6,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import { DevCluster } from '../bench/dev-cluster.ts';
 import { connect } from '../src/client/index.ts';
+import { DevCluster } from './dev-cluster.ts';
 
 const root = join(import.meta.dirname, '..');
 let cluster: DevCluster;

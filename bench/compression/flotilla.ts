@@ -1,7 +1,7 @@
 /** Measures three Flotilla brokers and the SDK, with default settings except for compression. */
 import { type Client, connect, type ProducerOptions } from '../../src/client/index.ts';
 import { lz4Compression } from '../../src/platform/compression-lz4.ts';
-import { DevCluster, usageOf } from '../dev-cluster.ts';
+import { DevCluster, usageOf } from '../../test/dev-cluster.ts';
 import { sum } from '../figures.ts';
 import { makeTopic, measureConsume } from '../measures.ts';
 import { pause } from '../peers/system.ts';

@@ -1,5 +1,5 @@
 import { connect } from '../../src/client/index.ts';
-import { DevCluster } from '../dev-cluster.ts';
+import { DevCluster } from '../../test/dev-cluster.ts';
 import { makeTopic, measureConsume, measureGap, measureLatency, measureProduce } from '../measures.ts';
 import { cpuSecondsOf, largestResident, type Plan, RECORD_BYTES, type Result, recordsToMB } from './system.ts';
 

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { usageOf } from '../dev-cluster.ts';
+import { usageOf } from '../../test/dev-cluster.ts';
 import { sum } from '../figures.ts';
 
 export const PARTS = ['ready', 'produce', 'latency', 'consume', 'gap'] as const;

@@ -1,6 +1,6 @@
 /** Kills a coordinator with open transactions, and measures the time until all have ended and read_committed readers are past them. */
 import { type Client, connect, FlotillaError } from '../../src/client/index.ts';
-import { DevCluster } from '../dev-cluster.ts';
+import { DevCluster } from '../../test/dev-cluster.ts';
 import { type Figures, median } from '../figures.ts';
 import { makeTopic, RECORD_BYTES } from '../measures.ts';
 import { PARTITIONS } from '../peers/system.ts';

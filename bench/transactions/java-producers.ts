@@ -3,8 +3,8 @@ import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
+import { usageOf } from '../../test/dev-cluster.ts';
 import { javaCommand, KAFKA_VERSION } from '../../test/interop/java/jvm.ts';
-import { usageOf } from '../dev-cluster.ts';
 import { sum } from '../figures.ts';
 import { PARTITIONS, PeerError, RECORD_BYTES } from '../peers/system.ts';
 

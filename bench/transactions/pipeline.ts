@@ -1,6 +1,6 @@
 /** Measures a pipeline that copies one topic to another: its rate with and without transactions, and the latency of `client.process`. */
 import { type Client, connect } from '../../src/client/index.ts';
-import { DevCluster } from '../dev-cluster.ts';
+import { DevCluster } from '../../test/dev-cluster.ts';
 import { type Figures, median, percentile } from '../figures.ts';
 import { makeTopic, RECORD_BYTES } from '../measures.ts';
 import { pause } from '../peers/system.ts';

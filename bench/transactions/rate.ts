@@ -1,5 +1,5 @@
 /** Measures single-record transactions per second with Kafka's Java client, against Flotilla and Apache Kafka in turn. */
-import { DevCluster, usageOf } from '../dev-cluster.ts';
+import { DevCluster, usageOf } from '../../test/dev-cluster.ts';
 import { type Figures, median } from '../figures.ts';
 import { BOOTSTRAP } from '../peers/kafka.ts';
 import { type Peer, PeerError } from '../peers/system.ts';

@@ -1,4 +1,4 @@
-/** Unit tests for starting from a bundle. test/operations/bundle.test.ts starts real brokers. */
+/** Unit tests for starting from a bundle. test/operations/bundle.e2e.test.ts starts real brokers. */
 import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, sep } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';

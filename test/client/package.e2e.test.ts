@@ -3,8 +3,8 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { DevCluster } from '../../bench/dev-cluster.ts';
 import { root, tool } from '../../scripts/steps.ts';
+import { DevCluster } from '../dev-cluster.ts';
 import { TemporaryDirectory } from '../processes.ts';
 
 interface Manifest {

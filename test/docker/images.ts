@@ -6,7 +6,8 @@ import { root } from '../../scripts/steps.ts';
 export const IMAGE = 'flotilla-test:now';
 export const NEXT_IMAGE = 'flotilla-test:next';
 
-export default function setup(): void {
+/** Docker caches the layers, so only the first call takes long. */
+export function buildImages(): void {
   for (const image of [IMAGE, NEXT_IMAGE]) {
     const args = ['build', '--file', 'deploy/Dockerfile', '--tag', image, '--build-arg', `REVISION=${image}`, '.'];
     const base = process.env['FLOTILLA_BASE_IMAGE'];

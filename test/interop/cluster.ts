@@ -1,5 +1,5 @@
 /** The cluster that the Kafka clients connect to: three Flotilla brokers, or the cluster in `KAFKA_BOOTSTRAP` for comparison. */
-import { DevCluster } from '../../bench/dev-cluster.ts';
+import { DevCluster } from '../dev-cluster.ts';
 import { until } from '../processes.ts';
 import { endRunning } from './running.ts';
 

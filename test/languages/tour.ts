@@ -2,9 +2,9 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { DevCluster } from '../../bench/dev-cluster.ts';
 import { root } from '../../scripts/steps.ts';
 import { connect } from '../../src/client/index.ts';
+import { DevCluster } from '../dev-cluster.ts';
 
 export type Run = (command: string, ...args: string[]) => Promise<string>;
 

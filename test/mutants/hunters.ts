@@ -87,7 +87,7 @@ async function runTests(path: string, { tests, related, seconds }: Bounds): Prom
   const chosen =
     related === undefined
       ? ['run', ...tests]
-      : ['related', '--run', '--exclude=**/*.e2e.test.ts', '--exclude=test/docs.test.ts', ...related];
+      : ['related', '--run', '--project=unit', '--project=sim', '--exclude=test/docs.test.ts', ...related];
   const command = [...tool('vitest', 'vitest'), ...chosen, '--bail=1', '--reporter=json', `--outputFile=${file}`];
   const { status, hung, output } = await run(path, command, seconds + GRACE_SECONDS);
   if (hung) return { killed: true, what: `${(related ?? tests).join(', ')}: the tests did not finish within ${seconds + GRACE_SECONDS} s` };

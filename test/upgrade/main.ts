@@ -1,5 +1,5 @@
 /**
- * `npm run test:upgrade [-- --base REVISION] [--short]` upgrades a cluster from an older release to this one, one broker at a time and
+ * `npx node test/upgrade/main.ts [--base REVISION]` upgrades a cluster from an older release to this one, one broker at a time and
  * under load. One broker is downgraded along the way, and then the feature level is finalized. Clients of both releases produce and consume
  * throughout. At the end, all records are read back and checked. Exits with 1 on any anomaly, if a step fails, or if the older release is
  * unavailable.
@@ -53,7 +53,7 @@ const PASS_MS = 30_000;
 /** Each group has an offset in every topic that was created since the group was. */
 const groups = new Set<string>();
 
-const { values } = parseArgs({ options: { base: { type: 'string', default: BASE }, short: { type: 'boolean', default: false } } });
+const { values } = parseArgs({ options: { base: { type: 'string', default: BASE } } });
 const begun = performance.now();
 const say = (text: string) => console.log(`${((performance.now() - begun) / 1000).toFixed(1).padStart(6)} s  ${text}`);
 
@@ -110,11 +110,9 @@ async function upgrade(): Promise<void> {
       'UNSUPPORTED_VERSION',
     );
   });
-  if (values.short) await cluster.roll('newer', [second]);
-  else
-    await phase(`broker ${second} runs it too, and one of the two is the controller, with an older follower`, () =>
-      mixedQuorum(second, controller),
-    );
+  await phase(`broker ${second} runs it too, and one of the two is the controller, with an older follower`, () =>
+    mixedQuorum(second, controller),
+  );
   await phase(`broker ${first} went back to the older release`, () => back(first));
   await phase('all brokers run the new release, at the older feature level', async () => {
     await cluster.roll('newer', [first, controller]);
@@ -123,7 +121,7 @@ async function upgrade(): Promise<void> {
     await checkBeforeFinalizing(client);
   });
   await phase(`feature level ${FEATURE_LEVEL} is finalized, and used`, () => finalize(first));
-  if (!values.short) await phase(`a broker of the older release refuses to start at level ${FEATURE_LEVEL}`, () => noWayBack(second));
+  await phase(`a broker of the older release refuses to start at level ${FEATURE_LEVEL}`, () => noWayBack(second));
   await cluster.whole();
 }
 

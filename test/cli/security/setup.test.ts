@@ -1,4 +1,4 @@
-/** Checks the files that `flotilla security init` and `issue` write. test/operations/secure-setup.test.ts starts brokers with them. */
+/** Checks the files that `flotilla security init` and `issue` write. test/operations/secure-setup.e2e.test.ts starts brokers with them. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';

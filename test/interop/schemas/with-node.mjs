@@ -1,4 +1,4 @@
-// The two registry clients for Node, with kafkajs for Kafka's protocol. clients.long.ts describes what this program does.
+// The two registry clients for Node, with kafkajs for Kafka's protocol. clients.long.test.ts describes what this program does.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';

@@ -1,4 +1,4 @@
-"""The serializers of confluent-kafka. clients.long.ts describes what this program does."""
+"""The serializers of confluent-kafka. clients.long.test.ts describes what this program does."""
 import json
 import sys
 from pathlib import Path

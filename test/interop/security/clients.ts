@@ -1,9 +1,8 @@
-/** The clients that this machine can run, each as the application of `applications/contract.ts`. */
+/** The clients under test, each as the application of `applications/contract.ts`. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { javaCommand, KAFKA_VERSION } from '../java/jvm.ts';
-import { type Kind, kinds } from '../kinds.ts';
 import { pythonEnvironment } from '../python/packages.ts';
 
 const kindOf = {
@@ -16,15 +15,13 @@ const kindOf = {
   kafkajs: 'node',
   platformatic: 'node',
   sdk: 'node',
-} as const satisfies Record<string, Kind['folder']>;
+} as const;
 
 export type ClientName = keyof typeof kindOf;
 
 export type Program = ClientName | 'throttled java';
 
-export const clients = (Object.keys(kindOf) as ClientName[]).filter((name) =>
-  kinds.some(({ folder, isHere }) => folder === kindOf[name] && isHere),
-);
+export const clients = Object.keys(kindOf) as ClientName[];
 
 const run = promisify(execFile);
 const source = (file: string) => join(import.meta.dirname, 'applications', file);
@@ -34,7 +31,7 @@ const source = (file: string) => join(import.meta.dirname, 'applications', file)
  * command.
  */
 export async function prepareClients(directory: string, wanted: readonly ClientName[]): Promise<(program: Program) => string[]> {
-  const needs = (kind: Kind['folder']) => wanted.some((client) => kindOf[client] === kind);
+  const needs = (kind: (typeof kindOf)[ClientName]) => wanted.some((client) => kindOf[client] === kind);
   const [java, python, go] = await Promise.all([
     needs('java') ? prepareJava(directory) : [],
     needs('python') ? preparePython() : [],

@@ -1,10 +1,10 @@
 /**
- * `npm run jepsen:control -- --peers DIR [--workload log|txn|process] [--nemesis kill-all|power-cut] [--isolation I] [--seconds N]
- * [--seed N] [--history DIR]`
+ * `npx node test/jepsen-lite/control/main.ts --peers DIR [--workload log|txn|process] [--nemesis kill-all|power-cut] [--isolation I]
+ * [--seconds N] [--seed N] [--history DIR]`
  *
  * Runs a jepsen-lite workload and its checker against Apache Kafka, while all brokers are repeatedly killed at once or lose power. A power
  * cut discards all unsynced data. `log` runs on two topics concurrently: one with Kafka's defaults, and one that syncs before each
- * acknowledgement. `--peers` or $FLOTILLA_PEERS is the same directory as for `npm run bench:peers`. Exits with 1 on any anomaly.
+ * acknowledgement. `--peers` or $FLOTILLA_PEERS is the same directory as for `npx node bench/peers.ts`. Exits with 1 on any anomaly.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { release, tmpdir } from 'node:os';
@@ -61,8 +61,8 @@ if (!(values.workload in LOADS)) throw new Error(`there is no workload ${values.
 const isolation = isolationOf(values.isolation);
 const peer = new Peer(values.peers, 'kafka', 'data/pids');
 if (!peer.isThere)
-  throw new Error('Set the peers directory with --peers or $FLOTILLA_PEERS. npm run bench:peers explains what it must contain.');
-const command = `npm run jepsen:control -- --workload ${values.workload} --nemesis ${nemesis} --seconds ${values.seconds} --seed ${values.seed}${isolation === 'read_committed' ? '' : ` --isolation ${isolation}`}`;
+  throw new Error('Set the peers directory with --peers or $FLOTILLA_PEERS. npx node bench/peers.ts explains what it must contain.');
+const command = `npx node test/jepsen-lite/control/main.ts --workload ${values.workload} --nemesis ${nemesis} --seconds ${values.seconds} --seed ${values.seed}${isolation === 'read_committed' ? '' : ` --isolation ${isolation}`}`;
 console.log(command);
 const started = performance.now();
 const say = (text: string) => console.log(`${((performance.now() - started) / 1000).toFixed(1).padStart(6)} s  ${text}`);

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { root } from '../../../scripts/steps.ts';
-import { IMAGE } from './image.ts';
+import { IMAGE, loadImage } from './image.ts';
 
 const CHART = 'deploy/helm/flotilla';
 const NAME = 'flotilla';
@@ -37,6 +37,7 @@ export class Release implements AsyncDisposable {
 
   /** Creates the namespace without installing anything. */
   static async open(name: string): Promise<Release> {
+    loadImage();
     const release = new Release(`flotilla-test-${name}-${process.pid}`);
     await release.kubectl('create', 'namespace', release.#namespace);
     await release.kubectl('label', 'namespace', release.#namespace, 'pod-security.kubernetes.io/enforce=restricted');

@@ -10,7 +10,7 @@ const TESTS_OF: Readonly<Record<string, readonly string[]>> = {
   'src/raft/core': ['test/raft/core', 'test/sim/core', 'test/model', 'test/spec'],
 };
 const SOURCE = /(?<!\.d)\.ts$/;
-const TEST = /(?<!\.e2e)\.test\.ts$/;
+const TEST = /(?<!\.e2e|\.long)\.test\.ts$/;
 /** How far back `changedFiles` looks by default: about a day's work. */
 const RECENT_COMMITS = 20;
 

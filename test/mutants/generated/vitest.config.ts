@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { defineConfig } from 'vitest/config';
-import { shared } from '../../../vitest.config.ts';
+import { inProcess } from '../../../vitest.config.ts';
 import type { Round } from './round.ts';
 
 const round = JSON.parse(readFileSync(process.env.MUTATIONS_ROUND as string, 'utf8')) as Round;
 
 export default defineConfig({
   test: {
-    ...shared,
+    ...inProcess,
     root: process.cwd(),
     include: [...round.files],
     runner: './test/mutants/generated/runner.ts',

@@ -1,6 +1,6 @@
 /**
- * `npm run corruption -- --trials N [--seed S]` damages files on one of three replicas under load. It reports what was lost and what was
- * repaired automatically.
+ * `npx node test/storage/corruption/main.ts --trials N [--seed S]` damages files on one of three replicas under load. It reports what was
+ * lost and what was repaired automatically.
  */
 import { parseArgs } from 'node:util';
 import { KINDS } from './damage.ts';

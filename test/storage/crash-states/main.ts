@@ -1,4 +1,4 @@
-/** Opens many after-crash states from the command line: `npm run crash-states -- --states 10000`. */
+/** Opens many after-crash states from the command line: `npx node test/storage/crash-states/main.ts --states 10000`. */
 import { parseArgs } from 'node:util';
 import { openStates } from './run.ts';
 

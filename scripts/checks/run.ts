@@ -1,0 +1,86 @@
+/** Runs steps, and prints one line for each. A failed step shows its output, and the other steps go on. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { getPriority, setPriority, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { root, tool } from '../steps.ts';
+import { type Step, stepOf } from './steps.ts';
+import { testFiles } from './tiers.ts';
+
+export interface Outcome {
+  readonly step: string;
+  readonly passed: boolean;
+  readonly seconds: number;
+}
+
+const COMMAND_TIMEOUT_MS = 40 * 60_000;
+const LOW_PRIORITY = 10;
+const PACKAGES: Readonly<Record<string, string>> = { biome: '@biomejs/biome', buf: '@bufbuild/buf', tsc: 'typescript', vitest: 'vitest' };
+
+/**
+ * Runs the CPU-bound steps in order, and the others in order beside them.
+ * @param report is called as soon as a step has ended.
+ */
+export async function runSteps(steps: readonly Step[], report: (outcome: Outcome) => void): Promise<void> {
+  const inOrder = async (lane: readonly Step[]) => {
+    for (const step of lane) report(await runStep(step));
+  };
+  await Promise.all([inOrder(steps.filter((step) => step.isCpuBound)), inOrder(steps.filter((step) => !step.isCpuBound))]);
+}
+
+async function runStep(step: Step): Promise<Outcome> {
+  const started = performance.now();
+  const shown: string[] = [];
+  let failure = missingTools(step);
+  for (const command of commandsOf(step)) {
+    if (failure !== undefined) break;
+    const { error, output } = await run(command, step.isCpuBound ?? false);
+    if (error !== undefined) failure = `${output}\n${command.join(' ')}: ${error}`;
+    else shown.push(...output.split('\n').filter((line) => /^ran: |^ +Tests {2}/.test(line) || step.shows?.test(line)));
+  }
+  const seconds = Math.round((performance.now() - started) / 1000);
+  if (failure !== undefined) console.error(`${failure}\n${step.name}: FAILED after ${seconds} s`);
+  else console.log([`${step.name}: ok, ${seconds} s`, ...shown.map((line) => `  ${line.trim()}`)].join('\n'));
+  return { step: step.name, passed: failure === undefined, seconds };
+}
+
+function missingTools({ needs = [] }: Step): string | undefined {
+  const missing = needs.filter(({ isPresent }) => !isPresent());
+  return missing.length === 0 ? undefined : missing.map(({ remedy }) => `A tool is missing. ${remedy}`).join('\n');
+}
+
+function commandsOf(step: Step): string[][] {
+  const commands = (step.commands ?? []).map((command) => command.split(' '));
+  if (step.tests === undefined) return commands;
+  const files = testFiles().filter((path) => stepOf(path)?.name === step.name);
+  // Without a file, vitest would run the whole tier.
+  if (files.length === 0) throw new Error(`The step '${step.name}' has no test files.`);
+  const serial = step.tests.isSerial ? ['--no-file-parallelism'] : [];
+  return [['vitest', 'run', `--project=${step.tests.tier}`, ...serial, ...files], ...commands];
+}
+
+async function run([name = '', ...args]: readonly string[], isLowPriority: boolean): Promise<{ error?: string; output: string }> {
+  const [file = '', ...first] = name === 'node' ? [process.execPath] : tool(PACKAGES[name] ?? name, name);
+  const directory = mkdtempSync(join(tmpdir(), 'flotilla-step-'));
+  // A file, because a pipe would stay open for as long as any process that the command left behind.
+  const log = join(directory, 'output');
+  const descriptor = openSync(log, 'a');
+  try {
+    const env = { ...process.env, NO_COLOR: '1' };
+    const child = spawn(file, [...first, ...args], {
+      cwd: root,
+      env,
+      stdio: ['ignore', descriptor, descriptor],
+      timeout: COMMAND_TIMEOUT_MS,
+    });
+    if (isLowPriority && child.pid !== undefined) setPriority(child.pid, Math.max(getPriority(), LOW_PRIORITY));
+    const [code, signal] = (await once(child, 'exit')) as [number | null, string | null];
+    const output = readFileSync(log, 'utf8');
+    if (child.killed) return { error: `did not end within ${COMMAND_TIMEOUT_MS / 60_000} minutes`, output };
+    return code === 0 ? { output } : { error: signal ?? `exit ${code}`, output };
+  } finally {
+    closeSync(descriptor);
+    rmSync(directory, { recursive: true });
+  }
+}

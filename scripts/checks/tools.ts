@@ -1,0 +1,48 @@
+/** The programs that steps need besides Node. A step whose tool is missing fails, and says how to get it. */
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { SmallFileSystem } from '../../test/faults/small-file-system.ts';
+import { Namespaces } from '../../test/jepsen-lite/namespaces.ts';
+import { root } from '../steps.ts';
+
+export interface Tool {
+  readonly isPresent: () => boolean;
+  /** What to do if it is missing. */
+  readonly remedy: string;
+}
+
+const PROBE_TIMEOUT_MS = 60_000;
+const works = (command: string, ...args: string[]) =>
+  spawnSync(command, args, { cwd: root, stdio: 'ignore', timeout: PROBE_TIMEOUT_MS }).status === 0;
+/** Debian installs servers in /usr/sbin, which is not on every user's PATH. */
+const serverWorks = (name: string) => works(name, '-v') || works(`/usr/sbin/${name}`, '-v');
+const debian = (packages: string, isPresent: () => boolean): Tool => ({ isPresent, remedy: `Run apt-get install ${packages}.` });
+
+export const TOOLS = {
+  cc: debian('gcc libc6-dev', () => works('cc', '--version')),
+  java: debian('default-jdk-headless maven', () => works('javac', '-version') && works('mvn', '-version')),
+  python: debian('python3-pip python3-venv', () => works('python3', '-c', 'import ensurepip, pip, venv')),
+  kcat: debian('kcat', () => works('kcat', '-V')),
+  chromium: debian('chromium', () => works(process.env['CHROMIUM'] ?? 'chromium', '--version')),
+  nginx: debian('nginx libnginx-mod-stream', () => serverWorks('nginx') && existsSync('/usr/lib/nginx/modules/ngx_stream_module.so')),
+  haproxy: debian('haproxy', () => serverWorks('haproxy')),
+  caddy: debian('caddy', () => works('caddy', 'version')),
+  systemd: debian('systemd', () => works('systemd-analyze', '--version')),
+  // The command fails if the module needs a newer Go.
+  go: { isPresent: () => works('go', '-C', 'test/interop/go', 'list', '-m'), remedy: 'Install Go 1.26 or later from https://go.dev/dl.' },
+  helm: { isPresent: () => works('helm', 'version'), remedy: 'Run go install helm.sh/helm/v3/cmd/helm@v3.19.0.' },
+  mount: { isPresent: () => SmallFileSystem.missing() === undefined, remedy: 'Run as root, or allow user namespaces.' },
+  namespaces: { isPresent: () => Namespaces.missing() === undefined, remedy: 'Run as root, after apt-get install iproute2.' },
+  docker: {
+    isPresent: () => works('docker', 'info') && (works('docker', 'compose', 'version') || works('docker-compose', 'version')),
+    remedy: 'Start a Docker engine and install compose. On Debian, .ci/install does both.',
+  },
+  kubernetes: {
+    isPresent: () => {
+      const { KUBERNETES_TEST_CONTEXT: context, KUBERNETES_TEST_STOP_NODE: stop, KUBERNETES_TEST_START_NODE: start } = process.env;
+      // A test must never run on whichever cluster kubectl happens to point to.
+      return !!context && !!stop && !!start && works('kubectl', '--context', context, 'get', 'nodes');
+    },
+    remedy: 'Name a test cluster with the variables in docs/testing/clusters.md#kubernetes.',
+  },
+} satisfies Record<string, Tool>;

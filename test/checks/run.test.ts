@@ -1,0 +1,36 @@
+import { afterEach, expect, test, vi } from 'vitest';
+import { runSteps } from '../../scripts/checks/run.ts';
+import type { Step } from '../../scripts/checks/steps.ts';
+
+afterEach(() => vi.restoreAllMocks());
+
+async function run(...steps: Omit<Step, 'stage'>[]): Promise<{ passed: Record<string, boolean>; printed: string }> {
+  const lines: string[] = [];
+  for (const method of ['log', 'error'] as const) vi.spyOn(console, method).mockImplementation((line: string) => void lines.push(line));
+  const passed: Record<string, boolean> = {};
+  await runSteps(
+    steps.map((step) => ({ ...step, stage: 'ci' })),
+    (outcome) => {
+      passed[outcome.step] = outcome.passed;
+    },
+  );
+  return { passed, printed: lines.join('\n') };
+}
+
+test('a failed command ends its step and shows its output, and the other steps still run', async () => {
+  const { passed, printed } = await run(
+    { name: 'a', commands: ['node -e console.log(6*7);process.exitCode=3', 'node -p 7*8'] },
+    { name: 'b', commands: ['node -p 8*9'], shows: /^72$/ },
+    { name: 'c', commands: ['node -e process.kill(process.pid)'], isCpuBound: true },
+  );
+  expect(passed).toEqual({ a: false, b: true, c: false });
+  expect(printed).toMatch(/^42\n\n.*: exit 3\na: FAILED/m);
+  expect(printed).toMatch(/^b: ok, \d+ s\n {2}72$/m);
+  expect(printed).not.toMatch(/^56$/m);
+});
+
+test('a missing tool fails the step, which says how to get it', async () => {
+  const { passed, printed } = await run({ name: 'a', commands: ['node -p 1'], needs: [{ isPresent: () => false, remedy: 'Install x.' }] });
+  expect(passed).toEqual({ a: false });
+  expect(printed).toContain('A tool is missing. Install x.');
+});

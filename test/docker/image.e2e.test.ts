@@ -1,0 +1,69 @@
+/** Checks the guarantees of deploy/Dockerfile on a single container. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { GenericContainer, type StartedTestContainer, Wait } from 'testcontainers';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { root } from '../../scripts/steps.ts';
+import { buildImages, IMAGE } from './images.ts';
+
+const MAX_IMAGE_BYTES = 250e6;
+
+/** Equivalent to `docker run --read-only`, for which testcontainers has no option. */
+class ReadOnlyContainer extends GenericContainer {
+  constructor(image: string) {
+    super(image);
+    this.hostConfig.ReadonlyRootfs = true;
+  }
+}
+
+let container: StartedTestContainer;
+
+beforeAll(buildImages);
+
+beforeAll(async () => {
+  container = await new ReadOnlyContainer(IMAGE)
+    .withEnvironment({ FLOTILLA_NODE_ID: '1', FLOTILLA_BOOTSTRAP: '127.0.0.1:9400' })
+    .withDroppedCapabilities('ALL')
+    .withAutoRemove(false)
+    .withWaitStrategy(Wait.forHealthCheck())
+    .start();
+});
+
+afterAll(async () => {
+  await container?.stop({ remove: true, removeVolumes: true, timeout: 0 });
+});
+
+const inspect = (format: string, what: string) =>
+  execFileSync('docker', ['inspect', '--format', format, what], { encoding: 'utf8' }).trim();
+
+test('a broker serves from a read-only root file system as an unprivileged user, and the command is on PATH', async () => {
+  expect((await container.exec(['id', '-u'])).output.trim()).toBe('1000');
+  expect((await container.exec(['touch', '/flotilla/x'])).exitCode).not.toBe(0);
+  const created = await container.exec(['flotilla', 'topic', 'create', 'greetings']);
+  expect(created).toMatchObject({ exitCode: 0 });
+});
+
+test('the image is small, and has version, revision and licence labels', () => {
+  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string };
+  expect(Number(inspect('{{.Size}}', IMAGE))).toBeLessThan(MAX_IMAGE_BYTES);
+  expect(JSON.parse(inspect('{{json .Config.Labels}}', IMAGE))).toMatchObject({
+    'org.opencontainers.image.version': version,
+    'org.opencontainers.image.revision': IMAGE,
+    'org.opencontainers.image.licenses': 'Apache-2.0',
+  });
+});
+
+test('a second container on the same volume is refused, although each has its own PID namespace', async () => {
+  const args = ['run', '--rm', '--volumes-from', container.getId(), '--env', 'FLOTILLA_NODE_ID=1', IMAGE];
+  const second = spawnSync('docker', args, { encoding: 'utf8', timeout: 60_000 });
+  expect(second.status).toBeGreaterThan(0);
+  expect(second.stdout + second.stderr).toMatch(/is in use by process \d+ on [0-9a-f]{12}\. Stop that broker first/);
+  expect(await container.exec(['flotilla', 'topic', 'describe', 'greetings'])).toMatchObject({ exitCode: 0 });
+});
+
+test('the broker handles SIGTERM as PID 1, and exits cleanly', async () => {
+  execFileSync('docker', ['stop', '--time', '60', container.getId()]);
+  expect(inspect('{{.State.ExitCode}}', container.getId())).toBe('0');
+  expect(spawnSync('docker', ['logs', container.getId()], { encoding: 'utf8' }).stderr).toContain('"event":"broker.stopped"');
+});
