@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer as createHttpServer, type Server } from 'node:http';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, createServer, type Server as SocketServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -32,22 +32,44 @@ export async function run(argv: readonly string[], options: { bootstrap?: string
   return { code, out: Buffer.concat(out).toString(), err: Buffer.concat(err).toString() };
 }
 
-/** Returns the first of `count` consecutive ports that are currently free. */
+/** Tests use ports below the system's ephemeral ones, in blocks. Whoever listens on a block's lock port has reserved the block. */
+const PORTS = { first: 20_000, blocks: 120, perBlock: 100, firstLock: 32_000 };
+/** A process keeps only its latest reservations, so that a long campaign does not use up the blocks. */
+const MAX_RESERVATIONS = 16;
+const reservations: SocketServer[] = [];
+
+/**
+ * Returns the first of `count` consecutive free ports, and reserves them. Without that, a concurrent test could take a port before its
+ * broker listens, or while its broker is down.
+ */
 export async function freePorts(count: number): Promise<number> {
-  for (let attempt = 0; attempt < 50; attempt++) {
-    const first = 20_000 + Math.floor(Math.random() * 10_000);
+  if (count > PORTS.perBlock) throw new Error(`A test can reserve at most ${PORTS.perBlock} ports at once, not ${count}.`);
+  const start = Math.floor(Math.random() * PORTS.blocks);
+  for (let step = 0; step < PORTS.blocks; step++) {
+    const block = (start + step) % PORTS.blocks;
+    const lock = await listen(PORTS.firstLock + block);
+    if (lock === undefined) continue;
+    if (reservations.push(lock.unref()) > MAX_RESERVATIONS) reservations.shift()?.close();
+    const first = PORTS.first + block * PORTS.perBlock;
     const free = await Promise.all(Array.from({ length: count }, (_, at) => isFree(first + at)));
     if (free.every(Boolean)) return first;
   }
-  throw new Error(`no ${count} free ports in a row`);
+  throw new Error(`There are no ${count} free ports in a row.`);
 }
 
-function isFree(port: number): Promise<boolean> {
+/** Resolves with undefined if the port is in use. */
+function listen(port: number): Promise<SocketServer | undefined> {
   const server = createServer();
   return new Promise((resolve) => {
-    server.once('error', () => resolve(false));
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
+    server.once('error', () => resolve(undefined));
+    server.listen(port, '127.0.0.1', () => resolve(server));
   });
+}
+
+async function isFree(port: number): Promise<boolean> {
+  const server = await listen(port);
+  if (server !== undefined) await new Promise((resolve) => server.close(resolve));
+  return server !== undefined;
 }
 
 export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {

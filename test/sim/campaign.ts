@@ -1,6 +1,8 @@
 /** Runs many seeds in several processes. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { usageOf } from '../dev-cluster.ts';
+import { setCpuTimeout } from './cpu-timeout.ts';
 import { failed, type SeedOrder, type SeedReport } from './seed-report.ts';
 
 const WORKER = fileURLToPath(new URL('worker.ts', import.meta.url));
@@ -14,7 +16,7 @@ const FLAGS = [
   '--initial-heap-size=3000',
   '--external-memory-accounted-in-global-limit',
 ];
-/** A seed takes this long only if it is stuck in a loop. */
+/** A seed takes this much CPU time only if it is stuck in a loop. */
 const SEED_TIMEOUT_MS = 300_000;
 /**
  * A world ends with work in progress. Node never collects a signal of AbortSignal.any that still has a listener, and that can keep the
@@ -64,7 +66,7 @@ class Worker {
     const child = this.#child;
     return new Promise((resolve) => {
       const settle = (report: SeedReport) => {
-        clearTimeout(timer);
+        cancelTimeout();
         child.removeAllListeners();
         resolve(report);
       };
@@ -72,7 +74,8 @@ class Worker {
         this.end();
         settle(failed(order.seed, `seed ${order.seed}: ${why}`));
       };
-      const timer = setTimeout(() => gone(`no end after ${SEED_TIMEOUT_MS / 1000} s`), SEED_TIMEOUT_MS);
+      const cpuMs = () => (usageOf(child.pid ?? 0)?.cpuSeconds ?? 0) * 1000;
+      const cancelTimeout = setCpuTimeout(() => gone(`no end after ${SEED_TIMEOUT_MS / 1000} s`), SEED_TIMEOUT_MS, cpuMs);
       child.once('message', (report) => settle(report as SeedReport));
       child.once('exit', (code, signal) => gone(`the process ended with ${signal ?? code}`));
       child.send(order);
