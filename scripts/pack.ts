@@ -7,11 +7,11 @@
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative, sep } from 'node:path';
+import { dirname, join, sep } from 'node:path';
 import { buildBundle } from '../src/cli/bundle/build.ts';
 import { BUNDLED_COMMANDS, shippedBundle } from '../src/cli/bundle/layout.ts';
 import { withoutTypes } from '../src/platform/web-files.ts';
-import { root, runSteps, tool } from './steps.ts';
+import { root, tool } from './steps.ts';
 
 interface Manifest {
   readonly name: string;
@@ -139,8 +139,8 @@ Event streaming in TypeScript: every partition is a Raft group, and its replicat
 
 function compile(directory: string, project: string): void {
   rmSync(directory, { recursive: true, force: true });
-  runSteps([{ name: `compile ${relative(root, directory)}`, command: [...tool('typescript', 'tsc'), '-p', project] }]);
-  if (process.exitCode) process.exit();
+  const [node = '', ...tsc] = tool('typescript', 'tsc');
+  if (spawnSync(node, [...tsc, '-p', project], { cwd: root, stdio: 'inherit' }).status !== 0) process.exit(1);
   rewriteDeclarations(directory);
   cpSync(join(root, 'LICENSE'), join(directory, 'LICENSE'));
 }

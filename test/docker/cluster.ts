@@ -1,10 +1,9 @@
 /** Runs the cluster of a compose file in deploy/ with its own ports, names and volumes, and provides common operator actions. */
-import { execFile } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { DockerComposeEnvironment } from 'testcontainers';
-import { hasComposePlugin } from '../../scripts/engine.ts';
 import { root } from '../../scripts/steps.ts';
 import { freePorts } from '../processes.ts';
 import { IMAGE } from './images.ts';
@@ -19,7 +18,7 @@ export class ComposeCluster implements AsyncDisposable {
   readonly #file: string;
   readonly #project: string;
   readonly #environment: Readonly<Record<string, string>>;
-  readonly #plugin = hasComposePlugin();
+  readonly #plugin = spawnSync('docker', ['compose', 'version']).status === 0;
 
   private constructor(file: string, firstPort: number) {
     this.#file = file;
