@@ -114,6 +114,14 @@ describe('the documentation', () => {
     expect(read(part.page)).toBe(withPart(read(part.page), part));
   });
 
+  test('the architecture begins with its one diagram, and fits in 2,500 words', () => {
+    const page = read('docs/ARCHITECTURE.md');
+    expect(page).toMatch(/^# Architecture\n\n```mermaid\n/);
+    expect(page.match(/```mermaid|!\[/g)).toHaveLength(1);
+    // Words are counted as by `wc -w`.
+    expect(page.trim().split(/\s+/).length).toBeLessThanOrEqual(2500);
+  });
+
   test('every page is reached from the README', () => {
     const reached = new Set(['README.md']);
     for (const page of reached) {
