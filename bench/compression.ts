@@ -4,6 +4,7 @@
  * 1 KiB).
  *
  *   --peers DIR              also measure Apache Kafka, with the script DIR/kafka/kafka (see bench/peers.ts)
+ *   --warm-up N              with --peers, the longest warm-up of each system, in seconds (default 360)
  *   --rounds N               number of rounds (default 3)
  *   --seconds N              how long to produce for each figure in each round (default 2)
  *   --only documents,random  use only these data sets
@@ -14,7 +15,8 @@ import { DATA, dataSets, type Measured, type Note } from './compression/data.ts'
 import { measureFlotilla } from './compression/flotilla.ts';
 import { measureKafka } from './compression/kafka.ts';
 import { chosen, judged, median } from './figures.ts';
-import { Peer, PeerError } from './peers/system.ts';
+import { numberFlag, Peer, PeerError } from './peers/system.ts';
+import { MAX_WARM_UP_SECONDS } from './warm-up.ts';
 
 const COLUMNS: readonly (readonly [keyof Measured, string])[] = [
   ['produceMBs', 'produce MB/s'],
@@ -37,6 +39,7 @@ const { values } = parseArgs({
     peers: { type: 'string' },
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '2' },
+    'warm-up': { type: 'string', default: String(MAX_WARM_UP_SECONDS) },
     only: { type: 'string' },
     json: { type: 'boolean', default: false },
   },
@@ -58,9 +61,10 @@ async function main(): Promise<void> {
   const kafka = values.peers === undefined ? undefined : new Peer(values.peers, 'kafka', 'data/pids');
   if (kafka?.isThere === false) throw new PeerError(`${values.peers} has no script kafka/kafka. bench/peers.ts describes the script.`);
   const sets = (await dataSets()).filter(({ name }) => names.has(name));
-  await measureFlotilla(sets, rounds, seconds, noteFor('flotilla'));
+  const warming = { maxSeconds: numberFlag('warm-up', values['warm-up'], 0), print: values.json ? console.error : console.log };
+  await measureFlotilla(sets, rounds, seconds, noteFor('flotilla'), kafka && warming);
   // Kafka's JVMs use CPU even when idle, so Kafka starts only after Flotilla has finished.
-  if (kafka) await measureKafka(kafka, sets, rounds, seconds, noteFor('kafka'));
+  if (kafka) await measureKafka(kafka, sets, rounds, seconds, noteFor('kafka'), warming);
   if (values.json) console.log(JSON.stringify([...rows.values()].map((row) => ({ ...row, medians: mediansOf(row) }))));
   else print();
 }

@@ -30,6 +30,11 @@ export class Figures {
     if (!this.#json) console.log(text);
   }
 
+  /** Prints a message that the reader of the figures must see. With JSON output, it goes to standard error. */
+  report(text: string): void {
+    (this.#json ? console.error : console.log)(text);
+  }
+
   end(): void {
     if (this.#json) console.log(JSON.stringify(this.#values));
   }

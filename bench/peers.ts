@@ -1,26 +1,33 @@
 /**
  * `npx node bench/peers.ts` measures Flotilla, Apache Kafka and NATS JetStream in turn for several rounds, and prints the medians in one
- * table. A machine's speed varies over time, so only figures from the same run are comparable.
+ * table. Each system starts once, and warms up until its rates have stopped rising. A machine's speed varies over time, so only figures
+ * from the same run are comparable.
  *
  *   --peers DIR              directory with the other systems' scripts (default $FLOTILLA_PEERS); MISSING below describes them
  *   --rounds N               number of rounds (default 3)
  *   --only produce,gap       any of ready (always measured), produce, latency, consume, gap
  *   --systems flotilla,nats  any of flotilla, kafka (default batch size), kafka-256k (batches of 256 KiB), nats
- *   --megabytes N            MB to produce and consume per round, after a warm-up (default 600)
+ *   --megabytes N            MB to produce and consume per round (default 600)
+ *   --warm-up N              the longest warm-up of each system, in seconds (default 360)
  *   --json                   print one object at the end, with every round, the medians and the ratios
  */
 import { parseArgs } from 'node:util';
 import { chosen, median } from './figures.ts';
-import { measureFlotilla } from './peers/flotilla.ts';
-import { LARGE_BATCHES, measureKafka } from './peers/kafka.ts';
-import { measureNats } from './peers/nats.ts';
-import { PARTS, Peer, PeerError, type Plan, RECORD_BYTES, type Result } from './peers/system.ts';
+import { openFlotilla } from './peers/flotilla.ts';
+import { LARGE_BATCHES, openKafka } from './peers/kafka.ts';
+import { openNats } from './peers/nats.ts';
+import { numberFlag, PARTS, Peer, PeerError, type Plan, RECORD_BYTES, type Result, type System } from './peers/system.ts';
+import { MAX_WARM_UP_SECONDS, warmUp } from './warm-up.ts';
+
+const LATENCY_RECORDS = 2000;
+/** The size of a warm-up's run, relative to a round. */
+const WARM_UP_SHARE = 1 / 3;
 
 const MISSING = `Apache Kafka and NATS JetStream are not part of this repository.
 Set --peers or $FLOTILLA_PEERS to a directory with these two scripts:
 
-  kafka/kafka   commands: up 3, down, run CLASS ARGS… (runs one of Kafka's own tools)
-                starts three brokers with default settings, the first at 127.0.0.1:39092
+  kafka/kafka   commands: up 3 KEY=VALUE…, down
+                starts three brokers with these settings and otherwise the defaults, the first at 127.0.0.1:39092
   nats/nats     commands: up always, down, perf RECORDS SIZE STREAMS
                 starts three nodes at 127.0.0.1:14222 to 14224, with sync_interval "always"
 
@@ -61,6 +68,7 @@ const { values } = parseArgs({
     only: { type: 'string' },
     systems: { type: 'string' },
     megabytes: { type: 'string', default: '600' },
+    'warm-up': { type: 'string', default: String(MAX_WARM_UP_SECONDS) },
     json: { type: 'boolean', default: false },
   },
 });
@@ -74,16 +82,25 @@ try {
 }
 
 async function main(): Promise<void> {
-  const systems = chosen(values.systems, SYSTEMS);
-  const plan: Plan = { parts: chosen(values.only, PARTS), records: Math.ceil((Number(values.megabytes) * 1e6) / RECORD_BYTES) };
-  const peers = peersFor(systems);
+  const records = Math.ceil((numberFlag('megabytes', values.megabytes, 1) * 1e6) / RECORD_BYTES);
+  const plan: Plan = { parts: chosen(values.only, PARTS), records, latencyRecords: LATENCY_RECORDS };
+  const [roundCount, maxSeconds] = [numberFlag('rounds', values.rounds, 1), numberFlag('warm-up', values['warm-up'], 0)];
+  await using opened = new AsyncDisposableStack();
+  const systems = await open(chosen(values.systems, SYSTEMS), opened);
+  for (const [name, system] of systems) await warmUpSystem(name, system, plan, maxSeconds);
   const rounds: { readonly [system in SystemName]?: Result }[] = [];
-  for (let round = 1; round <= Number(values.rounds); round++) {
+  for (let round = 1; round <= roundCount; round++) {
     const results: { [system in SystemName]?: Result } = {};
-    for (const system of systems) {
-      results[system] = await measure(system, plan, peers);
-      if (!values.json) console.log(`round ${round}: ${system} ${told(results[system])}`);
+    for (const [name, system] of systems) {
+      results[name] = { ...(round === 1 && { readyMs: system.readyMs }), ...(await system.round(plan)) };
+      if (!values.json) console.log(`round ${round}: ${name} ${told(results[name])}`);
     }
+    rounds.push(results);
+  }
+  if (plan.parts.has('gap')) {
+    // A killed broker would come back cold, so this is measured once, in a last round of its own.
+    const results: { [system in SystemName]?: Result } = {};
+    for (const [name, system] of systems) results[name] = { gapMs: await system.gapMs() };
     rounds.push(results);
   }
   const table = FIGURES.map((figure) => row(figure, rounds));
@@ -106,10 +123,35 @@ function peersFor(systems: ReadonlySet<SystemName>): ReadonlyMap<SystemName, Pee
   return peers;
 }
 
-async function measure(system: SystemName, plan: Plan, peers: ReadonlyMap<SystemName, Peer>): Promise<Result> {
-  const peer = peers.get(system);
-  if (peer === undefined) return measureFlotilla(plan);
-  return system === 'nats' ? measureNats(peer, plan) : measureKafka(peer, plan, system === 'kafka' ? [] : LARGE_BATCHES);
+async function open(names: ReadonlySet<SystemName>, opened: AsyncDisposableStack): Promise<ReadonlyMap<SystemName, System>> {
+  const peers = peersFor(names);
+  const systems = new Map<SystemName, System>();
+  let kafkaWith: ((settings: readonly string[]) => System) | undefined;
+  for (const name of names) {
+    const peer = peers.get(name);
+    if (peer === undefined) systems.set(name, await openFlotilla(opened));
+    else if (name === 'nats') systems.set(name, await openNats(peer, opened));
+    else {
+      kafkaWith ??= await openKafka(peer, opened);
+      systems.set(name, kafkaWith(name === 'kafka' ? [] : LARGE_BATCHES));
+    }
+  }
+  return systems;
+}
+
+/** Repeats short rounds. They always produce, because that also warms up the code that a failover needs. */
+async function warmUpSystem(name: SystemName, system: System, plan: Plan, maxSeconds: number): Promise<void> {
+  if ([...plan.parts].every((part) => part === 'ready')) return;
+  const short: Plan = {
+    parts: new Set([...plan.parts, 'produce']),
+    records: Math.ceil(plan.records * WARM_UP_SHARE),
+    latencyRecords: Math.ceil(plan.latencyRecords * WARM_UP_SHARE),
+  };
+  const run = async () => {
+    const { produceMBs, consumeMBs, p50Ms } = await system.round(short);
+    return [produceMBs, consumeMBs, p50Ms && 1000 / p50Ms].filter((rate) => rate !== undefined);
+  };
+  await warmUp(name, run, { maxSeconds, print: values.json ? console.error : console.log });
 }
 
 interface Row {

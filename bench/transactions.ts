@@ -9,7 +9,7 @@
  *   --peers DIR        as for `npx node bench/peers.ts` (default $FLOTILLA_PEERS); without it, `rate` measures only Flotilla
  *   --rounds N         rounds of `rate`, `share` and `kill` (default 3)
  *   --seconds N        duration of a round of `rate`, and of each measurement of `latency` (default 10)
- *   --warm-up N        seconds of warm-up for each system before `rate` (default 40)
+ *   --warm-up N        the longest warm-up of each system before `rate`, in seconds (default 360)
  *   --producers N      producers in `rate` and `kill` (default 50)
  *   --records N        records per round of `share` (default 100,000)
  *   --smoke            use small sizes to check that it works; the figures mean nothing
@@ -21,8 +21,9 @@ import { Peer, PeerError } from './peers/system.ts';
 import { noteCoordinatorKill } from './transactions/coordinator-kill.ts';
 import { noteLatency, noteShare } from './transactions/pipeline.ts';
 import { noteRate } from './transactions/rate.ts';
+import { MAX_WARM_UP_SECONDS } from './warm-up.ts';
 
-const FULL = { rounds: 3, seconds: 10, 'warm-up': 40, producers: 50, records: 100_000 };
+const FULL = { rounds: 3, seconds: 10, 'warm-up': MAX_WARM_UP_SECONDS, producers: 50, records: 100_000 };
 const SMOKE = { rounds: 1, seconds: 1, 'warm-up': 1, producers: 4, records: 2_000 };
 
 const { values } = parseArgs({
@@ -51,7 +52,7 @@ async function main(): Promise<void> {
   const parts = chosen(values.only, ['rate', 'share', 'latency', 'kill']);
   const [rounds, seconds, producers, records] = [size('rounds'), size('seconds'), size('producers'), size('records')];
   const figures = new Figures(values.json);
-  if (parts.has('rate')) await noteRate(figures, { producers, rounds, seconds, warmUpSeconds: size('warm-up') }, kafkaPeer(figures));
+  if (parts.has('rate')) await noteRate(figures, { producers, rounds, seconds, maxWarmUpSeconds: size('warm-up') }, kafkaPeer(figures));
   if (parts.has('share')) await noteShare(figures, records, rounds);
   if (parts.has('latency')) await noteLatency(figures, seconds);
   if (parts.has('kill')) await noteCoordinatorKill(figures, producers, rounds);
@@ -72,6 +73,5 @@ function kafkaPeer(figures: Figures): Peer | undefined {
   }
   const kafka = new Peer(directory, 'kafka', 'data/pids');
   if (!kafka.isThere) throw new PeerError(`${directory} has no script kafka/kafka. bench/peers.ts describes the script.`);
-  if (kafka.pids().length > 0) throw new PeerError(`Kafka is already running. Stop it with ${directory}/kafka/kafka down.`);
   return kafka;
 }

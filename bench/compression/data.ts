@@ -7,6 +7,9 @@ import { RECORD_BYTES } from '../measures.ts';
 export const DATA = ['flights', 'documents', 'random'] as const;
 export type DataName = (typeof DATA)[number];
 
+/** The size of a warm-up's run, relative to a round. */
+export const WARM_UP_SHARE = 1 / 3;
+
 /** This many flights take about 1 KiB. */
 const FLIGHTS_PER_DOCUMENT = 11;
 const RANDOM_RECORDS = 4096;
@@ -31,6 +34,11 @@ export interface Measured {
 
 /** Records the figures of one round. */
 export type Note = (data: DataSet, compression: string, measured: Measured) => void;
+
+/** The geometric mean. A warm-up watches this, because one of many noisy rates nearly always seems to rise. */
+export function overallRate(rates: readonly number[]): number {
+  return Math.exp(sum(rates.map(Math.log)) / rates.length);
+}
 
 export async function dataSets(): Promise<DataSet[]> {
   const flights = await loadFlights();

@@ -1,11 +1,11 @@
 /** Measures three Flotilla brokers and the SDK, with default settings except for compression. */
 import { type Client, connect, type ProducerOptions } from '../../src/client/index.ts';
 import { lz4Compression } from '../../src/platform/compression-lz4.ts';
-import { DevCluster, usageOf } from '../../test/dev-cluster.ts';
-import { sum } from '../figures.ts';
 import { makeTopic, measureConsume } from '../measures.ts';
-import { pause } from '../peers/system.ts';
-import type { DataSet, Measured, Note } from './data.ts';
+import { startFlotilla } from '../peers/flotilla.ts';
+import { cpuSecondsOf, pause } from '../peers/system.ts';
+import { type WarmUp, warmUp } from '../warm-up.ts';
+import { type DataSet, type Measured, type Note, overallRate, WARM_UP_SHARE } from './data.ts';
 
 type Choice = NonNullable<ProducerOptions['compression']>;
 
@@ -17,8 +17,15 @@ const STEP_BYTES = 256 * 1024;
 /** Time for the brokers to delete a topic's files, so that this work does not count towards the next measurement. */
 const CLEAN_UP_MS = 300;
 
-export async function measureFlotilla(sets: readonly DataSet[], rounds: number, seconds: number, note: Note): Promise<void> {
-  await using cluster = await DevCluster.start({ quiet: true });
+/** With `warming`, it also warms up until the rates have stopped rising, as a comparison with another system needs. */
+export async function measureFlotilla(
+  sets: readonly DataSet[],
+  rounds: number,
+  seconds: number,
+  note: Note,
+  warming?: WarmUp,
+): Promise<void> {
+  await using cluster = await startFlotilla();
   await using client = await connect({ bootstrap: cluster.bootstrap, codecs: [lz4Compression] });
   const pids = [1, 2, 3].map((broker) => cluster.pid(broker));
   await makeTopic(client, 'warm');
@@ -27,17 +34,24 @@ export async function measureFlotilla(sets: readonly DataSet[], rounds: number, 
     await produce(client, 'warm', data, { maxBatchBytes, maxBufferedBytes: 4 * STEP_BYTES }, seconds / sets.length);
     await produce(client, 'warm', data, { compression: 'auto' }, WARM_UP_SECONDS);
   }
+  const run = async () => {
+    const rates: number[] = [];
+    for (const data of sets) {
+      for (const choice of choicesFor(data)) rates.push((await measure(client, pids, data, choice, seconds * WARM_UP_SHARE)).produceMBs);
+    }
+    return [overallRate(rates)];
+  };
+  if (warming) await warmUp('flotilla', run, warming);
   for (let round = 0; round < rounds; round++) {
     for (const data of sets) {
-      const choices: Choice[] = data.name === 'random' ? ['none', 'auto'] : ['none', 'auto', 'lz4', 'zstd'];
-      for (const choice of round % 2 === 0 ? choices : choices.toReversed())
+      for (const choice of round % 2 === 0 ? choicesFor(data) : choicesFor(data).toReversed())
         note(data, choice, await measure(client, pids, data, choice, seconds));
     }
   }
 }
 
-export function cpuSecondsOf(pids: readonly number[]): number {
-  return sum(pids.map((pid) => usageOf(pid)?.cpuSeconds ?? Number.NaN));
+function choicesFor(data: DataSet): Choice[] {
+  return data.name === 'random' ? ['none', 'auto'] : ['none', 'auto', 'lz4', 'zstd'];
 }
 
 let topics = 0;

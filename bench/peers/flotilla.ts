@@ -1,33 +1,30 @@
 import { connect } from '../../src/client/index.ts';
 import { DevCluster } from '../../test/dev-cluster.ts';
 import { makeTopic, measureConsume, measureGap, measureLatency, measureProduce } from '../measures.ts';
-import { cpuSecondsOf, largestResident, type Plan, RECORD_BYTES, type Result, recordsToMB } from './system.ts';
+import { DELETE_DELAY_MS, RECORD_BYTES, runRound, type System, type Workload } from './system.ts';
 
-const LATENCY_RECORDS = 2000;
-const WARM_UP_SHARE = 1 / 3;
+/** Starts three brokers with default settings, except that they free a deleted topic's disk space at once. */
+export function startFlotilla(): Promise<DevCluster> {
+  return DevCluster.start({ quiet: true, env: { FLOTILLA_LOG_SEGMENT_DELETE_DELAY_MS: String(DELETE_DELAY_MS) } });
+}
 
-/** Measures three Flotilla brokers and the SDK, with default settings. */
-export async function measureFlotilla({ parts, records }: Plan): Promise<Result> {
-  await using cluster = await DevCluster.start({ quiet: true });
-  await using client = await connect({ bootstrap: cluster.bootstrap });
-  for (const topic of ['warm', 'load', 'latency', 'failover']) await makeTopic(client, topic);
-  let result: Result = { readyMs: cluster.readyMs };
-  if (parts.has('produce') || parts.has('consume')) {
-    await measureProduce(client, 'warm', { bytes: records * RECORD_BYTES * WARM_UP_SHARE });
-    const pids = [1, 2, 3].map((broker) => cluster.pid(broker));
-    const before = cpuSecondsOf(pids);
-    const { megabytesPerSecond } = await measureProduce(client, 'load', { bytes: records * RECORD_BYTES });
-    const cpuSecondsPerGB = (1000 * (cpuSecondsOf(pids) - before)) / recordsToMB(records);
-    result = { ...result, produceMBs: megabytesPerSecond, cpuSecondsPerGB, residentMB: largestResident(pids) };
-  }
-  if (parts.has('latency')) {
-    // NATS gets the same warm-up.
-    await measureLatency(client, 'warm', LATENCY_RECORDS);
-    const { p50Ms, p99Ms } = await measureLatency(client, 'latency', LATENCY_RECORDS);
-    result = { ...result, p50Ms, p99Ms };
-  }
-  if (parts.has('consume')) result = { ...result, consumeMBs: (await measureConsume(client, 'load', records)).megabytesPerSecond };
-  if (parts.has('gap'))
-    result = { ...result, gapMs: (await measureGap(client, 'failover', (leader) => cluster.signal(leader, 'SIGKILL'))).gapMs };
-  return result;
+/** Three Flotilla brokers and the SDK. They stop when `opened` is disposed. */
+export async function openFlotilla(opened: AsyncDisposableStack): Promise<System> {
+  const cluster = opened.use(await startFlotilla());
+  const client = opened.use(await connect({ bootstrap: cluster.bootstrap }));
+  const workload: Workload = {
+    pids: [1, 2, 3].map((broker) => cluster.pid(broker)),
+    topics: { createTopic: (topic) => makeTopic(client, topic), deleteTopic: (topic) => client.admin.deleteTopic(topic) },
+    produceMBs: async (topic, records) => (await measureProduce(client, topic, { bytes: records * RECORD_BYTES })).megabytesPerSecond,
+    consumeMBs: async (topic, records) => (await measureConsume(client, topic, records)).megabytesPerSecond,
+    latency: (topic, records) => measureLatency(client, topic, records),
+  };
+  return {
+    readyMs: cluster.readyMs,
+    round: (plan) => runRound(workload, plan),
+    async gapMs() {
+      await makeTopic(client, 'failover');
+      return (await measureGap(client, 'failover', (leader) => cluster.signal(leader, 'SIGKILL'))).gapMs;
+    },
+  };
 }

@@ -1,66 +1,59 @@
-/** Runs Kafka's own tools, which use its Java client, against any cluster that speaks the Kafka protocol. */
-import { type Peer, PeerError, RECORD_BYTES, recordsToMB } from './system.ts';
+/** Drives Loads.java, which runs Kafka's Java client against any cluster that speaks the Kafka protocol. */
+import { join } from 'node:path';
+import { KAFKA_VERSION, kafkaJars } from '../../test/interop/java/jvm.ts';
+import { JavaProgram } from './java-program.ts';
+import { PARTITIONS, RECORD_BYTES, recordsToMB, type Topics } from './system.ts';
 
-const LATENCY_RECORDS = 5000;
-const LATENCY_RECORDS_PER_SECOND = 500;
+export class JavaClient implements Topics, Disposable {
+  readonly #program: JavaProgram;
 
-export class JavaClient {
-  readonly #tools: Peer;
-  readonly #bootstrap: string;
-
-  /** `tools` is the peer whose script runs the tools. */
-  constructor(tools: Peer, bootstrap: string) {
-    this.#tools = tools;
-    this.#bootstrap = bootstrap;
+  private constructor(program: JavaProgram) {
+    this.#program = program;
   }
 
-  async createTopic(topic: string, partitions: number): Promise<void> {
-    await this.#tools.run(
-      'run',
-      'TopicCommand',
-      ...['--bootstrap-server', this.#bootstrap, '--create', '--topic', topic, '--partitions', String(partitions)],
-    );
+  static async start(bootstrap: string): Promise<JavaClient> {
+    // The tests' JVM options turn the optimizing compiler off, so they are not used here.
+    const java = ['java', '-Xmx1g', '-cp', join(await kafkaJars(KAFKA_VERSION, 'client'), '*')];
+    return new JavaClient(new JavaProgram([...java, join(import.meta.dirname, 'Loads.java'), bootstrap, String(RECORD_BYTES)]));
   }
 
+  async createTopic(topic: string, partitions = PARTITIONS): Promise<void> {
+    await this.#program.request('create', topic, partitions);
+  }
+
+  async deleteTopic(topic: string): Promise<void> {
+    await this.#program.request('delete', topic);
+  }
+
+  /** Returns the leader of partition 0. */
   async leaderOf(topic: string): Promise<number> {
-    const text = await this.#tools.run('run', 'TopicCommand', '--bootstrap-server', this.#bootstrap, '--describe', '--topic', topic);
-    return numberIn(text, /Leader: (\d+)/);
+    const [leader = Number.NaN] = await this.#program.request('leader', topic);
+    return leader;
   }
 
-  /** Returns the last line of ProducerPerformance, which summarizes the run. A `recordsPerSecond` of -1 means unlimited. */
-  async produce(topic: string, records: number, recordsPerSecond: number, ...settings: string[]): Promise<string> {
-    const size = ['--topic', topic, '--num-records', String(records), '--record-size', String(RECORD_BYTES)];
-    const producer = ['--throughput', String(recordsPerSecond), '--producer-props', `bootstrap.servers=${this.#bootstrap}`, 'acks=all'];
-    const text = await this.#tools.run('run', 'ProducerPerformance', ...size, ...producer, ...settings);
-    return text.trim().split('\n').at(-1) ?? '';
+  /** Produces as fast as possible, without keys. `file` holds one value per line. Without it, each value is 1 KiB of random bytes. */
+  async produce(topic: string, records: number, settings: readonly string[], file = '-'): Promise<{ seconds: number; sentBytes: number }> {
+    const [seconds = Number.NaN, sentBytes = Number.NaN] = await this.#program.request('produce', topic, records, file, ...settings);
+    return { seconds, sentBytes };
   }
 
-  async produceMBs(topic: string, records: number, ...settings: string[]): Promise<number> {
-    return recordsToMB(numberIn(await this.produce(topic, records, -1, ...settings), /([\d.]+) records\/sec/));
+  async produceMBs(topic: string, records: number, settings: readonly string[]): Promise<number> {
+    return recordsToMB(records) / (await this.produce(topic, records, settings)).seconds;
   }
 
-  /**
-   * Measures latency at 500 records per second, in whole milliseconds as the tool prints them. The first records only warm up the client's
-   * JVM.
-   */
-  async latency(topic: string): Promise<{ readonly p50Ms: number; readonly p99Ms: number }> {
-    const warmUp = ['--warmup-records', String(LATENCY_RECORDS)];
-    const line = await this.produce(topic, 2 * LATENCY_RECORDS, LATENCY_RECORDS_PER_SECOND, 'linger.ms=0', ...warmUp);
-    return { p50Ms: numberIn(line, /([\d.]+) ms 50th/), p99Ms: numberIn(line, /([\d.]+) ms 99th/) };
-  }
-
-  /** The rate excludes the time to join the group. */
+  /** Reads from the beginning, without a group. */
   async consumeMBs(topic: string, records: number): Promise<number> {
-    const args = ['--bootstrap-server', this.#bootstrap, '--topic', topic, '--num-records', String(records), '--timeout', '60000'];
-    const text = await this.#tools.run('run', 'ConsumerPerformance', ...args);
-    const recordsPerSecond = Number(text.trim().split('\n').at(-1)?.split(',').at(-1));
-    if (!(recordsPerSecond > 0)) throw new PeerError(`Kafka's ConsumerPerformance printed no rate: ${text}`);
-    return recordsToMB(recordsPerSecond);
+    const [seconds = Number.NaN] = await this.#program.request('consume', topic, records);
+    return recordsToMB(records) / seconds;
   }
-}
 
-export function numberIn(text: string, pattern: RegExp): number {
-  const found = Number(pattern.exec(text)?.[1]);
-  if (Number.isNaN(found)) throw new PeerError(`The output of Kafka's tool does not match ${pattern}: ${text}`);
-  return found;
+  /** Measures the time until partition 0 acknowledges a record. Without a rate, one record is in flight. */
+  async latency(topic: string, records: number, perSecond = 0): Promise<{ p50Ms: number; p99Ms: number; maxMs: number }> {
+    const [p50Ms = Number.NaN, p99Ms = Number.NaN, maxMs = Number.NaN] = await this.#program.request('latency', topic, records, perSecond);
+    return { p50Ms, p99Ms, maxMs };
+  }
+
+  [Symbol.dispose](): void {
+    this.#program[Symbol.dispose]();
+  }
 }

@@ -1,63 +1,62 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { JavaClient, numberIn } from './java-client.ts';
-import {
-  cpuSecondsOf,
-  GAP_RECORDS_PER_SECOND,
-  largestResident,
-  PARTITIONS,
-  type Peer,
-  PeerError,
-  type Plan,
-  pause,
-  type Result,
-  readyAfter,
-  recordsToMB,
-} from './system.ts';
+import { usageOf } from '../../test/dev-cluster.ts';
+import { JavaClient } from './java-client.ts';
+import { DELETE_DELAY_MS, GAP_RECORDS_PER_SECOND, type Peer, PeerError, pause, readyAfter, runRound, type System } from './system.ts';
 
 const BROKERS = 3;
 const PORT = 39092;
 export const BOOTSTRAP = `127.0.0.1:${PORT}`;
-const WARM_UP_SHARE = 1 / 3;
 /** Longer than Kafka needs to detect the failure (broker.session.timeout.ms is 9 s) and elect a new leader. */
-const GAP_SECONDS = 30;
-/** Time for the producer's JVM to start and begin sending. */
-const KILL_AFTER_MS = 8000;
+const GAP_SECONDS = 20;
+const KILL_AFTER_MS = 2000;
 
 /** Producer settings tuned for throughput. The buffer is as large as that of Flotilla's SDK. */
 export const LARGE_BATCHES = ['batch.size=262144', 'linger.ms=5', 'buffer.memory=67108864', 'max.request.size=8388608'];
 
-/** Measures Apache Kafka with acks=all, writing to the page cache. `producer` holds the settings that differ from the defaults. */
-export async function measureKafka(peer: Peer, { parts, records }: Plan, producer: readonly string[] = []): Promise<Result> {
+/**
+ * Starts three brokers at {@link BOOTSTRAP}, which stop when `opened` is disposed. Returns the milliseconds until they were ready.
+ * @throws PeerError if Kafka is already running, or does not start
+ */
+export async function startKafka(peer: Peer, opened: AsyncDisposableStack): Promise<number> {
+  if (peer.pids().length > 0) throw new PeerError('Kafka is already running. Stop it with kafka/kafka down in the directory of the peers.');
   await peer.install();
-  try {
-    const ready = readyAfter(async () => (await brokersKnown()) === BROKERS);
-    const [readyMs] = await Promise.all([ready, peer.run('up', String(BROKERS))]);
-    const client = new JavaClient(peer, BOOTSTRAP);
-    let result: Result = { readyMs };
-    if (parts.has('produce') || parts.has('consume')) result = { ...result, ...(await produce(client, peer, records, producer)) };
-    if (parts.has('latency')) result = { ...result, ...(await latency(client)) };
-    if (parts.has('consume')) result = { ...result, consumeMBs: await client.consumeMBs('load', records) };
-    if (parts.has('gap')) result = { ...result, gapMs: await gap(client, peer) };
-    return result;
-  } finally {
-    await peer.stop();
-  }
+  opened.defer(() => peer.stop());
+  const ready = readyAfter(async () => (await brokersKnown()) === BROKERS);
+  const [readyMs] = await Promise.all([ready, peer.run('up', String(BROKERS), `log.segment.delete.delay.ms=${DELETE_DELAY_MS}`)]);
+  // Kafka's ports are fixed, so the cluster that responds could be a different one.
+  if (peer.pids().some((pid) => usageOf(pid) === undefined))
+    throw new PeerError(`A Kafka broker has exited. Check whether another program listens on ${BOOTSTRAP}.`);
+  return readyMs;
 }
 
-async function produce(client: JavaClient, peer: Peer, records: number, settings: readonly string[]): Promise<Result> {
-  await client.createTopic('warm', PARTITIONS);
-  await client.createTopic('load', PARTITIONS);
-  await client.produceMBs('warm', Math.ceil(records * WARM_UP_SHARE), ...settings);
-  const before = cpuSecondsOf(peer.pids());
-  const produceMBs = await client.produceMBs('load', records, ...settings);
-  const cpuSecondsPerGB = (1000 * (cpuSecondsOf(peer.pids()) - before)) / recordsToMB(records);
-  return { produceMBs, cpuSecondsPerGB, residentMB: largestResident(peer.pids()) };
-}
-
-async function latency(client: JavaClient): Promise<Result> {
-  await client.createTopic('latency', PARTITIONS);
-  return client.latency('latency');
+/**
+ * Apache Kafka with acks=all, writing to the page cache. Returns a function that takes the producer settings that differ from the defaults.
+ * All its systems share the brokers and the client's JVM.
+ */
+export async function openKafka(peer: Peer, opened: AsyncDisposableStack): Promise<(settings: readonly string[]) => System> {
+  const readyMs = await startKafka(peer, opened);
+  const client = opened.use(await JavaClient.start(BOOTSTRAP));
+  let gapMs: Promise<number> | undefined;
+  return (settings) => ({
+    readyMs,
+    round: (plan) =>
+      runRound(
+        {
+          pids: peer.pids(),
+          topics: client,
+          produceMBs: (topic, records) => client.produceMBs(topic, records, settings),
+          consumeMBs: (topic, records) => client.consumeMBs(topic, records),
+          latency: (topic, records) => client.latency(topic, records),
+        },
+        plan,
+      ),
+    gapMs() {
+      // A second kill would end the majority.
+      gapMs ??= gap(client, peer);
+      return gapMs;
+    },
+  });
 }
 
 /** With a steady load on one partition, the highest latency is that of the record sent when the leader was killed. */
@@ -66,11 +65,11 @@ async function gap(client: JavaClient, peer: Peer): Promise<number> {
   const leader = await client.leaderOf('failover');
   const pid = peer.pids()[leader - 1];
   if (pid === undefined) throw new PeerError(`Kafka's broker ${leader} has no process id.`);
-  const line = client.produce('failover', GAP_SECONDS * GAP_RECORDS_PER_SECOND, GAP_RECORDS_PER_SECOND, 'linger.ms=0');
-  line.catch(() => {});
-  await pause(KILL_AFTER_MS);
-  process.kill(pid, 'SIGKILL');
-  return numberIn(await line, /([\d.]+) ms max latency/);
+  const [{ maxMs }] = await Promise.all([
+    client.latency('failover', GAP_SECONDS * GAP_RECORDS_PER_SECOND, GAP_RECORDS_PER_SECOND),
+    pause(KILL_AFTER_MS).then(() => process.kill(pid, 'SIGKILL')),
+  ]);
+  return maxMs;
 }
 
 /** Returns the number of brokers in the first broker's response to Metadata v0. Rejects if the broker does not respond. */

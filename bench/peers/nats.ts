@@ -5,37 +5,34 @@ import {
   PARTITIONS,
   type Peer,
   PeerError,
-  type Plan,
   pause,
   RECORD_BYTES,
   type Result,
   readyAfter,
+  type System,
 } from './system.ts';
 
 const PORTS = [14222, 14223, 14224];
-const WARM_UP_SHARE = 1 / 5;
 const GAP_SECONDS = 15;
 const ATTEMPTS = 3;
 
-/** Measures NATS JetStream with three replicas and `sync_interval: always`, which matches the durability of Flotilla's acknowledgements. */
-export async function measureNats(peer: Peer, { parts, records }: Plan): Promise<Result> {
+/** NATS JetStream with three replicas and `sync_interval: always`, which matches the durability of Flotilla's acknowledgements. */
+export async function openNats(peer: Peer, opened: AsyncDisposableStack): Promise<System> {
   await peer.install();
-  try {
-    // Probe for readiness here, because the script only waits for a fixed time.
-    const [readyMs] = await Promise.all([readyAfter(hasLeader), peer.run('up', 'always')]);
-    let result: Result = { readyMs };
-    if (parts.has('produce') || parts.has('latency')) result = { ...result, ...(await perf(peer, parts.has('produce') ? records : 1)) };
-    if (parts.has('gap')) result = { ...result, gapMs: await gap(peer) };
-    return result;
-  } finally {
-    await peer.stop();
-  }
+  opened.defer(() => peer.stop());
+  // Probe for readiness here, because the script only waits for a fixed time.
+  const [readyMs] = await Promise.all([readyAfter(hasLeader), peer.run('up', 'always')]);
+  return {
+    readyMs,
+    round: async ({ parts, records }) =>
+      parts.has('produce') || parts.has('latency') ? perf(peer, parts.has('produce') ? records : 1) : {},
+    gapMs: () => gap(peer),
+  };
 }
 
+/** The tool deletes the streams of its previous run. It is compiled ahead of time, so a new process needs no warm-up. */
 async function perf(peer: Peer, records: number): Promise<Result> {
-  const run = (count: number) => persist(() => peer.run('perf', String(count), String(RECORD_BYTES), String(PARTITIONS)));
-  await run(Math.ceil(records * WARM_UP_SHARE));
-  const text = await run(records);
+  const text = await persist(() => peer.run('perf', String(records), String(RECORD_BYTES), String(PARTITIONS)));
   const produced = Number(/pipelined: .* ([\d.]+) MB\/s/.exec(text)?.[1]);
   const [, p50, p99] = /one in flight: p50 ([\d.]+) ms p99 ([\d.]+) ms/.exec(text) ?? [];
   if (Number.isNaN(produced) || p50 === undefined) throw new PeerError(`Cannot parse the output of the NATS tool: ${text}`);

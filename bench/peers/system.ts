@@ -14,6 +14,10 @@ export const PARTITIONS = 3;
 /** The steady load under which the longest time without an acknowledgement is measured. */
 export const GAP_RECORDS_PER_SECOND = 200;
 
+/** How long brokers keep the files of a deleted topic. With their default of a minute, a warm-up would hold many GB. */
+export const DELETE_DELAY_MS = 100;
+/** Time for the brokers to delete a topic's files, so that this work does not count towards the next measurement. */
+const CLEAN_UP_MS = 1000;
 const STOP_WITHIN_MS = 15_000;
 
 /** The figures of one round. A figure is undefined if it was not measured or does not apply. */
@@ -33,13 +37,70 @@ export interface Plan {
   readonly parts: ReadonlySet<Part>;
   /** The number of records to produce and to consume. */
   readonly records: number;
+  /** The number of records whose latency is measured. */
+  readonly latencyRecords: number;
 }
 
-/** Starts a fresh cluster, measures it, and cleans up. */
-export type System = (plan: Plan) => Promise<Result>;
+/** A running cluster and its client. Both serve the warm-up and all rounds. */
+export interface System {
+  readonly readyMs: number;
+  round(plan: Plan): Promise<Result>;
+  /** Kills a leader, and returns the longest time without an acknowledgement. No round may follow. */
+  gapMs(): Promise<number>;
+}
+
+export interface Topics {
+  createTopic(topic: string): Promise<unknown>;
+  deleteTopic(topic: string): Promise<unknown>;
+}
+
+/** What a round needs from a client. `pids` are the brokers'. */
+export interface Workload {
+  readonly pids: readonly number[];
+  readonly topics: Topics;
+  produceMBs(topic: string, records: number): Promise<number>;
+  consumeMBs(topic: string, records: number): Promise<number>;
+  latency(topic: string, records: number): Promise<{ readonly p50Ms: number; readonly p99Ms: number }>;
+}
+
+let topicCount = 0;
+
+/** Runs `measure` on a new topic and then deletes the topic, so that the disk holds the data of only one measurement. */
+export async function withTopic<T>(topics: Topics, measure: (topic: string) => Promise<T>): Promise<T> {
+  const topic = `load-${++topicCount}`;
+  await topics.createTopic(topic);
+  const measured = await measure(topic);
+  await topics.deleteTopic(topic);
+  await pause(CLEAN_UP_MS);
+  return measured;
+}
+
+export function runRound(workload: Workload, { parts, records, latencyRecords }: Plan): Promise<Result> {
+  return withTopic(workload.topics, async (topic) => {
+    let result: Result = {};
+    if (parts.has('produce') || parts.has('consume')) {
+      const before = cpuSecondsOf(workload.pids);
+      const produceMBs = await workload.produceMBs(topic, records);
+      const cpuSecondsPerGB = (1000 * (cpuSecondsOf(workload.pids) - before)) / recordsToMB(records);
+      result = { produceMBs, cpuSecondsPerGB, residentMB: largestResident(workload.pids) };
+    }
+    if (parts.has('consume')) result = { ...result, consumeMBs: await workload.consumeMBs(topic, records) };
+    if (parts.has('latency')) {
+      const { p50Ms, p99Ms } = await workload.latency(topic, latencyRecords);
+      result = { ...result, p50Ms, p99Ms };
+    }
+    return result;
+  });
+}
 
 /** A failure that the user can fix. */
 export class PeerError extends Error {}
+
+/** Returns the value of a numeric flag. @throws PeerError if it is not a number of at least `min` */
+export function numberFlag(name: string, text: string, min: number): number {
+  if (!(Number(text) >= min)) throw new PeerError(`--${name} must be a number of at least ${min}, not ${text}.`);
+  return Number(text);
+}
 
 /** The script that controls another system. These scripts are not part of the repository. */
 export class Peer {

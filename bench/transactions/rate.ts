@@ -1,8 +1,9 @@
 /** Measures single-record transactions per second with Kafka's Java client, against Flotilla and Apache Kafka in turn. */
-import { DevCluster, usageOf } from '../../test/dev-cluster.ts';
+import { DevCluster } from '../../test/dev-cluster.ts';
 import { type Figures, median } from '../figures.ts';
-import { BOOTSTRAP } from '../peers/kafka.ts';
-import { type Peer, PeerError } from '../peers/system.ts';
+import { BOOTSTRAP, startKafka } from '../peers/kafka.ts';
+import type { Peer } from '../peers/system.ts';
+import { warmUp } from '../warm-up.ts';
 import { JavaProducers, type Round } from './java-producers.ts';
 
 const BROKERS = [1, 2, 3];
@@ -11,7 +12,7 @@ export interface RatePlan {
   readonly producers: number;
   readonly rounds: number;
   readonly seconds: number;
-  readonly warmUpSeconds: number;
+  readonly maxWarmUpSeconds: number;
 }
 
 interface System {
@@ -37,15 +38,13 @@ export async function noteRate(figures: Figures, plan: RatePlan, kafka: Peer | u
     BROKERS.map((broker) => cluster.pid(broker)),
   );
   if (kafka !== undefined) {
-    await kafka.install();
-    opened.defer(() => kafka.stop());
-    await kafka.run('up', String(BROKERS.length));
-    // Kafka's ports are fixed, so the cluster that responds could be a different one.
-    if (kafka.pids().some((pid) => usageOf(pid) === undefined))
-      throw new PeerError(`A Kafka broker has exited. Check whether another program listens on ${BOOTSTRAP}.`);
+    await startKafka(kafka, opened);
     await add('Kafka', BOOTSTRAP, kafka.pids());
   }
-  for (const { producers } of systems) await producers.run(plan.warmUpSeconds);
+  for (const { name, producers } of systems) {
+    const run = async () => [(await producers.run(plan.seconds)).perSecond];
+    await warmUp(name, run, { maxSeconds: plan.maxWarmUpSeconds, print: (line) => figures.report(line) });
+  }
   for (let round = 1; round <= plan.rounds; round++) {
     for (const { name, producers, rounds } of systems) {
       const measured = await producers.run(plan.seconds);
