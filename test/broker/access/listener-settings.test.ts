@@ -104,9 +104,9 @@ describe.each(ORDERS)('TLS listeners, used in the order %j', (order) => {
     const request = { query: new URLSearchParams(), host: '', caller, authorization: undefined, signal: call.signal };
     const outcomes = await twiceOn(order, async (listener) => [
       logins.ofConnection({ ...ORIGIN, listener })?.principal,
-      (await guard.probe(listener, (isBrief) => ({ status: 200, body: isBrief ? 'brief' : 'whole' }))(request)).body,
+      await guard.probe(listener, (isBrief) => ({ status: 200, body: isBrief ? 'brief' : 'whole' }))(request),
     ]);
-    expect(outcomes).toEqual(Array(2).fill({ A: [undefined, 'brief'], B: ['User:ANONYMOUS', 'whole'] }));
+    expect(outcomes).toMatchObject(Array(2).fill({ A: [undefined, { body: 'brief' }], B: ['User:ANONYMOUS', { body: 'whole' }] }));
   });
 
   it("each recognize a broker's certificate by their own rules and their own keystore", async () => {
