@@ -6,10 +6,10 @@ import { Latencies } from '../src/base/latencies.ts';
 import { loadConfig } from '../src/broker/config/config.ts';
 import { MethodCounts } from '../src/broker/operations/request-counts.ts';
 import { TopicTotals } from '../src/broker/partition/topic-totals.ts';
-import { composeBroker } from '../src/cli/compose.ts';
 import { connect } from '../src/client/index.ts';
 import { MetricsPage } from '../src/http/metrics.ts';
 import { openLogger } from '../src/platform/logger.ts';
+import { composeBroker } from '../src/server/compose.ts';
 import { TemporaryDirectory } from '../test/processes.ts';
 
 const SCRAPES = 200;

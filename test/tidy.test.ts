@@ -67,24 +67,8 @@ const allowed: Record<string, readonly string[]> = {
     'schema',
     'registry',
   ],
-  cli: [
-    'base',
-    'security',
-    'gen',
-    'record',
-    'platform',
-    'port',
-    'rpc',
-    'rpc/types',
-    'http',
-    'kafka',
-    'client',
-    'broker',
-    'controller',
-    'storage',
-    'metadata',
-    'schema',
-  ],
+  server: ['base', 'security', 'record', 'platform', 'port', 'rpc', 'http', 'kafka', 'broker'],
+  cli: ['base', 'security', 'record', 'platform', 'client', 'broker', 'controller', 'storage', 'metadata', 'schema', 'server'],
 };
 /** Composition roots: the only file of a folder that may also import impure folders. */
 const composition: Record<string, readonly string[]> = {
@@ -95,7 +79,7 @@ const composition: Record<string, readonly string[]> = {
  * Folders that may use Node directly. All others get clocks, timers, disks and sockets by injection, so that the production broker runs in
  * simulation.
  */
-const impure = ['platform', 'cli', 'port', 'rpc', 'http', 'kafka'];
+const impure = ['platform', 'server', 'cli', 'port', 'rpc', 'http', 'kafka'];
 /** This file replaces Node's clock and timers when a user's code is simulated. */
 const IN_PLACE_OF_NODE = join(source, 'testing/process-time.ts');
 
@@ -228,7 +212,7 @@ describe('the house is in order', () => {
     expect([...new Set(sources.map(roomOf))].filter((room) => allowed[room] === undefined)).toEqual([]);
   });
 
-  test('only platform, the edges to the network and the command line use Node', () => {
+  test('only platform, the edges to the network, the server and the command line use Node', () => {
     const wrong = imports.filter(
       ({ path, target }) => target.startsWith('node:') && !impure.includes(roomOf(path)) && path !== IN_PLACE_OF_NODE,
     );
@@ -242,7 +226,7 @@ describe('the house is in order', () => {
     const wrong = sources
       .filter(
         (path) =>
-          !['platform', 'cli', 'gen', 'port', 'http', 'browser', 'console'].includes(roomOf(path)) &&
+          !['platform', 'server', 'cli', 'gen', 'port', 'http', 'browser', 'console'].includes(roomOf(path)) &&
           !/rpc[\\/](?:grpc-|single-stream)|kafka[\\/](?:connection|protocol)\.ts/.test(path) &&
           path !== IN_PLACE_OF_NODE,
       )

@@ -1,5 +1,6 @@
 /** Exit codes (0 done, 1 failed, 2 wrong usage), the errors behind them, and the next step to suggest for each error. */
 import { type ErrorCode, FlotillaError, messageOf, sentenceOf } from '../base/errors.ts';
+import { ProcessFailure } from '../server/processes/failure.ts';
 import { count } from './output/format.ts';
 
 export const Exit = { done: 0, failed: 1, usage: 2 } as const;
@@ -68,7 +69,8 @@ export function explain(error: unknown): string {
     const next = reason.code === 'NETWORK_EXCEPTION' && !reason.retriable ? undefined : nextSteps[reason.code];
     return next === undefined ? messageOf(error) : `${messageOf(error)}\n  ${next}`;
   }
-  if (reason instanceof UsageError || reason instanceof Failure || isSystemError(reason)) return messageOf(error);
+  const isExpected = reason instanceof UsageError || reason instanceof Failure || reason instanceof ProcessFailure;
+  if (isExpected || isSystemError(reason)) return messageOf(error);
   return `${messageOf(error)}\n  This is a bug in Flotilla. Please report it with the stack trace below.\n${reason instanceof Error ? reason.stack : ''}`;
 }
 

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import type { FlotillaError } from '../base/errors.ts';
 
-/** To add a protocol, implement this and list it where a broker's ports are assembled (src/cli/compose.ts). */
+/** To add a protocol, implement this and list it where a broker's ports are assembled (src/server/compose.ts). */
 export interface Protocol {
   readonly name: string;
   /** Returns whether a connection that begins with these bytes uses this protocol, or undefined if more bytes are needed. */

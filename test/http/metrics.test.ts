@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Broker } from '../../src/broker/broker.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
 import { metrics } from '../../src/broker/metrics/metrics.ts';
-import { composeBroker } from '../../src/cli/compose.ts';
+import { composeBroker } from '../../src/server/compose.ts';
 import { connect } from '../../src/client/index.ts';
 import { processMetrics, withoutResolution } from '../../src/http/metrics.ts';
 import { Probes } from '../../src/http/probes.ts';

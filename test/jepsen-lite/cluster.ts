@@ -8,7 +8,7 @@ import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { type BrokerEvent, BrokerProcess } from '../../src/cli/dev/broker-process.ts';
+import { type BrokerEvent, BrokerProcess } from '../../src/server/processes/broker-process.ts';
 import type { SeededRandom } from '../../src/testing/world/random.ts';
 import { freePorts } from '../processes.ts';
 import { advertising, type Layout, layoutFrom, listening, type Ports, portsNeeded, type Settings, votersAt } from './addresses.ts';

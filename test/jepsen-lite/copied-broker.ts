@@ -2,7 +2,7 @@
 import type { Dirent } from 'node:fs';
 import { copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { BrokerProcess, type BrokerSurroundings } from '../../src/cli/dev/broker-process.ts';
+import { BrokerProcess, type BrokerSurroundings } from '../../src/server/processes/broker-process.ts';
 import type { Settings } from './addresses.ts';
 
 /** A file of zeros that reserves disk space. */

@@ -9,7 +9,7 @@ import { root } from '../../scripts/steps.ts';
 import { cacheDirectory, USER } from '../../src/cli/bundle/cache.ts';
 import { freePorts, TemporaryDirectory } from '../processes.ts';
 
-const PATCHED = 'src/cli/compose.ts';
+const PATCHED = 'src/server/compose.ts';
 const BEFORE = '  probes.watch(broker);';
 const SMALL = ['flotilla.wal.file.bytes=1MiB', 'flotilla.disk.reserve.bytes=0'];
 

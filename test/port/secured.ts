@@ -2,7 +2,7 @@
 import { silentLogger } from '../../src/base/environment.ts';
 import { Secret } from '../../src/base/secret.ts';
 import type { TlsSettings } from '../../src/broker/config/security.ts';
-import { BrokerTls } from '../../src/cli/broker-tls.ts';
+import { BrokerTls } from '../../src/server/broker-tls.ts';
 import type { TestCertificate } from '../security/certificates.ts';
 
 export const NO_KEYSTORE: TlsSettings['keystore'] = {

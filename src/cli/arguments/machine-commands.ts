@@ -56,11 +56,10 @@ export function defineStart(program: Command, choose: Choose): void {
       ),
     )
     .action(({ supervised, ...options }) =>
-      choose(async (session) =>
-        supervised === undefined
-          ? (await import('../commands/start.ts')).start(session, options)
-          : (await import('../processes/supervised.ts')).startSupervised(session, supervised),
-      ),
+      choose(async (session) => {
+        const { start, startSupervised } = await import('../commands/start.ts');
+        return supervised === undefined ? start(session, options) : startSupervised(session, supervised);
+      }),
     );
 
   program

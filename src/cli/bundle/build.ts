@@ -22,14 +22,8 @@ import {
 
 /** The modules that a command loads with `import()` on every run. They go into the main part, whose compiled code is cached. */
 const ALWAYS_LOADED: Readonly<Record<BundledCommand, readonly string[]>> = {
-  start: ['cli/program', 'cli/session', 'cli/commands/start', 'cli/run-broker', 'platform/state-store'],
+  start: ['cli/program', 'cli/session', 'cli/commands/start', 'server/run-broker', 'platform/state-store'],
   dev: ['cli/program', 'cli/session', 'cli/commands/dev'],
-};
-
-/** The modules that the command tree may select for each command. */
-const CHOSEN: Readonly<Record<BundledCommand, readonly string[]>> = {
-  start: ['commands/start', 'processes/supervised'],
-  dev: ['commands/dev'],
 };
 
 /**
@@ -123,8 +117,8 @@ function isLeftOut(id: string, importer: string, command: BundledCommand): boole
   if (id === ENTRY || isAbsolute(id)) return false;
   if (!id.startsWith('.')) return !BUNDLED_PACKAGES.test(id);
   // The command tree imports all other commands too, but this bundle can never select them.
-  const [, other] = /^\.\.?\/((?:commands|demo|processes|security)\/[\w-]+)\./.exec(id) ?? [];
-  return /^cli\/(?:program\.|arguments\/)/.test(importer) && other !== undefined && !CHOSEN[command].includes(other);
+  const [, other] = /^\.\.?\/((?:commands|demo|security)\/[\w-]+)\./.exec(id) ?? [];
+  return /^cli\/(?:program\.|arguments\/)/.test(importer) && other !== undefined && other !== `commands/${command}`;
 }
 
 /** Reads each file for rolldown, so that `inputs` has the checksum of exactly what was bundled. */

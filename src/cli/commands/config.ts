@@ -4,9 +4,9 @@ import { readSettings } from '../../broker/config/sources.ts';
 import { checkRetention } from '../../broker/membership/home.ts';
 import { crc32 } from '../../platform/crc32.ts';
 import { NodeDisk } from '../../platform/disk.ts';
+import { configOf, planThisMachine } from '../../server/processes/this-machine.ts';
 import { type ConfigOptions, readSources } from '../files/config.ts';
 import { table } from '../output/table.ts';
-import { configOf, planThisMachine } from '../processes/this-machine.ts';
 import type { Session } from '../session.ts';
 
 export async function config(session: Session, options: ConfigOptions): Promise<void> {

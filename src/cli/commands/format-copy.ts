@@ -5,12 +5,12 @@ import { type BrokerId, type ClusterId, isUuid } from '../../base/ids.ts';
 import { type BrokerConfig, loadConfig } from '../../broker/config/config.ts';
 import { crc32 } from '../../platform/crc32.ts';
 import { NodeDisk } from '../../platform/disk.ts';
+import { usingDirectory } from '../../server/data-directory.ts';
+import { directoryOf, findProcesses } from '../../server/processes/directories.ts';
 import { type Access, isNewCopy, readDirectory, separateCopy } from '../../storage/directory.ts';
-import { usingDirectory } from '../data-directory.ts';
 import { newClusterId } from '../dev/cluster.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { type ConfigOptions, readSources } from '../files/config.ts';
-import { directoryOf, findProcesses } from '../processes/directories.ts';
 import type { Session } from '../session.ts';
 
 export interface FormatCopyOptions extends ConfigOptions {

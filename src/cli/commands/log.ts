@@ -12,6 +12,7 @@ import { nativeCrc32c } from '../../platform/crc32c.ts';
 import { ReadOnlyDisk } from '../../platform/disk.ts';
 import { decodeBatch, readBatchHeader } from '../../record/batch.ts';
 import { CompressionTable } from '../../record/compression.ts';
+import { directoryOf, findProcesses } from '../../server/processes/directories.ts';
 import { isRecordBatch } from '../../storage/payload.ts';
 import { type Access, readStored, type StoredDirectory, type StoredReplica } from '../../storage/stored-directory.ts';
 import { type Damage, kindName, type StoredEntry, storedEntries } from '../../storage/stored-log.ts';
@@ -20,7 +21,6 @@ import { Failure, UsageError } from '../failures.ts';
 import { byteSize, count, integerText } from '../output/format.ts';
 import { Progress } from '../output/progress.ts';
 import { table } from '../output/table.ts';
-import { directoryOf, findProcesses } from '../processes/directories.ts';
 import { lineFormat } from '../records/formats.ts';
 import type { Session } from '../session.ts';
 

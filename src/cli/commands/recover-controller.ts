@@ -7,7 +7,7 @@ import { crc32 } from '../../platform/crc32.ts';
 import { nativeCrc32c } from '../../platform/crc32c.ts';
 import { NodeDisk } from '../../platform/disk.ts';
 import { nodeEnvironment } from '../../platform/environment.ts';
-import { usingDirectory } from '../data-directory.ts';
+import { usingDirectory } from '../../server/data-directory.ts';
 import { Failure } from '../failures.ts';
 import { type ConfigOptions, readSources } from '../files/config.ts';
 import { count, integerText } from '../output/format.ts';

@@ -1,12 +1,10 @@
 /** `flotilla start`: runs one production broker, or the supervisor of a machine's brokers. */
-import { loadConfig } from '../../broker/config/config.ts';
-import { readSettings } from '../../broker/config/sources.ts';
 import { tuneHeap } from '../../platform/heap.ts';
 import { openLogger } from '../../platform/logger.ts';
-import { Parent } from '../dev/parent.ts';
-import { explain } from '../failures.ts';
+import { Parent } from '../../server/processes/parent.ts';
+import { runMachine } from '../../server/run-machine.ts';
+import { explain, UsageError } from '../failures.ts';
 import { type ConfigOptions, readSources } from '../files/config.ts';
-import { configOf, planThisMachine } from '../processes/this-machine.ts';
 import type { Session } from '../session.ts';
 
 export async function start({ streams, signal }: Session, options: ConfigOptions): Promise<void> {
@@ -14,18 +12,17 @@ export async function start({ streams, signal }: Session, options: ConfigOptions
   const parent = Parent.find();
   const log = openLogger();
   try {
-    const sources = await readSources(options, streams.env);
-    const config = loadConfig(sources);
-    const plan = planThisMachine(config);
-    const [first = config] = plan.processes.map((planned) => configOf(sources, planned));
-    for (const { event, reason } of [...readSettings(sources).warnings, ...plan.warnings]) log.warn(event, { reason });
-    // Imported here so that a supervisor does not load the broker's code.
-    if (!plan.isSupervised) return await (await import('../run-broker.ts')).runBroker({ config: first, log, parent, signal });
-    const { Supervisor } = await import('../processes/supervisor.ts');
-    log.setLevel(config.logLevel);
-    await new Supervisor({ plan, config, sources, log, ready: () => parent?.ready() }).run(signal);
+    await runMachine({ sources: await readSources(options, streams.env), log, parent, signal });
   } catch (error) {
     parent?.failed(explain(error));
     throw error;
   }
+}
+
+/** `flotilla start --supervised ID`, which a supervisor runs for each of its brokers. */
+export async function startSupervised({ signal }: Session, id: number): Promise<void> {
+  tuneHeap();
+  const parent = Parent.find();
+  if (parent === undefined) throw new UsageError('--supervised is for the processes that broker.processes starts. Leave it out.');
+  await (await import('../../server/processes/supervised.ts')).runSupervised(id, parent, signal);
 }

@@ -9,12 +9,12 @@ import { loadConfig, refuseZeroRetention } from '../../broker/config/config.ts';
 import { crc32 } from '../../platform/crc32.ts';
 import { NodeDisk } from '../../platform/disk.ts';
 import { nodeEnvironment } from '../../platform/environment.ts';
+import { type BrokerEvent, BrokerProcess } from '../../server/processes/broker-process.ts';
 import { formatDirectory, initDirectory } from '../../storage/directory.ts';
 import { refuseKafkaDirectory } from '../../storage/kafka-directory.ts';
 import { Failure } from '../failures.ts';
 import { type Setting, settingLines } from '../security/broker-files.ts';
 import { replaceFiles } from '../security/files.ts';
-import { type BrokerEvent, BrokerProcess } from './broker-process.ts';
 import { checkPorts } from './ports.ts';
 import { type DevLogin, type DevSecurity, prepareSecurity } from './security.ts';
 

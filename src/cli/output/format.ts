@@ -1,4 +1,5 @@
 /** Formats numbers for display. */
+export { byteSize } from '../../base/byte-size.ts';
 
 export function integerText(value: number): string {
   return Math.round(value).toLocaleString('en');
@@ -7,19 +8,6 @@ export function integerText(value: number): string {
 /** `1 record`, `2,000 records`. */
 export function count(value: number, noun: string): string {
   return `${integerText(value)} ${noun}${value === 1 ? '' : 's'}`;
-}
-
-/** Decimal units: `1.5 MB`. */
-export function byteSize(bytes: number): string {
-  if (bytes < 1000) return `${Math.round(bytes)} B`;
-  for (const [unit, size] of [
-    ['kB', 1e3],
-    ['MB', 1e6],
-    ['GB', 1e9],
-  ] as const) {
-    if (bytes < size * 1000) return `${(bytes / size).toFixed(bytes < size * 100 ? 1 : 0)} ${unit}`;
-  }
-  return `${(bytes / 1e12).toFixed(1)} TB`;
 }
 
 export function seconds(ms: number): string {

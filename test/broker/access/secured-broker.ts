@@ -1,6 +1,6 @@
 /** A real broker in this process, with settings that a login test chooses. */
 import { loadConfig } from '../../../src/broker/config/config.ts';
-import { composeBroker } from '../../../src/cli/compose.ts';
+import { composeBroker } from '../../../src/server/compose.ts';
 import { Probes } from '../../../src/http/probes.ts';
 import { nodeCryptography } from '../../../src/platform/cryptography.ts';
 import { openLogger } from '../../../src/platform/logger.ts';

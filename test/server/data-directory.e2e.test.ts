@@ -2,9 +2,9 @@
 import { spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { explainDirectory } from '../../src/cli/data-directory.ts';
+import { explainDirectory } from '../../src/server/data-directory.ts';
+import { flotilla } from '../cli/fake.ts';
 import { run, TemporaryDirectory } from '../processes.ts';
-import { flotilla } from './fake.ts';
 
 const isRoot = process.getuid?.() === 0;
 /** The user that runs the broker. */
@@ -17,7 +17,7 @@ beforeEach(() => {
 });
 afterEach(() => directory[Symbol.dispose]());
 
-const modules = ['../../src/cli/data-directory.ts', '../../src/platform/disk.ts'].map((path) => new URL(path, import.meta.url).href);
+const modules = ['../../src/server/data-directory.ts', '../../src/platform/disk.ts'].map((path) => new URL(path, import.meta.url).href);
 /** Opens the directory as a broker does. It imports the modules first, because the other user may not be able to read them. */
 const TAKE = `
   const [{ explainDirectory }, { NodeDisk }] = await Promise.all(${JSON.stringify(modules)}.map((url) => import(url)));

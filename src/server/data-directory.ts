@@ -1,10 +1,10 @@
 /** Turns a bare EACCES, EROFS or ENOSPC from a data directory into an explanation: what is wrong, for which user, and how to fix it. */
 import { accessSync, constants, existsSync, lchownSync, lstatSync, readdirSync, type Stats, statfsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { byteSize } from '../base/byte-size.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { shellWord } from '../base/shown.ts';
 import { spaceOf } from '../platform/disk.ts';
-import { byteSize } from './output/format.ts';
 
 /** SQLite holds the directory's lock and LevelDB its state, and both have their own error codes. */
 const REFUSALS = /^(?:EACCES|EPERM|EROFS|ENOSPC|EDQUOT|ENOTDIR|EEXIST|EISDIR|ERR_SQLITE_ERROR|LEVEL_.*)$/;

@@ -2,11 +2,11 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { loadConfig } from '../../src/broker/config/config.ts';
-import { type Found, findProcesses, noteRemoved } from '../../src/cli/processes/directories.ts';
-import { automaticCount, planProcesses, type Resources } from '../../src/cli/processes/plan.ts';
-import { configOf } from '../../src/cli/processes/this-machine.ts';
+import { type Found, findProcesses, noteRemoved } from '../../src/server/processes/directories.ts';
+import { automaticCount, planProcesses, type Resources } from '../../src/server/processes/plan.ts';
+import { configOf } from '../../src/server/processes/this-machine.ts';
+import { flotilla } from '../cli/fake.ts';
 import { TemporaryDirectory } from '../processes.ts';
-import { flotilla } from './fake.ts';
 
 const GIB = 2 ** 30;
 const BIG: Resources = { cores: 16, memoryBytes: 64 * GIB };

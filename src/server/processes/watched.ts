@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import type { Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { ConfigSources } from '../../broker/config/sources.ts';
-import { type BrokerEvent, BrokerProcess } from '../dev/broker-process.ts';
-import type { ChildMessage } from '../dev/parent.ts';
-import { Failure } from '../failures.ts';
+import { type BrokerEvent, BrokerProcess } from './broker-process.ts';
+import { ProcessFailure } from './failure.ts';
+import type { ChildMessage } from './parent.ts';
 import type { PlannedProcess } from './plan.ts';
 import { type Ending, Restarts } from './restarts.ts';
 
@@ -83,8 +83,8 @@ export class Watched {
 
   start(): void {
     this.#child.start().catch((error: unknown) => {
-      // A Failure means that the process did run. Its exit is handled as an event.
-      if (!(error instanceof Failure)) this.#ended(false, messageOf(error));
+      // A ProcessFailure means that the process did run. Its exit is handled as an event.
+      if (!(error instanceof ProcessFailure)) this.#ended(false, messageOf(error));
     });
   }
 

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { type BrokerEvent, BrokerProcess } from '../../src/cli/dev/broker-process.ts';
+import { type BrokerEvent, BrokerProcess } from '../../src/server/processes/broker-process.ts';
 import { TemporaryDirectory } from '../processes.ts';
 
 function brokerIn(directory: TemporaryDirectory, onEvent: (event: BrokerEvent) => void): BrokerProcess {

@@ -5,20 +5,15 @@
 import type { Broker } from '../../broker/broker.ts';
 import { type BrokerConfig, loadConfig } from '../../broker/config/config.ts';
 import type { ConfigSources } from '../../broker/config/sources.ts';
-import { tuneHeap } from '../../platform/heap.ts';
 import { openLogger } from '../../platform/logger.ts';
-import { Parent } from '../dev/parent.ts';
-import { UsageError } from '../failures.ts';
 import { endWith, runBroker, type Supervision } from '../run-broker.ts';
-import type { Session } from '../session.ts';
+import type { Parent } from './parent.ts';
 import { ID_STEP } from './plan.ts';
 
 const STATUS_MS = 250;
 
-export async function startSupervised({ signal }: Session, id: number): Promise<void> {
-  tuneHeap();
-  const parent = Parent.find();
-  if (parent === undefined) throw new UsageError('--supervised is for the processes that broker.processes starts. Leave it out.');
+/** Resolves after a clean stop. Any error exits the process. */
+export async function runSupervised(id: number, parent: Parent, signal: AbortSignal): Promise<void> {
   const log = openLogger({ fields: { nodeId: id } });
   const settings = Promise.withResolvers<ConfigSources | undefined>();
   let others: readonly string[] = [];

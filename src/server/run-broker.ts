@@ -7,8 +7,7 @@ import { Probes } from '../http/probes.ts';
 import type { ProcessLogger } from '../platform/logger.ts';
 import { composeBroker } from './compose.ts';
 import { explainDirectory } from './data-directory.ts';
-import type { Parent } from './dev/parent.ts';
-import { Exit } from './failures.ts';
+import type { Parent } from './processes/parent.ts';
 
 /** The compile cache is saved this long after the broker is ready, so that saving does not slow the start. */
 const SAVE_COMPILED_MS = 2_000;
@@ -64,11 +63,11 @@ export function endWith(error: unknown, { log, parent, supervision }: Pick<Broke
   if (supervision !== undefined && error instanceof RemovedDirectory) {
     log.info('broker.removed', { reason: 'The broker was decommissioned while it was offline.' });
     supervision.removed();
-    process.exit(Exit.done);
+    process.exit(0);
   }
   parent?.failed(messageOf(error), error instanceof FlotillaError ? error.code : undefined);
   log.error('broker.failed', error instanceof FlotillaError ? { reason: error.message, code: error.code } : { error });
-  process.exit(Exit.failed);
+  process.exit(1);
 }
 
 function interrupted(signal: AbortSignal): Promise<void> {

@@ -4,7 +4,7 @@ import { closeSync, existsSync, openSync, readdirSync, rmSync, writeFileSync } f
 import { fileURLToPath } from 'node:url';
 import { isAlive } from '../../platform/alive.ts';
 import { brokerHeapFlags, brokerMallocSettings } from '../../platform/heap.ts';
-import { Failure } from '../failures.ts';
+import { ProcessFailure } from './failure.ts';
 import type { ChildMessage, ParentMessage } from './parent.ts';
 
 /** The JavaScript entry point. With main.ts, each process would load Node's TypeScript compiler. */
@@ -67,8 +67,8 @@ export class BrokerProcess {
   }
 
   /**
-   * Resolves when the broker is serving. Does nothing if it is already running. Throws a {@link Failure} with its last message if it exits
-   * first.
+   * Resolves when the broker is serving. Does nothing if it is already running. Throws a {@link ProcessFailure} with its last message if it
+   * exits first.
    */
   async start(): Promise<void> {
     // A process that was just killed may still be exiting, or its exit may not have been reported yet.
@@ -131,7 +131,7 @@ export class BrokerProcess {
       child.once('close', (code, signal) => {
         this.#ended(child, code, signal, lastWords);
         exited();
-        reject(new Failure(`Broker ${this.id} exited before it was ready: ${lastWords ?? `${this.#seeLog}.`}`));
+        reject(new ProcessFailure(`Broker ${this.id} exited before it was ready: ${lastWords ?? `${this.#seeLog}.`}`));
       });
     });
     child.on('message', (message: ChildMessage) => {

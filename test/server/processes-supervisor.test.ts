@@ -4,13 +4,13 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
-import type { BrokerEvent } from '../../src/cli/dev/broker-process.ts';
-import type { ChildMessage, ParentMessage } from '../../src/cli/dev/parent.ts';
-import { findProcesses } from '../../src/cli/processes/directories.ts';
-import { planProcesses } from '../../src/cli/processes/plan.ts';
-import { type Ending, Restarts, STEADY_MS } from '../../src/cli/processes/restarts.ts';
-import { Supervisor } from '../../src/cli/processes/supervisor.ts';
-import { type Child, HUNG_SECONDS, SILENT_SECONDS } from '../../src/cli/processes/watched.ts';
+import type { BrokerEvent } from '../../src/server/processes/broker-process.ts';
+import { findProcesses } from '../../src/server/processes/directories.ts';
+import type { ChildMessage, ParentMessage } from '../../src/server/processes/parent.ts';
+import { planProcesses } from '../../src/server/processes/plan.ts';
+import { type Ending, Restarts, STEADY_MS } from '../../src/server/processes/restarts.ts';
+import { Supervisor } from '../../src/server/processes/supervisor.ts';
+import { type Child, HUNG_SECONDS, SILENT_SECONDS } from '../../src/server/processes/watched.ts';
 import { TemporaryDirectory } from '../processes.ts';
 
 describe('restarts', () => {
@@ -204,7 +204,7 @@ describe('a supervisor', () => {
 
 test('a supervisor imports no broker code except the configuration', () => {
   const source = join(import.meta.dirname, '../../src');
-  const loaded = new Set(['cli/commands/start.ts', 'cli/processes/supervisor.ts']);
+  const loaded = new Set(['cli/commands/start.ts', 'server/processes/supervisor.ts']);
   for (const file of loaded) {
     for (const [, target = ''] of readFileSync(join(source, file), 'utf8').matchAll(/^import (?!type )[^;]*?'(\.[^']+)';/gm))
       loaded.add(join(dirname(file), target));

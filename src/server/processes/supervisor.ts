@@ -3,8 +3,8 @@ import type { Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { BrokerConfig } from '../../broker/config/config.ts';
 import type { ConfigSources } from '../../broker/config/sources.ts';
-import { Failure } from '../failures.ts';
 import { noteRemoved } from './directories.ts';
+import { ProcessFailure } from './failure.ts';
 import type { Plan, PlannedProcess } from './plan.ts';
 import { sourcesOf } from './this-machine.ts';
 import { type MakeChild, makeProcess, Watched } from './watched.ts';
@@ -39,8 +39,8 @@ export class Supervisor {
   }
 
   /**
-   * Resolves when all processes have exited, either after `signal` or because the cluster has removed them all. Throws a {@link Failure} if
-   * a process cannot start, keeps failing or does not stop cleanly. The others are stopped first.
+   * Resolves when all processes have exited, either after `signal` or because the cluster has removed them all. Throws a
+   * {@link ProcessFailure} if a process cannot start, keeps failing or does not stop cleanly. The others are stopped first.
    */
   async run(signal: AbortSignal): Promise<void> {
     const { plan, config, log } = this.#options;
@@ -55,7 +55,7 @@ export class Supervisor {
     await this.#over.promise;
     clearInterval(ticks);
     await Promise.all([...this.#running.values()].map((watched) => watched.stop(config.shutdownTimeoutMs + KILL_AFTER_MS)));
-    if (this.#failure !== undefined) throw new Failure(this.#failure);
+    if (this.#failure !== undefined) throw new ProcessFailure(this.#failure);
     log.info('machine.stopped', { machine: plan.machine });
   }
 

@@ -1,0 +1,27 @@
+/** Runs what a configuration asks of this machine: one broker in this process, or a supervisor of several. */
+import { loadConfig } from '../broker/config/config.ts';
+import { type ConfigSources, readSettings } from '../broker/config/sources.ts';
+import type { ProcessLogger } from '../platform/logger.ts';
+import type { Parent } from './processes/parent.ts';
+import { configOf, planThisMachine } from './processes/this-machine.ts';
+
+export interface MachineRun {
+  readonly sources: ConfigSources;
+  readonly log: ProcessLogger;
+  readonly parent: Parent | undefined;
+  /** Fires when the brokers are to stop. */
+  readonly signal: AbortSignal;
+}
+
+/** Resolves after a clean stop. Throws INVALID_CONFIG, DATA_DIRECTORY, LISTENER or a `ProcessFailure`. */
+export async function runMachine({ sources, log, parent, signal }: MachineRun): Promise<void> {
+  const config = loadConfig(sources);
+  const plan = planThisMachine(config);
+  const [first = config] = plan.processes.map((planned) => configOf(sources, planned));
+  for (const { event, reason } of [...readSettings(sources).warnings, ...plan.warnings]) log.warn(event, { reason });
+  // Imported here so that a supervisor does not load the broker's code.
+  if (!plan.isSupervised) return (await import('./run-broker.ts')).runBroker({ config: first, log, parent, signal });
+  const { Supervisor } = await import('./processes/supervisor.ts');
+  log.setLevel(config.logLevel);
+  await new Supervisor({ plan, config, sources, log, ready: () => parent?.ready() }).run(signal);
+}

@@ -1,0 +1,65 @@
+/**
+ * Lists what a broker loads. Each module costs every broker time and memory, and runs beside its data, so add an entry only on purpose.
+ * Applications of the SDK do not belong in a broker.
+ */
+import { readFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { expect, test } from 'vitest';
+
+const root = join(import.meta.dirname, '../..');
+const source = join(root, 'src');
+
+const STATIC = /^(?:import|export) (?!type )(?:[^;']*? from )?'([^']+)';/gm;
+/** `import()` outside a type, `require()` in both of its spellings, and the file of a worker thread. */
+const DEFERRED = /(?<!typeof )\bimport\('([^']+)'\)|(?:\brequire|\(import\.meta\.url\))\('([^']+)'\)|new URL\(['`](\.\/[\w-]+)\./g;
+
+/** Follows the imports of the entry files. Returns the folders of `src` and the packages that they reach. */
+function reached(entries: readonly string[], patterns: readonly RegExp[]): { folders: string[]; packages: string[] } {
+  const files = new Set(entries.map((entry) => join(source, entry)));
+  const packages = new Set<string>();
+  for (const file of files) {
+    const text = readFileSync(file, 'utf8');
+    for (const match of patterns.flatMap((pattern) => [...text.matchAll(pattern)])) {
+      const target = match[1] ?? match[2] ?? `${match[3]}.ts`;
+      if (target.startsWith('.')) files.add(join(dirname(file), target));
+      else if (!target.startsWith('node:')) packages.add(target.replace(/^((?:@[^/]+\/)?[^/]+).*/, '$1'));
+    }
+  }
+  const folders = new Set([...files].map((file) => relative(source, file).split(/[\\/]/)[0] as string));
+  return { folders: [...folders].sort(), packages: [...packages].sort() };
+}
+
+const words = (text: string) => text.split(' ');
+
+const ENTRIES = ['server/run-machine.ts', 'server/processes/supervised.ts', 'platform/state-store.ts'];
+const atStart = reached(ENTRIES, [STATIC]);
+
+test('a broker imports only the listed folders and packages at its start', () => {
+  expect(atStart).toEqual({
+    folders: [
+      ...words('base broker controller coordinator gen http kafka metadata platform port'),
+      ...words('raft record registry rpc rsm schema security server storage'),
+    ],
+    packages: words('@bufbuild/protobuf @grpc/grpc-js @node-rs/crc32 level lz4-napi pino re2js snappy'),
+  });
+});
+
+test('a running broker can load only the listed folders and packages besides those', () => {
+  const ever = reached(ENTRIES, [STATIC, DEFERRED]);
+  expect({
+    folders: ever.folders.filter((folder) => !atStart.folders.includes(folder)),
+    packages: ever.packages.filter((name) => !atStart.packages.includes(name)),
+  }).toEqual({
+    folders: ['client'],
+    packages: words('@marcbachmann/cel-js @valibot/to-json-schema jose prom-client valibot ws'),
+  });
+});
+
+test('installing a broker installs only the listed dependencies', () => {
+  const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { dependencies: object };
+  expect(Object.keys(dependencies)).toEqual([
+    ...words('@bufbuild/protobuf @grpc/grpc-js @marcbachmann/cel-js @node-rs/crc32 @peculiar/x509 @valibot/to-json-schema avsc'),
+    ...words('cli-progress cli-table3 commander hdr-histogram-js jose level lz4-napi picocolors pino preact prom-client re2js'),
+    ...words('reflect-metadata snappy valibot ws yaml'),
+  ]);
+});
