@@ -1,13 +1,12 @@
 /** A broker's operational routes: /livez, /readyz, /metrics and /debug/…, on its listeners and on `flotilla.http.listener`. */
 import { RELEASE } from '../base/release.ts';
-import type { Broker, Serve } from '../broker/broker.ts';
+import type { Broker } from '../broker/broker.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
 import { isSecured, requiresLogin } from '../broker/config/security.ts';
-import type { ServedOperations } from '../broker/operations/served.ts';
-import { HTTP_LISTENER, HttpGuard } from './guard.ts';
+import { HTTP_LISTENER, type HttpGuard } from './guard.ts';
 import type { MetricsPage } from './metrics.ts';
 import type { Profiles } from './profiles.ts';
-import { type HttpAnswer, type HttpRoute, type HttpRoutes, refusal, type SiteOptions } from './routes.ts';
+import { type HttpAnswer, type HttpRoute, type HttpRoutes, refusal } from './routes.ts';
 import type { HttpServer } from './server.ts';
 
 type Watched = Pick<Broker, 'readiness' | 'observe'> & Partial<Pick<Broker, 'metadata'>>;
@@ -18,25 +17,24 @@ export class Probes {
   readonly #guard: HttpGuard;
   readonly #others: () => readonly string[];
   #broker: Watched | undefined;
-  #served: ServedOperations | undefined;
   #server: HttpServer | undefined;
   #page: Promise<MetricsPage> | undefined;
   #profiles: Profiles | undefined;
 
   /** `others` returns the reasons why other processes on this machine are not ready. */
-  constructor(config: Settings, others: () => readonly string[] = () => []) {
+  constructor(config: Settings, guard: HttpGuard, others: () => readonly string[] = () => []) {
     this.#others = others;
     this.#config = config;
-    this.#guard = new HttpGuard(config.security);
+    this.#guard = guard;
   }
 
   /**
    * Listens on `flotilla.http.listener` if it is set, from before the broker locks its directory until the broker has stopped. Throws
    * LISTENER.
    */
-  static async open(config: Settings, others?: () => readonly string[]): Promise<Probes> {
+  static async open(config: Settings, guard: HttpGuard, others?: () => readonly string[]): Promise<Probes> {
     const { httpListener, httpProfiles } = config;
-    const probes = new Probes(config, others);
+    const probes = new Probes(config, guard, others);
     if (httpListener === undefined) return probes;
     // Loaded only if the listener is configured, so that other brokers start without this code.
     const [{ serveHttp }, { forThisMachine }] = await Promise.all([import('./server.ts'), import('./profiles.ts'), probes.#loadPage()]);
@@ -62,20 +60,6 @@ export class Probes {
       '/metrics': guard.protect(listener, 'read-metrics', () => this.#metrics()),
       ...(security !== undefined && requiresLogin(security) && this.#profileRoutes(listener, (route) => route)),
     };
-  }
-
-  /** Call it before the listeners open. */
-  checkWith({ logins, operations }: Pick<Parameters<Serve>[0], 'logins' | 'operations'>): void {
-    this.#guard.logins = logins;
-    void operations.then((served) => {
-      this.#served = served;
-      this.#guard.rights = served.broker.rights;
-    });
-  }
-
-  /** The login guard and the broker's operations, for the other HTTP paths of a listener. */
-  get entrance(): Pick<SiteOptions, 'guard' | 'served'> {
-    return { guard: this.#guard, served: () => this.#served };
   }
 
   watch(broker: Watched): void {

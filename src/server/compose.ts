@@ -6,6 +6,8 @@ import { type Broker, startBroker } from '../broker/broker.ts';
 import { listenersForBrokers } from '../broker/config/broker-listeners.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
 import { exposedListeners, exposureWarning } from '../broker/config/protection.ts';
+import type { ServedOperations } from '../broker/operations/served.ts';
+import { HttpGuard } from '../http/guard.ts';
 import { Probes } from '../http/probes.ts';
 import { HttpProtocol } from '../http/protocol.ts';
 import { KafkaProtocol } from '../kafka/protocol.ts';
@@ -27,12 +29,16 @@ import { GrpcProtocol } from '../rpc/grpc-server.ts';
 import { RpcPeerTransport } from '../rpc/peer-transport.ts';
 import { SingleStreamProtocol } from '../rpc/single-stream/protocol.ts';
 
-/** `probes` serves the HTTP routes of the broker's listeners. By default, the broker gets its own. */
+/**
+ * `guard` checks the logins and permissions of HTTP requests, and `probes` answers /livez, /readyz, /metrics and /debug. Pass both if the
+ * probes already listen, as they do while a production broker starts.
+ */
 export async function composeBroker(
   config: BrokerConfig,
   log: ProcessLogger,
   fatal: (error: Error) => void,
-  probes = new Probes(config),
+  guard = new HttpGuard(config.security),
+  probes = new Probes(config, guard),
 ): Promise<Broker> {
   const limit = openFileLimit();
   const { file } = config.security.audit;
@@ -51,22 +57,23 @@ export async function composeBroker(
     ...brokerDials((listener) => tls?.calling(listener), log),
     createTransport: (options) => new RpcPeerTransport(options),
     serve: ({ listeners, service, logins, quotas, operations }) => {
-      probes.checkWith({ logins, operations });
-      // A broker runs on its file until it has the metadata.
-      let running: { readonly config: BrokerConfig } = { config };
-      void operations.then((served) => {
-        running = served.broker;
+      guard.logins = logins;
+      let served: ServedOperations | undefined;
+      void operations.then((ready) => {
+        served = ready;
+        guard.rights = ready.broker.rights;
       });
       return openPorts({
         listeners,
         log,
         openFileLimit: limit,
-        settings: () => running.config.connections,
+        // A broker runs on its file until it has the metadata.
+        settings: () => (served?.broker.config ?? config).connections,
         unlimited: onlyForBrokers(config),
         admit: (host) => quotas.admit(host),
         tls: ({ name }) => tls?.serving(name),
         protocols: ({ name }) => {
-          const site = { ...probes.entrance, listener: name, config, fatal };
+          const site = { guard, served: () => served, listener: name, config, fatal };
           const http = new HttpProtocol({ routes: probes.routesOf(name), site, names: namesOf(config), log });
           return [
             new SingleStreamProtocol({ listener: name, service, log }),

@@ -3,6 +3,7 @@ import nodeModule from 'node:module';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { type Broker, RemovedDirectory } from '../broker/broker.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
+import { HttpGuard } from '../http/guard.ts';
 import { Probes } from '../http/probes.ts';
 import type { ProcessLogger } from '../platform/logger.ts';
 import { composeBroker } from './compose.ts';
@@ -36,8 +37,9 @@ export async function runBroker(run: BrokerRun): Promise<void> {
   process.on('uncaughtException', fatal);
   process.on('unhandledRejection', fatal);
   try {
-    const probes = await Probes.open(config, supervision?.others);
-    const broker = await composeBroker(config, log, fatal, probes);
+    const guard = new HttpGuard(config.security);
+    const probes = await Probes.open(config, guard, supervision?.others);
+    const broker = await composeBroker(config, log, fatal, guard, probes);
     supervision?.started(broker);
     const ready = broker.ready(signal).then(
       () => {

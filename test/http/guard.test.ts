@@ -2,8 +2,7 @@
 import { get, type RequestOptions } from 'node:https';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Rights } from '../../src/broker/access/rights/rights.ts';
-import type { ServedOperations } from '../../src/broker/operations/served.ts';
-import { MAX_WAITING_LOGINS } from '../../src/http/guard.ts';
+import { HttpGuard, MAX_WAITING_LOGINS } from '../../src/http/guard.ts';
 import { Probes } from '../../src/http/probes.ts';
 import type { HttpAnswer } from '../../src/http/routes.ts';
 import { basic, LoginRig, ORIGIN } from '../broker/access/login-rig.ts';
@@ -83,11 +82,10 @@ describe('a broker with TLS, logins and ACLs', () => {
 
 async function probesOf(rig: LoginRig, isServing = true) {
   const { config, metadata, environment, logins } = rig;
-  const probes = await Probes.open(config);
-  const rights = new Rights({ ...contextOf([], environment), security: config.security, metadata });
-  const operations = Promise.withResolvers<ServedOperations>();
-  if (isServing) operations.resolve({ broker: { rights } } as unknown as ServedOperations);
-  probes.checkWith({ logins, operations: operations.promise });
+  const guard = new HttpGuard(config.security);
+  const probes = await Probes.open(config, guard);
+  guard.logins = logins;
+  if (isServing) guard.rights = new Rights({ ...contextOf([], environment), security: config.security, metadata });
   probes.watch({ readiness: { ready: true, reasons: [] }, observe: () => Promise.resolve(undefined as never), metadata: metadata.image });
   return {
     probes,

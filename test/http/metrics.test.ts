@@ -4,11 +4,12 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Broker } from '../../src/broker/broker.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
 import { metrics } from '../../src/broker/metrics/metrics.ts';
-import { composeBroker } from '../../src/server/compose.ts';
 import { connect } from '../../src/client/index.ts';
+import { HttpGuard } from '../../src/http/guard.ts';
 import { processMetrics, withoutResolution } from '../../src/http/metrics.ts';
 import { Probes } from '../../src/http/probes.ts';
 import { openLogger } from '../../src/platform/logger.ts';
+import { composeBroker } from '../../src/server/compose.ts';
 import { TemporaryDirectory, until } from '../processes.ts';
 import { type Exposition, parseExposition } from './exposition.ts';
 
@@ -31,7 +32,7 @@ beforeAll(async () => {
     'offsets.topic.num.partitions=1',
   ];
   const config = loadConfig({ set: [...settings, `log.dirs=${directory.join('data')}`] });
-  probes = await Probes.open(config);
+  probes = await Probes.open(config, new HttpGuard(config.security));
   // Before the broker exists, only process metrics are reported.
   expect((await scrape()).valueOf('process_resident_memory_bytes')).toBeGreaterThan(0);
   broker = await composeBroker(config, openLogger({ format: 'json', write: (line) => void logged.push(line) }), (error) => {

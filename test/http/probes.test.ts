@@ -1,10 +1,13 @@
 /** /livez and /readyz over real sockets, while a broker starts, serves and stops. */
 import { createServer } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
-import { loadConfig } from '../../src/broker/config/config.ts';
+import { type BrokerConfig, loadConfig } from '../../src/broker/config/config.ts';
+import { HttpGuard } from '../../src/http/guard.ts';
 import { Probes } from '../../src/http/probes.ts';
 
 const HERE = loadConfig({ set: ['node.id=7', 'flotilla.http.listener=127.0.0.1:0'] });
+
+const openProbes = (config: BrokerConfig) => Probes.open(config, new HttpGuard(config.security));
 
 let probes: Probes | undefined;
 afterEach(() => probes?.close());
@@ -15,7 +18,7 @@ async function ask(path: string, method = 'GET') {
 }
 
 it('a broker that starts is alive, and not ready; one that is ready says so, and one that stops no more', async () => {
-  probes = await Probes.open(HERE);
+  probes = await openProbes(HERE);
   expect(await ask('/livez')).toMatchObject({ status: 200, type: 'application/json', body: { status: 'alive', brokerId: 7 } });
   expect(await ask('/readyz')).toMatchObject({
     status: 503,
@@ -35,7 +38,7 @@ it('a broker that starts is alive, and not ready; one that is ready says so, and
 });
 
 it('nothing else is there, and nothing can be posted', async () => {
-  probes = await Probes.open(HERE);
+  probes = await openProbes(HERE);
   expect(await ask('/')).toMatchObject({
     status: 404,
     body: {
@@ -47,7 +50,7 @@ it('nothing else is there, and nothing can be posted', async () => {
 });
 
 it('off unless it is asked for; a port that is taken is said with its key', async () => {
-  const off = await Probes.open(loadConfig({ set: ['node.id=7'] }));
+  const off = await openProbes(loadConfig({ set: ['node.id=7'] }));
   expect(off.port).toBeUndefined();
   await off.close();
   const other = createServer();
@@ -55,7 +58,7 @@ it('off unless it is asked for; a port that is taken is said with its key', asyn
     other.listen(0, '127.0.0.1', () => resolve((other.address() as { port: number }).port)),
   );
   const taken = loadConfig({ set: ['node.id=7', `flotilla.http.listener=127.0.0.1:${port}`] });
-  await expect(Probes.open(taken)).rejects.toMatchObject({
+  await expect(openProbes(taken)).rejects.toMatchObject({
     code: 'LISTENER',
     message: expect.stringContaining('flotilla.http.listener'),
   });

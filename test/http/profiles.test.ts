@@ -1,14 +1,17 @@
 /** Broker profiles over real sockets. They are in DevTools formats, run one at a time, and by default are served only to this machine. */
 import { request } from 'node:http';
 import { afterEach, expect, it } from 'vitest';
-import { loadConfig } from '../../src/broker/config/config.ts';
+import { type BrokerConfig, loadConfig } from '../../src/broker/config/config.ts';
+import { HttpGuard } from '../../src/http/guard.ts';
 import { Probes } from '../../src/http/probes.ts';
+
+const openProbes = (config: BrokerConfig) => Probes.open(config, new HttpGuard(config.security));
 
 let probes: Probes | undefined;
 afterEach(() => probes?.close());
 
 async function open(...set: string[]): Promise<(path: string) => Promise<Response>> {
-  probes = await Probes.open(loadConfig({ set: ['node.id=7', ...set] }));
+  probes = await openProbes(loadConfig({ set: ['node.id=7', ...set] }));
   return (path) => fetch(`http://127.0.0.1:${probes?.port}${path}`);
 }
 

@@ -4,9 +4,9 @@ import type * as v from 'valibot';
 import type { WebSocket } from 'ws';
 import type { Caller } from '../../broker/access/caller.ts';
 import type { Login } from '../../broker/access/logins/logins.ts';
-import type { ServedOperations } from '../../broker/operations/served.ts';
 import type { Client } from '../../client/client.ts';
 import type { Exchange } from '../exchange.ts';
+import type { CallerView, LocalBroker } from './local-broker.ts';
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
@@ -20,8 +20,10 @@ export interface ApiRequest<Input> {
   readonly client: Client;
   readonly caller: Caller;
   readonly login: Login;
-  /** This broker. Reading from it directly bypasses all permission checks. */
-  readonly served: ServedOperations;
+  /** Answers what `client` cannot, also with the caller's permissions. */
+  readonly asCaller: CallerView;
+  /** The facts about this broker that need no permission. */
+  readonly broker: LocalBroker;
   /** Aborts when the client is gone, the broker stops, or the login ends. */
   readonly signal: AbortSignal;
   /** For headers, and for a body that is not one JSON value. */

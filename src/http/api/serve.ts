@@ -7,11 +7,13 @@ import { Clients } from './clients.ts';
 import { type ApiRequest, Content, type HttpEndpoint } from './endpoint.ts';
 import { endpoints } from './endpoints.ts';
 import { readInput, readJson } from './input.ts';
+import { callerView, type LocalBroker, localBroker } from './local-broker.ts';
 import { Router, upgradeRequired } from './router.ts';
 
 const NO_FIELDS = v.strictObject({});
 const router = new Router(endpoints);
-const clientsOf = new WeakMap<ServedOperations, Clients>();
+/** Keyed by broker, because one process may run several. */
+const shared = new WeakMap<ServedOperations, { readonly clients: Clients; readonly broker: LocalBroker }>();
 
 /** `head` is set for a WebSocket request, and holds the bytes that followed the request. */
 export async function serveApi(exchange: Exchange, { caller, login, served }: Visitor, head: Buffer | undefined): Promise<void> {
@@ -22,11 +24,20 @@ export async function serveApi(exchange: Exchange, { caller, login, served }: Vi
   const input = readInput(endpoint.input ?? {}, parameters, search, path.startsWith('/api'));
   // Checked after the input, because a page needs a plain request to learn why its WebSocket was refused.
   if (endpoint.method === 'WEBSOCKET' && head === undefined) throw upgradeRequired();
-  const clients = clientsOf.get(served) ?? new Clients(served);
-  clientsOf.set(served, clients);
-  using lease = await clients.lease(caller);
+  const own = shared.get(served) ?? { clients: new Clients(served), broker: localBroker(served) };
+  shared.set(served, own);
+  using lease = await own.clients.lease(caller);
   signal.throwIfAborted();
-  const request = { input, client: lease.client, caller, login, served, signal, exchange };
+  const request = {
+    input,
+    client: lease.client,
+    caller,
+    login,
+    asCaller: callerView(served, caller),
+    broker: own.broker,
+    signal,
+    exchange,
+  };
   if (endpoint.method !== 'WEBSOCKET') await answer(endpoint, request);
   else await (await import('./socket.ts')).serveSocket(endpoint, request, head ?? Buffer.alloc(0));
 }

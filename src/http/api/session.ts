@@ -24,19 +24,16 @@ export const sessionEndpoints = [
     tag: 'Cluster',
     summary: "Show the caller's identity and this broker's features",
     answer: sessionAnswer,
-    handle: async ({ caller, login, served, exchange }) => {
-      const { nodeId, security, http } = served.broker.config;
-      return {
-        principal: caller.principal,
-        mechanism: login.mechanism,
-        brokerId: nodeId,
-        release: RELEASE,
-        bootstrap: served.callerChannels.of(caller).bootstrap,
-        hasTls: isEncrypted(exchange.request.socket),
-        hasAuthorizer: security.hasAuthorizer,
-        hasRegistry: http.hasRegistry,
-        hasDownloads: http.hasDownloads,
-      };
-    },
+    handle: async ({ caller, login, asCaller, broker, exchange }) => ({
+      principal: caller.principal,
+      mechanism: login.mechanism,
+      brokerId: broker.id,
+      release: RELEASE,
+      bootstrap: asCaller.bootstrap(),
+      hasTls: isEncrypted(exchange.request.socket),
+      hasAuthorizer: broker.hasAuthorizer,
+      hasRegistry: broker.hasRegistry,
+      hasDownloads: broker.hasDownloads,
+    }),
   }),
 ];

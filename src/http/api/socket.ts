@@ -2,7 +2,6 @@
 import { createRequire } from 'node:module';
 import type { WebSocket } from 'ws';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import { failureOf } from '../../broker/operations/failures.ts';
 import { errorBody } from '../errors.ts';
 import { clientGone, type Exchange } from '../exchange.ts';
 import type { ApiRequest, SocketEndpoint } from './endpoint.ts';
@@ -26,7 +25,7 @@ const server = new WebSocketServer({
 });
 
 export async function serveSocket(endpoint: SocketEndpoint, request: ApiRequest<Record<string, unknown>>, head: Buffer): Promise<void> {
-  const { exchange, signal, served } = request;
+  const { exchange, signal, broker } = request;
   signal.throwIfAborted();
   const raw = accept(exchange, head);
   if (raw === undefined) return;
@@ -48,7 +47,7 @@ export async function serveSocket(endpoint: SocketEndpoint, request: ApiRequest<
     signal.throwIfAborted();
     raw.close(NORMAL);
   } catch (thrown) {
-    const error = failureOf(served.broker, signal.aborted ? signal.reason : thrown);
+    const error = broker.failureOf(signal.aborted ? signal.reason : thrown);
     raw.send(JSON.stringify({ type: 'error', ...errorBody(error) }), () => {});
     raw.close(FAILED, error.code);
   } finally {

@@ -69,8 +69,8 @@ export const clusterEndpoints = [
     tag: TAG,
     summary: 'List the one cluster',
     answer: collection('KafkaClusterList', cluster),
-    handle: async ({ client, served, exchange }) => {
-      const view = new View(served.broker.metadata.image.clusterId ?? '', client.admin, exchange);
+    handle: async ({ client, broker: { clusterId }, exchange }) => {
+      const view = new View(clusterId, client.admin, exchange);
       return view.list('KafkaClusterList', [await clusterData(view)]);
     },
   }),

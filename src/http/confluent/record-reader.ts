@@ -4,7 +4,7 @@ import { type RecordPart, subjectOf } from '../../schema/framing.ts';
 import { schemaTypes } from '../../schema/types.ts';
 import { listOf, whole } from '../api/admin/shapes.ts';
 import { type Encode, encoders, schemaEncoder } from '../api/records/encoding.ts';
-import { callOf, type Gateway } from '../api/records/gateway.ts';
+import type { Gateway } from '../api/records/gateway.ts';
 import type { Outgoing } from '../api/records/sender.ts';
 import { readTime } from '../api/records/times.ts';
 import { badRequest, found } from './resource.ts';
@@ -118,9 +118,9 @@ export class RecordReader {
   }
 
   async #findSchema(subject: string, { type, schema_id: id = null, schema_version, schema = null }: Part) {
-    const { client, served, signal } = this.#gateway;
+    const { client, asCaller, signal } = this.#gateway;
     if (id !== null) {
-      const { parsed, versions } = found(await served.schemas.find({ id }, subject, callOf(this.#gateway)), `schema with the id ${id}`);
+      const { parsed, versions } = found(await asCaller.findSchema({ id }, subject, signal), `schema with the id ${id}`);
       return { id, type: parsed.type, version: versions.find((each) => each.subject === subject)?.version };
     }
     if (schema === null) return client.admin.schemas.get(subject, { version: schema_version ?? undefined, signal });

@@ -97,7 +97,7 @@ export function clusterEndpoint<
     path: `/v3/clusters/{cluster_id}${declared.path}`,
     input: { cluster_id: v.string(), ...declared.input } as unknown as Input,
     handle: async (request) => {
-      const { clusterId = '' } = request.served.broker.metadata.image;
+      const { clusterId } = request.broker;
       const asked = (request.input as { readonly cluster_id?: string }).cluster_id;
       if (asked !== clusterId && !declared.takesAnyCluster) throw notFound(`cluster ${asked}. This one is ${clusterId}`);
       try {

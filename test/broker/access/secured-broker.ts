@@ -1,10 +1,11 @@
 /** A real broker in this process, with settings that a login test chooses. */
 import { loadConfig } from '../../../src/broker/config/config.ts';
-import { composeBroker } from '../../../src/server/compose.ts';
+import { HttpGuard } from '../../../src/http/guard.ts';
 import { Probes } from '../../../src/http/probes.ts';
 import { nodeCryptography } from '../../../src/platform/cryptography.ts';
 import { openLogger } from '../../../src/platform/logger.ts';
 import { credentialOf, formatCredential, saltPassword, scramMechanisms } from '../../../src/security/credential.ts';
+import { composeBroker } from '../../../src/server/compose.ts';
 import { TemporaryDirectory } from '../../processes.ts';
 
 export const CLUSTER_SECRET = 'flotilla.cluster.secret=0123456789abcdef';
@@ -24,12 +25,13 @@ export async function startInProcess(settings: readonly string[]) {
   const directory = new TemporaryDirectory();
   const config = loadConfig({ set: ['node.id=1', `log.dirs=${directory.join('data')}`, 'offsets.topic.num.partitions=1', ...settings] });
   const logged: string[] = [];
-  const probes = await Probes.open(config);
+  const guard = new HttpGuard(config.security);
+  const probes = await Probes.open(config, guard);
   const log = openLogger({ format: 'json', write: (line) => void logged.push(line) });
   const fatal = (error: Error) => {
     throw error;
   };
-  const broker = await composeBroker(config, log, fatal, probes);
+  const broker = await composeBroker(config, log, fatal, guard, probes);
   await broker.ready(new AbortController().signal);
   return {
     broker,

@@ -34,7 +34,7 @@ export class Member implements AsyncDisposable {
 
   private constructor(gateway: Gateway, input: MemberInput, decoder: Decoder) {
     const { group, topic: topics, from, isolation, skipUnreadable } = input;
-    this.id = `${gateway.served.broker.config.nodeId}.${randomUUID()}`;
+    this.id = `${gateway.broker.id}.${randomUUID()}`;
     this.#gateway = gateway;
     this.#input = input;
     this.#decoder = decoder;

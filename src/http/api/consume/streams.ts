@@ -1,17 +1,18 @@
 /** A member that sends its records as server-sent events and receives acknowledgements as separate requests. */
 import { FlotillaError } from '../../../base/errors.ts';
+import type { LocalBroker } from '../local-broker.ts';
 import { eventText } from '../records/events.ts';
 import type { Gateway } from '../records/gateway.ts';
 import { Member } from './member.ts';
 import type { MemberInput, Place } from './shapes.ts';
 
 /** Keyed by broker, because one process may run several. Each entry has an open connection, so the connection limit bounds the size. */
-const streams = new WeakMap<Gateway['served'], Map<string, Member>>();
+const streams = new WeakMap<LocalBroker, Map<string, Member>>();
 
 export async function* memberEvents(gateway: Gateway, input: MemberInput): AsyncGenerator<string> {
   await using member = await Member.join(gateway, input);
-  const open = streams.get(gateway.served) ?? new Map<string, Member>();
-  streams.set(gateway.served, open.set(member.id, member));
+  const open = streams.get(gateway.broker) ?? new Map<string, Member>();
+  streams.set(gateway.broker, open.set(member.id, member));
   try {
     for await (const { type, ...data } of member.messages())
       yield 'records' in data ? data.records.map((record) => eventText(record)).join('') : eventText(data, { name: type });
@@ -21,10 +22,10 @@ export async function* memberEvents(gateway: Gateway, input: MemberInput): Async
 }
 
 /** Resolves after the commit, with the number of newly acknowledged records. Throws RESOURCE_NOT_FOUND or a commit error. */
-export async function acknowledge({ served, caller, signal }: Gateway, stream: string, places: readonly Place[]): Promise<number> {
-  const member = streams.get(served)?.get(stream);
+export async function acknowledge({ broker, caller, signal }: Gateway, stream: string, places: readonly Place[]): Promise<number> {
+  const member = streams.get(broker)?.get(stream);
   if (member?.principal !== caller.principal) {
-    const own = served.broker.config.nodeId;
+    const own = broker.id;
     const named = Number(/^\d{1,9}(?=\.)/.exec(stream)?.[0] ?? own);
     const message =
       named === own

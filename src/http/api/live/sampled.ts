@@ -3,10 +3,9 @@
  * Samplers are dropped with the client, a minute after the caller's last request or socket.
  */
 import { FlotillaError } from '../../../base/errors.ts';
-import { failureOf } from '../../../broker/operations/failures.ts';
-import type { ServedOperations } from '../../../broker/operations/served.ts';
 import type { Client } from '../../../client/client.ts';
 import { type ErrorBody, errorBody } from '../../errors.ts';
+import type { LocalBroker } from '../local-broker.ts';
 import type { FeedRequest } from './feed.ts';
 import { eventLoopBusyMs, type Pace, type Sample, Sampler } from './sampler.ts';
 
@@ -23,9 +22,9 @@ export interface Source<T> {
   start(client: Client): (signal: AbortSignal) => Promise<T>;
 }
 
-type Viewer = Pick<FeedRequest<unknown>, 'client' | 'served' | 'signal' | 'fresh'>;
+type Viewer = Pick<FeedRequest<unknown>, 'client' | 'broker' | 'signal' | 'fresh'>;
 
-const paces = new WeakMap<ServedOperations, Pace>();
+const paces = new WeakMap<LocalBroker, Pace>();
 const samplers = new WeakMap<Client, Map<string, Sampler<unknown>>>();
 
 /** `view` selects the part of each sample that this feed sends. Throws THROTTLING_QUOTA_EXCEEDED. */
@@ -49,7 +48,7 @@ export async function oneSample<T>(viewer: Omit<Viewer, 'fresh'>, source: Source
   throw viewer.signal.reason;
 }
 
-function samplerOf<T>({ client, served }: Pick<Viewer, 'client' | 'served'>, { key, start }: Source<T>): Sampler<T> {
+function samplerOf<T>({ client, broker }: Pick<Viewer, 'client' | 'broker'>, { key, start }: Source<T>): Sampler<T> {
   const own = samplers.get(client) ?? new Map<string, Sampler<unknown>>();
   samplers.set(client, own);
   if (!own.has(key) && own.size >= MAX_SAMPLERS) {
@@ -58,20 +57,19 @@ function samplerOf<T>({ client, served }: Pick<Viewer, 'client' | 'served'>, { k
       throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `You are already watching ${MAX_SAMPLERS} different views. Close some.`);
     own.delete(unwatched[0]);
   }
-  const sampler = own.get(key) ?? new Sampler(paceOf(served), start(client));
+  const sampler = own.get(key) ?? new Sampler(paceOf(broker), start(client));
   own.delete(key);
   own.set(key, sampler);
   return sampler as Sampler<T>;
 }
 
-function paceOf(served: ServedOperations): Pace {
-  const { broker } = served;
-  const pace = paces.get(served) ?? {
+function paceOf(broker: LocalBroker): Pace {
+  const pace = paces.get(broker) ?? {
     environment: broker.environment,
-    failureOf: (thrown: unknown) => failureOf(broker, thrown),
+    failureOf: broker.failureOf,
     busyMs: eventLoopBusyMs,
     watched: 0,
   };
-  paces.set(served, pace);
+  paces.set(broker, pace);
   return pace;
 }

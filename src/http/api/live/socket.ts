@@ -2,7 +2,6 @@
 import * as v from 'valibot';
 import { FlotillaError } from '../../../base/errors.ts';
 import { quoted } from '../../../base/shown.ts';
-import { failureOf } from '../../../broker/operations/failures.ts';
 import { errorBody } from '../../errors.ts';
 import { type ApiRequest, type ApiSocket, socketEndpoint } from '../endpoint.ts';
 import { checked, parseJson } from '../input.ts';
@@ -82,7 +81,7 @@ async function serve(request: Request): Promise<void> {
 
 /** Never rejects. */
 async function forward({ id, feed: name, input, fresh }: v.InferOutput<typeof subscribe>, request: Request): Promise<void> {
-  const { socket, signal, served } = request;
+  const { socket, signal, broker } = request;
   const send = (message: LiveMessage) => (signal.aborted ? Promise.reject(signal.reason) : socket.send(message));
   try {
     const feed = feeds.find((each) => each.name === name);
@@ -94,7 +93,7 @@ async function forward({ id, feed: name, input, fresh }: v.InferOutput<typeof su
   } catch (error) {
     if (signal.aborted) return;
     // If the socket is gone, the error cannot be reported.
-    await send({ type: 'failed', id, ...errorBody(failureOf(served.broker, error)) }).catch(() => undefined);
+    await send({ type: 'failed', id, ...errorBody(broker.failureOf(error)) }).catch(() => undefined);
   }
 }
 

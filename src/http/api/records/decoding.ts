@@ -7,7 +7,7 @@ import { loadFormat } from '../../../schema/formats.ts';
 import { type RecordPart, type SchemaName, subjectOf, unframe } from '../../../schema/framing.ts';
 import type { ParsedSchema, SchemaType } from '../../../schema/types.ts';
 import { MAX_JSON_BYTES, parseExact } from './exact-json.ts';
-import { callOf, type Gateway, Turn } from './gateway.ts';
+import { type Gateway, Turn } from './gateway.ts';
 import type { GivenSchema, Search, ShownFormat, ShownRecord } from './shapes.ts';
 
 export type Decoding = Pick<Search, 'keyFormat' | 'valueFormat' | 'keySchema' | 'valueSchema' | 'withBytes'>;
@@ -105,7 +105,7 @@ export class Decoder {
 
   async #find(name: SchemaName, subject: string): Promise<Decode | string> {
     try {
-      const found = await this.#gateway.served.schemas.find(name, subject, callOf(this.#gateway));
+      const found = await this.#gateway.asCaller.findSchema(name, subject, this.#gateway.signal);
       return found === undefined ? `The registry has no schema ${idOf(name)} that you may read.` : schemaDecoder(found.parsed, found.id);
     } catch (error) {
       if (!(error instanceof FlotillaError) || error.retriable || this.#gateway.signal.aborted) throw error;

@@ -24,7 +24,7 @@ const formats = {
 
 /** Throws 403 if downloads are off, or a search error. */
 export async function download(gateway: Gateway, topic: string, request: Download): Promise<Content> {
-  if (!gateway.served.broker.config.http.hasDownloads)
+  if (!gateway.broker.hasDownloads)
     throw new HttpError(403, 'INVALID_REQUEST', 'Downloads are turned off on this broker (flotilla.http.downloads).');
   const { format = 'jsonl' } = request;
   const { type, head, line } = formats[format];

@@ -5,7 +5,7 @@ import { loadFormat } from '../../../schema/formats.ts';
 import { frame, type RecordPart, subjectOf } from '../../../schema/framing.ts';
 import type { ParsedSchema } from '../../../schema/types.ts';
 import { withNumbers } from './exact-json.ts';
-import { callOf, type Gateway } from './gateway.ts';
+import type { Gateway } from './gateway.ts';
 import type { SchemaToSend, SendFormat } from './shapes.ts';
 
 /** Accepts any JSON from `parseExact` except null. Throws INVALID_RECORD with the reason. */
@@ -47,7 +47,7 @@ export async function schemaEncoder(gateway: Gateway, topic: string, part: Recor
     return bareEncoder((await loadFormat(type)).parse({ schema, references: [] }), message);
   }
   const id = choice.id ?? (await idOf(gateway, subject, choice));
-  const found = await gateway.served.schemas.find({ id }, subject, callOf(gateway));
+  const found = await gateway.asCaller.findSchema({ id }, subject, gateway.signal);
   if (found === undefined) throw new FlotillaError('SCHEMA_NOT_FOUND', `The registry has no schema with the id ${id} that you may read.`);
   const encode = bodyEncoder(found.parsed, message);
   return (value) => frame(id, encode(value));

@@ -1,5 +1,4 @@
 /** Server-sent events. */
-import { failureOf } from '../../../broker/operations/failures.ts';
 import { errorBody } from '../../errors.ts';
 import { Content } from '../endpoint.ts';
 import type { Gateway } from './gateway.ts';
@@ -25,8 +24,8 @@ export async function eventStream(gateway: Gateway, open: (gateway: Gateway) => 
     try {
       for (let next = first; !next.done; next = yield* keptAlive(texts.next())) yield next.value;
     } catch (error) {
-      const { signal, served } = gateway;
-      yield eventText(errorBody(failureOf(served.broker, signal.aborted ? signal.reason : error)), { name: 'failure' });
+      const { signal, broker } = gateway;
+      yield eventText(errorBody(broker.failureOf(signal.aborted ? signal.reason : error)), { name: 'failure' });
     } finally {
       ending.abort();
       await texts.return(undefined);

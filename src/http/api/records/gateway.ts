@@ -1,12 +1,7 @@
 /** The parts of a request that are needed to read and write records. */
-import type { Call } from '../../../broker/operations/call.ts';
 import type { ApiRequest } from '../endpoint.ts';
 
-export type Gateway = Pick<ApiRequest<unknown>, 'client' | 'caller' | 'served' | 'signal'>;
-
-export function callOf({ caller, signal }: Gateway): Call {
-  return { caller, signal, timeoutMs: 0, forwarded: false };
-}
+export type Gateway = Pick<ApiRequest<unknown>, 'client' | 'caller' | 'asCaller' | 'broker' | 'signal'>;
 
 /** Yields to the event loop, which Raft also uses. */
 export function nextTurn(): Promise<undefined> {

@@ -1,15 +1,15 @@
 /** Selects records by key, by text, and by a filter that runs in a separate thread. */
-import type { ServedOperations } from '../../../broker/operations/served.ts';
 import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
 import { abortable } from '../../../client/wait.ts';
 import { FilterThread } from '../../../platform/filter-thread.ts';
+import type { LocalBroker } from '../local-broker.ts';
 import { Decoder, type Decoding, sizeOf, textOf } from './decoding.ts';
 import type { Gateway } from './gateway.ts';
 import type { Scanned, Search, ShownRecord } from './shapes.ts';
 
 export type Selection = Decoding & Pick<Search, 'key' | 'text' | 'filter'>;
 
-const threads = new WeakMap<ServedOperations, FilterThread>();
+const threads = new WeakMap<LocalBroker, FilterThread>();
 
 export class Matcher {
   readonly decoder: Decoder;
@@ -78,19 +78,19 @@ export class Matcher {
       timestamp,
     }));
     const job = { expression: this.#filter, records: JSON.stringify(records) };
-    const { matches, errors, firstError } = await abortable(threadOf(this.#gateway.served).run(job, signal), signal);
+    const { matches, errors, firstError } = await abortable(threadOf(this.#gateway.broker).run(job, signal), signal);
     this.scanned.filterErrors += errors;
     if (firstError !== undefined) this.scanned.filterError ??= firstError;
     return matches;
   }
 }
 
-function threadOf(served: ServedOperations): FilterThread {
-  served.stopping.throwIfAborted();
-  const known = threads.get(served);
+function threadOf(broker: LocalBroker): FilterThread {
+  broker.stopping.throwIfAborted();
+  const known = threads.get(broker);
   if (known !== undefined) return known;
   const thread = new FilterThread();
-  threads.set(served, thread);
-  served.stopping.addEventListener('abort', () => thread.close());
+  threads.set(broker, thread);
+  broker.stopping.addEventListener('abort', () => thread.close());
   return thread;
 }

@@ -44,7 +44,7 @@ export async function previewRedrive(gateway: Gateway, topic: string, asked: Red
   const count = [...tally.counts.values()].reduce((sum, each) => sum + each, 0);
   const plan = writePlan({ topicId, count, spans: [...tally.spans.values()], done: [], request });
   const shown = await matcher.decoder.show(tally.sample.map(({ record }) => record));
-  const login = gateway.served.broker.config.security.hasAuthorizer ? ' --user USER' : '';
+  const login = gateway.broker.hasAuthorizer ? ' --user USER' : '';
   return {
     count,
     destinations: await Promise.all(
@@ -83,10 +83,10 @@ class Tally {
   }
 }
 
-async function problemOf({ client, signal, served, caller }: Gateway, topic: string): Promise<{ readonly problem?: string }> {
+async function problemOf({ client, signal, asCaller }: Gateway, topic: string): Promise<{ readonly problem?: string }> {
   try {
     await client.admin.describeTopic(topic, { signal });
-    return served.broker.rights.allows(caller, 'produce', topic) ? {} : { problem: `You may not write to the topic ${topic}.` };
+    return asCaller.mayProduce(topic) ? {} : { problem: `You may not write to the topic ${topic}.` };
   } catch (error) {
     if (!(error instanceof FlotillaError) || signal.aborted) throw error;
     return { problem: error.message };

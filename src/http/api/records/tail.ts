@@ -18,7 +18,7 @@ const SECOND_MS = 1_000;
  */
 export async function* tail(gateway: Gateway, request: TailRequest): AsyncGenerator<TailUpdate> {
   const { topic, isolation, skipUnreadable, maxPerSecond = Number.POSITIVE_INFINITY } = request;
-  const { environment } = gateway.served.broker;
+  const { environment } = gateway.broker;
   const matcher = await Matcher.open(gateway, request);
   const extent = await extentOf(gateway, topic, request, 'end');
   if (request.cursor !== undefined && extent.isBackward)

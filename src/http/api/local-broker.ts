@@ -1,0 +1,61 @@
+/**
+ * What a REST handler may use of the broker that it runs in, besides the caller's SDK client. No handler gets the broker itself, so none
+ * can skip a permission check.
+ */
+import type { Environment } from '../../base/environment.ts';
+import type { FlotillaError } from '../../base/errors.ts';
+import type { Caller } from '../../broker/access/caller.ts';
+import { failureOf } from '../../broker/operations/failures.ts';
+import type { ServedOperations } from '../../broker/operations/served.ts';
+import type { FoundSchema } from '../../registry/types.ts';
+import type { SchemaName } from '../../schema/framing.ts';
+
+/**
+ * Nothing here is checked, so add only what every authenticated caller may know. Each broker has one such object, so it can be the key of
+ * state that belongs to a broker.
+ */
+export interface LocalBroker {
+  readonly id: number;
+  readonly clusterId: string;
+  readonly hasAuthorizer: boolean;
+  readonly hasRegistry: boolean;
+  readonly hasDownloads: boolean;
+  readonly environment: Environment;
+  /** Aborts when the broker begins to stop. */
+  readonly stopping: AbortSignal;
+  /** Converts any thrown value into an error for the caller. Logs a defect, and ends the process on a broken invariant. */
+  failureOf(thrown: unknown): FlotillaError;
+}
+
+/** What the SDK has no call for. Each answer is for one caller, within that caller's permissions. */
+export interface CallerView {
+  /** This broker's address on the caller's listener. */
+  bootstrap(): string;
+  mayProduce(topic: string): boolean;
+  /** Undefined if the schema does not exist, or if the caller may not read it. Throws INVALID_SCHEMA or a registry error. */
+  findSchema(name: SchemaName, subject: string, signal: AbortSignal): Promise<FoundSchema | undefined>;
+}
+
+export function localBroker({ broker, stopping }: ServedOperations): LocalBroker {
+  const { nodeId, security, http } = broker.config;
+  return {
+    id: nodeId,
+    get clusterId() {
+      return broker.metadata.image.clusterId ?? '';
+    },
+    hasAuthorizer: security.hasAuthorizer,
+    hasRegistry: http.hasRegistry,
+    hasDownloads: http.hasDownloads,
+    environment: broker.environment,
+    stopping,
+    failureOf: (thrown) => failureOf(broker, thrown),
+  };
+}
+
+export function callerView({ broker, callerChannels, schemas }: ServedOperations, caller: Caller): CallerView {
+  return {
+    bootstrap: () => callerChannels.of(caller).bootstrap,
+    mayProduce: (topic) => broker.rights.allows(caller, 'produce', topic),
+    findSchema: (name, subject, signal) => schemas.find(name, subject, { caller, signal, timeoutMs: 0, forwarded: false }),
+  };
+}
