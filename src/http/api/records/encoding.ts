@@ -30,9 +30,8 @@ function fromText(text: string): Uint8Array {
 
 /** Node's decoder accepts any text and skips what it cannot read, so the text is checked here. */
 function fromBase64(text: string): Uint8Array {
-  const bytes = Buffer.from(text, 'base64');
   const letters = text.replaceAll(/\s/g, '').replace(/={1,2}$/, '');
-  if (/^[\w+/-]*$/.test(letters) && letters.length % 4 !== 1) return bytes;
+  if (/^[\w+/-]*$/.test(letters) && letters.length % 4 !== 1) return Buffer.from(letters, 'base64');
   throw new FlotillaError('INVALID_RECORD', `${quoted(text)} is not base64.`);
 }
 
