@@ -26,6 +26,7 @@ export class FirstWord {
    */
   credentials(secure?: (socket: Socket) => TLSSocket, opened?: (socket: Socket) => void): ChannelCredentials {
     const plain = credentials.createInsecure();
+    // gRPC has no public hook for the socket, so this replaces a private method. That is why package.json pins gRPC's exact version.
     const connector = plain._createSecureConnector.bind(plain);
     plain._createSecureConnector = (...given) => {
       const made = connector(...given);
