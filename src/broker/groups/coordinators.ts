@@ -1,13 +1,11 @@
 /** The consumer group coordinators on this broker. Also deletes their expired offsets periodically. */
 import type { Environment, Logger } from '../../base/environment.ts';
-import { messageOf } from '../../base/errors.ts';
 import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
 import { GroupCoordinator } from '../../coordinator/group/coordinator.ts';
 import { PatternMatches } from '../../coordinator/group/topic-pattern.ts';
 import type { MetadataView } from '../../metadata/image.ts';
 import type { GroupConfig } from '../config/groups.ts';
-import { CoordinatorHost } from '../coordinators/host.ts';
-import { Rounds } from '../time/rounds.ts';
+import { ExpiringHost } from '../coordinators/expiring-host.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 
 export interface GroupCoordinatorsOptions {
@@ -23,62 +21,34 @@ export interface GroupCoordinatorsOptions {
   readonly failed: (error: Error) => void;
 }
 
-export class GroupCoordinators extends CoordinatorHost<GroupCoordinator> {
-  readonly #options: GroupCoordinatorsOptions;
-  readonly #expiry: Rounds;
+export class GroupCoordinators extends ExpiringHost<GroupCoordinator> {
+  readonly #clock: TrustedClock;
 
-  constructor(options: GroupCoordinatorsOptions) {
-    const { metadata, environment, log, checksum, clock, config, failed, hidesTopics = false } = options;
+  constructor({ metadata, environment, log, checksum, clock, config, failed, hidesTopics = false }: GroupCoordinatorsOptions) {
     const shared = { metadata, environment, log, checksum, failed, hidesTopics, patterns: new PatternMatches() };
-    super({
-      topic: OFFSETS_TOPIC,
-      coordinated: 'group',
-      metadata,
-      open: (partition) =>
-        GroupCoordinator.open({
-          ...{ ...shared, partition, wallClockMs: () => clock.stampMs() },
-          ...{ maxMembers: () => config().maxMembers, classic: () => config().classic },
-        }),
-    });
-    this.#options = options;
-    this.#expiry = new Rounds(
-      environment,
-      () => config().retentionCheckIntervalMs,
-      () => this.#expire(),
+    const open = (partition: number) =>
+      GroupCoordinator.open({
+        ...shared,
+        partition,
+        wallClockMs: () => clock.stampMs(),
+        maxMembers: () => config().maxMembers,
+        classic: () => config().classic,
+      });
+    super(
+      { topic: OFFSETS_TOPIC, coordinated: 'group', metadata, open },
+      {
+        environment,
+        clock,
+        intervalMs: () => config().retentionCheckIntervalMs,
+        expire: (coordinator, nowMs) => coordinator.expire(nowMs, config().offsetRetentionMs),
+        failed: (reason) => log.info('offsets.expiry-failed', { reason }),
+      },
     );
-  }
-
-  override start(): void {
-    super.start();
-    this.#expiry.start();
-  }
-
-  /** Call this when the interval between expiry rounds may have changed. */
-  retime(): void {
-    this.#expiry.retime();
-  }
-
-  override async stop(): Promise<void> {
-    await super.stop();
-    await this.#expiry.stop();
+    this.#clock = clock;
   }
 
   /** See {@link TrustedClock.stampMs}. */
   stampMs(): number {
-    return this.#options.clock.stampMs();
-  }
-
-  async #expire(): Promise<void> {
-    const { clock, config, log } = this.#options;
-    const nowMs = clock.nowMs();
-    if (nowMs === undefined) return;
-    for (const coordinator of [...this.active()]) {
-      if (this.#expiry.signal.aborted) return;
-      try {
-        await coordinator.expire(nowMs, config().offsetRetentionMs);
-      } catch (error) {
-        log.info('offsets.expiry-failed', { reason: messageOf(error) });
-      }
-    }
+    return this.#clock.stampMs();
   }
 }

@@ -1,6 +1,6 @@
 /** The transaction coordinators on this broker, and the topic that holds their logs. */
 import type { Environment, Logger } from '../../base/environment.ts';
-import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { FlotillaError } from '../../base/errors.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { TransactionCoordinator } from '../../coordinator/transaction/coordinator.ts';
 import type { AbortCause } from '../../coordinator/transaction/decisions.ts';
@@ -8,9 +8,8 @@ import type { WriteMarker } from '../../coordinator/transaction/endings.ts';
 import type { MetadataView } from '../../metadata/image.ts';
 import { TRANSACTIONS_LEVEL } from '../../metadata/records.ts';
 import type { TransactionConfig } from '../config/transactions.ts';
-import { CoordinatorHost } from '../coordinators/host.ts';
+import { ExpiringHost } from '../coordinators/expiring-host.ts';
 import { CoordinatorTopic, type CoordinatorTopicRooms } from '../coordinators/topic.ts';
-import { Rounds } from '../time/rounds.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 
 /** The limit on the transactional ids of one coordinator. Each takes its length and about 35 bytes, in memory and in a checkpoint. */
@@ -39,75 +38,31 @@ export interface TransactionCounts {
   readonly ids: number;
 }
 
-export class TransactionCoordinators extends CoordinatorHost<TransactionCoordinator> {
-  readonly #options: TransactionCoordinatorsOptions;
+export class TransactionCoordinators extends ExpiringHost<TransactionCoordinator> {
   readonly #ended: Record<'commit' | AbortCause, number>;
-  readonly #expiry: Rounds;
 
-  constructor(options: TransactionCoordinatorsOptions) {
-    const { metadata, environment, log, clock, checksum, config, writeMarker, failed } = options;
+  constructor({ metadata, environment, log, clock, checksum, config, writeMarker, failed }: TransactionCoordinatorsOptions) {
     const counts = { commit: 0, producer: 0, timeout: 0, fenced: 0, operator: 0 };
     const ended = (how: keyof typeof counts) => void counts[how]++;
-    const wallClockMs = () => clock.stampMs();
-    super({
-      topic: TRANSACTIONS_TOPIC,
-      since: TRANSACTIONS_LEVEL,
-      coordinated: 'transactional id',
-      metadata,
-      open: (partition) =>
-        TransactionCoordinator.open({
-          partition,
-          environment,
-          log,
-          checksum,
-          wallClockMs,
-          maxBytes: MAX_IDS_BYTES,
-          writeMarker,
-          ended,
-          failed,
-        }),
-    });
-    this.#options = options;
-    this.#ended = counts;
-    this.#expiry = new Rounds(
-      environment,
-      () => config().expirationIntervalMs,
-      () => this.#expire(),
+    const shared = { environment, log, checksum, wallClockMs: () => clock.stampMs(), maxBytes: MAX_IDS_BYTES, writeMarker, ended, failed };
+    const open = (partition: number) => TransactionCoordinator.open({ ...shared, partition });
+    super(
+      { topic: TRANSACTIONS_TOPIC, since: TRANSACTIONS_LEVEL, coordinated: 'transactional id', metadata, open },
+      {
+        environment,
+        clock,
+        intervalMs: () => config().expirationIntervalMs,
+        expire: (coordinator, nowMs) => coordinator.expire(nowMs - config().idExpirationMs),
+        failed: (reason) => log.info('transactional-ids.not-expired', { reason }),
+      },
     );
-  }
-
-  override start(): void {
-    super.start();
-    this.#expiry.start();
-  }
-
-  /** Call this when the interval between expiry rounds may have changed. */
-  retime(): void {
-    this.#expiry.retime();
-  }
-
-  override async stop(): Promise<void> {
-    await super.stop();
-    await this.#expiry.stop();
+    this.#ended = counts;
   }
 
   counts(): TransactionCounts {
     const { commit: committed, ...aborted } = this.#ended;
     const each = [...this.active()].map(({ counts }) => counts);
     return { committed, aborted, open: each.reduce((sum, { open }) => sum + open, 0), ids: each.reduce((sum, { ids }) => sum + ids, 0) };
-  }
-
-  async #expire(): Promise<void> {
-    const { clock, config, log } = this.#options;
-    for (const coordinator of [...this.active()]) {
-      const nowMs = clock.nowMs();
-      if (nowMs === undefined || this.#expiry.signal.aborted) return;
-      try {
-        await coordinator.expire(nowMs - config().idExpirationMs);
-      } catch (error) {
-        log.info('transactional-ids.not-expired', { reason: messageOf(error) });
-      }
-    }
   }
 }
 

@@ -1,0 +1,53 @@
+/** A host whose coordinators periodically delete state that has expired. */
+import type { Environment } from '../../base/environment.ts';
+import { messageOf } from '../../base/errors.ts';
+import { Rounds } from '../time/rounds.ts';
+import type { TrustedClock } from '../time/trusted-clock.ts';
+import { type Coordinator, CoordinatorHost, type CoordinatorHostOptions } from './host.ts';
+
+export interface ExpiryOptions<C> {
+  readonly environment: Environment;
+  readonly clock: TrustedClock;
+  /** Read on each use. */
+  readonly intervalMs: () => number;
+  /** Called for each active coordinator, and only while the clock is trusted. */
+  readonly expire: (coordinator: C, nowMs: number) => Promise<unknown>;
+  /** The next round tries again. */
+  readonly failed: (reason: string) => void;
+}
+
+export class ExpiringHost<C extends Coordinator> extends CoordinatorHost<C> {
+  readonly #expiry: Rounds;
+
+  constructor(options: CoordinatorHostOptions<C>, expiry: ExpiryOptions<C>) {
+    super(options);
+    this.#expiry = new Rounds(expiry.environment, expiry.intervalMs, () => this.#expire(expiry));
+  }
+
+  override start(): void {
+    super.start();
+    this.#expiry.start();
+  }
+
+  /** Call this when the interval between expiry rounds may have changed. */
+  retime(): void {
+    this.#expiry.retime();
+  }
+
+  override async stop(): Promise<void> {
+    await super.stop();
+    await this.#expiry.stop();
+  }
+
+  async #expire({ clock, expire, failed }: ExpiryOptions<C>): Promise<void> {
+    for (const coordinator of [...this.active()]) {
+      const nowMs = clock.nowMs();
+      if (nowMs === undefined || this.#expiry.signal.aborted) return;
+      try {
+        await expire(coordinator, nowMs);
+      } catch (error) {
+        failed(messageOf(error));
+      }
+    }
+  }
+}
