@@ -1,4 +1,5 @@
 /** Closing a log while another operation is using its files or waiting for them. */
+import { setImmediate as turn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { must } from '../../src/base/assert.ts';
 import { EntryKind } from '../../src/raft/core/entry.ts';
@@ -6,7 +7,6 @@ import { INDEX_ROW_BYTES } from '../../src/storage/segment-index.ts';
 import { A, bytesOf, chainOf, entriesFrom, Fixture, flushed, groupKey, last, nextEntry, REPLICA, settings, write } from './fixture.ts';
 
 const openFiles = ({ disk }: Fixture) => Array.from(disk.openFiles, ({ path }) => path).filter((path) => !path.includes('/wal/'));
-const turn = () => new Promise((resolve) => setImmediate(resolve));
 /** A no-op alone does not create a segment file. */
 const noop = nextEntry(undefined, { kind: EntryKind.noop });
 const committed = write([noop], { hardState: { term: 1, vote: 0, commit: 1 } });

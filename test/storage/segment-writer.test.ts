@@ -1,4 +1,5 @@
 /** When a broker's logs are written, synced and cleared: lazily, a few at a time, and without missing any. */
+import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { SegmentWriter, type WritableLog } from '../../src/storage/segment-writer.ts';
 import { TestEnvironment } from './fixture.ts';
@@ -42,7 +43,6 @@ function world() {
     to.pendingBytes += bytes;
     writer.added(to, bytes);
   };
-  const turn = () => new Promise<void>((resolve) => void setImmediate(resolve));
   return { environment, failures, done, writer, log, add, turn };
 }
 

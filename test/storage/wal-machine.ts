@@ -1,4 +1,5 @@
 /** A machine with a simulated disk, on which tests start write-ahead logs one after another. */
+import { setImmediate as turn } from 'node:timers/promises';
 import { silentLogger } from '../../src/base/environment.ts';
 import type { GroupKey, ReplicaId } from '../../src/base/ids.ts';
 import type { Entry } from '../../src/raft/core/entry.ts';
@@ -54,7 +55,6 @@ export const write = (group: GroupKey, entries: readonly Entry[], more: object =
   return [{ group, hardState: undefined, truncateTo: undefined, entries, ...more }];
 };
 export const state = (term: number, vote: number, commit: number) => ({ hardState: { term, vote: vote as ReplicaId, commit } });
-export const turn = () => new Promise<void>((resolve) => void setImmediate(resolve));
 export async function idle(): Promise<void> {
   for (let turns = 0; turns < 20; turns++) await turn();
 }

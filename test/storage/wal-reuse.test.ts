@@ -1,11 +1,12 @@
 /** Tests that the write-ahead log reuses a file only when no crash can make it need the old contents. */
+import { setImmediate as turn } from 'node:timers/promises';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type Entry, EntryKind } from '../../src/raft/core/entry.ts';
 import type { Wal } from '../../src/storage/wal.ts';
 import { readHeader } from '../../src/storage/wal-frame.ts';
 import { SimDisk } from '../../src/testing/world/disk.ts';
 import { A, chainOf, checksums, groupKey, last, nextEntry, TestEnvironment } from './fixture.ts';
-import { B, C, idle, SMALL, state, turn, WalMachine, write } from './wal-machine.ts';
+import { B, C, idle, SMALL, state, WalMachine, write } from './wal-machine.ts';
 
 let machine: WalMachine;
 

@@ -1,4 +1,5 @@
 /** The write-ahead log's guarantees to its writers, and what the next process recovers. */
+import { setImmediate as turn } from 'node:timers/promises';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
 import type { Entry } from '../../src/raft/core/entry.ts';
@@ -8,7 +9,7 @@ import { type FrameHeader, readHeader } from '../../src/storage/wal-frame.ts';
 import { recoverWal } from '../../src/storage/wal-recovery.ts';
 import { SECOND_FILE_MS } from '../../src/storage/wal-writer.ts';
 import { A, chainOf, checksums, groupKey, last, nextEntry, TestEnvironment } from './fixture.ts';
-import { B, C, idle, SMALL, state, turn, WalMachine, write } from './wal-machine.ts';
+import { B, C, idle, SMALL, state, WalMachine, write } from './wal-machine.ts';
 
 let machine: WalMachine;
 

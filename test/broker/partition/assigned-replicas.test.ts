@@ -1,3 +1,4 @@
+import { setImmediate as turn } from 'node:timers/promises';
 import { create } from '@bufbuild/protobuf';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -10,7 +11,7 @@ import type { MetadataRecord } from '../../../src/metadata/records.ts';
 import { topicId } from '../fake-replica.ts';
 import { call, contextOf } from '../handlers.ts';
 import { ManualEnvironment } from '../manual-environment.ts';
-import { brokerId, created, elsewhere, group, movedTo, moveTo, on, registered, secondProcess, turn } from './second-process.ts';
+import { brokerId, created, elsewhere, group, movedTo, moveTo, on, registered, secondProcess } from './second-process.ts';
 
 it('opens the replicas in the directory at once', async () => {
   const { opened, replay } = secondProcess([group]);

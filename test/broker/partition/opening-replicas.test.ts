@@ -1,23 +1,12 @@
 /** Tests what happens while assigned replicas are still being opened. */
+import { setImmediate as turn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { ReplicaId } from '../../../src/base/ids.ts';
 import { MAX_CONCURRENT_CHANGES, MAX_OPENING_MS } from '../../../src/broker/partition/assigned-replicas.ts';
 import type { MetadataRecord } from '../../../src/metadata/records.ts';
 import { defaults } from '../batches.ts';
 import { topicId } from '../fake-replica.ts';
-import {
-  brokerId,
-  created,
-  directoryId,
-  elsewhere,
-  group,
-  movedTo,
-  moveTo,
-  on,
-  registered,
-  secondProcess,
-  turn,
-} from './second-process.ts';
+import { brokerId, created, directoryId, elsewhere, group, movedTo, moveTo, on, registered, secondProcess } from './second-process.ts';
 
 const many: MetadataRecord = { ...created, partitions: Array.from({ length: 3 * MAX_CONCURRENT_CHANGES }, () => [0]) };
 

@@ -1,4 +1,5 @@
 /** The assigned replicas of a restarted broker, on a mock Raft host, and the metadata records that tests replay to them. */
+import { setImmediate as turn } from 'node:timers/promises';
 import { silentLogger } from '../../../src/base/environment.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { type BrokerId, type DirectoryId, encodeGroupKey, type GroupKey, type ReplicaId } from '../../../src/base/ids.ts';
@@ -37,18 +38,13 @@ export const registered = (incarnation: number): MetadataRecord => ({
   peerAddress: 'here:1',
 });
 
-/** The second process on a directory. Records what it opens and removes as it replays the metadata. */
-export function secondProcess(
-  held: readonly GroupKey[],
-  { damaged = false, notWhole = false, rotted = false, refusals = 0, opens = Promise.resolve(), leads = true, holds = 1 as ReplicaId } = {},
-) {
-  const environment = new ManualEnvironment();
+/** A Raft host that records what it is asked to do, and fails as the options say. */
+function mockHost({ damaged = false, notWhole = false, rotted = false, refusals = 0, opens = Promise.resolve(), leads = true }) {
   let left = refusals;
   const opened: GroupKey[] = [];
   const replicas: ReplicaId[] = [];
   const closed: GroupKey[] = [];
   const removed: GroupKey[] = [];
-  const warned: unknown[] = [];
   /** What happened to replicas whose group was abandoned. */
   const handed: unknown[] = [];
   const fakes: FakeReplica[] = [];
@@ -88,6 +84,17 @@ export function secondProcess(
     // Damaged data cannot be repaired here.
     untilWhole: async () => false,
   } as unknown as RaftHost;
+  return { host, opened, replicas, closed, removed, handed, fakes };
+}
+
+/** The second process on a directory. Records what it opens and removes as it replays the metadata. */
+export function secondProcess(
+  held: readonly GroupKey[],
+  { holds = 1 as ReplicaId, ...faults }: Parameters<typeof mockHost>[0] & { readonly holds?: ReplicaId } = {},
+) {
+  const { host, ...recorded } = mockHost(faults);
+  const environment = new ManualEnvironment();
+  const warned: unknown[] = [];
   const metadata = new MetadataStore();
   const partitions = new Partitions(brokerId, metadata);
   const assignedReplicas = new AssignedReplicas({
@@ -114,22 +121,7 @@ export function secondProcess(
   };
   const failed = () => [...assignedReplicas.failed()].map((one) => one.replicaId);
   const isOpen = () => partitions.get(topicId, 0) !== undefined;
-  return {
-    opened,
-    closed,
-    removed,
-    warned,
-    environment,
-    replay,
-    partitions,
-    assignedReplicas,
-    metadata,
-    replicas,
-    failed,
-    isOpen,
-    fakes,
-    handed,
-  };
+  return { ...recorded, warned, environment, replay, partitions, assignedReplicas, metadata, failed, isOpen };
 }
 
 export const on = (replicaId: number, broker = brokerId, directory = directoryId) => ({
@@ -145,5 +137,3 @@ export const movedTo = (index: number, ...replicas: ReturnType<typeof on>[]): Me
   { type: 'replicasCommitted', topicId, partition: 0, term: 1, index, replicas },
   { type: 'clearTarget', topicId, partition: 0 },
 ];
-
-export const turn = () => new Promise((resolve) => setImmediate(resolve));
