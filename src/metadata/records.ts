@@ -56,7 +56,6 @@
  * Changing a body requires a new version, which may be written only once the cluster has the feature level that introduces it.
  */
 
-import { must } from '../base/assert.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import {
   type BodyCodecs,
@@ -576,9 +575,4 @@ export function readReplicas(r: ByteReader): ReplicaAssignment[] {
 /** Decodes the records of a committed entry of the metadata log. */
 export function readMetadataEntry(payload: Uint8Array): MetadataRecord[] {
   return decodeRecords(metadataCodec, payload);
-}
-
-/** Returns the record type's number on disk, for display in log dumps. */
-export function recordNumber(type: MetadataRecord['type']): number {
-  return must(bodies[type], 'record type', type).number;
 }

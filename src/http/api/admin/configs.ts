@@ -29,7 +29,6 @@ export const configChange = v.strictObject({
 
 export type DescribedConfig = v.InferOutput<typeof describedConfig>;
 export type ConfigDescription = v.InferOutput<typeof configDescription>;
-export type ConfigChange = v.InferInput<typeof configChange>;
 
 /** Brokers accept the removal of any key, so removing a misspelt key would appear to succeed. */
 function checkKnown(keys: readonly string[], configs: readonly DescribedConfig[]): void {

@@ -83,7 +83,6 @@ export const resetAnswer = v.object({
 });
 
 export type GroupSummary = v.InferOutput<typeof groupSummary>;
-export type GroupList = v.InferOutput<typeof groupList>;
 export type GroupDescription = v.InferOutput<typeof groupDescription>;
 export type ResetRequest = v.InferInput<typeof resetRequest>;
 export type ResetAnswer = v.InferOutput<typeof resetAnswer>;

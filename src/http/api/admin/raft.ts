@@ -82,7 +82,6 @@ export const scrubReport = v.object({
 
 export type RaftGroup = v.InferOutput<typeof raftGroup>;
 export type RaftGroupList = v.InferOutput<typeof raftGroupList>;
-export type ScrubReport = v.InferOutput<typeof scrubReport>;
 
 export function raftGroupJson(group: RaftGroupDescription) {
   return { ...group, silent: group.silent.map((broker) => ({ ...broker, error: s.failureJson(broker.error) })) };

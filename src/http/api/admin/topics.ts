@@ -80,7 +80,6 @@ export type TopicSummary = v.InferOutput<typeof topicSummary>;
 export type TopicList = v.InferOutput<typeof topicList>;
 export type TopicDescription = v.InferOutput<typeof topicDescription>;
 export type TopicOffsets = v.InferOutput<typeof topicOffsets>;
-export type DeletedRecords = v.InferOutput<typeof deletedRecords>;
 
 export function summaryOf({ name, topicId, partitions, configs }: TopicInfo): TopicSummary {
   const replicas = partitions.reduce((most, each) => Math.max(most, each.replicas.length), 0);

@@ -20,7 +20,6 @@ export const transaction = v.object({
 export const transactionList = v.object({ transactions: v.array(transaction), total: s.total });
 
 export type Transaction = v.InferOutput<typeof transaction>;
-export type TransactionList = v.InferOutput<typeof transactionList>;
 
 export const transactionEndpoints = [
   endpoint({
