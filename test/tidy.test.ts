@@ -275,6 +275,15 @@ describe('the house is in order', () => {
     }
   });
 
+  test.each([
+    ['base/backoff.ts', /(?:Ms|_MS|\d0) \* 2 \*\* [(a-zA-Z]/],
+    ['base/pause.ts', /\bfunction pause\b/],
+    ['base/base64.ts', /Buffer\.from\(\w+, 'base64'\)|ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789\+/],
+  ])('no file repeats what %s does', (home, pattern) => {
+    const found = sources.filter((path) => pattern.test(readFileSync(path, 'utf8')));
+    expect(found.map((path) => relative(source, path).replaceAll('\\', '/'))).toEqual([home]);
+  });
+
   test('every folder has a README', () => {
     const rooms = readdirSync(source).filter((name) => name !== 'gen' && statSync(join(source, name)).isDirectory());
     const missing = [...rooms, 'raft/core'].filter((room) => !readdirSync(join(source, room)).includes('README.md'));

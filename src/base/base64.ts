@@ -1,4 +1,4 @@
-/** Base64 with padding (RFC 4648, section 4), for modules that cannot use Node's Buffer. */
+/** Base64 with padding (RFC 4648, section 4), without Node's Buffer. */
 const DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 
 export function toBase64(bytes: Uint8Array): string {
@@ -10,17 +10,44 @@ export function toBase64(bytes: Uint8Array): string {
   return text;
 }
 
-/** Returns undefined if the text is not base64. */
+/** The value of each ASCII character as a digit, or -1. */
+const VALUES = Int8Array.from({ length: 128 }, (_, code) => DIGITS.indexOf(String.fromCharCode(code)));
+
+/** Returns undefined if the text is not padded base64. Node's decoder would skip what it cannot read. */
 export function fromBase64(text: string): Uint8Array | undefined {
-  if (text.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(text)) return undefined;
-  const padding = text.endsWith('==') ? 2 : Number(text.endsWith('='));
-  const bytes = new Uint8Array((text.length / 4) * 3 - padding);
-  for (let at = 0, bits = 0, held = 0, written = 0; written < bytes.length; at++) {
-    bits = ((bits << 6) | DIGITS.indexOf(text.charAt(at))) & 0xffff;
-    held += 6;
-    if (held < 8) continue;
-    held -= 8;
-    bytes[written++] = bits >> held;
+  return text.length % 4 === 0 ? decode(text) : undefined;
+}
+
+/** Like {@link fromBase64}, but also accepts white space, missing padding and the digits of base64url. */
+export function fromLenientBase64(text: string): Uint8Array | undefined {
+  return decode(text) ?? decode(text.replace(/\s/g, '').replaceAll('-', '+').replaceAll('_', '/'));
+}
+
+function decode(text: string): Uint8Array | undefined {
+  const length = text.length - (text.endsWith('==') ? 2 : Number(text.endsWith('=')));
+  const left = length % 4;
+  if (left === 1) return undefined;
+  const bytes = new Uint8Array(Math.floor((length * 3) / 4));
+  let to = 0;
+  for (let at = 0; at < length - left; at += 4) {
+    const bits = bitsAt(text, at);
+    if (bits < 0) return undefined;
+    bytes[to++] = bits >> 16;
+    bytes[to++] = bits >> 8;
+    bytes[to++] = bits;
   }
-  return bytes;
+  if (left === 0) return bytes;
+  const bits = bitsAt(`${text.slice(length - left, length)}AA`, 0);
+  bytes[to] = bits >> 16;
+  if (left === 3) bytes[to + 1] = bits >> 8;
+  return bits < 0 ? undefined : bytes;
+}
+
+/** Returns the 24 bits of four digits, or a negative number if one of them is no digit. */
+function bitsAt(text: string, at: number): number {
+  return (digitAt(text, at) << 18) | (digitAt(text, at + 1) << 12) | (digitAt(text, at + 2) << 6) | digitAt(text, at + 3);
+}
+
+function digitAt(text: string, at: number): number {
+  return VALUES[text.charCodeAt(at)] ?? -1;
 }

@@ -1,32 +1,28 @@
-/** Waits and backoff between retries. */
-import type { Random, Scheduler } from './environment.ts';
+/** Waits for a time on an injected clock. */
+import { type Abortable, onAbort } from './abort.ts';
+import type { Scheduler } from './environment.ts';
 
-/** The part of AbortSignal that is needed here. Pure code has no AbortSignal type. */
-export interface Abortable {
-  readonly aborted: boolean;
-  addEventListener(type: 'abort', listener: () => void, options: { readonly once: boolean }): void;
-  removeEventListener(type: 'abort', listener: () => void): void;
-}
-
-/** Resolves after `ms`, or as soon as the signal aborts. The caller should check the signal afterwards. */
-export function pause(scheduler: Scheduler, ms: number, signal: Abortable): Promise<void> {
-  if (signal.aborted) return Promise.resolve();
-  return new Promise((resolve) => {
-    const done = (): void => {
+/**
+ * Resolves after `ms`, and leaves no timer or listener behind. If the signal aborts first, it rejects with the error from `errorOf`.
+ * Without `errorOf` it resolves then too, and the caller should check the signal.
+ */
+export function pause<Signal extends Abortable>(
+  scheduler: Pick<Scheduler, 'after'>,
+  ms: number,
+  signal: Signal | undefined,
+  errorOf?: (signal: Signal) => Error,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    if (signal === undefined) return void scheduler.after(ms, resolve);
+    const interrupt = () => (errorOf === undefined ? resolve() : reject(errorOf(signal)));
+    if (signal.aborted) return interrupt();
+    const release = onAbort(signal, () => {
       timer.cancel();
-      signal.removeEventListener('abort', done);
+      interrupt();
+    });
+    const timer = scheduler.after(ms, () => {
+      release();
       resolve();
-    };
-    const timer = scheduler.after(ms, done);
-    signal.addEventListener('abort', done, { once: true });
+    });
   });
-}
-
-export const MIN_BACKOFF_MS = 50;
-export const MAX_BACKOFF_MS = 1_000;
-
-/** Returns the wait before the next attempt: `firstMs`, doubled for each failure up to MAX_BACKOFF_MS. Half of it is random jitter. */
-export function backoffMs(failures: number, random: Random, firstMs = MIN_BACKOFF_MS): number {
-  const full = Math.min(MAX_BACKOFF_MS, firstMs * 2 ** Math.min(failures, 10));
-  return full / 2 + (random.uint32() / 2 ** 32) * (full / 2);
 }

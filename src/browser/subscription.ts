@@ -1,4 +1,6 @@
+import { exponentialMs, withJitter } from '../base/backoff.ts';
 import { FlotillaError } from '../base/errors.ts';
+import { pause } from '../base/pause.ts';
 import { Connection, type RebalanceEvent } from './connection.ts';
 import { aborted } from './errors.ts';
 import type { Link } from './link.ts';
@@ -30,6 +32,13 @@ export interface ReceivedRecord<Value = unknown> extends ReadRecord<Value> {
 
 const FIRST_WAIT_MS = 200;
 const MAX_WAIT_MS = 15_000;
+
+const pageTimers = {
+  after(ms: number, task: () => void) {
+    const timer = setTimeout(task, ms);
+    return { cancel: () => clearTimeout(timer) };
+  },
+};
 
 /**
  * Reads topics as a member of a group, with at-least-once delivery. It joins when its loop starts and leaves when the loop ends. If the
@@ -69,9 +78,9 @@ export class Subscription<Value = unknown> implements AsyncIterable<ReceivedReco
         if (error === null || this.#closing.signal.aborted) break;
         if (!error.retriable || error.code === 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
         if (this.#connection?.hasWorked) failures = 0;
-        const waitMs = Math.round((Math.min(MAX_WAIT_MS, FIRST_WAIT_MS * 2 ** failures) * (1 + Math.random())) / 2);
+        const waitMs = Math.round(withJitter(exponentialMs(failures, FIRST_WAIT_MS, MAX_WAIT_MS), Math.random()));
         onRetry(error, waitMs);
-        await pause(waitMs, this.#closing.signal);
+        await pause(pageTimers, waitMs, this.#closing.signal);
       }
       if (signal?.aborted) throw aborted(signal);
     } finally {
@@ -123,16 +132,4 @@ export class Subscription<Value = unknown> implements AsyncIterable<ReceivedReco
       return 'status' in error && error.status === 426 ? undefined : error;
     }
   }
-}
-
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const done = () => {
-      clearTimeout(timer);
-      signal.removeEventListener('abort', done);
-      resolve();
-    };
-    const timer = setTimeout(done, signal.aborted ? 0 : ms);
-    signal.addEventListener('abort', done);
-  });
 }

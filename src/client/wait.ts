@@ -1,7 +1,12 @@
 /** Waiting on the injected clock. Every wait in the SDK has a deadline, takes an AbortSignal, and leaves no timer or listener behind. */
+
+import { onAbort } from '../base/abort.ts';
+import { backoffMs } from '../base/backoff.ts';
 import type { Environment, Random } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
-import { backoffMs } from '../base/pause.ts';
+import { pause } from '../base/pause.ts';
+
+export { onAbort };
 
 /** A promise that exposes its `resolve` and `reject` functions. */
 export class Deferred<T> {
@@ -26,38 +31,6 @@ export function throwIfAborted(signal: AbortSignal | undefined): void {
   if (signal?.aborted) throw abortError(signal);
 }
 
-interface Watched {
-  readonly tasks: Set<{ readonly run: () => void }>;
-  readonly listener: () => void;
-}
-const watched = new WeakMap<AbortSignal, Watched>();
-
-/**
- * Calls `run` when the signal fires, and returns a function that cancels this. All tasks for a signal share one listener, because Node 20
- * warns about more than ten.
- */
-export function onAbort(signal: AbortSignal, run: () => void): () => void {
-  let entry = watched.get(signal);
-  if (entry === undefined) {
-    const tasks: Watched['tasks'] = new Set();
-    const listener = () => {
-      watched.delete(signal);
-      for (const task of tasks) task.run();
-    };
-    entry = { tasks, listener };
-    watched.set(signal, entry);
-    signal.addEventListener('abort', listener, { once: true });
-  }
-  const { tasks, listener } = entry;
-  const task = { run };
-  tasks.add(task);
-  return () => {
-    if (!tasks.delete(task) || tasks.size > 0 || watched.get(signal)?.tasks !== tasks) return;
-    watched.delete(signal);
-    signal.removeEventListener('abort', listener);
-  };
-}
-
 /** Settles like `promise`, or rejects with ABORTED as soon as the signal fires. The underlying work is not cancelled. */
 export function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return promise;
@@ -78,19 +51,7 @@ export function withDeadline<T>(environment: Environment, ms: number, promise: P
 
 /** Resolves after `ms`, or rejects with ABORTED as soon as the signal fires. */
 export function sleep(environment: Environment, ms: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    if (signal?.aborted) return reject(abortError(signal));
-    const release =
-      signal &&
-      onAbort(signal, () => {
-        timer.cancel();
-        reject(abortError(signal));
-      });
-    const timer = environment.after(ms, () => {
-      release?.();
-      resolve();
-    });
-  });
+  return pause(environment, ms, signal, abortError);
 }
 
 const FIRST_RETRY_MS = 20;

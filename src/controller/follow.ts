@@ -4,10 +4,10 @@
  * index of its own image.
  */
 import { create } from '@bufbuild/protobuf';
+import { backoffMs } from '../base/backoff.ts';
 import type { Environment, Logger, Timer } from '../base/environment.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../base/errors.ts';
 import type { BrokerId, ClusterId } from '../base/ids.ts';
-import { backoffMs } from '../base/pause.ts';
 import { FollowMetadataRequestSchema, type FollowMetadataResponse, Controller as Service } from '../gen/flotilla/v1/controller_pb.ts';
 import type { MetadataStore } from '../metadata/view.ts';
 import type { Connect, RpcChannel } from '../rpc/types.ts';

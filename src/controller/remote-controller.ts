@@ -6,11 +6,13 @@
  * A call whose response was lost is retried. If the retry is refused in a way that the first attempt could have caused, the caller gets
  * REQUEST_TIMED_OUT with that explanation instead of the refusal.
  */
+
 import { create, type DescMethod, type MessageShape } from '@bufbuild/protobuf';
+import { backoffMs } from '../base/backoff.ts';
 import type { Environment } from '../base/environment.ts';
 import { type ErrorCode, FlotillaError, sentenceOf } from '../base/errors.ts';
 import { type ClusterId, type TopicId, topicIdFromBytes, topicIdToBytes } from '../base/ids.ts';
-import { backoffMs, pause } from '../base/pause.ts';
+import { pause } from '../base/pause.ts';
 import {
   Admin,
   AllocateProducerIdRequestSchema,

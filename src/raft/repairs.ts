@@ -3,6 +3,7 @@
  * entries from the other replicas in turn, and rewrites them in place. It handles one segment at a time across all groups. The entries are
  * committed, so if no replica can supply them now, it retries indefinitely with backoff (docs/adr/0008).
  */
+import { exponentialMs } from '../base/backoff.ts';
 import type { Environment, Logger, Timer } from '../base/environment.ts';
 import { messageOf } from '../base/errors.ts';
 import { type BrokerId, formatGroupKey, type GroupKey } from '../base/ids.ts';
@@ -35,7 +36,7 @@ interface Suspect {
   readonly firstIndex: number;
   /** A description of the damage, once it is known. */
   what: string | undefined;
-  retryMs: number;
+  retries: number;
   /** The timer for the next attempt. */
   timer: Timer | undefined;
 }
@@ -68,7 +69,7 @@ export class Repairs {
   suspect(group: GroupKey, firstIndex: number): void {
     const key = `${group}/${firstIndex}`;
     if (this.#stopped || this.#suspects.has(key)) return;
-    const suspect = { group, firstIndex, what: undefined, retryMs: MIN_RETRY_MS, timer: undefined };
+    const suspect = { group, firstIndex, what: undefined, retries: 0, timer: undefined };
     this.#suspects.set(key, suspect);
     this.#queue.push(suspect);
     this.#options.environment.soon(() => void this.#run());
@@ -146,11 +147,10 @@ export class Repairs {
   }
 
   #retryLater(suspect: Suspect): void {
-    suspect.timer = this.#options.environment.after(suspect.retryMs, () => {
+    suspect.timer = this.#options.environment.after(exponentialMs(suspect.retries++, MIN_RETRY_MS, MAX_RETRY_MS), () => {
       this.#queue.push(suspect);
       void this.#run();
     });
-    suspect.retryMs = Math.min(2 * suspect.retryMs, MAX_RETRY_MS);
   }
 
   /** Returns true if the segment is intact or has been repaired. */

@@ -1,9 +1,9 @@
 import type { MessageShape } from '@bufbuild/protobuf';
+import { backoffMs } from '../base/backoff.ts';
 import { lengthOf } from '../base/bytes.ts';
 import { release, retain } from '../base/counted-buffers.ts';
 import type { Environment, Logger, Timer } from '../base/environment.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
-import { backoffMs } from '../base/pause.ts';
 import { Timers } from '../base/timers.ts';
 import { type PeerFrameSchema, Raft } from '../gen/flotilla/v1/raft_pb.ts';
 import type { Lane, Peer } from '../raft/types.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { fromBase64, toBase64 } from '../../src/base/base64.ts';
+import { fromBase64, fromLenientBase64, toBase64 } from '../../src/base/base64.ts';
 
 it("encodes like Node's Buffer, and decodes the result", () => {
   fc.assert(
@@ -11,4 +11,20 @@ it("encodes like Node's Buffer, and decodes the result", () => {
   );
 });
 
-it.each(['A', 'AA=A', 'A===', 'AA-_', 'AAA\n'])('refuses %j', (text) => expect(fromBase64(text)).toBeUndefined());
+it.each(['A', 'AA=A', 'A===', 'AA-_', 'AAA\n', 'AA', 'AAA', '====', 'AA==AAAA', 'AAA\u0141'])('refuses %j', (text) =>
+  expect(fromBase64(text)).toBeUndefined(),
+);
+
+it('leniently decodes base64url and broken lines, with or without padding', () => {
+  fc.assert(
+    fc.property(fc.uint8Array(), fc.constantFrom('base64', 'base64url'), fc.nat(8), (bytes, alphabet, at) => {
+      const text = Buffer.from(bytes).toString(alphabet as BufferEncoding);
+      expect(fromLenientBase64(text)).toEqual(bytes);
+      expect(fromLenientBase64(` ${text.slice(0, at)}\r\n${text.slice(at)}\n`)).toEqual(bytes);
+    }),
+  );
+});
+
+it.each(['A', 'A =', 'AAAAA', 'AA=A', 'AA===', 'no!', 'AAA\u0141'])('refuses %j even leniently', (text) => {
+  expect(fromLenientBase64(text)).toBeUndefined();
+});

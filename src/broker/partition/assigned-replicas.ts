@@ -3,6 +3,7 @@
  * Removes replicas whose topic was deleted or whose partition no longer lists them. Changes are sequential per partition and concurrent
  * across partitions.
  */
+import { exponentialMs } from '../../base/backoff.ts';
 import type { Logger } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import {
@@ -97,8 +98,8 @@ interface Slot {
   queued: boolean;
   /** Why the last attempt to open it failed. */
   failure: Error | undefined;
-  /** The delay before the next retry, in milliseconds. */
-  retryMs: number;
+  /** The retries since the last success. */
+  retries: number;
   /** See {@link AssignedReplicas.opening}. */
   awaited: Awaited | undefined;
 }
@@ -321,7 +322,7 @@ export class AssignedReplicas {
         opened: undefined,
         queued: false,
         failure: undefined,
-        retryMs: MIN_RETRY_MS,
+        retries: 0,
         awaited: undefined,
       };
       this.#slots.set(key, slot);
@@ -378,7 +379,7 @@ export class AssignedReplicas {
         await this.#remove(slot, wanted);
         done = true;
       }
-      slot.retryMs = MIN_RETRY_MS;
+      slot.retries = 0;
     } catch (error) {
       const { topicId, partition } = slot;
       const want = typeof wanted === 'object' ? wanted.replicaId : wanted;
@@ -435,11 +436,10 @@ export class AssignedReplicas {
 
   /** Without retries, a single disk error would keep the replica closed until the process ends. */
   #retryLater(slot: Slot): void {
-    this.#retries.after(slot.retryMs, () => {
+    this.#retries.after(exponentialMs(slot.retries++, MIN_RETRY_MS, MAX_RETRY_MS), () => {
       // If the replica was removed meanwhile, the slot has a successor. The old slot's change must not hit that successor (hazard B14).
       if (this.#slots.get(partitionKeyOf(slot.group)) === slot) this.#enqueue(slot);
     });
-    slot.retryMs = Math.min(2 * slot.retryMs, MAX_RETRY_MS);
   }
 
   async #open(slot: Slot, wanted: Wanted): Promise<void> {

@@ -1,9 +1,10 @@
 /** The registry's log on a broker. It reads and writes the single partition of `_schemas` through its current leader. */
+import { backoffMs } from '../../base/backoff.ts';
 import type { Environment } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import { SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
-import { backoffMs, pause } from '../../base/pause.ts';
+import { pause } from '../../base/pause.ts';
 import type { MetadataView, TopicImage } from '../../metadata/image.ts';
 import { decodeBatch, isControlBatch, splitBatches } from '../../record/batch.ts';
 import { BatchBuilder } from '../../record/builder.ts';

@@ -1,4 +1,5 @@
 /** Waits that end at a deadline on the injected clock, or when their signal aborts. */
+import { onAbort } from '../../base/abort.ts';
 import type { Environment } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 
@@ -24,29 +25,11 @@ export async function within<T>(
   // The promise may have no handler any more when it rejects.
   aborted.catch(() => undefined);
   if (parent?.aborted) onParent();
-  else if (parent !== undefined) listen(parent, onParent);
+  const release = parent?.aborted === false ? onAbort(parent, onParent) : undefined;
   try {
     return await Promise.race([work(controller.signal), aborted]);
   } finally {
     timer.cancel();
-    if (parent !== undefined) unlisten(parent, onParent);
+    release?.();
   }
-}
-
-/** Waits share one listener, because adding a listener to a signal takes linear time and a request may wait for thousands of partitions. */
-const waits = new WeakMap<AbortSignal, Set<() => void>>();
-
-function abortWaits(this: AbortSignal): void {
-  for (const abort of waits.get(this) ?? []) abort();
-}
-
-function listen(signal: AbortSignal, abort: () => void): void {
-  waits.set(signal, (waits.get(signal) ?? new Set<() => void>()).add(abort));
-  signal.addEventListener('abort', abortWaits);
-}
-
-function unlisten(signal: AbortSignal, abort: () => void): void {
-  const all = waits.get(signal);
-  all?.delete(abort);
-  if (all?.size === 0) signal.removeEventListener('abort', abortWaits);
 }

@@ -1,5 +1,7 @@
 /** Routes each call between a coordinator and a participant to the leading broker, and retries it while leaders change. */
+
 import { InvariantError } from '../../base/assert.ts';
+import { exponentialMs } from '../../base/backoff.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
@@ -146,6 +148,6 @@ export class TransactionRouter {
   }
 
   #pause(tries: number, signal: AbortSignal): Promise<void> {
-    return pause(this.#options.environment, Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** Math.min(tries, 10)), signal);
+    return pause(this.#options.environment, exponentialMs(tries, FIRST_RETRY_MS, MAX_RETRY_MS), signal);
   }
 }

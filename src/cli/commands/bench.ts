@@ -1,9 +1,9 @@
 /** `flotilla bench produce | consume | latency`. */
 import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client, Producer, ProducerOptions } from '../../client/index.ts';
 import type { CompressionName } from '../../record/types.ts';
 import { Latencies, Pace, type Percentiles } from '../bench/measure.ts';
-import { pause } from '../demo/load.ts';
 import { byteSize, integerText, milliseconds } from '../output/format.ts';
 import { Progress } from '../output/progress.ts';
 import { closeAfterInterrupt } from '../records/interruption.ts';
@@ -123,7 +123,7 @@ class Sending {
     const pace = this.#options.rate ? new Pace(this.#options.rate, started) : undefined;
     for (let sent = 0; sent < maxRecords && performance.now() < untilMs && !signal.aborted && this.#error === undefined; ) {
       if (pace !== undefined && performance.now() < pace.dueMs) {
-        await pause(1);
+        await sleep(1);
         continue;
       }
       const now = performance.now();

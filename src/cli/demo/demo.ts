@@ -1,4 +1,5 @@
 /** `flotilla dev --demo` and `flotilla demo`: send records through a cluster. A terminal gets a live view, any other output plain lines. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createColors } from 'picocolors';
 import { connectCluster } from '../connect.ts';
 import { DevCluster, type DevClusterOptions } from '../dev/cluster.ts';
@@ -7,7 +8,7 @@ import { wantsColour } from '../io.ts';
 import { integerText, milliseconds } from '../output/format.ts';
 import type { Session } from '../session.ts';
 import { type Proof, proofLines } from './ledger.ts';
-import { newHistogram, pause } from './load.ts';
+import { newHistogram } from './load.ts';
 import { DemoRun } from './run.ts';
 import { RunningCluster } from './running.ts';
 import { Screen } from './screen.ts';
@@ -80,7 +81,7 @@ async function watchLive(session: Session, run: DemoRun, end: AbortSignal, conso
   while (!quit && !end.aborted) {
     const { columns, rows } = screen.size;
     screen.draw(render({ ...meter.frame(), consoleUrl }, colours, columns, rows));
-    await pause(FRAME_MS);
+    await sleep(FRAME_MS);
   }
 }
 
@@ -89,7 +90,7 @@ async function watchPlain(session: Session, run: DemoRun, end: AbortSignal): Pro
   if (!session.json) await session.out.line(`ready ${run.cluster.bootstrap}`);
   run.onEvent(({ text }) => session.note(text));
   while (!end.aborted) {
-    await pause(LINE_MS, end).catch(() => {});
+    await sleep(LINE_MS, undefined, { signal: end }).catch(() => {});
     const frame = meter.frame();
     await (session.json ? session.out.json(frame) : session.out.line(plainLine(frame)));
   }

@@ -1,5 +1,5 @@
 /** A steady stream of records into a topic, and the reader that follows it. Both survive the death of brokers. */
-import { setTimeout } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { build, type Histogram } from 'hdr-histogram-js';
 import { messageOf } from '../../base/errors.ts';
 import { offsetsAt } from '../../client/admin/offsets-at.ts';
@@ -50,9 +50,9 @@ export class Load {
     for (let due = 0; !signal.aborted; ) {
       const now = performance.now() - started;
       while (due * interval <= now && this.#ledger.pending < MAX_UNACKNOWLEDGED) this.#send(due, started + due++ * interval);
-      await pause(TICK_MS);
+      await sleep(TICK_MS);
     }
-    while (this.#ledger.pending > 0) await pause(TICK_MS);
+    while (this.#ledger.pending > 0) await sleep(TICK_MS);
     await this.#producer.close();
   }
 
@@ -132,7 +132,7 @@ export class Reader {
     const deadline = performance.now() + deadlineMs;
     while (places.some(({ partition }, at) => this.position(partition) < (ends[at] ?? 0))) {
       if (performance.now() > deadline || this.error !== undefined) return false;
-      await pause(20);
+      await sleep(20);
     }
     return true;
   }
@@ -151,9 +151,4 @@ function text(bytes: Uint8Array | null): string {
 /** Microseconds, up to two minutes. */
 export function newHistogram(): Histogram {
   return build({ lowestDiscernibleValue: 1, highestTrackableValue: 120_000_000, numberOfSignificantValueDigits: 3, useWebAssembly: false });
-}
-
-/** Resolves after `ms`. Rejects if the signal fires first. */
-export function pause(ms: number, signal?: AbortSignal): Promise<void> {
-  return setTimeout(ms, undefined, signal === undefined ? {} : { signal });
 }

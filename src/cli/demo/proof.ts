@@ -2,12 +2,12 @@
  * `npm run demo`: the unattended proof. It sends records, kills a leader with kill -9 in mid-stream, restarts it, reads everything back and
  * compares. Exits with 1 if any record is lost, duplicated or out of order.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connectCluster } from '../connect.ts';
 import { DevCluster } from '../dev/cluster.ts';
 import { Exit, explain } from '../failures.ts';
 import { integerText, milliseconds } from '../output/format.ts';
 import { type Proof, proofLines } from './ledger.ts';
-import { pause } from './load.ts';
 import { DemoRun } from './run.ts';
 
 /** Avoids the ports of a dev cluster that may be running. */
@@ -33,15 +33,15 @@ export async function proof(signal: AbortSignal): Promise<Proof> {
   run.onEvent(({ text }) => say(`  ${text}`));
   try {
     say(`sending ${integerText(RATE)} flights a second into 3 partitions with 3 replicas each`);
-    await pause(BEFORE_KILL_MS, signal);
+    await sleep(BEFORE_KILL_MS, undefined, { signal });
     const victim = cluster.broker(run.partitions[0]?.leader ?? 1) ?? cluster.brokers[0];
     say(`kill -9 broker ${victim?.id}, the leader of partition 0, after ${integerText(run.ledger.acknowledgedCount)} acknowledgements`);
     run.load.resetGap();
     await victim?.kill();
-    await pause(DEAD_MS, signal);
+    await sleep(DEAD_MS, undefined, { signal });
     say(`longest time without an acknowledgement in a partition: ${milliseconds(run.load.longestGapMs)}`);
     await victim?.start();
-    await pause(AFTER_RESTART_MS, signal);
+    await sleep(AFTER_RESTART_MS, undefined, { signal });
     const live = await run.finish();
     say(`all acknowledged; a reader that lived through it has ${live.holds ? 'everything, in order' : 'NOT everything in order:'}`);
     if (!live.holds) say(proofLines(live).join('\n'));

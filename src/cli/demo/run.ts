@@ -1,11 +1,13 @@
 /** Assembles the demo from a cluster, a topic, a load and a reader, and records their events. */
+
 import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import type { Client, PartitionInfo } from '../../client/index.ts';
 import { callUntil } from '../session.ts';
 import { loadFlights } from './flights.ts';
 import { Ledger, type Proof, prove } from './ledger.ts';
-import { Load, pause, Reader } from './load.ts';
+import { Load, Reader } from './load.ts';
 
 export const DEMO_TOPIC = 'demo';
 const PARTITIONS = 3;
@@ -146,7 +148,7 @@ export class DemoRun {
       } catch {
         // There may be no answer during an election. The next poll tries again.
       }
-      await pause(WATCH_INTERVAL_MS);
+      await sleep(WATCH_INTERVAL_MS);
     }
   }
 

@@ -1,9 +1,9 @@
 /** The demo's view of a cluster that is already running. The demo cannot start or stop its brokers. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { byId } from '../../client/admin/cluster-info.ts';
 import type { Client } from '../../client/index.ts';
 import { callUntil } from '../session.ts';
-import { pause } from './load.ts';
 import type { DemoBroker, DemoCluster } from './run.ts';
 
 const WATCH_INTERVAL_MS = 500;
@@ -40,7 +40,7 @@ export class RunningCluster implements DemoCluster, AsyncDisposable {
   async #watch(): Promise<void> {
     const { signal } = this.#stop;
     while (!signal.aborted) {
-      await pause(WATCH_INTERVAL_MS, signal).catch(() => {});
+      await sleep(WATCH_INTERVAL_MS, undefined, { signal }).catch(() => {});
       // There may be no answer while brokers are down. The next poll tries again.
       await this.#look(AbortSignal.any([signal, AbortSignal.timeout(WATCH_TIMEOUT_MS)])).catch(() => {});
     }

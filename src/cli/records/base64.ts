@@ -1,4 +1,5 @@
 /** Converts bytes to base64 and back without loss. */
+import { fromBase64 as decode } from '../../base/base64.ts';
 import { quoted } from '../../base/shown.ts';
 import { Failure } from '../failures.ts';
 
@@ -9,11 +10,12 @@ export function toBase64(bytes: Uint8Array): string {
   return buffer(bytes).toString('base64');
 }
 
-/** Decodes strictly, unlike Node's decoder, which skips invalid characters. Throws a {@link Failure} that says what is wrong. */
+/** Throws a {@link Failure} that says what is wrong. */
 export function fromBase64(text: string): Uint8Array {
   const trimmed = text.trim();
+  const bytes = decode(trimmed);
+  if (bytes !== undefined) return buffer(bytes);
   if (!/^[A-Za-z0-9+/]*={0,2}$/.test(trimmed)) throw new Failure(`${quoted(trimmed)} is not base64.`);
-  if (trimmed.length % 4 === 0) return Buffer.from(trimmed, 'base64');
   throw new Failure(`${quoted(trimmed)} is incomplete base64. Its length must be a multiple of 4, padded with =.`);
 }
 

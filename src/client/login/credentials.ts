@@ -1,5 +1,5 @@
 /** Holds the client's password or token. It fetches a new one before a token expires, and after a broker rejects the current one. */
-import { fromBase64, toBase64 } from '../../base/base64.ts';
+import { fromLenientBase64, toBase64 } from '../../base/base64.ts';
 import type { Environment } from '../../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { Secret } from '../../base/secret.ts';
@@ -140,9 +140,8 @@ function lifeOf(token: string, wallMs: number): number {
 }
 
 function claimsOf(token: string): { readonly exp?: unknown; readonly iat?: unknown } {
-  const part = (token.split('.')[1] ?? '').replaceAll('-', '+').replaceAll('_', '/');
   try {
-    return Object(JSON.parse(new TextDecoder().decode(fromBase64(part.padEnd(Math.ceil(part.length / 4) * 4, '=')))));
+    return Object(JSON.parse(new TextDecoder().decode(fromLenientBase64(token.split('.')[1] ?? ''))));
   } catch {
     return {};
   }

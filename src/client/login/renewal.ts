@@ -1,4 +1,5 @@
 /** Renews the login of a channel's streams before it expires. While no stream is open, it has no timer and makes no calls. */
+import { exponentialMs } from '../../base/backoff.ts';
 import type { Environment, Timer } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { type Credential, type Credentials, isSameSecret } from './credentials.ts';
@@ -72,7 +73,7 @@ export class Renewal {
       if (lifetimeMs > 0) this.#schedule(Math.max(MIN_PAUSE_MS, lifetimeMs * RENEW_SHARE));
     } catch (error) {
       // If a retry cannot help, the streams expire, and the application gets the error when they are reopened.
-      if (!signal.aborted && this.#mayPass(error)) this.#schedule(Math.min(MAX_RETRY_MS, MIN_PAUSE_MS * 2 ** this.#failures++));
+      if (!signal.aborted && this.#mayPass(error)) this.#schedule(exponentialMs(this.#failures++, MIN_PAUSE_MS, MAX_RETRY_MS));
     }
   }
 

@@ -1,3 +1,4 @@
+import { exponentialMs } from '../../base/backoff.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { callback, duration, oneOf, type Reads, readOptions, refused, text, whole } from '../options/values.ts';
 import type { Observer } from '../telemetry/observer.ts';
@@ -110,7 +111,7 @@ export function policyOf(observer: Pick<Observer, 'warnOnce'>, options: unknown)
     onFailure: onFailure ?? 'stop',
     again: (error, tried) =>
       tried < attempts && !(error instanceof RecordTypeError) && when(error)
-        ? Math.min(maxBackoffMs, backoffMs * 2 ** Math.min(tried - 1, 30))
+        ? exponentialMs(tried - 1, backoffMs, maxBackoffMs)
         : undefined,
   };
 }

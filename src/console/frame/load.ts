@@ -40,7 +40,7 @@ export function useGet<T>(to: string, query?: Query): Loading<T> {
 const TYPING_MS = 200;
 
 /** Debounces a load whose inputs are typed: the next keystroke aborts the load before it calls the broker. */
-export async function afterTyping(signal: AbortSignal): Promise<void> {
-  await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
+export async function afterTyping(signal: AbortSignal, ms = TYPING_MS): Promise<void> {
+  await new Promise((resolve) => setTimeout(resolve, ms));
   signal.throwIfAborted();
 }

@@ -1,4 +1,5 @@
 /** The page's single WebSocket, to `/api/live`. It reconnects, and unsubscribes from all feeds while the tab is hidden. */
+import { exponentialMs } from '../../base/backoff.ts';
 import type { LiveMessage, LiveRequest } from '../../http/api/live/socket.ts';
 import { ApiError, api, authorization, urlOf } from './api.ts';
 import { base64 } from './session.ts';
@@ -98,7 +99,7 @@ function closed(): void {
     retry = undefined;
     update();
   };
-  retry = setTimeout(again, Math.min(MOST_DELAY_MS, 250 * 2 ** failures++));
+  retry = setTimeout(again, exponentialMs(failures++, 250, MOST_DELAY_MS));
   // Browsers do not report why a WebSocket failed. An HTTP call does, and it shows the login form again if the login is the cause.
   const tell = (error: Error) => failures > 1 && subscriptions.size > 0 && outage.set(error);
   api('GET', 'api/session').then(() => tell(new Error(NO_SOCKET)), tell);

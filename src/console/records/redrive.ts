@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { printable } from '../../base/shown.ts';
 import type { RedriveAnswer, RedrivePreview, RedriveProgress } from '../../http/api/records/shapes.ts';
 import { ApiError, api, path, request } from '../frame/api.ts';
-import { useLoad } from '../frame/load.ts';
+import { afterTyping, useLoad } from '../frame/load.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { curlLine } from '../parts/curl.ts';
 import { TextField } from '../parts/fields.ts';
@@ -34,7 +34,7 @@ export function Redrive({ topic, view }: { readonly topic: string; readonly view
   const to = typedTarget.trim() || undefined;
   const loading = useLoad(
     async (signal) => {
-      if (to !== undefined) await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
+      if (to !== undefined) await afterTyping(signal, TYPING_MS);
       const start = cursor === undefined ? startOf(view, Date.now()) : { cursor };
       return previewOf(topic, { ...start, ...filtersOf(view), ...decodersOf(topic), to }, signal);
     },

@@ -3,7 +3,7 @@ import { Fragment, h } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { printable } from '../../base/shown.ts';
 import { go, href } from '../frame/address.ts';
-import { type Loading, useLoad } from '../frame/load.ts';
+import { afterTyping, type Loading, useLoad } from '../frame/load.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { Dialog } from '../parts/dialog.ts';
 import { FileField, SelectField, TextField } from '../parts/fields.ts';
@@ -37,7 +37,7 @@ function RegisterForm({ given, latest }: { readonly given: string | undefined; r
   const isComplete = subject !== '' && text.trim() !== '' && problem === undefined;
   const verdict = useLoad(
     async (signal) => {
-      await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
+      await afterTyping(signal, TYPING_MS);
       return isComplete ? check(subject, schema, signal) : undefined;
     },
     [subject, schema],

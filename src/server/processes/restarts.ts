@@ -1,4 +1,5 @@
 /** Decides when a broker process restarts after it exits, and when the machine gives up. It has no side effects. */
+import { exponentialMs } from '../../base/backoff.ts';
 
 const FIRST_DELAY_MS = 250;
 /** This many consecutive failures stop the machine. The delays between them add up to 8 s. */
@@ -33,6 +34,6 @@ export class Restarts {
     if (isClean) return FIRST_DELAY_MS;
     this.#failures++;
     const isSetupWrong = !this.#hasServed && SETUP_ERRORS.includes(code ?? '');
-    return isSetupWrong || this.#failures >= MAX_FAILURES ? undefined : FIRST_DELAY_MS * 2 ** (this.#failures - 1);
+    return isSetupWrong || this.#failures >= MAX_FAILURES ? undefined : exponentialMs(this.#failures - 1, FIRST_DELAY_MS, Infinity);
   }
 }

@@ -2,6 +2,7 @@
  * Delays the login checks of an address that fails repeatedly. Its logins wait concurrently, so a flood delays a legitimate user at the
  * same address by {@link MAX_WAIT_MS} at most. A user whose last login from that address succeeded does not wait.
  */
+import { exponentialMs } from '../../../base/backoff.ts';
 import type { Clock } from '../../../base/environment.ts';
 import { addressBytes } from '../../../security/address.ts';
 import { tooManyLogins } from './login.ts';
@@ -49,7 +50,7 @@ export class FailedLogins {
     const network = networkOf(host);
     const pair = `${network} ${name}`;
     const excess = Math.ceil(this.#debtMs(network) / FORGET_MS) - FREE_FAILURES;
-    const waitMs = excess <= 0 ? 0 : Math.min(MAX_WAIT_MS, FIRST_WAIT_MS * 2 ** (excess - 1));
+    const waitMs = excess <= 0 ? 0 : exponentialMs(excess - 1, FIRST_WAIT_MS, MAX_WAIT_MS);
     if (waitMs === 0 || this.#good.get(pair)) return waitMs;
     const bounds = new Map([
       [pair, MAX_WAITING.name],

@@ -1,4 +1,5 @@
 /** Converts keys and values from JSON to bytes: as text, JSON or base64, or with a schema. */
+import { fromLenientBase64 } from '../../../base/base64.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { quoted, shown } from '../../../base/shown.ts';
 import { loadFormat } from '../../../schema/formats.ts';
@@ -15,7 +16,7 @@ export const encoders: Readonly<Record<SendFormat, Encode>> = {
   auto: (value) => (typeof value === 'string' ? fromText(value) : encoders.json(value)),
   text: (value) => fromText(stringOf(value, 'text')),
   json: (value) => Buffer.from(JSON.stringify(value)),
-  base64: (value) => fromBase64(stringOf(value, 'base64')),
+  base64: (value) => base64Bytes(stringOf(value, 'base64')),
 };
 
 function stringOf(value: unknown, format: SendFormat): string {
@@ -28,10 +29,9 @@ function fromText(text: string): Uint8Array {
   throw new FlotillaError('INVALID_RECORD', 'The text has a lone surrogate, which UTF-8 cannot encode.');
 }
 
-/** Node's decoder accepts any text and skips what it cannot read, so the text is checked here. */
-function fromBase64(text: string): Uint8Array {
-  const letters = text.replaceAll(/\s/g, '').replace(/={1,2}$/, '');
-  if (/^[\w+/-]*$/.test(letters) && letters.length % 4 !== 1) return Buffer.from(letters, 'base64');
+function base64Bytes(text: string): Uint8Array {
+  const bytes = fromLenientBase64(text);
+  if (bytes !== undefined) return bytes;
   throw new FlotillaError('INVALID_RECORD', `${quoted(text)} is not base64.`);
 }
 
