@@ -3,12 +3,12 @@ import nodeModule from 'node:module';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { type Broker, RemovedDirectory } from '../broker/broker.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
+import { HttpGuard } from '../http/guard.ts';
 import { Probes } from '../http/probes.ts';
 import type { ProcessLogger } from '../platform/logger.ts';
 import { composeBroker } from './compose.ts';
 import { explainDirectory } from './data-directory.ts';
-import type { Parent } from './dev/parent.ts';
-import { Exit } from './failures.ts';
+import type { Parent } from './processes/parent.ts';
 
 /** The compile cache is saved this long after the broker is ready, so that saving does not slow the start. */
 const SAVE_COMPILED_MS = 2_000;
@@ -37,8 +37,9 @@ export async function runBroker(run: BrokerRun): Promise<void> {
   process.on('uncaughtException', fatal);
   process.on('unhandledRejection', fatal);
   try {
-    const probes = await Probes.open(config, supervision?.others);
-    const broker = await composeBroker(config, log, fatal, probes);
+    const guard = new HttpGuard(config.security);
+    const probes = await Probes.open(config, guard, supervision?.others);
+    const broker = await composeBroker(config, log, fatal, guard, probes);
     supervision?.started(broker);
     const ready = broker.ready(signal).then(
       () => {
@@ -64,11 +65,11 @@ export function endWith(error: unknown, { log, parent, supervision }: Pick<Broke
   if (supervision !== undefined && error instanceof RemovedDirectory) {
     log.info('broker.removed', { reason: 'The broker was decommissioned while it was offline.' });
     supervision.removed();
-    process.exit(Exit.done);
+    process.exit(0);
   }
   parent?.failed(messageOf(error), error instanceof FlotillaError ? error.code : undefined);
   log.error('broker.failed', error instanceof FlotillaError ? { reason: error.message, code: error.code } : { error });
-  process.exit(Exit.failed);
+  process.exit(1);
 }
 
 function interrupted(signal: AbortSignal): Promise<void> {
