@@ -8,7 +8,7 @@ import { IncompatibleSchemaError, type SchemaDifference } from '../cluster/regis
 import { filledText, flag, listOf, type Read, type Reads, refused } from '../options/values.ts';
 import type { BodyReader, SerdePlace } from '../topics/registry-link.ts';
 import { present, type Serde } from '../topics/serdes.ts';
-import { sourceOf } from './sources.ts';
+import { referencedSubject, sourceOf } from './sources.ts';
 
 export interface SchemaSerdeOptions {
   /** If false, the subject must already have the schema, or `send` throws SCHEMA_NOT_FOUND. Default: true. */
@@ -130,14 +130,15 @@ function registered(
   rootSubject: string,
   { autoRegister = true, normalize }: SchemaSerdeOptions,
 ): Promise<SchemaVersion> {
-  const context = /^:\.[^:]*:/.exec(rootSubject)?.[0] ?? '';
-  const done = new Map<OwnSchema, SchemaVersion>();
+  const done = new Map<string, Map<OwnSchema, SchemaVersion>>();
   const register = async (source: OwnSchema, subject: string): Promise<SchemaVersion> => {
     const references: SchemaReference[] = [];
     for (const each of source.references) {
-      const found =
-        done.get(each.source) ?? (await register(each.source, each.subject.startsWith(':.') ? each.subject : context + each.subject));
-      done.set(each.source, found);
+      const whole = referencedSubject(each.subject, subject);
+      const versions = done.get(whole) ?? new Map<OwnSchema, SchemaVersion>();
+      done.set(whole, versions);
+      const found = versions.get(each.source) ?? (await register(each.source, whole));
+      versions.set(each.source, found);
       references.push({ name: each.name, subject: each.subject, version: found.version });
     }
     const spec = { type, schema: source.schema, references };

@@ -15,7 +15,7 @@ export async function sourceOf(
   const resolve = async ({ schema, references }: RegisteredSchema, referrer: string): Promise<SchemaSource> => {
     const named: NamedSource[] = [];
     for (const { name, subject: given, version } of references) {
-      const whole = given.startsWith(':.') ? given : `${/^:\.[^:]*:/.exec(referrer)?.[0] ?? ''}${given}`;
+      const whole = referencedSubject(given, referrer);
       const key = `${version} ${whole}`;
       const source = known.get(key) ?? (await resolve(await schemas.get(whole, { ...options, version, deleted: true }), whole));
       known.set(key, source);
@@ -24,4 +24,9 @@ export async function sourceOf(
     return { schema, references: named };
   };
   return resolve(root, subject);
+}
+
+/** A reference that names no context is in the context of the subject that has the reference. */
+export function referencedSubject(given: string, referrer: string): string {
+  return given.startsWith(':.') ? given : `${/^:\.[^:]*:/.exec(referrer)?.[0] ?? ''}${given}`;
 }
