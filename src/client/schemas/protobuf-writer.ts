@@ -62,7 +62,7 @@ export class WriterMessages {
     if (known !== undefined) return known;
     const { typeName } = this.#reader;
     const other = { kind: 'MESSAGE_MISMATCH', path: '', reason: `The reader has the message ${typeName}, and the writer ${name}.` };
-    const differences = name === typeName ? this.#compare(this.#reader, message, new Set()) : [other];
+    const differences = name === typeName ? this.#compare(this.#reader, message, new Map()) : [other];
     this.#verdicts.set(message, differences);
     return differences;
   }
@@ -82,15 +82,18 @@ export class WriterMessages {
     }
   }
 
-  #compare(reader: DescMessage, writer: DescriptorProto, seen: Set<DescriptorProto>): Difference[] {
-    seen.add(writer);
+  /** Each pair of messages is compared once, which ends recursion. */
+  #compare(reader: DescMessage, writer: DescriptorProto, seen: Map<DescMessage, Set<DescriptorProto>>): Difference[] {
+    const writers = seen.get(reader) ?? new Set();
+    if (writers.has(writer)) return [];
+    seen.set(reader, writers.add(writer));
     return reader.fields.flatMap((field) => {
       const written = writer.field.find(({ number }) => number === field.number);
       if (written === undefined) return [];
       if (!isAlike(field.proto.type, written.type)) return [typeDifference(field, written.type)];
       const named = this.#messages.get(written.typeName);
       const inner = field.fieldKind === 'map' ? this.#messages.get(named?.field.find(({ number }) => number === 2)?.typeName ?? '') : named;
-      return field.message === undefined || inner === undefined || seen.has(inner) ? [] : this.#compare(field.message, inner, seen);
+      return field.message === undefined || inner === undefined ? [] : this.#compare(field.message, inner, seen);
     });
   }
 }
