@@ -67,8 +67,8 @@ export class Parser {
     }
   }
 
-  async #parse({ schemaType }: Content, { source, all, length }: Resolved, own: string): Promise<ExaminedSchema> {
-    const key = `${all.map(({ content }) => this.#serialOf(content)).join()} ${own}`;
+  async #parse({ schemaType }: Content, { source, all, links, length }: Resolved, own: string): Promise<ExaminedSchema> {
+    const key = `${all.map(({ content }) => this.#serialOf(content)).join()} ${links.join()} ${own}`;
     const outcome = this.#cache.get(key)?.outcome ?? this.#examine(schemaType, source, length).catch(asOutcome);
     this.#keep(key, { outcome, length: Math.max(length, key.length) });
     const examined = await outcome.catch((error: unknown) => {

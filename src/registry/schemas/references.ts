@@ -17,6 +17,8 @@ export interface Resolved {
   readonly direct: readonly Version[];
   /** Every version that it needs, without duplicates. */
   readonly all: readonly Version[];
+  /** For every reference that was followed, its version's position in `all`. Equal contents can be linked in different ways. */
+  readonly links: readonly number[];
   /** The total length of all the texts. */
   readonly length: number;
 }
@@ -26,9 +28,10 @@ export interface Resolved {
  * others.
  */
 export function resolve(state: State, content: Content, context: string): Resolved {
-  const done = new Map<Version, { readonly source: SchemaSource; readonly height: number }>();
+  const done = new Map<Version, { readonly source: SchemaSource; readonly height: number; readonly position: number }>();
   const open = new Set<Version>();
   const direct: Version[] = [];
+  const links: number[] = [];
   let length = content.schema.length;
   let count = 0;
 
@@ -38,7 +41,7 @@ export function resolve(state: State, content: Content, context: string): Resolv
     length += version.content.schema.length;
     if (length > MAX_TOTAL_LENGTH) throw invalid(`With its references, it is longer than ${MAX_TOTAL_LENGTH} characters`);
     open.add(version);
-    const visited = follow(version.content, version.context);
+    const visited = { ...follow(version.content, version.context), position: done.size };
     open.delete(version);
     done.set(version, visited);
     return visited;
@@ -57,6 +60,7 @@ export function resolve(state: State, content: Content, context: string): Resolv
       }
       if (open.size === 0) direct.push(target);
       const visited = done.get(target) ?? visit(target);
+      links.push(visited.position);
       height = Math.max(height, visited.height + 1);
       return { name, source: visited.source };
     });
@@ -65,7 +69,7 @@ export function resolve(state: State, content: Content, context: string): Resolv
   };
 
   const { source } = follow(content, context);
-  return { source, direct, all: [...done.keys()], length };
+  return { source, direct, all: [...done.keys()], links, length };
 }
 
 function tooDeep(): Refusal {
