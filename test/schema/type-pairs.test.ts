@@ -1,4 +1,4 @@
-/** A comparison visits each pair of a reader's and a writer's type once. A type that fits one partner must still be compared with the next. */
+/** A comparison visits each pair of types once. A type that fits one partner must still be compared with the next. */
 import { describe, expect, test } from 'vitest';
 import { avro, record } from './avro/schemas.ts';
 import { closed, json, ref } from './json/schemas.ts';
