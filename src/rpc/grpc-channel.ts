@@ -166,6 +166,7 @@ export class GrpcChannel implements RpcChannel {
     clearTimeout(this.deadline);
     for (const call of this.openCalls) call.cancel();
     this.client.close();
+    this.firstWord.close();
   }
 }
 

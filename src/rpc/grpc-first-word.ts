@@ -30,7 +30,7 @@ export class FirstWord {
     plain._createSecureConnector = (...given) => {
       const made = connector(...given);
       const connect: typeof made.connect = (socket) => {
-        // The client was replaced. gRPC would keep this unused connection open.
+        // The client was replaced or closed. gRPC would keep this unused connection open.
         if (plain !== this.latest) return Promise.reject(new Error('The connection took so long that another one was started.'));
         const encrypted = secure?.(socket);
         this.await(encrypted ?? socket);
@@ -41,6 +41,12 @@ export class FirstWord {
     };
     this.latest = plain;
     return plain;
+  }
+
+  /** Closes the silent connections, and refuses those that are still being opened. gRPC closes only the established ones. */
+  close(): void {
+    this.latest = undefined;
+    for (const socket of this.made) if (isSilent(socket)) socket.destroy();
   }
 
   /** Closes a new connection if the peer stays silent. */
