@@ -24,8 +24,8 @@ const NONCE_BYTES = 12;
 const TICKET_BYTES = 79;
 
 /**
- * Call this before the handshake. The returned function sends an alert, and does nothing in TLS 1.2. Call it once the client has sent data,
- * and write nothing to the socket afterwards. `plain` is the connection under it.
+ * Call this before the handshake. The returned function sends an alert, or ends the connection in TLS 1.2. Call it once the client has
+ * sent data, and write nothing to the socket afterwards. `plain` is the connection under it.
  */
 export function prepareAlert(socket: TLSSocket, plain: Socket): (description: number) => void {
   let secret: Buffer | undefined;
@@ -40,7 +40,7 @@ export function prepareAlert(socket: TLSSocket, plain: Socket): (description: nu
     const suite = SUITES[socket.getCipher()?.standardName];
     // A record's nonce includes the number of records before it. If that is unknown, no alert is better than a nonce that is used twice.
     const sequence = (plain.bytesWritten - (handshakeBytes ?? Number.NaN)) / TICKET_BYTES;
-    if (secret === undefined || suite === undefined || !Number.isInteger(sequence)) return;
+    if (secret === undefined || suite === undefined || !Number.isInteger(sequence)) return void socket.end();
     const [name, keyBytes, hash] = suite;
     const nonce = expand(hash, secret, 'iv', NONCE_BYTES);
     nonce.writeUint32BE((nonce.readUint32BE(NONCE_BYTES - 4) ^ sequence) >>> 0, NONCE_BYTES - 4);

@@ -109,6 +109,9 @@ describe('a listener with TLS', () => {
   test('passes a client with a bad certificate to no protocol, and tells an HTTP client why', async () => {
     const { call, taken, refusals } = await serve({ clientAuth: 'requested' });
     await expect(answerOf(call('?', foreign))).rejects.toThrow('alert unknown ca');
+    // TLS 1.2 has no alert to wait for, so the connection must end without a timeout.
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
     await once(call('?', { ...foreign, maxVersion: 'TLSv1.2' }).resume(), 'close');
     expect(await answerOf(call(GET, foreign))).toMatch(/^HTTP\/1.1 400 .*does not trust/s);
     expect(taken).toEqual([]);
