@@ -22,7 +22,7 @@ export interface Step {
   readonly shows?: RegExp;
 }
 
-const { cc, java, python, go, kcat, chromium, nginx, haproxy, caddy, systemd, helm, mount, namespaces, docker, kubernetes } = TOOLS;
+const { cc, cxx, java, python, go, kcat, chromium, nginx, haproxy, caddy, systemd, helm, mount, namespaces, docker, kubernetes } = TOOLS;
 const CLIENTS = [java, python, go, kcat];
 const SIM = 'node test/sim/main.ts';
 const e2e = (prefix: string) => ({ tier: 'e2e', prefix }) as const;
@@ -78,7 +78,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
   long: [
     { name: 'long-seeds', commands: [`${SIM} --seeds 12 --from ${SEED + 8}`], isCpuBound: true },
     { name: 'long-model', commands: ['node test/model/main.ts --minutes 0.08'], isCpuBound: true },
-    { name: 'long-tests', tests: long(''), needs: CLIENTS },
+    { name: 'long-tests', tests: long(''), needs: [...CLIENTS, cxx] },
     { name: 'long-java', tests: long('test/interop/java/'), needs: CLIENTS, reads: ['docs'] },
     { name: 'long-security', tests: long('test/interop/security/'), needs: CLIENTS },
     { name: 'long-flink', tests: long('test/interop/flink/'), needs: [java] },

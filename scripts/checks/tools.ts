@@ -20,6 +20,10 @@ const debian = (packages: string, isPresent: () => boolean): Tool => ({ isPresen
 
 export const TOOLS = {
   cc: debian('gcc libc6-dev', () => works('cc', '--version')),
+  cxx: debian(
+    'g++ make libssl-dev libzstd-dev zlib1g-dev',
+    () => works('make', '--version') && works('c++', '-E', '-xc++', '-includeopenssl/ssl.h', '-includezstd.h', '-includezlib.h', '-'),
+  ),
   java: debian('default-jdk-headless maven', () => works('javac', '-version') && works('mvn', '-version')),
   python: debian('python3-pip python3-venv', () => works('python3', '-c', 'import ensurepip, pip, venv')),
   kcat: debian('kcat', () => works('kcat', '-V')),

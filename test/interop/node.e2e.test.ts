@@ -4,7 +4,6 @@
  */
 import { afterAll, beforeAll } from 'vitest';
 import { endCluster, startCluster } from './cluster.ts';
-import { confluentTests } from './confluent/tests.ts';
 import * as kafkajsAdmin from './kafkajs/admin.ts';
 import * as kafkajsConsume from './kafkajs/consume.ts';
 import * as kafkajsProduce from './kafkajs/produce.ts';
@@ -18,4 +17,3 @@ afterAll(endCluster, 60_000);
 for (const { adminTests } of [kafkajsAdmin, platformaticAdmin]) adminTests();
 for (const { produceTests } of [kafkajsProduce, platformaticProduce]) produceTests();
 for (const { consumeTests } of [kafkajsConsume, platformaticConsume]) consumeTests();
-await confluentTests();
