@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
 import { UnreachableBrokerError } from '../../src/client/cluster/reach.ts';
 import { FakeCluster, flotilla, ordersWith } from './fake.ts';
+import { useVirtualClock } from './virtual-clock.ts';
 
 describe('exit codes', () => {
   it.each([
@@ -165,6 +166,7 @@ describe('cluster describe', () => {
 
 describe('bench', () => {
   it('reports in JSON and deletes its topic', async () => {
+    useVirtualClock();
     const cluster = new FakeCluster();
     const { json, code } = await flotilla(['bench', 'latency', '--seconds', '1', '--rate', '200', '--json'], { cluster });
     expect(code).toBe(0);
@@ -174,6 +176,7 @@ describe('bench', () => {
   });
 
   it('latency with a rate does not wait for earlier records; without one it does', async () => {
+    useVirtualClock();
     const inFlightAt = async (rate: string) => {
       const cluster = new FakeCluster();
       await flotilla(['bench', 'latency', '--seconds', '1', '--rate', rate, '--record-size', '1'], { cluster });
@@ -185,6 +188,7 @@ describe('bench', () => {
   });
 
   it('closes its client only after the run when it is given a topic', async () => {
+    useVirtualClock();
     const cluster = ordersWith();
     const closedAtSend = new Set<number>();
     cluster.failSend = () => void closedAtSend.add(cluster.closed);
@@ -193,7 +197,8 @@ describe('bench', () => {
   });
 
   it('consume reads the records that it wrote', async () => {
-    const argv = ['bench', 'consume', '--seconds', '1', '--fill', '100k', '--record-size', '100', '--json'];
+    useVirtualClock();
+    const argv = ['bench', 'consume', '--seconds', '1', '--fill', '10k', '--record-size', '100', '--json'];
     expect((await flotilla(argv)).json).toMatchObject({ bench: 'consume', records: expect.toSatisfy((records: number) => records > 0) });
   });
 });

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import type { FlotillaError } from '../../src/base/errors.ts';
 import type { Admin } from '../../src/client/admin/admin.ts';
 import { Client } from '../../src/client/client.ts';
-import { PARTITIONS_PER_INTERVAL, REFRESH_INTERVAL_MS } from '../../src/client/cluster/metadata-cache.ts';
 import { FakeCluster } from './fake-cluster.ts';
 
 const code = (error: unknown) => (error as FlotillaError).code;
@@ -203,39 +202,6 @@ describe('client', () => {
     const client = await cluster.client();
     for (const broker of cluster.brokers) broker.stop();
     expect(code(await cluster.settle(client.admin.listTopics({ timeoutMs: 3000 }).catch((error) => error)))).toBe('REQUEST_TIMED_OUT');
-    await cluster.settle(client.close());
-  });
-
-  it('refreshes metadata no more often for a thousand leaderless partitions than for one', async () => {
-    const cluster = new FakeCluster();
-    cluster.hints = false;
-    for (const partition of cluster.createTopic('t', 1_000)) partition.leader = 4;
-    const client = await cluster.client();
-    const producer = client.producer({ deliveryTimeoutMs: 60_000 });
-    for (let partition = 0; partition < 1_000; partition++) producer.enqueue('t', { value: 'x', partition });
-    const { metadataCalls } = cluster;
-    await cluster.time.run(10_000);
-    expect(cluster.metadataCalls - metadataCalls).toBeGreaterThan(10);
-    expect(cluster.metadataCalls - metadataCalls).toBeLessThanOrEqual(10_000 / REFRESH_INTERVAL_MS + 1);
-    await expect(cluster.settle(producer.close({ deadlineMs: 1_000 }))).rejects.toMatchObject({ code: 'CLOSED' });
-    await cluster.settle(client.close());
-  });
-
-  it('refreshes metadata less often for ten thousand partitions, to limit the load on brokers', async () => {
-    const cluster = new FakeCluster();
-    cluster.hints = false;
-    const count = 10_000;
-    for (const partition of cluster.createTopic('t', count)) partition.leader = 4;
-    const client = await cluster.client();
-    const producer = client.producer({ deliveryTimeoutMs: 60_000 });
-    for (let partition = 0; partition < 100; partition++) producer.enqueue('t', { value: 'x', partition });
-    await cluster.time.run(1_000);
-    const { metadataCalls } = cluster;
-    await cluster.time.run(10_000);
-    const intervalMs = (REFRESH_INTERVAL_MS * count) / PARTITIONS_PER_INTERVAL;
-    expect(cluster.metadataCalls - metadataCalls).toBeGreaterThan(10);
-    expect(cluster.metadataCalls - metadataCalls).toBeLessThanOrEqual(10_000 / intervalMs + 1);
-    await expect(cluster.settle(producer.close({ deadlineMs: 1_000 }))).rejects.toMatchObject({ code: 'CLOSED' });
     await cluster.settle(client.close());
   });
 

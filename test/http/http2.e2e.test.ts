@@ -86,10 +86,10 @@ test('events arrive as they happen, and an upload that is cut off does not end l
 });
 
 test('a request that is refused before its body has ended gets its whole answer, and its stream is closed', async () => {
-  const upload = opened().post('/api/topics/none/records', 'application/x-ndjson');
-  upload.write('{"value":1}\n');
+  const upload = opened().post(await newTopic(), 'application/x-ndjson');
+  upload.write('{"value":1}\nnot JSON\n');
   const closed = once(upload, 'close');
-  expect(await answerTo(upload)).toEqual([404, expect.stringContaining('UNKNOWN_TOPIC')]);
+  expect(await answerTo(upload)).toEqual([400, expect.stringContaining('INVALID_REQUEST')]);
   await closed;
   expect(upload.rstCode).toBe(constants.NGHTTP2_NO_ERROR);
 });

@@ -1,7 +1,9 @@
 /** HTTP on a port shared with other protocols: which requests and callers are served, and how long a connection stays open. */
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
+import { HttpConnections } from '../../src/http/connections.ts';
 import { HttpProtocol } from '../../src/http/protocol.ts';
+import { REQUEST_TIMEOUT_MS } from '../../src/http/server.ts';
 import type { Ports } from '../../src/port/port.ts';
 import { Caller, portWith } from '../port/speaking.ts';
 
@@ -110,6 +112,14 @@ it('closing lets a request finish, and keeps no connection that has none', async
 });
 
 it('a request that does not end is given up', async () => {
+  const take = vi.spyOn(HttpConnections.prototype, 'take');
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => {
+    take.mockRestore();
+    vi.useRealTimers();
+  });
   const caller = new Caller(port, get('/a', LOCAL).slice(0, -2));
+  while (take.mock.calls.length === 0) await new Promise(setImmediate);
+  vi.advanceTimersByTime(REQUEST_TIMEOUT_MS);
   expect(await caller.closed).not.toContain('first');
 });

@@ -33,8 +33,8 @@ class Holder {
   readonly #child: ChildProcess;
   readonly #ended: Promise<unknown>;
 
-  constructor(path: string, within: readonly string[] = []) {
-    const [file = '', ...args] = [...within, process.execPath, '--expose-gc', HOLDER, path];
+  constructor(within: readonly string[] = []) {
+    const [file = '', ...args] = [...within, process.execPath, '--expose-gc', HOLDER];
     this.#child = spawn(file, args, { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#ended = once(this.#child, 'close');
     holders.push(this);
@@ -51,9 +51,9 @@ class Holder {
   }
 
   /** Tells the process to take the lock, and returns the outcome. */
-  lock(): Promise<string> {
+  lock(path: string): Promise<string> {
     const said = this.says();
-    this.#child.stdin!.write('lock\n');
+    this.#child.stdin!.write(`${path}\n`);
     return said;
   }
 
@@ -64,9 +64,9 @@ class Holder {
 }
 
 async function holding(path: string, within: readonly string[] = []): Promise<Holder> {
-  const holder = new Holder(path, within);
+  const holder = new Holder(within);
   expect(await holder.says()).toBe('ready');
-  expect(await holder.lock()).toBe('held');
+  expect(await holder.lock(path)).toBe('held');
   return holder;
 }
 
@@ -114,16 +114,15 @@ test('the lock ends with its process, even if a running process has the same id'
 });
 
 test('exactly one of several processes that start at once locks an empty directory', async () => {
+  const rivals = Array.from({ length: 4 }, () => new Holder());
+  await Promise.all(rivals.map((rival) => rival.says()));
   for (let round = 0; round < 5; round++) {
     const path = directory.join(`round-${round}`);
     await disk.makeDirectory(path);
-    const rivals = Array.from({ length: 4 }, () => new Holder(path));
-    await Promise.all(rivals.map((rival) => rival.says()));
-    const said = await Promise.all(rivals.map((rival) => rival.lock()));
+    const said = await Promise.all(rivals.map((rival) => rival.lock(path)));
     const winner = said.indexOf('held');
     const refusal = `DATA_DIRECTORY: ${path} is in use by process ${rivals[winner]?.pid} on ${hostname()}. Stop that broker first.`;
     expect(said).toEqual(rivals.map((_, at) => (at === winner ? 'held' : refusal)));
-    await Promise.all(rivals.map((rival) => rival.kill()));
   }
 });
 
@@ -136,8 +135,8 @@ test('a process can lock several directories, but not the same one twice, even t
   await expect(disk.lock(data)).rejects.toThrow(`in use by process ${process.pid}`);
   await expect(disk.lock(alias)).rejects.toThrow(`in use by process ${process.pid}`);
   // A refused attempt does not release the lock.
-  expect(await new Holder(data).says()).toBe('ready');
-  expect(await holders[0]!.lock()).toContain(`in use by process ${process.pid}`);
+  expect(await new Holder().says()).toBe('ready');
+  expect(await holders[0]!.lock(data)).toContain(`in use by process ${process.pid}`);
   for (const lock of locks) await lock.release();
   await holding(data);
 });

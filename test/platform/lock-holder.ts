@@ -1,10 +1,10 @@
-/** Locks the given directory on command, prints the outcome, and holds the lock until the process exits. */
+/** Locks each directory that stdin names, prints the outcome, and holds the lock until the process exits. */
 import { FlotillaError } from '../../src/base/errors.ts';
 import { NodeDisk } from '../../src/platform/disk.ts';
 
-process.stdin.once('data', async () => {
+process.stdin.on('data', async (line) => {
   try {
-    await new NodeDisk().lock(process.argv[2]!);
+    await new NodeDisk().lock(String(line).trim());
     // The lock must survive garbage collection, although nothing refers to it.
     for (let turn = 0; turn < 3; turn++) {
       globalThis.gc?.();

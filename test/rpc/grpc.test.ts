@@ -1,7 +1,7 @@
 import { connect as connectSocket, createServer, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { create } from '@bufbuild/protobuf';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import { Controller, FollowMetadataRequestSchema, FollowMetadataResponseSchema } from '../../src/gen/flotilla/v1/controller_pb.ts';
@@ -91,11 +91,13 @@ describe('unary calls', () => {
       serviceOf([
         unaryHandler(Data.method.listOffsets, (_request, { signal }) => {
           aborted = new Promise((resolve) => signal.addEventListener('abort', () => resolve()));
+          setImmediate(() => vi.advanceTimersByTime(1000));
           return new Promise(() => {});
         }),
       ]),
     );
-    // The first call connects, so that the second call's deadline covers only the handler.
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
     expect((await errorOf(channel.unary(Data.method.listOffsets, request, { timeoutMs: 1000 }))).code).toBe('REQUEST_TIMED_OUT');
     await aborted;
   });

@@ -1,4 +1,5 @@
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { nodeEnvironment } from '../../src/platform/environment.ts';
 import { Clock, millisecondsOf } from '../../src/testing/clock.ts';
 import { VirtualTime } from '../../src/testing/world/virtual-environment.ts';
 
@@ -40,12 +41,17 @@ describe('the clock of a test cluster', () => {
   });
 
   test('stops while the process is blocked, for example at a breakpoint', async () => {
+    const realMs = nodeEnvironment.monotonicMs.bind(nodeEnvironment);
+    let skippedMs = 0;
+    const monotonicMs = vi.spyOn(nodeEnvironment, 'monotonicMs').mockImplementation(() => realMs() + skippedMs);
+    onTestFinished(() => monotonicMs.mockRestore());
     start(false);
     await new Promise((resolve) => time.schedule(20, () => resolve(undefined)));
     const before = time.nowMs;
     for (const stop of [1_000, 1_000]) {
       // The first pause happens in an event of the cluster, and the second in an event of the process.
-      block(stop);
+      block(2 * TICK_MS);
+      skippedMs += stop;
       await new Promise((resolve) => setImmediate(resolve));
     }
     expect(time.nowMs - before).toBeLessThan(500);

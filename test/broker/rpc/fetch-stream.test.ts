@@ -1,4 +1,5 @@
-import { queryObjects } from 'node:v8';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { create } from '@bufbuild/protobuf';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ErrorCodes, FlotillaError } from '../../../src/base/errors.ts';
@@ -303,14 +304,17 @@ describe('the fetch stream', () => {
     append(0, 1);
     const [partition] = partitions;
     const subscribe = partition!.subscribe.bind(partition);
-    let Reader: new () => object = Object as never;
+    const readers: WeakRef<object>[] = [];
     partition!.subscribe = (subscriber) => {
-      Reader = subscriber.constructor as never;
+      readers.push(new WeakRef(subscriber));
       return subscribe(subscriber);
     };
     for (let generation = 1; generation <= 1_000; generation++) ask({ set: [{ generation }] });
     await settled();
-    expect(queryObjects(Reader, { format: 'count' })).toBeLessThan(100);
+    setFlagsFromString('--expose-gc');
+    runInNewContext('gc()');
+    expect(readers).toHaveLength(1_000);
+    expect(readers.filter((reader) => reader.deref() !== undefined).length).toBeLessThan(100);
     ask({ credit: 1 << 20 });
     await settled();
     expect(dataResults()).toMatchObject([{ generation: 1_000 }]);

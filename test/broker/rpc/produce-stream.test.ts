@@ -1,5 +1,5 @@
 import { create } from '@bufbuild/protobuf';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { InvariantError } from '../../../src/base/assert.ts';
 import { ErrorCodes } from '../../../src/base/errors.ts';
 import { topicIdToBytes } from '../../../src/base/ids.ts';
@@ -233,6 +233,10 @@ describe('the produce stream', () => {
   });
 
   it('disconnects a client that keeps sending but reads nothing', async () => {
+    // The stack traces of so many refusals would take seconds.
+    const { stackTraceLimit } = Error;
+    Error.stackTraceLimit = 0;
+    onTestFinished(() => void Object.assign(Error, { stackTraceLimit }));
     const stream = open();
     stream.writable = false;
     const many = request(...Array.from({ length: 10_000 }, (_, correlation) => ({ correlation, topicId: new Uint8Array(0) })));

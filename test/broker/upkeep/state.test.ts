@@ -1,8 +1,8 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type StateStore, silentLogger } from '../../../src/base/environment.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { openState } from '../../../src/broker/upkeep/state.ts';
@@ -38,12 +38,18 @@ describe('the store of applied state', () => {
     },
   };
 
+  const filled = mkdtempSync(join(tmpdir(), 'flotilla-state-'));
+  afterAll(() => rmSync(filled, { recursive: true }));
+
+  /** Each write waits for the disk, so only the first call writes. The others copy its files. */
   async function fill(): Promise<void> {
+    if (readdirSync(filled).length > 0) return cpSync(filled, directory, { recursive: true });
     const store = await open();
     for (let i = 1; i <= 20; i++) await store.write([{ key: 'k', value: new Uint8Array(20_000).fill(i) }]);
     await store.close();
     const again = await open();
     await again.close();
+    cpSync(directory, filled, { recursive: true });
   }
 
   test('keeps its contents if it is intact', async () => {

@@ -7,6 +7,7 @@ import { FlotillaError } from '../../../src/base/errors.ts';
 import { UnreachableBrokerError } from '../../../src/client/cluster/reach.ts';
 import type { BrokerAnswer, BrokerReport, ClusterHealth, HealthFinding } from '../../../src/client/index.ts';
 import { FakeCluster, flotilla } from '../fake.ts';
+import { useVirtualClock } from '../virtual-clock.ts';
 
 const down: HealthFinding = {
   kind: 'broker-down',
@@ -37,6 +38,7 @@ const degraded = (health: ClusterHealth): ClusterHealth => ({ ...health, status:
 let cluster: FakeCluster;
 beforeEach(() => {
   cluster = new FakeCluster();
+  useVirtualClock();
 });
 
 describe('cluster health', () => {

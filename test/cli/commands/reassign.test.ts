@@ -1,12 +1,14 @@
 import { writeFileSync } from 'node:fs';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { RaftGroupDescription } from '../../../src/client/index.ts';
 import { TemporaryDirectory } from '../../processes.ts';
 import { FakeCluster, flotilla } from '../fake.ts';
+import { useVirtualClock } from '../virtual-clock.ts';
 
 const directory = new TemporaryDirectory();
 afterAll(() => directory[Symbol.dispose]());
+beforeEach(useVirtualClock);
 
 /** The topic `orders` has four partitions with three replicas each, on brokers 1 to 3. Broker 4 is empty. */
 function cluster(): FakeCluster {

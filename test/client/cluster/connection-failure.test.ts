@@ -4,15 +4,16 @@ import { createServer as createHttpServer } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { create } from '@bufbuild/protobuf';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { failureOf, isAnswer, neverConnected } from '../../../src/client/cluster/connection-failure.ts';
 import { Data, ProduceRequestSchema } from '../../../src/gen/flotilla/v1/data_pb.ts';
-import { grpcConnect } from '../../../src/rpc/grpc-channel.ts';
+import { CONNECT_TIMEOUT_MS, grpcConnect } from '../../../src/rpc/grpc-channel.ts';
 
 const servers: Server[] = [];
 
 afterEach(async () => {
+  vi.useRealTimers();
   for (const server of servers.splice(0)) await new Promise((resolve) => server.close(resolve));
 });
 
@@ -20,6 +21,14 @@ async function listening<S extends Server>(server: S): Promise<string> {
   servers.push(server);
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+/** Never answers, and skips the time for which its first client waits. */
+function silentServer(): Server {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  return createServer((socket) => socket.resume()).once('connection', (socket) =>
+    socket.once('data', () => vi.advanceTimersByTime(CONNECT_TIMEOUT_MS)),
+  );
 }
 
 /** Opens a stream to the address, sends a produce request, and returns the error that ends the stream. */
@@ -50,7 +59,7 @@ describe('nothing was sent', () => {
     ['the host name does not resolve', 'ENOTFOUND', false, async () => 'nowhere.invalid:9092'],
     ['the server speaks another protocol', 'the server there is not a broker', false, () => listening(createHttpServer())],
     ['the connection is reset', 'ECONNRESET', true, () => listening(createServer((socket) => socket.resetAndDestroy()))],
-    ['the server never answers', 'no answer', true, () => listening(createServer((socket) => socket.resume()))],
+    ['the server never answers', 'no answer', true, () => listening(silentServer())],
   ])('if %s', async (_, reason, mayBeCut, start) => {
     const error = await errorOf(await start());
     expect(failureOf(error)).toEqual({ reason, mayBeCut });
