@@ -1,4 +1,4 @@
-/** Builds @confluentinc/kafka-javascript from source. Its install script would fetch a binary from GitHub, which a test machine may not reach. */
+/** Builds @confluentinc/kafka-javascript from source, because a test machine may not reach GitHub, which has its binaries. */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { cached } from '../cache.ts';
