@@ -129,6 +129,16 @@ export class LogSnapshots {
     this.#kept = this.#kept.filter((kept) => kept.lastIndex !== lastIndex);
   }
 
+  /** Recovery ignores a damaged snapshot, so the removal loses nothing and need not be synced. */
+  async removeIfDamaged(lastIndex: number): Promise<void> {
+    const { disk, directory, crc32 } = this.#options;
+    const name = (await disk.list(directory)).find((each) => parseSegmentName(each, 'snapshot')?.index === lastIndex + 1);
+    if (name === undefined || (await readSnapshot(disk, directory, lastIndex, crc32, [name])) !== undefined) return;
+    // List the directory again at the next write, even if the removal fails.
+    this.#names = undefined;
+    await disk.remove(`${directory}/${name}`);
+  }
+
   async #read({ lastIndex }: KeptSnapshot): Promise<SegmentSnapshot> {
     const { disk, directory, crc32 } = this.#options;
     const snapshot = await readSnapshot(disk, directory, lastIndex, crc32);

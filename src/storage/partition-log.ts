@@ -254,13 +254,15 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   }
 
   /**
-   * Rolls to write a new snapshot, unless the owner has no state yet. If nothing was appended since, it takes the damaged snapshot's name.
+   * Replaces a damaged snapshot by rolling, unless the owner has no state yet. If nothing was appended since, the new snapshot overwrites
+   * the damaged one. Otherwise the damaged one is removed, so that later checks do not report it again.
    */
   async renewSnapshot({ index }: SegmentBase): Promise<void> {
     if (this.#closed || this.#ownState() === undefined) return;
     this.#snapshots.forget(index - 1);
     this.#roll();
     await this.flush();
+    await this.undisturbed(() => this.#snapshots.removeIfDamaged(index - 1));
   }
 
   /** Runs `work` while nothing is written, cleaned or dropped. Skips it if the log is closed. */

@@ -100,10 +100,10 @@ describe('corruption in a log', () => {
     expect(storage.repairOf(A)).toBeUndefined();
   });
 
-  it('ends the process if the repair cannot be synced', async () => {
+  it.each(['write', 'sync'])('ends the process if a %s of the repair fails', async (failing) => {
     const [first = 0] = repair.segments();
     fixture.disk.corrupt(files(/\.log$/)[0] as string, 100);
-    fixture.disk.intercept = ({ kind }) => (kind === 'sync' ? 'EIO' : undefined);
+    fixture.disk.intercept = ({ kind }) => (kind === failing ? 'EIO' : undefined);
     await expect(repair.write(first, all.slice(0, 1), 1)).rejects.toThrow('EIO');
     expect(fixture.failures).toHaveLength(1);
   });
@@ -116,7 +116,7 @@ describe('a corrupt snapshot', () => {
     return path;
   };
 
-  it('is reported and replaced by a new one', async () => {
+  it('is reported and replaced by a new one, and the next check finds no damage', async () => {
     const path = rot();
     let bytes = 0;
     const damages = await repair.renewSnapshots(async (more) => {
@@ -127,6 +127,28 @@ describe('a corrupt snapshot', () => {
     await storage.wal.append([]);
     expect(log.lastSnapshot?.index).toBe(last(all).index);
     expect((await log.openSnapshot())?.lastIndex).toBe(last(all).index);
+    expect(await repair.renewSnapshots(unpaced)).toEqual([]);
+  });
+
+  it('is overwritten if nothing was appended since it was written', async () => {
+    rot();
+    await repair.renewSnapshots(unpaced);
+    const path = rot();
+    expect(await repair.renewSnapshots(unpaced)).toMatchObject([{ file: path }]);
+    expect([await repair.renewSnapshots(unpaced), last(files(/\.snapshot$/))]).toEqual([[], path]);
+  });
+
+  it('does not disturb the removal of old snapshots at later rolls', async () => {
+    rot();
+    await repair.renewSnapshots(unpaced);
+    for (let i = 0; i < 40; i++) {
+      all.push(nextEntry(last(all), { bytes: 400 }));
+      await storage.wal.append([write(all.slice(-1))]);
+      log.append(all.slice(-1));
+      await log.flush();
+    }
+    expect(fixture.failures).toEqual([]);
+    expect(files(/\.snapshot$/).length).toBeLessThanOrEqual(3);
   });
 
   it("is not replaced while the log's owner has no state to write", async () => {
