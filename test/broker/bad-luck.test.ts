@@ -83,11 +83,17 @@ describe('with a majority of brokers down', () => {
     await expectNothingLost(['a', 'b']);
   });
 
-  it('creating a topic times out with a retriable error', async () => {
+  it('creating a topic times out with a retriable error, or succeeds if the brokers return in time', async () => {
     for (const id of others) world.cluster.kill(id);
     const creation = world.client.admin.createTopic({ name: 'late', partitions: 1, replicas: 1 }, { timeoutMs: 5_000 });
     const error = await world.refused(creation, 'REQUEST_TIMED_OUT', /./);
     expect(error.retriable).toBe(true);
+
+    const waiting = world.client.admin.createTopic({ name: 'later', partitions: 1, replicas: 1 }, { timeoutMs: 60_000 });
+    await world.cluster.time.run(5_000);
+    for (const id of others) await world.settle(world.cluster.start(id));
+    await world.settle(waiting);
+    expect(await world.settle(world.client.producer().send('later', { value: 'a' }))).toMatchObject({ offset: 0 });
   });
 });
 

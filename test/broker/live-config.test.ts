@@ -31,7 +31,7 @@ async function get(world: SimWorld, owner: Parameters<SimWorld['client']['admin'
 }
 
 describe('changed topic defaults', () => {
-  it('apply to open partitions, and survive a restart', async () => {
+  it('apply to open partitions and to new topics, and survive a restart', async () => {
     await using world = await SimWorld.start({ settings: { 'log.segment.bytes': 2_000 } });
     await world.createTopic('orders');
     await produce(world, 40);
@@ -42,6 +42,8 @@ describe('changed topic defaults', () => {
     await set(world, undefined, { 'message.max.bytes': '1000' });
     await world.refused(world.client.producer().send('orders', { value: new Uint8Array(1_500) }), 'MESSAGE_TOO_LARGE', /1000/);
     expect(await get(world, { topic: 'orders' }, 'max.message.bytes')).toBe('1000 (cluster: message.max.bytes)');
+    await world.createTopic('later');
+    await world.refused(world.client.producer().send('later', { value: new Uint8Array(1_500) }), 'MESSAGE_TOO_LARGE', /1000/);
 
     await world.restartAll();
     await world.refused(world.client.producer().send('orders', { value: new Uint8Array(1_500) }), 'MESSAGE_TOO_LARGE', /1000/);
@@ -179,7 +181,7 @@ describe('changes to broker settings at run time', () => {
     expect(await alive()).not.toContain(other);
   });
 
-  it('raising flotilla.disk.free.min.bytes above the free space makes a broker give up leadership', async () => {
+  it('raising flotilla.disk.free.min.bytes above the free space makes a broker give up leadership and refuse records', async () => {
     await using world = await SimWorld.start();
     const topic = await world.createTopic('orders');
     const leader = await world.leaderOf(topic);
@@ -187,8 +189,13 @@ describe('changes to broker settings at run time', () => {
     await world.cluster.time.run(8_000);
     expect(await world.leaderOf(topic)).not.toBe(leader);
     await produce(world, 3);
-    await unset(world, leader, 'flotilla.disk.free.min.bytes');
+    // If every broker is below the watermark, the leader stays and has to refuse.
+    await set(world, undefined, { 'flotilla.disk.free.min.bytes': `${2 ** 52}` });
     await world.cluster.time.run(3_000);
+    const refused = world.client.producer({ deliveryTimeoutMs: 2_000 }).send('orders', { value: 'x' });
+    await world.refused(refused, 'REQUEST_TIMED_OUT', /nearly full/);
+    for (const owner of [leader, undefined]) await unset(world, owner, 'flotilla.disk.free.min.bytes');
+    await produce(world, 1);
     world.assertAllUp();
   });
 

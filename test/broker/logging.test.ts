@@ -26,7 +26,7 @@ function recorder(lines: Line[], bound: LogFields = {}): Logger {
 
 const important = (lines: readonly Line[]) => lines.filter(({ level }) => level !== 'debug').map(({ event }) => event);
 
-it.each(['dead', 'unreachable'])('a peer that is %s for a minute causes a few log lines, not one per retry', async (how) => {
+it.each(['dead', 'unreachable'])('a peer that is %s for a minute causes a few log lines at first, and then none', async (how) => {
   const lines: Line[] = [];
   await using world = await SimWorld.start({ log: recorder(lines) });
   lines.length = 0;

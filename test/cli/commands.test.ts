@@ -1,5 +1,7 @@
+import type { Command } from 'commander';
 import { describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
+import { defineProgram } from '../../src/cli/program.ts';
 import { UnreachableBrokerError } from '../../src/client/cluster/reach.ts';
 import { FakeCluster, flotilla, ordersWith } from './fake.ts';
 
@@ -199,9 +201,14 @@ describe('bench', () => {
 });
 
 describe('completion', () => {
-  it.each(['bash', 'zsh', 'fish'])('the %s script contains commands, options and values', async (shell) => {
+  it.each(['bash', 'zsh', 'fish'])('the %s script contains every command, and options and values', async (shell) => {
     const { out, code } = await flotilla(['completion', shell]);
     expect(code).toBe(0);
-    for (const word of ['topic', 'create', 'consume', 'until-end', 'latency', 'key-value']) expect(out).toContain(word);
+    const pathsOf = (command: Command): string[] =>
+      command.commands.flatMap((child) => [child.name(), ...pathsOf(child).map((path) => `${child.name()} ${path}`)]);
+    const paths = pathsOf(defineProgram({ stdout: process.stdout, stderr: process.stderr, env: {} }, () => {}));
+    expect(paths).toContain('topic create');
+    expect(paths.filter((path) => !out.includes(`'${path}'`))).toEqual([]);
+    for (const word of ['until-end', 'latency', 'key-value']) expect(out).toContain(word);
   });
 });

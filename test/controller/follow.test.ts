@@ -21,10 +21,14 @@ import { clusterId, Voter, World } from './voters.ts';
 describe('MetadataFollower', () => {
   function follow(world: World, { metadata = new MetadataStore(), brokerId = 6, cluster = clusterId } = {}) {
     const failures: Error[] = [];
+    const triedMs: number[] = [];
     const follower = new MetadataFollower({
       clusterId: cluster,
       brokerId: brokerId as BrokerId,
-      addresses: () => [...world.voters.keys()],
+      addresses: () => {
+        triedMs.push(world.environment.monotonicMs());
+        return [...world.voters.keys()];
+      },
       connect: world.network.connect,
       metadata,
       environment: world.environment,
@@ -32,7 +36,7 @@ describe('MetadataFollower', () => {
       failed: (error) => void failures.push(error),
     });
     follower.start();
-    return { follower, metadata, failures };
+    return { follower, metadata, failures, triedMs };
   }
   const topic = (voter: Voter, n: number) => topicRecord(voter.metadata.image, n, [[0, 1]]);
 
@@ -142,10 +146,14 @@ describe('MetadataFollower', () => {
     expect(world.network.streams.map(({ address }) => address).sort()).toEqual(['a', 'b', 'c']);
   });
 
-  test('keeps retrying while no voter is known, and follows once one appears', async () => {
+  test('keeps retrying with growing pauses while no voter is known, and follows once one appears', async () => {
     const world = new World();
-    const { metadata, follower } = follow(world);
+    const { metadata, follower, triedMs } = follow(world);
     await world.environment.advance(60_000);
+    const pausesMs = triedMs.slice(1).map((atMs, at) => atMs - triedMs[at]!);
+    expect(pausesMs[0]).toBeLessThanOrEqual(50);
+    expect(Math.min(...pausesMs.slice(10))).toBeGreaterThanOrEqual(500);
+    expect(Math.max(...pausesMs)).toBeLessThanOrEqual(1_000);
     world.voters.set('a', new Voter(world.network, 'a', world.environment));
     world.voter('a').commit(...formed);
     await world.environment.advance(1_000);

@@ -20,6 +20,8 @@ class Cluster {
   now = 0;
   /** When preferred leaders changed, and how many. */
   readonly changes: [atMs: number, partitions: number][] = [];
+  /** When each partition's preferred leader changed. */
+  readonly movedMs = new Map<number, number[]>();
 
   constructor(preferred: readonly number[], loadOf: (partition: number, nowMs: number) => number) {
     const orders = [
@@ -51,7 +53,10 @@ class Cluster {
       if (moves.length === 0) continue;
       this.changes.push([this.now, moves.length]);
       this.quorum.apply(preferenceRecords(this.quorum.image, moves));
-      for (const { partition } of moves) this.#reach(partition);
+      for (const { partition } of moves) {
+        this.movedMs.set(partition, [...(this.movedMs.get(partition) ?? []), this.now]);
+        this.#reach(partition);
+      }
     }
   }
 
@@ -109,12 +114,13 @@ describe('preferred leaders', () => {
     expect(cluster.changes).toEqual([]);
   });
 
-  test('shifting load moves a partition at most every half hour on average', () => {
+  test('under shifting load, a partition that was moved stays for half an hour', () => {
     // The four hot partitions change every ten minutes.
     const cluster = new Cluster(twelve, (partition, nowMs) => ((partition + Math.floor(nowMs / (10 * MINUTE))) % 3 === 0 ? 30e6 : 1e6));
     cluster.run(12 * 60);
-    const moved = cluster.changes.reduce((sum, [, partitions]) => sum + partitions, 0);
-    expect(moved).toBeLessThanOrEqual((12 * 60 * twelve.length) / 30);
+    const staysMs = [...cluster.movedMs.values()].flatMap((times) => times.slice(1).map((atMs, at) => atMs - times[at]!));
+    expect(staysMs.length).toBeGreaterThan(0);
+    expect(Math.min(...staysMs)).toBeGreaterThanOrEqual(30 * MINUTE);
   });
 
   test('a single hot partition does not cause repeated moves', () => {

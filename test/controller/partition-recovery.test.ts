@@ -3,6 +3,7 @@ import type { ErrorCode } from '../../src/base/errors.ts';
 import type { BrokerId, ReplicaId } from '../../src/base/ids.ts';
 import { recoverPartitionRecords, restoreReplicas } from '../../src/controller/partition-recovery.ts';
 import { REPAIRS_PER_ENTRY } from '../../src/controller/repair.ts';
+import { leaderRecords } from '../../src/controller/topics.ts';
 import type { RecoverPartition } from '../../src/controller/types.ts';
 import { Quorum, topic, topicId } from './quorum.ts';
 
@@ -72,7 +73,7 @@ describe('the recovery of a partition', () => {
     refused('INELIGIBLE_REPLICA', /has a different disk/);
   });
 
-  it('ignores replica failures reported for the old group', () => {
+  it('ignores leaders and replica failures reported for the old group', () => {
     fence(1, 3);
     quorum.fail(2);
     recover();
@@ -80,6 +81,11 @@ describe('the recovery of a partition', () => {
     quorum.fail(2);
     expect(quorum.partition.failed).toEqual([]);
     expect(quorum.repair()).toEqual({ records: 0, stuck: 0 });
+    const report = (leader: number, leaderEpoch: number) =>
+      leaderRecords(quorum.image, [{ topicId, partition: 0, leader: leader as BrokerId, leaderEpoch }]);
+    // The old group may have held elections that the controller never heard of.
+    expect(report(1, 20)).toEqual([]);
+    expect(report(2, quorum.partition.leaderEpoch + 1)).toHaveLength(1);
   });
 });
 

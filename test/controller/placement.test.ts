@@ -47,7 +47,7 @@ describe('placeReplicas', () => {
     );
   });
 
-  test('spreads each partition over as many racks as possible', () => {
+  test('spreads each partition over as many racks as possible, and evenly where they have enough brokers', () => {
     const racks = fc.array(fc.constantFrom('a', 'b', 'c', undefined), { minLength: 1, maxLength: 10 });
     fc.assert(
       fc.property(racks, partitions, fc.nat(), seed, (names, count, r, seed) => {
@@ -58,6 +58,9 @@ describe('placeReplicas', () => {
         for (const partition of placeReplicas(all, count, replicas, seed)) {
           expect(new Set(partition).size).toBe(replicas);
           expect(new Set(partition.map((id) => rackOf.get(id))).size).toBe(Math.min(replicas, there));
+          const inRack = (id: BrokerId) => partition.filter((other) => rackOf.get(other) === rackOf.get(id)).length;
+          const unused = [...rackOf.keys()].filter((id) => !partition.includes(id));
+          expect(Math.max(...partition.map(inRack)) - Math.min(...unused.map(inRack))).toBeLessThanOrEqual(1);
         }
       }),
       { numRuns: 200 },

@@ -72,6 +72,18 @@ describe('Fetch', () => {
     expect(await errorOf(LAST_BY_NAME, 0, { currentLeaderEpoch: 1_000 })).toBe(code('UNKNOWN_LEADER_EPOCH'));
   });
 
+  test('from a broker without a replica returns the leader and its address', async () => {
+    const { topicId } = await world.settle(world.client.admin.createTopic({ name: 'single', partitions: 1, replicas: 1 }));
+    const topic = { name: 'single', topicId: Buffer.from(topicId, 'hex') };
+    const leader = await world.leaderOf(topic);
+    await world.cluster.time.run(1_000);
+    const other = new TopicCaller(world, topic, await KafkaCaller.connect(world, (leader % 3) + 1));
+    expect(await other.caller.ask(fetch, 16, other.fetchRequest(0))).toMatchObject({
+      responses: [{ partitions: [{ errorCode: code('NOT_LEADER_OR_FOLLOWER'), currentLeader: { leaderId: leader } }] }],
+      nodeEndpoints: [{ nodeId: leader, host: `broker-${leader}` }],
+    });
+  });
+
   test('reads from a follower from version 11 on, and is refused there in older versions', async () => {
     const leader = await world.leaderOf(orders.topic);
     const follower = new TopicCaller(world, orders.topic, await KafkaCaller.connect(world, (leader % 3) + 1));

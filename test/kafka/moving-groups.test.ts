@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { consumerGroupDescribe } from '../../src/kafka/api/consumer-group-describe.ts';
 import { listGroups } from '../../src/kafka/api/list-groups.ts';
+import { offsetCommit } from '../../src/kafka/api/offset-commit.ts';
 import { offsetFetch } from '../../src/kafka/api/offset-fetch.ts';
 import { SimWorld } from '../broker/sim-world.ts';
 import { Ledger } from '../sim/group-member.ts';
@@ -86,12 +87,15 @@ describe.each([
 });
 
 describe('a group with members of both protocols', () => {
-  test('keeps its members and rebalances when its coordinator is killed', async () => {
+  test('keeps its members and their partitions when its coordinator is killed, and can still rebalance', async () => {
     const members = [classic('a'), classic('b', { isCooperative: true }), consumer('c')];
     await until(() => sizes(...members) === '2,2,2');
     const { coordinator } = await world.settle(world.client.admin.groups.describe('billing'));
     const { moves } = ledger;
     world.cluster.kill(coordinator);
+    // Classic members rejoin at a new coordinator, and the eager one releases its partitions while it does.
+    expect(await world.cluster.time.runUntil(() => sizes(...members.slice(1)) !== '2,2', 15_000)).toBe(false);
+    expect([sizes(...members), ledger.moves]).toEqual(['2,2,2', moves]);
     const d = classic('d');
     await until(() => sizes(...members, d) === '1,1,2,2');
     await world.settle(world.cluster.start(coordinator));
@@ -101,7 +105,7 @@ describe('a group with members of both protocols', () => {
     expect(ledger.moves).toBeGreaterThan(moves);
   });
 
-  test("is described with each member's protocol, and keeps the offsets that a classic member committed", async () => {
+  test("is described with each member's protocol, and keeps the offsets that members of either protocol committed", async () => {
     const [a, b] = [classic('a'), consumer('b')];
     await until(() => sizes(a, b) === '3,3');
     const caller = await coordinatorOf(world, 'billing');
@@ -111,9 +115,12 @@ describe('a group with members of both protocols', () => {
       ['a', 0],
       ['b', 1],
     ]);
+    const partitions = [...b.held].map((key) => ({ partitionIndex: Number(key.at(-1)), committedOffset: 7, committedMetadata: null }));
+    const commit = { groupId: 'billing', memberId: 'b', generationIdOrMemberEpoch: b.epoch, topics: [{ name: 'orders', partitions }] };
+    await caller.ask(offsetCommit, 9, commit);
     await world.settle(a.leave());
     const { topics } = await caller.ask(offsetFetch, 7, { groupId: 'billing', topics: null });
-    expect(topics.flatMap(({ partitions }) => partitions.map(({ committedOffset }) => committedOffset))).toEqual([1, 1, 1]);
+    expect(topics.flatMap(({ partitions }) => partitions.map(({ committedOffset }) => committedOffset)).sort()).toEqual([1, 1, 1, 7, 7, 7]);
   });
 
   test('gives a static member its partitions back after a restart with the other protocol', async () => {

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
 import { nodeCompressions } from '../../src/platform/compression.ts';
 import { nativeCompressions } from '../../src/platform/compression-native.ts';
@@ -63,12 +63,15 @@ describe('a message set', () => {
     expect(Buffer.from(record?.value ?? []).toString()).toBe('old');
   });
 
-  test('that decompresses to more than the limit is refused', () => {
+  test('that decompresses to more than the limit is refused before it is fully decompressed', () => {
     const large = { key: null, value: new Uint8Array(300_000), timestamp: 0 };
     for (const name of ['gzip', 'snappy', 'lz4'] as const) {
       const set = messageSet(1, [large], compression.get(name));
       expect(codeOf(set)).toBe('no error');
+      const decompress = vi.spyOn(compression.get(name), 'decompress');
       expect(codeOf(set, { maxBytes: 100_000 })).toBe('MESSAGE_TOO_LARGE');
+      expect(decompress.mock.results.map(({ type }) => type)).toEqual(['throw']);
+      decompress.mockRestore();
     }
   });
 

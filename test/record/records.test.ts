@@ -72,9 +72,10 @@ describe('records that a producer built', () => {
     expect(decodeBatch(batchOf([]), decoding)).toEqual([]);
   });
 
-  test('are read from the first batch only, and refused if that batch is truncated', () => {
+  test('are read from the first batch only, and refused only if that batch is truncated', () => {
     const two = Uint8Array.of(...batchOf([record(0)]), ...sampleBatch());
     expect(decodeBatch(two, { ...decoding, crc32c }).map(({ offset }) => offset)).toEqual([100]);
+    expect(decodeBatch(two.subarray(0, -1), { ...decoding, crc32c }).map(({ offset }) => offset)).toEqual([100]);
     expect(() => decodeBatch(two.subarray(0, 69), decoding)).toThrow('the batch states 70 bytes, but 69 were received');
   });
 

@@ -270,7 +270,7 @@ describe('duplicate and moved brokers', () => {
     }
   });
 
-  test('a moved broker is found at the address it calls from, and stays connected when the metadata catches up', async () => {
+  test('a moved broker is found at the address it calls from, stays connected when the metadata catches up, and is found again if it moves back', async () => {
     const a = new Broker(A);
     const atA = await a.listen();
     const former = new Broker(B);
@@ -288,6 +288,17 @@ describe('duplicate and moved brokers', () => {
     a.transport.setPeers([peerOf(moved, atMoved)]);
     expect(a.transport.send(B, 'raft', [Uint8Array.of(1)])).toBe(true);
     expect(a.host.events).not.toContain('disconnected 2 raft');
+
+    const lanes = ['raft', 'heartbeat', 'bulk'];
+    for (const lane of lanes) await a.host.until(`connected 2 ${lane}`);
+    await moved.stop();
+    for (const lane of lanes) await a.host.until(`disconnected 2 ${lane}`);
+    const back = new Broker(B, { address: atFormer });
+    await back.listen(Number(atFormer.split(':')[1]));
+    back.transport.setPeers([peerOf(a, atA)]);
+    await a.host.until('connected 2 raft', 2);
+    expect(a.transport.send(B, 'raft', [Uint8Array.of(2)])).toBe(true);
+    await back.host.until('frame 1 raft');
   });
 
   test('a moved broker is found even if its old address still seemed to respond when it called', async () => {
@@ -323,9 +334,11 @@ describe('duplicate and moved brokers', () => {
   });
 });
 
-test('close disconnects from the peer and rejects further frames', async () => {
+test('close disconnects from the peer and rejects further frames, and leaves no timer if the peer is already gone', async () => {
   const [a, b] = await pair();
   await a.transport.close();
   await b.host.until('disconnected 1 raft');
   expect(a.transport.send(B, 'raft', [Uint8Array.of(1)])).toBe(false);
+  await b.transport.close();
+  expect(timers.size).toBe(0);
 });

@@ -182,13 +182,13 @@ describe('cleaning', () => {
   });
 });
 
-it('the tombstone floor follows its entries, never decreases, and survives restarts and cleaning', async () => {
+it('the tombstone floor follows its entries, never decreases, and survives restarts, cleaning and snapshots', async () => {
   const fixture = new Fixture();
   const { log, storage, all } = await filled(fixture, 10);
   const floorEntry = (floor: number) => nextEntry(all.at(-1), { kind: EntryKind.tombstoneFloor, payload: encodeTombstoneFloor(floor) });
-  const append = async (into: typeof log, entry: (typeof all)[number]): Promise<void> => {
+  const append = async (into: typeof log, entry: (typeof all)[number], { wal } = storage): Promise<void> => {
     all.push(entry);
-    await storage.wal.append([write([entry], { hardState: { term: 1, vote: 0 as ReplicaId, commit: entry.index } })]);
+    await wal.append([write([entry], { hardState: { term: 1, vote: 0 as ReplicaId, commit: entry.index } })]);
     into.append([entry]);
   };
   expect(log.tombstoneFloor).toBe(0);
@@ -206,6 +206,12 @@ it('the tombstone floor follows its entries, never decreases, and survives resta
   await again.log.clean(ALL, cleanBy(fateOf), SIGNAL);
   expect(again.log.cleanedTo).toBeGreaterThan(0);
   await again.storage.close();
+  fixture.restart();
+  const { log: third, storage: reopened } = await open(fixture);
+  expect(third.tombstoneFloor).toBe(9);
+  // These entries close the segment, so recovery starts after the floor's entry and has only the snapshot.
+  for (let i = 0; i < 20; i++) await append(third, nextEntry(all.at(-1), { bytes: 400 }), reopened);
+  await reopened.close();
   fixture.restart();
   expect((await open(fixture)).log.tombstoneFloor).toBe(9);
 });

@@ -101,6 +101,21 @@ describe('a snapshot from a leader', () => {
     await goesOn(fixture, storage, opened, 'went on');
   });
 
+  it('makes reads of the replaced log fail with an error instead of returning nothing', async () => {
+    const { snapshot } = await leader();
+    const storage = await new Fixture(1).open();
+    const { log } = await storage.openLog(A, settings, REPLICA);
+    await storage.wal.append([write(common, { hardState: vote })]);
+    log.append(common.slice(0, 4));
+    await log.flush();
+    log.append(common.slice(4, 8));
+    const staging = await storage.stageSnapshot(A, snapshot.files);
+    await pull(snapshot, staging);
+    await staging.verify();
+    await storage.installSnapshot(A, settings, REPLICA);
+    for (const from of [0, 10]) await expect(log.read(from, 16, 1000)).rejects.toMatchObject({ code: 'NOT_LEADER_OR_FOLLOWER' });
+  });
+
   it('resumes from the chunks that have arrived, even after a power cut', async () => {
     const { snapshot } = await leader();
     for (const seed of seeds(upTo(10), 10)) {

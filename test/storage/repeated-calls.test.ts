@@ -102,13 +102,13 @@ describe('an abandoned log', () => {
 });
 
 describe('a restarted log', () => {
-  it('keeps its term and sets its old files aside, even if the disk fails once', async () => {
+  it('keeps its term and vote, and sets its old files aside, even if the disk fails once', async () => {
     await repeated(
       (storage) => storage.restartLog(A, settings, REPLICA),
       async (storage, { disk }, context) => {
         await storage.closeLog(A);
         const { whole, hardState, log, tail } = await storage.openLog(A, settings, REPLICA);
-        expect([whole, hardState.term, log.lastIndex, tail], context).toEqual([false, 1, 0, []]);
+        expect([whole, hardState.term, hardState.vote, log.lastIndex, tail], context).toEqual([false, 1, 3, 0, []]);
         const asides = disk.files().filter((name) => name.includes('.aside/') && name.endsWith('.entries'));
         expect(asides.length, context).toBe(2);
       },

@@ -180,6 +180,30 @@ describe('storage', () => {
     expect(storage.wal.statistics.flushes).toBe(before + 1);
   });
 
+  it('fails a read of a group that is deleted meanwhile, and does not reopen its files', async () => {
+    const fixture = new Fixture();
+    const storage = await fixture.open();
+    const { log } = await storage.openLog(A, settings, REPLICA);
+    const entries = chainOf(4, { bytes: 400 });
+    await storage.wal.append([write(entries)]);
+    log.append(entries);
+    await log.flush();
+    const reading = Promise.withResolvers<void>();
+    const opened: string[] = [];
+    fixture.disk.intercept = ({ kind, path }) => {
+      if (kind === 'read') reading.resolve();
+      if (kind === 'open' && path.includes('groups')) opened.push(path);
+      return undefined;
+    };
+    const read = log.read(0, 4, 10_000).catch((error: unknown) => error);
+    await reading.promise;
+    await storage.deleteLog(A);
+    expect(await read).toMatchObject({ code: 'NOT_LEADER_OR_FOLLOWER' });
+    expect(opened).toEqual([]);
+    await storage.close();
+    expect(fixture.failures).toEqual([]);
+  });
+
   it('closes a group that is deleted during a segment sync, and does not reopen its files', async () => {
     const fixture = new Fixture();
     const storage = await fixture.open();

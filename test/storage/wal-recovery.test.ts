@@ -338,6 +338,17 @@ describe('missing or invalid write-ahead log files', () => {
     }
   });
 
+  it('a file that is smaller than the configured size is kept while it is in use, and removed once it is free', async () => {
+    await log.frame(hardState(1));
+    await (await log.disk.open('wal/00000001.wal', { create: false })).truncate(FILE_BYTES / 2);
+    const { files } = await log.recover();
+    await files.create();
+    files.turn(2);
+    expect(log.disk.files()).toEqual(['wal/00000001.wal', 'wal/00000002.wal']);
+    await files.retire(1);
+    expect([log.disk.files(), files.freeCount]).toEqual([['wal/00000002.wal'], 0]);
+  });
+
   it('a half-created file is removed, and files with other names are left alone', async () => {
     await log.frame(hardState(1));
     for (const [name, bytes] of [

@@ -29,10 +29,11 @@ describe('recycled files', () => {
   }
   const walFiles = () => machine.disk.files().length;
 
-  it('first sync the segments of their groups, except for forgotten groups', async () => {
+  it('first sync the segments of their groups, except for groups that are forgotten or have only a few no-ops there', async () => {
     const { wal } = await machine.start(SMALL);
     await wal.append(write(B, chainOf(2)));
     await wal.append(write(C, chainOf(2)));
+    await wal.append(write(groupKey(9), [nextEntry(undefined, { kind: EntryKind.noop })]));
     await wal.forget(C);
     await fill(wal, 4);
     expect(new Set(machine.flushed)).toEqual(new Set([A, B]));

@@ -127,6 +127,14 @@ it('does not hand over to brokers that drain, have a full disk or lag, and keeps
   await drain.stop();
 });
 
+it.each(['is reluctant', 'drains'])('a stopping broker prefers a willing broker to one that %s', async (how) => {
+  const { moved, reluctant, options, state } = drainingBroker();
+  if (how === 'drains') state(2, 'draining');
+  else reluctant.add(2);
+  expect(await handOverAll(options, 5_000)).toBe(0);
+  expect(moved.map(([, to]) => to)).toEqual([3, 3]);
+});
+
 it('a stopping broker hands over even to reluctant or draining brokers if there are no others', async () => {
   const { moved, reluctant, partition, metadataGroup, options, state, pass } = drainingBroker();
   state(2, 'draining');

@@ -88,6 +88,19 @@ it('reassignments are accepted or refused per partition, and a finished one cann
   expect((await move([{ ...moved, brokers: [1] }], true)).map(codeOf)).toEqual(['INVALID_REPLICATION_FACTOR']);
 });
 
+it('a reassignment in progress can be cancelled', async () => {
+  const kept = await createTopic('kept', [1, 2]);
+  const move = (brokers: number[] | undefined) =>
+    world.ask(1, (served, call) => reassignEach(served, call, [{ ...kept, brokers }], { keepReplicationFactor: false }));
+  // The controller still counts broker 3 as alive, but its new replica cannot catch up.
+  world.sim.cluster.powerCut(3);
+  expect((await move([1, 3])).map(told)).toEqual(['done']);
+  expect((await move(undefined)).map(told)).toEqual(['done']);
+  await world.sim.settle(world.sim.cluster.start(3));
+  await world.sim.cluster.time.run(10_000);
+  expect(await imageOf(kept)).toMatchObject({ target: undefined, replicas: [{ brokerId: 1 }, { brokerId: 2 }] });
+});
+
 it('a broker reports the disk usage of its replicas', async () => {
   const sized = await createTopic('sized', [2], [1]);
   await produce('sized', 2);

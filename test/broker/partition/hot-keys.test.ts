@@ -14,17 +14,19 @@ import {
 } from '../../../src/broker/partition/hot-keys.ts';
 import { keyText } from '../../../src/client/health/partition-load.ts';
 import { nodeCompressions } from '../../../src/platform/compression.ts';
+import { nativeCompressions } from '../../../src/platform/compression-native.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
 import { crc32c } from '../../../src/record/crc32c.ts';
+import type { CompressionName } from '../../../src/record/types.ts';
 import { topicId } from '../fake-replica.ts';
 import { ManualEnvironment, settled } from '../manual-environment.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (key: Uint8Array) => new TextDecoder().decode(key);
-const compression = new CompressionTable(nodeCompressions);
+const compression = new CompressionTable([...nodeCompressions, ...nativeCompressions]);
 
-function batchOf(keys: readonly (string | null)[], codec: 'none' | 'gzip' = 'none', value = bytes('v')): Uint8Array {
+function batchOf(keys: readonly (string | null)[], codec: CompressionName = 'none', value = bytes('v')): Uint8Array {
   const builder = new BatchBuilder({ crc32c, compression: codec === 'none' ? undefined : compression.get(codec) });
   for (const key of keys) builder.append(key === null ? null : bytes(key), value, [], 0);
   return builder.build();
@@ -98,9 +100,9 @@ describe('hot keys of a broker', () => {
     });
   });
 
-  it('are sampled from compressed batches, after the event-loop turn that appended them', async () => {
+  it.each(['gzip', 'snappy', 'lz4', 'zstd'] as const)('are sampled from a %s batch, after the turn that appended it', async (codec) => {
     const keys = Array.from({ length: 100 }, (_, i) => (i % 4 === 0 ? `user-${i}` : 'user-7'));
-    hotKeys.appended(at(0), batchOf(keys, 'gzip'));
+    hotKeys.appended(at(0), batchOf(keys, codec));
     expect(hotKeys.of(topicId, 0)).toEqual([]);
     await settled();
     expect(hotKeys.of(topicId, 0)).toMatchObject([{ key: bytes('user-7'), share: 0.75 }]);
@@ -149,8 +151,15 @@ describe('hot keys of a broker', () => {
     expect(known).toEqual([1, 0, 1, 1]);
   });
 
+  it('are not sampled from a batch with a codec that the broker lacks', async () => {
+    hotKeys = new HotKeys({ environment, compression: new CompressionTable(nodeCompressions), enabled: true });
+    hotKeys.appended(at(0), batchOf(Array(32).fill('hot'), 'lz4'));
+    await settled();
+    expect(hotKeys.of(topicId, 0)).toEqual([]);
+  });
+
   it('are not sampled from a batch that is too large when decompressed', async () => {
-    hotKeys.appended(at(0), batchOf(['big', 'big'], 'gzip', new Uint8Array(2 << 20)));
+    hotKeys.appended(at(0), batchOf(Array(32).fill('big'), 'gzip', new Uint8Array(64 << 10)));
     await settled();
     expect(hotKeys.of(topicId, 0)).toEqual([]);
   });

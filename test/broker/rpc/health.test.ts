@@ -90,11 +90,13 @@ describe('with all brokers up', () => {
 });
 
 describe('with a broker down', () => {
-  it('the cluster is not healthy, with or without the Health call, until the broker returns', async () => {
+  it('the cluster is degraded, with or without the Health call, until the broker returns', async () => {
+    // A partition with a single replica would be unavailable.
+    await world.settle(world.client.admin.deleteTopic('audit'));
     world.cluster.kill(3);
     await pass(8_000);
     const health = await look();
-    expect(health.status === 'healthy').toBe(false);
+    expect(health.status).toBe('degraded');
     expect(kindsOf(health)).toEqual(expect.arrayContaining(['under-replicated', 'broker-down']));
     const down = health.findings.find(({ kind }) => kind === 'broker-down');
     expect(down).toMatchObject({ message: 'Broker 3 is down.', mend: expect.stringContaining('The cluster needs another broker') });

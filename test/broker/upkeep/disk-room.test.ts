@@ -8,6 +8,7 @@ describe('free disk space', () => {
   const GIB = 2 ** 30;
   let environment: ManualEnvironment;
   let freeBytes: number;
+  let minFreeBytes: number;
   let failing: boolean;
   let reserves: (number | undefined)[];
   let reserveFits: boolean;
@@ -17,6 +18,7 @@ describe('free disk space', () => {
   beforeEach(() => {
     environment = new ManualEnvironment();
     [freeBytes, failing, reserves, reserveFits, rooms] = [50 * GIB, false, [], true, []];
+    minFreeBytes = GIB / 4;
     room = new DiskRoom({
       disk: {
         freeSpace: async () => {
@@ -27,7 +29,9 @@ describe('free disk space', () => {
       directory: '/data',
       environment,
       log: silentLogger,
-      minFreeBytes: GIB / 4,
+      get minFreeBytes() {
+        return minFreeBytes;
+      },
       minFreePercent: 1,
       prepareReserve: async (atMostBytes) => {
         reserves.push(atMostBytes);
@@ -49,6 +53,11 @@ describe('free disk space', () => {
     await settled();
     await see(50 * GIB);
     expect(reserves).toEqual([FIRST_RESERVE_BYTES, undefined]);
+  });
+
+  it('is low below the watermark in bytes if that is higher than the percentage', async () => {
+    minFreeBytes = 2 * GIB;
+    expect([await see(2.01 * GIB), await see(1.99 * GIB)]).toEqual(['ample', 'low']);
   });
 
   it('is low below the watermark, and ample again only well above it', async () => {

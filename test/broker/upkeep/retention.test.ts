@@ -317,7 +317,7 @@ describe('a retention check', () => {
   });
 });
 
-test('all brokers keep a topic’s retention.bytes and agree on its log start, across restarts', async () => {
+test('all brokers keep a topic’s retention.bytes and agree on its log start across restarts, and a reader below it is told the start', async () => {
   await using world = await SimWorld.start({ settings: { 'log.retention.check.interval.ms': 1_000 } });
   const topic = await world.createTopic('orders', { 'segment.bytes': '2000', 'retention.bytes': '5000', 'retention.ms': '-1' });
   const producer = world.client.producer();
@@ -339,5 +339,7 @@ test('all brokers keep a topic’s retention.bytes and agree on its log start, a
     Array.from({ length: 60 - start }, (_, i) => start + i),
   );
   for (const log of logs()) expect(log?.logStartOffset).toBe(start);
+  const below = world.client.consumer({ topics: ['orders'], from: { offset: start - 1 } });
+  await world.refused(world.take(below, 1), 'OFFSET_OUT_OF_RANGE', new RegExp(`has offsets ${start} to 60,`));
   world.assertAllUp();
 });

@@ -63,9 +63,11 @@ test('register, list, get, check, diff, compatibility and delete', async () => {
   expect(await run('schema get a/b')).toMatchObject({ code: 1, err: expect.stringContaining('`flotilla schema list`') });
 });
 
-test('delete rejects a misspelt option', async () => {
+test('delete rejects a misspelt option and deletes nothing', async () => {
   const { schemas } = (await cluster.client()).admin;
+  await run('schema register a - --type AVRO', JSON.stringify(v1));
   await expect(schemas.delete('a', { verison: 1 } as never)).rejects.toThrow("no field 'verison'");
+  expect((await run('schema list a --deleted --json')).json).toMatchObject([{ version: 1, deleted: false }]);
 });
 
 test('produce and consume round-trip JSON through a schema without losing digits', async () => {

@@ -46,19 +46,33 @@ it('never returns to a deleted topic, even if a lagging broker reports it', () =
   expect(told(2, 2)?.partitions).toHaveLength(2);
 });
 
+/** Applies a response in which the topic has this id. */
+function withId(name: string, id: number, partitions = 1) {
+  const topicId = new Uint8Array(16);
+  new DataView(topicId.buffer).setUint32(0, id);
+  const topic = { name, topicId, partitions: Array.from({ length: partitions }, (_, partition) => ({ partition })) };
+  metadata.apply(create(MetadataResponseSchema, { topics: [topic] }), [name]);
+  return metadata.cached(name);
+}
+
 it('remembers the last thousand ids of deleted topics', () => {
-  const withId = (name: string, id: number, partitions = 1) => {
-    const topicId = new Uint8Array(16);
-    new DataView(topicId.buffer).setUint32(0, id);
-    const topic = { name, topicId, partitions: Array.from({ length: partitions }, (_, partition) => ({ partition })) };
-    metadata.apply(create(MetadataResponseSchema, { topics: [topic] }), [name]);
-    return metadata.cached(name);
-  };
   for (let id = 1; id <= 1_001; id++) withId('t', id);
   expect(withId('t', 1)).toBeUndefined();
   withId('t', 1_002);
   withId('t', 1_003);
   expect([withId('t', 1)?.id, withId('t', 500)]).toEqual(['00000001'.padEnd(32, '0'), undefined]);
+});
+
+it('remembers the last thousand topics that were deleted and not recreated', () => {
+  for (let id = 1; id <= 1_001; id++) {
+    withId(`t${id}`, id);
+    metadata.apply(create(MetadataResponseSchema, {}), [`t${id}`]);
+  }
+  const acceptsOldId = (id: number) => {
+    withId(`t${id}`, 2_000 + id);
+    return withId(`t${id}`, id) !== undefined;
+  };
+  expect([1, 2].map(acceptsOldId)).toEqual([true, false]);
 });
 
 it('rejects the old id of a topic that was deleted and later recreated', () => {

@@ -128,15 +128,16 @@ describe('credit', () => {
     expect(credit()).toBe(1_000_000 + batch(0, 1).length);
   });
 
-  it('is returned for results that predate a seek or have an unknown handle', async () => {
+  it('is returned for results that predate a seek, have an unknown handle or have an error', async () => {
     const { consumer } = await reading({ creditBytes: 400 });
     const { partitionHandle, generation } = latest();
     const results = [{ partitionHandle, generation, recordBatches: batch(0, 5), nextOffset: 5n }];
     await consumer.seek('t', 0, 50);
     brokers.stream(fetch).say({ results });
     brokers.stream(fetch).say({ results: [{ ...results[0]!, partitionHandle: 99 }] });
+    answer({ recordBatches: batch(0, 5), error: { code: ErrorCodes.STORAGE_ERROR.code, retriable: true } });
     await brokers.time.run(1);
-    expect(credit()).toBe(400 + 2 * batch(0, 5).length);
+    expect(credit()).toBe(400 + 3 * batch(0, 5).length);
     expect(consumer.position('t', 0)).toBe(50);
   });
 });
@@ -314,9 +315,11 @@ describe('a leader that moved', () => {
     expect(brokers.calls('Metadata')).toHaveLength(asked);
   });
 
-  it('is looked up if the error does not name the new leader', async () => {
+  it('is looked up after a backoff if the error does not name the new leader', async () => {
     await reading();
     refuse('NOT_LEADER_OR_FOLLOWER');
+    await brokers.time.run(1);
+    expect(sets(1)).toHaveLength(1);
     leader = { broker: 3, epoch: 6 };
     await brokers.time.run(200);
     expect(latest(3)).toMatchObject({ offset: 0n });
@@ -339,7 +342,7 @@ describe('a leader that moved', () => {
     }
   });
 
-  it('is alternated with the other replicas if it keeps failing', async () => {
+  it('is alternated with the other replicas if it keeps failing, and is read again once it answers', async () => {
     const { next } = await reading();
     const read: number[] = [];
     for (let failure = 0; failure < 7; failure++) {
@@ -351,6 +354,8 @@ describe('a leader that moved', () => {
     expect(read).toEqual([1, 1, 1, 2, 3, 1, 2]);
     give(0, 1);
     expect(await next()).toBe(0);
+    await brokers.time.run(2_000);
+    expect([readFrom().at(-1), latest(1).offset]).toEqual([1, 1n]);
   });
 });
 

@@ -284,7 +284,7 @@ it('a response without an epoch or intervals leaves them unchanged', async () =>
   expect(sent()[0]?.join?.memberEpoch).toBe(6);
 });
 
-it('logs assigned partitions, and warns about lost partitions and about waiting for the previous instance', async () => {
+it('logs assigned and revoked partitions, and warns about lost partitions and about waiting for the previous instance', async () => {
   const logged: unknown[][] = [];
   const at = (level: string) => (event: string, fields?: object) => void logged.push([level, event, fields]);
   client = await brokers.client({ logger: { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') } });
@@ -292,6 +292,8 @@ it('logs assigned partitions, and warns about lost partitions and about waiting 
   refuse('UNRELEASED_INSTANCE_ID');
   await brokers.time.run(200);
   assign(1, { t: [0, 2] });
+  await brokers.time.run(200);
+  assign(2, { t: [0] });
   await brokers.time.run(200);
   refuse('UNKNOWN_MEMBER_ID');
   expect(logged).toEqual([
@@ -301,7 +303,8 @@ it('logs assigned partitions, and warns about lost partitions and about waiting 
       { error: 'UNRELEASED_INSTANCE_ID!', advice: 'This member joins when the previous process with its instanceId has left.' },
     ],
     ['info', 'partitions.assigned', { group: 'g', partitions: 't-0,t-2' }],
-    ['warn', 'partitions.lost', { group: 'g', partitions: 't-0,t-2' }],
+    ['info', 'partitions.revoking', { group: 'g', partitions: 't-2' }],
+    ['warn', 'partitions.lost', { group: 'g', partitions: 't-0' }],
   ]);
 });
 

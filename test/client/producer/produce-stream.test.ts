@@ -167,12 +167,12 @@ describe('a response', () => {
 });
 
 describe('a broker with unanswered batches', () => {
-  it('is abandoned soon if it is silent and the metadata names another leader', async () => {
+  it('is abandoned after a second of silence if the metadata names another leader', async () => {
     const producer = await warm();
     const sent = producer.send('t', { value: 'x', partition: 0 });
     await brokers.time.run(0);
     [leaders, epoch] = [[3, 1, 2], 2];
-    await brokers.time.run(1_500);
+    await brokers.time.run(1_000);
     expect(waiting(3)).toHaveLength(1);
     acknowledge(3);
     expect(await sent).toMatchObject({ offset: 5 });

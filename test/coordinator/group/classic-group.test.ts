@@ -91,13 +91,16 @@ describe('members that start together', () => {
 });
 
 describe('a first join without an id', () => {
-  it('gets MEMBER_ID_REQUIRED with its id if the client supports that, and does not count as a member yet', async () => {
+  it('gets MEMBER_ID_REQUIRED with its id if the client supports that, and is not counted or waited for until it returns', async () => {
     const error = await world.join({ requireKnownMemberId: true }).catch((thrown: unknown) => thrown);
     expect(error).toBeInstanceOf(MemberIdRequiredError);
     const { memberId, code } = error as MemberIdRequiredError;
     expect([code, world.coordinator.classic.size(GROUP)]).toEqual(['MEMBER_ID_REQUIRED', 0]);
-    const [joined] = await world.joinAll({ memberId, requireKnownMemberId: true });
-    expect(joined?.memberId).toBe(memberId);
+    // This client never returns with its id.
+    await expect(world.join({ requireKnownMemberId: true })).rejects.toBeInstanceOf(MemberIdRequiredError);
+    const joined = outcome(world.join({ memberId, requireKnownMemberId: true }));
+    await world.environment.advance(1_000);
+    expect(joined.value).toMatchObject({ memberId, members: [{ memberId }] });
   });
 
   it('holds up a rebalance only until its session timeout', async () => {

@@ -117,13 +117,15 @@ test('B29: a quarantined replica stays quarantined after a restart, without bein
   await expect(cluster.open(damaged)).rejects.toMatchObject({ code: 'STORAGE_ERROR' });
 });
 
-test('B29: no replica is quarantined until a majority has responded', async () => {
+test('B29: until a majority has responded, no replica is quarantined and nothing commits on top of logs that differ', async () => {
   const leader = await withWrites();
   const [damaged, away] = others(leader) as [BrokerId, BrokerId];
   cluster.kill(away);
   await restart(damaged, 3);
+  const { index } = cluster.propose(leader, 'd');
   await cluster.environment.run(5_000);
   for (const broker of [leader, damaged]) expect(cluster.node(broker).quarantined).toEqual([]);
+  expect(cluster.replica(leader).commitIndex).toBeLessThan(index);
   cluster.boot(away);
   await cluster.open(away);
   await untilQuarantined(damaged);

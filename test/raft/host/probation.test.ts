@@ -98,18 +98,21 @@ describe('a replica that is allowed to rejoin and cannot prove its log complete'
     await cluster.converge();
   });
 
-  test('stays on probation across repeated restarts until it has caught up', async () => {
+  test('stays on probation across repeated restarts until it has caught up, with a new probation number each time', async () => {
     const cluster = await world(3);
     const leader = await cluster.elected();
     const victim = brokers.find((broker) => broker !== leader)!;
     cluster.kill(victim);
     rotLog(cluster.disks.get(victim)!, 7);
+    const numbers = new Set<number>();
     for (let i = 0; i < 5; i++) {
       await cluster.boot(victim);
       expect(cluster.replica(victim).core.probation).toBeGreaterThan(0);
+      numbers.add(cluster.replica(victim).core.probation);
       await cluster.environment.run(2 * i);
       cluster.kill(victim);
     }
+    expect(numbers.size).toBe(5);
     await cluster.boot(victim);
     await whole(cluster, victim);
     await cluster.converge();
