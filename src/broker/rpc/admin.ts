@@ -41,6 +41,7 @@ import type { ReplicaSource } from '../operations/own-replicas.ts';
 import { visibleTopic, visibleTopics, withVisibleSettings } from '../operations/topic-names.ts';
 import { alterTopicConfigs, createTopic, deleteTopic, type NamedTopic, topicNamed } from '../operations/topics.ts';
 import { callOf } from './call.ts';
+import { changeHandlers } from './changes.ts';
 import { deleteRecordsHandler } from './delete-records.ts';
 import { describeTopicHandler } from './describe-topic.ts';
 import { describeReplicasHandler } from './raft-groups.ts';
@@ -67,6 +68,7 @@ export function adminHandlers(options: AdminOptions): [string, UnaryHandler][] {
     unaryHandler(Admin.method.allocateProducerId, (request, call) => admin.allocateProducerId(request, call)),
     unaryHandler(Admin.method.reassignPartitions, (request, call) => admin.reassignPartitions(request, call)),
     unaryHandler(Admin.method.operate, (request, call) => admin.operate(request, call)),
+    ...changeHandlers((request, call) => admin.operate(request, call)),
     unaryHandler(Admin.method.listReassignments, async (request, call) => admin.listReassignments(request, call)),
     unaryHandler(Admin.method.describeCluster, async (_request, call) => admin.describeCluster(call)),
     describeTopicHandler(options),

@@ -5,6 +5,7 @@
 import type { DescMethod, MessageInitShape } from '@bufbuild/protobuf';
 import type { ErrorCode } from '../../../src/base/errors.ts';
 import type { TopicId } from '../../../src/base/ids.ts';
+import { changeMethods } from '../../../src/broker/rpc/changes.ts';
 import { Admin, type OperateRequestSchema } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import { BrokerState } from '../../../src/gen/flotilla/v1/common_pb.ts';
 import { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';
@@ -72,8 +73,13 @@ function grpc<M extends DescMethod>(
 
 type Operation = NonNullable<MessageInitShape<typeof OperateRequestSchema>['operation']>;
 
-const operate = (needs: string, operation: (subject: Subject) => Operation, more?: More) =>
-  grpc(Admin.method.operate, needs, (subject) => ({ operation: operation(subject) }), more);
+/** A case for Operate, and the same case for the operation's own method if it has one. */
+function operate(needs: string, operation: (subject: Subject) => Operation, more?: More): RightsCase[] {
+  const methods: Readonly<Record<string, DescMethod>> = changeMethods;
+  const own = methods[operation({} as Subject).case ?? ''];
+  const viaOperate = grpc(Admin.method.operate, needs, (subject) => ({ operation: operation(subject) }), more);
+  return own === undefined ? [viaOperate] : [viaOperate, grpc(own, needs, (subject) => ({ ...operation(subject).value }), more)];
+}
 
 const byId = true;
 const creates = true;
@@ -351,7 +357,7 @@ const ofAdmin = [
 ];
 
 /** One case for each kind of Operate. A new kind without a case is a compile error. */
-const operations: Readonly<Record<NonNullable<Operation['case']>, RightsCase>> = {
+const operations: Readonly<Record<NonNullable<Operation['case']>, RightsCase[]>> = {
   growTopic: operate('alter topic', ({ bytes: topicId }) => ({ case: 'growTopic', value: { topicId, partitions: 2 } }), { byId }),
   placePartitions: operate('alter topic', ({ name: topic }) => ({
     case: 'placePartitions',
@@ -391,7 +397,7 @@ export const cases: readonly RightsCase[] = [
   ...ofData,
   ...ofTransactions,
   ...ofAdmin,
-  ...Object.values(operations),
+  ...Object.values(operations).flat(),
 ];
 
 /** The calls that need no right, each with the reason. */

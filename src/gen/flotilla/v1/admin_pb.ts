@@ -20,7 +20,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/admin.proto.
  */
 export const file_flotilla_v1_admin: GenFile = /*@__PURE__*/
-  fileDesc("ChdmbG90aWxsYS92MS9hZG1pbi5wcm90bxILZmxvdGlsbGEudjEiIQoPTWV0YWRhdGFSZXF1ZXN0Eg4KBnRvcGljcxgBIAMoCSLAAQoQTWV0YWRhdGFSZXNwb25zZRISCgpjbHVzdGVyX2lkGAEgASgJEigKB2Jyb2tlcnMYAiADKAsyFy5mbG90aWxsYS52MS5Ccm9rZXJOb2RlEioKBnRvcGljcxgDIAMoCzIaLmZsb3RpbGxhLnYxLlRvcGljTWV0YWRhdGESFQoNY29udHJvbGxlcl9pZBgEIAEoDRITCgthcGlfdmVyc2lvbhgFIAEoDRIWCg5tZXRhZGF0YV9pbmRleBgGIAEoAyKxAQoNVG9waWNNZXRhZGF0YRIMCgRuYW1lGAEgASgJEhAKCHRvcGljX2lkGAIgASgMEjIKCnBhcnRpdGlvbnMYAyADKAsyHi5mbG90aWxsYS52MS5QYXJ0aXRpb25NZXRhZGF0YRIhCgVlcnJvchgEIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEikKB2NvbmZpZ3MYBSADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeSKSAQoRUGFydGl0aW9uTWV0YWRhdGESEQoJcGFydGl0aW9uGAEgASgNEg4KBmxlYWRlchgCIAEoDRIUCgxsZWFkZXJfZXBvY2gYAyABKAUSEAoIcmVwbGljYXMYBCADKA0SMgoKcmVjb3ZlcmllcxgFIAMoCzIeLmZsb3RpbGxhLnYxLlBhcnRpdGlvblJlY292ZXJ5Il0KEVBhcnRpdGlvblJlY292ZXJ5EhIKCmdlbmVyYXRpb24YASABKA0SEQoJYnJva2VyX2lkGAIgASgNEhIKCmVuZF9vZmZzZXQYAyABKAMSDQoFYXRfbXMYBCABKAMiywEKEkNyZWF0ZVRvcGljUmVxdWVzdBIMCgRuYW1lGAEgASgJEhIKCnBhcnRpdGlvbnMYAiABKA0SEAoIcmVwbGljYXMYAyABKA0SKQoHY29uZmlncxgEIAMoCzIYLmZsb3RpbGxhLnYxLkNvbmZpZ0VudHJ5EhUKDXZhbGlkYXRlX29ubHkYBSABKAgSEgoKdGltZW91dF9tcxgGIAEoDRIRCglmb3J3YXJkZWQYByABKAgSGAoQcmVmdXNlX2NvbGxpZGluZxgIIAEoCCJ7ChNDcmVhdGVUb3BpY1Jlc3BvbnNlEikKBXRvcGljGAEgASgLMhouZmxvdGlsbGEudjEuVG9waWNNZXRhZGF0YRIhCgVlcnJvchgCIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEhYKDm1ldGFkYXRhX2luZGV4GAMgASgDIlsKEkRlbGV0ZVRvcGljUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCHRvcGljX2lkGAIgASgMEhIKCnRpbWVvdXRfbXMYAyABKA0SEQoJZm9yd2FyZGVkGAQgASgIImIKE0RlbGV0ZVRvcGljUmVzcG9uc2USIQoFZXJyb3IYASABKAsyEi5mbG90aWxsYS52MS5FcnJvchIQCgh0b3BpY19pZBgCIAEoDBIWCg5tZXRhZGF0YV9pbmRleBgDIAEoAyLJAQoYQWx0ZXJUb3BpY0NvbmZpZ3NSZXF1ZXN0EgwKBG5hbWUYASABKAkSJQoDc2V0GAIgAygLMhguZmxvdGlsbGEudjEuQ29uZmlnRW50cnkSDgoGcmVtb3ZlGAMgAygJEhUKDXZhbGlkYXRlX29ubHkYBCABKAgSEgoKdGltZW91dF9tcxgFIAEoDRIRCglmb3J3YXJkZWQYBiABKAgSKgoGYmVmb3JlGAcgASgLMhouZmxvdGlsbGEudjEuQ29uZmlnc0JlZm9yZSI6Cg1Db25maWdzQmVmb3JlEikKB2NvbmZpZ3MYASADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeSKBAQoZQWx0ZXJUb3BpY0NvbmZpZ3NSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEikKB2NvbmZpZ3MYAiADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeRIWCg5tZXRhZGF0YV9pbmRleBgDIAEoAyJjChREZWxldGVSZWNvcmRzUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SFQoNYmVmb3JlX29mZnNldBgDIAEoAxISCgp0aW1lb3V0X21zGAQgASgNIlQKFURlbGV0ZVJlY29yZHNSZXNwb25zZRIYChBsb2dfc3RhcnRfb2Zmc2V0GAEgASgDEiEKBWVycm9yGAIgASgLMhIuZmxvdGlsbGEudjEuRXJyb3IiUgoURGVzY3JpYmVUb3BpY1JlcXVlc3QSDAoEbmFtZRgBIAEoCRISCgp0aW1lb3V0X21zGAIgASgNEhgKEGluY2x1ZGVfc2VnbWVudHMYAyABKAgivAEKFURlc2NyaWJlVG9waWNSZXNwb25zZRIMCgRuYW1lGAEgASgJEhAKCHRvcGljX2lkGAIgASgMEjUKCnBhcnRpdGlvbnMYAyADKAsyIS5mbG90aWxsYS52MS5QYXJ0aXRpb25EZXNjcmlwdGlvbhIpCgdjb25maWdzGAQgAygLMhguZmxvdGlsbGEudjEuQ29uZmlnRW50cnkSIQoFZXJyb3IYBSABKAsyEi5mbG90aWxsYS52MS5FcnJvciLdAwoUUGFydGl0aW9uRGVzY3JpcHRpb24SEQoJcGFydGl0aW9uGAEgASgNEg4KBmxlYWRlchgCIAEoDRIUCgxsZWFkZXJfZXBvY2gYAyABKAUSEAoIcmVwbGljYXMYBCADKA0SGAoQbG9nX3N0YXJ0X29mZnNldBgFIAEoAxIWCg5oaWdoX3dhdGVybWFyaxgGIAEoAxISCgpzaXplX2J5dGVzGAcgASgDEg8KB2luX3N5bmMYCCADKA0SIQoFZXJyb3IYCSABKAsyEi5mbG90aWxsYS52MS5FcnJvchIxCghzZWdtZW50cxgKIAMoCzIfLmZsb3RpbGxhLnYxLlNlZ21lbnREZXNjcmlwdGlvbhIoCgRsb2FkGAwgASgLMhouZmxvdGlsbGEudjEuUGFydGl0aW9uTG9hZBIyCgpyZWNvdmVyaWVzGAsgAygLMh4uZmxvdGlsbGEudjEuUGFydGl0aW9uUmVjb3ZlcnkSHwoSbGFzdF9zdGFibGVfb2Zmc2V0GA0gASgDSACIAQESNwoRb3Blbl90cmFuc2FjdGlvbnMYDiADKAsyHC5mbG90aWxsYS52MS5PcGVuVHJhbnNhY3Rpb25CFQoTX2xhc3Rfc3RhYmxlX29mZnNldCJbCg9PcGVuVHJhbnNhY3Rpb24SEwoLcHJvZHVjZXJfaWQYASABKAMSDQoFZXBvY2gYAiABKAUSFAoMZmlyc3Rfb2Zmc2V0GAMgASgDEg4KBmFnZV9tcxgEIAEoAyJXChJTZWdtZW50RGVzY3JpcHRpb24SEwoLbmV4dF9vZmZzZXQYASABKAMSEgoKc2l6ZV9ieXRlcxgCIAEoAxIYChBtYXhfdGltZXN0YW1wX21zGAMgASgDIiwKFkRlc2NyaWJlQ2x1c3RlclJlcXVlc3QSEgoKdGltZW91dF9tcxgBIAEoDSK5AgoXRGVzY3JpYmVDbHVzdGVyUmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIVCg1jb250cm9sbGVyX2lkGAIgASgNEhgKEGNvbnRyb2xsZXJfZXBvY2gYAyABKAMSKAoHYnJva2VycxgEIAMoCzIXLmZsb3RpbGxhLnYxLkJyb2tlck5vZGUSKgoGdG9waWNzGAUgAygLMhouZmxvdGlsbGEudjEuVG9waWNNZXRhZGF0YRIOCgZ2b3RlcnMYBiADKA0SIQoFZXJyb3IYByABKAsyEi5mbG90aWxsYS52MS5FcnJvchIaChJ3YW50ZWRfY29udHJvbGxlcnMYCCADKA0SNAoPcXVvcnVtX3JlY292ZXJ5GAkgASgLMhsuZmxvdGlsbGEudjEuUXVvcnVtUmVjb3ZlcnkibQoOUXVvcnVtUmVjb3ZlcnkSEgoKZ2VuZXJhdGlvbhgBIAEoDRIRCglicm9rZXJfaWQYAiABKA0SEgoKbGFzdF9pbmRleBgDIAEoAxIRCglsYXN0X3Rlcm0YBCABKAMSDQoFYXRfbXMYBSABKAMiYAoVVHJhbnNmZXJMZWFkZXJSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIRCgl0b19icm9rZXIYAyABKA0SEgoKdGltZW91dF9tcxgEIAEoDSI7ChZUcmFuc2ZlckxlYWRlclJlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3IikQEKGVJlYXNzaWduUGFydGl0aW9uc1JlcXVlc3QSNgoKcGFydGl0aW9ucxgBIAMoCzIiLmZsb3RpbGxhLnYxLlBhcnRpdGlvblJlYXNzaWdubWVudBISCgp0aW1lb3V0X21zGAIgASgNEhEKCWZvcndhcmRlZBgDIAEoCBIVCg12YWxpZGF0ZV9vbmx5GAQgASgIImwKFVBhcnRpdGlvblJlYXNzaWdubWVudBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SDwoHYnJva2VycxgDIAMoDRIOCgZjYW5jZWwYBCABKAgSEAoIdG9waWNfaWQYBSABKAwiVwoaUmVhc3NpZ25QYXJ0aXRpb25zUmVzcG9uc2USIQoFZXJyb3IYASABKAsyEi5mbG90aWxsYS52MS5FcnJvchIWCg5tZXRhZGF0YV9pbmRleBgCIAEoAyIqChhMaXN0UmVhc3NpZ25tZW50c1JlcXVlc3QSDgoGdG9waWNzGAEgAygJInQKGUxpc3RSZWFzc2lnbm1lbnRzUmVzcG9uc2USNAoKcGFydGl0aW9ucxgBIAMoCzIgLmZsb3RpbGxhLnYxLk9uZ29pbmdSZWFzc2lnbm1lbnQSIQoFZXJyb3IYAiABKAsyEi5mbG90aWxsYS52MS5FcnJvciJrChNPbmdvaW5nUmVhc3NpZ25tZW50Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIQCghyZXBsaWNhcxgDIAMoDRIOCgZ0YXJnZXQYBCADKA0SEAoIdG9waWNfaWQYBSABKAwi2gYKDk9wZXJhdGVSZXF1ZXN0EiwKCmdyb3dfdG9waWMYASABKAsyFi5mbG90aWxsYS52MS5Hcm93VG9waWNIABI9ChNyYWlzZV9mZWF0dXJlX2xldmVsGAIgASgLMh4uZmxvdGlsbGEudjEuUmFpc2VGZWF0dXJlTGV2ZWxIABI/ChRhbHRlcl9icm9rZXJfY29uZmlncxgDIAEoCzIfLmZsb3RpbGxhLnYxLkFsdGVyQnJva2VyQ29uZmlnc0gAEkMKFnNldF9yZXBsaWNhdGlvbl9mYWN0b3IYBCABKAsyIS5mbG90aWxsYS52MS5TZXRSZXBsaWNhdGlvbkZhY3RvckgAEj0KE2NoYW5nZV9icm9rZXJfc3RhdGUYBSABKAsyHi5mbG90aWxsYS52MS5DaGFuZ2VCcm9rZXJTdGF0ZUgAEjwKEmNoYW5nZV9jb250cm9sbGVycxgGIAEoCzIeLmZsb3RpbGxhLnYxLkNoYW5nZUNvbnRyb2xsZXJzSAASOgoRcmVjb3Zlcl9wYXJ0aXRpb24YByABKAsyHS5mbG90aWxsYS52MS5SZWNvdmVyUGFydGl0aW9uSAASLgoLcGxhY2VfdG9waWMYCCABKAsyFy5mbG90aWxsYS52MS5QbGFjZVRvcGljSAASOAoQcGxhY2VfcGFydGl0aW9ucxgJIAEoCzIcLmZsb3RpbGxhLnYxLlBsYWNlUGFydGl0aW9uc0gAEjYKD2NoYW5nZV9zZWN1cml0eRgKIAEoCzIbLmZsb3RpbGxhLnYxLkNoYW5nZVNlY3VyaXR5SAASPwoUY2hhbmdlX21hY2hpbmVfc3RhdGUYCyABKAsyHy5mbG90aWxsYS52MS5DaGFuZ2VNYWNoaW5lU3RhdGVIABI5ChFzZXRfZ3JvdXBfY29uZmlncxgMIAEoCzIcLmZsb3RpbGxhLnYxLlNldEdyb3VwQ29uZmlnc0gAEjMKDmtlZXBfc2NoZW1hX2lkGBQgASgLMhkuZmxvdGlsbGEudjEuS2VlcFNjaGVtYUlkSAASFQoNdmFsaWRhdGVfb25seRgNIAEoCBISCgp0aW1lb3V0X21zGA4gASgNEhEKCWZvcndhcmRlZBgPIAEoCEILCglvcGVyYXRpb24iTAoPT3BlcmF0ZVJlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISFgoObWV0YWRhdGFfaW5kZXgYAiABKAMiQgoMS2VlcFNjaGVtYUlkEhAKCHRvcGljX2lkGAEgASgMEg8KB2NvbnRleHQYAiABKAkSDwoHbGFzdF9pZBgDIAEoDSKaAQoOQ2hhbmdlU2VjdXJpdHkSDwoHY2hhbmdlcxgBIAEoDBIbChNvbmx5X2FzX2ZpcnN0X3VzZXJzGAIgASgIEhYKDnJlcXVpcmVkX3VzZXJzGAMgAygJEkIKFnJlcXVpcmVkX2FkbWluaXN0cmF0b3IYBCABKAsyIi5mbG90aWxsYS52MS5SZXF1aXJlZEFkbWluaXN0cmF0b3IiVAoVUmVxdWlyZWRBZG1pbmlzdHJhdG9yEhEKCXByaW5jaXBhbBgBIAEoCRIMCgRob3N0GAIgASgJEhoKEmFsbG93c193aXRob3V0X2FjbBgDIAEoCCIwChFDaGFuZ2VDb250cm9sbGVycxILCgNhZGQYASADKA0SDgoGcmVtb3ZlGAIgAygNIkAKCUdyb3dUb3BpYxINCgV0b3BpYxgBIAEoCRISCgpwYXJ0aXRpb25zGAIgASgNEhAKCHRvcGljX2lkGAMgASgMIokBCgpQbGFjZVRvcGljEhAKCHRvcGljX2lkGAEgASgMEgwKBG5hbWUYAiABKAkSKQoHY29uZmlncxgDIAMoCzIYLmZsb3RpbGxhLnYxLkNvbmZpZ0VudHJ5EjAKCnBhcnRpdGlvbnMYBCADKAsyHC5mbG90aWxsYS52MS5QbGFjZWRQYXJ0aXRpb24idQoPUGxhY2VQYXJ0aXRpb25zEg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgMEg8KB3ByZXNlbnQYAyABKA0SMAoKcGFydGl0aW9ucxgEIAMoCzIcLmZsb3RpbGxhLnYxLlBsYWNlZFBhcnRpdGlvbiIiCg9QbGFjZWRQYXJ0aXRpb24SDwoHYnJva2VycxgBIAMoDSJJChRTZXRSZXBsaWNhdGlvbkZhY3RvchINCgV0b3BpYxgBIAEoCRIQCghyZXBsaWNhcxgCIAEoDRIQCgh0b3BpY19pZBgDIAEoDCKyAQoQUmVjb3ZlclBhcnRpdGlvbhINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoDBIRCglwYXJ0aXRpb24YAyABKA0SEgoKZ2VuZXJhdGlvbhgEIAEoDRISCgpyZXBsaWNhX2lkGAUgASgDEhIKCmVuZF9vZmZzZXQYBiABKAMSDAoEdGVybRgHIAEoAxINCgVmb3JjZRgIIAEoCBIRCglsYXN0X3Rlcm0YCSABKAMiIgoRUmFpc2VGZWF0dXJlTGV2ZWwSDQoFbGV2ZWwYASABKA0iXgoRQ2hhbmdlQnJva2VyU3RhdGUSEQoJYnJva2VyX2lkGAEgASgNEicKBXN0YXRlGAIgASgOMhguZmxvdGlsbGEudjEuQnJva2VyU3RhdGUSDQoFZm9yY2UYAyABKAgiXQoSQ2hhbmdlTWFjaGluZVN0YXRlEg8KB21hY2hpbmUYASABKAkSJwoFc3RhdGUYAiABKA4yGC5mbG90aWxsYS52MS5Ccm9rZXJTdGF0ZRINCgVmb3JjZRgDIAEoCCKKAQoSQWx0ZXJCcm9rZXJDb25maWdzEhEKCWJyb2tlcl9pZBgBIAEoDRIlCgNzZXQYAiADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeRIOCgZyZW1vdmUYAyADKAkSKgoGYmVmb3JlGAQgASgLMhouZmxvdGlsbGEudjEuQ29uZmlnc0JlZm9yZSJ4Cg9TZXRHcm91cENvbmZpZ3MSEAoIZ3JvdXBfaWQYASABKAkSKQoHY29uZmlncxgCIAMoCzIYLmZsb3RpbGxhLnYxLkNvbmZpZ0VudHJ5EigKBmJlZm9yZRgDIAMoCzIYLmZsb3RpbGxhLnYxLkNvbmZpZ0VudHJ5ImsKFkRlc2NyaWJlQ29uZmlnc1JlcXVlc3QSDwoFdG9waWMYASABKAlIABITCglicm9rZXJfaWQYAiABKA1IABIRCgdjbHVzdGVyGAMgASgISAASEgoKdGltZW91dF9tcxgEIAEoDUIECgJvZiJ+ChdEZXNjcmliZUNvbmZpZ3NSZXNwb25zZRItCgdjb25maWdzGAEgAygLMhwuZmxvdGlsbGEudjEuRGVzY3JpYmVkQ29uZmlnEhEKCWJyb2tlcl9pZBgCIAEoDRIhCgVlcnJvchgDIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yIr0BCg9EZXNjcmliZWRDb25maWcSCwoDa2V5GAEgASgJEhIKBXZhbHVlGAIgASgJSACIAQESKQoGc291cmNlGAMgASgOMhkuZmxvdGlsbGEudjEuQ29uZmlnU291cmNlEhIKCnNvdXJjZV9rZXkYBCABKAkSDwoHZHluYW1pYxgFIAEoCBILCgNkb2MYBiABKAkSDwoHcHJvYmxlbRgHIAEoCRIRCglub19lZmZlY3QYCCABKAlCCAoGX3ZhbHVlIlEKGUFsbG9jYXRlUHJvZHVjZXJJZFJlcXVlc3QSDQoFY291bnQYASABKA0SEQoJZm9yd2FyZGVkGAIgASgIEhIKCnRpbWVvdXRfbXMYAyABKA0iaQoaQWxsb2NhdGVQcm9kdWNlcklkUmVzcG9uc2USGQoRZmlyc3RfcHJvZHVjZXJfaWQYASABKAMSDQoFY291bnQYAiABKA0SIQoFZXJyb3IYAyABKAsyEi5mbG90aWxsYS52MS5FcnJvcirtAQoMQ29uZmlnU291cmNlEh0KGUNPTkZJR19TT1VSQ0VfVU5TUEVDSUZJRUQQABIZChVDT05GSUdfU09VUkNFX0RFRkFVTFQQARIWChJDT05GSUdfU09VUkNFX0ZJTEUQAhIdChlDT05GSUdfU09VUkNFX0VOVklST05NRU5UEAMSHgoaQ09ORklHX1NPVVJDRV9DT01NQU5EX0xJTkUQBBIZChVDT05GSUdfU09VUkNFX0NMVVNURVIQBRIYChRDT05GSUdfU09VUkNFX0JST0tFUhAGEhcKE0NPTkZJR19TT1VSQ0VfVE9QSUMQBzKcDAoFQWRtaW4SRwoITWV0YWRhdGESHC5mbG90aWxsYS52MS5NZXRhZGF0YVJlcXVlc3QaHS5mbG90aWxsYS52MS5NZXRhZGF0YVJlc3BvbnNlElAKC0NyZWF0ZVRvcGljEh8uZmxvdGlsbGEudjEuQ3JlYXRlVG9waWNSZXF1ZXN0GiAuZmxvdGlsbGEudjEuQ3JlYXRlVG9waWNSZXNwb25zZRJQCgtEZWxldGVUb3BpYxIfLmZsb3RpbGxhLnYxLkRlbGV0ZVRvcGljUmVxdWVzdBogLmZsb3RpbGxhLnYxLkRlbGV0ZVRvcGljUmVzcG9uc2USVgoNRGVzY3JpYmVUb3BpYxIhLmZsb3RpbGxhLnYxLkRlc2NyaWJlVG9waWNSZXF1ZXN0GiIuZmxvdGlsbGEudjEuRGVzY3JpYmVUb3BpY1Jlc3BvbnNlElwKD0Rlc2NyaWJlQ2x1c3RlchIjLmZsb3RpbGxhLnYxLkRlc2NyaWJlQ2x1c3RlclJlcXVlc3QaJC5mbG90aWxsYS52MS5EZXNjcmliZUNsdXN0ZXJSZXNwb25zZRJiChFBbHRlclRvcGljQ29uZmlncxIlLmZsb3RpbGxhLnYxLkFsdGVyVG9waWNDb25maWdzUmVxdWVzdBomLmZsb3RpbGxhLnYxLkFsdGVyVG9waWNDb25maWdzUmVzcG9uc2USVgoNRGVsZXRlUmVjb3JkcxIhLmZsb3RpbGxhLnYxLkRlbGV0ZVJlY29yZHNSZXF1ZXN0GiIuZmxvdGlsbGEudjEuRGVsZXRlUmVjb3Jkc1Jlc3BvbnNlElkKDlRyYW5zZmVyTGVhZGVyEiIuZmxvdGlsbGEudjEuVHJhbnNmZXJMZWFkZXJSZXF1ZXN0GiMuZmxvdGlsbGEudjEuVHJhbnNmZXJMZWFkZXJSZXNwb25zZRJlChJSZWFzc2lnblBhcnRpdGlvbnMSJi5mbG90aWxsYS52MS5SZWFzc2lnblBhcnRpdGlvbnNSZXF1ZXN0GicuZmxvdGlsbGEudjEuUmVhc3NpZ25QYXJ0aXRpb25zUmVzcG9uc2USYgoRTGlzdFJlYXNzaWdubWVudHMSJS5mbG90aWxsYS52MS5MaXN0UmVhc3NpZ25tZW50c1JlcXVlc3QaJi5mbG90aWxsYS52MS5MaXN0UmVhc3NpZ25tZW50c1Jlc3BvbnNlEkQKB09wZXJhdGUSGy5mbG90aWxsYS52MS5PcGVyYXRlUmVxdWVzdBocLmZsb3RpbGxhLnYxLk9wZXJhdGVSZXNwb25zZRJcCg9EZXNjcmliZUNvbmZpZ3MSIy5mbG90aWxsYS52MS5EZXNjcmliZUNvbmZpZ3NSZXF1ZXN0GiQuZmxvdGlsbGEudjEuRGVzY3JpYmVDb25maWdzUmVzcG9uc2USZQoSQWxsb2NhdGVQcm9kdWNlcklkEiYuZmxvdGlsbGEudjEuQWxsb2NhdGVQcm9kdWNlcklkUmVxdWVzdBonLmZsb3RpbGxhLnYxLkFsbG9jYXRlUHJvZHVjZXJJZFJlc3BvbnNlEl8KEERlc2NyaWJlUmVwbGljYXMSJC5mbG90aWxsYS52MS5EZXNjcmliZVJlcGxpY2FzUmVxdWVzdBolLmZsb3RpbGxhLnYxLkRlc2NyaWJlUmVwbGljYXNSZXNwb25zZRI+CgVTY3J1YhIZLmZsb3RpbGxhLnYxLlNjcnViUmVxdWVzdBoaLmZsb3RpbGxhLnYxLlNjcnViUmVzcG9uc2USQQoGSGVhbHRoEhouZmxvdGlsbGEudjEuSGVhbHRoUmVxdWVzdBobLmZsb3RpbGxhLnYxLkhlYWx0aFJlc3BvbnNlEk0KClN1cnZleUxvZ3MSHi5mbG90aWxsYS52MS5TdXJ2ZXlMb2dzUmVxdWVzdBofLmZsb3RpbGxhLnYxLlN1cnZleUxvZ3NSZXNwb25zZRJQCgtSZWNvcmRUaW1lcxIfLmZsb3RpbGxhLnYxLlJlY29yZFRpbWVzUmVxdWVzdBogLmZsb3RpbGxhLnYxLlJlY29yZFRpbWVzUmVzcG9uc2ViBnByb3RvMw", [file_flotilla_v1_common, file_flotilla_v1_health, file_flotilla_v1_load, file_flotilla_v1_raft_groups, file_flotilla_v1_survey]);
+  fileDesc("ChdmbG90aWxsYS92MS9hZG1pbi5wcm90bxILZmxvdGlsbGEudjEiIQoPTWV0YWRhdGFSZXF1ZXN0Eg4KBnRvcGljcxgBIAMoCSLAAQoQTWV0YWRhdGFSZXNwb25zZRISCgpjbHVzdGVyX2lkGAEgASgJEigKB2Jyb2tlcnMYAiADKAsyFy5mbG90aWxsYS52MS5Ccm9rZXJOb2RlEioKBnRvcGljcxgDIAMoCzIaLmZsb3RpbGxhLnYxLlRvcGljTWV0YWRhdGESFQoNY29udHJvbGxlcl9pZBgEIAEoDRITCgthcGlfdmVyc2lvbhgFIAEoDRIWCg5tZXRhZGF0YV9pbmRleBgGIAEoAyKxAQoNVG9waWNNZXRhZGF0YRIMCgRuYW1lGAEgASgJEhAKCHRvcGljX2lkGAIgASgMEjIKCnBhcnRpdGlvbnMYAyADKAsyHi5mbG90aWxsYS52MS5QYXJ0aXRpb25NZXRhZGF0YRIhCgVlcnJvchgEIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEikKB2NvbmZpZ3MYBSADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeSKSAQoRUGFydGl0aW9uTWV0YWRhdGESEQoJcGFydGl0aW9uGAEgASgNEg4KBmxlYWRlchgCIAEoDRIUCgxsZWFkZXJfZXBvY2gYAyABKAUSEAoIcmVwbGljYXMYBCADKA0SMgoKcmVjb3ZlcmllcxgFIAMoCzIeLmZsb3RpbGxhLnYxLlBhcnRpdGlvblJlY292ZXJ5Il0KEVBhcnRpdGlvblJlY292ZXJ5EhIKCmdlbmVyYXRpb24YASABKA0SEQoJYnJva2VyX2lkGAIgASgNEhIKCmVuZF9vZmZzZXQYAyABKAMSDQoFYXRfbXMYBCABKAMiywEKEkNyZWF0ZVRvcGljUmVxdWVzdBIMCgRuYW1lGAEgASgJEhIKCnBhcnRpdGlvbnMYAiABKA0SEAoIcmVwbGljYXMYAyABKA0SKQoHY29uZmlncxgEIAMoCzIYLmZsb3RpbGxhLnYxLkNvbmZpZ0VudHJ5EhUKDXZhbGlkYXRlX29ubHkYBSABKAgSEgoKdGltZW91dF9tcxgGIAEoDRIRCglmb3J3YXJkZWQYByABKAgSGAoQcmVmdXNlX2NvbGxpZGluZxgIIAEoCCJ7ChNDcmVhdGVUb3BpY1Jlc3BvbnNlEikKBXRvcGljGAEgASgLMhouZmxvdGlsbGEudjEuVG9waWNNZXRhZGF0YRIhCgVlcnJvchgCIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEhYKDm1ldGFkYXRhX2luZGV4GAMgASgDIlsKEkRlbGV0ZVRvcGljUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCHRvcGljX2lkGAIgASgMEhIKCnRpbWVvdXRfbXMYAyABKA0SEQoJZm9yd2FyZGVkGAQgASgIImIKE0RlbGV0ZVRvcGljUmVzcG9uc2USIQoFZXJyb3IYASABKAsyEi5mbG90aWxsYS52MS5FcnJvchIQCgh0b3BpY19pZBgCIAEoDBIWCg5tZXRhZGF0YV9pbmRleBgDIAEoAyLJAQoYQWx0ZXJUb3BpY0NvbmZpZ3NSZXF1ZXN0EgwKBG5hbWUYASABKAkSJQoDc2V0GAIgAygLMhguZmxvdGlsbGEudjEuQ29uZmlnRW50cnkSDgoGcmVtb3ZlGAMgAygJEhUKDXZhbGlkYXRlX29ubHkYBCABKAgSEgoKdGltZW91dF9tcxgFIAEoDRIRCglmb3J3YXJkZWQYBiABKAgSKgoGYmVmb3JlGAcgASgLMhouZmxvdGlsbGEudjEuQ29uZmlnc0JlZm9yZSI6Cg1Db25maWdzQmVmb3JlEikKB2NvbmZpZ3MYASADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeSKBAQoZQWx0ZXJUb3BpY0NvbmZpZ3NSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEikKB2NvbmZpZ3MYAiADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeRIWCg5tZXRhZGF0YV9pbmRleBgDIAEoAyJjChREZWxldGVSZWNvcmRzUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SFQoNYmVmb3JlX29mZnNldBgDIAEoAxISCgp0aW1lb3V0X21zGAQgASgNIlQKFURlbGV0ZVJlY29yZHNSZXNwb25zZRIYChBsb2dfc3RhcnRfb2Zmc2V0GAEgASgDEiEKBWVycm9yGAIgASgLMhIuZmxvdGlsbGEudjEuRXJyb3IiUgoURGVzY3JpYmVUb3BpY1JlcXVlc3QSDAoEbmFtZRgBIAEoCRISCgp0aW1lb3V0X21zGAIgASgNEhgKEGluY2x1ZGVfc2VnbWVudHMYAyABKAgivAEKFURlc2NyaWJlVG9waWNSZXNwb25zZRIMCgRuYW1lGAEgASgJEhAKCHRvcGljX2lkGAIgASgMEjUKCnBhcnRpdGlvbnMYAyADKAsyIS5mbG90aWxsYS52MS5QYXJ0aXRpb25EZXNjcmlwdGlvbhIpCgdjb25maWdzGAQgAygLMhguZmxvdGlsbGEudjEuQ29uZmlnRW50cnkSIQoFZXJyb3IYBSABKAsyEi5mbG90aWxsYS52MS5FcnJvciLdAwoUUGFydGl0aW9uRGVzY3JpcHRpb24SEQoJcGFydGl0aW9uGAEgASgNEg4KBmxlYWRlchgCIAEoDRIUCgxsZWFkZXJfZXBvY2gYAyABKAUSEAoIcmVwbGljYXMYBCADKA0SGAoQbG9nX3N0YXJ0X29mZnNldBgFIAEoAxIWCg5oaWdoX3dhdGVybWFyaxgGIAEoAxISCgpzaXplX2J5dGVzGAcgASgDEg8KB2luX3N5bmMYCCADKA0SIQoFZXJyb3IYCSABKAsyEi5mbG90aWxsYS52MS5FcnJvchIxCghzZWdtZW50cxgKIAMoCzIfLmZsb3RpbGxhLnYxLlNlZ21lbnREZXNjcmlwdGlvbhIoCgRsb2FkGAwgASgLMhouZmxvdGlsbGEudjEuUGFydGl0aW9uTG9hZBIyCgpyZWNvdmVyaWVzGAsgAygLMh4uZmxvdGlsbGEudjEuUGFydGl0aW9uUmVjb3ZlcnkSHwoSbGFzdF9zdGFibGVfb2Zmc2V0GA0gASgDSACIAQESNwoRb3Blbl90cmFuc2FjdGlvbnMYDiADKAsyHC5mbG90aWxsYS52MS5PcGVuVHJhbnNhY3Rpb25CFQoTX2xhc3Rfc3RhYmxlX29mZnNldCJbCg9PcGVuVHJhbnNhY3Rpb24SEwoLcHJvZHVjZXJfaWQYASABKAMSDQoFZXBvY2gYAiABKAUSFAoMZmlyc3Rfb2Zmc2V0GAMgASgDEg4KBmFnZV9tcxgEIAEoAyJXChJTZWdtZW50RGVzY3JpcHRpb24SEwoLbmV4dF9vZmZzZXQYASABKAMSEgoKc2l6ZV9ieXRlcxgCIAEoAxIYChBtYXhfdGltZXN0YW1wX21zGAMgASgDIiwKFkRlc2NyaWJlQ2x1c3RlclJlcXVlc3QSEgoKdGltZW91dF9tcxgBIAEoDSK5AgoXRGVzY3JpYmVDbHVzdGVyUmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIVCg1jb250cm9sbGVyX2lkGAIgASgNEhgKEGNvbnRyb2xsZXJfZXBvY2gYAyABKAMSKAoHYnJva2VycxgEIAMoCzIXLmZsb3RpbGxhLnYxLkJyb2tlck5vZGUSKgoGdG9waWNzGAUgAygLMhouZmxvdGlsbGEudjEuVG9waWNNZXRhZGF0YRIOCgZ2b3RlcnMYBiADKA0SIQoFZXJyb3IYByABKAsyEi5mbG90aWxsYS52MS5FcnJvchIaChJ3YW50ZWRfY29udHJvbGxlcnMYCCADKA0SNAoPcXVvcnVtX3JlY292ZXJ5GAkgASgLMhsuZmxvdGlsbGEudjEuUXVvcnVtUmVjb3ZlcnkibQoOUXVvcnVtUmVjb3ZlcnkSEgoKZ2VuZXJhdGlvbhgBIAEoDRIRCglicm9rZXJfaWQYAiABKA0SEgoKbGFzdF9pbmRleBgDIAEoAxIRCglsYXN0X3Rlcm0YBCABKAMSDQoFYXRfbXMYBSABKAMiYAoVVHJhbnNmZXJMZWFkZXJSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIRCgl0b19icm9rZXIYAyABKA0SEgoKdGltZW91dF9tcxgEIAEoDSI7ChZUcmFuc2ZlckxlYWRlclJlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3IikQEKGVJlYXNzaWduUGFydGl0aW9uc1JlcXVlc3QSNgoKcGFydGl0aW9ucxgBIAMoCzIiLmZsb3RpbGxhLnYxLlBhcnRpdGlvblJlYXNzaWdubWVudBISCgp0aW1lb3V0X21zGAIgASgNEhEKCWZvcndhcmRlZBgDIAEoCBIVCg12YWxpZGF0ZV9vbmx5GAQgASgIImwKFVBhcnRpdGlvblJlYXNzaWdubWVudBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SDwoHYnJva2VycxgDIAMoDRIOCgZjYW5jZWwYBCABKAgSEAoIdG9waWNfaWQYBSABKAwiVwoaUmVhc3NpZ25QYXJ0aXRpb25zUmVzcG9uc2USIQoFZXJyb3IYASABKAsyEi5mbG90aWxsYS52MS5FcnJvchIWCg5tZXRhZGF0YV9pbmRleBgCIAEoAyIqChhMaXN0UmVhc3NpZ25tZW50c1JlcXVlc3QSDgoGdG9waWNzGAEgAygJInQKGUxpc3RSZWFzc2lnbm1lbnRzUmVzcG9uc2USNAoKcGFydGl0aW9ucxgBIAMoCzIgLmZsb3RpbGxhLnYxLk9uZ29pbmdSZWFzc2lnbm1lbnQSIQoFZXJyb3IYAiABKAsyEi5mbG90aWxsYS52MS5FcnJvciJrChNPbmdvaW5nUmVhc3NpZ25tZW50Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIQCghyZXBsaWNhcxgDIAMoDRIOCgZ0YXJnZXQYBCADKA0SEAoIdG9waWNfaWQYBSABKAwieQoXQ3JlYXRlUGFydGl0aW9uc1JlcXVlc3QSDQoFdG9waWMYASABKAkSEgoKcGFydGl0aW9ucxgCIAEoDRIQCgh0b3BpY19pZBgDIAEoDBIVCg12YWxpZGF0ZV9vbmx5GA0gASgIEhIKCnRpbWVvdXRfbXMYDiABKA0isAEKH0NyZWF0ZUFzc2lnbmVkUGFydGl0aW9uc1JlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAwSDwoHcHJlc2VudBgDIAEoDRIwCgpwYXJ0aXRpb25zGAQgAygLMhwuZmxvdGlsbGEudjEuUGxhY2VkUGFydGl0aW9uEhUKDXZhbGlkYXRlX29ubHkYDSABKAgSEgoKdGltZW91dF9tcxgOIAEoDSLEAQoaQ3JlYXRlQXNzaWduZWRUb3BpY1JlcXVlc3QSEAoIdG9waWNfaWQYASABKAwSDAoEbmFtZRgCIAEoCRIpCgdjb25maWdzGAMgAygLMhguZmxvdGlsbGEudjEuQ29uZmlnRW50cnkSMAoKcGFydGl0aW9ucxgEIAMoCzIcLmZsb3RpbGxhLnYxLlBsYWNlZFBhcnRpdGlvbhIVCg12YWxpZGF0ZV9vbmx5GA0gASgIEhIKCnRpbWVvdXRfbXMYDiABKA0iewobU2V0UmVwbGljYXRpb25GYWN0b3JSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHJlcGxpY2FzGAIgASgNEhAKCHRvcGljX2lkGAMgASgMEhUKDXZhbGlkYXRlX29ubHkYDSABKAgSEgoKdGltZW91dF9tcxgOIAEoDSLkAQoXUmVjb3ZlclBhcnRpdGlvblJlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAwSEQoJcGFydGl0aW9uGAMgASgNEhIKCmdlbmVyYXRpb24YBCABKA0SEgoKcmVwbGljYV9pZBgFIAEoAxISCgplbmRfb2Zmc2V0GAYgASgDEgwKBHRlcm0YByABKAMSDQoFZm9yY2UYCCABKAgSEQoJbGFzdF90ZXJtGAkgASgDEhUKDXZhbGlkYXRlX29ubHkYDSABKAgSEgoKdGltZW91dF9tcxgOIAEoDSK8AQoZQWx0ZXJCcm9rZXJDb25maWdzUmVxdWVzdBIRCglicm9rZXJfaWQYASABKA0SJQoDc2V0GAIgAygLMhguZmxvdGlsbGEudjEuQ29uZmlnRW50cnkSDgoGcmVtb3ZlGAMgAygJEioKBmJlZm9yZRgEIAEoCzIaLmZsb3RpbGxhLnYxLkNvbmZpZ3NCZWZvcmUSFQoNdmFsaWRhdGVfb25seRgNIAEoCBISCgp0aW1lb3V0X21zGA4gASgNIqoBChZTZXRHcm91cENvbmZpZ3NSZXF1ZXN0EhAKCGdyb3VwX2lkGAEgASgJEikKB2NvbmZpZ3MYAiADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeRIoCgZiZWZvcmUYAyADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeRIVCg12YWxpZGF0ZV9vbmx5GA0gASgIEhIKCnRpbWVvdXRfbXMYDiABKA0ikAEKGENoYW5nZUJyb2tlclN0YXRlUmVxdWVzdBIRCglicm9rZXJfaWQYASABKA0SJwoFc3RhdGUYAiABKA4yGC5mbG90aWxsYS52MS5Ccm9rZXJTdGF0ZRINCgVmb3JjZRgDIAEoCBIVCg12YWxpZGF0ZV9vbmx5GA0gASgIEhIKCnRpbWVvdXRfbXMYDiABKA0ijwEKGUNoYW5nZU1hY2hpbmVTdGF0ZVJlcXVlc3QSDwoHbWFjaGluZRgBIAEoCRInCgVzdGF0ZRgCIAEoDjIYLmZsb3RpbGxhLnYxLkJyb2tlclN0YXRlEg0KBWZvcmNlGAMgASgIEhUKDXZhbGlkYXRlX29ubHkYDSABKAgSEgoKdGltZW91dF9tcxgOIAEoDSJiChhDaGFuZ2VDb250cm9sbGVyc1JlcXVlc3QSCwoDYWRkGAEgAygNEg4KBnJlbW92ZRgCIAMoDRIVCg12YWxpZGF0ZV9vbmx5GA0gASgIEhIKCnRpbWVvdXRfbXMYDiABKA0iVAoYUmFpc2VGZWF0dXJlTGV2ZWxSZXF1ZXN0Eg0KBWxldmVsGAEgASgNEhUKDXZhbGlkYXRlX29ubHkYDSABKAgSEgoKdGltZW91dF9tcxgOIAEoDSJLCg5DaGFuZ2VSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEhYKDm1ldGFkYXRhX2luZGV4GAIgASgDItoGCg5PcGVyYXRlUmVxdWVzdBIsCgpncm93X3RvcGljGAEgASgLMhYuZmxvdGlsbGEudjEuR3Jvd1RvcGljSAASPQoTcmFpc2VfZmVhdHVyZV9sZXZlbBgCIAEoCzIeLmZsb3RpbGxhLnYxLlJhaXNlRmVhdHVyZUxldmVsSAASPwoUYWx0ZXJfYnJva2VyX2NvbmZpZ3MYAyABKAsyHy5mbG90aWxsYS52MS5BbHRlckJyb2tlckNvbmZpZ3NIABJDChZzZXRfcmVwbGljYXRpb25fZmFjdG9yGAQgASgLMiEuZmxvdGlsbGEudjEuU2V0UmVwbGljYXRpb25GYWN0b3JIABI9ChNjaGFuZ2VfYnJva2VyX3N0YXRlGAUgASgLMh4uZmxvdGlsbGEudjEuQ2hhbmdlQnJva2VyU3RhdGVIABI8ChJjaGFuZ2VfY29udHJvbGxlcnMYBiABKAsyHi5mbG90aWxsYS52MS5DaGFuZ2VDb250cm9sbGVyc0gAEjoKEXJlY292ZXJfcGFydGl0aW9uGAcgASgLMh0uZmxvdGlsbGEudjEuUmVjb3ZlclBhcnRpdGlvbkgAEi4KC3BsYWNlX3RvcGljGAggASgLMhcuZmxvdGlsbGEudjEuUGxhY2VUb3BpY0gAEjgKEHBsYWNlX3BhcnRpdGlvbnMYCSABKAsyHC5mbG90aWxsYS52MS5QbGFjZVBhcnRpdGlvbnNIABI2Cg9jaGFuZ2Vfc2VjdXJpdHkYCiABKAsyGy5mbG90aWxsYS52MS5DaGFuZ2VTZWN1cml0eUgAEj8KFGNoYW5nZV9tYWNoaW5lX3N0YXRlGAsgASgLMh8uZmxvdGlsbGEudjEuQ2hhbmdlTWFjaGluZVN0YXRlSAASOQoRc2V0X2dyb3VwX2NvbmZpZ3MYDCABKAsyHC5mbG90aWxsYS52MS5TZXRHcm91cENvbmZpZ3NIABIzCg5rZWVwX3NjaGVtYV9pZBgUIAEoCzIZLmZsb3RpbGxhLnYxLktlZXBTY2hlbWFJZEgAEhUKDXZhbGlkYXRlX29ubHkYDSABKAgSEgoKdGltZW91dF9tcxgOIAEoDRIRCglmb3J3YXJkZWQYDyABKAhCCwoJb3BlcmF0aW9uIkwKD09wZXJhdGVSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEhYKDm1ldGFkYXRhX2luZGV4GAIgASgDIkIKDEtlZXBTY2hlbWFJZBIQCgh0b3BpY19pZBgBIAEoDBIPCgdjb250ZXh0GAIgASgJEg8KB2xhc3RfaWQYAyABKA0imgEKDkNoYW5nZVNlY3VyaXR5Eg8KB2NoYW5nZXMYASABKAwSGwoTb25seV9hc19maXJzdF91c2VycxgCIAEoCBIWCg5yZXF1aXJlZF91c2VycxgDIAMoCRJCChZyZXF1aXJlZF9hZG1pbmlzdHJhdG9yGAQgASgLMiIuZmxvdGlsbGEudjEuUmVxdWlyZWRBZG1pbmlzdHJhdG9yIlQKFVJlcXVpcmVkQWRtaW5pc3RyYXRvchIRCglwcmluY2lwYWwYASABKAkSDAoEaG9zdBgCIAEoCRIaChJhbGxvd3Nfd2l0aG91dF9hY2wYAyABKAgiMAoRQ2hhbmdlQ29udHJvbGxlcnMSCwoDYWRkGAEgAygNEg4KBnJlbW92ZRgCIAMoDSJACglHcm93VG9waWMSDQoFdG9waWMYASABKAkSEgoKcGFydGl0aW9ucxgCIAEoDRIQCgh0b3BpY19pZBgDIAEoDCKJAQoKUGxhY2VUb3BpYxIQCgh0b3BpY19pZBgBIAEoDBIMCgRuYW1lGAIgASgJEikKB2NvbmZpZ3MYAyADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeRIwCgpwYXJ0aXRpb25zGAQgAygLMhwuZmxvdGlsbGEudjEuUGxhY2VkUGFydGl0aW9uInUKD1BsYWNlUGFydGl0aW9ucxINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoDBIPCgdwcmVzZW50GAMgASgNEjAKCnBhcnRpdGlvbnMYBCADKAsyHC5mbG90aWxsYS52MS5QbGFjZWRQYXJ0aXRpb24iIgoPUGxhY2VkUGFydGl0aW9uEg8KB2Jyb2tlcnMYASADKA0iSQoUU2V0UmVwbGljYXRpb25GYWN0b3ISDQoFdG9waWMYASABKAkSEAoIcmVwbGljYXMYAiABKA0SEAoIdG9waWNfaWQYAyABKAwisgEKEFJlY292ZXJQYXJ0aXRpb24SDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAwSEQoJcGFydGl0aW9uGAMgASgNEhIKCmdlbmVyYXRpb24YBCABKA0SEgoKcmVwbGljYV9pZBgFIAEoAxISCgplbmRfb2Zmc2V0GAYgASgDEgwKBHRlcm0YByABKAMSDQoFZm9yY2UYCCABKAgSEQoJbGFzdF90ZXJtGAkgASgDIiIKEVJhaXNlRmVhdHVyZUxldmVsEg0KBWxldmVsGAEgASgNIl4KEUNoYW5nZUJyb2tlclN0YXRlEhEKCWJyb2tlcl9pZBgBIAEoDRInCgVzdGF0ZRgCIAEoDjIYLmZsb3RpbGxhLnYxLkJyb2tlclN0YXRlEg0KBWZvcmNlGAMgASgIIl0KEkNoYW5nZU1hY2hpbmVTdGF0ZRIPCgdtYWNoaW5lGAEgASgJEicKBXN0YXRlGAIgASgOMhguZmxvdGlsbGEudjEuQnJva2VyU3RhdGUSDQoFZm9yY2UYAyABKAgiigEKEkFsdGVyQnJva2VyQ29uZmlncxIRCglicm9rZXJfaWQYASABKA0SJQoDc2V0GAIgAygLMhguZmxvdGlsbGEudjEuQ29uZmlnRW50cnkSDgoGcmVtb3ZlGAMgAygJEioKBmJlZm9yZRgEIAEoCzIaLmZsb3RpbGxhLnYxLkNvbmZpZ3NCZWZvcmUieAoPU2V0R3JvdXBDb25maWdzEhAKCGdyb3VwX2lkGAEgASgJEikKB2NvbmZpZ3MYAiADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeRIoCgZiZWZvcmUYAyADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeSJrChZEZXNjcmliZUNvbmZpZ3NSZXF1ZXN0Eg8KBXRvcGljGAEgASgJSAASEwoJYnJva2VyX2lkGAIgASgNSAASEQoHY2x1c3RlchgDIAEoCEgAEhIKCnRpbWVvdXRfbXMYBCABKA1CBAoCb2YifgoXRGVzY3JpYmVDb25maWdzUmVzcG9uc2USLQoHY29uZmlncxgBIAMoCzIcLmZsb3RpbGxhLnYxLkRlc2NyaWJlZENvbmZpZxIRCglicm9rZXJfaWQYAiABKA0SIQoFZXJyb3IYAyABKAsyEi5mbG90aWxsYS52MS5FcnJvciK9AQoPRGVzY3JpYmVkQ29uZmlnEgsKA2tleRgBIAEoCRISCgV2YWx1ZRgCIAEoCUgAiAEBEikKBnNvdXJjZRgDIAEoDjIZLmZsb3RpbGxhLnYxLkNvbmZpZ1NvdXJjZRISCgpzb3VyY2Vfa2V5GAQgASgJEg8KB2R5bmFtaWMYBSABKAgSCwoDZG9jGAYgASgJEg8KB3Byb2JsZW0YByABKAkSEQoJbm9fZWZmZWN0GAggASgJQggKBl92YWx1ZSJRChlBbGxvY2F0ZVByb2R1Y2VySWRSZXF1ZXN0Eg0KBWNvdW50GAEgASgNEhEKCWZvcndhcmRlZBgCIAEoCBISCgp0aW1lb3V0X21zGAMgASgNImkKGkFsbG9jYXRlUHJvZHVjZXJJZFJlc3BvbnNlEhkKEWZpcnN0X3Byb2R1Y2VyX2lkGAEgASgDEg0KBWNvdW50GAIgASgNEiEKBWVycm9yGAMgASgLMhIuZmxvdGlsbGEudjEuRXJyb3Iq7QEKDENvbmZpZ1NvdXJjZRIdChlDT05GSUdfU09VUkNFX1VOU1BFQ0lGSUVEEAASGQoVQ09ORklHX1NPVVJDRV9ERUZBVUxUEAESFgoSQ09ORklHX1NPVVJDRV9GSUxFEAISHQoZQ09ORklHX1NPVVJDRV9FTlZJUk9OTUVOVBADEh4KGkNPTkZJR19TT1VSQ0VfQ09NTUFORF9MSU5FEAQSGQoVQ09ORklHX1NPVVJDRV9DTFVTVEVSEAUSGAoUQ09ORklHX1NPVVJDRV9CUk9LRVIQBhIXChNDT05GSUdfU09VUkNFX1RPUElDEAcyiBQKBUFkbWluEkcKCE1ldGFkYXRhEhwuZmxvdGlsbGEudjEuTWV0YWRhdGFSZXF1ZXN0Gh0uZmxvdGlsbGEudjEuTWV0YWRhdGFSZXNwb25zZRJQCgtDcmVhdGVUb3BpYxIfLmZsb3RpbGxhLnYxLkNyZWF0ZVRvcGljUmVxdWVzdBogLmZsb3RpbGxhLnYxLkNyZWF0ZVRvcGljUmVzcG9uc2USUAoLRGVsZXRlVG9waWMSHy5mbG90aWxsYS52MS5EZWxldGVUb3BpY1JlcXVlc3QaIC5mbG90aWxsYS52MS5EZWxldGVUb3BpY1Jlc3BvbnNlElYKDURlc2NyaWJlVG9waWMSIS5mbG90aWxsYS52MS5EZXNjcmliZVRvcGljUmVxdWVzdBoiLmZsb3RpbGxhLnYxLkRlc2NyaWJlVG9waWNSZXNwb25zZRJcCg9EZXNjcmliZUNsdXN0ZXISIy5mbG90aWxsYS52MS5EZXNjcmliZUNsdXN0ZXJSZXF1ZXN0GiQuZmxvdGlsbGEudjEuRGVzY3JpYmVDbHVzdGVyUmVzcG9uc2USYgoRQWx0ZXJUb3BpY0NvbmZpZ3MSJS5mbG90aWxsYS52MS5BbHRlclRvcGljQ29uZmlnc1JlcXVlc3QaJi5mbG90aWxsYS52MS5BbHRlclRvcGljQ29uZmlnc1Jlc3BvbnNlElYKDURlbGV0ZVJlY29yZHMSIS5mbG90aWxsYS52MS5EZWxldGVSZWNvcmRzUmVxdWVzdBoiLmZsb3RpbGxhLnYxLkRlbGV0ZVJlY29yZHNSZXNwb25zZRJZCg5UcmFuc2ZlckxlYWRlchIiLmZsb3RpbGxhLnYxLlRyYW5zZmVyTGVhZGVyUmVxdWVzdBojLmZsb3RpbGxhLnYxLlRyYW5zZmVyTGVhZGVyUmVzcG9uc2USZQoSUmVhc3NpZ25QYXJ0aXRpb25zEiYuZmxvdGlsbGEudjEuUmVhc3NpZ25QYXJ0aXRpb25zUmVxdWVzdBonLmZsb3RpbGxhLnYxLlJlYXNzaWduUGFydGl0aW9uc1Jlc3BvbnNlEmIKEUxpc3RSZWFzc2lnbm1lbnRzEiUuZmxvdGlsbGEudjEuTGlzdFJlYXNzaWdubWVudHNSZXF1ZXN0GiYuZmxvdGlsbGEudjEuTGlzdFJlYXNzaWdubWVudHNSZXNwb25zZRJVChBDcmVhdGVQYXJ0aXRpb25zEiQuZmxvdGlsbGEudjEuQ3JlYXRlUGFydGl0aW9uc1JlcXVlc3QaGy5mbG90aWxsYS52MS5DaGFuZ2VSZXNwb25zZRJlChhDcmVhdGVBc3NpZ25lZFBhcnRpdGlvbnMSLC5mbG90aWxsYS52MS5DcmVhdGVBc3NpZ25lZFBhcnRpdGlvbnNSZXF1ZXN0GhsuZmxvdGlsbGEudjEuQ2hhbmdlUmVzcG9uc2USWwoTQ3JlYXRlQXNzaWduZWRUb3BpYxInLmZsb3RpbGxhLnYxLkNyZWF0ZUFzc2lnbmVkVG9waWNSZXF1ZXN0GhsuZmxvdGlsbGEudjEuQ2hhbmdlUmVzcG9uc2USXQoUU2V0UmVwbGljYXRpb25GYWN0b3ISKC5mbG90aWxsYS52MS5TZXRSZXBsaWNhdGlvbkZhY3RvclJlcXVlc3QaGy5mbG90aWxsYS52MS5DaGFuZ2VSZXNwb25zZRJVChBSZWNvdmVyUGFydGl0aW9uEiQuZmxvdGlsbGEudjEuUmVjb3ZlclBhcnRpdGlvblJlcXVlc3QaGy5mbG90aWxsYS52MS5DaGFuZ2VSZXNwb25zZRJZChJBbHRlckJyb2tlckNvbmZpZ3MSJi5mbG90aWxsYS52MS5BbHRlckJyb2tlckNvbmZpZ3NSZXF1ZXN0GhsuZmxvdGlsbGEudjEuQ2hhbmdlUmVzcG9uc2USUwoPU2V0R3JvdXBDb25maWdzEiMuZmxvdGlsbGEudjEuU2V0R3JvdXBDb25maWdzUmVxdWVzdBobLmZsb3RpbGxhLnYxLkNoYW5nZVJlc3BvbnNlElcKEUNoYW5nZUJyb2tlclN0YXRlEiUuZmxvdGlsbGEudjEuQ2hhbmdlQnJva2VyU3RhdGVSZXF1ZXN0GhsuZmxvdGlsbGEudjEuQ2hhbmdlUmVzcG9uc2USWQoSQ2hhbmdlTWFjaGluZVN0YXRlEiYuZmxvdGlsbGEudjEuQ2hhbmdlTWFjaGluZVN0YXRlUmVxdWVzdBobLmZsb3RpbGxhLnYxLkNoYW5nZVJlc3BvbnNlElcKEUNoYW5nZUNvbnRyb2xsZXJzEiUuZmxvdGlsbGEudjEuQ2hhbmdlQ29udHJvbGxlcnNSZXF1ZXN0GhsuZmxvdGlsbGEudjEuQ2hhbmdlUmVzcG9uc2USVwoRUmFpc2VGZWF0dXJlTGV2ZWwSJS5mbG90aWxsYS52MS5SYWlzZUZlYXR1cmVMZXZlbFJlcXVlc3QaGy5mbG90aWxsYS52MS5DaGFuZ2VSZXNwb25zZRJJCgdPcGVyYXRlEhsuZmxvdGlsbGEudjEuT3BlcmF0ZVJlcXVlc3QaHC5mbG90aWxsYS52MS5PcGVyYXRlUmVzcG9uc2UiA4gCARJcCg9EZXNjcmliZUNvbmZpZ3MSIy5mbG90aWxsYS52MS5EZXNjcmliZUNvbmZpZ3NSZXF1ZXN0GiQuZmxvdGlsbGEudjEuRGVzY3JpYmVDb25maWdzUmVzcG9uc2USZQoSQWxsb2NhdGVQcm9kdWNlcklkEiYuZmxvdGlsbGEudjEuQWxsb2NhdGVQcm9kdWNlcklkUmVxdWVzdBonLmZsb3RpbGxhLnYxLkFsbG9jYXRlUHJvZHVjZXJJZFJlc3BvbnNlEl8KEERlc2NyaWJlUmVwbGljYXMSJC5mbG90aWxsYS52MS5EZXNjcmliZVJlcGxpY2FzUmVxdWVzdBolLmZsb3RpbGxhLnYxLkRlc2NyaWJlUmVwbGljYXNSZXNwb25zZRI+CgVTY3J1YhIZLmZsb3RpbGxhLnYxLlNjcnViUmVxdWVzdBoaLmZsb3RpbGxhLnYxLlNjcnViUmVzcG9uc2USQQoGSGVhbHRoEhouZmxvdGlsbGEudjEuSGVhbHRoUmVxdWVzdBobLmZsb3RpbGxhLnYxLkhlYWx0aFJlc3BvbnNlEk0KClN1cnZleUxvZ3MSHi5mbG90aWxsYS52MS5TdXJ2ZXlMb2dzUmVxdWVzdBofLmZsb3RpbGxhLnYxLlN1cnZleUxvZ3NSZXNwb25zZRJQCgtSZWNvcmRUaW1lcxIfLmZsb3RpbGxhLnYxLlJlY29yZFRpbWVzUmVxdWVzdBogLmZsb3RpbGxhLnYxLlJlY29yZFRpbWVzUmVzcG9uc2ViBnByb3RvMw", [file_flotilla_v1_common, file_flotilla_v1_health, file_flotilla_v1_load, file_flotilla_v1_raft_groups, file_flotilla_v1_survey]);
 
 /**
  * @generated from message flotilla.v1.MetadataRequest
@@ -1108,6 +1108,529 @@ export const OngoingReassignmentSchema: GenMessage<OngoingReassignment> = /*@__P
   messageDesc(file_flotilla_v1_admin, 29);
 
 /**
+ * @generated from message flotilla.v1.CreatePartitionsRequest
+ */
+export type CreatePartitionsRequest = Message<"flotilla.v1.CreatePartitionsRequest"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * The new total number of partitions.
+   *
+   * @generated from field: uint32 partitions = 2;
+   */
+  partitions: number;
+
+  /**
+   * If set, the request applies only to the topic with this id.
+   *
+   * @generated from field: bytes topic_id = 3;
+   */
+  topicId: Uint8Array;
+
+  /**
+   * Validates the request without changing anything.
+   *
+   * @generated from field: bool validate_only = 13;
+   */
+  validateOnly: boolean;
+
+  /**
+   * @generated from field: uint32 timeout_ms = 14;
+   */
+  timeoutMs: number;
+};
+
+/**
+ * Describes the message flotilla.v1.CreatePartitionsRequest.
+ * Use `create(CreatePartitionsRequestSchema)` to create a new message.
+ */
+export const CreatePartitionsRequestSchema: GenMessage<CreatePartitionsRequest> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_admin, 30);
+
+/**
+ * @generated from message flotilla.v1.CreateAssignedPartitionsRequest
+ */
+export type CreateAssignedPartitionsRequest = Message<"flotilla.v1.CreateAssignedPartitionsRequest"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * If set, the request applies only to the topic with this id.
+   *
+   * @generated from field: bytes topic_id = 2;
+   */
+  topicId: Uint8Array;
+
+  /**
+   * The current number of partitions, which is also the number of the first new partition.
+   *
+   * @generated from field: uint32 present = 3;
+   */
+  present: number;
+
+  /**
+   * @generated from field: repeated flotilla.v1.PlacedPartition partitions = 4;
+   */
+  partitions: PlacedPartition[];
+
+  /**
+   * Validates the request without changing anything.
+   *
+   * @generated from field: bool validate_only = 13;
+   */
+  validateOnly: boolean;
+
+  /**
+   * @generated from field: uint32 timeout_ms = 14;
+   */
+  timeoutMs: number;
+};
+
+/**
+ * Describes the message flotilla.v1.CreateAssignedPartitionsRequest.
+ * Use `create(CreateAssignedPartitionsRequestSchema)` to create a new message.
+ */
+export const CreateAssignedPartitionsRequestSchema: GenMessage<CreateAssignedPartitionsRequest> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_admin, 31);
+
+/**
+ * @generated from message flotilla.v1.CreateAssignedTopicRequest
+ */
+export type CreateAssignedTopicRequest = Message<"flotilla.v1.CreateAssignedTopicRequest"> & {
+  /**
+   * A random id that the caller chooses, so that it can retry after a lost response. This call therefore needs cluster-action rights.
+   *
+   * @generated from field: bytes topic_id = 1;
+   */
+  topicId: Uint8Array;
+
+  /**
+   * @generated from field: string name = 2;
+   */
+  name: string;
+
+  /**
+   * @generated from field: repeated flotilla.v1.ConfigEntry configs = 3;
+   */
+  configs: ConfigEntry[];
+
+  /**
+   * @generated from field: repeated flotilla.v1.PlacedPartition partitions = 4;
+   */
+  partitions: PlacedPartition[];
+
+  /**
+   * Validates the request without changing anything.
+   *
+   * @generated from field: bool validate_only = 13;
+   */
+  validateOnly: boolean;
+
+  /**
+   * @generated from field: uint32 timeout_ms = 14;
+   */
+  timeoutMs: number;
+};
+
+/**
+ * Describes the message flotilla.v1.CreateAssignedTopicRequest.
+ * Use `create(CreateAssignedTopicRequestSchema)` to create a new message.
+ */
+export const CreateAssignedTopicRequestSchema: GenMessage<CreateAssignedTopicRequest> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_admin, 32);
+
+/**
+ * @generated from message flotilla.v1.SetReplicationFactorRequest
+ */
+export type SetReplicationFactorRequest = Message<"flotilla.v1.SetReplicationFactorRequest"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * @generated from field: uint32 replicas = 2;
+   */
+  replicas: number;
+
+  /**
+   * If set, the request applies only to the topic with this id.
+   *
+   * @generated from field: bytes topic_id = 3;
+   */
+  topicId: Uint8Array;
+
+  /**
+   * Validates the request without changing anything.
+   *
+   * @generated from field: bool validate_only = 13;
+   */
+  validateOnly: boolean;
+
+  /**
+   * @generated from field: uint32 timeout_ms = 14;
+   */
+  timeoutMs: number;
+};
+
+/**
+ * Describes the message flotilla.v1.SetReplicationFactorRequest.
+ * Use `create(SetReplicationFactorRequestSchema)` to create a new message.
+ */
+export const SetReplicationFactorRequestSchema: GenMessage<SetReplicationFactorRequest> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_admin, 33);
+
+/**
+ * @generated from message flotilla.v1.RecoverPartitionRequest
+ */
+export type RecoverPartitionRequest = Message<"flotilla.v1.RecoverPartitionRequest"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * If set, the request applies only to the topic with this id.
+   *
+   * @generated from field: bytes topic_id = 2;
+   */
+  topicId: Uint8Array;
+
+  /**
+   * @generated from field: uint32 partition = 3;
+   */
+  partition: number;
+
+  /**
+   * The generation of the partition's Raft group, as the caller saw it. It no longer matches if the partition was recovered since.
+   *
+   * @generated from field: uint32 generation = 4;
+   */
+  generation: number;
+
+  /**
+   * The surviving replica.
+   *
+   * @generated from field: int64 replica_id = 5;
+   */
+  replicaId: bigint;
+
+  /**
+   * The end of the survivor's log.
+   *
+   * @generated from field: int64 end_offset = 6;
+   */
+  endOffset: bigint;
+
+  /**
+   * The highest term that any replica of the group reported.
+   *
+   * @generated from field: int64 term = 7;
+   */
+  term: bigint;
+
+  /**
+   * Recovers even if a majority of the replicas is intact and live.
+   *
+   * @generated from field: bool force = 8;
+   */
+  force: boolean;
+
+  /**
+   * The term of the last entry in the survivor's log.
+   *
+   * @generated from field: int64 last_term = 9;
+   */
+  lastTerm: bigint;
+
+  /**
+   * Validates the request without changing anything.
+   *
+   * @generated from field: bool validate_only = 13;
+   */
+  validateOnly: boolean;
+
+  /**
+   * @generated from field: uint32 timeout_ms = 14;
+   */
+  timeoutMs: number;
+};
+
+/**
+ * Describes the message flotilla.v1.RecoverPartitionRequest.
+ * Use `create(RecoverPartitionRequestSchema)` to create a new message.
+ */
+export const RecoverPartitionRequestSchema: GenMessage<RecoverPartitionRequest> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_admin, 34);
+
+/**
+ * @generated from message flotilla.v1.AlterBrokerConfigsRequest
+ */
+export type AlterBrokerConfigsRequest = Message<"flotilla.v1.AlterBrokerConfigsRequest"> & {
+  /**
+   * 0: the cluster-wide settings, which apply to every broker that does not override them.
+   *
+   * @generated from field: uint32 broker_id = 1;
+   */
+  brokerId: number;
+
+  /**
+   * @generated from field: repeated flotilla.v1.ConfigEntry set = 2;
+   */
+  set: ConfigEntry[];
+
+  /**
+   * Removing a key that is not set is not an error.
+   *
+   * @generated from field: repeated string remove = 3;
+   */
+  remove: string[];
+
+  /**
+   * If set, the change applies only if exactly these settings are in place. Otherwise it fails with INVALID_UPDATE_VERSION.
+   *
+   * @generated from field: flotilla.v1.ConfigsBefore before = 4;
+   */
+  before?: ConfigsBefore | undefined;
+
+  /**
+   * Validates the request without changing anything.
+   *
+   * @generated from field: bool validate_only = 13;
+   */
+  validateOnly: boolean;
+
+  /**
+   * @generated from field: uint32 timeout_ms = 14;
+   */
+  timeoutMs: number;
+};
+
+/**
+ * Describes the message flotilla.v1.AlterBrokerConfigsRequest.
+ * Use `create(AlterBrokerConfigsRequestSchema)` to create a new message.
+ */
+export const AlterBrokerConfigsRequestSchema: GenMessage<AlterBrokerConfigsRequest> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_admin, 35);
+
+/**
+ * @generated from message flotilla.v1.SetGroupConfigsRequest
+ */
+export type SetGroupConfigsRequest = Message<"flotilla.v1.SetGroupConfigsRequest"> & {
+  /**
+   * @generated from field: string group_id = 1;
+   */
+  groupId: string;
+
+  /**
+   * @generated from field: repeated flotilla.v1.ConfigEntry configs = 2;
+   */
+  configs: ConfigEntry[];
+
+  /**
+   * The change applies only if exactly these settings are in place. Otherwise it fails with INVALID_UPDATE_VERSION.
+   *
+   * @generated from field: repeated flotilla.v1.ConfigEntry before = 3;
+   */
+  before: ConfigEntry[];
+
+  /**
+   * Validates the request without changing anything.
+   *
+   * @generated from field: bool validate_only = 13;
+   */
+  validateOnly: boolean;
+
+  /**
+   * @generated from field: uint32 timeout_ms = 14;
+   */
+  timeoutMs: number;
+};
+
+/**
+ * Describes the message flotilla.v1.SetGroupConfigsRequest.
+ * Use `create(SetGroupConfigsRequestSchema)` to create a new message.
+ */
+export const SetGroupConfigsRequestSchema: GenMessage<SetGroupConfigsRequest> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_admin, 36);
+
+/**
+ * @generated from message flotilla.v1.ChangeBrokerStateRequest
+ */
+export type ChangeBrokerStateRequest = Message<"flotilla.v1.ChangeBrokerStateRequest"> & {
+  /**
+   * @generated from field: uint32 broker_id = 1;
+   */
+  brokerId: number;
+
+  /**
+   * @generated from field: flotilla.v1.BrokerState state = 2;
+   */
+  state: BrokerState;
+
+  /**
+   * Proceeds even if partitions would have no leader, or replicas would have no broker to move to.
+   *
+   * @generated from field: bool force = 3;
+   */
+  force: boolean;
+
+  /**
+   * Validates the request without changing anything.
+   *
+   * @generated from field: bool validate_only = 13;
+   */
+  validateOnly: boolean;
+
+  /**
+   * @generated from field: uint32 timeout_ms = 14;
+   */
+  timeoutMs: number;
+};
+
+/**
+ * Describes the message flotilla.v1.ChangeBrokerStateRequest.
+ * Use `create(ChangeBrokerStateRequestSchema)` to create a new message.
+ */
+export const ChangeBrokerStateRequestSchema: GenMessage<ChangeBrokerStateRequest> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_admin, 37);
+
+/**
+ * @generated from message flotilla.v1.ChangeMachineStateRequest
+ */
+export type ChangeMachineStateRequest = Message<"flotilla.v1.ChangeMachineStateRequest"> & {
+  /**
+   * The brokers' broker.machine setting.
+   *
+   * @generated from field: string machine = 1;
+   */
+  machine: string;
+
+  /**
+   * @generated from field: flotilla.v1.BrokerState state = 2;
+   */
+  state: BrokerState;
+
+  /**
+   * @generated from field: bool force = 3;
+   */
+  force: boolean;
+
+  /**
+   * Validates the request without changing anything.
+   *
+   * @generated from field: bool validate_only = 13;
+   */
+  validateOnly: boolean;
+
+  /**
+   * @generated from field: uint32 timeout_ms = 14;
+   */
+  timeoutMs: number;
+};
+
+/**
+ * Describes the message flotilla.v1.ChangeMachineStateRequest.
+ * Use `create(ChangeMachineStateRequestSchema)` to create a new message.
+ */
+export const ChangeMachineStateRequestSchema: GenMessage<ChangeMachineStateRequest> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_admin, 38);
+
+/**
+ * @generated from message flotilla.v1.ChangeControllersRequest
+ */
+export type ChangeControllersRequest = Message<"flotilla.v1.ChangeControllersRequest"> & {
+  /**
+   * @generated from field: repeated uint32 add = 1;
+   */
+  add: number[];
+
+  /**
+   * @generated from field: repeated uint32 remove = 2;
+   */
+  remove: number[];
+
+  /**
+   * Validates the request without changing anything.
+   *
+   * @generated from field: bool validate_only = 13;
+   */
+  validateOnly: boolean;
+
+  /**
+   * @generated from field: uint32 timeout_ms = 14;
+   */
+  timeoutMs: number;
+};
+
+/**
+ * Describes the message flotilla.v1.ChangeControllersRequest.
+ * Use `create(ChangeControllersRequestSchema)` to create a new message.
+ */
+export const ChangeControllersRequestSchema: GenMessage<ChangeControllersRequest> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_admin, 39);
+
+/**
+ * @generated from message flotilla.v1.RaiseFeatureLevelRequest
+ */
+export type RaiseFeatureLevelRequest = Message<"flotilla.v1.RaiseFeatureLevelRequest"> & {
+  /**
+   * @generated from field: uint32 level = 1;
+   */
+  level: number;
+
+  /**
+   * Validates the request without changing anything.
+   *
+   * @generated from field: bool validate_only = 13;
+   */
+  validateOnly: boolean;
+
+  /**
+   * @generated from field: uint32 timeout_ms = 14;
+   */
+  timeoutMs: number;
+};
+
+/**
+ * Describes the message flotilla.v1.RaiseFeatureLevelRequest.
+ * Use `create(RaiseFeatureLevelRequestSchema)` to create a new message.
+ */
+export const RaiseFeatureLevelRequestSchema: GenMessage<RaiseFeatureLevelRequest> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_admin, 40);
+
+/**
+ * Sent when the change is committed and this broker has seen it. The change may not be carried out yet.
+ *
+ * @generated from message flotilla.v1.ChangeResponse
+ */
+export type ChangeResponse = Message<"flotilla.v1.ChangeResponse"> & {
+  /**
+   * @generated from field: flotilla.v1.Error error = 1;
+   */
+  error?: Error | undefined;
+
+  /**
+   * Position of the decision in the metadata log.
+   *
+   * @generated from field: int64 metadata_index = 2;
+   */
+  metadataIndex: bigint;
+};
+
+/**
+ * Describes the message flotilla.v1.ChangeResponse.
+ * Use `create(ChangeResponseSchema)` to create a new message.
+ */
+export const ChangeResponseSchema: GenMessage<ChangeResponse> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_admin, 41);
+
+/**
  * The operation is validated against the newest metadata and committed atomically in one metadata log entry. An operation that is already
  * in effect succeeds and changes nothing, so the request is safe to retry after a lost response.
  *
@@ -1222,7 +1745,7 @@ export type OperateRequest = Message<"flotilla.v1.OperateRequest"> & {
  * Use `create(OperateRequestSchema)` to create a new message.
  */
 export const OperateRequestSchema: GenMessage<OperateRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 30);
+  messageDesc(file_flotilla_v1_admin, 42);
 
 /**
  * @generated from message flotilla.v1.OperateResponse
@@ -1246,7 +1769,7 @@ export type OperateResponse = Message<"flotilla.v1.OperateResponse"> & {
  * Use `create(OperateResponseSchema)` to create a new message.
  */
 export const OperateResponseSchema: GenMessage<OperateResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 31);
+  messageDesc(file_flotilla_v1_admin, 43);
 
 /**
  * Records the highest id that the schema registry has given out in a context. Only brokers send it. Needs feature level 9.
@@ -1277,7 +1800,7 @@ export type KeepSchemaId = Message<"flotilla.v1.KeepSchemaId"> & {
  * Use `create(KeepSchemaIdSchema)` to create a new message.
  */
 export const KeepSchemaIdSchema: GenMessage<KeepSchemaId> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 32);
+  messageDesc(file_flotilla_v1_admin, 44);
 
 /**
  * Changes users, ACLs, quotas and delegation tokens. Only brokers send it: clients use the Security service.
@@ -1319,7 +1842,7 @@ export type ChangeSecurity = Message<"flotilla.v1.ChangeSecurity"> & {
  * Use `create(ChangeSecuritySchema)` to create a new message.
  */
 export const ChangeSecuritySchema: GenMessage<ChangeSecurity> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 33);
+  messageDesc(file_flotilla_v1_admin, 45);
 
 /**
  * The administrator that remains after a change of users or ACLs.
@@ -1354,7 +1877,7 @@ export type RequiredAdministrator = Message<"flotilla.v1.RequiredAdministrator">
  * Use `create(RequiredAdministratorSchema)` to create a new message.
  */
 export const RequiredAdministratorSchema: GenMessage<RequiredAdministrator> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 34);
+  messageDesc(file_flotilla_v1_admin, 46);
 
 /**
  * Changes the set of brokers that store the metadata log. Rejected if the remaining controllers could not maintain it.
@@ -1378,7 +1901,7 @@ export type ChangeControllers = Message<"flotilla.v1.ChangeControllers"> & {
  * Use `create(ChangeControllersSchema)` to create a new message.
  */
 export const ChangeControllersSchema: GenMessage<ChangeControllers> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 35);
+  messageDesc(file_flotilla_v1_admin, 47);
 
 /**
  * Adds partitions to a topic. Keys may map to different partitions afterwards.
@@ -1411,7 +1934,7 @@ export type GrowTopic = Message<"flotilla.v1.GrowTopic"> & {
  * Use `create(GrowTopicSchema)` to create a new message.
  */
 export const GrowTopicSchema: GenMessage<GrowTopic> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 36);
+  messageDesc(file_flotilla_v1_admin, 48);
 
 /**
  * Creates a topic with an explicit replica assignment. Rejects a name that differs from another topic's only in '.' versus '_'.
@@ -1447,7 +1970,7 @@ export type PlaceTopic = Message<"flotilla.v1.PlaceTopic"> & {
  * Use `create(PlaceTopicSchema)` to create a new message.
  */
 export const PlaceTopicSchema: GenMessage<PlaceTopic> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 37);
+  messageDesc(file_flotilla_v1_admin, 49);
 
 /**
  * Adds partitions to a topic with an explicit replica assignment.
@@ -1485,7 +2008,7 @@ export type PlacePartitions = Message<"flotilla.v1.PlacePartitions"> & {
  * Use `create(PlacePartitionsSchema)` to create a new message.
  */
 export const PlacePartitionsSchema: GenMessage<PlacePartitions> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 38);
+  messageDesc(file_flotilla_v1_admin, 50);
 
 /**
  * @generated from message flotilla.v1.PlacedPartition
@@ -1504,7 +2027,7 @@ export type PlacedPartition = Message<"flotilla.v1.PlacedPartition"> & {
  * Use `create(PlacedPartitionSchema)` to create a new message.
  */
 export const PlacedPartitionSchema: GenMessage<PlacedPartition> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 39);
+  messageDesc(file_flotilla_v1_admin, 51);
 
 /**
  * Sets the number of replicas for each partition of a topic. The cluster chooses where to add replicas and which ones to remove.
@@ -1535,7 +2058,7 @@ export type SetReplicationFactor = Message<"flotilla.v1.SetReplicationFactor"> &
  * Use `create(SetReplicationFactorSchema)` to create a new message.
  */
 export const SetReplicationFactorSchema: GenMessage<SetReplicationFactor> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 40);
+  messageDesc(file_flotilla_v1_admin, 52);
 
 /**
  * Recovers a partition that has permanently lost the majority of its replicas. The partition continues from one surviving replica. Records
@@ -1609,7 +2132,7 @@ export type RecoverPartition = Message<"flotilla.v1.RecoverPartition"> & {
  * Use `create(RecoverPartitionSchema)` to create a new message.
  */
 export const RecoverPartitionSchema: GenMessage<RecoverPartition> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 41);
+  messageDesc(file_flotilla_v1_admin, 53);
 
 /**
  * This cannot be undone: brokers then write records that older releases cannot read.
@@ -1628,7 +2151,7 @@ export type RaiseFeatureLevel = Message<"flotilla.v1.RaiseFeatureLevel"> & {
  * Use `create(RaiseFeatureLevelSchema)` to create a new message.
  */
 export const RaiseFeatureLevelSchema: GenMessage<RaiseFeatureLevel> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 42);
+  messageDesc(file_flotilla_v1_admin, 54);
 
 /**
  * Drains or decommissions a broker, or makes it active again.
@@ -1659,7 +2182,7 @@ export type ChangeBrokerState = Message<"flotilla.v1.ChangeBrokerState"> & {
  * Use `create(ChangeBrokerStateSchema)` to create a new message.
  */
 export const ChangeBrokerStateSchema: GenMessage<ChangeBrokerState> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 43);
+  messageDesc(file_flotilla_v1_admin, 55);
 
 /**
  * Like ChangeBrokerState, but for all brokers of a machine at once.
@@ -1690,7 +2213,7 @@ export type ChangeMachineState = Message<"flotilla.v1.ChangeMachineState"> & {
  * Use `create(ChangeMachineStateSchema)` to create a new message.
  */
 export const ChangeMachineStateSchema: GenMessage<ChangeMachineState> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 44);
+  messageDesc(file_flotilla_v1_admin, 56);
 
 /**
  * Sets and removes settings of a broker or of the cluster atomically. Brokers apply the change without a restart.
@@ -1730,7 +2253,7 @@ export type AlterBrokerConfigs = Message<"flotilla.v1.AlterBrokerConfigs"> & {
  * Use `create(AlterBrokerConfigsSchema)` to create a new message.
  */
 export const AlterBrokerConfigsSchema: GenMessage<AlterBrokerConfigs> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 45);
+  messageDesc(file_flotilla_v1_admin, 57);
 
 /**
  * Replaces the settings of a group. Needs feature level 9.
@@ -1761,7 +2284,7 @@ export type SetGroupConfigs = Message<"flotilla.v1.SetGroupConfigs"> & {
  * Use `create(SetGroupConfigsSchema)` to create a new message.
  */
 export const SetGroupConfigsSchema: GenMessage<SetGroupConfigs> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 46);
+  messageDesc(file_flotilla_v1_admin, 58);
 
 /**
  * @generated from message flotilla.v1.DescribeConfigsRequest
@@ -1805,7 +2328,7 @@ export type DescribeConfigsRequest = Message<"flotilla.v1.DescribeConfigsRequest
  * Use `create(DescribeConfigsRequestSchema)` to create a new message.
  */
 export const DescribeConfigsRequestSchema: GenMessage<DescribeConfigsRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 47);
+  messageDesc(file_flotilla_v1_admin, 59);
 
 /**
  * @generated from message flotilla.v1.DescribeConfigsResponse
@@ -1834,7 +2357,7 @@ export type DescribeConfigsResponse = Message<"flotilla.v1.DescribeConfigsRespon
  * Use `create(DescribeConfigsResponseSchema)` to create a new message.
  */
 export const DescribeConfigsResponseSchema: GenMessage<DescribeConfigsResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 48);
+  messageDesc(file_flotilla_v1_admin, 60);
 
 /**
  * @generated from message flotilla.v1.DescribedConfig
@@ -1896,7 +2419,7 @@ export type DescribedConfig = Message<"flotilla.v1.DescribedConfig"> & {
  * Use `create(DescribedConfigSchema)` to create a new message.
  */
 export const DescribedConfigSchema: GenMessage<DescribedConfig> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 49);
+  messageDesc(file_flotilla_v1_admin, 61);
 
 /**
  * @generated from message flotilla.v1.AllocateProducerIdRequest
@@ -1923,7 +2446,7 @@ export type AllocateProducerIdRequest = Message<"flotilla.v1.AllocateProducerIdR
  * Use `create(AllocateProducerIdRequestSchema)` to create a new message.
  */
 export const AllocateProducerIdRequestSchema: GenMessage<AllocateProducerIdRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 50);
+  messageDesc(file_flotilla_v1_admin, 62);
 
 /**
  * @generated from message flotilla.v1.AllocateProducerIdResponse
@@ -1950,7 +2473,7 @@ export type AllocateProducerIdResponse = Message<"flotilla.v1.AllocateProducerId
  * Use `create(AllocateProducerIdResponseSchema)` to create a new message.
  */
 export const AllocateProducerIdResponseSchema: GenMessage<AllocateProducerIdResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_admin, 51);
+  messageDesc(file_flotilla_v1_admin, 63);
 
 /**
  * Each source overrides the ones listed before it.
@@ -2108,10 +2631,121 @@ export const Admin: GenService<{
     output: typeof ListReassignmentsResponseSchema;
   },
   /**
-   * Performs an operator's change to topics, brokers or the cluster. See OperateRequest. Returns when the change is committed and this
-   * broker has seen it, without waiting for it to be carried out.
+   * Adds partitions to a topic. Keys may map to different partitions afterwards.
+   *
+   * @generated from rpc flotilla.v1.Admin.CreatePartitions
+   */
+  createPartitions: {
+    methodKind: "unary";
+    input: typeof CreatePartitionsRequestSchema;
+    output: typeof ChangeResponseSchema;
+  },
+  /**
+   * Adds partitions to a topic with an explicit replica assignment.
+   *
+   * @generated from rpc flotilla.v1.Admin.CreateAssignedPartitions
+   */
+  createAssignedPartitions: {
+    methodKind: "unary";
+    input: typeof CreateAssignedPartitionsRequestSchema;
+    output: typeof ChangeResponseSchema;
+  },
+  /**
+   * Creates a topic with an explicit replica assignment. Rejects a name that differs from another topic's only in '.' versus '_'.
+   *
+   * @generated from rpc flotilla.v1.Admin.CreateAssignedTopic
+   */
+  createAssignedTopic: {
+    methodKind: "unary";
+    input: typeof CreateAssignedTopicRequestSchema;
+    output: typeof ChangeResponseSchema;
+  },
+  /**
+   * Sets the number of replicas for each partition of a topic. The cluster chooses where to add replicas and which ones to remove.
+   *
+   * @generated from rpc flotilla.v1.Admin.SetReplicationFactor
+   */
+  setReplicationFactor: {
+    methodKind: "unary";
+    input: typeof SetReplicationFactorRequestSchema;
+    output: typeof ChangeResponseSchema;
+  },
+  /**
+   * Continues a partition that has permanently lost its majority from one surviving replica. Records that the survivor lacks are lost.
+   *
+   * @generated from rpc flotilla.v1.Admin.RecoverPartition
+   */
+  recoverPartition: {
+    methodKind: "unary";
+    input: typeof RecoverPartitionRequestSchema;
+    output: typeof ChangeResponseSchema;
+  },
+  /**
+   * Sets and removes settings of a broker or of the cluster atomically. Brokers apply the change without a restart.
+   *
+   * @generated from rpc flotilla.v1.Admin.AlterBrokerConfigs
+   */
+  alterBrokerConfigs: {
+    methodKind: "unary";
+    input: typeof AlterBrokerConfigsRequestSchema;
+    output: typeof ChangeResponseSchema;
+  },
+  /**
+   * Replaces the settings of a group. Needs feature level 9.
+   *
+   * @generated from rpc flotilla.v1.Admin.SetGroupConfigs
+   */
+  setGroupConfigs: {
+    methodKind: "unary";
+    input: typeof SetGroupConfigsRequestSchema;
+    output: typeof ChangeResponseSchema;
+  },
+  /**
+   * Drains or decommissions a broker, or makes it active again.
+   *
+   * @generated from rpc flotilla.v1.Admin.ChangeBrokerState
+   */
+  changeBrokerState: {
+    methodKind: "unary";
+    input: typeof ChangeBrokerStateRequestSchema;
+    output: typeof ChangeResponseSchema;
+  },
+  /**
+   * Like ChangeBrokerState, but for all brokers of a machine at once.
+   *
+   * @generated from rpc flotilla.v1.Admin.ChangeMachineState
+   */
+  changeMachineState: {
+    methodKind: "unary";
+    input: typeof ChangeMachineStateRequestSchema;
+    output: typeof ChangeResponseSchema;
+  },
+  /**
+   * Changes the set of brokers that store the metadata log. Rejected if the remaining controllers could not maintain it.
+   *
+   * @generated from rpc flotilla.v1.Admin.ChangeControllers
+   */
+  changeControllers: {
+    methodKind: "unary";
+    input: typeof ChangeControllersRequestSchema;
+    output: typeof ChangeResponseSchema;
+  },
+  /**
+   * Finalizes a feature level. This cannot be undone: brokers then write records that older releases cannot read.
+   *
+   * @generated from rpc flotilla.v1.Admin.RaiseFeatureLevel
+   */
+  raiseFeatureLevel: {
+    methodKind: "unary";
+    input: typeof RaiseFeatureLevelRequestSchema;
+    output: typeof ChangeResponseSchema;
+  },
+  /**
+   * Deprecated for clients: each operation has a call of its own above. Every release serves Operate, so use it if a broker answers such a
+   * call with UNIMPLEMENTED. Brokers use it to forward changes to the controller.
    *
    * @generated from rpc flotilla.v1.Admin.Operate
+   * @deprecated
    */
   operate: {
     methodKind: "unary";
