@@ -240,7 +240,7 @@ function defineReassign(program: Command, choose: Choose): void {
   reassign
     .command('status')
     .description('Shows the progress of running moves')
-    .addHelpText('after', examples('flotilla reassign status', "flotilla reassign status --json | jq '.[].newcomers[].share'"))
+    .addHelpText('after', examples('flotilla reassign status', "flotilla reassign status --json | jq '.[].addingReplicas[].share'"))
     .action(() => choose(async (session) => (await load()).showStatus(session)));
   reassign
     .command('cancel')

@@ -136,7 +136,7 @@ export class Client implements AsyncDisposable {
     }
     for (const { unreadBytes, lag } of this.#subscriptions) addReader(unreadBytes, lag);
     const { calls, streams } = this.#cluster.channels;
-    return this.#cluster.observer.counts.snapshot({ ...present, underWay: { calls, streams } });
+    return this.#cluster.observer.counts.snapshot({ ...present, inFlight: { calls, streams } });
   }
 
   /** Creates a producer. @throws FlotillaError INVALID_REQUIRED_ACKS or INVALID_REQUEST (conflicting options), CLOSED */

@@ -28,7 +28,7 @@ export type {
   GroupStateName,
   GroupSummary,
 } from './admin/groups.ts';
-export type { OperateOptions, OperateTopicOptions } from './admin/operations.ts';
+export type { ChangeOptions, TopicChangeOptions } from './admin/operations.ts';
 export type { PartitionRecovery, RecoveryCandidate, RecoveryPlan } from './admin/partition-recovery.ts';
 export type { QuotaAdmin, QuotaChange } from './admin/quotas.ts';
 export type { OngoingReassignment, PartitionReassignment } from './admin/reassignments.ts';
@@ -57,19 +57,20 @@ export type { ConsumedBatch, ConsumerRecord } from './consumer/fetch-buffer.ts';
 export { type FetchOptions, OffsetOutOfRangeError } from './consumer/fetcher.ts';
 export type { Isolation } from './consumer/offsets.ts';
 export type { ConsumerOptions, ConsumerRecordOf, TopicToRead } from './consumer/options.ts';
+export type { BrokerAnswer, HeldPartition, OperateOptions, OperateTopicOptions, PartitionCondition, Place, Where } from './deprecated.ts';
 export type { AssignableMember, Assignor, GroupedPartition } from './group/assignor.ts';
 export { PartialCommitError } from './group/commits.ts';
 export type { RebalanceEvent } from './group/ownership.ts';
 export type { ReceivedBatch, ReceivedRecord, RecordOf, SubscribedTopic } from './group/received.ts';
 export type { SubscribeOptions } from './group/subscribe-options.ts';
-export type { HeldPartition, Subscription } from './group/subscription.ts';
+export type { OwnedPartition, Subscription } from './group/subscription.ts';
 export type { HealthFinding, Severity } from './health/findings.ts';
 export type { ClusterHealth, HealthStatus } from './health/health.ts';
 export { type HotKey, keyText, type PartitionLoad } from './health/partition-load.ts';
-export type { PartitionCondition } from './health/partitions.ts';
+export type { PartitionCounts, PartitionStatus } from './health/partitions.ts';
 export type {
-  BrokerAnswer,
   BrokerReport,
+  BrokerReportResult,
   CertificateReport,
   DiskReport,
   HeldPartitionReport,
@@ -79,7 +80,7 @@ export type {
   TopicLoad,
 } from './health/reports.ts';
 export type { BrokerHealth } from './health/view.ts';
-export type { Place, Where } from './options/place.ts';
+export type { NormalizedOffsetSpec, OffsetSpec } from './options/place.ts';
 export type { PasswordLogin, ProviderLogin, SaslOptions, SecretSource, TokenLogin } from './options/sasl.ts';
 export type { TlsOptions } from './options/tls.ts';
 export { type HandlerContext, RecordFailedError, type RetryOptions, type RunOptions } from './processing/options.ts';

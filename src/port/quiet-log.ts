@@ -7,21 +7,22 @@ const QUIET_MS = 60_000;
 export class QuietLog {
   readonly #log: Logger;
   /** The number of kinds is small. */
-  readonly #told = new Map<string, { untilMs: number; unsaid: number }>();
+  readonly #told = new Map<string, { untilMs: number; suppressed: number }>();
 
   constructor(log: Logger) {
     this.#log = log;
   }
 
-  /** The field `unsaid` is the number of lines of this kind that were suppressed since the previous one. */
+  /** The field `suppressed` counts the lines of this kind that were dropped since the previous one. `unsaid` is its deprecated name. */
   warn(event: string, kind: string, fields: LogFields): void {
     const nowMs = performance.now();
     const told = this.#told.get(kind);
     if (told !== undefined && nowMs < told.untilMs) {
-      told.unsaid++;
+      told.suppressed++;
       return;
     }
-    this.#told.set(kind, { untilMs: nowMs + QUIET_MS, unsaid: 0 });
-    this.#log.warn(event, { ...fields, ...(told !== undefined && told.unsaid > 0 && { unsaid: told.unsaid }) });
+    this.#told.set(kind, { untilMs: nowMs + QUIET_MS, suppressed: 0 });
+    const suppressed = told?.suppressed ?? 0;
+    this.#log.warn(event, { ...fields, ...(suppressed > 0 && { suppressed, unsaid: suppressed }) });
   }
 }

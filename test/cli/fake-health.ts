@@ -22,7 +22,7 @@ export function healthy(): ClusterHealth {
       controller: brokerId === 1,
     })),
     topics: 1,
-    partitions: { total: 12, whole: 12, 'under-replicated': 0, refusing: 0, untold: 0, leaderless: 0, offline: 0 },
+    partitions: { total: 12, healthy: 12, whole: 12, 'under-replicated': 0, refusing: 0, unknown: 0, untold: 0, leaderless: 0, offline: 0 },
   };
 }
 

@@ -21,10 +21,10 @@ import type {
   DescribedConfigSource,
   GroupAdmin,
   GroupDescription,
+  OffsetSpec,
   OngoingReassignment,
   PartitionLoad,
   PartitionRecovery,
-  Place,
   Producer,
   ProducerOptions,
   RaftGroupDescription,
@@ -330,7 +330,7 @@ export class FakeCluster {
     Admin,
     Exclude<
       keyof Admin,
-      'groups' | 'metadata' | 'users' | 'acls' | 'quotas' | 'schemas' | 'survey' | 'whoAmI' | `${string}Transaction${string}`
+      'groups' | 'metadata' | 'users' | 'acls' | 'quotas' | 'schemas' | 'survey' | 'growTopic' | 'whoAmI' | `${string}Transaction${string}`
     >
   > {
     return {
@@ -427,7 +427,7 @@ export class FakeCluster {
         }
         return this.ongoing;
       },
-      growTopic: async (name, partitions) => {
+      createPartitions: async (name, partitions) => {
         const topic = this.topic(name);
         if (partitions < topic.logs.length) throw new FlotillaError('INVALID_PARTITIONS', `${name} has more.`);
         while (topic.logs.length < partitions) topic.logs.push([]);
@@ -491,7 +491,7 @@ export class FakeCluster {
         if (health === undefined || health instanceof FlotillaError) throw health;
         return health;
       },
-      brokerReports: async () => this.reportsNow(),
+      brokerReports: async () => this.reportsNow().map((each) => ({ ...each, report: each.told })),
       raiseFeatureLevel: async (level, { validateOnly = false } = {}) => {
         this.raised.push({ level, validateOnly });
       },
@@ -501,12 +501,12 @@ export class FakeCluster {
 }
 
 /** Returns -1 if no record is at or after the given time. */
-function offsetOf(log: readonly ConsumerRecord[], at: Place): number {
+function offsetOf(log: readonly ConsumerRecord[], at: OffsetSpec): number {
   if (typeof at === 'string') return at === 'beginning' ? 0 : log.length;
   return 'offset' in at ? at.offset : log.findIndex(({ timestamp }) => timestamp >= Number(at.time));
 }
 
-function startOf(log: readonly ConsumerRecord[], from: Place): number {
+function startOf(log: readonly ConsumerRecord[], from: OffsetSpec): number {
   const offset = offsetOf(log, from);
   return offset === -1 ? log.length : offset;
 }

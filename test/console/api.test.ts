@@ -20,9 +20,9 @@ test('a person finds an operation, reads its shapes and gets a curl line', async
   await page.getByRole('heading', { name: 'Topics' }).waitFor();
   await tab.check('api');
   await page.getByLabel('Search operations').fill('post grow');
-  await page.getByRole('link', { name: '/api/topics/{topic}/grow' }).click();
+  await page.getByRole('link', { name: '/api/topics/{topic}/partitions' }).click();
   expect(await page.getByRole('group', { name: 'The same with curl' }).textContent()).toBe(
-    `curl -X POST ${cluster.url}/api/topics/TOPIC/grow -H 'Content-Type: application/json' -d '{"partitions":1}'`,
+    `curl -X POST ${cluster.url}/api/topics/TOPIC/partitions -H 'Content-Type: application/json' -d '{"partitions":1}'`,
   );
   expect(await page.getByRole('group', { name: 'Body' }).textContent()).toContain(
     '// The new total number of partitions.\n  partitions: integer\n',

@@ -50,7 +50,7 @@ it('a controller-only node joins and holds no partitions, and `controller recove
 
   await started(settingsOf(1));
   const listed = await flotilla('controller', 'list');
-  expect(listed.out).toMatch(/1 +127\.0\.0\.1:\d+ +leads.*\n\nThe metadata quorum lost its majority and was recovered from broker 1 at /);
+  expect(listed.out).toMatch(/1 +127\.0\.0\.1:\d+ +leader.*\n\nThe metadata quorum lost its majority and was recovered from broker 1 at /);
   expect((await flotilla('topic', 'list')).out).toContain('one');
   expect((await flotilla('cluster', 'health')).out).toContain('Metadata that only the other controllers had is lost');
 });

@@ -86,7 +86,7 @@ test('a single broker grows to two processes, which can be restarted, copied and
   await two.stop();
   expect(two.events('broker.stopped').map(({ nodeId }) => nodeId)).toEqual(expect.arrayContaining([1, 10_001]));
   expect((await flotilla(['log', 'verify', data])).err).toContain(`${data}/processes/10001`);
-  expect((await flotilla(['log', 'describe', `${data}/processes/10001`])).out).toMatch(/broker 10001 .*whole/s);
+  expect((await flotilla(['log', 'describe', `${data}/processes/10001`])).out).toMatch(/broker 10001 .*intact/s);
 
   cpSync(data, copy, { recursive: true });
   expect((await flotilla(['format', '--from-backup', ...settings(copy, port + 2, 2)])).code).toBe(0);

@@ -3,7 +3,7 @@ import { InvalidArgumentError } from 'commander';
 import { messageOf } from '../../base/errors.ts';
 import { parseGroupName } from '../../base/group-name.ts';
 import { quoted, unquoted } from '../../base/shown.ts';
-import type { ConfigOwner, Isolation, Where } from '../../client/index.ts';
+import type { ConfigOwner, Isolation, NormalizedOffsetSpec } from '../../client/index.ts';
 import { timeOf } from './times.ts';
 
 export const DEFAULT_BOOTSTRAP = '127.0.0.1:7101';
@@ -70,7 +70,7 @@ const logEnds = { beginning: 'beginning', earliest: 'beginning', end: 'end', lat
 /**
  * Parses `beginning`, `end`, an offset, or `@TIME` (see {@link timeOf}). The @ is required only if the time is all digits, like an offset.
  */
-export function startingPoint(text: string, nowMs: number = Date.now()): Where {
+export function startingPoint(text: string, nowMs: number = Date.now()): NormalizedOffsetSpec {
   const end = text.toLowerCase();
   if (isWord(logEnds, end)) return logEnds[end];
   if (/^\d{1,15}$/.test(text)) return { offset: Number(text) };

@@ -1,6 +1,6 @@
 /** Times on the command line. `base/typed-time.ts` parses them. */
 import { localTime, type OffsetAt, readTime } from '../../base/typed-time.ts';
-import type { Where } from '../../client/index.ts';
+import type { NormalizedOffsetSpec } from '../../client/index.ts';
 import { Failure } from '../failures.ts';
 
 /** Like {@link readTime}. @throws Failure if the text is not a time or is ambiguous */
@@ -13,6 +13,6 @@ export function timeOf(text: string, nowMs: number = Date.now(), offsetAt?: Offs
 }
 
 /** Formats a time argument with {@link localTime}, so that a command can show how it was understood. Undefined if `where` is not a time. */
-export function momentShown(where: Where | undefined): string | undefined {
+export function momentShown(where: NormalizedOffsetSpec | undefined): string | undefined {
   return typeof where === 'object' && 'time' in where ? localTime(where.time) : undefined;
 }

@@ -6,10 +6,10 @@ import type { Session } from '../session.ts';
 
 const KEY = 'min.insync.replicas';
 
-/** `what` is a subject with its verb, such as `orders has`. `mend` says how to get three replicas. */
-export function warnOfTwoReplicas(session: Session, what: string, mend: string): void {
+/** `what` is a subject with its verb, such as `orders has`. `remedy` says how to get three replicas. */
+export function warnOfTwoReplicas(session: Session, what: string, remedy: string): void {
   session.note(
-    `${what} 2 replicas. Unlike in Kafka, such a partition stops when either of its brokers does, because it needs a majority.\n  ${mend}`,
+    `${what} 2 replicas. Unlike in Kafka, such a partition stops when either of its brokers does, because it needs a majority.\n  ${remedy}`,
   );
 }
 
@@ -45,6 +45,8 @@ function replicasOf({ partitions }: TopicInfo): number {
 function tell(session: Session, name: string, replicas: number, minInsync: number): void {
   if (replicas >= minInsync) return;
   const enough = Math.max(3, minInsync);
-  const mend = `Run \`flotilla topic alter ${name} --replicas ${enough}\` or \`flotilla config set topic/${name} ${KEY}=${replicas}\`.`;
-  session.note(`${name} acknowledges records on ${count(replicas, 'replica')}, because it has fewer than ${KEY}=${minInsync}.\n  ${mend}`);
+  const remedy = `Run \`flotilla topic alter ${name} --replicas ${enough}\` or \`flotilla config set topic/${name} ${KEY}=${replicas}\`.`;
+  session.note(
+    `${name} acknowledges records on ${count(replicas, 'replica')}, because it has fewer than ${KEY}=${minInsync}.\n  ${remedy}`,
+  );
 }

@@ -3,7 +3,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { FlotillaError } from '../../base/errors.ts';
 import { printable } from '../../base/shown.ts';
 import { offsetsAt } from '../../client/admin/offsets-at.ts';
-import type { Client, ConsumerRecord, Isolation, PartitionInfo, ReceivedRecord, Subscription, Where } from '../../client/index.ts';
+import type {
+  Client,
+  ConsumerRecord,
+  Isolation,
+  NormalizedOffsetSpec,
+  PartitionInfo,
+  ReceivedRecord,
+  Subscription,
+} from '../../client/index.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { count } from '../output/format.ts';
 import type { RecordEncoding } from '../records/base64.ts';
@@ -16,7 +24,7 @@ const LOOK_MS = 250;
 
 export interface ConsumeOptions {
   /** Default: 'end', or 'beginning' with `group` or `untilEnd`. */
-  readonly from?: Where;
+  readonly from?: NormalizedOffsetSpec;
   readonly group?: string;
   readonly partition?: number;
   readonly max?: number;
@@ -175,7 +183,7 @@ async function rangesOf(
   session: Session,
   client: Client,
   { topic, partitions }: Chosen,
-  from: Where,
+  from: NormalizedOffsetSpec,
   isolation: Isolation | undefined,
 ): Promise<Map<number, Range>> {
   const places = partitions.map(({ partition }) => ({ topic, partition }));

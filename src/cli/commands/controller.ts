@@ -13,12 +13,22 @@ export interface ChangeOptions {
 /** The interval between progress polls. */
 const LOOK_MS = 200;
 
-type State = 'leads' | 'votes' | 'is to come' | 'catches up' | 'is to go' | 'down';
+/** Each status, with its words in the deprecated JSON field `state`. */
+const deprecatedStates = {
+  leader: 'leads',
+  voter: 'votes',
+  adding: 'is to come',
+  'catching-up': 'catches up',
+  removing: 'is to go',
+  down: 'down',
+} as const;
+
+type Status = keyof typeof deprecatedStates;
 
 interface ControllerRow {
   readonly id: number;
   readonly address: string;
-  readonly state: State;
+  readonly status: Status;
   /** 0 if the broker has no replica yet. */
   readonly replicaId: number;
   /** The number of metadata log entries that it is not known to have. Undefined if there is no leader. */
@@ -29,10 +39,11 @@ export async function listControllers(session: Session): Promise<void> {
   await using client = await session.connect();
   const { cluster, rows } = await look(client.admin, session.call);
   const { quorumRecovery } = cluster;
-  if (session.json) return void (await session.out.json({ controllers: rows, quorumRecovery }));
+  const controllers = rows.map((row) => ({ ...row, state: deprecatedStates[row.status] }));
+  if (session.json) return void (await session.out.json({ controllers, quorumRecovery }));
   const { red, yellow } = createColors(session.colour);
-  const paint = { leads: String, votes: String, 'is to come': yellow, 'catches up': yellow, 'is to go': yellow, down: red };
-  const cells = rows.map(({ id, address, state, replicaId, lag }) => [id, address, paint[state](state), replicaId || '-', lag ?? '?']);
+  const paint = { leader: String, voter: String, adding: yellow, 'catching-up': yellow, removing: yellow, down: red };
+  const cells = rows.map(({ id, address, status, replicaId, lag }) => [id, address, paint[status](status), replicaId || '-', lag ?? '?']);
   await session.out.line(table(['BROKER', 'ADDRESS', 'STATE', 'REPLICA', 'BEHIND'], cells, session.colour));
   if (quorumRecovery !== undefined) await session.out.line(`\n${recoveryText(quorumRecovery)}`);
 }
@@ -61,10 +72,10 @@ async function change(
   for (;;) {
     const { cluster, rows } = await look(client.admin, call);
     const { voters, wantedControllers: wanted } = cluster;
-    const done = sorted(voters).join() === sorted(wanted).join() && rows.every(({ state }) => state !== 'is to go');
+    const done = sorted(voters).join() === sorted(wanted).join() && rows.every(({ status }) => status !== 'removing');
     const text = done
       ? `controllers: ${sorted(wanted).join(', ')}`
-      : `controllers are changing to ${sorted(wanted).join(', ')}; ${underWay(rows)}`;
+      : `controllers are changing to ${sorted(wanted).join(', ')}; ${progressText(rows)}`;
     if (done || wait !== true) {
       if (session.json) return void (await session.out.json({ controllers: sorted(wanted), done }));
       await session.out.line(done ? text : `${text}; this continues in the background (add --wait to watch)`);
@@ -101,27 +112,25 @@ function rowsOf(cluster: ClusterDescription, { configuration, leader, replicas }
   return sorted([...new Set([...members.keys(), ...cluster.wantedControllers])]).map((id) => {
     const broker = cluster.brokers.find(({ brokerId }) => brokerId === id);
     const member = members.get(id);
-    const state = (): State => {
+    const status = (): Status => {
       if (broker?.alive !== true) return 'down';
-      if (!cluster.wantedControllers.includes(id)) return 'is to go';
-      if (member === undefined) return 'is to come';
-      if (learners.includes(member)) return 'catches up';
-      return leader?.brokerId === id ? 'leads' : 'votes';
+      if (!cluster.wantedControllers.includes(id)) return 'removing';
+      if (member === undefined) return 'adding';
+      if (learners.includes(member)) return 'catching-up';
+      return leader?.brokerId === id ? 'leader' : 'voter';
     };
     const lag = leader === undefined ? undefined : leader.brokerId === id ? 0 : followers.get(member?.replicaId ?? 0)?.lag;
-    return { id, address: broker?.address ?? '-', state: state(), replicaId: member?.replicaId ?? 0, lag };
+    return { id, address: broker?.address ?? '-', status: status(), replicaId: member?.replicaId ?? 0, lag };
   });
 }
 
-function underWay(rows: readonly ControllerRow[]): string {
-  const parts = (['is to come', 'catches up', 'is to go', 'down'] as const).flatMap((state) => {
-    const such = rows.filter((row) => row.state === state);
-    return such.length === 0 ? [] : [`${such.map(({ id }) => id).join(', ')} ${such.length > 1 ? plural[state] : state}`];
+function progressText(rows: readonly ControllerRow[]): string {
+  const parts = (['adding', 'catching-up', 'removing', 'down'] as const).flatMap((status) => {
+    const such = rows.filter((row) => row.status === status);
+    return such.length === 0 ? [] : [`${status}: ${such.map(({ id }) => id).join(', ')}`];
   });
-  return parts.length === 0 ? 'the change is being committed' : parts.join(', ');
+  return parts.length === 0 ? 'the change is being committed' : parts.join('; ');
 }
-
-const plural = { 'is to come': 'are to come', 'catches up': 'catch up', 'is to go': 'are to go', down: 'down' } as const;
 
 function sorted(ids: readonly number[]): number[] {
   return [...ids].sort((a, b) => a - b);

@@ -3,7 +3,7 @@ import { formatGroupName as keyOf } from '../../base/group-name.ts';
 import { progressOf } from '../../client/admin/group-progress.ts';
 import { describeIfThere, isChosen, looksLikeTime, type PlannedReset, planReset } from '../../client/admin/group-reset.ts';
 import { offsetsAt } from '../../client/admin/offsets-at.ts';
-import type { Admin, GroupMember, GroupOffset, Where } from '../../client/index.ts';
+import type { Admin, GroupMember, GroupOffset, NormalizedOffsetSpec } from '../../client/index.ts';
 import { momentShown } from '../arguments/times.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { readOffsets, writeOffset } from '../files/offsets.ts';
@@ -87,7 +87,7 @@ export async function showOffsets(
 }
 
 export interface ResetOptions extends ChosenPartitions {
-  readonly to?: Where;
+  readonly to?: NormalizedOffsetSpec;
   readonly shift?: number;
   readonly file?: string;
   readonly dryRun?: boolean;

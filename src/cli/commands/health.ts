@@ -33,7 +33,7 @@ const CLEAR = '\x1b[H\x1b[2J';
 interface Silence {
   readonly status: 'unavailable';
   readonly reason: string;
-  readonly mend: string;
+  readonly remedy: string;
 }
 
 type Look = ClusterHealth | Silence;
@@ -44,7 +44,8 @@ export async function clusterHealth(session: Session, options: HealthOptions): P
   for await (const look of looks) {
     ({ status } = look);
     if (options.watch === true && session.streams.stdout.isTTY === true && !session.json) session.streams.stdout.write(CLEAR);
-    if (session.json) await session.out.json(look);
+    // `mend` is the deprecated name of `remedy`.
+    if (session.json) await session.out.json('reason' in look ? { ...look, mend: look.remedy } : look);
     else await session.out.line(healthScreen(look, session.colour));
   }
   session.exitCode = healthExit[status];
@@ -97,12 +98,12 @@ export class Looking implements AsyncDisposable {
     try {
       return await (await this.admin()).clusterHealth(this.#session.call);
     } catch (error) {
-      if (error instanceof UnreachableBrokerError) return { status: 'unavailable', reason: error.what, mend: error.mend };
+      if (error instanceof UnreachableBrokerError) return { status: 'unavailable', reason: error.what, remedy: error.remedy };
       if (!(error instanceof FlotillaError && error.retriable)) throw error;
       return {
         status: 'unavailable',
         reason: messageOf(error),
-        mend: 'Check that the cluster is running and that --bootstrap is correct.',
+        remedy: 'Check that the cluster is running and that --bootstrap is correct.',
       };
     }
   }
@@ -131,7 +132,7 @@ export function headline(look: Look): string {
 export function healthScreen(look: Look, colour: boolean): string {
   const { green, yellow, red, bold } = createColors(colour);
   const paint = { healthy: green, degraded: yellow, unavailable: red }[look.status];
-  if ('reason' in look) return `${paint(bold(look.status))}: ${look.reason}\n  -> ${look.mend}`;
+  if ('reason' in look) return `${paint(bold(look.status))}: ${look.reason}\n  -> ${look.remedy}`;
   const { status, findings, brokers } = look;
   const lines = [`${paint(bold(status))}  ${summary(look)}`];
   for (const finding of findings) lines.push('', ...findingLines(finding, colour));
@@ -156,12 +157,12 @@ function summary({ clusterId, controllerId, featureLevel, partitions, topics, br
   return `cluster ${clusterId}: ${size}; ${leads}; feature level ${featureLevel ?? 'not known'}`;
 }
 
-function findingLines({ severity, message, mend, count: all, named }: HealthFinding, colour: boolean): string[] {
+function findingLines({ severity, message, remedy, count: all, named }: HealthFinding, colour: boolean): string[] {
   const { yellow, red, dim } = createColors(colour);
   const mark = { unavailable: red('UNAVAILABLE'), degraded: yellow('DEGRADED'), notice: dim('NOTE') }[severity];
   const lines = [`${mark}  ${message}`];
   // Skip broker ids, which the message already names.
   const more = named.filter((name) => !/^\d+$/.test(name));
   if (more.length > 0) lines.push(`  ${more.join(', ')}${all > more.length ? `, and ${all - more.length} more` : ''}`);
-  return [...lines, `  -> ${mend}`];
+  return [...lines, `  -> ${remedy}`];
 }

@@ -2,7 +2,7 @@
 import { createColors } from 'picocolors';
 import { FlotillaError } from '../../base/errors.ts';
 import { decodeGroupKey, formatGroupKey, METADATA_GROUP } from '../../base/ids.ts';
-import type { Where } from '../../client/index.ts';
+import type { NormalizedOffsetSpec } from '../../client/index.ts';
 import { type MetadataRecord, readMetadataEntry } from '../../metadata/records.ts';
 import { isSecurityRecord, withoutSecrets } from '../../metadata/security-records.ts';
 import { MetadataStore } from '../../metadata/view.ts';
@@ -26,7 +26,7 @@ import type { Session } from '../session.ts';
 
 export interface DumpOptions {
   readonly partition?: string;
-  readonly from?: Where;
+  readonly from?: NormalizedOffsetSpec;
   readonly max?: number;
   readonly records?: boolean;
   readonly aside?: boolean;
@@ -130,6 +130,8 @@ function describeReplica({ group, replicaId, segments, snapshots, wal }: StoredR
     name,
     group: formatGroupKey(group),
     replicaId,
+    intact: wal?.whole ?? false,
+    /** @deprecated Use `intact`. */
     whole: wal?.whole ?? false,
     term: wal?.hardState.term ?? 0,
     vote: wal?.hardState.vote ?? 0,
@@ -162,7 +164,7 @@ function replicaTable(rows: readonly ReturnType<typeof describeReplica>[], colou
       row.segments,
       byteSize(row.bytes),
       row.entriesInWal,
-      row.whole ? 'whole' : red('not whole'),
+      row.intact ? 'intact' : red('not intact'),
     ]),
     colour,
   );
@@ -276,7 +278,7 @@ export async function dumpLog(session: Session, directory: string, options: Dump
 }
 
 /** Returns the offset and time to start at. Records below either are skipped. */
-function startOf(from: Where = 'beginning', { group }: StoredReplica): { readonly offset: number; readonly timeMs: number } {
+function startOf(from: NormalizedOffsetSpec = 'beginning', { group }: StoredReplica): { readonly offset: number; readonly timeMs: number } {
   const least = { offset: 0, timeMs: Number.NEGATIVE_INFINITY };
   if (from === 'beginning') return least;
   if (from === 'end') throw new UsageError('There is nothing after the end of the log. Give --from an offset or @TIME.');

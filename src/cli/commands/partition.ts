@@ -81,14 +81,12 @@ async function show(session: Session, plans: readonly RecoveryPlan[]): Promise<v
       needless ?? '',
     ]);
     return void (await session.out.line(
-      table(['PARTITION', 'GOES ON FROM', 'ENDS AT OFFSET', 'LOG', 'MISSING', 'NEEDS NONE'], rows, session.colour),
+      table(['PARTITION', 'SURVIVOR', 'ENDS AT OFFSET', 'LOG', 'MISSING', 'WHY NOT NEEDED'], rows, session.colour),
     ));
   }
   for (const plan of plans) {
     const { group, replicas, survivor, loss, needless } = plan;
-    await session.out.line(
-      table(['BROKER', 'LOG', 'ENDS AT OFFSET', 'LAST TERM', 'WHY IT TAKES NO PART'], replicas.map(rowOf), session.colour),
-    );
+    await session.out.line(table(['BROKER', 'LOG', 'ENDS AT OFFSET', 'LAST TERM', 'PROBLEM'], replicas.map(rowOf), session.colour));
     if (needless !== undefined) await session.out.line(`${group} needs no recovery: ${needless}`);
     else if (survivor === undefined) await session.out.line(`${group} cannot be recovered: none of the available replicas can be used`);
     else await session.out.line(`${group} would be recovered from broker ${survivor.brokerId}, at offset ${survivor.endOffset}`);

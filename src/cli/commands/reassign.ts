@@ -122,15 +122,15 @@ export async function showStatus(session: Session): Promise<void> {
   const states = await reassignmentProgress(client.admin, session.call);
   if (session.json) return void (await session.out.json(states));
   if (states.length === 0) return void session.note('No moves are in progress.');
-  const rows = states.flatMap(({ bytes, newcomers, ...state }) => {
+  const rows = states.flatMap(({ bytes, addingReplicas, ...state }) => {
     const told = [nameOf(state), state.replicas.join(','), state.target.join(','), bytes === undefined ? '?' : byteSize(bytes)];
-    if (newcomers.length === 0) return [[...told, '-', '-', '-', state.step]];
-    return newcomers.map(({ brokerId, share, behind, state: how }, at) => [
+    if (addingReplicas.length === 0) return [[...told, '-', '-', '-', state.status]];
+    return addingReplicas.map(({ brokerId, share, behind, status }, at) => [
       ...(at === 0 ? told : ['', '', '', '']),
       brokerId,
       share === undefined ? '?' : `${Math.floor(share * 100)}%`,
       behind === undefined ? '?' : integerText(behind),
-      how,
+      status,
     ]);
   });
   const head = ['PARTITION', 'FROM', 'TO', 'SIZE', 'NEW ON', 'DONE', 'ENTRIES BEHIND', 'STATE'];

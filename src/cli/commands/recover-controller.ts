@@ -40,7 +40,8 @@ async function recoverFrom(session: Session, options: RecoverOptions, config: Br
       if (options.yes !== true) await confirm(session, survivor);
       await stopped.recover(Date.now());
     }
-    if (session.json) await session.out.json({ ...survivor, recovered });
+    // `whole` is the deprecated name of `intact`.
+    if (session.json) await session.out.json({ ...survivor, intact: survivor.whole, recovered });
     else await session.out.line(recovered ? afterwards(survivor) : advice(survivor));
   } finally {
     await stopped.close();

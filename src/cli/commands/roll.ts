@@ -167,7 +167,7 @@ class Roll {
     try {
       const answers = await admin.brokerReports(this.#session.call);
       return (
-        answers.find(({ brokerId }) => brokerId === id)?.told ??
+        answers.find(({ brokerId }) => brokerId === id)?.report ??
         new FlotillaError('BROKER_ID_NOT_REGISTERED', 'The broker is not registered.')
       );
     } catch (error) {

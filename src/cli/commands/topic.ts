@@ -3,7 +3,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import { printable } from '../../base/shown.ts';
 import { offsetsAt } from '../../client/admin/offsets-at.ts';
 import { escapedKey, keyText, type PartitionLoad, percent } from '../../client/health/partition-load.ts';
-import type { Admin, PartitionInfo, TopicConfigChange, Where } from '../../client/index.ts';
+import type { Admin, NormalizedOffsetSpec, PartitionInfo, TopicConfigChange } from '../../client/index.ts';
 import { momentShown } from '../arguments/times.ts';
 import { carryOut } from '../cluster/moves.ts';
 import { warnOfReplicas } from '../cluster/replica-warnings.ts';
@@ -181,7 +181,7 @@ async function configureTopic(session: Session, admin: Admin, name: string, chan
 async function resizeTopic(session: Session, admin: Admin, name: string, options: AlterTopicOptions): Promise<void> {
   const { partitions, replicas, wait = false } = options;
   const { call } = session;
-  if (partitions !== undefined) await admin.growTopic(name, partitions, call);
+  if (partitions !== undefined) await admin.createPartitions(name, partitions, call);
   if (replicas !== undefined) await admin.setReplicationFactor(name, replicas, call);
   const ongoing = (await admin.listReassignments([], call)).filter(({ topic }) => topic === name);
   const { failed } = wait ? await carryOut(session, admin, ongoing, ongoing.length) : { failed: [] };
@@ -196,7 +196,7 @@ async function resizeTopic(session: Session, admin: Admin, name: string, options
 }
 
 export interface DeleteRecordsOptions {
-  readonly before: Where;
+  readonly before: NormalizedOffsetSpec;
   /** Default: all partitions. */
   readonly partition?: number;
 }

@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import { build, type Histogram } from 'hdr-histogram-js';
 import { messageOf } from '../../base/errors.ts';
 import { offsetsAt } from '../../client/admin/offsets-at.ts';
-import type { Client, ConsumerRecord, Producer, Where } from '../../client/index.ts';
+import type { Client, ConsumerRecord, NormalizedOffsetSpec, Producer } from '../../client/index.ts';
 import { callUntil } from '../session.ts';
 import type { Flight } from './flights.ts';
 import { type Ledger, Reading } from './ledger.ts';
@@ -105,7 +105,7 @@ export class Reader {
   }
 
   /** Reads until the signal. */
-  async run(from: Where, signal: AbortSignal): Promise<void> {
+  async run(from: NormalizedOffsetSpec, signal: AbortSignal): Promise<void> {
     const { topic, run } = this.#options;
     try {
       await using consumer = this.#client.consumer({ topics: [topic], from, signal });

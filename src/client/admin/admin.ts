@@ -18,8 +18,8 @@ import { NO_TOPIC } from '../cluster/metadata-cache.ts';
 import { type Isolation, listOffsets } from '../consumer/offsets.ts';
 import { askHealth } from '../health/ask-health.ts';
 import { assessHealth, type ClusterHealth } from '../health/health.ts';
-import type { BrokerAnswer } from '../health/reports.ts';
-import type { Place } from '../options/place.ts';
+import type { BrokerReportResult } from '../health/reports.ts';
+import type { OffsetSpec } from '../options/place.ts';
 import { filledText, flag, partitionNumber, type Reads, brokerId as readBrokerId, text, topicName, whole } from '../options/values.ts';
 import { describeRaftGroup, listRaftGroups, type RaftGroupFilter } from '../raft/groups.ts';
 import type { RaftGroupDescription } from '../raft/wire.ts';
@@ -66,7 +66,7 @@ import {
   replicaCount,
   topicReads,
 } from './input.ts';
-import { idToWire, type OperateOptions, type OperateTopicOptions, operate } from './operations.ts';
+import { type ChangeOptions, idToWire, operate, type TopicChangeOptions } from './operations.ts';
 import { planRecoveries, planRecovery, type RecoveryPlan, recoveryToWire } from './partition-recovery.ts';
 import { QuotaAdmin } from './quotas.ts';
 import {
@@ -126,7 +126,7 @@ export class Admin {
    * @throws TOPIC_ALREADY_EXISTS (unless `ifNotExists` is set), INVALID_TOPIC_EXCEPTION, INVALID_PARTITIONS, INVALID_REPLICATION_FACTOR,
    *   INVALID_CONFIG
    */
-  async createTopic(spec: TopicSpec, options?: OperateOptions): Promise<TopicInfo> {
+  async createTopic(spec: TopicSpec, options?: ChangeOptions): Promise<TopicInfo> {
     const topic = readCall<TopicSpec, 'name'>(this.#cluster.observer, 'createTopic', spec, topicReads, { required: ['name'] });
     const { validateOnly, ...call } = this.#read('createTopic', options, operateReads);
     const wanted = { ...topic, validateOnly: validateOnly ?? topic.validateOnly };
@@ -150,7 +150,7 @@ export class Admin {
    * restart. Returns all settings that the topic has afterwards. Kafka: IncrementalAlterConfigs (KIP-339).
    * @throws UNKNOWN_TOPIC_OR_PARTITION, INVALID_CONFIG
    */
-  async alterTopicConfigs(name: string, change: TopicConfigChange, options?: OperateOptions): Promise<Readonly<{ [key: string]: string }>> {
+  async alterTopicConfigs(name: string, change: TopicConfigChange, options?: ChangeOptions): Promise<Readonly<{ [key: string]: string }>> {
     topicName(name, 'name');
     const { set, remove, validateOnly, call } = this.#readChange('alterTopicConfigs', change, options);
     const answer = await this.#changes.call(
@@ -170,7 +170,7 @@ export class Admin {
    * @throws INVALID_CONFIG (the setting is unknown, invalid, not dynamic, or conflicts with a topic's), INVALID_REQUEST (no such broker),
    *   UNSUPPORTED_VERSION
    */
-  async alterBrokerConfigs(brokerId: number | undefined, change: BrokerConfigChange, options?: OperateOptions): Promise<void> {
+  async alterBrokerConfigs(brokerId: number | undefined, change: BrokerConfigChange, options?: ChangeOptions): Promise<void> {
     // On the wire 0 means the cluster. A caller cannot pass 0, since a Kafka user may mean broker 0 by it.
     const owner = brokerId === undefined || brokerId === null ? 0 : readBrokerId(brokerId, 'brokerId');
     const { set, remove, validateOnly, call } = this.#readChange('alterBrokerConfigs', change, options);
@@ -201,13 +201,13 @@ export class Admin {
    * @throws UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_PARTITIONS (fewer than it has), INVALID_REPLICATION_FACTOR,
    *   UNSUPPORTED_VERSION
    */
-  async growTopic(topic: string, partitions: number, options?: OperateTopicOptions): Promise<void> {
-    const { topicId, ...call } = this.#read('growTopic', options, operateTopicReads);
-    const value = { topic: topicName(topic, 'topic'), topicId: idToWire(topicId), partitions: partitionCount(partitions, 'partitions') };
-    await operate(this.#changes, { case: 'growTopic', value }, call);
-    // Let this client's producers and consumers see the new partitions at once.
-    const { metadata } = this.#cluster;
-    if (metadata.cached(topic) !== undefined) await metadata.refresh().catch(() => {});
+  createPartitions(topic: string, partitions: number, options?: TopicChangeOptions): Promise<void> {
+    return this.#createPartitions('createPartitions', topic, partitions, options);
+  }
+
+  /** @deprecated Use {@link createPartitions}. */
+  growTopic(topic: string, partitions: number, options?: TopicChangeOptions): Promise<void> {
+    return this.#createPartitions('growTopic', topic, partitions, options);
   }
 
   /**
@@ -216,7 +216,7 @@ export class Admin {
    * change is committed. Use {@link listReassignments} to follow the moves.
    * @throws UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REPLICATION_FACTOR, REASSIGNMENT_IN_PROGRESS, UNSUPPORTED_VERSION
    */
-  async setReplicationFactor(topic: string, replicas: number, options?: OperateTopicOptions): Promise<void> {
+  async setReplicationFactor(topic: string, replicas: number, options?: TopicChangeOptions): Promise<void> {
     const { topicId, ...call } = this.#read('setReplicationFactor', options, operateTopicReads);
     const value = { topic: topicName(topic, 'topic'), topicId: idToWire(topicId), replicas: replicaCount(replicas, 'replicas') };
     await operate(this.#changes, { case: 'setReplicationFactor', value }, call);
@@ -227,7 +227,7 @@ export class Admin {
    * UpdateFeatures (KIP-584).
    * @throws FEATURE_UPDATE_FAILED (the level is below the current one, or a broker is down or does not support it)
    */
-  async raiseFeatureLevel(level: number, options?: OperateOptions): Promise<void> {
+  async raiseFeatureLevel(level: number, options?: ChangeOptions): Promise<void> {
     const value = { level: whole(0)(level, 'level') };
     await operate(this.#changes, { case: 'raiseFeatureLevel', value }, this.#read('raiseFeatureLevel', options, operateReads));
   }
@@ -248,7 +248,7 @@ export class Admin {
   async changeBrokerState(
     brokerId: number,
     state: BrokerStateName,
-    options?: OperateOptions & { readonly force?: boolean | undefined },
+    options?: ChangeOptions & { readonly force?: boolean | undefined },
   ): Promise<void> {
     const { force = false, ...call } = this.#read('changeBrokerState', options, { ...operateReads, force: flag });
     const value = { brokerId: readBrokerId(brokerId, 'brokerId'), state: wireStates[brokerState(state, 'state')], force };
@@ -262,7 +262,7 @@ export class Admin {
   async changeMachineState(
     machine: string,
     state: BrokerStateName,
-    options?: OperateOptions & { readonly force?: boolean | undefined },
+    options?: ChangeOptions & { readonly force?: boolean | undefined },
   ): Promise<void> {
     const { force = false, ...call } = this.#read('changeMachineState', options, { ...operateReads, force: flag });
     const value = { machine: filledText(machine, 'machine'), state: wireStates[brokerState(state, 'state')], force };
@@ -277,7 +277,7 @@ export class Admin {
    */
   async changeControllers(
     change: { readonly add?: readonly number[]; readonly remove?: readonly number[] },
-    options?: OperateOptions,
+    options?: ChangeOptions,
   ): Promise<void> {
     const { add = [], remove = [] } = this.#read('changeControllers', change, { add: brokerIds, remove: brokerIds });
     const value = { add: [...add], remove: [...remove] };
@@ -291,7 +291,7 @@ export class Admin {
    * @throws UNKNOWN_TOPIC_OR_PARTITION, OFFSET_OUT_OF_RANGE (above the high watermark)
    */
   async deleteRecords(
-    partitions: readonly { readonly topic: string; readonly partition: number; readonly before: number | Place }[],
+    partitions: readonly { readonly topic: string; readonly partition: number; readonly before: number | OffsetSpec }[],
     options?: CallOptions,
   ): Promise<number[]> {
     const places = readEach('deleteRecords', partitions, 'partitions', deletionReads, ['topic', 'partition', 'before']);
@@ -371,7 +371,11 @@ export class Admin {
    * @throws UNKNOWN_TOPIC_OR_PARTITION
    */
   async listOffsets(
-    queries: readonly { readonly topic: string; readonly partition: number; readonly at: Exclude<Place, { readonly offset: number }> }[],
+    queries: readonly {
+      readonly topic: string;
+      readonly partition: number;
+      readonly at: Exclude<OffsetSpec, { readonly offset: number }>;
+    }[],
     options?: CallOptions & { readonly isolation?: Isolation | undefined },
   ): Promise<number[]> {
     const asked = readEach('listOffsets', queries, 'queries', queryReads, ['topic', 'partition', 'at']);
@@ -404,7 +408,7 @@ export class Admin {
    *   listed twice), REASSIGNMENT_IN_PROGRESS (a move to other brokers is running: cancel it or wait), UNSUPPORTED_VERSION, INVALID_REQUEST
    *   (a partition is listed twice, or there are more than 1000)
    */
-  async reassignPartitions(partitions: readonly PartitionReassignment[], options?: OperateOptions): Promise<void> {
+  async reassignPartitions(partitions: readonly PartitionReassignment[], options?: ChangeOptions): Promise<void> {
     const reads = { ...placeReads, brokers: brokerIds };
     const moves = readEach('reassignPartitions', partitions, 'partitions', reads, ['topic', 'partition', 'brokers']);
     await reassignPartitions(this.#changes, moves, this.#read('reassignPartitions', options, operateReads));
@@ -414,7 +418,7 @@ export class Admin {
    * Cancels moves. Each partition keeps its current voters.
    * @throws NO_REASSIGNMENT_IN_PROGRESS, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID
    */
-  async cancelReassignments(partitions: readonly Omit<PartitionReassignment, 'brokers'>[], options?: OperateOptions): Promise<void> {
+  async cancelReassignments(partitions: readonly Omit<PartitionReassignment, 'brokers'>[], options?: ChangeOptions): Promise<void> {
     const places = readEach('cancelReassignments', partitions, 'partitions', placeReads, ['topic', 'partition']);
     await cancelReassignments(this.#changes, places, this.#read('cancelReassignments', options, operateReads));
   }
@@ -449,7 +453,7 @@ export class Admin {
    */
   async recoverPartition(
     plan: RecoveryPlan,
-    options: OperateOptions & { readonly acceptDataLoss: true; readonly force?: boolean | undefined },
+    options: ChangeOptions & { readonly acceptDataLoss: true; readonly force?: boolean | undefined },
   ): Promise<void> {
     const { observer } = this.#cluster;
     const { force = false, ...call } = readCall(observer, 'recoverPartition', options, recoveryReads, { required: ['acceptDataLoss'] });
@@ -493,13 +497,24 @@ export class Admin {
   }
 
   /** Returns each broker's release, feature levels and disk state, without its replicas. A broker that does not respond has an error. */
-  async brokerReports(options?: CallOptions): Promise<readonly BrokerAnswer[]> {
-    return (await askHealth(this.#cluster, { replicas: false }, this.#read('brokerReports', options, callReads))).brokers;
+  async brokerReports(options?: CallOptions): Promise<readonly BrokerReportResult[]> {
+    const { brokers } = await askHealth(this.#cluster, { replicas: false }, this.#read('brokerReports', options, callReads));
+    return brokers.map((broker) => ({ ...broker, report: broker.told }));
   }
 
   /** @internal for the console */
   survey(signal: AbortSignal): Promise<Survey> {
     return Survey.begin(this.#cluster, signal);
+  }
+
+  /** `name` is the method that the caller used, for error messages. */
+  async #createPartitions(name: string, topic: string, partitions: number, options: unknown): Promise<void> {
+    const { topicId, ...call } = this.#read(name, options, operateTopicReads);
+    const value = { topic: topicName(topic, 'topic'), topicId: idToWire(topicId), partitions: partitionCount(partitions, 'partitions') };
+    await operate(this.#changes, { case: 'growTopic', value }, call);
+    // Let this client's producers and consumers see the new partitions at once.
+    const { metadata } = this.#cluster;
+    if (metadata.cached(topic) !== undefined) await metadata.refresh().catch(() => {});
   }
 
   #read<Options extends object>(call: string, options: unknown, reads: Reads<Options>): Partial<Options> {

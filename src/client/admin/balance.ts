@@ -75,6 +75,8 @@ export function brokerLoads(
     id,
     rack,
     machine,
+    eligible: alive && state === 'active',
+    /** @deprecated Use `eligible`. */
     takesPart: alive && state === 'active',
     before: loadOf(id, ({ replicas }) => replicas),
     after: loadOf(id, (each) => targets.get(nameOf(each)) ?? each.replicas),

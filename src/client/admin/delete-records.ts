@@ -4,13 +4,13 @@ import { Admin, DeleteRecordsRequestSchema } from '../../gen/flotilla/v1/admin_p
 import { type CallOptions, callAny, clock } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { findOffsets } from '../consumer/offsets.ts';
-import type { Where } from '../options/place.ts';
+import type { NormalizedOffsetSpec } from '../options/place.ts';
 import { finalAnswer } from './final-answer.ts';
 
 export interface Deletion {
   readonly topic: string;
   readonly partition: number;
-  readonly before: Where;
+  readonly before: NormalizedOffsetSpec;
 }
 
 /** See Admin.deleteRecords. */

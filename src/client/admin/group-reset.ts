@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { formatGroupName as keyOf } from '../../base/group-name.ts';
 import type { CallOptions } from '../cluster/calls.ts';
-import type { Where } from '../options/place.ts';
+import type { NormalizedOffsetSpec } from '../options/place.ts';
 import type { Admin } from './admin.ts';
 import type { GroupDescription, GroupOffset, GroupPartition } from './groups.ts';
 import { offsetsAt } from './offsets-at.ts';
@@ -14,7 +14,7 @@ export interface ResetWish {
   readonly offsets?: readonly Position[] | undefined;
   readonly shift?: number | undefined;
   /** Default: the end. */
-  readonly to?: Where | undefined;
+  readonly to?: NormalizedOffsetSpec | undefined;
   /** `TOPIC` or `TOPIC/PARTITION`. Default: all partitions that have a committed offset. */
   readonly topics?: readonly string[] | undefined;
 }

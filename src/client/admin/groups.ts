@@ -22,7 +22,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { GroupCoordinator } from '../cluster/coordinator.ts';
 import { findOffsets } from '../consumer/offsets.ts';
 import { readGroup } from '../group/subscribe-options.ts';
-import type { Place } from '../options/place.ts';
+import type { OffsetSpec } from '../options/place.ts';
 import { flag, type Reads } from '../options/values.ts';
 import { Changes } from './changes.ts';
 import { askEveryCoordinator } from './every-coordinator.ts';
@@ -141,8 +141,8 @@ export class GroupAdmin {
   }
 
   /**
-   * Sets committed offsets atomically, forwards or backwards. `offset` is a number or a {@link Place}. Creates the group if it does not
-   * exist.
+   * Sets committed offsets atomically, forwards or backwards. `offset` is a number or an {@link OffsetSpec}. Creates the group if it does
+   * not exist.
    *
    * A group with members is rejected, because they would continue from their current positions. With `evictMembers`, they rejoin and start
    * from the new offsets, and records that they were processing are processed again. An unreachable member keeps its partitions until its
@@ -151,7 +151,7 @@ export class GroupAdmin {
    */
   async resetOffsets(
     group: string,
-    offsets: readonly (GroupPartition & { readonly offset: number | Place })[],
+    offsets: readonly (GroupPartition & { readonly offset: number | OffsetSpec })[],
     options?: CallOptions & { readonly evictMembers?: boolean | undefined },
   ): Promise<void> {
     const groupId = readGroup(group, 'group');

@@ -5,7 +5,7 @@ import { quoted } from '../../base/shown.ts';
 import { callReads } from '../cluster/calls.ts';
 import { type Isolation, timestampOf } from '../consumer/offsets.ts';
 import { meantBy } from '../options/names.ts';
-import { readOffsetOrPlace, readPlace, type Where } from '../options/place.ts';
+import { type NormalizedOffsetSpec, readOffsetOrPlace, readPlace } from '../options/place.ts';
 import {
   brokerId,
   flag,
@@ -25,7 +25,7 @@ import type { BrokerStateName } from './cluster-info.ts';
 import type { ConfigOwner, TopicConfigChange } from './configs.ts';
 import type { TopicSpec } from './create-topic.ts';
 import type { Deletion } from './delete-records.ts';
-import type { OperateOptions, OperateTopicOptions } from './operations.ts';
+import type { ChangeOptions, TopicChangeOptions } from './operations.ts';
 import type { RecoveryPlan } from './partition-recovery.ts';
 import type { PartitionReassignment } from './reassignments.ts';
 
@@ -80,8 +80,8 @@ export function readEach<Fields extends object, Required extends keyof Fields & 
   return listOf(each, `objects with ${required.join(', ')}`)(list, name);
 }
 
-export const operateReads: Reads<OperateOptions> = { ...callReads, validateOnly: flag };
-export const operateTopicReads: Reads<OperateTopicOptions> = { ...operateReads, topicId: text };
+export const operateReads: Reads<ChangeOptions> = { ...callReads, validateOnly: flag };
+export const operateTopicReads: Reads<TopicChangeOptions> = { ...operateReads, topicId: text };
 
 function count(code: ErrorCode): Read<number> {
   return (value, name) => {
@@ -154,7 +154,7 @@ export const queryReads: Reads<{ topic: string; partition: number; at: number }>
 };
 
 /** Reads the position at which a group should continue. */
-export const resetReads: Reads<{ topic: string; partition: number; offset: Where }> = {
+export const resetReads: Reads<{ topic: string; partition: number; offset: NormalizedOffsetSpec }> = {
   topic: topicName,
   partition: partitionNumber,
   offset: readOffsetOrPlace,
@@ -179,7 +179,7 @@ export const configOwner: Read<ConfigOwner> = (value, name) => {
 
 export const isolation: Read<Isolation> = oneOf('read_uncommitted', 'read_committed');
 
-export const recoveryReads: Reads<OperateOptions & { acceptDataLoss: true; force?: boolean | undefined }> = {
+export const recoveryReads: Reads<ChangeOptions & { acceptDataLoss: true; force?: boolean | undefined }> = {
   ...operateReads,
   acceptDataLoss: (value, name) => {
     if (value === true) return value;

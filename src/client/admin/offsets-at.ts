@@ -1,7 +1,7 @@
 /** Resolves places in partitions to offsets. */
 import type { CallOptions } from '../cluster/calls.ts';
 import type { Isolation } from '../consumer/offsets.ts';
-import type { Where } from '../options/place.ts';
+import type { NormalizedOffsetSpec } from '../options/place.ts';
 import type { Admin } from './admin.ts';
 import type { GroupPartition } from './groups.ts';
 
@@ -9,7 +9,7 @@ import type { GroupPartition } from './groups.ts';
 export async function offsetsAt(
   admin: Admin,
   partitions: readonly GroupPartition[],
-  where: Where,
+  where: NormalizedOffsetSpec,
   call: CallOptions & { readonly isolation?: Isolation | undefined },
 ): Promise<readonly number[]> {
   if (typeof where === 'object' && 'offset' in where) return partitions.map(() => where.offset);

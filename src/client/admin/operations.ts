@@ -7,12 +7,12 @@ import type { CallOptions } from '../cluster/calls.ts';
 import type { Changes } from './changes.ts';
 import { finalAnswer } from './final-answer.ts';
 
-export interface OperateOptions extends CallOptions {
+export interface ChangeOptions extends CallOptions {
   /** Validates the change without applying it. Default: false. */
   readonly validateOnly?: boolean | undefined;
 }
 
-export interface OperateTopicOptions extends OperateOptions {
+export interface TopicChangeOptions extends ChangeOptions {
   /**
    * Applies the change only to the topic with this id. If the topic was recreated under the same name, the call throws UNKNOWN_TOPIC_ID.
    * Default: the topic that currently has the name.
@@ -23,7 +23,7 @@ export interface OperateTopicOptions extends OperateOptions {
 type Operation = MessageInitShape<typeof OperateRequestSchema>['operation'];
 
 /** Resolves once the change is committed. */
-export async function operate(changes: Changes, operation: Operation, options: OperateOptions = {}): Promise<void> {
+export async function operate(changes: Changes, operation: Operation, options: ChangeOptions = {}): Promise<void> {
   const { validateOnly = false } = options;
   await changes.call(
     subjectOf(operation),

@@ -15,31 +15,52 @@ export async function reassignmentProgress(admin: Admin, call: CallOptions) {
   return ongoing.map((each) => stateOf(each, groups.get(nameOf(each)), sizes.get(`${each.topicId}/${each.partition}`)?.bytes));
 }
 
-interface Newcomer {
+/** Each status, with its words in the deprecated fields `step` and `state`. */
+const deprecatedWords = {
+  'no-leader': 'waits for a leader',
+  pending: 'is about to',
+  'receiving-snapshot': 'gets a snapshot',
+  'catching-up': 'catches up',
+  'changing-voters': 'changes its voters',
+} as const;
+
+type MoveStatus = keyof typeof deprecatedWords;
+export const moveStatuses = Object.keys(deprecatedWords) as MoveStatus[];
+
+interface AddingReplica {
   readonly brokerId: number;
   /** The share of the leader's log that the replica holds, from 0 to 1. Undefined if not known. */
   readonly share: number | undefined;
   /** The number of the leader's entries that the replica is not known to hold. */
   readonly behind: number | undefined;
-  readonly state: string;
+  readonly status: MoveStatus;
 }
 
 /** Returns the progress of the new replicas, as the partition's leader sees it. */
 function stateOf(reassignment: OngoingReassignment, group: RaftGroupDescription | undefined, bytes: number | undefined) {
   const { replicas, target } = reassignment;
   const leader = group?.replicas.find(({ replicaId, role }) => role === 'leader' && replicaId === group.leader?.replicaId);
-  const step = leader === undefined ? 'waits for a leader' : leader.configuration?.joint === true ? 'changes its voters' : 'is about to';
+  const status: MoveStatus = leader === undefined ? 'no-leader' : leader.configuration?.joint === true ? 'changing-voters' : 'pending';
   const length = leader === undefined ? 0 : leader.lastIndex - leader.firstReplicableIndex + 1;
-  const newcomers: Newcomer[] = target
+  const addingReplicas: AddingReplica[] = target
     .filter((id) => !replicas.includes(id))
     .map((brokerId) => {
       const follower = leader?.followers.find((each) => each.brokerId === brokerId);
-      if (follower === undefined) return { brokerId, share: undefined, behind: undefined, state: step };
+      if (follower === undefined) return { brokerId, share: undefined, behind: undefined, status };
       const { lag: behind, membership, state } = follower;
-      const how = membership === 'learner' ? (state === 'snapshot' ? 'gets a snapshot' : 'catches up') : step;
-      return { brokerId, share: length <= 0 ? 1 : Math.max(0, 1 - behind / length), behind, state: how };
+      const own = membership === 'learner' ? (state === 'snapshot' ? 'receiving-snapshot' : 'catching-up') : status;
+      return { brokerId, share: length <= 0 ? 1 : Math.max(0, 1 - behind / length), behind, status: own };
     });
-  return { ...reassignment, bytes, newcomers, step };
+  return {
+    ...reassignment,
+    bytes,
+    addingReplicas,
+    status,
+    /** @deprecated Use `addingReplicas`. */
+    newcomers: addingReplicas.map(({ status: own, ...replica }) => ({ ...replica, state: deprecatedWords[own] })),
+    /** @deprecated Use `status`. */
+    step: deprecatedWords[status],
+  };
 }
 
 /** False if the reassignment only replaces a replica on the same broker. Canceling that would just restart it. */

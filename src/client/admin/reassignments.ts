@@ -6,7 +6,7 @@ import { type CallOptions, callAny } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Changes } from './changes.ts';
 import { finalAnswer, unless } from './final-answer.ts';
-import { idToWire, type OperateOptions } from './operations.ts';
+import { type ChangeOptions, idToWire } from './operations.ts';
 
 /** The target brokers for a partition's replicas. */
 export interface PartitionReassignment {
@@ -36,14 +36,14 @@ type Place = Omit<PartitionReassignment, 'brokers'>;
 export async function reassignPartitions(
   changes: Changes,
   partitions: readonly PartitionReassignment[],
-  options: OperateOptions,
+  options: ChangeOptions,
 ): Promise<void> {
   const moves = partitions.map(({ brokers, ...place }) => ({ ...placeToWire(place), brokers: [...brokers], cancel: false }));
   await change(changes, moves, options);
 }
 
 /** See Admin.cancelReassignments. */
-export async function cancelReassignments(changes: Changes, partitions: readonly Place[], options: OperateOptions): Promise<void> {
+export async function cancelReassignments(changes: Changes, partitions: readonly Place[], options: ChangeOptions): Promise<void> {
   const moves = partitions.map((place) => ({ ...placeToWire(place), brokers: [], cancel: true }));
   const isOver = await change(changes, moves, options);
   // An earlier attempt already canceled some of the moves. The others may still be running, so cancel them one at a time.
@@ -72,7 +72,7 @@ export async function listReassignments(cluster: Cluster, topics: readonly strin
 async function change(
   changes: Changes,
   partitions: readonly { topic: string; topicId: Uint8Array; partition: number; brokers: number[]; cancel: boolean }[],
-  { validateOnly = false, ...options }: OperateOptions,
+  { validateOnly = false, ...options }: ChangeOptions,
   repeats = false,
 ): Promise<boolean> {
   const { error } = await changes.call(

@@ -39,18 +39,21 @@ const INQUIRY_MS = 15_000;
 const MOST_INQUIRIES = 5;
 /** How many brokers are asked whether another broker is running. */
 const WITNESSES = 3;
-const MEND = 'Set advertised.listeners on that broker to an address that clients can reach.';
+const REMEDY = 'Set advertised.listeners on that broker to an address that clients can reach.';
 
 /** A broker advertises an address that this client cannot reach. It is not retriable, because an operator must change the address. */
 export class UnreachableBrokerError extends FlotillaError {
   override readonly retriable = false;
-  /** The sentence that describes the problem, without the advice in {@link mend}. */
+  /** The sentence that describes the problem, without the advice in {@link remedy}. */
   readonly what: string;
-  readonly mend = MEND;
+  /** Explains how to fix the problem. */
+  readonly remedy: string = REMEDY;
+  /** @deprecated Use `remedy`. */
+  readonly mend: string = REMEDY;
 
   /** @param before a prefix for the message */
   constructor(what: string, before = '') {
-    super('NETWORK_EXCEPTION', `${before}${what} ${MEND}`);
+    super('NETWORK_EXCEPTION', `${before}${what} ${REMEDY}`);
     this.what = what;
   }
 }

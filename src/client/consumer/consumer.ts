@@ -1,7 +1,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { Record } from '../../record/types.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { type Place, readSeek } from '../options/place.ts';
+import { type OffsetSpec, readSeek } from '../options/place.ts';
 import { DecodedRecord } from '../topics/decoded-record.ts';
 import type { Topic } from '../topics/topic.ts';
 import { abortError, onAbort, throwIfAborted } from '../wait.ts';
@@ -82,7 +82,7 @@ export class Consumer<Received = ConsumerRecord> implements AsyncIterable<Receiv
    * it resolves. If calls overlap, the last call wins.
    * @throws FlotillaError INVALID_REQUEST (this consumer does not read the partition), REQUEST_TIMED_OUT (after 30 s), CLOSED
    */
-  async seek(topic: string, partition: number, to: number | Place): Promise<void> {
+  async seek(topic: string, partition: number, to: number | OffsetSpec): Promise<void> {
     const partitions = readPartitions(topic, [partition]);
     const where = readSeek(to, 'The seek target');
     if (this.#partitions.length === 0) await this.#started;

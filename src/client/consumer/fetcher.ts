@@ -5,7 +5,7 @@ import { fromWire, isRetriable } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { noSuchPartition } from '../cluster/metadata-cache.ts';
 import { deniedAt, isDenied, isHandshakeFailure } from '../cluster/refusals.ts';
-import type { Where } from '../options/place.ts';
+import type { NormalizedOffsetSpec } from '../options/place.ts';
 import { LongWaits } from '../telemetry/long-waits.ts';
 import { Deferred, retryDelayMs } from '../wait.ts';
 import { BatchDecoder } from './batch-decoder.ts';
@@ -194,7 +194,7 @@ export class Fetcher implements FetchStreamOwner {
   }
 
   /** Moves the position, immediately if `where` is an offset. If calls overlap, the last call wins, whichever lookup finishes first. */
-  async seek(partition: FetchedPartition, where: Where): Promise<void> {
+  async seek(partition: FetchedPartition, where: NormalizedOffsetSpec): Promise<void> {
     const seek = ++partition.seeks;
     if (typeof where === 'object' && 'offset' in where) return this.moveTo(partition, where.offset);
     const { id } = partition;

@@ -5,7 +5,7 @@ import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, fromWire, inTime, isRetriabl
 import type { Cluster } from '../cluster/cluster.ts';
 import type { UnreachableBrokerError } from '../cluster/reach.ts';
 import { isFinalRefusal, isHandshakeFailure, throwIfOtherCluster } from '../cluster/refusals.ts';
-import type { Where } from '../options/place.ts';
+import type { NormalizedOffsetSpec } from '../options/place.ts';
 import { linkSignals, retryDelayMs, sleep, throwIfAborted } from '../wait.ts';
 
 export type Isolation = 'read_uncommitted' | 'read_committed';
@@ -74,7 +74,7 @@ export async function listOffsets(
 export interface PlaceQuery {
   readonly topic: string;
   readonly partition: number;
-  readonly where: Where;
+  readonly where: NormalizedOffsetSpec;
 }
 
 /** Returns the offset for each place. A time with no record at or after it resolves to the end offset. */
@@ -102,7 +102,7 @@ export async function findOffsets(
 }
 
 /** Returns undefined for an offset, which needs no lookup. */
-export function timestampOf(where: Where): number | undefined {
+export function timestampOf(where: NormalizedOffsetSpec): number | undefined {
   if (where === 'beginning') return EARLIEST;
   if (where === 'end') return LATEST;
   return 'offset' in where ? undefined : where.time;

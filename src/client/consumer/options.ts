@@ -1,7 +1,7 @@
 /** Options for a consumer without a group. */
 import { FlotillaError } from '../../base/errors.ts';
 import { isTopicName } from '../../base/group-name.ts';
-import { type Place, readEnd, readPlace, type Where } from '../options/place.ts';
+import { type NormalizedOffsetSpec, type OffsetSpec, readEnd, readPlace } from '../options/place.ts';
 import {
   A_TOPIC,
   abortSignal,
@@ -43,7 +43,7 @@ export interface ConsumerOptions<Read extends TopicToRead = TopicToRead<string>>
    */
   readonly topics: readonly Read[];
   /** Where to start in each partition. `time` is in milliseconds since the epoch. Default: 'end'. */
-  readonly from?: Place | undefined;
+  readonly from?: OffsetSpec | undefined;
   /**
    * With 'end', iterations finish when each partition has been read up to the end offset that it had when the consumer started. Some later
    * records may arrive with the last ones. This also works if compaction has removed the last records. Default: iterations never finish.
@@ -61,7 +61,7 @@ export interface ChosenTopic {
 
 export interface ConsumerSettings extends FetchOptions {
   readonly topics: readonly ChosenTopic[];
-  readonly from: Where;
+  readonly from: NormalizedOffsetSpec;
   readonly until?: 'end' | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -101,7 +101,7 @@ export function checkConsumer(observer: Pick<Observer, 'warnOnce'>, options: unk
   if (chosen.every(({ partitions }) => partitions?.length === 0)) {
     throw new FlotillaError('INVALID_REQUEST', 'partitions is an empty list for every topic. Omit it to read all partitions.');
   }
-  return { ...rest, topics: chosen, from: from as Where };
+  return { ...rest, topics: chosen, from: from as NormalizedOffsetSpec };
 }
 
 function consumerReads(observer: Pick<Observer, 'warnOnce'>): Reads<ConsumerOptions<TopicToRead>> {

@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { noSuchPartition } from '../cluster/metadata-cache.ts';
-import type { Where } from '../options/place.ts';
+import type { NormalizedOffsetSpec } from '../options/place.ts';
 import { LongWaits } from '../telemetry/long-waits.ts';
 import { retryDelayMs, sleep } from '../wait.ts';
 import { FetchedPartition } from './fetched-partition.ts';
@@ -61,13 +61,13 @@ export class Positions {
   }
 
   /** Returns the offset of `where` in each partition. Tries once. */
-  find(partitions: readonly FetchedPartition[], where: Where): Promise<number[]> {
+  find(partitions: readonly FetchedPartition[], where: NormalizedOffsetSpec): Promise<number[]> {
     const places = partitions.map(({ topic, partition }) => ({ topic, partition, where }));
     return findOffsets(this.#cluster, places, { isolation: this.#isolation, signal: this.#signal });
   }
 
   /** Like {@link find}, but retries for as long as the consumer is open. */
-  findPersistently(partitions: readonly FetchedPartition[], where: Where): Promise<number[]> {
+  findPersistently(partitions: readonly FetchedPartition[], where: NormalizedOffsetSpec): Promise<number[]> {
     const [first] = partitions;
     return this.#persist(`looking for the offsets of ${first?.topic}`, () => this.find(partitions, where));
   }

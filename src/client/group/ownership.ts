@@ -12,7 +12,7 @@ import {
 } from '../../gen/flotilla/v1/group_pb.ts';
 import type { GroupCoordinator } from '../cluster/coordinator.ts';
 import type { Fetcher } from '../consumer/fetcher.ts';
-import type { Where } from '../options/place.ts';
+import type { NormalizedOffsetSpec } from '../options/place.ts';
 import { LongWaits } from '../telemetry/long-waits.ts';
 import type { ClientLogger } from '../telemetry/observer.ts';
 import type { Topic } from '../topics/topic.ts';
@@ -33,7 +33,7 @@ export interface RebalanceEvent {
 }
 
 export interface OwnershipOptions {
-  readonly from: Where;
+  readonly from: NormalizedOffsetSpec;
   /** Returns how many partitions a topic had when the subscription started. */
   readonly partitionsBefore: (topic: string) => Promise<number>;
   readonly graceMs: number;

@@ -1,7 +1,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { FetcherOptions, FetchOptions } from '../consumer/fetcher.ts';
 import { fetchReads, readTopic } from '../consumer/options.ts';
-import { type Place, readPlace, type Where } from '../options/place.ts';
+import { type NormalizedOffsetSpec, type OffsetSpec, readPlace } from '../options/place.ts';
 import {
   A_TOPIC,
   abortSignal,
@@ -29,7 +29,7 @@ export interface SubscribeOptions extends Omit<FetchOptions, 'onOutOfRange'> {
    * Where the group starts in a partition if it has no committed offset, or if the records at that offset were deleted. Default:
    * 'beginning'.
    */
-  readonly from?: Place | undefined;
+  readonly from?: OffsetSpec | undefined;
   /**
    * Also subscribes to topics that match this pattern. A string uses RE2 syntax and must match the whole name. A RegExp matches anywhere in
    * the name, as in JavaScript.
@@ -74,7 +74,7 @@ export interface SubscribeOptions extends Omit<FetchOptions, 'onOutOfRange'> {
 export interface SubscribeSettings {
   readonly group: string;
   readonly topics: readonly (string | Topic)[];
-  readonly from: Where;
+  readonly from: NormalizedOffsetSpec;
   readonly ack: 'auto' | 'manual';
   readonly maxUnacknowledged: number | undefined;
   readonly commitIntervalMs: number;
@@ -97,7 +97,7 @@ export function checkSubscribe(observer: Pick<Observer, 'warnOnce'>, subscribed:
     if (value <= LIKE_SECONDS) questionDuration(observer, name, value);
   }
   return {
-    ...{ group, topics, from: from as Where, ack, commitIntervalMs, graceMs, onRebalance, signal: read.signal },
+    ...{ group, topics, from: from as NormalizedOffsetSpec, ack, commitIntervalMs, graceMs, onRebalance, signal: read.signal },
     maxUnacknowledged: read.maxUnacknowledged,
     fetch: {
       isolation: read.isolation,

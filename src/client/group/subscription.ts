@@ -5,7 +5,7 @@ import { GroupCoordinator } from '../cluster/coordinator.ts';
 import { Fetcher } from '../consumer/fetcher.ts';
 import { readPartitions } from '../consumer/options.ts';
 import { WriterSchemas } from '../consumer/writer-schemas.ts';
-import { type Place, readSeek } from '../options/place.ts';
+import { type OffsetSpec, readSeek } from '../options/place.ts';
 import { callback, readOptions } from '../options/values.ts';
 import { deadLetter } from '../processing/dead-letter.ts';
 import { type HandlerContext, type Policy, policyOf, type RunOptions } from '../processing/options.ts';
@@ -35,7 +35,7 @@ const REBALANCE_EVENTS = { assigned: 'partitions.assigned', revoking: 'partition
 export type SubscriptionWriter = { readonly deadLetters: () => Producer } | { readonly outbox: (member: OutboxMember) => Outbox };
 
 /** A partition that a subscription holds. */
-export interface HeldPartition {
+export interface OwnedPartition {
   readonly topic: string;
   readonly partition: number;
   /** The offset of the next record to deliver, or undefined if it is not known yet. */
@@ -43,6 +43,8 @@ export interface HeldPartition {
   /** The group's committed offset, or undefined if there is none yet. */
   readonly committed: number | undefined;
   /** The number of records that are delivered but not acknowledged. */
+  readonly unacknowledged: number;
+  /** @deprecated Use `unacknowledged`. */
   readonly inHand: number;
   /** The number of records between the position and the high watermark. */
   readonly lag: number;
@@ -223,12 +225,13 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
   }
 
   /** The partitions that this member holds now. */
-  get partitions(): HeldPartition[] {
+  get partitions(): OwnedPartition[] {
     return [...this.#ownership.partitions].map((each) => ({
       topic: each.topic,
       partition: each.partition,
       position: each.position < 0 ? undefined : each.position,
       committed: each.committed < 0 ? undefined : each.committed,
+      unacknowledged: each.acknowledgements.count,
       inHand: each.acknowledgements.count,
       lag: each.lag,
     }));
@@ -249,7 +252,7 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
    * a record that was delivered before the seek has no effect. If calls overlap, the last call wins.
    * @throws FlotillaError INVALID_REQUEST (the partition is not held), REQUEST_TIMED_OUT (after 30 s), CLOSED
    */
-  async seek(topic: string, partition: number, to: number | Place): Promise<void> {
+  async seek(topic: string, partition: number, to: number | OffsetSpec): Promise<void> {
     this.#fetcher.assertOpen();
     const [target] = this.#select(topic, [partition]);
     const where = readSeek(to, 'The seek target');

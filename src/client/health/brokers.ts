@@ -3,7 +3,7 @@
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { byMachine } from '../../base/failure-domains.ts';
 import { UnreachableBrokerError } from '../cluster/reach.ts';
-import { finding, type HealthFinding, isOrAre, many, Tally } from './findings.ts';
+import { type Finding, finding, isOrAre, many, Tally } from './findings.ts';
 import type { BrokerReport } from './reports.ts';
 import type { HealthView } from './view.ts';
 
@@ -17,7 +17,7 @@ const CLOCKS_AGREE_MS = 60_000;
 /** Fewer machines than this cannot have three controllers, and two controllers are no better than one. */
 const WORTH_THREE_CONTROLLERS = 3;
 
-export function brokerFindings(view: HealthView): HealthFinding[] {
+export function brokerFindings(view: HealthView): Finding[] {
   return [
     ...silentFindings(view),
     ...wrongAddressFindings(view),
@@ -31,15 +31,15 @@ export function brokerFindings(view: HealthView): HealthFinding[] {
   ];
 }
 
-function controllerFindings({ reports, report }: HealthView): HealthFinding[] {
-  const findings: HealthFinding[] = [];
+function controllerFindings({ reports, report }: HealthView): Finding[] {
+  const findings: Finding[] = [];
   const told = [...reports.values()];
   const controllers = told.find((report) => report.controllers.length > 0)?.controllers ?? [];
   const { length: count } = controllers;
   if (count > 0 && count % 2 === 0) {
     const message = `${count} controllers tolerate no more failures than ${count - 1} would.`;
-    const mend = 'Use an odd number. Run `flotilla controller add ID` or `flotilla controller remove ID`.';
-    findings.push({ kind: 'controllers-even', severity: 'notice', message, mend, count, named: controllers.map(String) });
+    const remedy = 'Use an odd number. Run `flotilla controller add ID` or `flotilla controller remove ID`.';
+    findings.push({ kind: 'controllers-even', severity: 'notice', message, remedy, count, named: controllers.map(String) });
   }
   const { length: brokers } = report.brokers;
   const machines = byMachine(report.brokers);
@@ -47,14 +47,14 @@ function controllerFindings({ reports, report }: HealthView): HealthFinding[] {
   if (count === 1 && machines.length >= WORTH_THREE_CONTROLLERS && !isKnownToBeAlone) {
     const message = `Broker ${controllers[0]} is the only controller for ${brokers} brokers. Without it the metadata cannot change, and its disk has the only copy.`;
     const others = machines.flatMap((on) => (on.some(({ brokerId }) => brokerId === controllers[0]) ? [] : on.slice(0, 1))).slice(0, 2);
-    const mend = `Add controllers with \`flotilla controller add ${others.map(({ brokerId }) => brokerId).join(' ')}\`.`;
-    findings.push({ kind: 'controllers-few', severity: 'notice', message, mend, count: 1, named: controllers.map(String) });
+    const remedy = `Add controllers with \`flotilla controller add ${others.map(({ brokerId }) => brokerId).join(' ')}\`.`;
+    findings.push({ kind: 'controllers-few', severity: 'notice', message, remedy, count: 1, named: controllers.map(String) });
   }
   const survivor = told.find(({ quorumRecoveredOn }) => quorumRecoveredOn !== undefined)?.quorumRecoveredOn;
   if (survivor !== undefined) {
     const message = `The metadata quorum lost its majority and was recovered from broker ${survivor}. Metadata that only the other controllers had is lost.`;
-    const mend = 'Check that topics and settings are correct. Then add controllers with `flotilla controller add ID ID`.';
-    findings.push({ kind: 'quorum-recovered', severity: 'notice', message, mend, count: 1, named: [String(survivor)] });
+    const remedy = 'Check that topics and settings are correct. Then add controllers with `flotilla controller add ID ID`.';
+    findings.push({ kind: 'quorum-recovered', severity: 'notice', message, remedy, count: 1, named: [String(survivor)] });
   }
   return findings;
 }
@@ -64,7 +64,7 @@ function subject({ count, named }: Tally, singular: string, plural: string): str
   return count === 1 ? `Broker ${named[0]} ${singular}` : `Brokers ${named.join(', ')}${count > named.length ? ', …' : ''} ${plural}`;
 }
 
-function silentFindings(view: HealthView): HealthFinding[] {
+function silentFindings(view: HealthView): Finding[] {
   const down = new Tally();
   const unreachable = new Tally();
   const reasons: string[] = [];
@@ -91,7 +91,7 @@ function silentFindings(view: HealthView): HealthFinding[] {
 }
 
 /** Uses the same kind as for other live brokers that do not respond, but with different advice. */
-function wrongAddressFindings({ report }: HealthView): HealthFinding[] {
+function wrongAddressFindings({ report }: HealthView): Finding[] {
   const tally = new Tally();
   const errors: UnreachableBrokerError[] = [];
   for (const { brokerId, alive, told } of report.brokers) {
@@ -103,7 +103,7 @@ function wrongAddressFindings({ report }: HealthView): HealthFinding[] {
   if (first === undefined) return [];
   const others = tally.named.slice(1).join(', ');
   const message = others === '' ? first.what : `${first.what} The same is true of broker ${others}.`;
-  return finding('broker-unreachable', 'degraded', tally, message, first.mend);
+  return finding('broker-unreachable', 'degraded', tally, message, first.remedy);
 }
 
 /** Returns a sentence on whether other brokers can take over the replicas of those that are down, or '' if there are no such replicas. */
@@ -119,17 +119,17 @@ function rebuilding({ report, reports, mostReplicas, replicas }: HealthView, dow
 }
 
 /** Findings about brokers that respond but are not ready, draining or decommissioning. */
-function standingFindings(view: HealthView): HealthFinding[] {
+function standingFindings(view: HealthView): Finding[] {
   const notReady = new Tally();
   const reasons: string[] = [];
-  const leaving: HealthFinding[] = [];
+  const leaving: Finding[] = [];
   for (const [brokerId, { notReady: why }] of view.reports) {
     const state = view.stateOf(brokerId);
     if (state !== 'active') {
       const left = `It still has ${many(view.leaders.get(brokerId) ?? 0, 'leadership')} and ${many(view.replicas.get(brokerId) ?? 0, 'replica')}.`;
       const undo = `To make it active again, run \`flotilla broker undrain ${brokerId}\`.`;
       const message = `Broker ${brokerId} is ${state}. ${left}`;
-      leaving.push({ kind: `broker-${state}`, severity: 'notice', message, mend: undo, count: 1, named: [String(brokerId)] });
+      leaving.push({ kind: `broker-${state}`, severity: 'notice', message, remedy: undo, count: 1, named: [String(brokerId)] });
     } else if (why.length > 0) {
       notReady.add(() => String(brokerId));
       reasons.push(...why);
@@ -143,7 +143,7 @@ function standingFindings(view: HealthView): HealthFinding[] {
   return [...finding('broker-not-ready', 'degraded', notReady, message, 'A broker that is starting becomes ready on its own.'), ...leaving];
 }
 
-function diskFindings({ reports }: HealthView): HealthFinding[] {
+function diskFindings({ reports }: HealthView): Finding[] {
   const full = new Tally();
   const filling = new Tally();
   for (const [brokerId, { disk }] of reports) {
@@ -153,14 +153,14 @@ function diskFindings({ reports }: HealthView): HealthFinding[] {
   }
   // If every disk is full, no broker can take over the leaderships.
   const severity = full.count === reports.size ? 'unavailable' : 'degraded';
-  const mend = 'Free disk space, shorten retention, or move replicas to other brokers. Writes then resume automatically.';
+  const remedy = 'Free disk space, shorten retention, or move replicas to other brokers. Writes then resume automatically.';
   return [
     ...finding(
       'disk-full',
       severity,
       full,
       `${subject(full, 'is', 'are')} out of disk space and ${full.count === 1 ? 'rejects' : 'reject'} records.`,
-      mend,
+      remedy,
     ),
     ...finding(
       'disk-filling',
@@ -173,7 +173,7 @@ function diskFindings({ reports }: HealthView): HealthFinding[] {
 }
 
 /** A clock is wrong if most of the other clocks, including this client's, disagree with it. */
-function clockFindings({ reports }: HealthView): HealthFinding[] {
+function clockFindings({ reports }: HealthView): Finding[] {
   const wrong = new Tally();
   const told = [...reports].flatMap(([brokerId, { clockAheadMs }]) => (clockAheadMs === undefined ? [] : [{ brokerId, clockAheadMs }]));
   const clocks = [0, ...told.map(({ clockAheadMs }) => clockAheadMs)];
@@ -186,7 +186,7 @@ function clockFindings({ reports }: HealthView): HealthFinding[] {
 }
 
 /** A machine holds one replica of a partition however many brokers it runs, so only brokers on equally sized machines are compared. */
-function balanceFindings(view: HealthView): HealthFinding[] {
+function balanceFindings(view: HealthView): Finding[] {
   const machines = byMachine(
     view.report.brokers.filter(({ brokerId }) => view.reports.has(brokerId) && view.stateOf(brokerId) === 'active'),
   );
@@ -195,7 +195,7 @@ function balanceFindings(view: HealthView): HealthFinding[] {
   return [...sizes].flatMap((size) => unevenFindings(view, idsOf(size)));
 }
 
-function unevenFindings(view: HealthView, ids: readonly number[]): HealthFinding[] {
+function unevenFindings(view: HealthView, ids: readonly number[]): Finding[] {
   const counts = ids.map((brokerId) => view.replicas.get(brokerId) ?? 0);
   const mean = counts.reduce((sum, count) => sum + count, 0) / Math.max(1, counts.length);
   const uneven = new Tally();
@@ -213,9 +213,9 @@ function unevenFindings(view: HealthView, ids: readonly number[]): HealthFinding
   );
 }
 
-function versionFindings(view: HealthView): HealthFinding[] {
+function versionFindings(view: HealthView): Finding[] {
   const reports = [...view.reports];
-  const findings: HealthFinding[] = [];
+  const findings: Finding[] = [];
   const releases = new Set(reports.map(([, { release }]) => release));
   if (releases.size > 1) {
     const named = reports.map(([brokerId, { release = 'an older release' }]) => `broker ${brokerId}: ${release}`);
@@ -224,7 +224,7 @@ function versionFindings(view: HealthView): HealthFinding[] {
       kind: 'releases-differ',
       severity: 'notice',
       message,
-      mend: 'Upgrade the brokers that run an older release.',
+      remedy: 'Upgrade the brokers that run an older release.',
       count: releases.size,
       named: named.slice(0, 10),
     });
@@ -233,8 +233,8 @@ function versionFindings(view: HealthView): HealthFinding[] {
   const least = leastMaximum(reports.map(([, report]) => report));
   if (featureLevel !== undefined && least !== undefined && least > featureLevel && reports.length === view.report.brokers.length) {
     const message = `The cluster is at feature level ${featureLevel}, but all brokers support level ${least}.`;
-    const mend = 'Run `flotilla feature upgrade` to finalize it. After that you cannot go back to the older release.';
-    findings.push({ kind: 'feature-level', severity: 'notice', message, mend, count: 1, named: [] });
+    const remedy = 'Run `flotilla feature upgrade` to finalize it. After that you cannot go back to the older release.';
+    findings.push({ kind: 'feature-level', severity: 'notice', message, remedy, count: 1, named: [] });
   }
   return findings;
 }
@@ -245,7 +245,7 @@ function leastMaximum(reports: readonly BrokerReport[]): number | undefined {
   return told.includes(undefined) ? undefined : Math.min(...told.flatMap((max) => max ?? []));
 }
 
-function scrubFindings({ reports }: HealthView): HealthFinding[] {
+function scrubFindings({ reports }: HealthView): Finding[] {
   const running = new Tally();
   for (const [brokerId, { scrub }] of reports) {
     if (scrub?.running) running.add(() => `broker ${brokerId}: ${scrub.segmentsDone} of ${scrub.segments} segments`);

@@ -10,12 +10,16 @@ export interface HealthFinding {
   /** Describes the problem, in complete sentences. */
   readonly message: string;
   /** Explains how to fix the problem, or that it resolves on its own, in complete sentences. */
+  readonly remedy: string;
+  /** @deprecated Use `remedy`. */
   readonly mend: string;
   /** The number of affected brokers, partitions or replicas. */
   readonly count: number;
   /** The names of the affected items, at most 10. */
   readonly named: readonly string[];
 }
+
+export type Finding = Omit<HealthFinding, 'mend'>;
 
 /** The maximum number of names in a finding. */
 export const MAX_NAMED = 10;
@@ -31,8 +35,8 @@ export class Tally {
 }
 
 /** Returns one finding, or none if the tally is empty. */
-export function finding(kind: string, severity: Severity, tally: Tally, message: string, mend: string): HealthFinding[] {
-  return tally.count === 0 ? [] : [{ kind, severity, message, mend, count: tally.count, named: tally.named }];
+export function finding(kind: string, severity: Severity, tally: Tally, message: string, remedy: string): Finding[] {
+  return tally.count === 0 ? [] : [{ kind, severity, message, remedy, count: tally.count, named: tally.named }];
 }
 
 /** `1 partition`, `2 partitions`. */

@@ -4,11 +4,11 @@
  */
 import { byMachine } from '../../base/failure-domains.ts';
 import { brokerFindings } from './brokers.ts';
-import { type HealthFinding, isOrAre, MAX_NAMED, many, type Severity, Tally } from './findings.ts';
+import { type Finding, type HealthFinding, isOrAre, MAX_NAMED, many, type Severity, Tally } from './findings.ts';
 import { flawFindings } from './flaws.ts';
 import { loadFindings } from './load.ts';
 import { machineFindings } from './machines.ts';
-import type { PartitionCondition } from './partitions.ts';
+import type { PartitionCounts, PartitionStatus } from './partitions.ts';
 import { replicaCountFindings } from './replica-counts.ts';
 import type { ClusterReport, ReplicaTroubleKind } from './reports.ts';
 import { securityFindings } from './security.ts';
@@ -31,7 +31,7 @@ export interface ClusterHealth {
   /** Sorted by id. */
   readonly brokers: readonly BrokerHealth[];
   readonly topics: number;
-  readonly partitions: Readonly<Record<PartitionCondition | 'total', number>>;
+  readonly partitions: PartitionCounts;
 }
 
 export function assessHealth(report: ClusterReport): ClusterHealth {
@@ -57,35 +57,37 @@ export function assessHealth(report: ClusterReport): ClusterHealth {
     clusterId: report.clusterId,
     controllerId: view.controllerId,
     featureLevel: view.featureLevel,
-    findings,
+    findings: findings.map((each) => ({ ...each, mend: each.remedy })),
     brokers: report.brokers.map((broker) => view.brokerHealth(broker)),
     topics: report.topics.length,
-    partitions: view.partitions,
+    partitions: { ...view.partitions, whole: view.partitions.healthy, untold: view.partitions.unknown },
   };
 }
 
 const severities: readonly Severity[] = ['unavailable', 'degraded', 'notice'];
 
-function conditionFindings({ conditions: tallies, notPreferred }: HealthView): HealthFinding[] {
-  const findings: HealthFinding[] = [];
-  for (const kind of conditions) {
-    const tally = tallies.get(kind);
-    if (kind === 'whole' || tally === undefined || tally.count === 0) continue;
-    const { severity, says, mend } = conditionTexts[kind];
+function conditionFindings({ conditions: tallies, notPreferred }: HealthView): Finding[] {
+  const findings: Finding[] = [];
+  for (const status of conditions) {
+    const tally = tallies.get(status);
+    if (status === 'healthy' || tally === undefined || tally.count === 0) continue;
+    const { severity, says, remedy } = conditionTexts[status];
     const { count, named } = tally;
-    findings.push({ kind, severity, message: `${many(count, 'partition')} ${says(count)}`, mend, count, named });
+    // Alerts match on the kind, so it keeps its first name.
+    const kind = status === 'unknown' ? 'untold' : status;
+    findings.push({ kind, severity, message: `${many(count, 'partition')} ${says(count)}`, remedy, count, named });
   }
   const { count, named } = notPreferred;
   if (count > 0) {
     const message = `${many(count, 'partition')} ${isOrAre(count)} not led by the preferred broker.`;
-    const mend = 'The controller moves leadership back automatically, a few seconds after the preferred broker has started.';
-    findings.push({ kind: 'leaders-not-preferred', severity: 'notice', message, mend, count, named });
+    const remedy = 'The controller moves leadership back automatically, a few seconds after the preferred broker has started.';
+    findings.push({ kind: 'leaders-not-preferred', severity: 'notice', message, remedy, count, named });
   }
   return findings;
 }
 
 /** Reported by topic, because no returning broker would help. It concerns recovered partitions, and those that an older release leads. */
-function unwritableFindings({ unwritable, report }: HealthView): HealthFinding[] {
+function unwritableFindings({ unwritable, report }: HealthView): Finding[] {
   const [first] = unwritable;
   if (first === undefined) return [];
   const [topic, { replicas, minInsync }] = first;
@@ -94,14 +96,14 @@ function unwritableFindings({ unwritable, report }: HealthView): HealthFinding[]
   const { count, named } = tally;
   const message = `${many(count, 'topic')} cannot accept records, because min.insync.replicas is higher than ${count === 1 ? 'its' : 'their'} number of replicas.`;
   const lower = `\`flotilla config set topic/${topic} min.insync.replicas=${replicas}\``;
-  const mend =
+  const remedy =
     byMachine(report.brokers).length < minInsync
       ? `Run ${lower}.`
       : `Run \`flotilla topic alter ${topic} --replicas ${minInsync}\`, or ${lower}.`;
-  return [{ kind: 'unwritable', severity: 'unavailable', message, mend, count, named }];
+  return [{ kind: 'unwritable', severity: 'unavailable', message, remedy, count, named }];
 }
 
-function troubleFindings({ reports }: HealthView): HealthFinding[] {
+function troubleFindings({ reports }: HealthView): Finding[] {
   const tallies = new Map<ReplicaTroubleKind, Tally>();
   const tallyOf = (kind: ReplicaTroubleKind) => {
     const tally = tallies.get(kind) ?? new Tally();
@@ -116,13 +118,13 @@ function troubleFindings({ reports }: HealthView): HealthFinding[] {
   }
   const others = unknown > 0 ? ` Brokers of an older release count ${many(unknown, 'more problem')}, without saying of which kind.` : '';
   return [...tallies].map(([kind, { count, named }]) => {
-    const { says, mend } = troubleTexts[kind];
+    const { says, remedy } = troubleTexts[kind];
     const message = `${many(count, 'replica')} ${says(count)}${others}`;
-    return { kind: `replica-${kind}`, severity: 'degraded', message, mend, count, named };
+    return { kind: `replica-${kind}`, severity: 'degraded', message, remedy, count, named };
   });
 }
 
-function moveFindings({ report: { moves } }: HealthView): HealthFinding[] {
+function moveFindings({ report: { moves } }: HealthView): Finding[] {
   if (moves.length === 0) return [];
   const named = moves
     .slice(0, MAX_NAMED)
@@ -133,7 +135,7 @@ function moveFindings({ report: { moves } }: HealthView): HealthFinding[] {
       kind: 'moving',
       severity: 'notice',
       message,
-      mend: 'No action is needed. The moves finish on their own.',
+      remedy: 'No action is needed. The moves finish on their own.',
       count: moves.length,
       named,
     },
@@ -141,7 +143,7 @@ function moveFindings({ report: { moves } }: HealthView): HealthFinding[] {
 }
 
 /** Reported for as long as the topic exists, so that a user who is missing records can find out why. */
-function lossFindings({ report: { topics } }: HealthView): HealthFinding[] {
+function lossFindings({ report: { topics } }: HealthView): Finding[] {
   const tally = new Tally();
   for (const { name, partitions } of topics) {
     for (const { partition, recoveries } of partitions) {
@@ -153,62 +155,65 @@ function lossFindings({ report: { topics } }: HealthView): HealthFinding[] {
   const { count, named } = tally;
   if (count === 0) return [];
   const message = `${many(count, 'partition')} ${count === 1 ? 'was' : 'were'} recovered without a majority of the replicas. Records that only the other replicas had are lost.`;
-  const mend = 'No action is needed. Run `flotilla topic describe TOPIC` for details.';
-  return [{ kind: 'recovered-with-loss', severity: 'notice', message, mend, count, named }];
+  const remedy = 'No action is needed. Run `flotilla topic describe TOPIC` for details.';
+  return [{ kind: 'recovered-with-loss', severity: 'notice', message, remedy, count, named }];
 }
 
 const conditionTexts: Readonly<
   Record<
-    Exclude<PartitionCondition, 'whole'>,
-    { readonly severity: Severity; readonly says: (count: number) => string; readonly mend: string }
+    Exclude<PartitionStatus, 'healthy'>,
+    { readonly severity: Severity; readonly says: (count: number) => string; readonly remedy: string }
   >
 > = {
   offline: {
     severity: 'unavailable',
     says: (count) => `${isOrAre(count)} offline, because no majority of the replicas is available.`,
-    mend: 'Start the missing brokers. A partition elects a leader once a majority of its replicas is back. If the brokers are permanently lost, use `flotilla partition recover`.',
+    remedy:
+      'Start the missing brokers. A partition elects a leader once a majority of its replicas is back. If the brokers are permanently lost, use `flotilla partition recover`.',
   },
   leaderless: {
     severity: 'unavailable',
     says: (count) => `${count > 1 ? 'have' : 'has'} no leader, but enough replicas to elect one.`,
-    mend: 'An election takes a second or two. If this persists, run `flotilla raft describe TOPIC/PARTITION` to see what each replica is waiting for.',
+    remedy:
+      'An election takes a second or two. If this persists, run `flotilla raft describe TOPIC/PARTITION` to see what each replica is waiting for.',
   },
   refusing: {
     severity: 'unavailable',
     says: (count) => `${count > 1 ? 'reject' : 'rejects'} records, because fewer replicas are in sync than min.insync.replicas requires.`,
-    mend: "Start the missing brokers, or lower the topic's min.insync.replicas.",
+    remedy: "Start the missing brokers, or lower the topic's min.insync.replicas.",
   },
-  untold: {
+  unknown: {
     severity: 'degraded',
     says: (count) => `${isOrAre(count)} led by a broker that did not answer, so nothing more is known.`,
-    mend: 'If that broker is down, a new leader is elected within seconds. Otherwise, make it reachable from here.',
+    remedy: 'If that broker is down, a new leader is elected within seconds. Otherwise, make it reachable from here.',
   },
   'under-replicated': {
     severity: 'degraded',
     says: (count) => `${isOrAre(count)} under-replicated. A replica is down or too far behind its leader.`,
-    mend: 'Start the brokers that are down. A replica on a running broker catches up on its own.',
+    remedy: 'Start the brokers that are down. A replica on a running broker catches up on its own.',
   },
 };
 
-const troubleTexts: Readonly<Record<ReplicaTroubleKind, { readonly says: (count: number) => string; readonly mend: string }>> = {
+const troubleTexts: Readonly<Record<ReplicaTroubleKind, { readonly says: (count: number) => string; readonly remedy: string }>> = {
   opening: {
     says: (count) => `${isOrAre(count)} not open yet.`,
-    mend: 'A starting broker opens its replicas in turn. Run `flotilla cluster health --wait` to wait for it.',
+    remedy: 'A starting broker opens its replicas in turn. Run `flotilla cluster health --wait` to wait for it.',
   },
   failed: {
     says: () => 'could not be opened.',
-    mend: 'If the disk is full or the limit on open files is too low, fix that, and the broker retries. A damaged replica is replaced automatically if a majority is intact.',
+    remedy:
+      'If the disk is full or the limit on open files is too low, fix that, and the broker retries. A damaged replica is replaced automatically if a majority is intact.',
   },
   quarantined: {
     says: (count) => `${isOrAre(count)} quarantined, because the other replicas have a different log.`,
-    mend: 'A new replica replaces it automatically if a majority is intact. Run `flotilla raft describe TOPIC/PARTITION` for details.',
+    remedy: 'A new replica replaces it automatically if a majority is intact. Run `flotilla raft describe TOPIC/PARTITION` for details.',
   },
   damaged: {
     says: (count) => `${count > 1 ? 'have' : 'has'} corrupt entries on disk.`,
-    mend: 'The entries are repaired automatically from the other replicas. Run `flotilla log scrub` to see the progress.',
+    remedy: 'The entries are repaired automatically from the other replicas. Run `flotilla log scrub` to see the progress.',
   },
   'on-probation': {
     says: (count) => `${isOrAre(count)} on probation, because the log could not be proved complete after a start.`,
-    mend: 'A replica rejoins automatically once it has caught up. This requires the other replicas of its group to be available.',
+    remedy: 'A replica rejoins automatically once it has caught up. This requires the other replicas of its group to be available.',
   },
 };

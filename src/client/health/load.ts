@@ -1,6 +1,6 @@
 /** Findings about load: partitions that receive far more of their topic's traffic than the others. */
 
-import { type HealthFinding, isOrAre, many, Tally } from './findings.ts';
+import { type Finding, isOrAre, many, Tally } from './findings.ts';
 import { type HotKey, keyText, type PartitionLoad, percent } from './partition-load.ts';
 import type { KnownTopic, TopicLoad } from './reports.ts';
 import type { HealthView } from './view.ts';
@@ -13,7 +13,7 @@ const LEAST_RECORDS = 1_000;
 /** A key with at least this share of a hot partition's records is reported as the cause. */
 const HOT_KEY_SHARE = 0.3;
 
-export function loadFindings({ report, reports }: HealthView): HealthFinding[] {
+export function loadFindings({ report, reports }: HealthView): Finding[] {
   const hot = new Tally();
   let keyed = 0;
   for (const topic of report.topics) {
@@ -26,8 +26,8 @@ export function loadFindings({ report, reports }: HealthView): HealthFinding[] {
   }
   if (hot.count === 0) return [];
   const message = `${many(hot.count, 'partition')} ${isOrAre(hot.count)} hot. ${hot.count === 1 ? 'It receives' : 'They receive'} far more traffic than the other partitions of the topic.`;
-  const mend = [...(keyed < hot.count ? [SPREAD] : []), ...(keyed > 0 ? [DIVIDE] : [])].join(' ');
-  return [{ kind: 'hot-partition', severity: 'notice', message, mend, count: hot.count, named: hot.named }];
+  const remedy = [...(keyed < hot.count ? [SPREAD] : []), ...(keyed > 0 ? [DIVIDE] : [])].join(' ');
+  return [{ kind: 'hot-partition', severity: 'notice', message, remedy, count: hot.count, named: hot.named }];
 }
 
 const SPREAD =

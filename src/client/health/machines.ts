@@ -1,6 +1,6 @@
 /** Findings about machines: Raft groups that would lose their majority with one machine, although a better placement exists. */
 import { bySharing, type Domains, domainsOf, sharing } from '../../base/failure-domains.ts';
-import { finding, type HealthFinding, many, Tally } from './findings.ts';
+import { type Finding, finding, many, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 
 interface Broker extends Domains {
@@ -16,7 +16,7 @@ interface Crowding {
   readonly to: Broker;
 }
 
-export function machineFindings(view: HealthView): HealthFinding[] {
+export function machineFindings(view: HealthView): Finding[] {
   const { brokers: all } = view.report;
   if (all.every(({ machine }) => machine === undefined)) return [];
   const brokers = all.map((broker) => {
@@ -26,7 +26,7 @@ export function machineFindings(view: HealthView): HealthFinding[] {
   return [...partitionFindings(view, brokers), ...quorumFindings(view, brokers)];
 }
 
-function partitionFindings({ report }: HealthView, brokers: readonly Broker[]): HealthFinding[] {
+function partitionFindings({ report }: HealthView, brokers: readonly Broker[]): Finding[] {
   const tally = new Tally();
   for (const { name, partitions } of report.topics) {
     for (const { partition, replicas } of partitions) {
@@ -38,7 +38,7 @@ function partitionFindings({ report }: HealthView, brokers: readonly Broker[]): 
   return finding('replicas-on-one-machine', 'degraded', tally, message, 'Run `flotilla cluster balance` to move them to other machines.');
 }
 
-function quorumFindings({ metadata }: HealthView, brokers: readonly Broker[]): HealthFinding[] {
+function quorumFindings({ metadata }: HealthView, brokers: readonly Broker[]): Finding[] {
   const before = metadata?.replicas ?? [];
   const first = crowdingOf(before, brokers);
   if (first === undefined) return [];
@@ -56,7 +56,7 @@ function quorumFindings({ metadata }: HealthView, brokers: readonly Broker[]): H
       kind: 'controllers-on-one-machine',
       severity: 'degraded',
       message: `The metadata quorum would lose its majority without machine ${first.from.name}, which has ${named.length} of ${before.length} controllers.`,
-      mend: `Run \`flotilla controller add ${added} --wait\`, then \`flotilla controller remove ${removed}\`.`,
+      remedy: `Run \`flotilla controller add ${added} --wait\`, then \`flotilla controller remove ${removed}\`.`,
       count: named.length,
       named: named.map(({ brokerId }) => String(brokerId)),
     },

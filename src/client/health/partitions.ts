@@ -7,19 +7,27 @@ import type { BrokerAnswer, BrokerReport, ClusterReport, ReplicaReport } from '.
 /**
  * The condition of a partition.
  *
- * - `whole`: it has a leader, and all replicas are in sync.
+ * - `healthy`: it has a leader, and all replicas are in sync.
  * - `under-replicated`: at least one replica is not in sync.
  * - `refusing`: fewer replicas are in sync than min.insync.replicas requires.
- * - `untold`: according to other brokers, its leader is a broker that did not respond.
+ * - `unknown`: according to other brokers, its leader is a broker that did not respond.
  * - `leaderless`: it has no leader, but enough replicas to elect one.
  * - `offline`: too few replicas are available to elect a leader.
  */
-export type PartitionCondition = 'whole' | 'under-replicated' | 'refusing' | 'untold' | 'leaderless' | 'offline';
+export type PartitionStatus = 'healthy' | 'under-replicated' | 'refusing' | 'unknown' | 'leaderless' | 'offline';
+
+/** The number of partitions in each {@link PartitionStatus}, and in all. */
+export type PartitionCounts = Readonly<Record<PartitionStatus | 'total', number>> & {
+  /** @deprecated Use `healthy`. */
+  readonly whole: number;
+  /** @deprecated Use `unknown`. */
+  readonly untold: number;
+};
 
 export interface PartitionHealth {
   /** TOPIC/PARTITION, or `metadata`. */
   readonly group: string;
-  readonly condition: PartitionCondition;
+  readonly condition: PartitionStatus;
   /** 0: none known. */
   readonly leader: number;
   /** Broker ids, the preferred leader first. */
@@ -50,7 +58,7 @@ export function* partitionHealths({ topics, brokers }: ClusterReport, reports: R
   for (const { topicId, name, partitions } of topics) {
     for (const { partition, replicas, leader } of partitions) {
       const health = healthOf(`${name}/${partition}`, topicId, partition, replicas, reports);
-      yield health.leader === 0 && outOfReach.has(leader) ? { ...health, condition: 'untold', leader } : health;
+      yield health.leader === 0 && outOfReach.has(leader) ? { ...health, condition: 'unknown', leader } : health;
     }
   }
 }
@@ -65,11 +73,11 @@ function healthOf(group: string, topicId: string, partition: number, replicas: r
   const leader = leaderOf(told);
   const own = told.get(leader);
   if (own !== undefined) {
-    const condition = own.refusesRecords ? 'refusing' : own.lagging.length > 0 ? 'under-replicated' : 'whole';
+    const condition = own.refusesRecords ? 'refusing' : own.lagging.length > 0 ? 'under-replicated' : 'healthy';
     return { group, condition, leader, replicas, missing: own.lagging, unreachableMinInsync: own.unreachableMinInsync };
   }
   const missing = replicas.filter((brokerId) => !told.has(brokerId));
-  if (leader !== 0) return { group, condition: 'untold', leader, replicas, missing };
+  if (leader !== 0) return { group, condition: 'unknown', leader, replicas, missing };
   const there = replicas.length - missing.length;
   const condition = there < Math.floor(replicas.length / 2) + 1 ? 'offline' : 'leaderless';
   return { group, condition, leader: 0, replicas, missing };

@@ -1,9 +1,9 @@
 /** Findings about topics whose number of replicas gives less protection than it suggests. */
 import { byMachine } from '../../base/failure-domains.ts';
-import { finding, type HealthFinding, many, Tally } from './findings.ts';
+import { type Finding, finding, many, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 
-export function replicaCountFindings({ report, reports, unwritable }: HealthView): HealthFinding[] {
+export function replicaCountFindings({ report, reports, unwritable }: HealthView): Finding[] {
   const targets = new Map(report.moves.map(({ topic, partition, target }) => [`${topic}/${partition}`, target.length]));
   const minInsyncOf = new Map([...reports.values()].flatMap(({ minInsyncReplicas = [] }) => [...minInsyncReplicas]));
   const [pairs, short] = [new Tally(), new Tally()];

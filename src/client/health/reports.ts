@@ -150,7 +150,8 @@ export interface KnownMove {
   readonly target: readonly number[];
 }
 
-export interface BrokerAnswer {
+/** A registered broker, with its report. */
+export interface BrokerReportResult {
   readonly brokerId: number;
   /** host:port */
   readonly address: string;
@@ -159,8 +160,13 @@ export interface BrokerAnswer {
   readonly machine?: string | undefined;
   /** True if the broker's heartbeats reach the controller, according to the newest metadata that any broker reported. */
   readonly alive: boolean;
+  /** An error if the broker did not respond. */
+  readonly report: BrokerReport | FlotillaError;
+  /** @deprecated Use `report`. */
   readonly told: BrokerReport | FlotillaError;
 }
+
+export type BrokerAnswer = Omit<BrokerReportResult, 'report'>;
 
 /** All reports on a cluster, collected at about the same time. */
 export interface ClusterReport {

@@ -1,17 +1,17 @@
 /** Findings about security: listeners that are open to other machines, and certificates that need renewing. */
-import { finding, type HealthFinding, isOrAre, many, Tally } from './findings.ts';
+import { type Finding, finding, isOrAre, many, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 
 const DAY_MS = 86_400_000;
 /** cert-manager and Let's Encrypt renew 30 days before expiry, so a certificate with less time than this left was missed. */
 const NOTICE_MS = 21 * DAY_MS;
 
-export function securityFindings(view: HealthView): HealthFinding[] {
+export function securityFindings(view: HealthView): Finding[] {
   return [...exposedFindings(view), ...certificateFindings(view)];
 }
 
 /** Only a notice, because the network may be trusted. */
-function exposedFindings({ reports }: HealthView): HealthFinding[] {
+function exposedFindings({ reports }: HealthView): Finding[] {
   const tally = new Tally();
   for (const [brokerId, { exposedListeners = [] }] of reports) {
     for (const listener of exposedListeners) tally.add(() => `${listener} of broker ${brokerId}`);
@@ -26,7 +26,7 @@ function exposedFindings({ reports }: HealthView): HealthFinding[] {
   );
 }
 
-function certificateFindings({ reports }: HealthView): HealthFinding[] {
+function certificateFindings({ reports }: HealthView): Finding[] {
   const [expired, expiring, stale] = [new Tally(), new Tally(), new Tally()];
   for (const [brokerId, { certificates = [] }] of reports) {
     // Several listeners may use the same certificate.

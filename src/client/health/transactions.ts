@@ -3,7 +3,7 @@ import { formatGroupName } from '../../base/group-name.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { printable, shellArgument } from '../../base/shown.ts';
 import type { TransactionDescription } from '../admin/transactions.ts';
-import { type HealthFinding, isOrAre, MAX_NAMED, many, type Severity } from './findings.ts';
+import { type Finding, isOrAre, MAX_NAMED, many, type Severity } from './findings.ts';
 import type { HeldPartitionReport } from './reports.ts';
 import type { HealthView } from './view.ts';
 
@@ -22,13 +22,13 @@ interface LongTransaction {
 interface Verdict {
   /** True if the transaction will not end on its own in time. */
   readonly isStuck: boolean;
-  readonly mend: string;
+  readonly remedy: string;
 }
 
 type Judged = LongTransaction & Verdict;
 
 /** An application may use its entire transaction timeout, so a transaction within it is only a notice. `cluster roll` must not wait. */
-export function transactionFindings(view: HealthView): HealthFinding[] {
+export function transactionFindings(view: HealthView): Finding[] {
   const judged = longTransactions(view).map((transaction) => ({ ...transaction, ...verdictOn(transaction, view.leaderless) }));
   const stuck = judged.filter(({ isStuck }) => isStuck);
   const open = judged.filter(({ isStuck }) => !isStuck);
@@ -40,13 +40,13 @@ export function transactionFindings(view: HealthView): HealthFinding[] {
 }
 
 /** The advice refers to the oldest transaction. */
-function findingOf(kind: string, severity: Severity, transactions: readonly Judged[], what: string): HealthFinding[] {
+function findingOf(kind: string, severity: Severity, transactions: readonly Judged[], what: string): Finding[] {
   const [oldest] = transactions;
   if (oldest === undefined) return [];
   const { length: count } = transactions;
   const message = `${many(count, 'transaction')} ${what}. Consumers with read_committed are waiting for ${count === 1 ? 'it' : 'them'}.`;
-  const mend = count === 1 ? oldest.mend : `The oldest is ${nameOf(oldest)}. ${oldest.mend}`;
-  return [{ kind, severity, message, mend, count, named: transactions.slice(0, MAX_NAMED).map(summaryOf) }];
+  const remedy = count === 1 ? oldest.remedy : `The oldest is ${nameOf(oldest)}. ${oldest.remedy}`;
+  return [{ kind, severity, message, remedy, count, named: transactions.slice(0, MAX_NAMED).map(summaryOf) }];
 }
 
 /** Returns the oldest first. Partitions know only the producer id, so it is the key that joins leaders' and coordinators' reports. */
@@ -73,29 +73,29 @@ function verdictOn({ described, ageMs }: LongTransaction, leaderless: ReadonlySe
   if (blocked !== undefined) {
     return {
       isStuck: true,
-      mend: `Its marker cannot be written while ${formatGroupName(blocked)} has no leader. Start that partition's brokers.`,
+      remedy: `Its marker cannot be written while ${formatGroupName(blocked)} has no leader. Start that partition's brokers.`,
     };
   }
   const isStuck = ageMs >= timeoutMs + LONG_TRANSACTION_MS;
   if (state !== 'ongoing')
-    return { isStuck, mend: `It is ${state}. Run \`flotilla txn describe ${id}\` to see which partitions still need a marker.` };
+    return { isStuck, remedy: `It is ${state}. Run \`flotilla txn describe ${id}\` to see which partitions still need a marker.` };
   const abort = `\`flotilla txn abort ${id}\``;
   if (isStuck)
     return {
       isStuck,
-      mend: `Broker ${coordinator} should have aborted it after ${span(timeoutMs)}. Run ${abort}, and check that broker's log.`,
+      remedy: `Broker ${coordinator} should have aborted it after ${span(timeoutMs)}. Run ${abort}, and check that broker's log.`,
     };
   const left = span(Math.max(1_000, timeoutMs - ageMs));
-  return { isStuck, mend: `Wait for its producer, or ${left} for its timeout. If the producer is gone, run ${abort} to end it now.` };
+  return { isStuck, remedy: `Wait for its producer, or ${left} for its timeout. If the producer is gone, run ${abort} to end it now.` };
 }
 
 function verdictWithoutCoordinator(leaderless: ReadonlySet<string>): Verdict {
   const down = [...leaderless].find((group) => group.startsWith(`${TRANSACTIONS_TOPIC}/`));
   if (down !== undefined)
-    return { isStuck: true, mend: `Its coordinator may be ${down}, which has no leader. Start that partition's brokers.` };
-  const mend =
+    return { isStuck: true, remedy: `Its coordinator may be ${down}, which has no leader. Start that partition's brokers.` };
+  const remedy =
     "No coordinator lists it, so you may lack permission to describe its id. It ends at its timeout. If no coordinator has it, the partition's leader ends it.";
-  return { isStuck: false, mend };
+  return { isStuck: false, remedy };
 }
 
 function nameOf({ described, producerId }: LongTransaction): string {

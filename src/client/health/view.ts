@@ -1,7 +1,7 @@
 /** Aggregates the brokers' reports in one pass. The findings of an assessment are derived from the result. */
 import { FlotillaError } from '../../base/errors.ts';
 import { Tally } from './findings.ts';
-import { metadataHealth, type PartitionCondition, type PartitionHealth, partitionHealths, type Reports, reportsOf } from './partitions.ts';
+import { metadataHealth, type PartitionHealth, type PartitionStatus, partitionHealths, type Reports, reportsOf } from './partitions.ts';
 import type { BrokerAnswer, BrokerReport, ClusterReport, DiskReport } from './reports.ts';
 
 export interface BrokerHealth {
@@ -27,19 +27,19 @@ export interface BrokerHealth {
 }
 
 /** The most severe first. */
-export const conditions: readonly PartitionCondition[] = ['offline', 'leaderless', 'refusing', 'untold', 'under-replicated', 'whole'];
+export const conditions: readonly PartitionStatus[] = ['offline', 'leaderless', 'refusing', 'unknown', 'under-replicated', 'healthy'];
 
 /** A summary of all partitions. */
 export class HealthView {
   readonly report: ClusterReport;
   readonly reports: Reports;
   readonly metadata: PartitionHealth | undefined;
-  readonly partitions: Record<PartitionCondition | 'total', number>;
+  readonly partitions: Record<PartitionStatus | 'total', number>;
   readonly leaders = new Map<number, number>();
   readonly replicas = new Map<number, number>();
   /** The highest replication factor. */
   mostReplicas = 0;
-  readonly conditions = new Map<PartitionCondition, Tally>(conditions.map((condition) => [condition, new Tally()]));
+  readonly conditions = new Map<PartitionStatus, Tally>(conditions.map((condition) => [condition, new Tally()]));
   readonly notPreferred = new Tally();
   /** The partitions that have no leader, as TOPIC/PARTITION. */
   readonly leaderless = new Set<string>();
@@ -50,7 +50,7 @@ export class HealthView {
     this.report = report;
     this.reports = reportsOf(report);
     this.metadata = metadataHealth(this.reports);
-    this.partitions = { total: 0, whole: 0, 'under-replicated': 0, refusing: 0, untold: 0, leaderless: 0, offline: 0 };
+    this.partitions = { total: 0, healthy: 0, 'under-replicated': 0, refusing: 0, unknown: 0, leaderless: 0, offline: 0 };
     if (this.metadata !== undefined) this.#tally(this.metadata);
     const moving = new Set(report.moves.map(({ topic, partition }) => `${topic}/${partition}`));
     for (const partition of partitionHealths(report, this.reports)) {
@@ -112,7 +112,7 @@ export class HealthView {
       return;
     }
     this.conditions.get(condition)?.add(() => {
-      if (condition === 'untold') return `${group} (broker ${leader})`;
+      if (condition === 'unknown') return `${group} (broker ${leader})`;
       return missing.length === 0 ? group : `${group} (without ${missing.join(', ')})`;
     });
   }

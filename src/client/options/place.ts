@@ -4,11 +4,11 @@ import { shown } from '../../base/shown.ts';
 import { asMilliseconds, otherTimeUnit } from '../../base/time-units.ts';
 import { refused } from './values.ts';
 
-/** A place in a partition. `time` is in milliseconds since the epoch, and means the first record at or after it, or else the end. */
-export type Where = 'beginning' | 'end' | { readonly offset: number } | { readonly time: number };
+/** A position in a partition. `time` is in milliseconds since the epoch, and means the first record at or after it, or else the end. */
+export type NormalizedOffsetSpec = 'beginning' | 'end' | { readonly offset: number } | { readonly time: number };
 
-/** A {@link Where} that may also use Kafka's names for the two ends, or a Date. */
-export type Place = Where | 'earliest' | 'latest' | { readonly time: Date };
+/** A position in a partition: a {@link NormalizedOffsetSpec}, Kafka's name for one of the two ends, or a Date. */
+export type OffsetSpec = NormalizedOffsetSpec | 'earliest' | 'latest' | { readonly time: Date };
 
 const RIGHT = "'beginning', 'end', { offset } or { time }";
 
@@ -19,7 +19,7 @@ const ends: ReadonlyMap<string, 'beginning' | 'end'> = new Map([
 ]);
 
 /** @throws INVALID_REQUEST, with a message that lists the valid places */
-export function readPlace(value: unknown, name: string): Where {
+export function readPlace(value: unknown, name: string): NormalizedOffsetSpec {
   const end = endOf(value);
   if (end !== undefined) return end;
   if (value instanceof Date) return { time: readTime(value, name) };
@@ -30,7 +30,7 @@ export function readPlace(value: unknown, name: string): Where {
 }
 
 /** Like {@link readPlace}, but a bare number is an offset. */
-export function readSeek(value: unknown, name: string): Where {
+export function readSeek(value: unknown, name: string): NormalizedOffsetSpec {
   return isNumber(value) ? { offset: readOffset(value, name) } : readPlace(value, name);
 }
 
@@ -39,7 +39,7 @@ export function readSeek(value: unknown, name: string): Where {
  * those values can also result from a subtraction, and jumping from the first record to the end would lose everything. `code` is the error
  * code for an invalid offset.
  */
-export function readOffsetOrPlace(value: unknown, name: string, code?: ErrorCode): Where {
+export function readOffsetOrPlace(value: unknown, name: string, code?: ErrorCode): NormalizedOffsetSpec {
   const where = isNumber(value) ? { offset: value } : readPlace(value, name);
   if (typeof where !== 'object' || !('offset' in where)) return where;
   return { offset: readOffset(where.offset, name, { least: 0, code }) };

@@ -3,7 +3,7 @@
 import { readTopic } from '../consumer/options.ts';
 import type { RecordOf, SubscribedTopic } from '../group/received.ts';
 import { readSubscribed, type SubscribeOptions, subscribeReads } from '../group/subscribe-options.ts';
-import type { Place } from '../options/place.ts';
+import type { OffsetSpec } from '../options/place.ts';
 import { type Reads, readOptions } from '../options/values.ts';
 import { type ProducerOptions, producerReads } from '../producer/options.ts';
 import type { Observer } from '../telemetry/observer.ts';
@@ -25,7 +25,7 @@ export interface ProcessOptions<
    */
   readonly to?: To;
   /** Where the group starts in a partition that has no committed offset. Default: 'beginning'. */
-  readonly start?: Place | undefined;
+  readonly start?: OffsetSpec | undefined;
   /**
    * Milliseconds between the starts of two transactions. A record that arrives after a longer pause is committed immediately. Default: 100.
    */

@@ -28,16 +28,18 @@ export interface ClientStatistics {
   };
   /** The milliseconds during which at least one broker throttled this client for exceeding a quota. */
   readonly throttledMs: number;
-  readonly underWay: {
+  readonly inFlight: {
     /** The calls that are currently in flight. */
     readonly calls: number;
     /** The streams to brokers that are currently open. */
     readonly streams: number;
   };
+  /** @deprecated Use `inFlight`. */
+  readonly underWay: ClientStatistics['inFlight'];
 }
 
 /** The gauges among the statistics. */
-export interface Present extends Pick<ClientStatistics, 'underWay'> {
+export interface Present extends Pick<ClientStatistics, 'inFlight'> {
   readonly bufferedBytes: number;
   readonly unreadBytes: number;
   readonly lag: number;
@@ -62,7 +64,7 @@ export class Counts {
     this.#throttledMs += this.#throttledUntilMs - fromMs;
   }
 
-  snapshot({ bufferedBytes, unreadBytes, lag, underWay }: Present): ClientStatistics {
+  snapshot({ bufferedBytes, unreadBytes, lag, inFlight }: Present): ClientStatistics {
     return {
       sent: {
         records: this.sentRecords,
@@ -74,7 +76,8 @@ export class Counts {
       },
       received: { records: this.receivedRecords, bytes: this.receivedBytes, unreadBytes, lag },
       throttledMs: Math.round(this.#throttledMs),
-      underWay,
+      inFlight,
+      underWay: inFlight,
     };
   }
 }

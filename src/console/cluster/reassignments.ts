@@ -20,10 +20,10 @@ type Load = ReplicaPlan['brokers'][number];
 const AT_A_TIME = 10;
 const nameOf = ({ topic, partition }: Move) => `${topic}/${partition}`;
 
-function progressOf({ newcomers, step }: Move) {
-  if (newcomers.length === 0) return step;
-  return newcomers.map(({ brokerId, share, state }) =>
-    h('div', null, h(Meter, { share: share ?? 0 }), ` ${percent(share)} · broker ${brokerId} ${state}`),
+function progressOf({ addingReplicas, status }: Move) {
+  if (addingReplicas.length === 0) return status;
+  return addingReplicas.map(({ brokerId, share, status: own }) =>
+    h('div', null, h(Meter, { share: share ?? 0 }), ` ${percent(share)} · broker ${brokerId} ${own}`),
   );
 }
 

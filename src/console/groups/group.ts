@@ -60,14 +60,14 @@ function details(group: GroupProgress) {
   ];
 }
 
-function reason({ kind, message, mend, at }: Reason) {
+function reason({ kind, message, remedy, at }: Reason) {
   const links: Record<string, readonly [string, string] | undefined> = {
     standstill: at && ['Show that record', recordsAt(at.topic, at.partition, at.offset ?? 0)],
     'open-transaction': ['Show open transactions', href(['cluster'], { tab: 'transactions' })],
     'no-leader': at && ['Show its Raft group', href(['raft', at.topic, at.partition])],
   };
   const [text, to] = links[kind] ?? [];
-  return h(Finding, { key: kind, tone: 'warn', message, mend }, to && h('a', { href: to }, text));
+  return h(Finding, { key: kind, tone: 'warn', message, remedy }, to && h('a', { href: to }, text));
 }
 
 function partitionTable(group: GroupProgress) {

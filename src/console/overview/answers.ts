@@ -23,7 +23,7 @@ const link = (section: string, name: string) => h('a', { href: href([section, na
 
 function safety({ status, partitions, brokers }: ClusterHealth, singleCopies = 0): Answer {
   const up = brokers.filter(({ state }) => state !== 'down' && state !== 'silent').length;
-  const whole = `${count(partitions.whole)} of ${plural(partitions.total, 'partition')} ${partitions.total === 1 ? 'has' : 'have'} all replicas in sync.`;
+  const whole = `${count(partitions.healthy)} of ${plural(partitions.total, 'partition')} ${partitions.total === 1 ? 'has' : 'have'} all replicas in sync.`;
   const detail = `${partitions.total === 0 ? 'There are no partitions yet.' : whole} ${up} of ${plural(brokers.length, 'broker')} up.`;
   if (status === 'unavailable') return { tone: 'bad', verdict: 'Some is unavailable', detail };
   if (status === 'degraded') return { tone: 'warn', verdict: 'Available, but at risk', detail };

@@ -37,7 +37,7 @@ export function OverviewPage() {
   );
 }
 
-function finding({ kind, severity, message, mend, named, count: all }: ClusterHealth['findings'][number]) {
+function finding({ kind, severity, message, remedy, named, count: all }: ClusterHealth['findings'][number]) {
   const linked = (text: string) => {
     const [place, topic = '', partition = ''] = /^([\w.-]+)\/(\d+)(?![\w/])/.exec(text) ?? [];
     return place === undefined ? text : [h('a', { href: href(['raft', topic, partition]) }, place), text.slice(place.length)];
@@ -46,7 +46,7 @@ function finding({ kind, severity, message, mend, named, count: all }: ClusterHe
   const list = items.map((item) => h('li', null, item));
   // The message of a finding about brokers already contains their ids.
   const addsSomething = named.some((text) => !/^\d+$/.test(text));
-  return h(Finding, { key: kind, tone: tones[severity], message, mend }, addsSomething && h('ul', { class: 'named' }, list));
+  return h(Finding, { key: kind, tone: tones[severity], message, remedy }, addsSomething && h('ul', { class: 'named' }, list));
 }
 
 function figures({ history, furthestBehind, busiest, silent, groups }: Overview) {

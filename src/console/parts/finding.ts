@@ -12,11 +12,11 @@ export function sentence(text: string): ComponentChildren {
 interface FindingProps extends Parent {
   readonly tone: Tone;
   readonly message: string;
-  readonly mend: string;
+  readonly remedy: string;
 }
 
-export function Finding({ tone, message, mend, children }: FindingProps) {
-  return h(Notice, { tone }, h('strong', null, sentence(message)), h('div', null, sentence(mend)), children);
+export function Finding({ tone, message, remedy, children }: FindingProps) {
+  return h(Notice, { tone }, h('strong', null, sentence(message)), h('div', null, sentence(remedy)), children);
 }
 
 /** Lists the brokers that did not answer a survey. */

@@ -14,7 +14,7 @@ const PAGE = 50;
 
 export function conditionOf({ problems, leader }: RaftGroup) {
   const kinds = [...new Set(problems.map(({ kind }) => kind.replaceAll('-', ' ')))];
-  if (kinds.length === 0) return h(Badge, { tone: 'good' }, 'whole');
+  if (kinds.length === 0) return h(Badge, { tone: 'good' }, 'healthy');
   return kinds.map((kind) => [h(Badge, { tone: leader === undefined ? 'bad' : 'warn' }, kind), ' ']);
 }
 

@@ -41,7 +41,7 @@ function unknownNote(partitions: readonly Partition[]): string {
 export function AddPartitions({ topic: { name, topicId, partitions: now } }: TopicProps) {
   const [total, setTotal] = useState(String(now.length + 1));
   const run = async () => {
-    await api('POST', path`api/topics/${name}/grow`, { body: { partitions: Number(total), topicId } });
+    await api('POST', path`api/topics/${name}/partitions`, { body: { partitions: Number(total), topicId } });
     return `${name} has ${plural(Number(total), 'partition')}.`;
   };
   const command = { words: 'topic alter', args: [name], options: { partitions: total } };

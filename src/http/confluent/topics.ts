@@ -108,7 +108,7 @@ export const topicEndpoints = [
     handle: async (view, { input: { topic_name: name }, body: { partitions_count: count } }) => {
       const before = await describe(view, name);
       if (before.partitions_count === count) throw new FlotillaError('INVALID_PARTITIONS', `${name} has ${count} partitions already.`);
-      await view.admin.growTopic(name, count, view.call);
+      await view.admin.createPartitions(name, count, view.call);
       return { ...before, partitions_count: count };
     },
   }),

@@ -29,7 +29,7 @@ it('passes the change, its options and the caller to Operate, and returns the er
   const value = { topic: 'orders', partitions: 6, topicId: new Uint8Array(16).fill(1) };
   const options = { validateOnly: true, timeoutMs: 900 };
   const call = { listener: 'EXTERNAL' } as CallContext;
-  const response = await handler?.handle(create(CreatePartitionsRequestSchema, { ...value, ...options }), call);
+  const response = await handler?.handle(create(CreatePartitionsRequestSchema, { ...value, ...options }) as never, call);
   expect(received).toEqual([[create(OperateRequestSchema, { operation: { case: 'growTopic', value }, ...options }), call]]);
   expect(response).toMatchObject({ $typeName: 'flotilla.v1.ChangeResponse', error: { code: 7 }, metadataIndex: 41n });
 });

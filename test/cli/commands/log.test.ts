@@ -76,8 +76,8 @@ describe('log describe', () => {
     const { out, code } = await flotilla(['log', 'describe', directory]);
     expect(code).toBe(0);
     expect(out).toMatch(/broker 4 of cluster none yet; directory [0-9a-f]{32}\n/);
-    expect(out).toMatch(new RegExp(`${topicId}-0 +7 +1 +1 to 30 +30 +0 +0 +\\d+ +\\d+(\\.\\d)? kB +0 +whole`));
-    expect(out).toMatch(new RegExp(`${topicId}-1 +7 +5 +1 to 2 +0 +0 +0 +0 +0 B +2 +whole`));
+    expect(out).toMatch(new RegExp(`${topicId}-0 +7 +1 +1 to 30 +30 +0 +0 +\\d+ +\\d+(\\.\\d)? kB +0 +intact`));
+    expect(out).toMatch(new RegExp(`${topicId}-1 +7 +5 +1 to 2 +0 +0 +0 +0 +0 B +2 +intact`));
   });
 
   it('says up to which entry a log is compacted', async () => {
@@ -94,6 +94,7 @@ describe('log describe', () => {
     const { json, code } = await flotilla(['log', 'describe', directory, '--json']);
     expect(code).toBe(0);
     expect(json).toMatchObject({ identity: { brokerId: 4 }, replicas: [{ name: `${topicId}-0`, lastIndex: 30 }, { entriesInWal: 2 }] });
+    expect(json).toMatchObject({ replicas: [{ intact: true, whole: true }, {}] });
     expect(files()).toEqual(before);
   });
 

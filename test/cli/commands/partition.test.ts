@@ -39,7 +39,7 @@ describe('partition recover', () => {
         /Recovering orders\/0 permanently discards the records that only the missing replicas have\. Type yes to continue: $/,
       ),
     });
-    expect(done.out).toMatch(/^BROKER +LOG +ENDS AT OFFSET +LAST TERM +WHY IT TAKES NO PART/);
+    expect(done.out).toMatch(/^BROKER +LOG +ENDS AT OFFSET +LAST TERM +PROBLEM/);
     expect(done.out).toMatch(/2 +unknown +\? +\? +its broker does not answer/);
     expect(done.out).toMatch(/- records that only broker 2 had are lost\norders\/0: broker 1 leads, from offset 1204 on/);
     const described = await flotilla(['topic', 'describe', 'orders'], { cluster: fake });
@@ -77,7 +77,7 @@ describe('partition recover', () => {
     const stuck = planOf(4, { survivor: undefined, loss: [] });
     const fake = cluster(planOf(0), planOf(1, { needless: 'broker 2 leads it' }), planOf(2), planOf(3), stuck);
     const done = await flotilla(['partition', 'recover', '--all-offline', '--accept-data-loss', '--yes'], { cluster: fake });
-    expect(done.out).toMatch(/PARTITION +GOES ON FROM +ENDS AT OFFSET +LOG +MISSING/);
+    expect(done.out).toMatch(/PARTITION +SURVIVOR +ENDS AT OFFSET +LOG +MISSING/);
     expect([...fake.recovered.keys()]).toEqual(expect.arrayContaining(['orders/0', 'orders/2', 'orders/3']));
     expect(done).toMatchObject({ code: 1, err: expect.stringMatching(/1 partition was not recovered/) });
     const none = await flotilla(['partition', 'recover', '--all-offline', '--dry-run'], { cluster: cluster() });

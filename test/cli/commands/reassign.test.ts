@@ -181,8 +181,8 @@ describe('reassign status and cancel', () => {
   it('shows the progress of new replicas', async () => {
     const { out, code } = await flotilla(['reassign', 'status'], { cluster: moving() });
     expect(code).toBe(0);
-    expect(out).toMatch(/^orders\/0 +1,2,3 +1,2,4 +10 B +4 +25% +750 +catches up$/m);
-    expect(out).toMatch(/^orders\/1 +2,3,1 +2,3 +10 B +- +- +- +waits for a leader$/m);
+    expect(out).toMatch(/^orders\/0 +1,2,3 +1,2,4 +10 B +4 +25% +750 +catching-up$/m);
+    expect(out).toMatch(/^orders\/1 +2,3,1 +2,3 +10 B +- +- +- +no-leader$/m);
     const { json } = await flotilla(['reassign', 'status', '--json'], { cluster: moving() });
     expect(json).toMatchObject([{ newcomers: [{ brokerId: 4, share: 0.25, behind: 750 }] }, { target: [2, 3], newcomers: [] }, {}]);
     expect((await flotilla(['reassign', 'status'], { cluster: cluster() })).err).toBe('No moves are in progress.\n');

@@ -288,6 +288,7 @@ describe('thresholds', () => {
       ...{ kind: 'controllers-even', severity: 'notice', count: 4, named: ['1', '2', '3', '4'] },
       ...{
         message: '4 controllers tolerate no more failures than 3 would.',
+        remedy: 'Use an odd number. Run `flotilla controller add ID` or `flotilla controller remove ID`.',
         mend: 'Use an odd number. Run `flotilla controller add ID` or `flotilla controller remove ID`.',
       },
     });

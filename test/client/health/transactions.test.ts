@@ -40,6 +40,7 @@ it('a long transaction within its timeout is a notice, with the blocked records 
         ...{ kind: 'transaction-open', severity: 'notice', count: 1 },
         message: '1 transaction has been open for 10 s or more. Consumers with read_committed are waiting for it.',
         named: ["'billing' (open for 42 s; 42 records behind it in orders/2 and 1 more partition)"],
+        remedy: 'Wait for its producer, or 18 s for its timeout. If the producer is gone, run `flotilla txn abort billing` to end it now.',
         mend: 'Wait for its producer, or 18 s for its timeout. If the producer is gone, run `flotilla txn abort billing` to end it now.',
       },
     ],

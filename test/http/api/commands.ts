@@ -34,7 +34,7 @@ export const restOfCommands: Readonly<Record<string, readonly string[] | string>
   'topic create': ['createTopic'],
   'topic list': ['listTopics'],
   'topic describe': ['describeTopic'],
-  'topic alter': ['growTopic', 'setReplicationFactor', 'alterTopicConfigs'],
+  'topic alter': ['createPartitions', 'setReplicationFactor', 'alterTopicConfigs'],
   'topic delete-records': ['deleteRecords'],
   'topic delete': ['deleteTopic'],
   'reassign plan': ['planReassignment'],

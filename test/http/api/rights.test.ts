@@ -56,6 +56,7 @@ test('a user without rights changes nothing and reads nothing', async () => {
     ...['topics/orders', 'groups/g', 'users/admin', 'acls?principal=admin'].map((path) => ['DELETE', `/api/${path}`] as const),
     ['POST', '/api/topics', { name: 'mine' }],
     ['POST', '/api/definitions', { topics: [{ name: 'mine' }] }],
+    ['POST', '/api/topics/orders/partitions', { partitions: 2 }],
     ['POST', '/api/topics/orders/grow', { partitions: 2 }],
     ['POST', '/api/topics/orders/replication-factor', { replicas: 2 }],
     ['POST', '/api/topics/orders/delete-records', { before: 'end' }],

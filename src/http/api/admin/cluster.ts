@@ -33,7 +33,8 @@ const finding = v.object({
   kind: v.string(),
   severity: v.picklist(['notice', 'degraded', 'unavailable']),
   message: v.string(),
-  mend: v.string(),
+  remedy: s.noted(v.string(), 'How to fix the problem.'),
+  mend: s.deprecated(v.string(), 'remedy'),
   count: v.number(),
   named: s.noted(s.strings, 'The first 10 at most.'),
 });
@@ -56,9 +57,11 @@ export const clusterHealth = v.object({
   findings: s.noted(v.array(finding), 'Sorted by severity, worst first.'),
   brokers: v.array(brokerHealth),
   topics: v.number(),
-  partitions: v.object(
-    v.entriesFromList(['total', 'whole', 'under-replicated', 'refusing', 'untold', 'leaderless', 'offline'], v.number()),
-  ),
+  partitions: v.object({
+    ...v.entriesFromList(['total', 'healthy', 'under-replicated', 'refusing', 'unknown', 'leaderless', 'offline'], v.number()),
+    whole: s.deprecated(v.number(), 'healthy'),
+    untold: s.deprecated(v.number(), 'unknown'),
+  }),
 });
 
 export const features = v.object({

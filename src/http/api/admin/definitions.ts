@@ -5,7 +5,7 @@ import { readAcl } from '../../../client/admin/acl-input.ts';
 import type { Admin } from '../../../client/admin/admin.ts';
 import { concurrently } from '../../../client/admin/concurrently.ts';
 import { readEntity } from '../../../client/admin/quotas.ts';
-import type { OperateOptions } from '../../../client/index.ts';
+import type { ChangeOptions } from '../../../client/index.ts';
 import type { Acl } from '../../../security/acl.ts';
 import { entityKey, quotaKeys } from '../../../security/quota.ts';
 import { endpoint } from '../endpoint.ts';
@@ -33,7 +33,7 @@ type TopicSpec = v.InferOutput<typeof topicSpec>;
 
 interface Change {
   readonly says: string;
-  make(options: OperateOptions): Promise<unknown>;
+  make(options: ChangeOptions): Promise<unknown>;
 }
 
 function topicChanges(admin: Admin, spec: TopicSpec, present: TopicSummary | undefined): Change[] {
@@ -42,7 +42,10 @@ function topicChanges(admin: Admin, spec: TopicSpec, present: TopicSummary | und
   const set = Object.fromEntries(Object.entries(configs).filter(([key, value]) => present.configs[key] !== value));
   const changes: Change[] = [];
   if (partitions > present.partitions)
-    changes.push({ says: `Grow ${name} to ${partitions} partitions`, make: (options) => admin.growTopic(name, partitions, options) });
+    changes.push({
+      says: `Grow ${name} to ${partitions} partitions`,
+      make: (options) => admin.createPartitions(name, partitions, options),
+    });
   if (Object.keys(set).length > 0)
     changes.push({
       says: `Set ${Object.keys(set).join(', ')} of ${name}`,
@@ -84,7 +87,7 @@ async function quotaChanges(admin: Admin, quotas: readonly Quota[], signal: Abor
 }
 
 /** If a change fails, the error names it. */
-function makeAll(changes: readonly Change[], options: OperateOptions): Promise<void> {
+function makeAll(changes: readonly Change[], options: ChangeOptions): Promise<void> {
   const state = options.validateOnly
     ? 'Nothing was changed.'
     : 'Other changes may have been made. Send the same request again to apply the rest.';

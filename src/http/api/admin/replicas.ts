@@ -5,7 +5,7 @@ import type { Admin } from '../../../client/admin/admin.ts';
 import { balanceInput, brokerLoads, evacuationInput } from '../../../client/admin/balance.ts';
 import { type Layout, readLayout } from '../../../client/admin/layout.ts';
 import { preferredTransfers, transferAll } from '../../../client/admin/preferred-leaders.ts';
-import { movesAway, reassignmentProgress } from '../../../client/admin/reassignment-progress.ts';
+import { moveStatuses, movesAway, reassignmentProgress } from '../../../client/admin/reassignment-progress.ts';
 import { LEAST_LOAD } from '../../../controller/leader-spread.ts';
 import { MAX_REASSIGNMENTS } from '../../../controller/reassignment.ts';
 import { type BalanceMove, planBalance } from '../../../controller/replica-balance.ts';
@@ -25,21 +25,38 @@ const reassignment = v.strictObject({
   brokers: s.noted(brokerIds, 'The brokers for its replicas, the preferred leader first.'),
 });
 
-const newcomer = v.object({
+const newReplica = {
   brokerId: v.number(),
   share: s.noted(s.maybeNumber, "How much of the leader's log it holds, from 0 to 1."),
   behind: s.noted(s.maybeNumber, 'Entries.'),
-  state: v.string(),
-});
+};
+const status = v.picklist(moveStatuses);
 const ongoing = v.object({ ...partition, topicId: v.string(), replicas: s.numbers, target: s.numbers });
 export const reassignmentList = v.object({
-  partitions: v.array(v.object({ ...ongoing.entries, bytes: s.maybeNumber, newcomers: v.array(newcomer), step: v.string() })),
+  partitions: v.array(
+    v.object({
+      ...ongoing.entries,
+      bytes: s.maybeNumber,
+      addingReplicas: v.array(v.object({ ...newReplica, status })),
+      status,
+      newcomers: s.deprecated(v.array(v.object({ ...newReplica, state: v.string() })), 'addingReplicas'),
+      step: s.deprecated(v.string(), 'status'),
+    }),
+  ),
 });
 
 const load = v.object({ replicas: v.number(), leaders: v.number(), bytes: v.number() });
 export const replicaPlan = v.object({
   brokers: v.array(
-    v.object({ id: v.number(), rack: s.maybeString, machine: s.maybeString, takesPart: v.boolean(), before: load, after: load }),
+    v.object({
+      id: v.number(),
+      rack: s.maybeString,
+      machine: s.maybeString,
+      eligible: s.noted(v.boolean(), 'True if it is live and active.'),
+      takesPart: s.deprecated(v.boolean(), 'eligible'),
+      before: load,
+      after: load,
+    }),
   ),
   moves: v.array(v.object({ ...partition, from: s.numbers, to: s.numbers, bytes: s.noted(v.number(), 'The size of one replica.') })),
   partitions: s.noted(v.array(reassignment), 'The same moves, in the format of `POST /api/reassignments`.'),

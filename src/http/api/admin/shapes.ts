@@ -1,12 +1,17 @@
 /** Shapes shared by several admin endpoints. */
 import * as v from 'valibot';
 import { FlotillaError } from '../../../base/errors.ts';
-import { readPlace, type Where } from '../../../client/options/place.ts';
+import { type NormalizedOffsetSpec, readPlace } from '../../../client/options/place.ts';
 import { readTime } from '../records/times.ts';
 
 /** A shape with a sentence for the OpenAPI description. */
 export function noted<Shape extends v.GenericSchema>(shape: Shape, note: string) {
   return v.pipe(shape, v.description<v.InferOutput<Shape>, string>(note));
+}
+
+/** A field that is kept under its earlier name. */
+export function deprecated<Shape extends v.GenericSchema>(shape: Shape, successor: string) {
+  return v.pipe(noted(shape, `Deprecated. Use \`${successor}\`.`), v.metadata({ deprecated: true }));
 }
 
 export function whole(least: number, most = 2 ** 31 - 1) {
@@ -46,7 +51,7 @@ export const place = noted(
 );
 
 /** Throws INVALID_REQUEST. */
-export function whereOf(given: v.InferOutput<typeof place>, name: string): Where {
+export function whereOf(given: v.InferOutput<typeof place>, name: string): NormalizedOffsetSpec {
   if (typeof given === 'number') return { offset: given };
   // Kafka's -1 for the end can also result from a subtraction, and would then delete or skip everything.
   if (typeof given === 'string' && /\d/.test(given))

@@ -106,6 +106,23 @@ async function partitionsOf(admin: Admin, topic: string, only: number | undefine
 
 const onePartition = s.noted(v.optional(s.whole(0)), 'Default: all partitions.');
 
+const createPartitions = endpoint({
+  id: 'createPartitions',
+  method: 'POST',
+  path: '/api/topics/{topic}/partitions',
+  tag,
+  summary: 'Add partitions to a topic',
+  description: 'Records with a key may go to other partitions than before.',
+  input,
+  body: v.strictObject({
+    partitions: s.noted(s.whole(1), 'The new total number of partitions.'),
+    topicId: s.topicId,
+    validateOnly: s.validateOnly,
+  }),
+  handle: ({ client, input, body: { partitions, ...options }, signal }) =>
+    client.admin.createPartitions(input.topic, partitions, { ...options, signal }),
+});
+
 export const topicEndpoints = [
   endpoint({
     id: 'listTopics',
@@ -158,22 +175,8 @@ export const topicEndpoints = [
     input,
     handle: ({ client, input, signal }) => client.admin.deleteTopic(input.topic, { signal }),
   }),
-  endpoint({
-    id: 'growTopic',
-    method: 'POST',
-    path: '/api/topics/{topic}/grow',
-    tag,
-    summary: 'Add partitions to a topic',
-    description: 'Records with a key may go to other partitions than before.',
-    input,
-    body: v.strictObject({
-      partitions: s.noted(s.whole(1), 'The new total number of partitions.'),
-      topicId: s.topicId,
-      validateOnly: s.validateOnly,
-    }),
-    handle: ({ client, input, body: { partitions, ...options }, signal }) =>
-      client.admin.growTopic(input.topic, partitions, { ...options, signal }),
-  }),
+  createPartitions,
+  { ...createPartitions, id: 'growTopic', path: '/api/topics/{topic}/grow', successor: createPartitions.id },
   endpoint({
     id: 'setReplicationFactor',
     method: 'POST',

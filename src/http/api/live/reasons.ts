@@ -15,7 +15,7 @@ interface Rule {
   readonly fits: (partition: PartitionLag, group: Group, nowMs: number) => boolean;
   /** `where` names the partitions, and `worst` is the one that is furthest behind. */
   readonly says: (where: string, worst: PartitionLag, group: Group) => string;
-  readonly mend: string;
+  readonly remedy: string;
 }
 
 const isBehind = ({ lagMs = 0 }: PartitionLag) => lagMs > BEHIND_MS;
@@ -28,31 +28,32 @@ const rules: readonly Rule[] = [
     kind: 'no-leader',
     fits: ({ end }) => end === undefined,
     says: (where) => `No leader answers for ${where}.`,
-    mend: "The cluster's health report shows which broker is missing.",
+    remedy: "The cluster's health report shows which broker is missing.",
   },
   {
     kind: 'records-deleted',
     fits: ({ committed = Infinity, start = 0 }) => committed < start,
     says: (where) => `Records of ${where} were deleted before the group read them.`,
-    mend: 'Consumers continue according to auto.offset.reset, or fail. Reset the offsets, and keep records for longer.',
+    remedy: 'Consumers continue according to auto.offset.reset, or fail. Reset the offsets, and keep records for longer.',
   },
   {
     kind: 'no-members',
     fits: ({ lag = 0 }, { members }) => lag > 0 && members.length === 0,
     says: (where) => `Records are waiting in ${where}, and the group has no members.`,
-    mend: 'Start its consumers, or delete the group if nobody needs it. Consumers that pick their own partitions do not count as members.',
+    remedy:
+      'Start its consumers, or delete the group if nobody needs it. Consumers that pick their own partitions do not count as members.',
   },
   {
     kind: 'open-transaction',
     fits: (each) => isBehind(each) && (each.committed ?? 0) >= (each.lastStableOffset ?? 0),
     says: (where) => `An open transaction blocks ${where}. Consumers with read_committed wait for it.`,
-    mend: 'It ends when its producer commits or it times out. You can also abort it.',
+    remedy: 'It ends when its producer commits or it times out. You can also abort it.',
   },
   {
     kind: 'unassigned',
     fits: (each, { state }) => isBehind(each) && each.member === undefined && state === 'stable',
     says: (where) => `No member reads ${where}.`,
-    mend: 'Subscribe to the topic again, or drop its offsets if the group is done with it.',
+    remedy: 'Subscribe to the topic again, or drop its offsets if the group is done with it.',
   },
   {
     kind: 'standstill',
@@ -60,13 +61,14 @@ const rules: readonly Rule[] = [
       each.member !== undefined && (each.lagMs ?? 0) > STANDSTILL_MS && nowMs - (each.movedAt ?? nowMs) > STANDSTILL_MS,
     says: (where, worst, { members }) =>
       `The group is stalled in ${where}. ${titleOf(members.find(({ memberId }) => memberId === worst.member))} has not got past offset ${worst.committed} of ${nameOf(worst)}.`,
-    mend: "Its handler may hang or fail on that record, or it does not commit. Read the consumer's log. To skip the record, reset the offset.",
+    remedy:
+      "Its handler may hang or fail on that record, or it does not commit. Read the consumer's log. To skip the record, reset the offset.",
   },
   {
     kind: 'too-slow',
     fits: (each) => isBehind(each) && each.member !== undefined && (each.trend.at(-1) ?? 0) > (each.trend[0] ?? Infinity) + 2,
     says: (where) => `The group falls further behind in ${where}.`,
-    mend: 'Make the handler faster, or add members. Members beyond the number of partitions get nothing to do.',
+    remedy: 'Make the handler faster, or add members. Members beyond the number of partitions get nothing to do.',
   },
 ];
 
@@ -77,23 +79,23 @@ export function reasonsOf(group: Group, partitions: readonly PartitionLag[], now
     if (worst === undefined) return [];
     const where = others.length === 0 ? nameOf(worst) : `${nameOf(worst)} and ${many(others.length, 'other partition')}`;
     const at = { topic: worst.topic, partition: worst.partition, offset: worst.committed };
-    return [{ kind: rule.kind, message: rule.says(where, worst, group), mend: rule.mend, at }];
+    return [{ kind: rule.kind, message: rule.says(where, worst, group), remedy: rule.remedy, at }];
   });
-  return [...reasonsOfMembers(group), ...ofPartitions];
+  return [...reasonsOfMembers(group), ...ofPartitions].map((reason) => ({ ...reason, mend: reason.remedy }));
 }
 
-function reasonsOfMembers({ state, members }: Group): Reason[] {
-  const reasons: Reason[] = [];
+function reasonsOfMembers({ state, members }: Group): Omit<Reason, 'mend'>[] {
+  const reasons: Omit<Reason, 'mend'>[] = [];
   const gone = members.find(({ connected, assigned }) => !connected && assigned.length > 0);
   if (gone !== undefined) {
     const message = `${titleOf(gone)} has lost its connection and still holds ${many(gone.assigned.length, 'partition')}.`;
-    reasons.push({ kind: 'disconnected', message, mend: 'Other members get them when its session times out.' });
+    reasons.push({ kind: 'disconnected', message, remedy: 'Other members get them when its session times out.' });
   }
   if (state === 'assigning' || state === 'reconciling') {
     const slow = members.find(({ revoking }) => revoking.length > 0);
     const waits = slow === undefined ? '' : ` ${titleOf(slow)} has yet to give up ${many(slow.revoking.length, 'partition')}.`;
-    const mend = 'This takes seconds. If it lasts, a member is stuck in its handler, or members keep restarting.';
-    reasons.push({ kind: 'rebalancing', message: `The group is rebalancing.${waits}`, mend });
+    const remedy = 'This takes seconds. If it lasts, a member is stuck in its handler, or members keep restarting.';
+    reasons.push({ kind: 'rebalancing', message: `The group is rebalancing.${waits}`, remedy });
   }
   return reasons;
 }

@@ -66,7 +66,8 @@ const partitionLag = v.object({
 const reason = v.object({
   kind: v.string(),
   message: v.string(),
-  mend: v.string(),
+  remedy: v.string(),
+  mend: s.deprecated(v.string(), 'remedy'),
   at: s.noted(
     v.optional(v.object({ topic: v.string(), partition: v.number(), offset: s.maybeNumber })),
     'The worst partition of this kind.',
