@@ -9,7 +9,7 @@
  */
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
-import { concurrently } from '../src/client/admin/concurrently.ts';
+import { concurrently } from '../src/base/concurrently.ts';
 import { type Client, connect } from '../src/client/index.ts';
 import { launchChromium, visit } from '../test/console/chromium.ts';
 import { DevCluster } from './dev-cluster.ts';

@@ -1,8 +1,8 @@
 /** Each name in the changelog's table of deprecated names still works, and agrees with the name that replaces it. */
 import { afterAll, beforeAll, describe, expect, expectTypeOf, test, vi } from 'vitest';
+import { reassignmentProgress } from '../src/admin/reassignment-progress.ts';
 import { silentLogger } from '../src/base/environment.ts';
 import { connectCluster } from '../src/cli/connect.ts';
-import { reassignmentProgress } from '../src/client/admin/reassignment-progress.ts';
 import { UnreachableBrokerError } from '../src/client/cluster/reach.ts';
 import type * as sdk from '../src/client/index.ts';
 import type { ReplicaPlan } from '../src/http/api/admin/replicas.ts';

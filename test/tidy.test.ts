@@ -48,9 +48,24 @@ const allowed: Record<string, readonly string[]> = {
   'rpc/types': [],
   port: ['base', 'security'],
   rpc: ['base', 'gen', 'raft', 'rpc/types', 'port'],
-  http: ['base', 'security', 'record', 'schema', 'registry', 'platform', 'port', 'rpc/types', 'metadata', 'controller', 'broker', 'client'],
+  http: [
+    'base',
+    'security',
+    'record',
+    'schema',
+    'registry',
+    'platform',
+    'port',
+    'rpc/types',
+    'metadata',
+    'controller',
+    'broker',
+    'client',
+    'admin',
+  ],
   kafka: ['base', 'security', 'record', 'metadata', 'port', 'broker'],
   client: ['base', 'security', 'gen', 'record', 'schema', 'rpc/types'],
+  admin: ['base', 'client'],
   testing: [
     'base',
     'security',
@@ -68,7 +83,7 @@ const allowed: Record<string, readonly string[]> = {
     'registry',
   ],
   server: ['base', 'security', 'record', 'platform', 'port', 'rpc', 'http', 'kafka', 'broker'],
-  cli: ['base', 'security', 'record', 'platform', 'client', 'broker', 'controller', 'storage', 'metadata', 'schema', 'server'],
+  cli: ['base', 'security', 'record', 'platform', 'client', 'admin', 'broker', 'controller', 'storage', 'metadata', 'schema', 'server'],
 };
 /** Composition roots: the only file of a folder that may also import impure folders. */
 const composition: Record<string, readonly string[]> = {
@@ -193,6 +208,17 @@ describe('the house is in order', () => {
       return [`${relative(root, path)} imports ${target}: ${from} may import only ${(allowed[from] ?? []).join(', ')}`];
     });
     expect(wrong).toEqual([]);
+  });
+
+  test('the command line, HTTP and their shared tasks use only the public exports of the SDK', () => {
+    const entries = ['client/index.ts', 'client/schemas/index.ts'].map((entry) => join(source, entry));
+    const wrong = imports.filter(({ path, target }) => {
+      // The test cluster ships in the SDK's package.
+      if (!target.startsWith('.') || ['client', 'testing'].includes(roomOf(path))) return false;
+      const imported = resolve(dirname(path), target);
+      return roomOf(imported) === 'client' && !entries.includes(imported);
+    });
+    expect(wrong.map(({ path, target }) => `${relative(root, path)} imports ${target}; import it from src/client/index.ts`)).toEqual([]);
   });
 
   test('production code has no fault injection hooks and imports nothing from test/ or src/testing', () => {

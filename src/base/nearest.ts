@@ -26,3 +26,9 @@ function editDistance(a: string, b: string): number {
   }
   return previous[b.length] ?? 0;
 }
+
+/** Returns the word that the text spells, ignoring case, spaces, `-`, `_` and `.`. `DESCRIBE_CONFIGS` matches `describe-configs`. */
+export function wordSpelled<const Word extends string>(words: readonly Word[], text: string): Word | undefined {
+  const plain = (each: string) => each.toLowerCase().replace(/[\s._-]/g, '');
+  return words.find((word) => plain(word) === plain(text));
+}

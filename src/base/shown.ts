@@ -71,3 +71,13 @@ export function shellArgument(text: string): string {
 export function shellWord(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
+
+/** `1 partition`, `2 partitions`. */
+export function many(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** Formats a share from 0 to 1 as a percentage. */
+export function percent(share: number): string {
+  return `${Math.round(100 * share)}%`;
+}

@@ -1,8 +1,7 @@
 /** Connects the SDK's client for the command line: with all codecs, no log except for waits and skips, and errors that refer to flags. */
 import { silentLogger } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
-import { connect } from '../client/connect.ts';
-import type { Client, ClientLogger } from '../client/index.ts';
+import { type Client, type ClientLogger, connect } from '../client/index.ts';
 import { nativeCompressions } from '../platform/compression-native.ts';
 import type { Access } from './access/access.ts';
 

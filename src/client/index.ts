@@ -7,6 +7,7 @@ export type { AccessDecision, Acl, AclFilter, AclOperation, PatternType, Permiss
 export type { ScramMechanism } from '../security/credential.ts';
 export type { Quota, QuotaEntity, QuotaKey } from '../security/quota.ts';
 export type { AccessCheck, AclSpec, ListedAcl } from './admin/acl-input.ts';
+export { normalizeAcl } from './admin/acl-input.ts';
 export type { AclAdmin } from './admin/acls.ts';
 export type { Admin } from './admin/admin.ts';
 export type { BrokerInfo, BrokerStateName, ClusterDescription, ClusterInfo, QuorumRecovery } from './admin/cluster-info.ts';
@@ -18,7 +19,10 @@ export type {
   DescribedConfigSource,
   TopicConfigChange,
 } from './admin/configs.ts';
+export { configSources } from './admin/configs.ts';
 export type { TopicSpec } from './admin/create-topic.ts';
+export type { BrokerFeatures, FeatureDescription } from './admin/features.ts';
+export type { PartitionLag } from './admin/group-lag.ts';
 export type {
   GroupAdmin,
   GroupDescription,
@@ -31,6 +35,7 @@ export type {
 export type { ChangeOptions, TopicChangeOptions } from './admin/operations.ts';
 export type { PartitionRecovery, RecoveryCandidate, RecoveryPlan } from './admin/partition-recovery.ts';
 export type { QuotaAdmin, QuotaChange } from './admin/quotas.ts';
+export { normalizeQuotaEntity } from './admin/quotas.ts';
 export type { OngoingReassignment, PartitionReassignment } from './admin/reassignments.ts';
 export type {
   CompatibilityLevel,
@@ -43,11 +48,13 @@ export type {
   SchemaVersion,
 } from './admin/schemas.ts';
 export type { BrokerScrub, ScrubFinding } from './admin/scrub.ts';
+export type { RecordTime, Survey, SurveyedGroup, SurveyedLog, SurveyedPosition } from './admin/survey.ts';
 export type { OpenTransactionInfo, PartitionInfo, TopicDescription, TopicInfo, TopicPartitionInfo } from './admin/topic-info.ts';
 export type { TransactionDescription, TransactionPartition, TransactionStateName } from './admin/transactions.ts';
 export type { SetUserOptions, UserAdmin, UserInfo } from './admin/users.ts';
 export { Client, type ClientPlatform } from './client.ts';
 export type { CallOptions } from './cluster/calls.ts';
+export { UnreachableBrokerError } from './cluster/reach.ts';
 export { IncompatibleSchemaError, type SchemaDifference } from './cluster/registry.ts';
 export { connect } from './connect.ts';
 export type { ClientOptions, ConnectOptions } from './connect-options.ts';
@@ -56,17 +63,17 @@ export type { Consumer } from './consumer/consumer.ts';
 export type { ConsumedBatch, ConsumerRecord } from './consumer/fetch-buffer.ts';
 export { type FetchOptions, OffsetOutOfRangeError } from './consumer/fetcher.ts';
 export type { Isolation } from './consumer/offsets.ts';
-export type { ConsumerOptions, ConsumerRecordOf, TopicToRead } from './consumer/options.ts';
+export type { ConsumerOptions, ConsumerRecordOf, OffsetRange, TopicToRead } from './consumer/options.ts';
 export type { BrokerAnswer, HeldPartition, OperateOptions, OperateTopicOptions, PartitionCondition, Place, Where } from './deprecated.ts';
 export type { AssignableMember, Assignor, GroupedPartition } from './group/assignor.ts';
 export { PartialCommitError } from './group/commits.ts';
 export type { RebalanceEvent } from './group/ownership.ts';
-export type { ReceivedBatch, ReceivedRecord, RecordOf, SubscribedTopic } from './group/received.ts';
+export type { AckHandle, ReceivedBatch, ReceivedRecord, RecordOf, SubscribedTopic } from './group/received.ts';
 export type { SubscribeOptions } from './group/subscribe-options.ts';
 export type { OwnedPartition, Subscription } from './group/subscription.ts';
 export type { HealthFinding, Severity } from './health/findings.ts';
 export type { ClusterHealth, HealthStatus } from './health/health.ts';
-export { type HotKey, keyText, type PartitionLoad } from './health/partition-load.ts';
+export { escapeKey, type HotKey, keyText, type PartitionLoad } from './health/partition-load.ts';
 export type { PartitionCounts, PartitionStatus } from './health/partitions.ts';
 export type {
   BrokerReport,
@@ -81,6 +88,7 @@ export type {
 } from './health/reports.ts';
 export type { BrokerHealth } from './health/view.ts';
 export type { NormalizedOffsetSpec, OffsetSpec } from './options/place.ts';
+export { normalizeOffsetSpec } from './options/place.ts';
 export type { PasswordLogin, ProviderLogin, SaslOptions, SecretSource, TokenLogin } from './options/sasl.ts';
 export type { TlsOptions } from './options/tls.ts';
 export { type HandlerContext, RecordFailedError, type RetryOptions, type RunOptions } from './processing/options.ts';
@@ -106,6 +114,7 @@ export type {
   RaftSnapshot,
   SilentBroker,
 } from './raft/wire.ts';
+export { raftProblemKinds } from './raft/wire.ts';
 export type { ClientEvents, ClientLogger } from './telemetry/observer.ts';
 export type { OpenTelemetryApi } from './telemetry/open-telemetry.ts';
 export type { ClientStatistics } from './telemetry/statistics.ts';

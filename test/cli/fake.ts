@@ -1,10 +1,13 @@
 /** An in-memory cluster with the interface of the SDK's client, and streams that capture their output. */
+
 import { Readable, Writable } from 'node:stream';
 import { FlotillaError } from '../../src/base/errors.ts';
 import type { Streams } from '../../src/cli/io.ts';
 import { execute } from '../../src/cli/main.ts';
 import type { LineRecord } from '../../src/cli/records/json.ts';
 import type { Connect } from '../../src/cli/session.ts';
+import { featuresOf } from '../../src/client/admin/features.ts';
+import { lagOf } from '../../src/client/admin/group-lag.ts';
 import type {
   Admin,
   BrokerAnswer,
@@ -297,6 +300,10 @@ export class FakeCluster {
     return {
       list: async () => [...this.consumerGroups.values()].map(({ members, ...group }) => ({ ...group, members: members.length })),
       describe: async (group) => this.#consumerGroup(group),
+      lag: (group) =>
+        lagOf(typeof group === 'string' ? this.#consumerGroup(group) : group, async (partitions) =>
+          partitions.map(({ topic, partition }) => this.topic(topic).logs[partition]!.length),
+        ),
       resetOffsets: async (name, offsets, { evictMembers } = {}) => {
         const group = this.consumerGroups.get(name) ?? consumerGroup(name);
         if (group.members.length > 0 && !evictMembers) throw new FlotillaError('NON_EMPTY_GROUP', `Group ${name} has members.`);
@@ -491,6 +498,7 @@ export class FakeCluster {
         if (health === undefined || health instanceof FlotillaError) throw health;
         return health;
       },
+      describeFeatures: async () => featuresOf(await this.#admin().brokerReports()),
       brokerReports: async () => this.reportsNow().map((each) => ({ ...each, report: each.told })),
       raiseFeatureLevel: async (level, { validateOnly = false } = {}) => {
         this.raised.push({ level, validateOnly });

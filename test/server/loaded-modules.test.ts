@@ -50,7 +50,7 @@ test('a running broker can load only the listed folders and packages besides tho
     folders: ever.folders.filter((folder) => !atStart.folders.includes(folder)),
     packages: ever.packages.filter((name) => !atStart.packages.includes(name)),
   }).toEqual({
-    folders: ['client'],
+    folders: ['admin', 'client'],
     packages: words('@marcbachmann/cel-js @valibot/to-json-schema jose prom-client valibot ws'),
   });
 });

@@ -1,8 +1,8 @@
 /** `flotilla cluster balance`: shows a plan, then spreads replicas and leaders evenly over the brokers. */
 
-import { balanceInput, brokerLoads } from '../../client/admin/balance.ts';
-import { type Layout, readLayout } from '../../client/admin/layout.ts';
-import { preferredTransfers, transferAll } from '../../client/admin/preferred-leaders.ts';
+import { balanceInput, brokerLoads } from '../../admin/balance.ts';
+import { type Layout, readLayout } from '../../admin/layout.ts';
+import { preferredTransfers, transferAll } from '../../admin/preferred-leaders.ts';
 import { LEAST_LOAD } from '../../controller/leader-spread.ts';
 import { type BalanceMove, planBalance } from '../../controller/replica-balance.ts';
 import { machineColumn } from '../cluster/brokers.ts';

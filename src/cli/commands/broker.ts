@@ -5,9 +5,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createColors } from 'picocolors';
+import { byId, unknownBroker } from '../../admin/brokers.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { machineName } from '../../base/failure-domains.ts';
-import { byId, unknownBroker } from '../../client/admin/cluster-info.ts';
 import type { Admin, BrokerInfo, BrokerStateName, ClusterDescription, OngoingReassignment } from '../../client/index.ts';
 import { brokerJson, machineColumn } from '../cluster/brokers.ts';
 import { Failure, UsageError } from '../failures.ts';

@@ -1,8 +1,7 @@
 /** `flotilla cluster describe`. */
 
-import { byId } from '../../client/admin/cluster-info.ts';
-import { UnreachableBrokerError } from '../../client/cluster/reach.ts';
-import type { Admin, ClusterDescription, TopicPartitionInfo } from '../../client/index.ts';
+import { byId } from '../../admin/brokers.ts';
+import { type Admin, type ClusterDescription, type TopicPartitionInfo, UnreachableBrokerError } from '../../client/index.ts';
 import { brokerJson, machineColumn } from '../cluster/brokers.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';

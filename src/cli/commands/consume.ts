@@ -1,8 +1,8 @@
 /** `flotilla consume`: prints records as they arrive. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { offsetsAt } from '../../admin/offsets-at.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { printable } from '../../base/shown.ts';
-import { offsetsAt } from '../../client/admin/offsets-at.ts';
 import type {
   Client,
   ConsumerRecord,

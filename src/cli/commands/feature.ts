@@ -1,7 +1,6 @@
 /**
  * `flotilla feature list | upgrade [LEVEL]`: shows the feature levels that the brokers support, and raises the level that the cluster uses.
  */
-import { askFeatures } from '../../client/admin/features.ts';
 import { Failure } from '../failures.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
@@ -12,7 +11,7 @@ export interface UpgradeOptions {
 
 export async function listFeatures(session: Session): Promise<void> {
   await using client = await session.connect();
-  const features = await askFeatures(client.admin, session.call);
+  const features = await client.admin.describeFeatures(session.call);
   if (session.json)
     return void (await session.out.json({ ...features, finalized: features.finalized ?? null, available: features.available ?? null }));
   const rows = features.brokers.map(({ brokerId, release, min, max, error }) => {
@@ -31,7 +30,7 @@ export async function listFeatures(session: Session): Promise<void> {
 /** If `level` is undefined, upgrades to the highest level that all brokers support. */
 export async function upgradeFeatures(session: Session, level: number | undefined, { dryRun = false }: UpgradeOptions): Promise<void> {
   await using client = await session.connect();
-  const { finalized = 0, available, brokers } = await askFeatures(client.admin, session.call);
+  const { finalized = 0, available, brokers } = await client.admin.describeFeatures(session.call);
   const wanted = level ?? available;
   if (wanted === undefined) {
     const silent = brokers.filter(({ max }) => max === null).map(({ brokerId }) => `broker ${brokerId}`);

@@ -1,8 +1,8 @@
 /** `flotilla group list | describe | offsets | reset | delete`. */
+
+import { describeIfThere, isChosen, looksLikeTime, type PlannedReset, planReset } from '../../admin/group-reset.ts';
+import { offsetsAt } from '../../admin/offsets-at.ts';
 import { formatGroupName as keyOf } from '../../base/group-name.ts';
-import { progressOf } from '../../client/admin/group-progress.ts';
-import { describeIfThere, isChosen, looksLikeTime, type PlannedReset, planReset } from '../../client/admin/group-reset.ts';
-import { offsetsAt } from '../../client/admin/offsets-at.ts';
 import type { Admin, GroupMember, GroupOffset, NormalizedOffsetSpec } from '../../client/index.ts';
 import { momentShown } from '../arguments/times.ts';
 import { Failure, UsageError } from '../failures.ts';
@@ -24,7 +24,7 @@ export async function listGroups(session: Session): Promise<void> {
 export async function describeGroup(session: Session, name: string): Promise<void> {
   await using client = await session.connect();
   const group = await client.admin.groups.describe(name, session.call);
-  const partitions = await progressOf(client.admin, group, session.call);
+  const partitions = await client.admin.groups.lag(group, session.call);
   if (session.json) return void (await session.out.json({ ...group, partitions }));
   const parts = [
     group.state,

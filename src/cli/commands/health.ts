@@ -8,8 +8,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createColors } from 'picocolors';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
-import { UnreachableBrokerError } from '../../client/cluster/reach.ts';
-import type { Admin, ClusterHealth, HealthFinding, HealthStatus } from '../../client/index.ts';
+import { type Admin, type ClusterHealth, type HealthFinding, type HealthStatus, UnreachableBrokerError } from '../../client/index.ts';
 import { machineColumn } from '../cluster/brokers.ts';
 import { byteSize, count } from '../output/format.ts';
 import { table } from '../output/table.ts';

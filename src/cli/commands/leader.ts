@@ -1,7 +1,8 @@
 /** `flotilla leader transfer TOPIC/PARTITION --to ID | elect --preferred`. */
+
+import { preferredTransfers, transferAll } from '../../admin/preferred-leaders.ts';
 import { messageOf } from '../../base/errors.ts';
 import { parseGroupName } from '../../base/group-name.ts';
-import { preferredTransfers, transferAll } from '../../client/admin/preferred-leaders.ts';
 import { nameOf } from '../cluster/moves.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { count } from '../output/format.ts';

@@ -1,5 +1,5 @@
 /** `flotilla config get | set | unset`: reads and changes the settings of topics, brokers and the cluster while brokers run. */
-import { alterConfigs } from '../../client/admin/alter-configs.ts';
+import { alterConfigs } from '../../admin/alter-configs.ts';
 import type { Admin, ConfigOwner, DescribedConfig, TopicConfigChange } from '../../client/index.ts';
 import { warnOfMinInsync, warnOfReplicas, warnOfTwoReplicas } from '../cluster/replica-warnings.ts';
 import { Failure, UsageError } from '../failures.ts';

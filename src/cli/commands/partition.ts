@@ -1,7 +1,7 @@
 /** `flotilla partition recover TOPIC/PARTITION … | --all-offline`. */
 import { createInterface } from 'node:readline';
+import { concurrently } from '../../base/concurrently.ts';
 import { messageOf } from '../../base/errors.ts';
-import { concurrently } from '../../client/admin/concurrently.ts';
 import type { Admin, RecoveryCandidate, RecoveryPlan } from '../../client/index.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { count, integerText } from '../output/format.ts';

@@ -1,6 +1,7 @@
 /** `flotilla quota` */
+
+import { wordSpelled } from '../../base/nearest.ts';
 import { printable, quoted } from '../../base/shown.ts';
-import { wordSpelled } from '../../client/options/values.ts';
 import { plainAddress } from '../../security/address.ts';
 import { entityKey, type Quota, type QuotaEntity, type QuotaKey, quotaKeys } from '../../security/quota.ts';
 import * as value from '../arguments/options.ts';

@@ -1,6 +1,6 @@
 /** `flotilla raft list | describe GROUP`: shows each replica's view of Raft groups. */
 import { createColors } from 'picocolors';
-import { unknownBroker } from '../../client/admin/cluster-info.ts';
+import { unknownBroker } from '../../admin/brokers.ts';
 import type { Admin, RaftGroupDescription } from '../../client/index.ts';
 import { byteSize, count, duration, integerText } from '../output/format.ts';
 import { table } from '../output/table.ts';

@@ -1,9 +1,10 @@
 /** `flotilla reassign plan | apply FILE | status | cancel | throttle`. */
+
+import { evacuationInput } from '../../admin/balance.ts';
+import { readLayout } from '../../admin/layout.ts';
+import { movesAway, reassignmentProgress } from '../../admin/reassignment-progress.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { parseGroupName } from '../../base/group-name.ts';
-import { evacuationInput } from '../../client/admin/balance.ts';
-import { readLayout } from '../../client/admin/layout.ts';
-import { movesAway, reassignmentProgress } from '../../client/admin/reassignment-progress.ts';
 import type { OngoingReassignment } from '../../client/index.ts';
 import { MAX_REASSIGNMENTS } from '../../controller/reassignment.ts';
 import { planBalance } from '../../controller/replica-balance.ts';

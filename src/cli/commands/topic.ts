@@ -1,9 +1,17 @@
 /** `flotilla topic create | list | describe | alter | delete-records | delete`. */
+
+import { offsetsAt } from '../../admin/offsets-at.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { printable } from '../../base/shown.ts';
-import { offsetsAt } from '../../client/admin/offsets-at.ts';
-import { escapedKey, keyText, type PartitionLoad, percent } from '../../client/health/partition-load.ts';
-import type { Admin, NormalizedOffsetSpec, PartitionInfo, TopicConfigChange } from '../../client/index.ts';
+import { percent, printable } from '../../base/shown.ts';
+import {
+  type Admin,
+  escapeKey,
+  keyText,
+  type NormalizedOffsetSpec,
+  type PartitionInfo,
+  type PartitionLoad,
+  type TopicConfigChange,
+} from '../../client/index.ts';
 import { momentShown } from '../arguments/times.ts';
 import { carryOut } from '../cluster/moves.ts';
 import { warnOfReplicas } from '../cluster/replica-warnings.ts';
@@ -125,7 +133,7 @@ async function tellHotKeys(session: Session, partitions: readonly PartitionInfo[
 }
 
 function loadJson({ hotKeys, ...rates }: PartitionLoad) {
-  return { ...rates, hotKeys: hotKeys.map(({ key, ...rest }) => ({ key: escapedKey(key), ...rest })) };
+  return { ...rates, hotKeys: hotKeys.map(({ key, ...rest }) => ({ key: escapeKey(key), ...rest })) };
 }
 
 function partitionJson(partition: PartitionInfo) {

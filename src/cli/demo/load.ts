@@ -1,8 +1,8 @@
 /** A steady stream of records into a topic, and the reader that follows it. Both survive the death of brokers. */
 import { setTimeout } from 'node:timers/promises';
 import { build, type Histogram } from 'hdr-histogram-js';
+import { offsetsAt } from '../../admin/offsets-at.ts';
 import { messageOf } from '../../base/errors.ts';
-import { offsetsAt } from '../../client/admin/offsets-at.ts';
 import type { Client, ConsumerRecord, NormalizedOffsetSpec, Producer } from '../../client/index.ts';
 import { callUntil } from '../session.ts';
 import type { Flight } from './flights.ts';

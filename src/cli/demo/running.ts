@@ -1,6 +1,6 @@
 /** The demo's view of a cluster that is already running. The demo cannot start or stop its brokers. */
 
-import { byId } from '../../client/admin/cluster-info.ts';
+import { byId } from '../../admin/brokers.ts';
 import type { Client } from '../../client/index.ts';
 import { callUntil } from '../session.ts';
 import { pause } from './load.ts';

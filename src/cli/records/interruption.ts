@@ -1,6 +1,7 @@
 /** Ends a command's wait for acknowledgements soon after Ctrl-C or SIGTERM. Brokers may keep refusing a record for two minutes. */
+
+import { onAbort } from '../../base/abort.ts';
 import type { Producer } from '../../client/index.ts';
-import { onAbort } from '../../client/wait.ts';
 
 /** Enough for an election, and less than the 10 s after which Docker kills a process. */
 const GRACE_MS = 5_000;

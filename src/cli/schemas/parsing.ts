@@ -1,7 +1,7 @@
 /** Fetches schemas from the registry, and parses them with their references. */
 import type { RegisteredSchema, SchemaAdmin } from '../../client/index.ts';
-import { sourceOf } from '../../client/schemas/sources.ts';
 import { loadFormat } from '../../schema/formats.ts';
+import { sourceOf } from '../../schema/sources.ts';
 import type { ParsedSchema } from '../../schema/types.ts';
 import type { SchemaChoice } from '../arguments/schema-values.ts';
 import type { Session } from '../session.ts';
@@ -23,6 +23,7 @@ export async function parseSchema(
   schema: RegisteredSchema,
   subject: string,
 ): Promise<ParsedSchema> {
-  const [format, source] = await Promise.all([loadFormat(schema.type), sourceOf(schemas, schema, subject, session.call)]);
+  const resolving = sourceOf(schema, subject, (name, which) => schemas.get(name, { ...session.call, ...which }));
+  const [format, source] = await Promise.all([loadFormat(schema.type), resolving]);
   return format.parse(source);
 }

@@ -57,6 +57,15 @@ export const readCheck: Read<AccessCheck> = (value, name) => {
   return { ...check, resourceName: resourceNameOf(check, name) };
 };
 
+/**
+ * Returns an ACL as `acls.list` would show it, with its defaults and its principal in full. Use it to compare ACLs with the stored ones.
+ * @param name how an error message refers to the ACL
+ * @throws FlotillaError INVALID_REQUEST
+ */
+export function normalizeAcl(acl: AclSpec, name = 'acl'): Acl {
+  return readAcl(acl, name);
+}
+
 export const readAcl: Read<Acl> = (value, name) => {
   const spec = readStrictly<AclSpec, (typeof required)[number]>(name, withoutProblem(value), aclReads, required);
   const { host = '*', patternType = 'literal', permission = 'allow' } = spec;

@@ -44,6 +44,7 @@ import {
 import { createTopic, type TopicSpec } from './create-topic.ts';
 import { deleteRecords } from './delete-records.ts';
 import { describeTopic } from './describe-topic.ts';
+import { type FeatureDescription, featuresOf } from './features.ts';
 import { finalAnswer, unless } from './final-answer.ts';
 import { GroupAdmin } from './groups.ts';
 import {
@@ -220,6 +221,11 @@ export class Admin {
     const { topicId, ...call } = this.#read('setReplicationFactor', options, operateTopicReads);
     const value = { topic: topicName(topic, 'topic'), topicId: idToWire(topicId), replicas: replicaCount(replicas, 'replicas') };
     await operate(this.#changes, { case: 'setReplicationFactor', value }, call);
+  }
+
+  /** Returns the cluster's feature level and the levels that each broker supports. It asks all brokers at once. Kafka: describeFeatures. */
+  async describeFeatures(options?: CallOptions): Promise<FeatureDescription> {
+    return featuresOf(await this.brokerReports(this.#read('describeFeatures', options, callReads)));
   }
 
   /**
@@ -502,9 +508,12 @@ export class Admin {
     return brokers.map((broker) => ({ ...broker, report: broker.told }));
   }
 
-  /** @internal for the console */
-  survey(signal: AbortSignal): Promise<Survey> {
-    return Survey.begin(this.#cluster, signal);
+  /**
+   * Starts a {@link Survey} of all partitions and groups, for monitoring. Start a new one for each round, because it asks the brokers that
+   * are alive now. `signal` also ends its queries. `timeoutMs` (default 5,000) applies only to this call.
+   */
+  async survey(options?: CallOptions): Promise<Survey> {
+    return Survey.begin(this.#cluster, this.#read('survey', options, callReads));
   }
 
   /** `name` is the method that the caller used, for error messages. */

@@ -1,5 +1,4 @@
 /** The cluster as its brokers describe it. */
-import { FlotillaError } from '../../base/errors.ts';
 import type { DescribeClusterResponse } from '../../gen/flotilla/v1/admin_pb.ts';
 import { type BrokerNode, BrokerState } from '../../gen/flotilla/v1/common_pb.ts';
 import { idOf, type TopicInfo, topicInfo } from './topic-info.ts';
@@ -70,14 +69,4 @@ export const wireStates = {
 
 function recoveryOf(wire: DescribeClusterResponse['quorumRecovery']): QuorumRecovery | undefined {
   return wire && { brokerId: wire.brokerId, at: new Date(Number(wire.atMs)) };
-}
-
-/** Sorts brokers by id. The cluster lists them in the order in which they first registered. */
-export function byId(brokers: readonly BrokerInfo[]): BrokerInfo[] {
-  return [...brokers].sort((a, b) => a.brokerId - b.brokerId);
-}
-
-export function unknownBroker(id: number, brokers: readonly BrokerInfo[]): FlotillaError {
-  const known = byId(brokers).map(({ brokerId }) => brokerId);
-  return new FlotillaError('BROKER_ID_NOT_REGISTERED', `There is no broker ${id}. The brokers are ${known.join(', ')}.`);
 }

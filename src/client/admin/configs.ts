@@ -4,7 +4,7 @@ import { type DescribeConfigsRequest, type DescribeConfigsResponse, ConfigSource
 /** The topic, broker or cluster that settings belong to. */
 export type ConfigOwner = { readonly topic: string } | { readonly brokerId: number } | 'cluster';
 
-/** Each source overrides the ones listed before it. */
+/** The sources of a setting's value. Each overrides the ones listed before it. */
 export const configSources = ['default', 'file', 'environment', 'command line', 'cluster', 'broker', 'topic'] as const;
 export type DescribedConfigSource = (typeof configSources)[number];
 

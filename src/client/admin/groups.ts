@@ -23,10 +23,11 @@ import { GroupCoordinator } from '../cluster/coordinator.ts';
 import { findOffsets } from '../consumer/offsets.ts';
 import { readGroup } from '../group/subscribe-options.ts';
 import type { OffsetSpec } from '../options/place.ts';
-import { flag, type Reads } from '../options/values.ts';
+import { flag, type Reads, refused } from '../options/values.ts';
 import { Changes } from './changes.ts';
 import { askEveryCoordinator } from './every-coordinator.ts';
 import { unless } from './final-answer.ts';
+import { lagOf, type PartitionLag } from './group-lag.ts';
 import { committedReads, readCall, readEach, resetReads } from './input.ts';
 
 /**
@@ -138,6 +139,22 @@ export class GroupAdmin {
       members: answer.members.map(memberOf).sort((a, b) => (a.memberId < b.memberId ? -1 : 1)),
       offsets: answer.offsets.map(offsetOf).sort(compareGroupNames),
     };
+  }
+
+  /**
+   * Returns the lag of each partition that has a committed offset or a member, sorted by topic and partition.
+   * @param group the group's name, or the result of {@link describe} if you already have it
+   * @throws GROUP_ID_NOT_FOUND
+   */
+  async lag(group: string | GroupDescription, options?: CallOptions): Promise<PartitionLag[]> {
+    const left = clock(this.#cluster, this.#read('groups.lag', options, callReads));
+    const described = typeof group === 'string' ? await this.describe(group, left()) : group;
+    if (!Array.isArray(described?.offsets) || !Array.isArray(described.members))
+      throw refused('group', "a group's name, or the result of groups.describe()", group);
+    return lagOf(described, (partitions) => {
+      const queries = partitions.map(({ topic, partition }) => ({ topic, partition, where: 'end' as const }));
+      return findOffsets(this.#cluster, queries, left());
+    });
   }
 
   /**

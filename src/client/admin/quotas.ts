@@ -65,7 +65,7 @@ export class QuotaAdmin {
    * @throws INVALID_REQUEST
    */
   async alter(whose: QuotaEntity, change: QuotaChange, options?: CallOptions): Promise<void> {
-    const named = readEntity(whose);
+    const named = normalizeQuotaEntity(whose);
     const { set = {}, remove = [] } = readStrictly<QuotaChange>('change', change, changeReads);
     if (Object.keys(set).length + remove.length === 0) throw refused('change', 'an object with set or remove', change);
     const entity = Object.fromEntries(Object.entries(named).map(([part, name]) => [part, name === null ? {} : { name }]));
@@ -78,7 +78,11 @@ export class QuotaAdmin {
   }
 }
 
-export function readEntity(value: unknown): QuotaEntity {
+/**
+ * Returns an entity as `quotas.list` would show it, such as `{ user: 'alice' }` for `{ user: 'User:alice' }`.
+ * @throws FlotillaError INVALID_REQUEST
+ */
+export function normalizeQuotaEntity(value: QuotaEntity): QuotaEntity {
   const named = readStrictly<QuotaEntity>('entity', value, { user: filledText, clientId: filledText, ip: filledText });
   const defaults = parts.filter((part) => Object(value)[part] === null).map((part) => [part, null]);
   const entity: QuotaEntity = { ...named, ...Object.fromEntries(defaults) };

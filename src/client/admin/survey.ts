@@ -1,4 +1,4 @@
-/** Cheap queries about all partitions and groups at once (survey.proto), for the console. Brokers that do not respond are skipped. */
+/** Cheap queries about all partitions and groups at once (survey.proto). */
 import { create } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
 import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
@@ -6,16 +6,22 @@ import type { BrokerNode } from '../../gen/flotilla/v1/common_pb.ts';
 import { Groups, ListGroupsRequestSchema } from '../../gen/flotilla/v1/group_pb.ts';
 import { RecordTimesRequestSchema, SurveyLogsRequestSchema } from '../../gen/flotilla/v1/survey_pb.ts';
 import type { RpcChannel } from '../../rpc/types.ts';
-import { fromWire } from '../cluster/calls.ts';
+import { type CallOptions, fromWire } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { type AskOptions, askBroker, askMetadata, PAGE_TIMEOUT_MS } from '../cluster/each-broker.ts';
 import { NO_TOPIC } from '../cluster/metadata-cache.ts';
 import { type GroupPartition, type GroupSummary, summaryOf } from './groups.ts';
+import { names } from './input.ts';
 
+/** A partition, as its leader reports it. */
 export interface SurveyedLog extends GroupPartition {
+  /** A broker id. */
   readonly leader: number;
+  /** The number of voting replicas. */
   readonly voters: number;
+  /** The log start offset. */
   readonly start: number;
+  /** The high watermark. */
   readonly end: number;
   readonly lastStableOffset: number;
   readonly sizeBytes: number;
@@ -25,23 +31,28 @@ export interface SurveyedLog extends GroupPartition {
   readonly fetchedBytes: number;
 }
 
-export interface Position extends GroupPartition {
+/** A group's committed offset in one partition. */
+export interface SurveyedPosition extends GroupPartition {
   readonly offset: number;
   /** The number of records above the offset that are already processed. */
-  readonly doneBeyond: number;
+  readonly acknowledgedAbove: number;
 }
 
 export interface SurveyedGroup extends GroupSummary {
   /** Undefined if the coordinator did not report them. */
-  readonly positions: readonly Position[] | undefined;
+  readonly positions: readonly SurveyedPosition[] | undefined;
 }
 
-/** A record's timestamp, `none` if only markers follow the offset, or undefined if it is not known. */
+/** Milliseconds since the epoch, `none` if only markers follow the offset, or undefined if it is not known. */
 export type RecordTime = number | 'none' | undefined;
 
+/**
+ * Queries about all partitions or groups, created by {@link Admin.survey}. Each makes one call to each broker, however many topics and
+ * groups there are. It does not retry: a broker that fails or takes more than 5,000 ms is left out, and added to `unreachable`.
+ */
 export class Survey {
-  /** The brokers that are considered alive but did not respond. */
-  readonly silent = new Set<number>();
+  /** The ids of the brokers that are considered alive but did not respond. */
+  readonly unreachable = new Set<number>();
   readonly #cluster: Cluster;
   readonly #brokers: readonly BrokerNode[];
   readonly #signal: AbortSignal;
@@ -52,15 +63,16 @@ export class Survey {
     this.#signal = signal;
   }
 
-  static async begin(cluster: Cluster, signal: AbortSignal): Promise<Survey> {
-    const { brokers } = await askMetadata(cluster, [NO_TOPIC], { signal, timeoutMs: PAGE_TIMEOUT_MS });
+  /** @internal use {@link Admin.survey} */
+  static async begin(cluster: Cluster, { signal = cluster.closing, timeoutMs = PAGE_TIMEOUT_MS }: CallOptions): Promise<Survey> {
+    const { brokers } = await askMetadata(cluster, [NO_TOPIC], { signal, timeoutMs });
     const live = brokers.filter(({ alive }) => alive);
     return new Survey(cluster, live, signal);
   }
 
   /** Returns the partitions of these topics (default: all) that have a leader. A partition may appear twice during a leader change. */
-  logs(topics: readonly string[] = []): Promise<SurveyedLog[]> {
-    const request = create(SurveyLogsRequestSchema, { topics: [...topics] });
+  async logs(topics: readonly string[] = []): Promise<SurveyedLog[]> {
+    const request = create(SurveyLogsRequestSchema, { topics: [...names(topics, 'topics')] });
     return this.#askAll(async (channel, options, leader) => {
       const told = await channel.unary(Admin.method.surveyLogs, request, options);
       if (told.error !== undefined) throw fromWire(told.error);
@@ -89,16 +101,21 @@ export class Survey {
       return told.groups.map((listing) => ({
         ...summaryOf(listing),
         positions: listing.positions?.topics.flatMap(({ topic, partitions, offsets, doneBeyond }) =>
-          partitions.map((partition, at) => ({ topic, partition, offset: offsets[at] ?? 0, doneBeyond: doneBeyond[at] ?? 0 })),
+          partitions.map((partition, at) => ({ topic, partition, offset: offsets[at] ?? 0, acknowledgedAbove: doneBeyond[at] ?? 0 })),
         ),
       }));
     });
   }
 
-  /** Takes at most 2,000 places, the most important first. Each broker answers as many as it can in a short time. */
-  async times<Place extends { readonly log: SurveyedLog; readonly offset: number }>(places: readonly Place[]) {
+  /**
+   * Returns, by query, the newest timestamp in the first batch at or after its offset. Pass at most 2,000 queries, the most important
+   * first, because each broker answers only as many as it can in a short time.
+   */
+  async timestamps<Query extends { readonly log: SurveyedLog; readonly offset: number }>(
+    queries: readonly Query[],
+  ): Promise<Map<Query, RecordTime>> {
     const timed = await this.#askAll(async (channel, options, brokerId) => {
-      const own = places.filter(({ log }) => log.leader === brokerId);
+      const own = queries.filter(({ log }) => log.leader === brokerId);
       if (own.length === 0) return [];
       const request = create(RecordTimesRequestSchema, {
         topics: own.map(({ log }) => log.topic),
@@ -106,7 +123,7 @@ export class Survey {
         offsets: own.map(({ offset }) => offset),
       });
       const { timesMs } = await channel.unary(Admin.method.recordTimes, request, options);
-      return own.map((place, at) => [place, timeOf(timesMs[at])] as const);
+      return own.map((query, at) => [query, timeOf(timesMs[at])] as const);
     });
     return new Map(timed);
   }
@@ -115,7 +132,7 @@ export class Survey {
     const askOne = async (broker: BrokerNode) => {
       const told = await askBroker(this.#cluster, broker, this.#signal, (channel, options) => ask(channel, options, broker.brokerId));
       if (!(told instanceof FlotillaError)) return told;
-      this.silent.add(broker.brokerId);
+      this.unreachable.add(broker.brokerId);
       return [];
     };
     return (await Promise.all(this.#brokers.map(askOne))).flat();

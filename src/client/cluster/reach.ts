@@ -51,7 +51,7 @@ export class UnreachableBrokerError extends FlotillaError {
   /** @deprecated Use `remedy`. */
   readonly mend: string = REMEDY;
 
-  /** @param before a prefix for the message */
+  /** @internal `before` is a prefix for the message. */
   constructor(what: string, before = '') {
     super('NETWORK_EXCEPTION', `${before}${what} ${REMEDY}`);
     this.what = what;

@@ -8,7 +8,15 @@ import { abortError, onAbort, throwIfAborted } from '../wait.ts';
 import { type ConsumedBatch, type ConsumerRecord, consumerRecord } from './fetch-buffer.ts';
 import type { FetchedPartition } from './fetched-partition.ts';
 import { Fetcher } from './fetcher.ts';
-import { type ConsumerOptions, type ConsumerSettings, checkConsumer, readPartitions, type TopicToRead } from './options.ts';
+import {
+  type ConsumerOptions,
+  type ConsumerSettings,
+  checkConsumer,
+  type OffsetRange,
+  readPartitions,
+  readRanges,
+  type TopicToRead,
+} from './options.ts';
 import type { NamedTopic } from './positions.ts';
 import { WriterSchemas } from './writer-schemas.ts';
 
@@ -90,13 +98,12 @@ export class Consumer<Received = ConsumerRecord> implements AsyncIterable<Receiv
   }
 
   /**
-   * @internal Moves each partition to its `from`. With `until: 'end'`, a partition is finished when it reaches its `to`. Resolves before
-   *   any record is read.
+   * Moves several partitions of a topic, each to the offset `from`. With `until: 'end'`, the loop does not wait for records from `to` on.
+   * It still delivers those that have arrived, so skip them, and call {@link finish} to stop a partition. Call this before you iterate.
+   * @throws FlotillaError INVALID_REQUEST (an offset is invalid, or this consumer does not read the partition), CLOSED
    */
-  async readSpans(
-    topic: string,
-    spans: readonly { readonly partition: number; readonly from: number; readonly to: number }[],
-  ): Promise<void> {
+  async seekRanges(topic: string, ranges: readonly OffsetRange[]): Promise<void> {
+    const spans = readRanges(topic, ranges);
     await this.#started;
     this.#fetcher.assertOpen();
     const byNumber = new Map(this.#select(topic, undefined).map((each) => [each.partition, each]));
@@ -107,8 +114,11 @@ export class Consumer<Received = ConsumerRecord> implements AsyncIterable<Receiv
     }
   }
 
-  /** @internal Stops reading the partition and treats it as finished. */
-  endSpan(topic: string, partition: number): void {
+  /**
+   * Stops reading a partition. With `until: 'end'`, it counts as finished, so the loop ends without its other records.
+   * @throws FlotillaError INVALID_REQUEST (this consumer does not read the partition, or has not started yet)
+   */
+  finish(topic: string, partition: number): void {
     const found = this.#find(topic, partition);
     found.end = 0;
     this.#fetcher.pause(found);

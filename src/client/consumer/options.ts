@@ -7,6 +7,7 @@ import {
   abortSignal,
   flag,
   listOf,
+  objectLike,
   oneOf,
   partitionNumber,
   type Read,
@@ -80,6 +81,29 @@ export function readPartitions(topic: unknown, partitions: unknown): readonly nu
   return partitions === undefined || partitions === null
     ? undefined
     : listOf(partitionNumber, 'partition numbers')(partitions, 'partitions');
+}
+
+/** A range of offsets in one partition. */
+export interface OffsetRange {
+  readonly partition: number;
+  /** The first offset. */
+  readonly from: number;
+  /** The offset after the last one. It may be Infinity. */
+  readonly to: number;
+}
+
+export function readRanges(topic: unknown, ranges: unknown): readonly OffsetRange[] {
+  topicName(topic, 'topic');
+  const offset = whole(0, Number.MAX_SAFE_INTEGER);
+  const range = (value: unknown, name: string) => {
+    const { partition, from, to } = objectLike(value, name, '{ partition, from, to }');
+    return {
+      partition: partitionNumber(partition, `${name}.partition`),
+      from: offset(from, `${name}.from`),
+      to: to === Number.POSITIVE_INFINITY ? to : offset(to, `${name}.to`),
+    };
+  };
+  return listOf(range, 'ranges')(ranges, 'ranges');
 }
 
 export const fetchReads: Reads<FetchOptions> = {

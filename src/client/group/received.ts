@@ -24,6 +24,32 @@ export interface Receipt {
   readonly first: number;
 }
 
+/** Acknowledges a record later, without keeping the record and its batch in memory. See {@link ReceivedRecord.ackHandle}. */
+export class AckHandle {
+  readonly #receipt: Receipt;
+
+  /** @internal */
+  constructor(receipt: Receipt) {
+    this.#receipt = receipt;
+  }
+
+  /** True once this member has lost or given up the record's partition. {@link ack} then has no effect. */
+  get revoked(): boolean {
+    return this.#receipt.partition.isGone;
+  }
+
+  /** True once this member has committed an offset beyond the record. */
+  get committed(): boolean {
+    return this.#receipt.partition.committed > this.#receipt.first;
+  }
+
+  /** Like {@link ReceivedRecord.ack}. */
+  ack(): void {
+    const { partition, acknowledgements, first } = this.#receipt;
+    if (!partition.isProcessed) partition.acknowledge(acknowledgements, first);
+  }
+}
+
 /** A record from a subscription, decoded with its topic's types. */
 export class ReceivedRecord<Key = Uint8Array | null, Value = Uint8Array | null, Name extends string = string> extends DecodedRecord<
   Key,
@@ -48,6 +74,11 @@ export class ReceivedRecord<Key = Uint8Array | null, Value = Uint8Array | null, 
    */
   ack(): void {
     if (!this.#partition.isProcessed) this.#partition.acknowledge(this.#acknowledgements, this.offset);
+  }
+
+  /** Returns a small object that acknowledges this record. Keep it instead of the record, which keeps its whole batch in memory. */
+  ackHandle(): AckHandle {
+    return new AckHandle(this.receipt);
   }
 
   /** @internal */

@@ -2,8 +2,9 @@
 
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { byMachine } from '../../base/failure-domains.ts';
+import { many } from '../../base/shown.ts';
 import { UnreachableBrokerError } from '../cluster/reach.ts';
-import { type Finding, finding, isOrAre, many, Tally } from './findings.ts';
+import { type Finding, finding, isOrAre, Tally } from './findings.ts';
 import type { BrokerReport } from './reports.ts';
 import type { HealthView } from './view.ts';
 

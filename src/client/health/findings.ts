@@ -39,11 +39,6 @@ export function finding(kind: string, severity: Severity, tally: Tally, message:
   return tally.count === 0 ? [] : [{ kind, severity, message, remedy, count: tally.count, named: tally.named }];
 }
 
-/** `1 partition`, `2 partitions`. */
-export function many(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
-}
-
 export function isOrAre(count: number): string {
   return count === 1 ? 'is' : 'are';
 }

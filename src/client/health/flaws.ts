@@ -1,6 +1,6 @@
 /** Findings about internal topics and ACLs. The brokers find the flaws, because only they know what each topic and rule needs. */
-import { printable } from '../../base/shown.ts';
-import { type Finding, finding, many, type Severity, Tally } from './findings.ts';
+import { many, printable } from '../../base/shown.ts';
+import { type Finding, finding, type Severity, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 
 const texts: Readonly<Record<string, { readonly severity: Severity; readonly says: (count: number) => string; readonly remedy: string }>> =

@@ -3,8 +3,9 @@
  * command line, the console and tests agree. Its size is bounded: each finding counts the affected items but names only the first few.
  */
 import { byMachine } from '../../base/failure-domains.ts';
+import { many } from '../../base/shown.ts';
 import { brokerFindings } from './brokers.ts';
-import { type Finding, type HealthFinding, isOrAre, MAX_NAMED, many, type Severity, Tally } from './findings.ts';
+import { type Finding, type HealthFinding, isOrAre, MAX_NAMED, type Severity, Tally } from './findings.ts';
 import { flawFindings } from './flaws.ts';
 import { loadFindings } from './load.ts';
 import { machineFindings } from './machines.ts';

@@ -1,7 +1,8 @@
 /** Findings about load: partitions that receive far more of their topic's traffic than the others. */
 
-import { type Finding, isOrAre, many, Tally } from './findings.ts';
-import { type HotKey, keyText, type PartitionLoad, percent } from './partition-load.ts';
+import { many, percent } from '../../base/shown.ts';
+import { type Finding, isOrAre, Tally } from './findings.ts';
+import { type HotKey, keyText, type PartitionLoad } from './partition-load.ts';
 import type { KnownTopic, TopicLoad } from './reports.ts';
 import type { HealthView } from './view.ts';
 

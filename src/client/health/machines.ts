@@ -1,6 +1,7 @@
 /** Findings about machines: Raft groups that would lose their majority with one machine, although a better placement exists. */
 import { bySharing, type Domains, domainsOf, sharing } from '../../base/failure-domains.ts';
-import { type Finding, finding, many, Tally } from './findings.ts';
+import { many } from '../../base/shown.ts';
+import { type Finding, finding, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 
 interface Broker extends Domains {

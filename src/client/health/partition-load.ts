@@ -38,21 +38,16 @@ export function loadOf(load: WireLoad | undefined): PartitionLoad | undefined {
   return { ...rates, hotKeys: hotKeys.map(({ key, keyBytes, share }) => ({ key, keyBytes, share })) };
 }
 
-/** Formats a share from 0 to 1 as a percentage. */
-export function percent(share: number): string {
-  return `${Math.round(100 * share)}%`;
-}
-
 /** Formats a key for display, in quotes. A long key is truncated. */
 export function keyText({ key, keyBytes }: Pick<HotKey, 'key' | 'keyBytes'>): string {
-  const text = escapedKey(key);
+  const text = escapeKey(key);
   // Do not cut in the middle of an escape sequence.
   const shown = text.length <= MAX_SHOWN ? text : text.slice(0, MAX_SHOWN).replace(/\\[^\\]{0,4}$/, '');
   return `"${shown}"${shown.length < text.length || keyBytes > key.length ? '…' : ''}`;
 }
 
-/** Escapes unprintable characters. If the key is not UTF-8, every byte is escaped. */
-export function escapedKey(key: Uint8Array): string {
+/** Returns a {@link HotKey}'s bytes as text, with unprintable characters escaped. If the key is not UTF-8, every byte is escaped. */
+export function escapeKey(key: Uint8Array): string {
   const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(key);
   // The key may have been truncated in the middle of a character.
   const whole = key.length === MAX_KEY_BYTES ? text.replace(/\ufffd$/, '') : text;

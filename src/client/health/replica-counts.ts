@@ -1,6 +1,7 @@
 /** Findings about topics whose number of replicas gives less protection than it suggests. */
 import { byMachine } from '../../base/failure-domains.ts';
-import { type Finding, finding, many, Tally } from './findings.ts';
+import { many } from '../../base/shown.ts';
+import { type Finding, finding, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 
 export function replicaCountFindings({ report, reports, unwritable }: HealthView): Finding[] {

@@ -1,5 +1,7 @@
 /** Findings about security: listeners that are open to other machines, and certificates that need renewing. */
-import { type Finding, finding, isOrAre, many, Tally } from './findings.ts';
+
+import { many } from '../../base/shown.ts';
+import { type Finding, finding, isOrAre, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 
 const DAY_MS = 86_400_000;

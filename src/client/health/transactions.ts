@@ -1,9 +1,9 @@
 /** Findings about long-running transactions: which readers they block, and how to end them. */
 import { formatGroupName } from '../../base/group-name.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
-import { printable, shellArgument } from '../../base/shown.ts';
+import { many, printable, shellArgument } from '../../base/shown.ts';
 import type { TransactionDescription } from '../admin/transactions.ts';
-import { type Finding, isOrAre, MAX_NAMED, many, type Severity } from './findings.ts';
+import { type Finding, isOrAre, MAX_NAMED, type Severity } from './findings.ts';
 import type { HeldPartitionReport } from './reports.ts';
 import type { HealthView } from './view.ts';
 

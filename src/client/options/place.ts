@@ -18,6 +18,16 @@ const ends: ReadonlyMap<string, 'beginning' | 'end'> = new Map([
   ...['end', 'latest', 'largest', '-1'].map((word) => [word, 'end'] as const),
 ]);
 
+/**
+ * Checks a position as the SDK's methods do, and returns it in its one normal form. Text may also be another of Kafka's names for an end,
+ * such as `smallest`, in any case.
+ * @param name how an error message refers to the position
+ * @throws FlotillaError INVALID_REQUEST
+ */
+export function normalizeOffsetSpec(spec: OffsetSpec | string, name = 'The position'): NormalizedOffsetSpec {
+  return readPlace(spec, name);
+}
+
 /** @throws INVALID_REQUEST, with a message that lists the valid places */
 export function readPlace(value: unknown, name: string): NormalizedOffsetSpec {
   const end = endOf(value);

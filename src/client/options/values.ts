@@ -2,7 +2,9 @@
  * Validates the options that applications pass to the SDK. Plain JavaScript has no type checks, so every value is checked at run time. An
  * invalid value is rejected at once, with a message that gives its name, the value and what was expected.
  */
+
 import { type ErrorCode, FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { wordSpelled } from '../../base/nearest.ts';
 import { quoted, shown } from '../../base/shown.ts';
 import type { Observer } from '../telemetry/observer.ts';
 import { callWith, meantBy, warnOfUnknownOptions } from './names.ts';
@@ -122,12 +124,6 @@ export function oneOf<const Word extends string>(...words: readonly Word[]): Rea
     if (found !== undefined) return found;
     throw refused(name, words.map((word) => `'${word}'`).join(' or '), value);
   };
-}
-
-/** Returns the word that the text spells, ignoring case, spaces, `-`, `_` and `.`. `DESCRIBE_CONFIGS` matches `describe-configs`. */
-export function wordSpelled<const Word extends string>(words: readonly Word[], text: string): Word | undefined {
-  const plain = (each: string) => each.toLowerCase().replace(/[\s._-]/g, '');
-  return words.find((word) => plain(word) === plain(text));
 }
 
 /** One of these words, matched by {@link wordSpelled}. */

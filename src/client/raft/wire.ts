@@ -155,7 +155,7 @@ export interface SilentBroker {
   readonly error: FlotillaError;
 }
 
-/** The most severe first. */
+/** The kinds of {@link RaftProblem}, the most severe first. */
 export const raftProblemKinds = [
   'no-leader',
   'diverged',

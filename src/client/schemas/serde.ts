@@ -1,6 +1,7 @@
 /** The parts that the serdes of all three formats share: subjects, registration and framing. */
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { frame, subjectOf, unframe } from '../../schema/framing.ts';
+import { sourceOf } from '../../schema/sources.ts';
 import type { SchemaSource, SchemaType } from '../../schema/types.ts';
 import { readStrictly } from '../admin/input.ts';
 import { SchemaAdmin, type SchemaReference, type SchemaVersion, schemaText } from '../admin/schemas.ts';
@@ -8,7 +9,6 @@ import { IncompatibleSchemaError, type SchemaDifference } from '../cluster/regis
 import { filledText, flag, listOf, type Read, type Reads, refused } from '../options/values.ts';
 import type { BodyReader, SerdePlace } from '../topics/registry-link.ts';
 import { present, type Serde } from '../topics/serdes.ts';
-import { sourceOf } from './sources.ts';
 
 export interface SchemaSerdeOptions {
   /** If false, the subject must already have the schema, or `send` throws SCHEMA_NOT_FOUND. Default: true. */
@@ -116,7 +116,7 @@ export function registrySerde<Output, Input>(format: SerdeFormat, options: Schem
           throw unreadable([
             { kind: 'SCHEMA_TYPE_CHANGED', path: '', reason: `The reader has ${format.type}, and the writer ${found.type}.` },
           ]);
-        const source = await sourceOf(schemas, found, subject, fetched);
+        const source = await sourceOf(found, subject, (name, which) => schemas.get(name, { ...fetched, ...which }));
         return parsing(() => format.reader(source));
       },
     },

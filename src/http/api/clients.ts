@@ -6,7 +6,7 @@ import type { Caller } from '../../broker/access/caller.ts';
 import { isSecured } from '../../broker/config/security.ts';
 import type { ServedOperations } from '../../broker/operations/served.ts';
 import { checkSchemasLevel } from '../../broker/schemas/level.ts';
-import { Client } from '../../client/client.ts';
+import { Client } from '../../client/index.ts';
 import { MAX_LOOKED_INTO_BYTES } from '../../record/cleaning.ts';
 
 export const MAX_CLIENTS = 1_024;

@@ -4,7 +4,7 @@ import type * as v from 'valibot';
 import type { WebSocket } from 'ws';
 import type { Caller } from '../../broker/access/caller.ts';
 import type { Login } from '../../broker/access/logins/logins.ts';
-import type { Client } from '../../client/client.ts';
+import type { Client } from '../../client/index.ts';
 import type { Exchange } from '../exchange.ts';
 import type { CallerView, LocalBroker } from './local-broker.ts';
 

@@ -1,6 +1,6 @@
 /** ACLs, in Kafka's spelling. The SDK parses that spelling and reports any errors in it. */
 import * as v from 'valibot';
-import type { AclSpec } from '../../client/admin/acl-input.ts';
+import type { AclSpec } from '../../client/index.ts';
 import type { Acl, AclFilter } from '../../security/acl.ts';
 import { listOf } from '../api/admin/shapes.ts';
 import { clusterEndpoint, collection, resource, type View } from './resource.ts';

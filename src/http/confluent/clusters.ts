@@ -1,6 +1,7 @@
 /** The cluster and its brokers. */
 import * as v from 'valibot';
-import { type BrokerInfo, byId } from '../../client/admin/cluster-info.ts';
+import { byId } from '../../admin/brokers.ts';
+import type { BrokerInfo } from '../../client/index.ts';
 import { whole } from '../api/admin/shapes.ts';
 import { endpoint } from '../api/endpoint.ts';
 import { clusterEndpoint, collection, found, maybeText, related, resource, TAG, View } from './resource.ts';

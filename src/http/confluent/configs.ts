@@ -1,8 +1,8 @@
 /** Settings of topics, brokers and the cluster. */
 import * as v from 'valibot';
+import { alterConfigs } from '../../admin/alter-configs.ts';
 import { HIDDEN } from '../../base/secret.ts';
-import { alterConfigs } from '../../client/admin/alter-configs.ts';
-import type { ConfigOwner, DescribedConfig, DescribedConfigSource } from '../../client/admin/configs.ts';
+import type { ConfigOwner, DescribedConfig, DescribedConfigSource } from '../../client/index.ts';
 import { givenSettings, listOf } from '../api/admin/shapes.ts';
 import type { Endpoint } from '../api/endpoint.ts';
 import { brokerInput, findBroker, liveBrokers } from './clusters.ts';

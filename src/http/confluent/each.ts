@@ -1,6 +1,7 @@
 /** Confluent's lists hold details that take a call for each item. */
+
+import { concurrently } from '../../base/concurrently.ts';
 import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
-import { concurrently } from '../../client/admin/concurrently.ts';
 
 const MAX_CONCURRENT_CALLS = 16;
 const gone: readonly ErrorCode[] = ['UNKNOWN_TOPIC_OR_PARTITION', 'GROUP_ID_NOT_FOUND'];

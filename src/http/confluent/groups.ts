@@ -1,7 +1,6 @@
 /** Consumer groups, their consumers, assignments and lags. */
 import * as v from 'valibot';
-import { progressOf } from '../../client/admin/group-progress.ts';
-import type { GroupDescription, GroupMember } from '../../client/admin/groups.ts';
+import type { GroupDescription, GroupMember } from '../../client/index.ts';
 import { whole } from '../api/admin/shapes.ts';
 import { askEach } from './each.ts';
 import { clusterEndpoint, collection, found, maybeText, related, resource, type View } from './resource.ts';
@@ -113,7 +112,7 @@ async function assignmentsOf(view: View, input: ConsumerInput) {
 async function lagsOf(view: View, group: string) {
   const description = await view.admin.groups.describe(group, view.call);
   const members = new Map(description.members.map((member) => [member.memberId, member]));
-  const lags = (await progressOf(view.admin, description, view.call)).flatMap(
+  const lags = (await view.admin.groups.lag(description, view.call)).flatMap(
     ({ topic, partition, committed, end, lag = 0, member = '' }) => {
       if (committed === undefined) return [];
       const path = ['consumer-groups', group, 'lags', topic, 'partitions', partition];

@@ -1,7 +1,6 @@
 /** Partitions, their offsets, replicas and reassignments. */
 import * as v from 'valibot';
-import type { OngoingReassignment } from '../../client/admin/reassignments.ts';
-import type { PartitionInfo } from '../../client/admin/topic-info.ts';
+import type { OngoingReassignment, PartitionInfo } from '../../client/index.ts';
 import { whole } from '../api/admin/shapes.ts';
 import { brokerInput, findBroker } from './clusters.ts';
 import { askEach } from './each.ts';

@@ -1,7 +1,7 @@
 /** The parts that all resources of Confluent's REST proxy v3 share: the envelope, links and error codes. */
 import * as v from 'valibot';
 import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
-import type { Admin } from '../../client/admin/admin.ts';
+import type { Admin } from '../../client/index.ts';
 import { type Endpoint, endpoint, type HttpEndpoint } from '../api/endpoint.ts';
 import { HttpError, statusOf } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { keyText, percent } from '../../../src/client/health/partition-load.ts';
+import { percent } from '../../../src/base/shown.ts';
+import { keyText } from '../../../src/client/health/partition-load.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const shown = (key: Uint8Array, keyBytes = key.length) => keyText({ key, keyBytes });

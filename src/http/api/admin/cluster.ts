@@ -1,8 +1,7 @@
 /** The cluster as a whole: its brokers, controllers, health and feature level. */
 import * as v from 'valibot';
+import { byId } from '../../../admin/brokers.ts';
 import { FlotillaError } from '../../../base/errors.ts';
-import { byId } from '../../../client/admin/cluster-info.ts';
-import { askFeatures } from '../../../client/admin/features.ts';
 import { endpoint } from '../endpoint.ts';
 import * as s from './shapes.ts';
 
@@ -172,7 +171,7 @@ export const clusterEndpoints = [
     tag,
     summary: "Show the cluster's feature level and the levels that each broker supports",
     answer: features,
-    handle: ({ client, signal }) => askFeatures(client.admin, { signal }),
+    handle: ({ client, signal }) => client.admin.describeFeatures({ signal }),
   }),
   endpoint({
     id: 'raiseFeatureLevel',
@@ -187,7 +186,7 @@ export const clusterEndpoints = [
     }),
     answer: v.object({ before: v.number(), finalized: v.number() }),
     handle: async ({ client: { admin }, body: { level, validateOnly }, signal }) => {
-      const { finalized: before = 0, available } = await askFeatures(admin, { signal });
+      const { finalized: before = 0, available } = await admin.describeFeatures({ signal });
       const wanted = level ?? available;
       if (wanted === undefined)
         throw new FlotillaError(

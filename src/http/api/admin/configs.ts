@@ -1,9 +1,9 @@
 /** Settings of topics, brokers and the cluster. */
 import * as v from 'valibot';
+import { alterConfigs } from '../../../admin/alter-configs.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { quoted } from '../../../base/shown.ts';
-import { alterConfigs } from '../../../client/admin/alter-configs.ts';
-import { type ConfigOwner, configSources } from '../../../client/admin/configs.ts';
+import { type ConfigOwner, configSources } from '../../../client/index.ts';
 import { type Endpoint, endpoint } from '../endpoint.ts';
 import * as s from './shapes.ts';
 

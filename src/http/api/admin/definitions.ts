@@ -1,11 +1,8 @@
 /** Topics, ACLs and quotas as one document, to keep in version control or to set up another cluster. */
 import * as v from 'valibot';
+import { concurrently } from '../../../base/concurrently.ts';
 import { FlotillaError } from '../../../base/errors.ts';
-import { readAcl } from '../../../client/admin/acl-input.ts';
-import type { Admin } from '../../../client/admin/admin.ts';
-import { concurrently } from '../../../client/admin/concurrently.ts';
-import { readEntity } from '../../../client/admin/quotas.ts';
-import type { ChangeOptions } from '../../../client/index.ts';
+import { type AclSpec, type Admin, type ChangeOptions, normalizeAcl, normalizeQuotaEntity } from '../../../client/index.ts';
 import type { Acl } from '../../../security/acl.ts';
 import { entityKey, quotaKeys } from '../../../security/quota.ts';
 import { endpoint } from '../endpoint.ts';
@@ -69,7 +66,7 @@ function aclKey({ principal, permission, operation, resourceType, resourceName, 
 async function aclChanges(admin: Admin, specs: readonly unknown[], signal: AbortSignal): Promise<Change[]> {
   if (specs.length === 0) return [];
   const present = new Set((await admin.acls.list({}, { signal })).map(aclKey));
-  const added = specs.map((spec, at) => readAcl(spec, `acls[${at}]`)).filter((each) => !present.has(aclKey(each)));
+  const added = specs.map((spec, at) => normalizeAcl(spec as AclSpec, `acls[${at}]`)).filter((each) => !present.has(aclKey(each)));
   const make = () => admin.acls.create(added, { signal });
   return added.length === 0 ? [] : [{ says: `Add ${added.length} of ${specs.length} ACLs`, make }];
 }
@@ -78,7 +75,7 @@ async function quotaChanges(admin: Admin, quotas: readonly Quota[], signal: Abor
   if (quotas.length === 0) return [];
   const present = new Map((await admin.quotas.list({ signal })).map(({ entity, values }) => [entityKey(entity), values]));
   return quotas.flatMap(({ entity, values }) => {
-    const key = entityKey(readEntity(entity));
+    const key = entityKey(normalizeQuotaEntity(entity));
     const changed = quotaKeys.filter((name) => values[name] !== undefined && values[name] !== present.get(key)?.[name]);
     const set = withoutUndefined(values);
     const make = () => admin.quotas.alter(entity, { set }, { signal });

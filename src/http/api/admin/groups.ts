@@ -1,8 +1,7 @@
 /** Consumer groups: their members, lag and committed offsets. */
 import * as v from 'valibot';
+import { describeIfThere, isChosen, looksLikeTime, planReset } from '../../../admin/group-reset.ts';
 import { FlotillaError } from '../../../base/errors.ts';
-import { progressOf } from '../../../client/admin/group-progress.ts';
-import { describeIfThere, isChosen, looksLikeTime, planReset } from '../../../client/admin/group-reset.ts';
 import { endpoint } from '../endpoint.ts';
 import * as s from './shapes.ts';
 
@@ -112,7 +111,7 @@ export const groupEndpoints = [
     answer: groupDescription,
     handle: async ({ client: { admin }, input, signal }) => {
       const group = await admin.groups.describe(input.group, { signal });
-      return { ...group, partitions: input.lag ? await progressOf(admin, group, { signal }) : [] };
+      return { ...group, partitions: input.lag ? await admin.groups.lag(group, { signal }) : [] };
     },
   }),
   endpoint({

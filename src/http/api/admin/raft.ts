@@ -1,7 +1,6 @@
 /** Raft groups as their replicas see them, and scrubbing for disk corruption. */
 import * as v from 'valibot';
-import type { BrokerScrub } from '../../../client/admin/scrub.ts';
-import { type RaftGroupDescription, raftProblemKinds } from '../../../client/raft/wire.ts';
+import { type BrokerScrub, type RaftGroupDescription, raftProblemKinds } from '../../../client/index.ts';
 import { endpoint } from '../endpoint.ts';
 import * as s from './shapes.ts';
 

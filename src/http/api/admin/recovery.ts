@@ -1,6 +1,6 @@
 /** Recovery of partitions that have permanently lost the majority of their replicas. */
 import * as v from 'valibot';
-import type { RecoveryPlan as Plan } from '../../../client/admin/partition-recovery.ts';
+import type { RecoveryPlan as Plan } from '../../../client/index.ts';
 import { endpoint } from '../endpoint.ts';
 import * as s from './shapes.ts';
 

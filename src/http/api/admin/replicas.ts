@@ -1,11 +1,11 @@
 /** Partition leadership and replica placement: transfers, reassignments and their plans. */
 import * as v from 'valibot';
+import { balanceInput, brokerLoads, evacuationInput } from '../../../admin/balance.ts';
+import { type Layout, readLayout } from '../../../admin/layout.ts';
+import { preferredTransfers, transferAll } from '../../../admin/preferred-leaders.ts';
+import { moveStatuses, movesAway, reassignmentProgress } from '../../../admin/reassignment-progress.ts';
 import { FlotillaError } from '../../../base/errors.ts';
-import type { Admin } from '../../../client/admin/admin.ts';
-import { balanceInput, brokerLoads, evacuationInput } from '../../../client/admin/balance.ts';
-import { type Layout, readLayout } from '../../../client/admin/layout.ts';
-import { preferredTransfers, transferAll } from '../../../client/admin/preferred-leaders.ts';
-import { moveStatuses, movesAway, reassignmentProgress } from '../../../client/admin/reassignment-progress.ts';
+import type { Admin } from '../../../client/index.ts';
 import { LEAST_LOAD } from '../../../controller/leader-spread.ts';
 import { MAX_REASSIGNMENTS } from '../../../controller/reassignment.ts';
 import { type BalanceMove, planBalance } from '../../../controller/replica-balance.ts';

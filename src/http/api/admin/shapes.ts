@@ -1,7 +1,7 @@
 /** Shapes shared by several admin endpoints. */
 import * as v from 'valibot';
 import { FlotillaError } from '../../../base/errors.ts';
-import { type NormalizedOffsetSpec, readPlace } from '../../../client/options/place.ts';
+import { type NormalizedOffsetSpec, normalizeOffsetSpec } from '../../../client/index.ts';
 import { readTime } from '../records/times.ts';
 
 /** A shape with a sentence for the OpenAPI description. */
@@ -56,7 +56,7 @@ export function whereOf(given: v.InferOutput<typeof place>, name: string): Norma
   // Kafka's -1 for the end can also result from a subtraction, and would then delete or skip everything.
   if (typeof given === 'string' && /\d/.test(given))
     throw new FlotillaError('INVALID_REQUEST', `${name} is text with digits. Give an offset as a number, and a time as { "time": … }.`);
-  return readPlace(typeof given === 'object' && 'time' in given ? { time: readTime(given.time, name) } : given, name);
+  return normalizeOffsetSpec(typeof given === 'object' && 'time' in given ? { time: readTime(given.time, name) } : given, name);
 }
 
 /** The parameters of a list that may be long. */

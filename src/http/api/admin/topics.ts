@@ -1,11 +1,9 @@
 /** Lists, creates, describes, resizes and deletes topics, lists their offsets, and deletes records. */
 import * as v from 'valibot';
+import { offsetsAt } from '../../../admin/offsets-at.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { isInternal } from '../../../base/internal-topics.ts';
-import type { Admin } from '../../../client/admin/admin.ts';
-import { offsetsAt } from '../../../client/admin/offsets-at.ts';
-import type { PartitionInfo, TopicInfo } from '../../../client/admin/topic-info.ts';
-import { escapedKey } from '../../../client/health/partition-load.ts';
+import { type Admin, escapeKey, type PartitionInfo, type TopicInfo } from '../../../client/index.ts';
 import { endpoint } from '../endpoint.ts';
 import * as s from './shapes.ts';
 
@@ -91,7 +89,7 @@ export function summaryOf({ name, topicId, partitions, configs }: TopicInfo): To
 function partitionJson({ load, error, ...partition }: PartitionInfo) {
   return {
     ...partition,
-    load: load && { ...load, hotKeys: load.hotKeys.map((hot) => ({ ...hot, key: escapedKey(hot.key) })) },
+    load: load && { ...load, hotKeys: load.hotKeys.map((hot) => ({ ...hot, key: escapeKey(hot.key) })) },
     error: error && s.failureJson(error),
   };
 }

@@ -1,11 +1,14 @@
 /** A member of a consumer group for one connection. It sends records within a window, and commits only what is acknowledged. */
 import { randomUUID } from 'node:crypto';
 import { FlotillaError } from '../../../base/errors.ts';
-import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
-import { PartialCommitError } from '../../../client/group/commits.ts';
-import type { RebalanceEvent } from '../../../client/group/ownership.ts';
-import type { Receipt, ReceivedRecord } from '../../../client/group/received.ts';
-import type { Subscription } from '../../../client/group/subscription.ts';
+import {
+  type AckHandle,
+  type ConsumerRecord,
+  PartialCommitError,
+  type RebalanceEvent,
+  type ReceivedRecord,
+  type Subscription,
+} from '../../../client/index.ts';
 import { Decoder, sizeOf } from '../records/decoding.ts';
 import type { Gateway } from '../records/gateway.ts';
 import { CREDIT_BYTES, inChunks } from '../records/scan.ts';
@@ -24,8 +27,8 @@ export class Member implements AsyncDisposable {
   /** Aborts when the client acknowledges nothing for too long. */
   readonly #late = new AbortController();
   readonly #signal: AbortSignal;
-  /** Receipts, because a record would keep its whole batch in memory. */
-  readonly #unacknowledged = new Map<string, { readonly receipt: Receipt; readonly bytes: number }>();
+  /** Handles, because a record would keep its whole batch in memory. */
+  readonly #unacknowledged = new Map<string, { readonly handle: AckHandle; readonly bytes: number }>();
   #unacknowledgedBytes = 0;
   readonly #notices: MemberMessage[];
   #timer: NodeJS.Timeout | undefined;
@@ -97,9 +100,9 @@ export class Member implements AsyncDisposable {
   acknowledge(places: readonly Place[]): number {
     let count = 0;
     for (const place of places) {
-      const receipt = this.#forget(keyOf(place));
-      if (receipt === undefined || receipt.partition.isGone) continue;
-      receipt.partition.acknowledge(receipt.acknowledgements, receipt.first);
+      const handle = this.#forget(keyOf(place));
+      if (handle === undefined || handle.revoked) continue;
+      handle.ack();
       count++;
     }
     this.#watch(count > 0);
@@ -140,24 +143,24 @@ export class Member implements AsyncDisposable {
       for (const record of chunk) record.ack();
       await this.commit(this.#signal, []);
       // The coordinator refuses a partition that now belongs to another member. That member gets these records.
-      const isCommitted = chunk.map(({ receipt, offset }) => receipt.partition.committed > offset);
+      const isCommitted = chunk.map((record) => record.ackHandle().committed);
       return { type: 'records', records: records.filter((_, at) => isCommitted[at]) };
     }
     for (const record of chunk) {
       const bytes = sizeOf(plainOf(record));
       this.#forget(keyOf(record));
-      this.#unacknowledged.set(keyOf(record), { receipt: record.receipt, bytes });
+      this.#unacknowledged.set(keyOf(record), { handle: record.ackHandle(), bytes });
       this.#unacknowledgedBytes += bytes;
     }
     this.#watch(false);
     return { type: 'records', records };
   }
 
-  #forget(key: string): Receipt | undefined {
+  #forget(key: string): AckHandle | undefined {
     const entry = this.#unacknowledged.get(key);
     this.#unacknowledged.delete(key);
     this.#unacknowledgedBytes -= entry?.bytes ?? 0;
-    return entry?.receipt;
+    return entry?.handle;
   }
 
   #rebalanced({ kind, partitions }: RebalanceEvent): void {
@@ -167,7 +170,7 @@ export class Member implements AsyncDisposable {
 
   /** Records of partitions that now belong to another member do not count against the window. */
   #forgetGone(): void {
-    for (const [key, { receipt }] of this.#unacknowledged) if (receipt.partition.isGone) this.#forget(key);
+    for (const [key, { handle }] of this.#unacknowledged) if (handle.revoked) this.#forget(key);
     this.#watch(false);
     this.#wake();
   }

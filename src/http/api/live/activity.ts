@@ -1,6 +1,6 @@
 /** One survey of all logs and groups. The overview and the lists of groups and topics are views of it. */
 import { isInternal } from '../../../base/internal-topics.ts';
-import type { SurveyedLog } from '../../../client/admin/survey.ts';
+import type { SurveyedLog } from '../../../client/index.ts';
 import { History, Trends } from './history.ts';
 import { byPartition, LagMeter, totalOf } from './lag.ts';
 import type { Source } from './sampled.ts';
@@ -22,7 +22,7 @@ export const activity: Source<Activity> = {
   start(client) {
     const [meter, history, lagTrends, loadTrends] = [new LagMeter(), new History(), new Trends(), new Trends()];
     return async (signal) => {
-      const survey = await client.admin.survey(signal);
+      const survey = await client.admin.survey({ signal });
       // Read the end offsets first. A committed offset that is read later can only make the lag smaller.
       const logs = byPartition(await survey.logs());
       const listed = [...new Map((await survey.groups()).map((each) => [each.group, each])).values()];
@@ -41,7 +41,7 @@ export const activity: Source<Activity> = {
       );
       const loadTrend = loadTrends.add(loads.map(({ topic, producedBytes }) => [topic, producedBytes]));
       const topics = loads.map((load): TopicLoad => ({ ...load, trend: loadTrend.get(load.topic) ?? [] }));
-      const silent = [...survey.silent].sort((a, b) => a - b);
+      const silent = [...survey.unreachable].sort((a, b) => a - b);
       const total = loadOf(held);
       const behind = groups.filter(({ lag = 0 }) => lag > 0).sort((a, b) => (b.lagMs ?? -1) - (a.lagMs ?? -1));
       const overview = {
@@ -64,10 +64,10 @@ export function ratesOf(topic: string): Source<TopicRates> {
     start(client) {
       const history = new History();
       return async (signal) => {
-        const survey = await client.admin.survey(signal);
+        const survey = await client.admin.survey({ signal });
         const load = loadOf([...byPartition(await survey.logs([topic])).values()]);
         const rows = history.add([Date.now(), load.producedBytes, load.fetchedBytes, load.producedRecords, load.sizeBytes]);
-        return { ...load, history: rows, silent: [...survey.silent] };
+        return { ...load, history: rows, silent: [...survey.unreachable] };
       };
     },
   };

@@ -1,7 +1,7 @@
 /** The feeds that repeat a query periodically. */
 import * as v from 'valibot';
-import type { Admin } from '../../../client/admin/admin.ts';
-import { reassignmentProgress } from '../../../client/admin/reassignment-progress.ts';
+import { reassignmentProgress } from '../../../admin/reassignment-progress.ts';
+import type { Admin } from '../../../client/index.ts';
 import { raftGroupJson } from '../admin/raft.ts';
 import { activity, ratesOf } from './activity.ts';
 import { feed } from './feed.ts';

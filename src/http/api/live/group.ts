@@ -1,7 +1,6 @@
 /** The feed for one group: its members, the lag of each partition, and the reasons for the lag. */
 import { compareGroupNames, formatGroupName as keyOf } from '../../../base/group-name.ts';
-import { doneBeyond } from '../../../client/admin/group-progress.ts';
-import type { GroupOffset } from '../../../client/admin/groups.ts';
+import type { GroupOffset } from '../../../client/index.ts';
 import type { Frozen } from '../endpoint.ts';
 import { seconds } from './activity.ts';
 import { History, Trends } from './history.ts';
@@ -24,10 +23,13 @@ export function progressOf(name: string): Source<Frozen<GroupProgress>> {
         const committed = offsets.filter(({ topic }) => topic !== '');
         const assigned = group.members.flatMap(({ memberId, assigned }) => assigned.map((each) => ({ ...each, memberId })));
         const named = new Map([...assigned, ...committed].filter(({ topic }) => topic !== '').map((each) => [keyOf(each), each]));
-        const survey = await admin.survey(signal);
+        const survey = await admin.survey({ signal });
         const logs = byPartition(named.size === 0 ? [] : await survey.logs([...new Set(Array.from(named.values(), ({ topic }) => topic))]));
         const nowMs = Date.now();
-        const positions = committed.map((each) => ({ ...each, doneBeyond: doneBeyond(each) }));
+        const positions = committed.map((each) => ({
+          ...each,
+          acknowledgedAbove: each.acknowledged.reduce((sum, { first, last }) => sum + last - first + 1, 0),
+        }));
         const [lags = []] = await meter.measure(survey, logs, [positions], nowMs);
         const lagOf = new Map(committed.map((each, at) => [keyOf(each), lags[at]]));
         const kept = (each: GroupOffset, before = firstSeen.get(keyOf(each))) => (before?.offset === each.offset ? before : each);

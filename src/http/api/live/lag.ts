@@ -1,6 +1,6 @@
 /** Lag in records and in time. The time is the age of the first record that a group has not processed. */
 import { formatGroupName as keyOf } from '../../../base/group-name.ts';
-import type { Position, RecordTime, Survey, SurveyedLog } from '../../../client/admin/survey.ts';
+import type { RecordTime, Survey, SurveyedLog, SurveyedPosition } from '../../../client/index.ts';
 
 /** The most timestamps that one round requests. */
 const MAX_ASKED = 2_000;
@@ -26,9 +26,9 @@ export class LagMeter {
 
   /** The lag of each position of each group. */
   async measure(
-    survey: Pick<Survey, 'times'>,
+    survey: Pick<Survey, 'timestamps'>,
     logs: ReadonlyMap<string, SurveyedLog>,
-    groups: readonly (readonly Position[])[],
+    groups: readonly (readonly SurveyedPosition[])[],
     nowMs: number,
   ): Promise<Lag[][]> {
     const counted = groups.map((positions) => positions.map((position) => count(position, logs.get(keyOf(position)))));
@@ -40,7 +40,7 @@ export class LagMeter {
         if (log !== undefined && !places.has(key)) places.set(key, { key, log, offset, rank: this.#times.has(key) ? -1 : rank });
     }
     const wanted = [...places.values()].filter((place) => this.#known(place) === undefined).sort((a, b) => a.rank - b.rank);
-    const found = await survey.times(wanted.slice(0, MAX_ASKED));
+    const found = await survey.timestamps(wanted.slice(0, MAX_ASKED));
     const times = Array.from(
       places,
       ([key, place]) => [key, { time: found.get(place) ?? this.#known(place), end: place.log.end }] as const,
@@ -63,9 +63,9 @@ export class LagMeter {
   }
 }
 
-function count(position: Position, log: SurveyedLog | undefined) {
+function count(position: SurveyedPosition, log: SurveyedLog | undefined) {
   const offset = Math.max(position.offset, log?.start ?? 0);
-  const lag = log && Math.max(0, log.end - offset - position.doneBeyond);
+  const lag = log && Math.max(0, log.end - offset - position.acknowledgedAbove);
   return { key: lag ? `${keyOf(position)}@${offset}` : '', log, offset, lag };
 }
 

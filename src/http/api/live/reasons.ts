@@ -1,7 +1,7 @@
 /** Explains why a group is stuck or lagging. */
 import { formatGroupName as nameOf } from '../../../base/group-name.ts';
-import type { GroupDescription, GroupMember } from '../../../client/admin/groups.ts';
-import { many } from '../../../client/health/findings.ts';
+import { many } from '../../../base/shown.ts';
+import type { GroupDescription, GroupMember } from '../../../client/index.ts';
 import { BEHIND_MS } from './activity.ts';
 import type { PartitionLag, Reason } from './shapes.ts';
 

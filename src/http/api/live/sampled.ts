@@ -3,7 +3,7 @@
  * Samplers are dropped with the client, a minute after the caller's last request or socket.
  */
 import { FlotillaError } from '../../../base/errors.ts';
-import type { Client } from '../../../client/client.ts';
+import type { Client } from '../../../client/index.ts';
 import { type ErrorBody, errorBody } from '../../errors.ts';
 import type { LocalBroker } from '../local-broker.ts';
 import type { FeedRequest } from './feed.ts';

@@ -1,7 +1,7 @@
 /** Converts records from bytes to JSON. It uses the schema that a record names or the caller gives, and otherwise JSON, text or base64. */
 import { isUtf8 } from 'node:buffer';
 import { FlotillaError } from '../../../base/errors.ts';
-import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
+import type { ConsumerRecord } from '../../../client/index.ts';
 import type { RecordHeader } from '../../../record/types.ts';
 import { loadFormat } from '../../../schema/formats.ts';
 import { type RecordPart, type SchemaName, subjectOf, unframe } from '../../../schema/framing.ts';

@@ -1,6 +1,6 @@
 /** The records of a search as a file. */
 import { FlotillaError } from '../../../base/errors.ts';
-import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
+import type { ConsumerRecord } from '../../../client/index.ts';
 import { HttpError } from '../../errors.ts';
 import { Content } from '../endpoint.ts';
 import { csvCell } from './csv.ts';

@@ -1,6 +1,6 @@
 /** Determines which offsets a request covers in each partition, and where it starts. */
 import { FlotillaError, sentenceOf } from '../../../base/errors.ts';
-import type { PartitionInfo } from '../../../client/admin/topic-info.ts';
+import type { PartitionInfo } from '../../../client/index.ts';
 import { readCursor } from './cursor.ts';
 import type { Gateway } from './gateway.ts';
 import type { Search } from './shapes.ts';

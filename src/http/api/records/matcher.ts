@@ -1,6 +1,7 @@
 /** Selects records by key, by text, and by a filter that runs in a separate thread. */
-import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
-import { abortable } from '../../../client/wait.ts';
+
+import { abortable } from '../../../base/abort.ts';
+import type { ConsumerRecord } from '../../../client/index.ts';
 import { FilterThread } from '../../../platform/filter-thread.ts';
 import type { LocalBroker } from '../local-broker.ts';
 import { Decoder, type Decoding, sizeOf, textOf } from './decoding.ts';

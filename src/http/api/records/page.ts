@@ -2,7 +2,7 @@
  * Collects the records of one response while the partitions are scanned. Each partition contributes an unbroken run of its matches from the
  * start position, so a cursor is exact regardless of timestamps. Timestamps only decide how many records each partition contributes.
  */
-import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
+import type { ConsumerRecord } from '../../../client/index.ts';
 import { sizeOf } from './decoding.ts';
 
 /** A response ends with the record that exceeds this size. */

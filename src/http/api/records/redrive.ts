@@ -3,7 +3,7 @@ import { FlotillaError } from '../../../base/errors.ts';
 import { isTopicName } from '../../../base/group-name.ts';
 import { quoted, shellWord } from '../../../base/shown.ts';
 import { toFlotillaError } from '../../../broker/operations/failures.ts';
-import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
+import type { ConsumerRecord } from '../../../client/index.ts';
 import { HttpError, statusOf } from '../../errors.ts';
 import { writeCursor } from './cursor.ts';
 import { extentOf, type Span, spansAhead } from './extent.ts';

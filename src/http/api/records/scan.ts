@@ -1,7 +1,5 @@
 /** Reads spans of a topic in chunks, and lets the event loop run between them. */
-import type { Consumer } from '../../../client/consumer/consumer.ts';
-import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
-import type { FetchOptions } from '../../../client/consumer/fetcher.ts';
+import type { Consumer, ConsumerRecord, FetchOptions } from '../../../client/index.ts';
 import { sizeOf } from './decoding.ts';
 import type { Span } from './extent.ts';
 import { type Gateway, nextTurn } from './gateway.ts';
@@ -53,7 +51,7 @@ export async function consumerAt(
   const fetching = { isolation, skipUnreadable, creditBytes: CREDIT_BYTES };
   const consumer = client.consumer({ topics, from, until, signal, ...fetching, onOutOfRange: 'beginning' });
   try {
-    await consumer.readSpans(topic, spans);
+    await consumer.seekRanges(topic, spans);
     return consumer;
   } catch (error) {
     await consumer.close();
@@ -78,7 +76,7 @@ export class Scan implements AsyncIterable<ConsumerRecord[]> {
 
   /** Stops returning records of this partition after the current chunk. */
   drop(partition: number): void {
-    if (this.#open.delete(partition)) this.#consumer?.endSpan(this.#topic, partition);
+    if (this.#open.delete(partition)) this.#consumer?.finish(this.#topic, partition);
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<ConsumerRecord[]> {

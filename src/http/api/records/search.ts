@@ -1,7 +1,6 @@
 /** Finds one page of a topic's records, forwards or backwards, within a time limit and a byte limit. */
 import { FlotillaError } from '../../../base/errors.ts';
-import type { ConsumerRecord } from '../../../client/consumer/fetch-buffer.ts';
-import { linkSignals } from '../../../client/wait.ts';
+import type { ConsumerRecord } from '../../../client/index.ts';
 import { writeCursor } from './cursor.ts';
 import { sizeOf } from './decoding.ts';
 import { type Extent, extentOf, type Span, spansAhead } from './extent.ts';
@@ -53,7 +52,7 @@ export async function findPage(gateway: Gateway, topic: string, request: Search,
 export async function within<Result>(gateway: Gateway, ms: number, work: (timed: Gateway) => Promise<Result>): Promise<Result | 'time'> {
   const late = new AbortController();
   const timer = setTimeout(() => late.abort(new FlotillaError('ABORTED', 'The search reached its time limit.')), ms);
-  const { signal, release } = linkSignals(gateway.signal, late.signal);
+  const signal = AbortSignal.any([gateway.signal, late.signal]);
   try {
     return await work({ ...gateway, signal });
   } catch (error) {
@@ -62,7 +61,6 @@ export async function within<Result>(gateway: Gateway, ms: number, work: (timed:
     throw error;
   } finally {
     clearTimeout(timer);
-    release();
   }
 }
 

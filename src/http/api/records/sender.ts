@@ -4,11 +4,10 @@
  * A broker rejects a batch as a whole, so the records of a rejected batch are sent again, separately for each request. This preserves their
  * order, because a round's records for one partition are always in one batch: the data in flight to a topic never exceeds one batch.
  */
+
+import { abortable } from '../../../base/abort.ts';
 import { type ErrorCode, FlotillaError } from '../../../base/errors.ts';
-import type { Client } from '../../../client/client.ts';
-import type { RecordMetadata } from '../../../client/producer/batch.ts';
-import type { Producer } from '../../../client/producer/producer.ts';
-import { abortable } from '../../../client/wait.ts';
+import type { Client, Producer, RecordMetadata } from '../../../client/index.ts';
 import { recordSizeBound } from '../../../record/builder.ts';
 import type { RecordHeader } from '../../../record/types.ts';
 

@@ -1,6 +1,8 @@
 /** Follows a topic. It yields matching records as they arrive, each time with the cursor that continues after them. */
+
+import { throwIfAborted } from '../../../base/abort.ts';
 import { FlotillaError } from '../../../base/errors.ts';
-import { sleep } from '../../../client/wait.ts';
+import { pause } from '../../../base/pause.ts';
 import { writeCursor } from './cursor.ts';
 import { sizeOf } from './decoding.ts';
 import { eventText } from './events.ts';
@@ -48,7 +50,8 @@ export async function* tail(gateway: Gateway, request: TailRequest): AsyncGenera
       if (over !== undefined) break;
     }
     await consumer.close();
-    await sleep(environment, Math.max(0, second.startMs + SECOND_MS - environment.monotonicMs()), gateway.signal);
+    await pause(environment, Math.max(0, second.startMs + SECOND_MS - environment.monotonicMs()), gateway.signal);
+    throwIfAborted(gateway.signal);
     spans = spansAhead(await extentOf(gateway, topic, { partition: request.partition, isolation }, 'end'));
     for (const { partition, from } of spans) {
       skipped += Math.max(0, from - (offsets.get(partition) ?? from));

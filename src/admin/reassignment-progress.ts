@@ -1,10 +1,7 @@
 /** Reports the progress of replica moves. */
-import { formatGroupName as nameOf } from '../../base/group-name.ts';
-import type { CallOptions } from '../cluster/calls.ts';
-import type { RaftGroupDescription } from '../raft/wire.ts';
-import type { Admin } from './admin.ts';
+import { formatGroupName as nameOf } from '../base/group-name.ts';
+import type { Admin, CallOptions, OngoingReassignment, RaftGroupDescription } from '../client/index.ts';
 import { sizesOf } from './layout.ts';
-import type { OngoingReassignment } from './reassignments.ts';
 
 export async function reassignmentProgress(admin: Admin, call: CallOptions) {
   const ongoing = await admin.listReassignments([], call);

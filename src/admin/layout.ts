@@ -1,9 +1,9 @@
 /** Reads the placement and size of a cluster's replicas, as input for planning moves. */
-import { FlotillaError } from '../../base/errors.ts';
-import type { CallOptions } from '../cluster/calls.ts';
-import type { Admin } from './admin.ts';
-import { type BrokerInfo, byId } from './cluster-info.ts';
-import { concurrently } from './concurrently.ts';
+
+import { concurrently } from '../base/concurrently.ts';
+import { FlotillaError } from '../base/errors.ts';
+import type { Admin, BrokerInfo, CallOptions } from '../client/index.ts';
+import { byId } from './brokers.ts';
 
 /** The number of topics whose sizes are requested concurrently. */
 const MAX_CONCURRENT_TOPICS = 8;

@@ -1,12 +1,10 @@
 /** Computes a consumer group's lag in each partition. */
 import { compareGroupNames, formatGroupName as keyOf } from '../../base/group-name.ts';
-import type { CallOptions } from '../cluster/calls.ts';
-import type { Admin } from './admin.ts';
-import type { GroupDescription, GroupOffset, GroupPartition } from './groups.ts';
-import { offsetsAt } from './offsets-at.ts';
 
 /** A group's progress in one partition. */
-export interface Progress extends GroupPartition {
+export interface PartitionLag {
+  readonly topic: string;
+  readonly partition: number;
   /** Undefined if nothing was committed. */
   readonly committed: number | undefined;
   /** The offset after the last record. */
@@ -21,21 +19,37 @@ export interface Progress extends GroupPartition {
   readonly member: string | undefined;
 }
 
+type Partition = Pick<PartitionLag, 'topic' | 'partition'>;
+
+interface Committed extends Partition {
+  readonly offset: number;
+  readonly metadata: string;
+  readonly acknowledged: readonly { readonly first: number; readonly last: number }[];
+}
+
+interface Group {
+  readonly offsets: readonly Committed[];
+  readonly members: readonly { readonly memberId: string; readonly assigned: readonly Partition[] }[];
+}
+
 /** Returns the partitions that have a committed offset or a member, sorted by topic. Offsets of deleted topics are omitted. */
-export async function progressOf(admin: Admin, group: GroupDescription, call: CallOptions): Promise<Progress[]> {
+export async function lagOf(
+  group: Group,
+  endsOf: (partitions: readonly Partition[]) => Promise<readonly number[]>,
+): Promise<PartitionLag[]> {
   const committed = new Map(group.offsets.filter(({ topic }) => topic !== '').map((offset) => [keyOf(offset), offset]));
   const members = new Map(group.members.flatMap(({ memberId, assigned }) => assigned.map((each) => [keyOf(each), memberId] as const)));
-  const named = new Map<string, GroupPartition>();
+  const named = new Map<string, Partition>();
   for (const each of [...committed.values(), ...group.members.flatMap(({ assigned }) => assigned)]) named.set(keyOf(each), each);
   const partitions = [...named.values()].filter(({ topic }) => topic !== '').sort(compareGroupNames);
-  const ends = await offsetsAt(admin, partitions, 'end', call);
+  const ends = await endsOf(partitions);
   return partitions.map(({ topic, partition }, at) => {
     const offset = committed.get(keyOf({ topic, partition }));
     const end = ends[at] ?? 0;
     return {
       ...{ topic, partition, end },
       committed: offset?.offset,
-      lag: offset && Math.max(0, end - offset.offset - doneBeyond(offset)),
+      lag: offset && Math.max(0, end - offset.offset - acknowledgedAbove(offset)),
       metadata: offset?.metadata ?? '',
       member: members.get(keyOf({ topic, partition })),
     };
@@ -43,6 +57,6 @@ export async function progressOf(admin: Admin, group: GroupDescription, call: Ca
 }
 
 /** Counts the records above the committed offset that are already processed. */
-export function doneBeyond({ acknowledged }: GroupOffset): number {
+function acknowledgedAbove({ acknowledged }: Committed): number {
   return acknowledged.reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }

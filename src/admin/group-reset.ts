@@ -1,10 +1,7 @@
 /** Plans a reset of a group's offsets, so that an operator can review it first. */
-import { FlotillaError } from '../../base/errors.ts';
-import { formatGroupName as keyOf } from '../../base/group-name.ts';
-import type { CallOptions } from '../cluster/calls.ts';
-import type { NormalizedOffsetSpec } from '../options/place.ts';
-import type { Admin } from './admin.ts';
-import type { GroupDescription, GroupOffset, GroupPartition } from './groups.ts';
+import { FlotillaError } from '../base/errors.ts';
+import { formatGroupName as keyOf } from '../base/group-name.ts';
+import type { Admin, CallOptions, GroupDescription, GroupOffset, GroupPartition, NormalizedOffsetSpec } from '../client/index.ts';
 import { offsetsAt } from './offsets-at.ts';
 
 type Position = GroupPartition & { readonly offset: number };

@@ -1,11 +1,12 @@
 /** Converts a layout into input for the controller's planner (replica-balance.ts), and summarizes the planned moves. */
 
-import { FlotillaError } from '../../base/errors.ts';
-import { byMachine } from '../../base/failure-domains.ts';
-import { formatGroupName as nameOf } from '../../base/group-name.ts';
-import type { BrokerId } from '../../base/ids.ts';
-import { many } from '../health/findings.ts';
-import { type BrokerInfo, unknownBroker } from './cluster-info.ts';
+import { FlotillaError } from '../base/errors.ts';
+import { byMachine } from '../base/failure-domains.ts';
+import { formatGroupName as nameOf } from '../base/group-name.ts';
+import type { BrokerId } from '../base/ids.ts';
+import { many } from '../base/shown.ts';
+import type { BrokerInfo } from '../client/index.ts';
+import { unknownBroker } from './brokers.ts';
 import type { Layout, LayoutPartition } from './layout.ts';
 
 /**

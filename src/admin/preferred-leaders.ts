@@ -1,9 +1,9 @@
 /** Moves leadership back to the partitions' preferred leaders. */
-import { FlotillaError, messageOf } from '../../base/errors.ts';
-import { formatGroupName as nameOf } from '../../base/group-name.ts';
-import type { CallOptions } from '../cluster/calls.ts';
-import type { Admin } from './admin.ts';
-import { concurrently } from './concurrently.ts';
+
+import { concurrently } from '../base/concurrently.ts';
+import { FlotillaError, messageOf } from '../base/errors.ts';
+import { formatGroupName as nameOf } from '../base/group-name.ts';
+import type { Admin, CallOptions } from '../client/index.ts';
 
 /** The number of transfers that run concurrently. */
 const MAX_CONCURRENT_TRANSFERS = 16;

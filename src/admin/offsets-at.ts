@@ -1,9 +1,5 @@
 /** Resolves places in partitions to offsets. */
-import type { CallOptions } from '../cluster/calls.ts';
-import type { Isolation } from '../consumer/offsets.ts';
-import type { NormalizedOffsetSpec } from '../options/place.ts';
-import type { Admin } from './admin.ts';
-import type { GroupPartition } from './groups.ts';
+import type { Admin, CallOptions, GroupPartition, Isolation, NormalizedOffsetSpec } from '../client/index.ts';
 
 /** Returns the offset of `where` in each partition, in order. Infinity means the end, because no record is at or after the given time. */
 export async function offsetsAt(

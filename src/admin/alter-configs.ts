@@ -1,7 +1,5 @@
 /** Changes the settings of a topic, a broker or the cluster. */
-import type { CallOptions } from '../cluster/calls.ts';
-import type { Admin } from './admin.ts';
-import type { ConfigOwner, TopicConfigChange } from './configs.ts';
+import type { Admin, CallOptions, ConfigOwner, TopicConfigChange } from '../client/index.ts';
 
 export async function alterConfigs(admin: Admin, owner: ConfigOwner, change: TopicConfigChange, call: CallOptions): Promise<void> {
   if (owner === 'cluster') await admin.alterBrokerConfigs(undefined, change, call);
