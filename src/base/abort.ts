@@ -1,32 +1,24 @@
-/** Ends a wait with a typed error when a signal aborts. */
+/** Listens to abort signals, and turns an abort into a typed error. */
 import { FlotillaError } from './errors.ts';
-import type { Abortable } from './pause.ts';
 
-interface Signal extends Abortable {
-  readonly reason: unknown;
-}
-
-/** Returns the error for an aborted signal: its reason if that is a FlotillaError, such as CLOSED, and otherwise ABORTED. */
-export function abortError(signal: Signal): FlotillaError {
-  if (signal.reason instanceof FlotillaError) return signal.reason;
-  return new FlotillaError('ABORTED', 'The call was aborted by its AbortSignal.', { cause: signal.reason });
-}
-
-export function throwIfAborted(signal: Signal | undefined): void {
-  if (signal?.aborted) throw abortError(signal);
+/** The part of AbortSignal that is needed here. Pure code has no AbortSignal type. */
+export interface Abortable {
+  readonly aborted: boolean;
+  addEventListener(type: 'abort', listener: () => void, options: { readonly once: boolean }): void;
+  removeEventListener(type: 'abort', listener: () => void): void;
 }
 
 interface Watched {
   readonly tasks: Set<{ readonly run: () => void }>;
   readonly listener: () => void;
 }
-const watched = new WeakMap<Signal, Watched>();
+const watched = new WeakMap<Abortable, Watched>();
 
 /**
- * Calls `run` when the signal fires, and returns a function that cancels this. All tasks for a signal share one listener, because Node 20
- * warns about more than ten.
+ * Calls `run` when the signal fires, and returns a function that cancels this. Check first that the signal has not fired yet.
+ * All tasks for a signal share one listener, because adding a listener takes linear time and Node 20 warns about more than ten.
  */
-export function onAbort(signal: Signal, run: () => void): () => void {
+export function onAbort(signal: Abortable, run: () => void): () => void {
   let entry = watched.get(signal);
   if (entry === undefined) {
     const tasks: Watched['tasks'] = new Set();
@@ -46,6 +38,20 @@ export function onAbort(signal: Signal, run: () => void): () => void {
     watched.delete(signal);
     signal.removeEventListener('abort', listener);
   };
+}
+
+interface Signal extends Abortable {
+  readonly reason: unknown;
+}
+
+/** Returns the error for an aborted signal: its reason if that is a FlotillaError, such as CLOSED, and otherwise ABORTED. */
+export function abortError(signal: Signal): FlotillaError {
+  if (signal.reason instanceof FlotillaError) return signal.reason;
+  return new FlotillaError('ABORTED', 'The call was aborted by its AbortSignal.', { cause: signal.reason });
+}
+
+export function throwIfAborted(signal: Signal | undefined): void {
+  if (signal?.aborted) throw abortError(signal);
 }
 
 /** Settles like `promise`, or rejects with ABORTED as soon as the signal fires. The underlying work is not cancelled. */

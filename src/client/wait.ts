@@ -1,7 +1,9 @@
 /** Waiting on the injected clock. Every wait in the SDK has a deadline, takes an AbortSignal, and leaves no timer or listener behind. */
+
 import { abortError, onAbort } from '../base/abort.ts';
+import { backoffMs } from '../base/backoff.ts';
 import type { Environment, Random } from '../base/environment.ts';
-import { backoffMs } from '../base/pause.ts';
+import { pause } from '../base/pause.ts';
 
 export { abortable, abortError, onAbort, throwIfAborted } from '../base/abort.ts';
 
@@ -28,19 +30,7 @@ export function withDeadline<T>(environment: Environment, ms: number, promise: P
 
 /** Resolves after `ms`, or rejects with ABORTED as soon as the signal fires. */
 export function sleep(environment: Environment, ms: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    if (signal?.aborted) return reject(abortError(signal));
-    const release =
-      signal &&
-      onAbort(signal, () => {
-        timer.cancel();
-        reject(abortError(signal));
-      });
-    const timer = environment.after(ms, () => {
-      release?.();
-      resolve();
-    });
-  });
+  return pause(environment, ms, signal, abortError);
 }
 
 const FIRST_RETRY_MS = 20;
