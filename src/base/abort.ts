@@ -1,4 +1,5 @@
-/** Listens to abort signals. */
+/** Listens to abort signals, and turns an abort into a typed error. */
+import { FlotillaError } from './errors.ts';
 
 /** The part of AbortSignal that is needed here. Pure code has no AbortSignal type. */
 export interface Abortable {
@@ -37,4 +38,28 @@ export function onAbort(signal: Abortable, run: () => void): () => void {
     watched.delete(signal);
     signal.removeEventListener('abort', listener);
   };
+}
+
+interface Signal extends Abortable {
+  readonly reason: unknown;
+}
+
+/** Returns the error for an aborted signal: its reason if that is a FlotillaError, such as CLOSED, and otherwise ABORTED. */
+export function abortError(signal: Signal): FlotillaError {
+  if (signal.reason instanceof FlotillaError) return signal.reason;
+  return new FlotillaError('ABORTED', 'The call was aborted by its AbortSignal.', { cause: signal.reason });
+}
+
+export function throwIfAborted(signal: Signal | undefined): void {
+  if (signal?.aborted) throw abortError(signal);
+}
+
+/** Settles like `promise`, or rejects with ABORTED as soon as the signal fires. The underlying work is not cancelled. */
+export function abortable<T>(promise: Promise<T>, signal: Signal | undefined): Promise<T> {
+  if (signal === undefined) return promise;
+  return new Promise((resolve, reject) => {
+    if (signal.aborted) reject(abortError(signal));
+    const release = signal.aborted ? () => {} : onAbort(signal, () => reject(abortError(signal)));
+    promise.then(resolve, reject).finally(release);
+  });
 }

@@ -1,12 +1,11 @@
 /** Waiting on the injected clock. Every wait in the SDK has a deadline, takes an AbortSignal, and leaves no timer or listener behind. */
 
-import { onAbort } from '../base/abort.ts';
+import { abortError, onAbort } from '../base/abort.ts';
 import { backoffMs } from '../base/backoff.ts';
 import type { Environment, Random } from '../base/environment.ts';
-import { FlotillaError } from '../base/errors.ts';
 import { pause } from '../base/pause.ts';
 
-export { onAbort };
+export { abortable, abortError, onAbort, throwIfAborted } from '../base/abort.ts';
 
 /** A promise that exposes its `resolve` and `reject` functions. */
 export class Deferred<T> {
@@ -19,26 +18,6 @@ export class Deferred<T> {
       this.reject = reject;
     });
   }
-}
-
-/** Returns the error for an aborted signal: its reason if that is a FlotillaError, such as CLOSED, and otherwise ABORTED. */
-export function abortError(signal: AbortSignal): FlotillaError {
-  if (signal.reason instanceof FlotillaError) return signal.reason;
-  return new FlotillaError('ABORTED', 'The call was aborted by its AbortSignal.', { cause: signal.reason });
-}
-
-export function throwIfAborted(signal: AbortSignal | undefined): void {
-  if (signal?.aborted) throw abortError(signal);
-}
-
-/** Settles like `promise`, or rejects with ABORTED as soon as the signal fires. The underlying work is not cancelled. */
-export function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return promise;
-  return new Promise((resolve, reject) => {
-    if (signal.aborted) reject(abortError(signal));
-    const release = signal.aborted ? () => {} : onAbort(signal, () => reject(abortError(signal)));
-    promise.then(resolve, reject).finally(release);
-  });
 }
 
 /** Settles like `promise`, or rejects with the error from `onTimeout` after `ms`. */

@@ -1,10 +1,13 @@
 /** An in-memory cluster with the interface of the SDK's client, and streams that capture their output. */
+
 import { Readable, Writable } from 'node:stream';
 import { FlotillaError } from '../../src/base/errors.ts';
 import type { Streams } from '../../src/cli/io.ts';
 import { execute } from '../../src/cli/main.ts';
 import type { LineRecord } from '../../src/cli/records/json.ts';
 import type { Connect } from '../../src/cli/session.ts';
+import { featuresOf } from '../../src/client/admin/features.ts';
+import { lagOf } from '../../src/client/admin/group-lag.ts';
 import type {
   Admin,
   BrokerAnswer,
@@ -21,10 +24,10 @@ import type {
   DescribedConfigSource,
   GroupAdmin,
   GroupDescription,
+  OffsetSpec,
   OngoingReassignment,
   PartitionLoad,
   PartitionRecovery,
-  Place,
   Producer,
   ProducerOptions,
   RaftGroupDescription,
@@ -297,6 +300,10 @@ export class FakeCluster {
     return {
       list: async () => [...this.consumerGroups.values()].map(({ members, ...group }) => ({ ...group, members: members.length })),
       describe: async (group) => this.#consumerGroup(group),
+      lag: (group) =>
+        lagOf(typeof group === 'string' ? this.#consumerGroup(group) : group, async (partitions) =>
+          partitions.map(({ topic, partition }) => this.topic(topic).logs[partition]!.length),
+        ),
       resetOffsets: async (name, offsets, { evictMembers } = {}) => {
         const group = this.consumerGroups.get(name) ?? consumerGroup(name);
         if (group.members.length > 0 && !evictMembers) throw new FlotillaError('NON_EMPTY_GROUP', `Group ${name} has members.`);
@@ -330,7 +337,7 @@ export class FakeCluster {
     Admin,
     Exclude<
       keyof Admin,
-      'groups' | 'metadata' | 'users' | 'acls' | 'quotas' | 'schemas' | 'survey' | 'whoAmI' | `${string}Transaction${string}`
+      'groups' | 'metadata' | 'users' | 'acls' | 'quotas' | 'schemas' | 'survey' | 'growTopic' | 'whoAmI' | `${string}Transaction${string}`
     >
   > {
     return {
@@ -427,7 +434,7 @@ export class FakeCluster {
         }
         return this.ongoing;
       },
-      growTopic: async (name, partitions) => {
+      createPartitions: async (name, partitions) => {
         const topic = this.topic(name);
         if (partitions < topic.logs.length) throw new FlotillaError('INVALID_PARTITIONS', `${name} has more.`);
         while (topic.logs.length < partitions) topic.logs.push([]);
@@ -491,7 +498,8 @@ export class FakeCluster {
         if (health === undefined || health instanceof FlotillaError) throw health;
         return health;
       },
-      brokerReports: async () => this.reportsNow(),
+      describeFeatures: async () => featuresOf(await this.#admin().brokerReports()),
+      brokerReports: async () => this.reportsNow().map((each) => ({ ...each, report: each.told })),
       raiseFeatureLevel: async (level, { validateOnly = false } = {}) => {
         this.raised.push({ level, validateOnly });
       },
@@ -501,12 +509,12 @@ export class FakeCluster {
 }
 
 /** Returns -1 if no record is at or after the given time. */
-function offsetOf(log: readonly ConsumerRecord[], at: Place): number {
+function offsetOf(log: readonly ConsumerRecord[], at: OffsetSpec): number {
   if (typeof at === 'string') return at === 'beginning' ? 0 : log.length;
   return 'offset' in at ? at.offset : log.findIndex(({ timestamp }) => timestamp >= Number(at.time));
 }
 
-function startOf(log: readonly ConsumerRecord[], from: Place): number {
+function startOf(log: readonly ConsumerRecord[], from: OffsetSpec): number {
   const offset = offsetOf(log, from);
   return offset === -1 ? log.length : offset;
 }

@@ -1,7 +1,7 @@
 /** The demo's view of a cluster that is already running. The demo cannot start or stop its brokers. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { byId } from '../../client/admin/cluster-info.ts';
+import { byId } from '../../admin/brokers.ts';
 import type { Client } from '../../client/index.ts';
 import { callUntil } from '../session.ts';
 import type { DemoBroker, DemoCluster } from './run.ts';

@@ -22,11 +22,12 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { GroupCoordinator } from '../cluster/coordinator.ts';
 import { findOffsets } from '../consumer/offsets.ts';
 import { readGroup } from '../group/subscribe-options.ts';
-import type { Place } from '../options/place.ts';
-import { flag, type Reads } from '../options/values.ts';
+import type { OffsetSpec } from '../options/place.ts';
+import { flag, type Reads, refused } from '../options/values.ts';
 import { Changes } from './changes.ts';
 import { askEveryCoordinator } from './every-coordinator.ts';
 import { unless } from './final-answer.ts';
+import { lagOf, type PartitionLag } from './group-lag.ts';
 import { committedReads, readCall, readEach, resetReads } from './input.ts';
 
 /**
@@ -141,8 +142,24 @@ export class GroupAdmin {
   }
 
   /**
-   * Sets committed offsets atomically, forwards or backwards. `offset` is a number or a {@link Place}. Creates the group if it does not
-   * exist.
+   * Returns the lag of each partition that has a committed offset or a member, sorted by topic and partition.
+   * @param group the group's name, or the result of {@link describe} if you already have it
+   * @throws GROUP_ID_NOT_FOUND
+   */
+  async lag(group: string | GroupDescription, options?: CallOptions): Promise<PartitionLag[]> {
+    const left = clock(this.#cluster, this.#read('groups.lag', options, callReads));
+    const described = typeof group === 'string' ? await this.describe(group, left()) : group;
+    if (!Array.isArray(described?.offsets) || !Array.isArray(described.members))
+      throw refused('group', "a group's name, or the result of groups.describe()", group);
+    return lagOf(described, (partitions) => {
+      const queries = partitions.map(({ topic, partition }) => ({ topic, partition, where: 'end' as const }));
+      return findOffsets(this.#cluster, queries, left());
+    });
+  }
+
+  /**
+   * Sets committed offsets atomically, forwards or backwards. `offset` is a number or an {@link OffsetSpec}. Creates the group if it does
+   * not exist.
    *
    * A group with members is rejected, because they would continue from their current positions. With `evictMembers`, they rejoin and start
    * from the new offsets, and records that they were processing are processed again. An unreachable member keeps its partitions until its
@@ -151,7 +168,7 @@ export class GroupAdmin {
    */
   async resetOffsets(
     group: string,
-    offsets: readonly (GroupPartition & { readonly offset: number | Place })[],
+    offsets: readonly (GroupPartition & { readonly offset: number | OffsetSpec })[],
     options?: CallOptions & { readonly evictMembers?: boolean | undefined },
   ): Promise<void> {
     const groupId = readGroup(group, 'group');

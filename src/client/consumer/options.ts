@@ -1,12 +1,13 @@
 /** Options for a consumer without a group. */
 import { FlotillaError } from '../../base/errors.ts';
 import { isTopicName } from '../../base/group-name.ts';
-import { type Place, readEnd, readPlace, type Where } from '../options/place.ts';
+import { type NormalizedOffsetSpec, type OffsetSpec, readEnd, readPlace } from '../options/place.ts';
 import {
   A_TOPIC,
   abortSignal,
   flag,
   listOf,
+  objectLike,
   oneOf,
   partitionNumber,
   type Read,
@@ -43,7 +44,7 @@ export interface ConsumerOptions<Read extends TopicToRead = TopicToRead<string>>
    */
   readonly topics: readonly Read[];
   /** Where to start in each partition. `time` is in milliseconds since the epoch. Default: 'end'. */
-  readonly from?: Place | undefined;
+  readonly from?: OffsetSpec | undefined;
   /**
    * With 'end', iterations finish when each partition has been read up to the end offset that it had when the consumer started. Some later
    * records may arrive with the last ones. This also works if compaction has removed the last records. Default: iterations never finish.
@@ -61,7 +62,7 @@ export interface ChosenTopic {
 
 export interface ConsumerSettings extends FetchOptions {
   readonly topics: readonly ChosenTopic[];
-  readonly from: Where;
+  readonly from: NormalizedOffsetSpec;
   readonly until?: 'end' | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -80,6 +81,29 @@ export function readPartitions(topic: unknown, partitions: unknown): readonly nu
   return partitions === undefined || partitions === null
     ? undefined
     : listOf(partitionNumber, 'partition numbers')(partitions, 'partitions');
+}
+
+/** A range of offsets in one partition. */
+export interface OffsetRange {
+  readonly partition: number;
+  /** The first offset. */
+  readonly from: number;
+  /** The offset after the last one. It may be Infinity. */
+  readonly to: number;
+}
+
+export function readRanges(topic: unknown, ranges: unknown): readonly OffsetRange[] {
+  topicName(topic, 'topic');
+  const offset = whole(0, Number.MAX_SAFE_INTEGER);
+  const range = (value: unknown, name: string) => {
+    const { partition, from, to } = objectLike(value, name, '{ partition, from, to }');
+    return {
+      partition: partitionNumber(partition, `${name}.partition`),
+      from: offset(from, `${name}.from`),
+      to: to === Number.POSITIVE_INFINITY ? to : offset(to, `${name}.to`),
+    };
+  };
+  return listOf(range, 'ranges')(ranges, 'ranges');
 }
 
 export const fetchReads: Reads<FetchOptions> = {
@@ -101,7 +125,7 @@ export function checkConsumer(observer: Pick<Observer, 'warnOnce'>, options: unk
   if (chosen.every(({ partitions }) => partitions?.length === 0)) {
     throw new FlotillaError('INVALID_REQUEST', 'partitions is an empty list for every topic. Omit it to read all partitions.');
   }
-  return { ...rest, topics: chosen, from: from as Where };
+  return { ...rest, topics: chosen, from: from as NormalizedOffsetSpec };
 }
 
 function consumerReads(observer: Pick<Observer, 'warnOnce'>): Reads<ConsumerOptions<TopicToRead>> {

@@ -4,7 +4,7 @@ import type * as v from 'valibot';
 import type { WebSocket } from 'ws';
 import type { Caller } from '../../broker/access/caller.ts';
 import type { Login } from '../../broker/access/logins/logins.ts';
-import type { Client } from '../../client/client.ts';
+import type { Client } from '../../client/index.ts';
 import type { Exchange } from '../exchange.ts';
 import type { CallerView, LocalBroker } from './local-broker.ts';
 
@@ -39,6 +39,8 @@ interface Described<Input extends v.ObjectEntries> {
   readonly tag: string;
   readonly summary: string;
   readonly description?: string;
+  /** Set if the endpoint is deprecated: the id of the one to use. */
+  readonly successor?: string;
   /**
    * A shape for each path and query parameter. Numbers and booleans are first converted from text, and an array accepts a repeated
    * parameter. Under `/api`, undeclared parameters are rejected.

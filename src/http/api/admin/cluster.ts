@@ -1,8 +1,7 @@
 /** The cluster as a whole: its brokers, controllers, health and feature level. */
 import * as v from 'valibot';
+import { byId } from '../../../admin/brokers.ts';
 import { FlotillaError } from '../../../base/errors.ts';
-import { byId } from '../../../client/admin/cluster-info.ts';
-import { askFeatures } from '../../../client/admin/features.ts';
 import { endpoint } from '../endpoint.ts';
 import * as s from './shapes.ts';
 
@@ -33,7 +32,8 @@ const finding = v.object({
   kind: v.string(),
   severity: v.picklist(['notice', 'degraded', 'unavailable']),
   message: v.string(),
-  mend: v.string(),
+  remedy: s.noted(v.string(), 'How to fix the problem.'),
+  mend: s.deprecated(v.string(), 'remedy'),
   count: v.number(),
   named: s.noted(s.strings, 'The first 10 at most.'),
 });
@@ -56,9 +56,11 @@ export const clusterHealth = v.object({
   findings: s.noted(v.array(finding), 'Sorted by severity, worst first.'),
   brokers: v.array(brokerHealth),
   topics: v.number(),
-  partitions: v.object(
-    v.entriesFromList(['total', 'whole', 'under-replicated', 'refusing', 'untold', 'leaderless', 'offline'], v.number()),
-  ),
+  partitions: v.object({
+    ...v.entriesFromList(['total', 'healthy', 'under-replicated', 'refusing', 'unknown', 'leaderless', 'offline'], v.number()),
+    whole: s.deprecated(v.number(), 'healthy'),
+    untold: s.deprecated(v.number(), 'unknown'),
+  }),
 });
 
 export const features = v.object({
@@ -169,7 +171,7 @@ export const clusterEndpoints = [
     tag,
     summary: "Show the cluster's feature level and the levels that each broker supports",
     answer: features,
-    handle: ({ client, signal }) => askFeatures(client.admin, { signal }),
+    handle: ({ client, signal }) => client.admin.describeFeatures({ signal }),
   }),
   endpoint({
     id: 'raiseFeatureLevel',
@@ -184,7 +186,7 @@ export const clusterEndpoints = [
     }),
     answer: v.object({ before: v.number(), finalized: v.number() }),
     handle: async ({ client: { admin }, body: { level, validateOnly }, signal }) => {
-      const { finalized: before = 0, available } = await askFeatures(admin, { signal });
+      const { finalized: before = 0, available } = await admin.describeFeatures({ signal });
       const wanted = level ?? available;
       if (wanted === undefined)
         throw new FlotillaError(

@@ -1,11 +1,8 @@
 /** Topics, ACLs and quotas as one document, to keep in version control or to set up another cluster. */
 import * as v from 'valibot';
+import { concurrently } from '../../../base/concurrently.ts';
 import { FlotillaError } from '../../../base/errors.ts';
-import { readAcl } from '../../../client/admin/acl-input.ts';
-import type { Admin } from '../../../client/admin/admin.ts';
-import { concurrently } from '../../../client/admin/concurrently.ts';
-import { readEntity } from '../../../client/admin/quotas.ts';
-import type { OperateOptions } from '../../../client/index.ts';
+import { type AclSpec, type Admin, type ChangeOptions, normalizeAcl, normalizeQuotaEntity } from '../../../client/index.ts';
 import type { Acl } from '../../../security/acl.ts';
 import { entityKey, quotaKeys } from '../../../security/quota.ts';
 import { endpoint } from '../endpoint.ts';
@@ -33,7 +30,7 @@ type TopicSpec = v.InferOutput<typeof topicSpec>;
 
 interface Change {
   readonly says: string;
-  make(options: OperateOptions): Promise<unknown>;
+  make(options: ChangeOptions): Promise<unknown>;
 }
 
 function topicChanges(admin: Admin, spec: TopicSpec, present: TopicSummary | undefined): Change[] {
@@ -42,7 +39,10 @@ function topicChanges(admin: Admin, spec: TopicSpec, present: TopicSummary | und
   const set = Object.fromEntries(Object.entries(configs).filter(([key, value]) => present.configs[key] !== value));
   const changes: Change[] = [];
   if (partitions > present.partitions)
-    changes.push({ says: `Grow ${name} to ${partitions} partitions`, make: (options) => admin.growTopic(name, partitions, options) });
+    changes.push({
+      says: `Grow ${name} to ${partitions} partitions`,
+      make: (options) => admin.createPartitions(name, partitions, options),
+    });
   if (Object.keys(set).length > 0)
     changes.push({
       says: `Set ${Object.keys(set).join(', ')} of ${name}`,
@@ -66,7 +66,7 @@ function aclKey({ principal, permission, operation, resourceType, resourceName, 
 async function aclChanges(admin: Admin, specs: readonly unknown[], signal: AbortSignal): Promise<Change[]> {
   if (specs.length === 0) return [];
   const present = new Set((await admin.acls.list({}, { signal })).map(aclKey));
-  const added = specs.map((spec, at) => readAcl(spec, `acls[${at}]`)).filter((each) => !present.has(aclKey(each)));
+  const added = specs.map((spec, at) => normalizeAcl(spec as AclSpec, `acls[${at}]`)).filter((each) => !present.has(aclKey(each)));
   const make = () => admin.acls.create(added, { signal });
   return added.length === 0 ? [] : [{ says: `Add ${added.length} of ${specs.length} ACLs`, make }];
 }
@@ -75,7 +75,7 @@ async function quotaChanges(admin: Admin, quotas: readonly Quota[], signal: Abor
   if (quotas.length === 0) return [];
   const present = new Map((await admin.quotas.list({ signal })).map(({ entity, values }) => [entityKey(entity), values]));
   return quotas.flatMap(({ entity, values }) => {
-    const key = entityKey(readEntity(entity));
+    const key = entityKey(normalizeQuotaEntity(entity));
     const changed = quotaKeys.filter((name) => values[name] !== undefined && values[name] !== present.get(key)?.[name]);
     const set = withoutUndefined(values);
     const make = () => admin.quotas.alter(entity, { set }, { signal });
@@ -84,7 +84,7 @@ async function quotaChanges(admin: Admin, quotas: readonly Quota[], signal: Abor
 }
 
 /** If a change fails, the error names it. */
-function makeAll(changes: readonly Change[], options: OperateOptions): Promise<void> {
+function makeAll(changes: readonly Change[], options: ChangeOptions): Promise<void> {
   const state = options.validateOnly
     ? 'Nothing was changed.'
     : 'Other changes may have been made. Send the same request again to apply the rest.';

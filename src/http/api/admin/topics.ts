@@ -1,11 +1,9 @@
 /** Lists, creates, describes, resizes and deletes topics, lists their offsets, and deletes records. */
 import * as v from 'valibot';
+import { offsetsAt } from '../../../admin/offsets-at.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { isInternal } from '../../../base/internal-topics.ts';
-import type { Admin } from '../../../client/admin/admin.ts';
-import { offsetsAt } from '../../../client/admin/offsets-at.ts';
-import type { PartitionInfo, TopicInfo } from '../../../client/admin/topic-info.ts';
-import { escapedKey } from '../../../client/health/partition-load.ts';
+import { type Admin, escapeKey, type PartitionInfo, type TopicInfo } from '../../../client/index.ts';
 import { endpoint } from '../endpoint.ts';
 import * as s from './shapes.ts';
 
@@ -90,7 +88,7 @@ export function summaryOf({ name, topicId, partitions, configs }: TopicInfo): To
 function partitionJson({ load, error, ...partition }: PartitionInfo) {
   return {
     ...partition,
-    load: load && { ...load, hotKeys: load.hotKeys.map((hot) => ({ ...hot, key: escapedKey(hot.key) })) },
+    load: load && { ...load, hotKeys: load.hotKeys.map((hot) => ({ ...hot, key: escapeKey(hot.key) })) },
     error: error && s.failureJson(error),
   };
 }
@@ -104,6 +102,23 @@ async function partitionsOf(admin: Admin, topic: string, only: number | undefine
 }
 
 const onePartition = s.noted(v.optional(s.whole(0)), 'Default: all partitions.');
+
+const createPartitions = endpoint({
+  id: 'createPartitions',
+  method: 'POST',
+  path: '/api/topics/{topic}/partitions',
+  tag,
+  summary: 'Add partitions to a topic',
+  description: 'Records with a key may go to other partitions than before.',
+  input,
+  body: v.strictObject({
+    partitions: s.noted(s.whole(1), 'The new total number of partitions.'),
+    topicId: s.topicId,
+    validateOnly: s.validateOnly,
+  }),
+  handle: ({ client, input, body: { partitions, ...options }, signal }) =>
+    client.admin.createPartitions(input.topic, partitions, { ...options, signal }),
+});
 
 export const topicEndpoints = [
   endpoint({
@@ -157,22 +172,8 @@ export const topicEndpoints = [
     input,
     handle: ({ client, input, signal }) => client.admin.deleteTopic(input.topic, { signal }),
   }),
-  endpoint({
-    id: 'growTopic',
-    method: 'POST',
-    path: '/api/topics/{topic}/grow',
-    tag,
-    summary: 'Add partitions to a topic',
-    description: 'Records with a key may go to other partitions than before.',
-    input,
-    body: v.strictObject({
-      partitions: s.noted(s.whole(1), 'The new total number of partitions.'),
-      topicId: s.topicId,
-      validateOnly: s.validateOnly,
-    }),
-    handle: ({ client, input, body: { partitions, ...options }, signal }) =>
-      client.admin.growTopic(input.topic, partitions, { ...options, signal }),
-  }),
+  createPartitions,
+  { ...createPartitions, id: 'growTopic', path: '/api/topics/{topic}/grow', successor: createPartitions.id },
   endpoint({
     id: 'setReplicationFactor',
     method: 'POST',

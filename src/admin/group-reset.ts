@@ -1,10 +1,7 @@
 /** Plans a reset of a group's offsets, so that an operator can review it first. */
-import { FlotillaError } from '../../base/errors.ts';
-import { formatGroupName as keyOf } from '../../base/group-name.ts';
-import type { CallOptions } from '../cluster/calls.ts';
-import type { Where } from '../options/place.ts';
-import type { Admin } from './admin.ts';
-import type { GroupDescription, GroupOffset, GroupPartition } from './groups.ts';
+import { FlotillaError } from '../base/errors.ts';
+import { formatGroupName as keyOf } from '../base/group-name.ts';
+import type { Admin, CallOptions, GroupDescription, GroupOffset, GroupPartition, NormalizedOffsetSpec } from '../client/index.ts';
 import { offsetsAt } from './offsets-at.ts';
 
 type Position = GroupPartition & { readonly offset: number };
@@ -14,7 +11,7 @@ export interface ResetWish {
   readonly offsets?: readonly Position[] | undefined;
   readonly shift?: number | undefined;
   /** Default: the end. */
-  readonly to?: Where | undefined;
+  readonly to?: NormalizedOffsetSpec | undefined;
   /** `TOPIC` or `TOPIC/PARTITION`. Default: all partitions that have a committed offset. */
   readonly topics?: readonly string[] | undefined;
 }

@@ -1,15 +1,11 @@
 /** Resolves places in partitions to offsets. */
-import type { CallOptions } from '../cluster/calls.ts';
-import type { Isolation } from '../consumer/offsets.ts';
-import type { Where } from '../options/place.ts';
-import type { Admin } from './admin.ts';
-import type { GroupPartition } from './groups.ts';
+import type { Admin, CallOptions, GroupPartition, Isolation, NormalizedOffsetSpec } from '../client/index.ts';
 
 /** Returns the offset of `where` in each partition, in order. Infinity means the end, because no record is at or after the given time. */
 export async function offsetsAt(
   admin: Admin,
   partitions: readonly GroupPartition[],
-  where: Where,
+  where: NormalizedOffsetSpec,
   call: CallOptions & { readonly isolation?: Isolation | undefined },
 ): Promise<readonly number[]> {
   if (typeof where === 'object' && 'offset' in where) return partitions.map(() => where.offset);
