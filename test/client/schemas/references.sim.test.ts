@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Client, defineTopic, type Serde } from '../../../src/client/index.ts';
 import { jsonSchema } from '../../../src/client/schemas/index.ts';
-import { sourceOf } from '../../../src/client/schemas/sources.ts';
+import { sourceOf } from '../../../src/schema/sources.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 
 let cluster: TestCluster;
@@ -54,7 +54,7 @@ test("a writer's references are fetched by context, subject and version", async 
   await register(':.b:x', 'foreign');
   await register(':.b:via', 'via', ['x', 1]);
   await register(':.a:root', 'root', ['x', 1], ['x', 2], ['y', 1], [':.b:via', 1]);
-  const { references } = await sourceOf(schemas, await schemas.get(':.a:root'), ':.a:root', {});
+  const { references } = await sourceOf(await schemas.get(':.a:root'), ':.a:root', (name, which) => schemas.get(name, which));
   const sources = [...references, ...references.at(-1)!.source.references].map(({ source }) => JSON.parse(source.schema));
   expect(sources).toEqual(['x1', 'x2', 'y1', 'via', 'foreign'].map(titled));
 });
