@@ -11,7 +11,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { connect } from '../src/client/index.ts';
-import { brokerHeapFlags, brokerMallocSettings } from '../src/platform/heap.ts';
+import { brokerHeapFlags, brokerMallocSettings } from '../src/platform/process/heap.ts';
 import { usageOf } from '../test/dev-cluster.ts';
 import { BrokerUnderTest, freePorts, TemporaryDirectory, until } from '../test/processes.ts';
 import { Figures, median, sum } from './figures.ts';

@@ -10,7 +10,7 @@ import { decodeFrame } from '../src/raft/codec.ts';
 import type { Message } from '../src/raft/core/types.ts';
 import { RaftReplica } from '../src/raft/replica.ts';
 import { RpcPeerTransport } from '../src/rpc/peer-transport.ts';
-import { Wal } from '../src/storage/wal.ts';
+import { Wal } from '../src/storage/wal/wal.ts';
 
 export interface Mark {
   readonly step: 'proposed' | 'sent' | 'received' | 'writing' | 'durable' | 'committed';

@@ -59,7 +59,7 @@ LABEL org.opencontainers.image.title="Flotilla" \
   org.opencontainers.image.revision="${REVISION}"
 ENV PATH=/usr/local/bin:/usr/bin:/bin \
   NODE_COMPILE_CACHE=/flotilla/compiled \
-  # Keep the young generation small and return freed buffers to the system, as `flotilla dev` does (src/platform/heap.ts).
+  # Keep the young generation small and return freed buffers to the system, as `flotilla dev` does (src/platform/process/heap.ts).
   NODE_OPTIONS=--max-semi-space-size=2 \
   MALLOC_MMAP_THRESHOLD_=4194304 \
   MALLOC_TRIM_THRESHOLD_=16777216 \

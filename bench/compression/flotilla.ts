@@ -1,6 +1,6 @@
 /** Measures three Flotilla brokers and the SDK, with default settings except for compression. */
 import { type Client, connect, type ProducerOptions } from '../../src/client/index.ts';
-import { lz4Compression } from '../../src/platform/compression-lz4.ts';
+import { lz4Compression } from '../../src/platform/compression/lz4.ts';
 import { makeTopic, measureConsume } from '../measures.ts';
 import { startFlotilla } from '../peers/flotilla.ts';
 import { cpuSecondsOf, pause } from '../peers/system.ts';

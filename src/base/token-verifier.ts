@@ -1,4 +1,4 @@
-/** The interface for verifying the tokens of an identity provider. `src/platform/token-verifier.ts` implements it. */
+/** The interface for verifying the tokens of an identity provider. `src/platform/tokens/verifier.ts` implements it. */
 
 export interface TokenRules {
   /** The URL of the issuer's public keys: `https:`, `http:` or `file:`. */

@@ -2,7 +2,7 @@
 import { silentLogger } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { type Client, type ClientLogger, connect } from '../client/index.ts';
-import { nativeCompressions } from '../platform/compression-native.ts';
+import { nativeCompressions } from '../platform/compression/native.ts';
 import type { Access } from './access/access.ts';
 
 /** Throws BROKER_NOT_AVAILABLE with the addresses, or a TLS or login error. */

@@ -1,7 +1,7 @@
-import { nodeCompressions, quickGzip, quickZstd } from '../platform/compression.ts';
+import { nodeCompressions, quickGzip, quickZstd } from '../platform/compression/codecs.ts';
 import { nodeCryptography as cryptography } from '../platform/cryptography.ts';
-import { openChannel, processWarnings } from '../platform/diagnostics.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
+import { openChannel, processWarnings } from '../platform/process/diagnostics.ts';
 import { CompressionTable } from '../record/compression.ts';
 import { crc32c } from '../record/crc32c.ts';
 import type { Crc32c } from '../record/types.ts';

@@ -1,6 +1,6 @@
 /** A broker's /debug/… routes: CPU and memory profiles for diagnosing slowness. Only one profile runs at a time. */
 
-import { allocationProfile, cpuProfile, heapSnapshot } from '../platform/profiles.ts';
+import { allocationProfile, cpuProfile, heapSnapshot } from '../platform/process/profiles.ts';
 import { isLoopback } from '../security/address.ts';
 import { type HttpAnswer, type HttpContent, type HttpRoute, refusal } from './routes.ts';
 

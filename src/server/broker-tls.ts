@@ -3,7 +3,7 @@ import type { ConnectionOptions } from 'node:tls';
 import type { Logger } from '../base/environment.ts';
 import type { CertificateInUse } from '../broker/access/certificate.ts';
 import type { SecurityConfig, TlsSettings } from '../broker/config/security.ts';
-import { ListenerTls } from '../platform/tls-listener.ts';
+import { ListenerTls } from '../platform/tls/listener.ts';
 import type { ServerTls } from '../port/handshake.ts';
 import type { Ports } from '../port/port.ts';
 import { subjectOf } from '../security/subject.ts';

@@ -11,17 +11,17 @@ import { HttpGuard } from '../http/guard.ts';
 import { Probes } from '../http/probes.ts';
 import { HttpProtocol } from '../http/protocol.ts';
 import { KafkaProtocol } from '../kafka/protocol.ts';
-import { nodeCompressions } from '../platform/compression.ts';
-import { nativeCompressions } from '../platform/compression-native.ts';
-import { WorkerCompute } from '../platform/compute.ts';
+import { nodeCompressions } from '../platform/compression/codecs.ts';
+import { nativeCompressions } from '../platform/compression/native.ts';
 import { crc32 } from '../platform/crc32.ts';
 import { nativeCrc32c } from '../platform/crc32c.ts';
-import { NodeDisk } from '../platform/disk.ts';
+import { NodeDisk } from '../platform/disk/disk.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
-import { openFileLimit } from '../platform/limits.ts';
 import type { ProcessLogger } from '../platform/logger.ts';
-import { threadedCryptography } from '../platform/password-thread.ts';
-import { SchemaThread } from '../platform/schema-thread.ts';
+import { openFileLimit } from '../platform/process/limits.ts';
+import { WorkerCompute } from '../platform/threads/compute.ts';
+import { threadedCryptography } from '../platform/threads/password-thread.ts';
+import { SchemaThread } from '../platform/threads/schema-thread.ts';
 import { openPorts } from '../port/port.ts';
 import { CompressionTable } from '../record/compression.ts';
 import { brokerDials } from '../rpc/broker-dials.ts';
@@ -95,7 +95,7 @@ export async function composeBroker(
     compute: new WorkerCompute(),
     schemaWorker: new SchemaThread(),
     cryptography: threadedCryptography(),
-    openTokenVerifier: async (rules) => new (await import('../platform/token-verifier.ts')).JwtVerifier(rules, log),
+    openTokenVerifier: async (rules) => new (await import('../platform/tokens/verifier.ts')).JwtVerifier(rules, log),
   });
   probes.watch(broker);
   return broker;

@@ -4,7 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 import { byteSize } from '../base/byte-size.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { shellWord } from '../base/shown.ts';
-import { spaceOf } from '../platform/disk.ts';
+import { spaceOf } from '../platform/disk/disk.ts';
 
 /** SQLite holds the directory's lock and LevelDB its state, and both have their own error codes. */
 const REFUSALS = /^(?:EACCES|EPERM|EROFS|ENOSPC|EDQUOT|ENOTDIR|EEXIST|EISDIR|ERR_SQLITE_ERROR|LEVEL_.*)$/;

@@ -4,7 +4,7 @@ import type { Entry } from '../raft/core/entry.ts';
 import { EntryKind } from '../raft/core/entry.ts';
 import { BATCH_CRC_START, BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField, statedCrc } from '../record/batch.ts';
 import type { Crc32c } from '../record/types.ts';
-import type { Crc32 } from './wal-frame.ts';
+import type { Crc32 } from './wal/frame.ts';
 
 export interface Checksums {
   readonly crc32: Crc32;

@@ -1,10 +1,10 @@
 /**
  * All storage of a broker, in one data directory:
  *
- *   DIR/lock, DIR/directory.json                              taken and read before anything else (directory.ts)
+ *   DIR/lock, DIR/directory.json                              taken and read before anything else (directory/identity.ts)
  *   DIR/wal/00000001.wal …                                    the write-ahead log
- *   DIR/groups/TOPICID-PARTITION.GENERATION/                  a replica's segments, and their owner (replica-file.ts)
- *   DIR/quarantine/TOPICID-PARTITION.GENERATION.INCARNATION/  deleted and replaced replicas, purged after a delay (quarantine.ts)
+ *   DIR/groups/TOPICID-PARTITION.GENERATION/                  a replica's segments, and their owner (directory/replica-file.ts)
+ *   DIR/quarantine/TOPICID-PARTITION.GENERATION.INCARNATION/  deleted and replaced replicas, purged after a delay (directory/quarantine.ts)
  */
 import { must } from '../base/assert.ts';
 import type { Disk, Environment, Logger } from '../base/environment.ts';
@@ -15,25 +15,25 @@ import { proposalOf } from '../raft/core/configuration.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import { entryOf } from '../raft/core/entry-codec.ts';
 import type { LogPosition } from '../raft/core/types.ts';
-import { type DirectoryIdentity, nextIncarnation } from './directory.ts';
-import { syncFiles } from './files.ts';
-import { directoryNameOf, GroupDirectories } from './group-directories.ts';
-import { SegmentsRepair } from './log-repair.ts';
-import { SegmentedLog } from './partition-log.ts';
-import { closeSegments, loadLog } from './partition-log-recovery.ts';
+import { directoryNameOf, GroupDirectories } from './directory/groups.ts';
+import { type DirectoryIdentity, nextIncarnation } from './directory/identity.ts';
+import { Quarantine } from './directory/quarantine.ts';
+import { syncFiles } from './disk/files.ts';
+import { PooledDisk } from './disk/pooled.ts';
+import { ReadBuffers } from './disk/read-buffers.ts';
+import { ReservedDisk } from './disk/reserved.ts';
+import { SegmentedLog } from './log/partition-log.ts';
+import { closeSegments, loadLog } from './log/recovery.ts';
+import { SegmentWriter } from './log/segment-writer.ts';
 import type { Checksums } from './payload.ts';
-import { PooledDisk } from './pooled-disk.ts';
-import { Quarantine } from './quarantine.ts';
-import { ReadBuffers } from './read-buffers.ts';
-import { ReservedDisk } from './reserved-disk.ts';
-import { readSnapshot } from './segment-snapshot.ts';
-import { SegmentWriter } from './segment-writer.ts';
-import { StagedSnapshot } from './staged-snapshot.ts';
+import { SegmentsRepair } from './repair/log-repair.ts';
+import { readSnapshot } from './snapshot/record.ts';
+import { StagedSnapshot } from './snapshot/staged.ts';
 import type { Heir, LogRepair, LogSettings, OpenedLog, RecoveredGroup, SnapshotFile, Storage, WriteAheadLog } from './types.ts';
-import { Wal } from './wal.ts';
-import { INITIAL_HARD_STATE } from './wal-groups.ts';
-import { recoverWal } from './wal-recovery.ts';
-import { DEFAULT_WAL_SETTINGS } from './wal-writer.ts';
+import { INITIAL_HARD_STATE } from './wal/groups.ts';
+import { recoverWal } from './wal/recovery.ts';
+import { Wal } from './wal/wal.ts';
+import { DEFAULT_WAL_SETTINGS } from './wal/writer.ts';
 
 export interface StorageSettings {
   /** The size of a write-ahead log file in bytes, a multiple of 4 KiB. Default: 64 MiB. */
@@ -47,7 +47,7 @@ export interface StorageSettings {
   readonly walFiles?: number;
   /** The size limit of one flush frame in bytes. Default: 4 MiB. */
   readonly walMaxFrameBytes?: number;
-  /** Space reserved for when the disk is full (reserved-disk.ts). Default: 0 (none). */
+  /** Space reserved for when the disk is full (disk/reserved.ts). Default: 0 (none). */
   readonly reserveBytes?: number;
   /** How long deleted data stays in quarantine, in milliseconds. It is read on each use. If not set, this process never purges it. */
   readonly deleteDelayMs?: number | undefined;

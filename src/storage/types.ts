@@ -7,7 +7,7 @@ import type { DirectoryId, GroupKey, ReplicaId } from '../base/ids.ts';
 import type { Latencies } from '../base/latencies.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import type { Configuration, HardState, InitialLog, TermStart } from '../raft/core/types.ts';
-import type { Damage } from './stored-log.ts';
+import type { Damage } from './inspection/log.ts';
 
 /** One group's part of a flush: hardState, then truncation, then entries (core's PersistUnit). */
 export interface WalWrite {
@@ -61,7 +61,8 @@ export interface RecoveredGroup {
 }
 
 /**
- * The segments of one replica. They hold only committed entries and are never truncated. segment.ts and segment-index.ts specify the files.
+ * The segments of one replica. They hold only committed entries and are never truncated. segment/segment.ts and segment/rows.ts specify the
+ * files.
  */
 export interface PartitionLog {
   /** The last entry in segments and the terms up to it, for the core's {@link InitialLog}. */
@@ -69,7 +70,7 @@ export interface PartitionLog {
   /** The last configuration in the segments, or undefined if the group still has its initial one. */
   readonly configuration: { readonly index: number; readonly configuration: Configuration } | undefined;
   readonly terms: readonly TermStart[];
-  /** The first offset that readers get. A setLogStart entry moves it (log-start.ts). */
+  /** The first offset that readers get. A setLogStart entry moves it (log/start.ts). */
   readonly logStartOffset: number;
   readonly lastIndex: number;
   readonly nextOffset: number;
@@ -104,7 +105,7 @@ export interface PartitionLog {
    */
   readonly snapshot: { readonly index: number; readonly nextOffset: number; readonly state: Uint8Array } | undefined;
   /**
-   * Tombstones below this offset may be removed. The last tombstoneFloor entry sets it (tombstone-floor.ts), and the log's snapshots
+   * Tombstones below this offset may be removed. The last tombstoneFloor entry sets it (log/tombstone-floor.ts), and the log's snapshots
    * preserve it. It is 0 if there was no such entry.
    */
   readonly tombstoneFloor: number;
@@ -269,7 +270,7 @@ export interface LogSnapshot {
   /** The last entry that the snapshot covers. It is committed. */
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** The first file is the snapshot record (segment-snapshot.ts). */
+  /** The first file is the snapshot record (snapshot/record.ts). */
   readonly files: readonly SnapshotFile[];
   /** Returns the bytes with their crc32. */
   read(file: number, position: number, length: number): Promise<{ readonly bytes: Uint8Array; readonly checksum: number }>;

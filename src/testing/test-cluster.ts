@@ -5,7 +5,7 @@ import { Client } from '../client/client.ts';
 import type { ClientOptions } from '../client/connect-options.ts';
 import type { Isolation } from '../client/consumer/offsets.ts';
 import { abortable, sleep, withDeadline } from '../client/wait.ts';
-import { nodeCompressions } from '../platform/compression.ts';
+import { nodeCompressions } from '../platform/compression/codecs.ts';
 import { nativeCrc32c } from '../platform/crc32c.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 import { CompressionTable } from '../record/compression.ts';

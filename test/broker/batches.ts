@@ -1,6 +1,6 @@
 import { loadConfig, type TopicConfig } from '../../src/broker/config/config.ts';
 import { Partition } from '../../src/broker/partition/partition.ts';
-import { nodeCompressions } from '../../src/platform/compression.ts';
+import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
 import { crc32c } from '../../src/record/crc32c.ts';

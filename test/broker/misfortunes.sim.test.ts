@@ -3,7 +3,7 @@ import { crc32c } from '@node-rs/crc32';
 import { afterEach, describe, expect, test } from 'vitest';
 import { METADATA_GROUP } from '../../src/base/ids.ts';
 import { crc32 } from '../../src/platform/crc32.ts';
-import { readWal } from '../../src/storage/wal-recovery.ts';
+import { readWal } from '../../src/storage/wal/recovery.ts';
 import { MembersWorld } from './members-world.ts';
 
 let world: MembersWorld;

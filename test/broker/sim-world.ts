@@ -17,7 +17,7 @@ import {
   type ProduceResponse,
   type ProduceResult,
 } from '../../src/gen/flotilla/v1/data_pb.ts';
-import { nodeCompressions } from '../../src/platform/compression.ts';
+import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
 import { nativeCrc32c } from '../../src/platform/crc32c.ts';
 import { maxTimestampOf } from '../../src/record/batch.ts';
 import { CompressionTable } from '../../src/record/compression.ts';

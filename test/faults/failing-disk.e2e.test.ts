@@ -1,7 +1,7 @@
 /** Runs a real broker on a disk that fails, runs out of space, or makes short reads and writes (disk-faults.c). */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { NodeDisk } from '../../src/platform/disk.ts';
-import { scanFile } from '../../src/storage/wal-scan.ts';
+import { NodeDisk } from '../../src/platform/disk/disk.ts';
+import { scanFile } from '../../src/storage/wal/scan.ts';
 import { BrokerUnderTest, freePorts, TemporaryDirectory, until } from '../processes.ts';
 import { checksums } from '../storage/fixture.ts';
 import { DiskFaults } from './disk-faults.ts';

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { Entry } from '../../src/raft/core/entry.ts';
 import { EntryKind } from '../../src/raft/core/entry.ts';
-import { encodeLogStart } from '../../src/storage/log-start.ts';
+import { encodeLogStart } from '../../src/storage/log/start.ts';
 import { SimDisk } from '../../src/testing/world/disk.ts';
 import { A, bytesOf, chainOf, Fixture, groupKey, last, nextEntry, REPLICA, seeded, TestEnvironment } from '../storage/fixture.ts';
 import { fromFilesText, toFilesText } from './files.ts';

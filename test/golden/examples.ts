@@ -1,9 +1,9 @@
 /** The content of the golden files: one example for each format in formats.ts. */
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../../src/base/ids.ts';
 import { ProducerState } from '../../src/broker/partition/producer-state.ts';
-import { groupsMachine } from '../../src/coordinator/group/machine.ts';
-import { partitionKey } from '../../src/coordinator/group/partition-key.ts';
-import type { GroupRecord } from '../../src/coordinator/group/records.ts';
+import { groupsMachine } from '../../src/coordinator/group/state/machine.ts';
+import { partitionKey } from '../../src/coordinator/group/state/partition-key.ts';
+import type { GroupRecord } from '../../src/coordinator/group/state/records.ts';
 import { metadataMachine } from '../../src/metadata/machine.ts';
 import type { MetadataRecord } from '../../src/metadata/records.ts';
 import { encodeConfiguration } from '../../src/raft/core/configuration.ts';
@@ -12,8 +12,8 @@ import type { Configuration, Message } from '../../src/raft/core/types.ts';
 import type { SnapshotMessage } from '../../src/raft/snapshot-codec.ts';
 import { stampBatch } from '../../src/record/batch.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
-import { type Access, formatDirectory, initDirectory, nextIncarnation, separateCopy } from '../../src/storage/directory.ts';
-import { RowKind } from '../../src/storage/wal-frame.ts';
+import { type Access, formatDirectory, initDirectory, nextIncarnation, separateCopy } from '../../src/storage/directory/identity.ts';
+import { RowKind } from '../../src/storage/wal/frame.ts';
 import { SimDisk } from '../../src/testing/world/disk.ts';
 import { text } from '../record/fixtures.ts';
 import { checksums, groupKey, nextEntry, seeded, TestEnvironment } from '../storage/fixture.ts';

@@ -1,12 +1,12 @@
 /** The formats of the log that clients read from __consumer_offsets. */
 import type { TopicId } from '../../src/base/ids.ts';
-import { applyGroupRecords, noGroups } from '../../src/coordinator/group/apply.ts';
-import { decodeGroups, encodeGroups } from '../../src/coordinator/group/checkpoint.ts';
-import type { CommittedOffset, GroupsImage } from '../../src/coordinator/group/image.ts';
-import { groupRecord, newGroup } from '../../src/coordinator/group/membership.ts';
-import { OffsetsLogReader } from '../../src/coordinator/group/offsets-log-reader.ts';
-import { partitionKey } from '../../src/coordinator/group/partition-key.ts';
-import { type GroupRecord, groupCodec } from '../../src/coordinator/group/records.ts';
+import { groupRecord, newGroup } from '../../src/coordinator/group/members/membership.ts';
+import { OffsetsLogReader } from '../../src/coordinator/group/offsets/log-reader.ts';
+import { applyGroupRecords, noGroups } from '../../src/coordinator/group/state/apply.ts';
+import { decodeGroups, encodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
+import type { CommittedOffset, GroupsImage } from '../../src/coordinator/group/state/image.ts';
+import { partitionKey } from '../../src/coordinator/group/state/partition-key.ts';
+import { type GroupRecord, groupCodec } from '../../src/coordinator/group/state/records.ts';
 import { decodeRecords, encodeRecords } from '../../src/rsm/codec.ts';
 import type { Format } from './formats.ts';
 

@@ -2,7 +2,7 @@
 import type { TopicId } from '../../src/base/ids.ts';
 import { ProducerState } from '../../src/broker/partition/producer-state.ts';
 import { RECENT_PRODUCERS } from '../../src/broker/partition/producer-table.ts';
-import { partitionKey } from '../../src/coordinator/group/partition-key.ts';
+import { partitionKey } from '../../src/coordinator/group/state/partition-key.ts';
 import { transactionsMachine } from '../../src/coordinator/transaction/machine.ts';
 import type { TransactionRecord } from '../../src/coordinator/transaction/records.ts';
 import { nativeCrc32c } from '../../src/platform/crc32c.ts';

@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { messageOf } from '../../src/base/errors.ts';
-import { isAlive } from '../../src/platform/alive.ts';
+import { isAlive } from '../../src/platform/process/alive.ts';
 
 const PREFIX = 'flotilla';
 /** The name of the bridge. A broker's namespace and the outer end of its link have this name followed by the broker id. */

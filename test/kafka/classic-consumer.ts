@@ -4,9 +4,9 @@
  */
 import type { Environment, Timer } from '../../src/base/environment.ts';
 import type { TopicId } from '../../src/base/ids.ts';
-import { assignedPartitions, consumerSubscription, writeAssignment } from '../../src/coordinator/group/consumer-protocol.ts';
-import { numberOf, type PartitionKey, partitionKey } from '../../src/coordinator/group/partition-key.ts';
-import { assignUniformly } from '../../src/coordinator/group/uniform.ts';
+import { assignUniformly } from '../../src/coordinator/group/assignors/uniform.ts';
+import { assignedPartitions, consumerSubscription, writeAssignment } from '../../src/coordinator/group/classic/consumer-protocol.ts';
+import { numberOf, type PartitionKey, partitionKey } from '../../src/coordinator/group/state/partition-key.ts';
 import { findCoordinator } from '../../src/kafka/api/find-coordinator.ts';
 import { heartbeat } from '../../src/kafka/api/heartbeat.ts';
 import { joinGroup } from '../../src/kafka/api/join-group.ts';
@@ -16,7 +16,7 @@ import { syncGroup } from '../../src/kafka/api/sync-group.ts';
 import type { Api, ApiDefinition } from '../../src/kafka/api.ts';
 import type { Read, Type, Written } from '../../src/kafka/wire/codec.ts';
 import type { SimWorld } from '../broker/sim-world.ts';
-import { consumerSubscription as subscriptionBytes } from '../coordinator/group/consumer-bytes.ts';
+import { consumerSubscription as subscriptionBytes } from '../coordinator/group/classic/consumer-bytes.ts';
 import type { Ledger } from '../sim/group-member.ts';
 import { KafkaCaller } from './caller.ts';
 

@@ -2,7 +2,7 @@
 import { fetch } from '../../src/kafka/api/fetch.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
 import type { Read, Type, Written } from '../../src/kafka/wire/codec.ts';
-import { nodeCompressions } from '../../src/platform/compression.ts';
+import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
 import { decodeBatch, splitBatches } from '../../src/record/batch.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
 import type { Record } from '../../src/record/types.ts';

@@ -1,7 +1,7 @@
 /** Sends well-formed requests with values that no client should send. Brokers must survive them, and other clients must not be affected. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { ErrorCodes } from '../../src/base/errors.ts';
-import { writeAssignment } from '../../src/coordinator/group/consumer-protocol.ts';
+import { writeAssignment } from '../../src/coordinator/group/classic/consumer-protocol.ts';
 import { consumerGroupHeartbeat } from '../../src/kafka/api/consumer-group-heartbeat.ts';
 import { joinGroup } from '../../src/kafka/api/join-group.ts';
 import { syncGroup } from '../../src/kafka/api/sync-group.ts';

@@ -3,7 +3,7 @@ import { type ErrorCode, ErrorCodes } from '../../src/base/errors.ts';
 import { initProducerId } from '../../src/kafka/api/init-producer-id.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
 import { KafkaSession } from '../../src/kafka/session.ts';
-import { zstdCompression } from '../../src/platform/compression.ts';
+import { zstdCompression } from '../../src/platform/compression/codecs.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
 import { crc32c } from '../../src/record/crc32c.ts';
 import { batch } from '../broker/batches.ts';

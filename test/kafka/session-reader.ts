@@ -5,7 +5,7 @@
 import { fetch } from '../../src/kafka/api/fetch.ts';
 import { listOffsets } from '../../src/kafka/api/list-offsets.ts';
 import type { Read } from '../../src/kafka/wire/codec.ts';
-import { nodeCompressions } from '../../src/platform/compression.ts';
+import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
 import { nativeCrc32c } from '../../src/platform/crc32c.ts';
 import { decodeBatch, readBatchHeader, splitBatches } from '../../src/record/batch.ts';
 import { CompressionTable } from '../../src/record/compression.ts';

@@ -8,7 +8,7 @@ import { connectCluster } from '../../src/cli/connect.ts';
 import { DemoRun } from '../../src/cli/demo/run.ts';
 import { DevCluster } from '../../src/cli/dev/cluster.ts';
 import type { RaftGroupDescription } from '../../src/client/index.ts';
-import { isAlive } from '../../src/platform/alive.ts';
+import { isAlive } from '../../src/platform/process/alive.ts';
 import { freePorts, run, start, until } from '../processes.ts';
 
 describe('a cluster of three broker processes', () => {

@@ -6,7 +6,7 @@ import { Admin } from '@platformatic/kafka';
 import kafkajs, { type SASLOptions } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CLUSTER_SECRET, type InProcess, initialUsers, startInProcess } from '../broker/access/secured-broker.ts';
-import { signingKey } from '../platform/token-issuer.ts';
+import { signingKey } from '../platform/tokens/issuer.ts';
 import { TemporaryDirectory } from '../processes.ts';
 import { testCertificates } from '../security/certificates.ts';
 

@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterEach, expect, test } from 'vitest';
 import { connect } from '../../src/client/index.ts';
-import { isAlive } from '../../src/platform/alive.ts';
+import { isAlive } from '../../src/platform/process/alive.ts';
 import { flotilla } from '../cli/fake.ts';
 import { BrokerUnderTest, freePorts, run, TemporaryDirectory, until } from '../processes.ts';
 

@@ -5,7 +5,7 @@ import { connect as dial } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect } from '../../src/browser/index.ts';
-import { FilterThread } from '../../src/platform/filter-thread.ts';
+import { FilterThread } from '../../src/platform/threads/filter-thread.ts';
 import { ApiClient } from '../http/api/api-client.ts';
 import { type RecordsRig, startRecordsRig } from '../http/api/records-rig.ts';
 

@@ -8,7 +8,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { root } from '../../scripts/steps.ts';
-import { isAlive } from '../../src/platform/alive.ts';
+import { isAlive } from '../../src/platform/process/alive.ts';
 import { freePorts, TemporaryDirectory, until } from '../processes.ts';
 
 const COMMAND = join(root, 'bin/flotilla.js');

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { nodeCompressions } from '../../src/platform/compression.ts';
-import { nativeCompressions } from '../../src/platform/compression-native.ts';
+import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
+import { nativeCompressions } from '../../src/platform/compression/native.ts';
 import { decodeBatch, readBatchHeader, stampBatch, stampLogAppendTime, statedCrc } from '../../src/record/batch.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
 import { cleanBatch } from '../../src/record/clean.ts';

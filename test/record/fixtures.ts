@@ -1,6 +1,6 @@
 import fc from 'fast-check';
-import { nodeCompressions } from '../../src/platform/compression.ts';
-import { nativeCompressions } from '../../src/platform/compression-native.ts';
+import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
+import { nativeCompressions } from '../../src/platform/compression/native.ts';
 import { BatchBuilder, type BatchBuilderOptions } from '../../src/record/builder.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
 import { crc32c } from '../../src/record/crc32c.ts';

@@ -2,7 +2,7 @@
 import { deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { compressSync as snappyBlock } from 'snappy';
 import { concat } from '../../src/base/bytes.ts';
-import { lz4Compression } from '../../src/platform/compression-lz4.ts';
+import { lz4Compression } from '../../src/platform/compression/lz4.ts';
 import { BatchAttribute, BatchField } from '../../src/record/batch.ts';
 import { BatchBuilder, compressedBatch } from '../../src/record/builder.ts';
 import { crc32c } from '../../src/record/crc32c.ts';

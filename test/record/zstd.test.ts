@@ -3,7 +3,7 @@ import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
-import { quickZstd } from '../../src/platform/compression.ts';
+import { quickZstd } from '../../src/platform/compression/codecs.ts';
 import { decodeBatch } from '../../src/record/batch.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
 import { zstdInJavaScript } from '../../src/record/zstd/frames.ts';

@@ -1,7 +1,7 @@
 /** Tests a registry whose large schemas go to a real worker thread. */
 import { expect, onTestFinished, test } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
-import { MAX_WAITING_QUESTIONS, SchemaThread } from '../../src/platform/schema-thread.ts';
+import { MAX_WAITING_QUESTIONS, SchemaThread } from '../../src/platform/threads/schema-thread.ts';
 import type { SchemaWorker } from '../../src/schema/questions.ts';
 import { Caller, order } from './caller.ts';
 

@@ -1,6 +1,6 @@
 /** Tests what a registry keeps of the schemas that it has parsed, on the event loop and in the worker thread. */
 import { expect, onTestFinished, test } from 'vitest';
-import { MAX_WAITING_QUESTIONS, SchemaThread } from '../../src/platform/schema-thread.ts';
+import { MAX_WAITING_QUESTIONS, SchemaThread } from '../../src/platform/threads/schema-thread.ts';
 import { MAX_LENGTH_ON_LOOP } from '../../src/registry/schemas/examined.ts';
 import { MAX_TOTAL_LENGTH } from '../../src/registry/schemas/references.ts';
 import type { SchemaWorker } from '../../src/schema/questions.ts';

@@ -6,7 +6,7 @@ import {
   issueCertificate,
   type Validity,
   validFor,
-} from '../../src/platform/certificate-authority.ts';
+} from '../../src/platform/tls/certificate-authority.ts';
 
 /** The fields are named as in `node:tls`. */
 export interface TestCertificate {

@@ -17,7 +17,9 @@ beforeEach(() => {
 });
 afterEach(() => directory[Symbol.dispose]());
 
-const modules = ['../../src/server/data-directory.ts', '../../src/platform/disk.ts'].map((path) => new URL(path, import.meta.url).href);
+const modules = ['../../src/server/data-directory.ts', '../../src/platform/disk/disk.ts'].map(
+  (path) => new URL(path, import.meta.url).href,
+);
 /** Opens the directory as a broker does. It imports the modules first, because the other user may not be able to read them. */
 const TAKE = `
   const [{ explainDirectory }, { NodeDisk }] = await Promise.all(${JSON.stringify(modules)}.map((url) => import(url)));

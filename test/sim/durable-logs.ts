@@ -9,7 +9,7 @@ import { decodeFrame } from '../../src/raft/codec.ts';
 import type { Entry } from '../../src/raft/core/entry.ts';
 import { decodeEntry, entrySize } from '../../src/raft/core/entry-codec.ts';
 import type { Configuration, Member } from '../../src/raft/core/types.ts';
-import { FRAME_HEADER_BYTES, frameIntact, type Row, RowKind, readHeader, readRows } from '../../src/storage/wal-frame.ts';
+import { FRAME_HEADER_BYTES, frameIntact, type Row, RowKind, readHeader, readRows } from '../../src/storage/wal/frame.ts';
 import type { SimDisk } from '../../src/testing/world/disk.ts';
 import type { Inode } from '../../src/testing/world/disk-inode.ts';
 

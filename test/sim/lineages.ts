@@ -1,7 +1,7 @@
 import { must } from '../../src/base/assert.ts';
 import type { BrokerId, DirectoryId } from '../../src/base/ids.ts';
 import type { PeerIdentity } from '../../src/raft/types.ts';
-import { type DirectoryIdentity, IDENTITY_FILES } from '../../src/storage/directory.ts';
+import { type DirectoryIdentity, IDENTITY_FILES } from '../../src/storage/directory/identity.ts';
 import type { SimCluster } from '../../src/testing/world/cluster.ts';
 import type { SimDisk } from '../../src/testing/world/disk.ts';
 import type { SimMachine } from '../../src/testing/world/machine.ts';

@@ -5,7 +5,7 @@
 import { registerHooks } from 'node:module';
 
 const CLAIM = new URL('../../src/broker/membership/claim.ts', import.meta.url).href;
-const DIRECTORY = new URL('../../src/storage/directory.ts', import.meta.url).href;
+const DIRECTORY = new URL('../../src/storage/directory/identity.ts', import.meta.url).href;
 const source = `
   import { nextIncarnation } from '${DIRECTORY}';
   export * from '${CLAIM}?original';

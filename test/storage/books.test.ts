@@ -1,8 +1,8 @@
 /** Storage releases its resources when work ends, whichever disk operation failed. No file stays open, and no bytes stay counted. */
 import { expect, it } from 'vitest';
 import { EntryKind } from '../../src/raft/core/entry.ts';
-import type { SegmentedLog } from '../../src/storage/partition-log.ts';
-import { PooledDisk } from '../../src/storage/pooled-disk.ts';
+import { PooledDisk } from '../../src/storage/disk/pooled.ts';
+import type { SegmentedLog } from '../../src/storage/log/partition-log.ts';
 import type { BrokerStorage } from '../../src/storage/storage.ts';
 import { SimDisk } from '../../src/testing/world/disk.ts';
 import { ALL, filled, SIGNAL, settings } from './cleaned-log.ts';

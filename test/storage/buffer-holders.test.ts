@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import { countReferences, release } from '../../src/base/counted-buffers.ts';
 import { silentLogger } from '../../src/base/environment.ts';
 import type { Entry } from '../../src/raft/core/entry.ts';
-import { LogTail } from '../../src/storage/log-tail.ts';
-import { Wal } from '../../src/storage/wal.ts';
-import { WalGroup } from '../../src/storage/wal-groups.ts';
-import { recoverWal } from '../../src/storage/wal-recovery.ts';
+import { LogTail } from '../../src/storage/log/tail.ts';
+import { WalGroup } from '../../src/storage/wal/groups.ts';
+import { recoverWal } from '../../src/storage/wal/recovery.ts';
+import { Wal } from '../../src/storage/wal/wal.ts';
 import { SimDisk } from '../../src/testing/world/disk.ts';
 import { A, checksums, nextEntry, seeded, TestEnvironment } from './fixture.ts';
 

@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import { concat } from '../../src/base/bytes.ts';
 import { type Entry, EntryKind } from '../../src/raft/core/entry.ts';
-import type { SegmentedLog } from '../../src/storage/partition-log.ts';
+import type { SegmentedLog } from '../../src/storage/log/partition-log.ts';
 import type { BrokerStorage } from '../../src/storage/storage.ts';
 import { A, cleaned, entriesFrom, type Fate, Fixture, fateOf, nextEntry, REPLICA, write } from './fixture.ts';
 

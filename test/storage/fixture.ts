@@ -8,7 +8,7 @@ import { crc32 } from '../../src/platform/crc32.ts';
 import { LOG_ORIGIN } from '../../src/raft/core/chain.ts';
 import { type Entry, EntryKind } from '../../src/raft/core/entry.ts';
 import { makeEntry } from '../../src/raft/core/entry-codec.ts';
-import { initDirectory } from '../../src/storage/directory.ts';
+import { initDirectory } from '../../src/storage/directory/identity.ts';
 import { batchBaseOffsetAt, batchLengthAt } from '../../src/storage/payload.ts';
 import { type BrokerStorage, openStorage, type StorageSettings } from '../../src/storage/storage.ts';
 import type { PartitionLog } from '../../src/storage/types.ts';

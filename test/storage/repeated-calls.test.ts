@@ -2,8 +2,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
 import { type BrokerId, type DirectoryId, decodeGroupKey, encodeGroupKey, type ReplicaId } from '../../src/base/ids.ts';
-import { NodeDisk } from '../../src/platform/disk.ts';
-import { initDirectory } from '../../src/storage/directory.ts';
+import { NodeDisk } from '../../src/platform/disk/disk.ts';
+import { initDirectory } from '../../src/storage/directory/identity.ts';
 import { type BrokerStorage, openStorage } from '../../src/storage/storage.ts';
 import { TemporaryDirectory } from '../processes.ts';
 import { A, bytesOf, chainOf, checksums, entriesFrom, Fixture, flushed, REPLICA, smallWal, TestEnvironment, write } from './fixture.ts';

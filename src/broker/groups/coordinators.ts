@@ -2,7 +2,7 @@
 import type { Environment, Logger } from '../../base/environment.ts';
 import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
 import { GroupCoordinator } from '../../coordinator/group/coordinator.ts';
-import { PatternMatches } from '../../coordinator/group/topic-pattern.ts';
+import { PatternMatches } from '../../coordinator/group/members/topic-pattern.ts';
 import type { MetadataView } from '../../metadata/image.ts';
 import type { GroupConfig } from '../config/groups.ts';
 import { ExpiringHost } from '../coordinators/expiring-host.ts';

@@ -20,8 +20,8 @@ import {
   isNewCopy,
   metadataReplicaOf,
   readDirectory,
-} from '../../storage/directory.ts';
-import { refuseKafkaDirectory } from '../../storage/kafka-directory.ts';
+} from '../../storage/directory/identity.ts';
+import { refuseKafkaDirectory } from '../../storage/directory/kafka.ts';
 import { type BrokerConfig, refuseZeroRetention, zeroRetention } from '../config/config.ts';
 
 export interface HomeOptions {

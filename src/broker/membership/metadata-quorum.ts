@@ -24,7 +24,7 @@ import {
   type MetadataReplicaBinding,
   metadataReplicaOf,
   readDirectory,
-} from '../../storage/directory.ts';
+} from '../../storage/directory/identity.ts';
 import type { LogSettings } from '../../storage/types.ts';
 import type { BrokerConfig } from '../config/config.ts';
 import type { OutdatedCopy } from '../partition/outdated-copy.ts';

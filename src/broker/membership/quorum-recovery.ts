@@ -22,7 +22,13 @@ import type { Crc32c } from '../../record/types.ts';
 import { decodeCheckpoint } from '../../rsm/checkpoint.ts';
 import { encodeRecords } from '../../rsm/codec.ts';
 import { entryRecords } from '../../rsm/runtime.ts';
-import { type Access, bindMetadataReplica, type DirectoryIdentity, metadataReplicaOf, readDirectory } from '../../storage/directory.ts';
+import {
+  type Access,
+  bindMetadataReplica,
+  type DirectoryIdentity,
+  metadataReplicaOf,
+  readDirectory,
+} from '../../storage/directory/identity.ts';
 import { type BrokerStorage, openStorage } from '../../storage/storage.ts';
 import type { OpenedLog } from '../../storage/types.ts';
 import type { BrokerConfig } from '../config/config.ts';

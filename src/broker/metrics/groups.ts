@@ -1,7 +1,7 @@
 /** The member count and lag of the consumer groups that this broker coordinates. */
 import type { TopicId } from '../../base/ids.ts';
-import { type Group, sizeOf } from '../../coordinator/group/image.ts';
-import { numberOf, topicOf } from '../../coordinator/group/partition-key.ts';
+import { type Group, sizeOf } from '../../coordinator/group/state/image.ts';
+import { numberOf, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import { doneBeyond } from '../operations/group-positions.ts';
 
 /** The number of groups per broker that get their own metrics, in name order. The rest are only counted. */

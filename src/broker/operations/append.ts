@@ -3,7 +3,7 @@
 import { release, retain } from '../../base/counted-buffers.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
-import { partitionKey } from '../../coordinator/group/partition-key.ts';
+import { partitionKey } from '../../coordinator/group/state/partition-key.ts';
 import type { Caller } from '../access/caller.ts';
 import { Throttle } from '../access/quotas/throttle.ts';
 import { topicTarget } from '../access/rights/rights.ts';

@@ -3,6 +3,7 @@
  * Errors use the codes that Kafka clients expect, because clients give up on any other code.
  */
 import { FlotillaError } from '../../base/errors.ts';
+import type { ClassicGroups } from '../../coordinator/group/classic/groups.ts';
 import type {
   ClassicDeparture,
   ClassicHeartbeat,
@@ -11,16 +12,15 @@ import type {
   ClassicJoined,
   ClassicSync,
   ClassicSynced,
-} from '../../coordinator/group/classic-calls.ts';
-import type { ClassicGroups } from '../../coordinator/group/classic-groups.ts';
-import type { CommitOutcome } from '../../coordinator/group/offsets.ts';
+} from '../../coordinator/group/classic/requests.ts';
+import type { CommitOutcome } from '../../coordinator/group/offsets/offsets.ts';
 import { KAFKA_CLIENTS_LEVEL, KAFKA_PARITY_LEVEL } from '../../metadata/records.ts';
 import { type Call, inTime } from './call.ts';
 import { checkedAssignments, checkedJoin } from './classic-input.ts';
 import { checkNamedGroup, type GivenOffset } from './group-input.ts';
 import { type GivenCommit, GroupOperations, type GroupOperationsOptions } from './groups.ts';
 
-export { MemberIdRequiredError } from '../../coordinator/group/classic-calls.ts';
+export { MemberIdRequiredError } from '../../coordinator/group/classic/requests.ts';
 
 /** An id that was not given is empty. */
 export interface GivenClassicJoin extends Omit<ClassicJoin, 'clientId' | 'host'> {

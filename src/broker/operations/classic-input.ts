@@ -1,9 +1,9 @@
 /** Validates the input of classic-protocol members. The data is opaque to the broker, but is kept in memory and in the log. */
 import { copyOf } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import type { ClassicJoin, ClassicSync } from '../../coordinator/group/classic-calls.ts';
-import { bytesOf } from '../../coordinator/group/classic-member.ts';
-import { MAX_GROUP_BYTES } from '../../coordinator/group/classic-roster.ts';
+import { bytesOf } from '../../coordinator/group/classic/member.ts';
+import type { ClassicJoin, ClassicSync } from '../../coordinator/group/classic/requests.ts';
+import { MAX_GROUP_BYTES } from '../../coordinator/group/classic/roster.ts';
 import type { ClassicGroupConfig } from '../config/groups.ts';
 import { MAX_NAME_LENGTH } from './group-input.ts';
 

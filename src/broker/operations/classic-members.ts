@@ -1,9 +1,10 @@
 /** Describes classic-protocol members in the common member format. Only the protocol type `consumer` has readable metadata. */
-import type { ClassicDescription, DescribedClassicMember } from '../../coordinator/group/classic-calls.ts';
-import { assignedPartitions, subscribedTopics } from '../../coordinator/group/consumer-protocol.ts';
-import type { Member } from '../../coordinator/group/image.ts';
-import { CONSUMER } from '../../coordinator/group/membership.ts';
-import { type PartitionKey, partitionKey } from '../../coordinator/group/partition-key.ts';
+
+import { assignedPartitions, subscribedTopics } from '../../coordinator/group/classic/consumer-protocol.ts';
+import type { ClassicDescription, DescribedClassicMember } from '../../coordinator/group/classic/requests.ts';
+import { CONSUMER } from '../../coordinator/group/members/membership.ts';
+import type { Member } from '../../coordinator/group/state/image.ts';
+import { type PartitionKey, partitionKey } from '../../coordinator/group/state/partition-key.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { DescribedMember } from './described-member.ts';
 

@@ -1,6 +1,6 @@
 /** A group member of any protocol, as operators and clients see it. */
-import type { Member } from '../../coordinator/group/image.ts';
-import type { PartitionKey } from '../../coordinator/group/partition-key.ts';
+import type { Member } from '../../coordinator/group/state/image.ts';
+import type { PartitionKey } from '../../coordinator/group/state/partition-key.ts';
 
 export interface DescribedMember {
   readonly member: Member;

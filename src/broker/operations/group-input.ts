@@ -1,12 +1,12 @@
 /** Validates client input about groups: ids, offsets, subscriptions and members. */
 import { copyOf } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { checkAssignor } from '../../coordinator/group/assignors.ts';
-import type { MemberDetails, OffsetRange, Subscription } from '../../coordinator/group/image.ts';
-import { MAX_STRING_BYTES } from '../../coordinator/group/kafka-records.ts';
-import { MAX_ACKNOWLEDGED_RANGES, type OffsetToCommit } from '../../coordinator/group/offsets.ts';
-import type { PartitionKey } from '../../coordinator/group/partition-key.ts';
-import { compilePattern } from '../../coordinator/group/topic-pattern.ts';
+import { checkAssignor } from '../../coordinator/group/assignors/assignors.ts';
+import { compilePattern } from '../../coordinator/group/members/topic-pattern.ts';
+import { MAX_STRING_BYTES } from '../../coordinator/group/offsets/kafka-records.ts';
+import { MAX_ACKNOWLEDGED_RANGES, type OffsetToCommit } from '../../coordinator/group/offsets/offsets.ts';
+import type { MemberDetails, OffsetRange, Subscription } from '../../coordinator/group/state/image.ts';
+import type { PartitionKey } from '../../coordinator/group/state/partition-key.ts';
 import { utf8Size } from '../../record/utf8.ts';
 import type { GroupConfig } from '../config/groups.ts';
 

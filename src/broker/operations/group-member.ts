@@ -6,11 +6,11 @@
 
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
-import type { AssignmentTask } from '../../coordinator/group/client-assignment.ts';
+import type { AssignmentTask } from '../../coordinator/group/assignors/client-assignment.ts';
 import type { GroupCoordinator } from '../../coordinator/group/coordinator.ts';
-import type { Subscription } from '../../coordinator/group/image.ts';
-import { type PartitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
-import type { MemberConnection } from '../../coordinator/group/session.ts';
+import type { MemberConnection } from '../../coordinator/group/members/session.ts';
+import type { Subscription } from '../../coordinator/group/state/image.ts';
+import { type PartitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Rights } from '../access/rights/rights.ts';
 import type { GroupConfig } from '../config/groups.ts';

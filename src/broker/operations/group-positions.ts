@@ -1,6 +1,6 @@
 /** The committed offsets of many groups at once, for a list that shows their lag. */
-import type { CommittedOffset, Group } from '../../coordinator/group/image.ts';
-import { numberOf, topicOf } from '../../coordinator/group/partition-key.ts';
+import type { CommittedOffset, Group } from '../../coordinator/group/state/image.ts';
+import { numberOf, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import type { Caller } from '../access/caller.ts';
 import type { BrokerContext } from './context.ts';
 

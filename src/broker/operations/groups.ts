@@ -4,17 +4,8 @@ import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
-import type { ClassicDescription } from '../../coordinator/group/classic-calls.ts';
+import type { ClassicDescription } from '../../coordinator/group/classic/requests.ts';
 import type { GroupCoordinator } from '../../coordinator/group/coordinator.ts';
-import {
-  assignedOf,
-  type CommittedOffset,
-  type Group,
-  type GroupsImage,
-  type Member,
-  revokedOf,
-  speaksClassic,
-} from '../../coordinator/group/image.ts';
 import {
   type Commit,
   type CommitOutcome,
@@ -24,9 +15,18 @@ import {
   findGroup,
   type OffsetReader,
   resetOffsets,
-} from '../../coordinator/group/offsets.ts';
-import { type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
-import type { GroupRecord } from '../../coordinator/group/records.ts';
+} from '../../coordinator/group/offsets/offsets.ts';
+import {
+  assignedOf,
+  type CommittedOffset,
+  type Group,
+  type GroupsImage,
+  type Member,
+  revokedOf,
+  speaksClassic,
+} from '../../coordinator/group/state/image.ts';
+import { type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
+import type { GroupRecord } from '../../coordinator/group/state/records.ts';
 import type { TransactionalProducer } from '../../coordinator/transaction/participant.ts';
 import type { TransactionIdentity } from '../../record/marker.ts';
 import type { Caller } from '../access/caller.ts';

@@ -6,7 +6,7 @@
  * of, so this class releases them for it.
  */
 
-import type { PartitionKey } from '../../coordinator/group/partition-key.ts';
+import type { PartitionKey } from '../../coordinator/group/state/partition-key.ts';
 import type { Caller } from '../access/caller.ts';
 import type { GivenJoin, GroupMember, MemberMessage, MemberProtocol } from './group-member.ts';
 

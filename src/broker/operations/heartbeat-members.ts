@@ -5,9 +5,9 @@
  */
 import { FlotillaError } from '../../base/errors.ts';
 import { mintUuid } from '../../base/ids.ts';
-import type { Member, Subscription } from '../../coordinator/group/image.ts';
-import { findReturning, newGroup } from '../../coordinator/group/membership.ts';
-import type { PartitionKey } from '../../coordinator/group/partition-key.ts';
+import { findReturning, newGroup } from '../../coordinator/group/members/membership.ts';
+import type { Member, Subscription } from '../../coordinator/group/state/image.ts';
+import type { PartitionKey } from '../../coordinator/group/state/partition-key.ts';
 import { type Call, inTime } from './call.ts';
 import { checkGroupId } from './group-input.ts';
 import type { GivenJoin } from './group-member.ts';

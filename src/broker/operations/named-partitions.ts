@@ -1,9 +1,9 @@
 /** Partitions as clients name them in group requests: by topic name or topic id. */
 import type { TopicId } from '../../base/ids.ts';
-import { numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
+import { numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 
-export { byTopic, partitionKey } from '../../coordinator/group/partition-key.ts';
+export { byTopic, partitionKey } from '../../coordinator/group/state/partition-key.ts';
 
 export interface NamedPartitions<T> {
   readonly name: string;

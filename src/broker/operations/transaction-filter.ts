@@ -1,5 +1,5 @@
 /** Filters the transactions that a broker lists. */
-import { compilePattern } from '../../coordinator/group/topic-pattern.ts';
+import { compilePattern } from '../../coordinator/group/members/topic-pattern.ts';
 import type { DescribedTransaction } from './transactions.ts';
 
 export interface TransactionFilter {

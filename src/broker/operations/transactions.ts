@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { slicesOf } from '../../base/slices.ts';
-import { comparePartitions, numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
+import { comparePartitions, numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import {
   notFound,
   type ObservedTransaction,

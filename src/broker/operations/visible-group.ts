@@ -1,7 +1,7 @@
 /** A described group without the topics that the caller may not describe. */
 
-import type { Group } from '../../coordinator/group/image.ts';
-import { type PartitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
+import type { Group } from '../../coordinator/group/state/image.ts';
+import { type PartitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import { PersistentMap } from '../../metadata/persistent-map.ts';
 import type { Caller } from '../access/caller.ts';
 import type { BrokerContext } from './context.ts';

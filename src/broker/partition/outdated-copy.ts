@@ -9,7 +9,7 @@ import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { formatGroupKey, type GroupKey, METADATA_GROUP, type ReplicaId } from '../../base/ids.ts';
 import { pause } from '../../base/pause.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
-import { type Access, noteRebuilding, noteUpToDate, type Rebuilding } from '../../storage/directory.ts';
+import { type Access, noteRebuilding, noteUpToDate, type Rebuilding } from '../../storage/directory/identity.ts';
 import type { BrokerStorage } from '../../storage/storage.ts';
 
 /** How often to check whether all replicas have been handled. */

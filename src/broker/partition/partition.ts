@@ -17,8 +17,8 @@ import { type CompressionTable, MAX_DECOMPRESSED_BYTES } from '../../record/comp
 import { inspectBatch } from '../../record/inspection.ts';
 import { type Marker, MarkerBuilder } from '../../record/marker.ts';
 import type { BatchHeader, Crc32c } from '../../record/types.ts';
-import { encodeLogStart } from '../../storage/log-start.ts';
-import { encodeTombstoneFloor } from '../../storage/tombstone-floor.ts';
+import { encodeLogStart } from '../../storage/log/start.ts';
+import { encodeTombstoneFloor } from '../../storage/log/tombstone-floor.ts';
 import { logSettingsOf, type TopicConfig } from '../config/config.ts';
 import type { AbortedTransaction } from './aborted-index.ts';
 import { type Acks, checkKind, checkRecords, stampNewestTime } from './batch-checks.ts';

@@ -4,8 +4,8 @@
  */
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { type TopicId, topicIdFromBytes, topicIdToBytes } from '../../base/ids.ts';
-import type { CommittedOffset } from '../../coordinator/group/image.ts';
-import { byTopic, numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
+import type { CommittedOffset } from '../../coordinator/group/state/image.ts';
+import { byTopic, numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import {
   type CommittedOffsetSchema,
   GroupState,

@@ -1,6 +1,6 @@
 /** Groups.Member: a member's stream to its coordinator. */
 import { create } from '@bufbuild/protobuf';
-import type { AssignmentTask } from '../../coordinator/group/client-assignment.ts';
+import type { AssignmentTask } from '../../coordinator/group/assignors/client-assignment.ts';
 import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import {
   AssignmentSchema,

@@ -3,7 +3,7 @@ import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import type { Environment, Timer } from '../../base/environment.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
 import { type BrokerId, topicIdToBytes } from '../../base/ids.ts';
-import { numberOf, type PartitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
+import { numberOf, type PartitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import type { Enlistment } from '../../coordinator/transaction/participant.ts';
 import {
   type ExchangeRequest,

@@ -2,7 +2,7 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
 import { type BrokerId, topicIdFromBytes } from '../../base/ids.ts';
-import { type PartitionKey, partitionKey } from '../../coordinator/group/partition-key.ts';
+import { type PartitionKey, partitionKey } from '../../coordinator/group/state/partition-key.ts';
 import type { TopicPartition } from '../../gen/flotilla/v1/common_pb.ts';
 import {
   ExchangeResponseSchema,

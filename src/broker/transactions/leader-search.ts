@@ -5,7 +5,7 @@
 import type { Clock } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
-import type { PartitionKey } from '../../coordinator/group/partition-key.ts';
+import type { PartitionKey } from '../../coordinator/group/state/partition-key.ts';
 
 /** Longer than an ordinary change of leader takes, because a call to a replica that hangs delays the next attempt. */
 export const SEARCH_AFTER_MS = 3_000;

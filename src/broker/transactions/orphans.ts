@@ -5,7 +5,7 @@
 import type { Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
-import { numberOf, type PartitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
+import { numberOf, type PartitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import type { OpenTransaction, Participant } from '../../coordinator/transaction/participant.ts';
 import type { MetadataView } from '../../metadata/image.ts';
 import { Rounds } from '../time/rounds.ts';

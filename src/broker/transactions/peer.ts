@@ -1,7 +1,7 @@
 /** The calls between coordinators and participants, and this broker's side of them. rpc/transaction-link.ts sends them to other brokers. */
 import type { Clock } from '../../base/environment.ts';
 import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
-import { numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
+import { numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import type { Enlistment, Participant } from '../../coordinator/transaction/participant.ts';
 import type { Marker } from '../../record/marker.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';

@@ -6,7 +6,7 @@ import type { Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { pause } from '../../base/pause.ts';
-import { numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/partition-key.ts';
+import { numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import type { Enlistment } from '../../coordinator/transaction/participant.ts';
 import type { MetadataView, TopicImage } from '../../metadata/image.ts';
 import type { Marker } from '../../record/marker.ts';

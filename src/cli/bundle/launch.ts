@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { cachedDataVersionTag } from 'node:v8';
-import { tuneHeap } from '../../platform/heap.ts';
+import { tuneHeap } from '../../platform/process/heap.ts';
 import { Archive, checksum, writeArchive } from './archive.ts';
 import { cacheDirectory, isWritable, prune, USER } from './cache.ts';
 import { areUnchanged, type Input } from './inputs.ts';

@@ -3,7 +3,7 @@ import { loadConfig } from '../../broker/config/config.ts';
 import { readSettings } from '../../broker/config/sources.ts';
 import { checkRetention } from '../../broker/membership/home.ts';
 import { crc32 } from '../../platform/crc32.ts';
-import { NodeDisk } from '../../platform/disk.ts';
+import { NodeDisk } from '../../platform/disk/disk.ts';
 import { configOf, planThisMachine } from '../../server/processes/this-machine.ts';
 import { type ConfigOptions, readSources } from '../files/config.ts';
 import { table } from '../output/table.ts';

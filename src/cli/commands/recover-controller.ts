@@ -5,7 +5,7 @@ import { type BrokerConfig, loadConfig } from '../../broker/config/config.ts';
 import { StoppedController, type Survivor } from '../../broker/membership/quorum-recovery.ts';
 import { crc32 } from '../../platform/crc32.ts';
 import { nativeCrc32c } from '../../platform/crc32c.ts';
-import { NodeDisk } from '../../platform/disk.ts';
+import { NodeDisk } from '../../platform/disk/disk.ts';
 import { nodeEnvironment } from '../../platform/environment.ts';
 import { usingDirectory } from '../../server/data-directory.ts';
 import { Failure } from '../failures.ts';

@@ -1,6 +1,7 @@
 /** `flotilla start`: runs one production broker, or the supervisor of a machine's brokers. */
-import { tuneHeap } from '../../platform/heap.ts';
+
 import { openLogger } from '../../platform/logger.ts';
+import { tuneHeap } from '../../platform/process/heap.ts';
 import { Parent } from '../../server/processes/parent.ts';
 import { runMachine } from '../../server/run-machine.ts';
 import { explain, UsageError } from '../failures.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
 import { unquoted } from '../../base/shown.ts';
 import type { ConfigSources, ConfigWarning } from '../../broker/config/sources.ts';
-import { IDENTITY_FILES } from '../../storage/directory.ts';
+import { IDENTITY_FILES } from '../../storage/directory/identity.ts';
 import type { Streams } from '../io.ts';
 import { parseProperties } from './properties.ts';
 import { decodeText } from './text.ts';

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir, open, rename, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { NodeDisk } from '../../platform/disk.ts';
+import { NodeDisk } from '../../platform/disk/disk.ts';
 
 export interface PlannedFile {
   /** Absolute, or relative to the target directory. */

@@ -1,7 +1,7 @@
 /** The plan and secrets that `flotilla security init` chooses for a cluster. All its files are generated from these. */
 import { randomBytes } from 'node:crypto';
-import { type CertifiedKey, createAuthority, issueCertificate, validFor } from '../../platform/certificate-authority.ts';
 import { nodeCryptography } from '../../platform/cryptography.ts';
+import { type CertifiedKey, createAuthority, issueCertificate, validFor } from '../../platform/tls/certificate-authority.ts';
 import { credentialOf, formatCredential, saltPassword, scramMechanisms } from '../../security/credential.ts';
 
 export interface PlannedBroker {

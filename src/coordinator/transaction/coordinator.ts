@@ -11,7 +11,7 @@ import type { ReplicaOwner } from '../../raft/types.ts';
 import type { ProducerIdentity } from '../../record/marker.ts';
 import { StateMachineRuntime } from '../../rsm/runtime.ts';
 import type { StateMachineReplica } from '../../rsm/types.ts';
-import type { PartitionKey } from '../group/partition-key.ts';
+import type { PartitionKey } from '../group/state/partition-key.ts';
 import { DecisionQueue } from './decision-queue.ts';
 import {
   type AbortCause,

@@ -5,7 +5,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/shown.ts';
 import { nextSerial, type ProducerIdentity, type TransactionOutcome } from '../../record/marker.ts';
-import type { PartitionKey } from '../group/partition-key.ts';
+import type { PartitionKey } from '../group/state/partition-key.ts';
 import type { TransactionalProducer } from './participant.ts';
 import type { TransactionRecord } from './records.ts';
 import { isEnding, LAST_EPOCH, type Transaction, type TransactionStatus } from './transaction.ts';

@@ -4,7 +4,7 @@
  */
 import type { Scheduler, Timer } from '../../base/environment.ts';
 import type { Marker } from '../../record/marker.ts';
-import type { PartitionKey } from '../group/partition-key.ts';
+import type { PartitionKey } from '../group/state/partition-key.ts';
 import { markerOf, type Transaction } from './transaction.ts';
 
 /** How often a request that waits for markers checks its deadline. */

@@ -7,7 +7,7 @@ import { concat } from '../../base/bytes.ts';
 import { SortedRecords } from '../../base/sorted-records.ts';
 import { PersistentMap } from '../../metadata/persistent-map.ts';
 import { decodeRecords, encodeRecords } from '../../rsm/codec.ts';
-import type { PartitionKey } from '../group/partition-key.ts';
+import type { PartitionKey } from '../group/state/partition-key.ts';
 import { codec, isIdleStatus, recordLayout, type TransactionRecord } from './records.ts';
 import { isOpen, type Transaction, type TransactionStatus } from './transaction.ts';
 

@@ -1,6 +1,6 @@
 /** A participant in a transaction is a partition with its records, or a partition of __consumer_offsets with the offsets of its groups. */
 import type { Marker, ProducerIdentity } from '../../record/marker.ts';
-import type { PartitionKey } from '../group/partition-key.ts';
+import type { PartitionKey } from '../group/state/partition-key.ts';
 
 /** The identity that a producer sends with each transactional request. */
 export interface TransactionalProducer extends ProducerIdentity {

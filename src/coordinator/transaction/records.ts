@@ -4,13 +4,13 @@
  *   1 status   string transactionalId, varint producerId, varint epoch, u8 hasPrevious, if so: varint producerId, varint epoch;
  *              varint timeoutMs, u8 state (its index in `transactionStates`), varint serial, varint startedAtMs, varint updatedAtMs.
  *              A state that is not open drops the partitions.
- *   2 added    string transactionalId, varint metadataIndex, partitions (see group/partition-key.ts)
+ *   2 added    string transactionalId, varint metadataIndex, partitions (see group/state/partition-key.ts)
  *   3 removed  string transactionalId
  */
 import { readInt32, readUint32 } from '../../base/big-endian.ts';
 import type { RecordLayout } from '../../base/sorted-records.ts';
 import { type BodyCodecs, MalformedRecordError, recordCodec } from '../../rsm/codec.ts';
-import { type PartitionKey, readPartitions, writePartitions } from '../group/partition-key.ts';
+import { type PartitionKey, readPartitions, writePartitions } from '../group/state/partition-key.ts';
 import { isOpen, type TransactionStatus, transactionStates } from './transaction.ts';
 
 export type TransactionRecord =

@@ -1,7 +1,7 @@
 /** The state of one transactional id: its producer and its newest transaction. */
 import type { PersistentMap } from '../../metadata/persistent-map.ts';
 import type { Marker, ProducerIdentity } from '../../record/marker.ts';
-import type { PartitionKey } from '../group/partition-key.ts';
+import type { PartitionKey } from '../group/state/partition-key.ts';
 
 /** The order is part of the log format. In `committing` and `aborting`, the outcome is decided and markers are being written. */
 export const transactionStates = ['empty', 'ongoing', 'committing', 'aborting', 'committed', 'aborted'] as const;

@@ -2,8 +2,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { isAlive } from '../../platform/alive.ts';
-import { brokerHeapFlags, brokerMallocSettings } from '../../platform/heap.ts';
+import { isAlive } from '../../platform/process/alive.ts';
+import { brokerHeapFlags, brokerMallocSettings } from '../../platform/process/heap.ts';
 import { ProcessFailure } from './failure.ts';
 import type { ChildMessage, ParentMessage } from './parent.ts';
 

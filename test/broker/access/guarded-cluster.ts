@@ -5,7 +5,7 @@ import type { Call } from '../../../src/broker/operations/call.ts';
 import { createAcls, deleteAcls } from '../../../src/broker/operations/security/acls.ts';
 import type { ServedOperations } from '../../../src/broker/operations/served.ts';
 import { createTopic } from '../../../src/broker/operations/topics.ts';
-import { partitionKey } from '../../../src/coordinator/group/partition-key.ts';
+import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { saslAuthenticate } from '../../../src/kafka/api/sasl-authenticate.ts';
 import { saslHandshake } from '../../../src/kafka/api/sasl-handshake.ts';
 import type { RpcChannel } from '../../../src/rpc/types.ts';

@@ -4,7 +4,7 @@ import type { BrokerId, ClusterId } from '../../../src/base/ids.ts';
 import { claimBroker } from '../../../src/broker/membership/claim.ts';
 import type { DirectoryIdentity } from '../../../src/controller/forming.ts';
 import { crc32 } from '../../../src/platform/crc32.ts';
-import { type Access, formatDirectory, initDirectory, readDirectory } from '../../../src/storage/directory.ts';
+import { type Access, formatDirectory, initDirectory, readDirectory } from '../../../src/storage/directory/identity.ts';
 import { SimDisk } from '../../../src/testing/world/disk.ts';
 import { seeded, TestEnvironment } from '../../storage/fixture.ts';
 

@@ -10,7 +10,7 @@ import { MetadataStore } from '../../../src/metadata/view.ts';
 import { crc32 } from '../../../src/platform/crc32.ts';
 import type { Replica, ReplicaOptions } from '../../../src/raft/types.ts';
 import type { RpcChannel } from '../../../src/rpc/types.ts';
-import { formatDirectory, initDirectory } from '../../../src/storage/directory.ts';
+import { formatDirectory, initDirectory } from '../../../src/storage/directory/identity.ts';
 import { MemoryStateStore } from '../../../src/storage/memory-state-store.ts';
 import { SimDisk } from '../../../src/testing/world/disk.ts';
 import { brokerRecord, formed, replica } from '../../metadata/arbitrary.ts';

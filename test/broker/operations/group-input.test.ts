@@ -9,7 +9,7 @@ import {
   type GivenMember,
   type GivenOffset,
 } from '../../../src/broker/operations/group-input.ts';
-import { partitionKey } from '../../../src/coordinator/group/partition-key.ts';
+import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { details, subscription } from '../../coordinator/group/fixtures.ts';
 import { refusalOf } from '../../refusal.ts';
 

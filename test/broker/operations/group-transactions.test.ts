@@ -4,7 +4,7 @@ import { FlotillaError } from '../../../src/base/errors.ts';
 import type { OffsetsTopic } from '../../../src/broker/groups/offsets-topic.ts';
 import type { Call } from '../../../src/broker/operations/call.ts';
 import { GroupOperations } from '../../../src/broker/operations/groups.ts';
-import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/partition-key.ts';
+import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import type { Enlistment } from '../../../src/coordinator/transaction/participant.ts';
 import { ANONYMOUS } from '../../../src/security/principal.ts';
 import { neverAborted, outcome } from '../../rsm/fakes.ts';

@@ -7,7 +7,7 @@ import type { Call } from '../../../src/broker/operations/call.ts';
 import type { GivenOffset } from '../../../src/broker/operations/group-input.ts';
 import type { GroupMember, MemberProtocol } from '../../../src/broker/operations/group-member.ts';
 import { GroupOperations } from '../../../src/broker/operations/groups.ts';
-import { numberOf, type PartitionKey, partitionKey } from '../../../src/coordinator/group/partition-key.ts';
+import { numberOf, type PartitionKey, partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { ANONYMOUS } from '../../../src/security/principal.ts';
 import { details, subscription } from '../../coordinator/group/fixtures.ts';
 import { neverAborted } from '../../rsm/fakes.ts';

@@ -1,7 +1,7 @@
 /** Tests how a leader handles the timestamps in a batch header. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Partition, ProduceOptions } from '../../../src/broker/partition/partition.ts';
-import { nodeCompressions } from '../../../src/platform/compression.ts';
+import { nodeCompressions } from '../../../src/platform/compression/codecs.ts';
 import { BatchField, decodeBatch, stampLogAppendTime, stampMaxTimestamp, validateBatch } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';

@@ -13,8 +13,8 @@ import {
   SAMPLED_BYTES_PER_SECOND,
 } from '../../../src/broker/partition/hot-keys.ts';
 import { keyText } from '../../../src/client/health/partition-load.ts';
-import { nodeCompressions } from '../../../src/platform/compression.ts';
-import { nativeCompressions } from '../../../src/platform/compression-native.ts';
+import { nodeCompressions } from '../../../src/platform/compression/codecs.ts';
+import { nativeCompressions } from '../../../src/platform/compression/native.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
 import { crc32c } from '../../../src/record/crc32c.ts';

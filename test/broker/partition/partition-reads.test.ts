@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
-import { nodeCompressions } from '../../../src/platform/compression.ts';
-import { nativeCompressions } from '../../../src/platform/compression-native.ts';
+import { nodeCompressions } from '../../../src/platform/compression/codecs.ts';
+import { nativeCompressions } from '../../../src/platform/compression/native.ts';
 import { EntryKind } from '../../../src/raft/core/entry.ts';
 import { stampBatch, statedCrc } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';

@@ -7,7 +7,7 @@ import type { Partitions } from '../../../src/broker/partition/partitions.ts';
 import { SEARCH_AFTER_MS } from '../../../src/broker/transactions/leader-search.ts';
 import type { TransactionPeer } from '../../../src/broker/transactions/peer.ts';
 import { TransactionRouter } from '../../../src/broker/transactions/router.ts';
-import { partitionKey } from '../../../src/coordinator/group/partition-key.ts';
+import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import type { MetadataView } from '../../../src/metadata/image.ts';
 import { TRANSACTIONS_LEVEL } from '../../../src/metadata/records.ts';
 import { ManualEnvironment, settled } from '../manual-environment.ts';

@@ -5,7 +5,7 @@ import type { BrokerId } from '../../../src/base/ids.ts';
 import { LeaderSearch, SEARCH_AFTER_MS } from '../../../src/broker/transactions/leader-search.ts';
 import type { TransactionPeer } from '../../../src/broker/transactions/peer.ts';
 import { Routes } from '../../../src/broker/transactions/routes.ts';
-import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/partition-key.ts';
+import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import type { MetadataView } from '../../../src/metadata/image.ts';
 import { uuid } from '../../metadata/arbitrary.ts';
 import { ManualEnvironment } from '../manual-environment.ts';

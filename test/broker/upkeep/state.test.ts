@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { type StateStore, silentLogger } from '../../../src/base/environment.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { openState } from '../../../src/broker/upkeep/state.ts';
-import { NodeDisk } from '../../../src/platform/disk.ts';
+import { NodeDisk } from '../../../src/platform/disk/disk.ts';
 import { openLevelStore } from '../../../src/platform/state-store.ts';
 
 describe('the store of applied state', () => {

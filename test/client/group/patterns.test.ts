@@ -1,7 +1,7 @@
 /** A RegExp must select the same topics at the coordinator as in JavaScript. The coordinator uses RE2 syntax and matches entire names. */
 import { expect, it } from 'vitest';
 import { checkSubscribe } from '../../../src/client/group/subscribe-options.ts';
-import { compilePattern } from '../../../src/coordinator/group/topic-pattern.ts';
+import { compilePattern } from '../../../src/coordinator/group/members/topic-pattern.ts';
 
 const topics = ['orders', 'orders-eu', 'ORDERS', 'old.orders', 'payments', 'orders1', 'a_b'];
 

@@ -12,8 +12,8 @@ import {
 import type { ProducerBatch } from '../../../src/client/producer/batch.ts';
 import { checkOptions } from '../../../src/client/producer/options.ts';
 import { MAX_IN_FLIGHT } from '../../../src/client/producer/partition-queue.ts';
-import { gzipCompression, nodeCompressions, quickGzip, quickZstd } from '../../../src/platform/compression.ts';
-import { nativeCompressions } from '../../../src/platform/compression-native.ts';
+import { gzipCompression, nodeCompressions, quickGzip, quickZstd } from '../../../src/platform/compression/codecs.ts';
+import { nativeCompressions } from '../../../src/platform/compression/native.ts';
 import { nativeCrc32c as crc32c } from '../../../src/platform/crc32c.ts';
 import { validateBatch } from '../../../src/record/batch.ts';
 import type { BatchBuilder } from '../../../src/record/builder.ts';

@@ -4,21 +4,21 @@
  */
 import fc from 'fast-check';
 import { FlotillaError } from '../../../src/base/errors.ts';
-import { applyGroupRecords, noGroups } from '../../../src/coordinator/group/apply.ts';
-import { assignWith } from '../../../src/coordinator/group/assignors.ts';
-import { ClassicMemberSession } from '../../../src/coordinator/group/classic-member.ts';
-import { assignmentRecords, departureRecords, generationRecords } from '../../../src/coordinator/group/classic-records.ts';
-import type { ClientAssignments } from '../../../src/coordinator/group/client-assignment.ts';
-import type { Group, GroupsImage } from '../../../src/coordinator/group/image.ts';
-import { joinAnyRecords, toClassic } from '../../../src/coordinator/group/kind.ts';
-import { joinRecords, releaseRecords, removeRecords, subscribeRecords } from '../../../src/coordinator/group/membership.ts';
-import { type Commit, commitOffsets, deleteGroup, deleteOffsets, resetOffsets } from '../../../src/coordinator/group/offsets.ts';
-import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/partition-key.ts';
-import { reconcile } from '../../../src/coordinator/group/reconciliation.ts';
-import type { GroupRecord } from '../../../src/coordinator/group/records.ts';
-import { PatternMatches } from '../../../src/coordinator/group/topic-pattern.ts';
-import { expireMarkers, MARKER_RETENTION_MS, markerRecords } from '../../../src/coordinator/group/transactions.ts';
-import { consumerAssignment, consumerSubscription } from './consumer-bytes.ts';
+import { assignWith } from '../../../src/coordinator/group/assignors/assignors.ts';
+import type { ClientAssignments } from '../../../src/coordinator/group/assignors/client-assignment.ts';
+import { joinAnyRecords, toClassic } from '../../../src/coordinator/group/classic/conversion.ts';
+import { ClassicMemberSession } from '../../../src/coordinator/group/classic/member.ts';
+import { assignmentRecords, departureRecords, generationRecords } from '../../../src/coordinator/group/classic/records.ts';
+import { joinRecords, releaseRecords, removeRecords, subscribeRecords } from '../../../src/coordinator/group/members/membership.ts';
+import { reconcile } from '../../../src/coordinator/group/members/reconciliation.ts';
+import { PatternMatches } from '../../../src/coordinator/group/members/topic-pattern.ts';
+import { type Commit, commitOffsets, deleteGroup, deleteOffsets, resetOffsets } from '../../../src/coordinator/group/offsets/offsets.ts';
+import { expireMarkers, MARKER_RETENTION_MS, markerRecords } from '../../../src/coordinator/group/offsets/transactions.ts';
+import { applyGroupRecords, noGroups } from '../../../src/coordinator/group/state/apply.ts';
+import type { Group, GroupsImage } from '../../../src/coordinator/group/state/image.ts';
+import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
+import type { GroupRecord } from '../../../src/coordinator/group/state/records.ts';
+import { consumerAssignment, consumerSubscription } from './classic/consumer-bytes.ts';
 import { details, subscription, Topics } from './fixtures.ts';
 
 export const topics = new Topics();

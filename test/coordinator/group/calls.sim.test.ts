@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
-import type { MemberDetails } from '../../../src/coordinator/group/image.ts';
-import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/partition-key.ts';
-import { MAX_DECISION_BYTES } from '../../../src/coordinator/group/records.ts';
+import type { MemberDetails } from '../../../src/coordinator/group/state/image.ts';
+import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
+import { MAX_DECISION_BYTES } from '../../../src/coordinator/group/state/records.ts';
 import { KAFKA_PARITY_LEVEL } from '../../../src/metadata/records.ts';
 import { outcome, settled } from '../../rsm/fakes.ts';
 import { Stream, World } from './coordinator-world.ts';

@@ -2,13 +2,13 @@
 import { crc32 } from 'node:zlib';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { FlotillaError } from '../../../src/base/errors.ts';
-import type { AssignmentTask } from '../../../src/coordinator/group/client-assignment.ts';
+import type { AssignmentTask } from '../../../src/coordinator/group/assignors/client-assignment.ts';
 import { GroupCoordinator } from '../../../src/coordinator/group/coordinator.ts';
-import type { MemberDetails } from '../../../src/coordinator/group/image.ts';
-import type { OffsetToCommit } from '../../../src/coordinator/group/offsets.ts';
-import { numberOf, type PartitionKey } from '../../../src/coordinator/group/partition-key.ts';
-import type { MemberConnection } from '../../../src/coordinator/group/session.ts';
-import { PatternMatches } from '../../../src/coordinator/group/topic-pattern.ts';
+import type { MemberConnection } from '../../../src/coordinator/group/members/session.ts';
+import { PatternMatches } from '../../../src/coordinator/group/members/topic-pattern.ts';
+import type { OffsetToCommit } from '../../../src/coordinator/group/offsets/offsets.ts';
+import type { MemberDetails } from '../../../src/coordinator/group/state/image.ts';
+import { numberOf, type PartitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { FakeGroup, type FakeReplica, ManualEnvironment, settled } from '../../rsm/fakes.ts';
 import { details, Topics } from './fixtures.ts';
 

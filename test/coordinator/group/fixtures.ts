@@ -1,5 +1,5 @@
 import type { TopicId } from '../../../src/base/ids.ts';
-import type { MemberDetails, Subscription } from '../../../src/coordinator/group/image.ts';
+import type { MemberDetails, Subscription } from '../../../src/coordinator/group/state/image.ts';
 import { metadataMachine } from '../../../src/metadata/machine.ts';
 import { KAFKA_PARITY_LEVEL, type MetadataRecord } from '../../../src/metadata/records.ts';
 import { MetadataStore } from '../../../src/metadata/view.ts';

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { TopicId } from '../../../src/base/ids.ts';
-import { partitionKey } from '../../../src/coordinator/group/partition-key.ts';
+import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { TransactionCoordinator } from '../../../src/coordinator/transaction/coordinator.ts';
 import { WAIT_SLICE_MS } from '../../../src/coordinator/transaction/endings.ts';
 import type { Entry } from '../../../src/raft/core/entry.ts';

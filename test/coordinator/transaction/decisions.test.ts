@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { TopicId } from '../../../src/base/ids.ts';
-import { partitionKey } from '../../../src/coordinator/group/partition-key.ts';
+import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import {
   abortOngoing,
   addPartitions,

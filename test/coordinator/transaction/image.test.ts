@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { TopicId } from '../../../src/base/ids.ts';
-import { partitionKey } from '../../../src/coordinator/group/partition-key.ts';
+import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { TransactionsImage } from '../../../src/coordinator/transaction/image.ts';
 import { transactionsMachine } from '../../../src/coordinator/transaction/machine.ts';
 import { codec, type TransactionRecord } from '../../../src/coordinator/transaction/records.ts';

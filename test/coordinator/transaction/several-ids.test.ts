@@ -1,7 +1,7 @@
 /** Tests that a coordinator keeps its transactional ids apart, and also the transactions and owners that follow each other under one id. */
 import { beforeEach, expect, it } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
-import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/partition-key.ts';
+import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { TransactionCoordinator } from '../../../src/coordinator/transaction/coordinator.ts';
 import type { TransactionalProducer } from '../../../src/coordinator/transaction/participant.ts';
 import type { Entry } from '../../../src/raft/core/entry.ts';

@@ -1,7 +1,7 @@
 /** Three brokers with an authorizer, and a listener each for passwords, tokens and client certificates. Applications run against it. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { type Client, connect } from '../../../src/client/index.ts';
-import type { Validity } from '../../../src/platform/certificate-authority.ts';
+import type { Validity } from '../../../src/platform/tls/certificate-authority.ts';
 import { BrokerUnderTest, freePorts, TemporaryDirectory } from '../../processes.ts';
 import { TestAuthority } from '../../security/certificates.ts';
 import { fresh } from '../cluster.ts';

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
-import { isAlive } from '../../../src/platform/alive.ts';
+import { isAlive } from '../../../src/platform/process/alive.ts';
 import type { Environment } from '../../faults/preload.ts';
 
 const LOOK_EVERY_MS = 20;

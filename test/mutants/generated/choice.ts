@@ -8,6 +8,9 @@ import { hashOf, type Mutation } from './mutations.ts';
 /** Source folders whose tests are not all in the test folder of the same name. */
 const TESTS_OF: Readonly<Record<string, readonly string[]>> = {
   'src/raft/core': ['test/raft/core', 'test/sim/core', 'test/model', 'test/spec'],
+  'src/storage': ['test/storage'],
+  'src/platform': ['test/platform'],
+  'src/coordinator/group': ['test/coordinator/group'],
 };
 const SOURCE = /(?<!\.d)\.ts$/;
 const TEST = /(?<!\.e2e|\.long)\.test\.ts$/;

@@ -8,7 +8,7 @@ import { createRaftHost } from '../../../src/raft/raft-host.ts';
 import type { RaftReplica } from '../../../src/raft/replica.ts';
 import { defaultRaftHostSettings, type RaftHostSettings } from '../../../src/raft/settings.ts';
 import type { RaftHost, Replica, ReplicaOwner } from '../../../src/raft/types.ts';
-import { initDirectory } from '../../../src/storage/directory.ts';
+import { initDirectory } from '../../../src/storage/directory/identity.ts';
 import { type BrokerStorage, openStorage } from '../../../src/storage/storage.ts';
 import { SimDisk } from '../../../src/testing/world/disk.ts';
 import { batchPayload, seeded } from '../../storage/fixture.ts';

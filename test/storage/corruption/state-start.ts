@@ -2,7 +2,7 @@
 import { silentLogger } from '../../../src/base/environment.ts';
 import { openState } from '../../../src/broker/upkeep/state.ts';
 import { crc32 } from '../../../src/platform/crc32.ts';
-import { NodeDisk } from '../../../src/platform/disk.ts';
+import { NodeDisk } from '../../../src/platform/disk/disk.ts';
 import { openLevelStore } from '../../../src/platform/state-store.ts';
 import { ByteReader, ByteWriter } from '../../../src/rsm/codec.ts';
 import { StateMachineRuntime } from '../../../src/rsm/runtime.ts';

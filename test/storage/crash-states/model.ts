@@ -2,7 +2,7 @@
 import { must } from '../../../src/base/assert.ts';
 import type { GroupKey, ReplicaId } from '../../../src/base/ids.ts';
 import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
-import { decodeLogStart } from '../../../src/storage/log-start.ts';
+import { decodeLogStart } from '../../../src/storage/log/start.ts';
 import type { BrokerStorage } from '../../../src/storage/storage.ts';
 import type { PartitionLog } from '../../../src/storage/types.ts';
 import { batchesIn, bytesOf, cleaned, fateOf, hex } from '../fixture.ts';

@@ -6,7 +6,7 @@
 import { randomBelow } from '../../../src/base/environment.ts';
 import type { ReplicaId } from '../../../src/base/ids.ts';
 import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
-import { encodeLogStart } from '../../../src/storage/log-start.ts';
+import { encodeLogStart } from '../../../src/storage/log/start.ts';
 import type { BrokerStorage, StorageSettings } from '../../../src/storage/storage.ts';
 import type { PartitionLog } from '../../../src/storage/types.ts';
 import type { SimDisk } from '../../../src/testing/world/disk.ts';

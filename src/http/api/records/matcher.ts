@@ -2,7 +2,7 @@
 
 import { abortable } from '../../../base/abort.ts';
 import type { ConsumerRecord } from '../../../client/index.ts';
-import { FilterThread } from '../../../platform/filter-thread.ts';
+import { FilterThread } from '../../../platform/threads/filter-thread.ts';
 import type { LocalBroker } from '../local-broker.ts';
 import { Decoder, type Decoding, sizeOf, textOf } from './decoding.ts';
 import type { Gateway } from './gateway.ts';

@@ -1,0 +1,50 @@
+/** The available assignors, by the names that members use in their subscriptions. */
+import { FlotillaError } from '../../../base/errors.ts';
+import type { Assigned } from '../members/reconciliation.ts';
+import type { Group } from '../state/image.ts';
+import type { AssignableMember, AssignableTopics, Assignor } from './assignment.ts';
+import { CLIENT_ASSIGNOR, type ClientAssignments } from './client-assignment.ts';
+import { assignRanges } from './range.ts';
+import { assignUniformly } from './uniform.ts';
+
+const UNIFORM = 'uniform';
+
+const assignors: ReadonlyMap<string, Assignor> = new Map([
+  [UNIFORM, assignUniformly],
+  ['range', assignRanges],
+]);
+
+/** Throws UNSUPPORTED_ASSIGNOR. */
+export function checkAssignor(name: string): void {
+  if (name === '' || name === CLIENT_ASSIGNOR || assignors.has(name)) return;
+  throw new FlotillaError(
+    'UNSUPPORTED_ASSIGNOR',
+    `There is no assignor ${name}. Use ${[...assignors.keys()].join(', ')} or ${CLIENT_ASSIGNOR}.`,
+  );
+}
+
+/** Assigns with the assignor that most of the group's members prefer. */
+export function assignWith(
+  clients: ClientAssignments,
+): (group: Group, members: readonly AssignableMember[], topics: AssignableTopics) => Assigned | undefined {
+  return (group, members, topics) => {
+    const wanted = mostWanted(group);
+    if (wanted === CLIENT_ASSIGNOR) {
+      const answer = clients.assign(group, members, topics);
+      if (answer !== 'none') return answer && { assignor: CLIENT_ASSIGNOR, assignment: answer };
+    }
+    const assign = assignors.get(wanted);
+    if (assign === undefined) return { assignor: UNIFORM, assignment: assignUniformly(members, topics) };
+    return { assignor: wanted, assignment: assign(members, topics) };
+  };
+}
+
+function mostWanted({ members }: Group): string {
+  const votes = new Map<string, number>();
+  for (const { subscription } of members.values()) {
+    const name = subscription.assignor || UNIFORM;
+    votes.set(name, (votes.get(name) ?? 0) + 1);
+  }
+  const [most] = [...votes].sort(([a, ofA], [b, ofB]) => ofB - ofA || (a < b ? -1 : 1));
+  return most?.[0] ?? UNIFORM;
+}

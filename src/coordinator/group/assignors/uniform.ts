@@ -1,0 +1,151 @@
+/**
+ * The default assignor. Members' partition counts differ by at most one, as far as their subscriptions allow, and as few partitions as
+ * possible move. Among members with equal counts, it prefers one in the rack of a replica. A group of 1,000 members and 10,000 partitions
+ * takes tens of milliseconds.
+ */
+import { must } from '../../../base/assert.ts';
+import type { TopicId } from '../../../base/ids.ts';
+import { comparePartitions, type PartitionKey, partitionKey, topicOf } from '../state/partition-key.ts';
+import { type AssignableMember, type AssignableTopics, type Assignment, compareMembers } from './assignment.ts';
+
+type RacksOf = AssignableTopics['racksOf'];
+
+/** A member's assignment while it is being computed. */
+class Share {
+  readonly memberId: string;
+  readonly rack: string;
+  readonly topics: ReadonlySet<TopicId>;
+  readonly held = new Map<TopicId, PartitionKey[]>();
+  size = 0;
+
+  constructor({ memberId, rack, topics, target }: AssignableMember, { partitions }: AssignableTopics) {
+    this.memberId = memberId;
+    this.rack = rack;
+    this.topics = topics;
+    for (const key of [...target].sort(comparePartitions)) if (topics.has(topicOf(key)) && partitions.has(topicOf(key))) this.add(key);
+  }
+
+  add(key: PartitionKey): void {
+    const held = this.held.get(topicOf(key));
+    if (held === undefined) this.held.set(topicOf(key), [key]);
+    else held.push(key);
+    this.size++;
+  }
+
+  /** Removes a partition of the topic. If the racks differ, it prefers one that is closer to the taker. */
+  take(topicId: TopicId, taker: Share, racksOf: RacksOf): PartitionKey {
+    const held = must(this.held.get(topicId), 'a share has the topic', topicId);
+    let at = held.length - 1;
+    if (this.rack !== taker.rack) {
+      const gains = held.map((key) => Number(racksOf(key).has(taker.rack)) - Number(racksOf(key).has(this.rack)));
+      at = gains.lastIndexOf(Math.max(...gains));
+    }
+    const [taken] = held.splice(at, 1);
+    if (held.length === 0) this.held.delete(topicId);
+    this.size--;
+    return must(taken, 'a share has a partition of the topic', topicId);
+  }
+}
+
+/** Picks the member with the fewest partitions. Shares only grow meanwhile, so the smallest shares are looked up once per level. */
+class Takers {
+  readonly shares: readonly Share[];
+  #level = 0;
+  #lowest: Share[] = [];
+
+  constructor(shares: readonly Share[]) {
+    this.shares = shares;
+  }
+
+  /** `near` holds the racks to prefer. Returns undefined if no member can take the partition. */
+  next(near: ReadonlySet<string> | undefined): Share | undefined {
+    while (this.shares.length > 0) {
+      const at = near === undefined ? -1 : this.#lowest.findLastIndex(({ rack, size }) => size === this.#level && near.has(rack));
+      const [share] = this.#lowest.splice(at, 1);
+      if (share === undefined) this.#rise();
+      else if (share.size === this.#level) return share;
+    }
+    return undefined;
+  }
+
+  #rise(): void {
+    this.#level = smallest(this.shares).size;
+    this.#lowest = this.shares.filter(({ size }) => size === this.#level).reverse();
+  }
+}
+
+export function assignUniformly(members: readonly AssignableMember[], topics: AssignableTopics): Assignment {
+  const shares = [...members].sort(compareMembers).map((member) => new Share(member, topics));
+  const takers = takersOf(shares, topics);
+  const given = new Set(shares.flatMap(({ held }) => [...held.values()].flat()));
+  const choices = (key: PartitionKey): number => takers.get(topicOf(key))?.shares.length ?? 0;
+  const free = allPartitions(topics).filter((key) => !given.has(key));
+  // Assign the partitions with the fewest candidates first. The others then restore the balance.
+  if (new Set([...takers.values()]).size > 1) free.sort((a, b) => choices(a) - choices(b) || comparePartitions(a, b));
+  const hasRacks = shares.some(({ rack }) => rack !== '');
+  for (const key of free)
+    takers
+      .get(topicOf(key))
+      ?.next(hasRacks ? topics.racksOf(key) : undefined)
+      ?.add(key);
+  while (evenOut(shares, takers, topics.racksOf));
+  return new Map(shares.map(({ memberId, held }) => [memberId, new Set([...held.values()].flat())]));
+}
+
+/** Shares one Takers object among the topics that all members subscribe to, which is the common case. */
+function takersOf(shares: readonly Share[], { partitions }: AssignableTopics): ReadonlyMap<TopicId, Takers> {
+  const everybody = new Takers(shares);
+  return new Map(
+    [...partitions.keys()].map((topicId) => {
+      const subscribers = shares.filter((share) => share.topics.has(topicId));
+      return [topicId, subscribers.length === shares.length ? everybody : new Takers(subscribers)];
+    }),
+  );
+}
+
+/**
+ * Moves partitions one at a time from the largest share to the smallest, so that none moves needlessly. Makes one pass, and returns whether
+ * any moved.
+ */
+function evenOut(shares: readonly Share[], takers: ReadonlyMap<TopicId, Takers>, racksOf: RacksOf): boolean {
+  const donors = new Set(shares);
+  let moved = false;
+  while (donors.size > 0) {
+    const donor = largest(donors);
+    if (donor.size - smallest(shares).size < 2) return moved;
+    if (giveAway(donor, takers, racksOf)) moved = true;
+    else donors.delete(donor);
+  }
+  return moved;
+}
+
+function giveAway(donor: Share, takers: ReadonlyMap<TopicId, Takers>, racksOf: RacksOf): boolean {
+  let best: { readonly topicId: TopicId; readonly taker: Share } | undefined;
+  let before: readonly Share[] | undefined;
+  for (const topicId of [...donor.held.keys()].sort()) {
+    const subscribers = takers.get(topicId)?.shares ?? [];
+    // The previous topic had the same subscribers, so there is no better taker.
+    if (subscribers === before) continue;
+    before = subscribers;
+    const taker = smallest(subscribers);
+    if (taker.size < (best?.taker.size ?? donor.size - 1)) best = { topicId, taker };
+  }
+  best?.taker.add(donor.take(best.topicId, best.taker, racksOf));
+  return best !== undefined;
+}
+
+function smallest(shares: Iterable<Share>): Share {
+  let least: Share | undefined;
+  for (const share of shares) if (least === undefined || share.size < least.size) least = share;
+  return must(least, 'there is a smallest share');
+}
+
+function largest(shares: Iterable<Share>): Share {
+  let most: Share | undefined;
+  for (const share of shares) if (most === undefined || share.size > most.size) most = share;
+  return must(most, 'there is a largest share');
+}
+
+export function allPartitions({ partitions }: AssignableTopics): PartitionKey[] {
+  return [...partitions].flatMap(([topicId, count]) => Array.from({ length: count }, (_, partition) => partitionKey(topicId, partition)));
+}

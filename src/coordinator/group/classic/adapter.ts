@@ -1,0 +1,220 @@
+/**
+ * Members of Kafka's classic protocol in groups with KIP-848 members. The coordinator computes the assignment, so no guest is a leader. It
+ * treats guests as members with a stream. Their updates wait until they rejoin, which a heartbeat response asks them to do. On rejoining
+ * they report the partitions that they still own, which is none with an eager protocol.
+ */
+import type { Random } from '../../../base/environment.ts';
+import { FlotillaError } from '../../../base/errors.ts';
+import type { MetadataImage } from '../../../metadata/image.ts';
+import { CONSUMER, findReturning, type Join, removeRecords } from '../members/membership.ts';
+import type { MemberConnection, MemberSession } from '../members/session.ts';
+import { type Group, type GroupsImage, speaksClassic } from '../state/image.ts';
+import { type PartitionKey, topicOf } from '../state/partition-key.ts';
+import type { GroupRecord } from '../state/records.ts';
+import { type ConsumerSubscription, consumerSubscription, writeAssignment } from './consumer-protocol.ts';
+import { isClassicAgain, keptOf, named, toClassic } from './conversion.ts';
+import { type Answer, answerUntil, isKnownToAll, newMemberId } from './member.ts';
+import {
+  type ClassicDeparture,
+  type ClassicHeartbeat,
+  type ClassicIdentity,
+  type ClassicJoin,
+  type ClassicJoined,
+  type ClassicSync,
+  type ClassicSynced,
+  MemberIdRequiredError,
+} from './requests.ts';
+import { unknownMember } from './roster.ts';
+
+export interface ClassicGuestsOptions {
+  readonly random: Random;
+  readonly metadata: () => MetadataImage;
+  readonly wallClockMs: () => number;
+  /** Whether a group stays as it is when only guests remain. */
+  readonly refusesDowngrade: () => boolean;
+  readonly join: (join: Join, connection: MemberConnection) => Promise<void>;
+  /** Returns undefined if the member is not in the log. */
+  readonly session: (groupId: string, memberId: string) => MemberSession | undefined;
+  /** Makes a decision and then reconciles the group. */
+  readonly decide: (groupId: string, decide: (image: GroupsImage) => GroupRecord[]) => Promise<void>;
+}
+
+type News = Parameters<MemberConnection['tell']>[0] & { readonly assigned: ReadonlySet<PartitionKey> };
+
+class Guest implements MemberConnection {
+  readonly #joining: Answer<void> | undefined;
+  readonly protocol: string;
+  readonly version: number;
+  #newest: News | undefined;
+  /** The update that its JoinGroup was answered with. Undefined if it has not joined at this coordinator. */
+  told: News | undefined;
+  hasSynced = false;
+
+  constructor(joining?: Answer<void>, protocol = '', version = 0) {
+    this.#joining = joining;
+    this.protocol = protocol;
+    this.version = version;
+  }
+
+  /** Whether its assignment has changed since it joined. */
+  get isOutdated(): boolean {
+    return this.told === undefined || this.told.revision !== this.#newest?.revision;
+  }
+
+  /** Whether it has not been told the newest generation, even if its assignment is current. */
+  get isBehind(): boolean {
+    return this.told?.epoch !== this.#newest?.epoch;
+  }
+
+  tell(news: Parameters<MemberConnection['tell']>[0]): void {
+    this.#newest = { ...news, assigned: news.assigned ?? this.#newest?.assigned ?? new Set() };
+    this.#joining?.resolve();
+  }
+
+  /** Only members with a client-side assignor are asked to assign. */
+  ask(): void {}
+
+  end(reason: FlotillaError): void {
+    this.#joining?.reject(reason);
+  }
+
+  async joined(): Promise<News> {
+    await this.#joining?.promise;
+    this.told = this.#newest;
+    if (this.told === undefined) throw new Error('a member that joined has received an update');
+    return this.told;
+  }
+}
+
+export class ClassicGuests {
+  readonly #options: ClassicGuestsOptions;
+
+  constructor(options: ClassicGuestsOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Throws INCONSISTENT_GROUP_PROTOCOL, MEMBER_ID_REQUIRED, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED or
+   * NOT_COORDINATOR.
+   */
+  async join(group: Group, join: ClassicJoin, signal: AbortSignal): Promise<ClassicJoined> {
+    const { groupId } = group;
+    const { protocols, instanceId, clientId, host, rebalanceTimeoutMs, sessionTimeoutMs } = join;
+    const { protocol, subscribed } = checkedProtocol(group, join);
+    const memberId = join.memberId || newMemberId(this.#options.random, join);
+    if (join.memberId === '' && instanceId === '' && join.requireKnownMemberId) throw new MemberIdRequiredError(memberId);
+    const member = group.members.get(memberId);
+    if (member === undefined && join.memberId !== '' && instanceId !== '') findReturning(group, { memberId, instanceId });
+    const isIn = member !== undefined && member.epoch > 0 && this.#options.session(groupId, memberId)?.isSentAway !== true;
+    // The member is still processing partitions that may have been reassigned, and does not know that yet.
+    if (!isIn && join.memberId !== '' && subscribed.owned.length > 0) throw unknownMember(groupId, memberId);
+
+    const subscription = { topics: [...new Set(subscribed.topics)].sort(), pattern: '', assignor: '', userData: new Uint8Array() };
+    const details = { memberId, instanceId, clientId, host, rack: subscribed.rack, rebalanceTimeoutMs, sessionTimeoutMs, subscription };
+    const held = isIn ? keptOf(member, subscribed.owned, group, this.#options.metadata()) : new Set<PartitionKey>();
+    const answer = answerUntil<void>(signal, () => undefined);
+    const guest = new Guest(answer, protocol, subscribed.version);
+    this.#options.join({ groupId, member: details, epoch: isIn ? member.epoch : 0, held, protocols }, guest).catch(answer.reject);
+    const { epoch } = await guest.joined();
+    return { memberId, generation: epoch, protocolType: CONSUMER, protocol, leader: '', members: [], skipAssignment: false };
+  }
+
+  /** Throws the same errors as {@link heartbeat}. */
+  sync(group: Group, sync: ClassicSync): ClassicSynced {
+    const guest = this.#find(group, sync);
+    if (guest.told === undefined || guest.isOutdated) throw rebalancing(group);
+    const metadata = this.#options.metadata();
+    // An assignment is sent once. It must not lack a topic that is too new for this broker.
+    const isUnknown = (key: PartitionKey) => !metadata.topics.has(topicOf(key));
+    if (metadata.index < group.metadataIndex && [...guest.told.assigned].some(isUnknown)) throw rebalancing(group);
+    guest.hasSynced = true;
+    this.#leaveAlone(group);
+    const assigned = named(guest.told.assigned, metadata);
+    return { protocolType: CONSUMER, protocol: guest.protocol, assignment: writeAssignment(guest.version, assigned) };
+  }
+
+  /**
+   * Throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID or ILLEGAL_GENERATION. Throws REBALANCE_IN_PROGRESS if the member is still in the group
+   * but must rejoin.
+   */
+  heartbeat(group: Group, heartbeat: ClassicHeartbeat): void {
+    const guest = this.#find(group, heartbeat);
+    // All members must know the group's generation before it becomes a classic group again.
+    if (guest.isOutdated || (guest.isBehind && isClassicAgain(group))) throw rebalancing(group);
+  }
+
+  async leave(group: Group, identities: readonly ClassicIdentity[]): Promise<readonly ClassicDeparture[]> {
+    const { groupId, members } = group;
+    const found = identities.map((identity) => {
+      const { memberId, instanceId } = identity;
+      const named = [...members.values()].find((each) =>
+        memberId === '' ? instanceId !== '' && each.instanceId === instanceId : each.memberId === memberId,
+      );
+      return { identity, leaving: named?.memberId };
+    });
+    const leaving = found.flatMap(({ leaving: memberId }) => memberId ?? []);
+    const nowMs = this.#options.wallClockMs();
+    await this.#options.decide(groupId, (image) => removeRecords(image, groupId, leaving, nowMs));
+    return found.map(({ identity, leaving: memberId }) => {
+      return { ...identity, error: memberId === undefined ? unknownMember(groupId, identity.memberId) : undefined };
+    });
+  }
+
+  #find(group: Group, { memberId, instanceId, generation }: ClassicHeartbeat): Guest {
+    const { groupId } = group;
+    const member = findReturning(group, { memberId, instanceId });
+    if (!speaksClassic(group, memberId)) throw unknownMember(groupId, memberId);
+    const session = this.#options.session(groupId, memberId);
+    if (session === undefined) throw rebalancing(group);
+    const known = session.connection;
+    // The member keeps its id, and rejoins without partitions.
+    if (session.isSentAway || generation > member.epoch) throw illegalGeneration(group, generation);
+    if (known instanceof Guest) {
+      session.heard();
+      if (known.told !== undefined && known.told.epoch !== generation) throw illegalGeneration(group, generation);
+      return known;
+    }
+    // The group has been converted, or its coordinator has moved. The member's time to release its partitions starts now.
+    const guest = new Guest();
+    session.connect(guest);
+    return guest;
+  }
+
+  /** Converts the group back to a classic group once all members know their assignment and the current generation. */
+  #leaveAlone(group: Group): void {
+    const { groupId, epoch } = group;
+    const isThere = (memberId: string): boolean => {
+      const guest = this.#options.session(groupId, memberId)?.connection;
+      return guest instanceof Guest && guest.hasSynced && guest.told?.epoch === epoch;
+    };
+    if (this.#options.refusesDowngrade() || !isClassicAgain(group) || ![...group.members.keys()].every(isThere)) return;
+    // If this fails, the next SyncGroup retries it.
+    void this.#options.decide(groupId, (image) => toClassic(image.groups.get(groupId), this.#options.metadata())).catch(() => undefined);
+  }
+}
+
+/**
+ * Returns the protocol that the member is given, and its subscription for that protocol. All classic members must share a protocol, in case
+ * the group becomes classic again.
+ */
+function checkedProtocol({ groupId, classic }: Group, { memberId, instanceId, protocolType, protocols }: ClassicJoin) {
+  const others = [...(classic?.members.values() ?? [])]
+    .filter((each) => each.memberId !== memberId && (instanceId === '' || each.instanceId !== instanceId))
+    .map((terms) => ({ terms }));
+  const chosen = protocols.find(({ name }) => isKnownToAll(others, name));
+  const subscribed: ConsumerSubscription | undefined = chosen && consumerSubscription(chosen.metadata);
+  if (protocolType === CONSUMER && chosen !== undefined && subscribed !== undefined) return { protocol: chosen.name, subscribed };
+  const names = protocols.map(({ name }) => name).join(', ');
+  throw new FlotillaError(
+    'INCONSISTENT_GROUP_PROTOCOL',
+    `Group ${groupId} has members that do not use Kafka's classic protocol. A member of the type ${protocolType} that supports ${names} cannot join them. Stop those members first, or use another group.`,
+  );
+}
+
+function rebalancing({ groupId }: Group): FlotillaError {
+  return new FlotillaError('REBALANCE_IN_PROGRESS', `The member's assignment in group ${groupId} has changed. Join again.`);
+}
+
+function illegalGeneration({ groupId }: Group, generation: number): FlotillaError {
+  return new FlotillaError('ILLEGAL_GENERATION', `The member is not at generation ${generation} in group ${groupId}. Join again.`);
+}

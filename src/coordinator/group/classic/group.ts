@@ -1,0 +1,555 @@
+/**
+ * Moves a group of Kafka's classic protocol (JoinGroup, SyncGroup, Heartbeat, LeaveGroup) from one generation to the next. All members
+ * join, the leader computes the assignment, and each member receives its share. Members learn of a generation or an assignment only after
+ * it has committed. Waiting requests, session timers and an ongoing rebalance are soft state.
+ */
+import { must } from '../../../base/assert.ts';
+import type { Environment, Logger, Timer } from '../../../base/environment.ts';
+import { FlotillaError, messageOf } from '../../../base/errors.ts';
+import type { ClassicCommitter } from '../offsets/offsets.ts';
+import type { Group } from '../state/image.ts';
+import type { GroupRecord } from '../state/records.ts';
+import { answerUntil, bytesOf, ClassicMemberSession, chosenProtocol, commonProtocols, newMemberId } from './member.ts';
+import { assignmentRecords, departureRecords, generationRecords, successionRecords } from './records.ts';
+import {
+  type ClassicDeparture,
+  type ClassicDescription,
+  type ClassicHeartbeat,
+  type ClassicIdentity,
+  type ClassicJoin,
+  type ClassicJoined,
+  type ClassicPhase,
+  type ClassicSync,
+  type ClassicSynced,
+  MemberIdRequiredError,
+} from './requests.ts';
+import { ClassicRoster, type ClassicSession, MAX_GROUP_BYTES } from './roster.ts';
+
+/** The maximum number of member ids that are issued but not used yet. The client of the oldest then has to ask for another. */
+export const MAX_INVITED = 20_000;
+/** The longest wait of a new member's JoinGroup. A member that is still alive retries. */
+export const NEW_MEMBER_MS = 300_000;
+
+export interface ClassicGroupOptions {
+  readonly groupId: string;
+  readonly environment: Environment;
+  readonly log: Logger;
+  /** The wall clock, for display and for expiry. */
+  readonly wallClockMs: () => number;
+  readonly settings: () => ClassicGroupSettings;
+  /** Returns the group as it is in the log, including uncommitted entries. */
+  readonly newest: () => Group | undefined;
+  /** Decides the records immediately and in order. Resolves once all have committed. */
+  readonly write: (records: readonly GroupRecord[]) => Promise<void>;
+  /** Called when the group has no members and none that are about to join. */
+  readonly deserted: () => void;
+}
+
+/** Read at each use. */
+export interface ClassicGroupSettings {
+  /** group.initial.rebalance.delay.ms */
+  readonly initialDelayMs: number;
+  /** group.max.size */
+  readonly maxMembers: number;
+  /** Both follow from group.consumer.migration.policy. Default: false. */
+  readonly refusesUpgrade?: boolean;
+  readonly refusesDowngrade?: boolean;
+}
+
+export class ClassicGroup {
+  readonly #options: ClassicGroupOptions;
+  readonly #roster: ClassicRoster;
+  /** Issued member ids. Each is kept until it is used or its session timeout expires. */
+  readonly #invited = new Map<string, Timer>();
+  #phase: ClassicPhase = 'empty';
+  /** True if the group was empty before this rebalance. It then waits briefly for members that start together. */
+  #isInitial = false;
+  #hasNewcomers = false;
+  #generation = 0;
+  #protocolType = '';
+  #protocol = '';
+  /** True while the leader's assignments are being written. No others may be written meanwhile. */
+  #isAssigning = false;
+  /** The timeout of the current phase. */
+  #deadline: Timer | undefined;
+  #isOver = false;
+
+  /** Resumes from the group's state in the log. Each member's session timeout starts again. */
+  constructor(options: ClassicGroupOptions) {
+    this.#options = options;
+    this.#roster = new ClassicRoster(options.groupId);
+    const group = options.newest();
+    if (group?.classic === undefined || group.classic.members.size === 0) return;
+    const { classic, epoch, assignmentEpoch, protocolType, assignor } = group;
+    this.#generation = epoch;
+    this.#protocolType = protocolType;
+    this.#protocol = assignor;
+    for (const member of classic.members.values()) {
+      const session: ClassicSession = ClassicMemberSession.restored(member);
+      this.#roster.add(session);
+      this.#listen(session);
+    }
+    if (this.#roster.has(classic.leader)) this.#roster.leader = classic.leader;
+    if (classic.isOver) this.#gather();
+    else if (assignmentEpoch === epoch) this.#phase = 'stable';
+    else this.#awaitLeader();
+  }
+
+  /** The number of members, including those that are joining. */
+  get size(): number {
+    return this.#roster.size;
+  }
+
+  /** The members' protocol type. Empty until the group has members. */
+  get protocolType(): string {
+    return this.#protocolType;
+  }
+
+  /** Whether members are joining or are waiting for the leader's assignment. */
+  get isRebalancing(): boolean {
+    return this.#phase === 'preparing' || this.#phase === 'completing';
+  }
+
+  /** Whether the group has no members and no issued member ids. */
+  get isDeserted(): boolean {
+    return this.size === 0 && this.#invited.size === 0;
+  }
+
+  /**
+   * Throws GROUP_MAX_SIZE_REACHED, INCONSISTENT_GROUP_PROTOCOL, MEMBER_ID_REQUIRED ({@link MemberIdRequiredError}), UNKNOWN_MEMBER_ID or
+   * FENCED_INSTANCE_ID.
+   */
+  join(join: ClassicJoin, signal: AbortSignal): ClassicJoined | Promise<ClassicJoined> {
+    const { memberId } = join;
+    this.#checkRoom(join);
+    this.#checkProtocols(join);
+    if (memberId === '') return this.#joinFirst(join, signal);
+    if (this.#invited.has(memberId)) return this.#add(memberId, join, signal);
+    const member = this.#roster.find(join);
+    const isSame = member.says(join.protocols);
+    this.#roster.setTerms(member, join);
+    // A leader may have a reason to reassign that its metadata does not show, such as new partitions.
+    const isAsked = this.#phase === 'stable' && memberId === this.#roster.leader;
+    if (this.#phase !== 'preparing' && isSame && !isAsked) {
+      this.#listen(member);
+      return this.#joined(member);
+    }
+    const answer = this.#awaitJoin(member, signal);
+    this.#rebalance(isSame ? `its leader ${memberId} joined again` : `${memberId} joined with changed metadata`);
+    return answer;
+  }
+
+  /** Throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, INCONSISTENT_GROUP_PROTOCOL or REBALANCE_IN_PROGRESS. */
+  sync(sync: ClassicSync, signal: AbortSignal): ClassicSynced | Promise<ClassicSynced> {
+    const member = this.#roster.find(sync);
+    this.#checkGeneration(sync);
+    const { protocolType = this.#protocolType, protocol = this.#protocol, assignments } = sync;
+    if (protocolType !== this.#protocolType || protocol !== this.#protocol) throw this.#inconsistent(protocolType, [protocol]);
+    if (this.#phase === 'preparing') throw this.#rebalancing();
+    this.#roster.owingSync.delete(member);
+    if (this.#roster.owingSync.size === 0) this.#deadline?.cancel();
+    if (this.#phase === 'stable') {
+      this.#listen(member);
+      return this.#share(member);
+    }
+    member.syncing?.reject(this.#rebalancing());
+    const answer = answerUntil<ClassicSynced>(signal, () => {
+      if (member.syncing !== answer) return;
+      member.syncing = undefined;
+      this.#listen(member);
+    });
+    member.syncing = answer;
+    if (member.memberId === this.#roster.leader && !this.#isAssigning) this.#assign(assignments);
+    return answer.promise;
+  }
+
+  /**
+   * Throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID or ILLEGAL_GENERATION. Throws REBALANCE_IN_PROGRESS if the member is still in the group
+   * but must rejoin.
+   */
+  heartbeat(heartbeat: ClassicHeartbeat): void {
+    const member = this.#roster.find(heartbeat);
+    this.#checkGeneration(heartbeat);
+    this.#listen(member);
+    if (this.#phase === 'preparing') throw this.#rebalancing();
+  }
+
+  /** Removes members by member id. A static member may also be identified by its instance id alone. */
+  leave(identities: readonly ClassicIdentity[]): readonly ClassicDeparture[] {
+    const { size } = this;
+    const departures = identities.map((identity) => ({ ...identity, error: this.#leave(identity) }));
+    const left = departures.filter(({ error }) => error === undefined).map(({ memberId, instanceId }) => memberId || instanceId);
+    if (this.size < size) this.#depart(`${left.join(', ')} left`);
+    else this.#goOn();
+    return departures;
+  }
+
+  /** Checks that offsets may be committed. Throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION or REBALANCE_IN_PROGRESS. */
+  checkCommit(commit: ClassicCommitter): void {
+    const { memberId, instanceId, generation } = commit;
+    if (generation < 0 && this.size === 0) return;
+    if (generation < 0 && memberId === '' && instanceId === '') {
+      throw new FlotillaError(
+        'UNKNOWN_MEMBER_ID',
+        `Group ${this.#options.groupId} has ${this.size} members, and only they can commit its offsets. Use another group, or wait until it is empty.`,
+      );
+    }
+    const member = this.#roster.find(commit);
+    this.#checkGeneration(commit);
+    // The next owners of the member's partitions are not known yet. A transaction may continue, because the next owner waits for its
+    // pending offsets.
+    if (this.#phase === 'completing' && !commit.isTransactional) throw this.#rebalancing();
+    if (!commit.isTransactional) this.#listen(member);
+  }
+
+  /** Removes all members. They may join again as new members. */
+  evict(): void {
+    for (const member of this.#roster.members) this.#roster.remove(member);
+    this.#becomeEmpty();
+  }
+
+  describe(): ClassicDescription {
+    const members = this.#roster.members.map(({ memberId, instanceId, terms, assignment }) => {
+      const { protocols, ...said } = terms;
+      const { metadata = new Uint8Array() } = protocols.find(({ name }) => name === this.#protocol) ?? protocols[0] ?? {};
+      return { memberId, instanceId, ...said, metadata, assignment };
+    });
+    const [phase, generation, protocolType, protocol] = [this.#phase, this.#generation, this.#protocolType, this.#protocol];
+    return { phase, generation, protocolType, protocol, leader: this.#roster.leader, members };
+  }
+
+  /** Called when this broker stops coordinating the group. */
+  end(reason: FlotillaError): void {
+    this.#isOver = true;
+    this.#deadline?.cancel();
+    for (const timer of this.#invited.values()) timer.cancel();
+    for (const member of this.#roster.members) member.end(reason);
+  }
+
+  #joinFirst(join: ClassicJoin, signal: AbortSignal): ClassicJoined | Promise<ClassicJoined> {
+    const { environment } = this.#options;
+    const memberId = newMemberId(environment, join);
+    const before = this.#roster.instance(join.instanceId);
+    if (before !== undefined) return this.#succeed(before, memberId, join, signal);
+    if (join.instanceId !== '' || !join.requireKnownMemberId) return this.#add(memberId, join, signal);
+    const [oldest] = this.#invited.keys();
+    if (this.#invited.size >= MAX_INVITED && oldest !== undefined) this.#forget(oldest);
+    const expired = () => {
+      this.#forget(memberId);
+      this.#goOn();
+    };
+    this.#invited.set(memberId, environment.after(join.sessionTimeoutMs, expired));
+    throw new MemberIdRequiredError(memberId);
+  }
+
+  #add(memberId: string, join: ClassicJoin, signal: AbortSignal): Promise<ClassicJoined> {
+    this.#forget(memberId);
+    if (this.size === 0) this.#protocolType = join.protocolType;
+    const member: ClassicSession = new ClassicMemberSession(memberId, join.instanceId, join);
+    member.isNew = true;
+    this.#roster.add(member);
+    this.#hasNewcomers = true;
+    const answer = this.#awaitJoin(member, signal);
+    // The member may not know its id yet, so it cannot send heartbeats.
+    this.#listen(member, NEW_MEMBER_MS);
+    this.#rebalance(`${memberId} joined`);
+    return answer;
+  }
+
+  /** Replaces a static member with a new process, which inherits its assignment. The other members do not notice. */
+  #succeed(before: ClassicSession, memberId: string, join: ClassicJoin, signal: AbortSignal): Promise<ClassicJoined> {
+    const { leader } = this.#roster;
+    const member: ClassicSession = new ClassicMemberSession(memberId, before.instanceId, join);
+    member.assignment = before.assignment;
+    this.#roster.replace(before, member);
+    const answer = this.#awaitJoin(member, signal);
+    if (this.#phase !== 'stable' || chosenProtocol(this.#roster.members) !== this.#protocol) {
+      this.#rebalance(`${memberId} took the place of ${before.memberId}`);
+      return answer;
+    }
+    const joined = this.#joined(member);
+    const isLeader = this.#roster.leader === memberId;
+    // A leader that cannot skip the assignment would compute a new one if it knew that it leads, and the other members would never receive
+    // it.
+    const told = isLeader && !join.canSkipAssignment ? { ...joined, leader, members: [] } : { ...joined, skipAssignment: isLeader };
+    const group = must(this.#options.newest(), 'a group with a generation is in the log', this.#options.groupId);
+    this.#answerJoins([{ member, told }], successionRecords(group, before.memberId, member, this.#roster.leader));
+    return answer;
+  }
+
+  #awaitJoin(member: ClassicSession, signal: AbortSignal): Promise<ClassicJoined> {
+    member.joining?.reject(this.#rebalancing());
+    const answer = answerUntil<ClassicJoined>(signal, () => {
+      if (member.joining !== answer) return;
+      this.#roster.setJoining(member, undefined);
+      // A new member may not know its id, so it can only come back as a different member. For an existing member, the session timeout
+      // starts now.
+      if (!member.isNew) return void this.#listen(member);
+      this.#roster.remove(member);
+      this.#depart(`${member.memberId} disconnected`);
+    });
+    this.#roster.setJoining(member, answer);
+    return answer.promise;
+  }
+
+  /** Starts a rebalance. If one is in progress, checks whether all members have now joined. */
+  #rebalance(why: string): void {
+    if (this.#phase === 'preparing') return void this.#goOn();
+    this.#options.log.info('group.rebalancing', { group: this.#options.groupId, generation: this.#generation, why });
+    for (const member of this.#roster.members) {
+      if (member.syncing === undefined) continue;
+      member.syncing.reject(this.#rebalancing());
+      member.syncing = undefined;
+      this.#listen(member);
+    }
+    this.#isInitial = this.#phase === 'empty';
+    this.#gather();
+    this.#goOn();
+  }
+
+  #gather(): void {
+    this.#phase = 'preparing';
+    if (this.#isInitial) this.#awaitNewcomers(this.#roster.rebalanceTimeoutMs);
+    else this.#within(this.#roster.rebalanceTimeoutMs, () => this.#complete());
+  }
+
+  /** Waits until no member has joined for one delay, and at most for `leftMs`. */
+  #awaitNewcomers(leftMs: number): void {
+    const delayMs = Math.min(this.#options.settings().initialDelayMs, leftMs);
+    this.#hasNewcomers = false;
+    this.#within(delayMs, () => {
+      if (this.#hasNewcomers && leftMs > delayMs) this.#awaitNewcomers(leftMs - delayMs);
+      else this.#complete();
+    });
+  }
+
+  /** Moves to the next generation, or to the empty state, if no member is still expected. */
+  #goOn(): void {
+    const isWaiting = this.#isInitial || this.#invited.size > 0 || this.#roster.joinedCount < this.size;
+    if (this.#phase === 'preparing' && !isWaiting) this.#complete();
+    else if (this.#phase === 'empty') this.#becomeEmpty();
+  }
+
+  /** Removes the members that did not rejoin. Static members stay, because they may be about to return. */
+  #complete(): void {
+    for (const member of this.#roster.members) if (member.joining === undefined && member.instanceId === '') this.#roster.remove(member);
+    const { joined } = this.#roster;
+    if (this.size === 0) return void this.#becomeEmpty();
+    if (joined.length > 0) return void this.#begin(joined);
+    // Only absent static members remain. Their session timeouts end the wait.
+    this.#within(this.#roster.rebalanceTimeoutMs, () => this.#complete());
+    this.#recordDepartures();
+  }
+
+  #begin(joined: readonly ClassicSession[]): void {
+    const { groupId, newest, log } = this.#options;
+    const { members } = this.#roster;
+    const before = newest();
+    this.#generation = (before?.epoch ?? 0) + 1;
+    this.#protocol = chosenProtocol(members);
+    if (!joined.some(({ memberId }) => memberId === this.#roster.leader)) this.#roster.leader = joined[0]?.memberId ?? '';
+    this.#awaitLeader();
+    const [generation, protocolType, protocol, { leader }] = [this.#generation, this.#protocolType, this.#protocol, this.#roster];
+    log.info('group.generation-started', { group: groupId, generation, members: members.length, protocol });
+    this.#answerJoins(
+      joined.map((member) => ({ member, told: this.#joined(member) })),
+      generationRecords(groupId, before, { generation, protocolType, protocol, leader, members }),
+    );
+  }
+
+  /** Writes the records, and answers the joins once they have committed. */
+  #answerJoins(
+    answers: readonly { readonly member: ClassicSession; readonly told: ClassicJoined }[],
+    records: readonly GroupRecord[],
+  ): void {
+    // These records remove the members that have departed.
+    this.#roster.takeDeparted();
+    const waiting = answers.map(({ member, told }) => {
+      const { joining } = member;
+      this.#roster.setJoining(member, undefined);
+      member.isNew = false;
+      member.expectNothing();
+      return { member, told, joining };
+    });
+    this.#write(records, (error) => {
+      for (const { member, told, joining } of waiting) {
+        if (error === undefined) joining?.resolve(told);
+        else joining?.reject(error);
+        this.#listen(member);
+      }
+    });
+  }
+
+  #awaitLeader(): void {
+    this.#phase = 'completing';
+    this.#isInitial = false;
+    this.#isAssigning = false;
+    for (const member of this.#roster.members) this.#roster.owingSync.add(member);
+    this.#within(this.#roster.rebalanceTimeoutMs, () => {
+      const late = [...this.#roster.owingSync];
+      for (const member of late) this.#roster.remove(member);
+      this.#depart(`${late.map(({ memberId }) => memberId).join(', ')} did not send SyncGroup in time`);
+    });
+  }
+
+  #assign(assignments: ReadonlyMap<string, Uint8Array>): void {
+    const generation = this.#generation;
+    const group = must(this.#options.newest(), 'a group with a generation is in the log', this.#options.groupId);
+    this.#isAssigning = true;
+    this.#write(assignmentRecords(group, assignments), (error) => {
+      // If another rebalance has started meanwhile, these assignments are not delivered.
+      if (this.#phase !== 'completing' || this.#generation !== generation) return;
+      if (error === undefined) this.#phase = 'stable';
+      for (const member of this.#roster.members) {
+        if (error === undefined) member.assignment = assignments.get(member.memberId) ?? new Uint8Array();
+        if (member.syncing === undefined) continue;
+        if (error === undefined) member.syncing.resolve(this.#share(member));
+        else member.syncing.reject(error);
+        member.syncing = undefined;
+        this.#listen(member);
+      }
+    });
+  }
+
+  /** Called after members were removed. */
+  #depart(why: string): void {
+    this.#rebalance(why);
+    this.#recordDepartures();
+  }
+
+  /** Logs the departures, so that a later coordinator does not wait for members that are gone. */
+  #recordDepartures(): void {
+    const { newest, wallClockMs } = this.#options;
+    const departed = this.#roster.takeDeparted();
+    const records = departureRecords(newest(), this.#roster, wallClockMs(), this.size === 0 ? undefined : departed);
+    if (records.length > 0) this.#write(records, () => undefined);
+  }
+
+  #becomeEmpty(): void {
+    this.#phase = 'empty';
+    this.#deadline?.cancel();
+    this.#recordDepartures();
+    if (this.isDeserted) this.#options.deserted();
+  }
+
+  /** A failed write may have been applied in part. The members then rejoin, and the new result is written in full. */
+  #write(records: readonly GroupRecord[], done: (error: unknown) => void): void {
+    this.#options.write(records).then(
+      () => done(undefined),
+      (error: unknown) => {
+        done(error);
+        if (this.#isOver || this.size === 0 || this.#phase === 'preparing') return;
+        this.#rebalance(`a write to the group's log failed: ${messageOf(error)}`);
+      },
+    );
+  }
+
+  /** Returns undefined if the member was removed, or else the error. */
+  #leave(identity: ClassicIdentity): FlotillaError | undefined {
+    const { memberId, instanceId } = identity;
+    if (this.#invited.has(memberId)) return this.#forget(memberId);
+    try {
+      const named = memberId === '' ? this.#roster.instance(instanceId) : undefined;
+      this.#roster.remove(named ?? this.#roster.find(identity));
+      return undefined;
+    } catch (error) {
+      if (error instanceof FlotillaError) return error;
+      throw error;
+    }
+  }
+
+  /** Invalidates an issued member id. */
+  #forget(memberId: string): undefined {
+    this.#invited.get(memberId)?.cancel();
+    this.#invited.delete(memberId);
+  }
+
+  /** Restarts the member's session timer, with its session timeout or the given time. */
+  #listen(member: ClassicSession, ms = member.terms.sessionTimeoutMs): void {
+    if (this.#isOver || !this.#roster.isIn(member)) return;
+    member.expect(this.#options.environment, ms, () => {
+      // A member that is waiting for others cannot send heartbeats. Its timer restarts when it gets its response.
+      if (!member.isNew && (member.joining !== undefined || member.syncing !== undefined)) return;
+      const [why, client] = [`no heartbeat for ${ms} ms`, member.terms.clientId];
+      this.#options.log.info('group.member-removed', {
+        ...{ group: this.#options.groupId, member: member.memberId, client, why },
+      });
+      this.#roster.remove(member);
+      this.#depart(`${member.memberId} was removed`);
+    });
+  }
+
+  #within(ms: number, over: () => void): void {
+    this.#deadline?.cancel();
+    this.#deadline = this.#options.environment.after(ms, over);
+  }
+
+  #joined({ memberId }: ClassicSession): ClassicJoined {
+    const { leader } = this.#roster;
+    const members = (leader === memberId ? this.#roster.members : []).map((each) => {
+      return { memberId: each.memberId, instanceId: each.instanceId, metadata: each.metadata(this.#protocol) };
+    });
+    return {
+      ...{ memberId, generation: this.#generation, protocolType: this.#protocolType, protocol: this.#protocol },
+      ...{ leader, members, skipAssignment: false },
+    };
+  }
+
+  #share({ assignment }: ClassicSession): ClassicSynced {
+    return { protocolType: this.#protocolType, protocol: this.#protocol, assignment };
+  }
+
+  #checkGeneration({ generation }: { readonly generation: number }): void {
+    if (generation === this.#generation) return;
+    throw new FlotillaError(
+      'ILLEGAL_GENERATION',
+      `Group ${this.#options.groupId} is at generation ${this.#generation}, not ${generation}. Join again.`,
+    );
+  }
+
+  /** During a rebalance only the members that have rejoined count, so a group that is too large shrinks. */
+  #checkRoom(join: ClassicJoin): void {
+    const { memberId } = join;
+    const { maxMembers } = this.#options.settings();
+    const member = this.#roster.get(memberId);
+    const bytes = this.#roster.bytes - (member === undefined ? 0 : bytesOf(member.terms)) + bytesOf(join);
+    if (bytes > MAX_GROUP_BYTES) {
+      throw new FlotillaError(
+        'GROUP_MAX_SIZE_REACHED',
+        `The member metadata of group ${this.#options.groupId} would take ${bytes} bytes, and the limit is ${MAX_GROUP_BYTES}. Use fewer members or smaller subscriptions.`,
+      );
+    }
+    const isPreparing = this.#phase === 'preparing';
+    const size = isPreparing ? this.#roster.joinedCount : this.size;
+    if (size < maxMembers || (isPreparing ? member?.joining : member) !== undefined) return;
+    if (member !== undefined) {
+      this.#roster.remove(member);
+      this.#depart(`the group has no room for ${memberId}`);
+    }
+    throw new FlotillaError(
+      'GROUP_MAX_SIZE_REACHED',
+      `Group ${this.#options.groupId} has ${size} members, and group.max.size=${maxMembers}. Raise the limit, or use fewer members.`,
+    );
+  }
+
+  #checkProtocols({ protocolType, protocols }: ClassicJoin): void {
+    if (this.size === 0) return;
+    if (protocolType === this.#protocolType && protocols.some(({ name }) => this.#roster.isSupportedByAll(name))) return;
+    throw this.#inconsistent(
+      protocolType,
+      protocols.map(({ name }) => name),
+    );
+  }
+
+  #inconsistent(protocolType: string, protocols: readonly string[]): FlotillaError {
+    const common = commonProtocols(this.#roster.members).join(', ');
+    return new FlotillaError(
+      'INCONSISTENT_GROUP_PROTOCOL',
+      `The members of group ${this.#options.groupId} have the protocol type ${this.#protocolType} and support ${common}. This member has the type ${protocolType} and supports ${protocols.join(', ')}. Use a matching protocol, or another group.`,
+    );
+  }
+
+  #rebalancing(): FlotillaError {
+    return new FlotillaError('REBALANCE_IN_PROGRESS', `Group ${this.#options.groupId} is rebalancing. Join again.`);
+  }
+}

@@ -1,0 +1,89 @@
+/** The requests and responses of Kafka's classic group protocol. An id that is not given is empty. */
+import { FlotillaError } from '../../../base/errors.ts';
+import type { ClassicMemberTerms } from './member.ts';
+
+export interface ClassicIdentity {
+  readonly memberId: string;
+  /** group.instance.id */
+  readonly instanceId: string;
+}
+
+export interface ClassicJoin extends ClassicIdentity, ClassicMemberTerms {
+  /** The kind of member, such as `consumer` or `connect`. All members of a group have the same type. */
+  readonly protocolType: string;
+  /**
+   * If true, a member without an id first receives one and then joins with it. The group then never waits for a member that did not come
+   * back.
+   */
+  readonly requireKnownMemberId: boolean;
+  /** If true, a returning leader can be told that its group already has an assignment. */
+  readonly canSkipAssignment: boolean;
+}
+
+export interface ClassicJoined {
+  readonly memberId: string;
+  readonly generation: number;
+  readonly protocolType: string;
+  readonly protocol: string;
+  /** The id of the member that computes the assignment. */
+  readonly leader: string;
+  /** The group's members. Only the leader receives them. */
+  readonly members: readonly (ClassicIdentity & { readonly metadata: Uint8Array })[];
+  /** True if the leader need not compute an assignment. */
+  readonly skipAssignment: boolean;
+}
+
+export interface ClassicSync extends ClassicIdentity {
+  readonly generation: number;
+  /** Undefined if the request does not specify it. */
+  readonly protocolType: string | undefined;
+  readonly protocol: string | undefined;
+  /** The leader's assignments, by member id. */
+  readonly assignments: ReadonlyMap<string, Uint8Array>;
+}
+
+export interface ClassicSynced {
+  readonly protocolType: string;
+  readonly protocol: string;
+  readonly assignment: Uint8Array;
+}
+
+export interface ClassicHeartbeat extends ClassicIdentity {
+  readonly generation: number;
+}
+
+/** The result for one member in a leave request. */
+export interface ClassicDeparture extends ClassicIdentity {
+  readonly error: FlotillaError | undefined;
+}
+
+/** Kafka's names are Empty, PreparingRebalance, CompletingRebalance and Stable. */
+export type ClassicPhase = 'empty' | 'preparing' | 'completing' | 'stable';
+
+export interface ClassicDescription {
+  readonly phase: ClassicPhase;
+  readonly generation: number;
+  readonly protocolType: string;
+  /** Empty if no protocol has been chosen yet. */
+  readonly protocol: string;
+  readonly leader: string;
+  readonly members: readonly DescribedClassicMember[];
+}
+
+export interface DescribedClassicMember extends ClassicIdentity {
+  readonly clientId: string;
+  readonly host: string;
+  readonly rebalanceTimeoutMs: number;
+  readonly sessionTimeoutMs: number;
+  readonly metadata: Uint8Array;
+  readonly assignment: Uint8Array;
+}
+
+/** MEMBER_ID_REQUIRED. The member must join again with this id. */
+export class MemberIdRequiredError extends FlotillaError {
+  readonly memberId: string;
+  constructor(memberId: string) {
+    super('MEMBER_ID_REQUIRED', `The member has been assigned the id ${memberId}. Join again with this id.`);
+    this.memberId = memberId;
+  }
+}

@@ -1,0 +1,170 @@
+/**
+ * The coordinator's session with a member. It is soft state that each coordinator rebuilds. The member receives only committed changes, in
+ * log order.
+ *
+ * A member is removed after it has been silent for its session timeout. A broken stream alone does not remove it. A member that does not
+ * release its revoked partitions in time is sent away. It may not have received that message, so it keeps its partitions until it reports
+ * otherwise or its session expires.
+ */
+
+import type { Clock, Scheduler, Timer } from '../../../base/environment.ts';
+import { FlotillaError } from '../../../base/errors.ts';
+import type { TopicId } from '../../../base/ids.ts';
+import type { AssignmentTask } from '../assignors/client-assignment.ts';
+import { assignedOf, isEvicted, type Member, revokedOf } from '../state/image.ts';
+import type { PartitionKey } from '../state/partition-key.ts';
+
+const RETRY_MS = 1_000;
+
+/** The stream to a member. */
+export interface MemberConnection {
+  /** Whether the member's pattern may match the topic. Not set if its protocol has no patterns. */
+  maySee?(topicId: TopicId): boolean;
+  /** Sends an update. `assigned` is every partition that the member may hold, or undefined if that is unchanged. */
+  tell(news: { readonly epoch: number; readonly revision: number; readonly assigned: ReadonlySet<PartitionKey> | undefined }): void;
+  /** Asks the member to compute the group's assignment. */
+  ask(task: AssignmentTask): void;
+  /** Ends the stream. Nothing is sent afterwards. */
+  end(reason: FlotillaError): void;
+}
+
+export interface MemberSessionOptions {
+  readonly environment: Clock & Scheduler;
+  readonly member: Member;
+  /** Called with the reason that the member must be removed. It is repeated until the member is gone. */
+  readonly gaveUp: (why: string) => void;
+}
+
+export class MemberSession {
+  readonly #options: MemberSessionOptions;
+  #member: Member;
+  #connection: MemberConnection | undefined;
+  #heardMs: number;
+  #timer: Timer | undefined;
+  /** The last update that was sent on this connection. */
+  #told: { readonly revision: number; readonly epoch: number; readonly assigned: ReadonlySet<PartitionKey> } | undefined;
+  /** The revoked partitions that the member has not released yet. */
+  #awaited: ReadonlySet<PartitionKey> = new Set();
+  #awaitedSinceMs = 0;
+  #isSentAway = false;
+
+  constructor(options: MemberSessionOptions) {
+    this.#options = options;
+    this.#member = options.member;
+    this.#heardMs = options.environment.monotonicMs();
+    this.#arm();
+  }
+
+  get isConnected(): boolean {
+    return this.#connection !== undefined;
+  }
+
+  get connection(): MemberConnection | undefined {
+    return this.#connection;
+  }
+
+  /** Whether the member must join again instead of reconnecting. */
+  get isSentAway(): boolean {
+    return this.#isSentAway;
+  }
+
+  /** Called when the member opens a stream, which replaces any earlier one. */
+  connect(connection: MemberConnection, member = this.#member): void {
+    this.#isSentAway = false;
+    this.#connection = connection;
+    this.#told = undefined;
+    this.#awaited = new Set();
+    this.heard();
+    this.changed(member);
+  }
+
+  /** The member stays in the group until its session timeout expires. */
+  disconnected(connection: MemberConnection): void {
+    if (this.#connection === connection) this.#connection = undefined;
+  }
+
+  heard(): void {
+    this.#heardMs = this.#options.environment.monotonicMs();
+  }
+
+  /** Called when a committed entry has changed the member. */
+  changed(member: Member): void {
+    const isOther = member.sessionTimeoutMs !== this.#member.sessionTimeoutMs;
+    this.#member = member;
+    if (isOther) this.#arm();
+    if (isEvicted(member)) this.#sendAway('its offsets were reset');
+    if (this.#connection === undefined || member.epoch === 0) return;
+    const assigned = new Set(assignedOf(member));
+    const before = this.#told;
+    const isNew = before === undefined || before.assigned.size !== assigned.size || [...assigned].some((key) => !before.assigned.has(key));
+    if (!isNew && before.epoch === member.epoch) return;
+    const revision = (before?.revision ?? 0) + Number(isNew);
+    this.#told = { revision, epoch: member.epoch, assigned };
+    if (isNew) this.#await(revokedOf(member));
+    this.#connection.tell({ epoch: member.epoch, revision, assigned: isNew ? assigned : undefined });
+  }
+
+  /**
+   * Takes the partitions that the member still holds, and returns the revoked ones that it has released. A report for an older revision is
+   * ignored, since the member may be about to start partitions from a newer one.
+   */
+  holds(revision: number, held: ReadonlySet<PartitionKey>): ReadonlySet<PartitionKey> {
+    if (revision !== this.#told?.revision) return new Set();
+    const released = new Set([...this.#awaited].filter((key) => !held.has(key)));
+    this.#awaited = new Set([...this.#awaited].filter((key) => held.has(key)));
+    return released;
+  }
+
+  /** Called when the member is removed or this broker stops coordinating. */
+  end(reason: FlotillaError): void {
+    this.#timer?.cancel();
+    this.#connection?.end(reason);
+    this.#connection = undefined;
+  }
+
+  #await(revoked: readonly PartitionKey[]): void {
+    if (this.#awaited.size === 0) this.#awaitedSinceMs = this.#options.environment.monotonicMs();
+    this.#awaited = new Set(revoked);
+    if (revoked.length > 0) this.#arm();
+  }
+
+  #arm(): void {
+    const { environment } = this.#options;
+    this.#timer?.cancel();
+    const dueMs = Math.min(this.#silentAtMs, this.#slowAtMs) - environment.monotonicMs();
+    this.#timer = environment.after(Math.max(0, dueMs), () => this.#check());
+  }
+
+  #check(): void {
+    const now = this.#options.environment.monotonicMs();
+    const { sessionTimeoutMs, rebalanceTimeoutMs } = this.#member;
+    if (now < this.#silentAtMs && now < this.#slowAtMs) {
+      this.#arm();
+      return;
+    }
+    if (now < this.#silentAtMs) {
+      this.#sendAway(`it did not release its partitions within ${rebalanceTimeoutMs} ms`);
+      this.#arm();
+      return;
+    }
+    this.#timer = this.#options.environment.after(RETRY_MS, () => this.#check());
+    this.#options.gaveUp(`no heartbeat for ${sessionTimeoutMs} ms`);
+  }
+
+  #sendAway(why: string): void {
+    this.#isSentAway = true;
+    this.#awaited = new Set();
+    this.#connection?.end(
+      new FlotillaError('UNKNOWN_MEMBER_ID', `Member ${this.#member.memberId} was removed from its group because ${why}. Join again.`),
+    );
+    this.#connection = undefined;
+  }
+
+  get #silentAtMs(): number {
+    return this.#heardMs + this.#member.sessionTimeoutMs;
+  }
+
+  get #slowAtMs(): number {
+    return this.#awaited.size === 0 ? Number.POSITIVE_INFINITY : this.#awaitedSinceMs + this.#member.rebalanceTimeoutMs;
+  }
+}

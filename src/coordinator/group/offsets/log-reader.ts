@@ -1,0 +1,85 @@
+/** Reads the offsets log of the applied image in order of offsets. Its index is built on demand, so it costs nothing while nobody reads. */
+import { PersistentMap } from '../../../metadata/persistent-map.ts';
+import type { MachineRecord, MachineRecords } from '../../../rsm/types.ts';
+import type { GroupsImage, LoggedGroup, LoggedRecord, OffsetsLog } from '../state/image.ts';
+import { kafkaKeyOf, kafkaValueOf } from './kafka-records.ts';
+
+interface Indexed {
+  readonly offset: number;
+  readonly groupId: string;
+  readonly key: string;
+}
+
+/** The index drops replaced records once it has doubled and grown by this many. */
+const LEAST_GROWTH = 1_000;
+
+export class OffsetsLogReader implements MachineRecords {
+  advanced: () => void = () => {};
+  readonly #runtime: () => { readonly state: GroupsImage; readonly active: boolean };
+  /** The log that {@link #index} covers. */
+  #indexed: OffsetsLog | undefined;
+  /** In order of offsets. It includes records that have been replaced. */
+  #index: Indexed[] = [];
+  #compactedLength = 0;
+
+  constructor(runtime: () => { readonly state: GroupsImage; readonly active: boolean }) {
+    this.#runtime = runtime;
+  }
+
+  get endOffset(): number {
+    return this.#runtime().state.offsetsLog?.endOffset ?? 0;
+  }
+
+  get isComplete(): boolean {
+    return this.#runtime().active;
+  }
+
+  *from(offset: number): Iterable<MachineRecord> {
+    const log = this.#runtime().state.offsetsLog;
+    if (log === undefined) return;
+    const index = this.#indexOf(log);
+    for (let at = firstFrom(index, offset); at < index.length; at++) {
+      const indexed = index[at] as Indexed;
+      const record = recordOf(log, indexed);
+      if (record === undefined) continue;
+      const encode = () => ({ key: kafkaKeyOf(indexed.groupId, record), value: kafkaValueOf(record) });
+      yield { offset: record.offset, timestampMs: record.timestampMs, encode };
+    }
+  }
+
+  #indexOf(log: OffsetsLog): readonly Indexed[] {
+    for (const added of addedSince(this.#indexed, log)) this.#index.push(added);
+    this.#indexed = log;
+    if (this.#index.length > 2 * this.#compactedLength + LEAST_GROWTH) {
+      this.#index = this.#index.filter((indexed) => recordOf(log, indexed) !== undefined);
+      this.#compactedLength = this.#index.length;
+    }
+    return this.#index;
+  }
+}
+
+/** After a snapshot, no part of the two logs is shared, so the offsets tell which records are new. */
+function addedSince(before: OffsetsLog | undefined, { groups }: OffsetsLog): Indexed[] {
+  const { groups: known = PersistentMap.empty<string, LoggedGroup>(), endOffset = 0 } = before ?? {};
+  const added = groups.changesSince(known).added.flatMap(({ groupId, records }) => {
+    const changed = records.changesSince(known.get(groupId)?.records ?? PersistentMap.empty()).added;
+    return changed.filter(({ offset }) => offset >= endOffset).map(({ offset, key }) => ({ offset, groupId, key }));
+  });
+  return added.sort((a, b) => a.offset - b.offset);
+}
+
+/** Undefined if the record has been replaced or removed. */
+function recordOf({ groups }: OffsetsLog, { offset, groupId, key }: Indexed): LoggedRecord | undefined {
+  const record = groups.get(groupId)?.records.get(key);
+  return record?.offset === offset ? record : undefined;
+}
+
+function firstFrom(index: readonly Indexed[], offset: number): number {
+  let [low, high] = [0, index.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((index[middle] as Indexed).offset < offset) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

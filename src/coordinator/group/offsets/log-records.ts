@@ -1,0 +1,59 @@
+/** The records that give the offsets log (log.ts) what only a leader knows: the feature level, topic names and the time. */
+import type { TopicId } from '../../../base/ids.ts';
+import type { MetadataImage } from '../../../metadata/image.ts';
+import { KAFKA_PARITY_LEVEL } from '../../../metadata/records.ts';
+import type { GroupsImage } from '../state/image.ts';
+import { topicOf } from '../state/partition-key.ts';
+import type { GroupRecord } from '../state/records.ts';
+import { isTombstoneBefore, topicsWithOffsets, UNNAMED } from './log.ts';
+
+/** Kafka's default for delete.retention.ms. A reader that pauses for longer may miss a deletion. */
+export const TOMBSTONE_RETENTION_MS = 86_400_000;
+
+/** These may append to the offsets log, and carry no time. */
+const untimed: ReadonlySet<GroupRecord['type']> = new Set(['group', 'member', 'classicGeneration', 'offsetsRemoved', 'groupRemoved']);
+
+/** Returns the records of an operation, after an `offsetsLog` record if they need one. */
+export function withLogRecord(
+  image: GroupsImage,
+  records: readonly GroupRecord[],
+  metadata: MetadataImage,
+  nowMs: () => number,
+): readonly GroupRecord[] {
+  if (records.length === 0 || !mayLog(image, metadata)) return records;
+  const topicIds = records.flatMap((record) => ('offsets' in record ? Array.from(record.offsets.keys(), topicOf) : []));
+  const names = newNames(image, new Set(topicIds), metadata);
+  const isNeeded = image.offsetsLog === undefined || names.size > 0 || records.some(({ type }) => untimed.has(type));
+  return isNeeded ? [{ type: 'offsetsLog', nowMs: nowMs(), names }, ...records] : records;
+}
+
+/** Returns the record that begins the offsets log, or that names the topics for which it waits. */
+export function catchUpRecords(image: GroupsImage, metadata: MetadataImage, nowMs: () => number): GroupRecord[] {
+  const { groups, offsetsLog } = image;
+  if (groups.size === 0 || !mayLog(image, metadata)) return [];
+  const names = newNames(image, offsetsLog?.topicNames.keys() ?? topicsWithOffsets(groups), metadata);
+  return offsetsLog === undefined || names.size > 0 ? [{ type: 'offsetsLog', nowMs: nowMs(), names }] : [];
+}
+
+export function expireTombstones({ offsetsLog }: GroupsImage, nowMs: number): GroupRecord[] {
+  const writtenBeforeMs = Math.floor(nowMs) - TOMBSTONE_RETENTION_MS;
+  for (const { records } of offsetsLog?.groups.values() ?? [])
+    for (const record of records.values())
+      if (isTombstoneBefore(record, writtenBeforeMs)) return [{ type: 'tombstonesRemoved', writtenBeforeMs }];
+  return [];
+}
+
+/** A log that has begun shows that the level was raised, even if this broker's metadata is behind. */
+function mayLog({ offsetsLog }: GroupsImage, { featureLevel }: MetadataImage): boolean {
+  return offsetsLog !== undefined || featureLevel >= KAFKA_PARITY_LEVEL;
+}
+
+function newNames({ offsetsLog }: GroupsImage, topicIds: Iterable<TopicId>, { topics }: MetadataImage): Map<TopicId, string> {
+  const names = new Map<TopicId, string>();
+  for (const topicId of topicIds) {
+    const isUnnamed = (offsetsLog?.topicNames.get(topicId) ?? UNNAMED) === UNNAMED;
+    const name = isUnnamed ? topics.get(topicId)?.name : undefined;
+    if (name !== undefined) names.set(topicId, name);
+  }
+  return names;
+}

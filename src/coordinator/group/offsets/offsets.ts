@@ -1,0 +1,311 @@
+/**
+ * Operations on committed offsets. Each is a function of the newest image, run by the runtime on the coordinator. That image includes every
+ * earlier log entry, so a decision on it equals a check at apply time. A commit from a member that has released the partition or was
+ * removed therefore never counts, however long it was delayed (hazard B35).
+ */
+import { FlotillaError } from '../../../base/errors.ts';
+import type { TopicId } from '../../../base/ids.ts';
+import type { TransactionIdentity } from '../../../record/marker.ts';
+import { subscribedTopics } from '../classic/consumer-protocol.ts';
+import { CONSUMER, findMember, groupRecord, newGroup } from '../members/membership.ts';
+import { type CommittedOffset, type Group, type GroupsImage, sizeOf, speaksClassic } from '../state/image.ts';
+import { type PartitionKey, topicOf } from '../state/partition-key.ts';
+import type { GroupRecord, WrittenOffsets } from '../state/records.ts';
+import { admitTransaction } from './transactions.ts';
+
+/** The limit per partition. Records in further ranges are processed again after a restart. */
+export const MAX_ACKNOWLEDGED_RANGES = 1_000;
+
+export interface Commit {
+  readonly groupId: string;
+  /** Empty for a consumer without membership. */
+  readonly memberId: string;
+  readonly memberEpoch: number;
+  /**
+   * Set only for Kafka clients, to their group.instance.id or an empty string. Their `memberEpoch` may be a generation, or negative without
+   * membership.
+   */
+  readonly kafkaInstanceId?: string | undefined;
+  readonly offsets: ReadonlyMap<PartitionKey, OffsetToCommit>;
+  /** The offsets stay pending until this transaction ends. */
+  readonly transaction?: TransactionIdentity | undefined;
+}
+
+/** The sender of a commit, in the terms of Kafka's classic protocol. */
+export interface ClassicCommitter {
+  readonly memberId: string;
+  readonly instanceId: string;
+  readonly generation: number;
+  readonly isTransactional?: boolean;
+}
+
+/** The state of purely classic groups that offset operations need. */
+export interface ClassicMembership {
+  /** Returns the number of members, including joining members. */
+  size(groupId: string): number;
+  /** Whether the members' assignments are about to change. */
+  isRebalancing(groupId: string): boolean;
+  /** @throws the error for a member that may not commit */
+  checkCommit(groupId: string, commit: ClassicCommitter): void;
+}
+
+/** For a coordinator without classic groups. */
+export const noClassicMembers: ClassicMembership = { size: () => 0, isRebalancing: () => false, checkCommit: () => undefined };
+
+export interface OffsetToCommit extends Omit<CommittedOffset, 'committedAtMs'> {
+  /** True if the offset may be lower than the committed one. */
+  readonly rewind: boolean;
+  /** True to delete the committed offset instead of setting it. A transaction ignores such an entry. */
+  readonly forgets?: boolean | undefined;
+}
+
+/** The resulting committed offset (-1 if there is none), or the error. */
+export type CommitOutcome = { readonly offset: number } | { readonly error: FlotillaError };
+
+export interface Committing {
+  readonly records: GroupRecord[];
+  readonly response: ReadonlyMap<PartitionKey, CommitOutcome>;
+}
+
+/**
+ * These errors fail the whole commit: UNKNOWN_MEMBER_ID and the errors of {@link admitTransaction}. Kafka clients can also get
+ * FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS or GROUP_ID_NOT_FOUND.
+ */
+export function commitOffsets(image: GroupsImage, commit: Commit, committedAtMs: number, classic = noClassicMembers): Committing {
+  const { groupId, transaction } = commit;
+  const group = image.groups.get(groupId);
+  const records = transaction === undefined ? [] : admitTransaction(image, transaction, committedAtMs);
+  const check = checkOf(image, commit, classic);
+  const taken = new Map<PartitionKey, OffsetToCommit>();
+  const forgotten = new Set<PartitionKey>();
+  const response = new Map<PartitionKey, CommitOutcome>();
+  for (const [key, offset] of commit.offsets) {
+    const error = check(key) ?? (transaction === undefined ? undoesPending(group, key, offset) : undefined);
+    const own = transaction && group?.pending.get(key)?.find(({ producerId }) => producerId === transaction.producerId);
+    const before = own?.offset ?? group?.offsets.get(key);
+    if (error === undefined && offset.forgets) {
+      if (transaction === undefined && group !== undefined && hasOffset(group, key)) forgotten.add(key);
+      response.set(key, { offset: -1 });
+      continue;
+    }
+    const isLate = before !== undefined && before.offset > offset.offset && !offset.rewind;
+    if (error === undefined && !isLate) taken.set(key, offset);
+    response.set(key, error === undefined ? { offset: isLate ? before.offset : offset.offset } : { error });
+  }
+  if (forgotten.size > 0) records.push({ type: 'offsetsRemoved', groupId, partitions: forgotten });
+  if (taken.size === 0) return { records, response };
+  if (group === undefined) records.push(groupRecord(newGroup(groupId)));
+  const written = writtenOffsets(groupId, committedAtMs, taken);
+  records.push(transaction === undefined ? { type: 'offsets', ...written } : { type: 'pendingOffsets', transaction, ...written });
+  return { records, response };
+}
+
+/**
+ * A plain commit replaces pending offsets. A commit that is not ahead of them is refused, because it may have been sent earlier and
+ * delayed.
+ */
+function undoesPending(
+  group: Group | undefined,
+  key: PartitionKey,
+  { offset, rewind, forgets }: OffsetToCommit,
+): FlotillaError | undefined {
+  if (rewind || forgets || !group?.pending.get(key)?.some((pending) => pending.offset.offset >= offset)) return undefined;
+  return new FlotillaError(
+    'UNSTABLE_OFFSET_COMMIT',
+    'An open transaction has written this offset or a higher one. Try again when it has ended.',
+  );
+}
+
+export interface OffsetReader {
+  readonly memberId: string;
+  readonly epoch: number;
+}
+
+/** A removed member must rejoin instead of continuing. Throws UNKNOWN_MEMBER_ID or STALE_MEMBER_EPOCH. */
+export function checkReader(image: GroupsImage, groupId: string, { memberId, epoch }: OffsetReader): void {
+  if (!image.groups.get(groupId)?.members.size) return;
+  const { member } = findMember(image, groupId, memberId);
+  if (epoch > member.epoch)
+    throw new FlotillaError('STALE_MEMBER_EPOCH', `Member ${memberId} reports epoch ${epoch}, but its epoch is ${member.epoch}.`);
+}
+
+/** Returns a function that gives the reason, if any, that the sender may not commit a partition. */
+function checkOf(image: GroupsImage, commit: Commit, classic: ClassicMembership): (key: PartitionKey) => FlotillaError | undefined {
+  const { groupId, memberId, memberEpoch, kafkaInstanceId } = commit;
+  const members = (image.groups.get(groupId)?.members.size ?? 0) + classic.size(groupId);
+  const isTransactional = kafkaInstanceId !== undefined && commit.transaction !== undefined;
+  // TxnOffsetCommit names no member before version 3, so only the producer's epoch fences it.
+  if (isTransactional && memberId === '' && kafkaInstanceId === '' && memberEpoch < 0) return () => undefined;
+  if (kafkaInstanceId !== undefined && members === classic.size(groupId)) {
+    if (memberEpoch >= 0 && isTransactional && !image.groups.has(groupId))
+      throw new FlotillaError('ILLEGAL_GENERATION', `There is no group ${groupId}, so it has no generation ${memberEpoch}.`);
+    if (memberEpoch >= 0) findGroup(image, groupId);
+    classic.checkCommit(groupId, { memberId, instanceId: kafkaInstanceId, generation: memberEpoch, isTransactional });
+    return () => undefined;
+  }
+  if (memberId === '') {
+    if (members === 0) return () => undefined;
+    throw new FlotillaError(
+      'UNKNOWN_MEMBER_ID',
+      `Group ${groupId} has ${members} members, and only they can commit its offsets. Use another group, or wait until it is empty.`,
+    );
+  }
+  const { group, member } = findMember(image, groupId, memberId);
+  const code = isTransactional || speaksClassic(group, memberId) ? 'ILLEGAL_GENERATION' : 'STALE_MEMBER_EPOCH';
+  // Kafka lets a current member commit any partition. That cannot undo another member's work if the group does not consume the topic.
+  const mayCommitOthers = kafkaInstanceId !== undefined && memberEpoch > 0 && memberEpoch === member.epoch;
+  let isConsumed: ReturnType<typeof consumption> | undefined;
+  return (key) => {
+    const givenAt = member.held.get(key);
+    if (givenAt !== undefined && givenAt <= memberEpoch && memberEpoch <= member.epoch) return undefined;
+    isConsumed ??= consumption(group, () => undefined);
+    if (mayCommitOthers && !isConsumed(topicOf(key))) return undefined;
+    return new FlotillaError(
+      code,
+      givenAt === undefined
+        ? `Member ${memberId} does not hold the partition any more. Only its current owner can commit its offset.`
+        : `The commit has member epoch ${memberEpoch}, but the member is at epoch ${member.epoch} and got the partition at epoch ${givenAt}.`,
+    );
+  };
+}
+
+/**
+ * Overwrites the committed offsets, and evicts the members that hold partitions so that they restart from the new offsets. Throws
+ * NON_EMPTY_GROUP.
+ */
+export function resetOffsets(
+  image: GroupsImage,
+  { groupId, offsets, evict }: { readonly groupId: string; readonly offsets: Commit['offsets']; readonly evict: boolean },
+  nowMs: number,
+  classic = noClassicMembers,
+): GroupRecord[] {
+  const group = image.groups.get(groupId) ?? newGroup(groupId);
+  const members = [...group.members.values()];
+  const count = members.length + classic.size(groupId);
+  if (count > 0 && !evict)
+    throw notEmpty(groupId, count, 'They would continue from their current positions. Stop them first, or evict them.');
+  const evicted = members
+    .filter(({ held }) => held.size > 0)
+    .map(({ memberId, held }): GroupRecord => ({ type: 'held', groupId, memberId, epoch: 0, partitions: held }));
+  return [groupRecord(group), ...evicted, { type: 'offsets', ...writtenOffsets(groupId, nowMs, offsets) }];
+}
+
+/** Returns a topic's name from the metadata, or undefined if this broker does not know the topic. */
+export type TopicName = (topicId: TopicId) => string | undefined;
+
+/** Throws GROUP_ID_NOT_FOUND or GROUP_SUBSCRIBED_TO_TOPIC. */
+export function deleteOffsets(
+  image: GroupsImage,
+  groupId: string,
+  partitions: ReadonlySet<PartitionKey>,
+  topicName: TopicName = () => undefined,
+): GroupRecord[] {
+  const group = findGroup(image, groupId);
+  const isConsumed = consumption(group, topicName);
+  const inUse = [...partitions].find((key) => isConsumed(topicOf(key)) === true);
+  if (inUse !== undefined) {
+    throw new FlotillaError(
+      'GROUP_SUBSCRIBED_TO_TOPIC',
+      `Members of group ${groupId} consume the topic with the id ${topicOf(inUse)}. Stop them first.`,
+    );
+  }
+  const there = new Set([...partitions].filter((key) => hasOffset(group, key)));
+  return there.size === 0 ? [] : [{ type: 'offsetsRemoved', groupId, partitions: there }];
+}
+
+/** Removes the offsets of deleted topics. A re-created topic has a different id. */
+export function forgetTopics({ groups }: GroupsImage, topics: ReadonlySet<TopicId>): GroupRecord[] {
+  return [...groups.values()].flatMap(({ groupId, offsets, pending }): GroupRecord[] => {
+    const partitions = new Set([...offsets.keys(), ...pending.keys()].filter((key) => topics.has(topicOf(key))));
+    return partitions.size === 0 ? [] : [{ type: 'offsetsRemoved', groupId, partitions }];
+  });
+}
+
+/** Throws GROUP_ID_NOT_FOUND or NON_EMPTY_GROUP. */
+export function deleteGroup(image: GroupsImage, groupId: string, classic = noClassicMembers): GroupRecord[] {
+  const count = findGroup(image, groupId).members.size + classic.size(groupId);
+  if (count > 0) throw notEmpty(groupId, count, 'Stop them first.');
+  return [{ type: 'groupRemoved', groupId }];
+}
+
+/** Throws GROUP_ID_NOT_FOUND. */
+export function findGroup(image: GroupsImage, groupId: string): Group {
+  const group = image.groups.get(groupId);
+  if (group === undefined) throw new FlotillaError('GROUP_ID_NOT_FOUND', `There is no group ${groupId}.`);
+  return group;
+}
+
+/** The maximum that one entry removes. A long group id counts as several. */
+const MAX_EXPIRED = 10_000;
+
+/**
+ * Removes the offsets of groups that have been empty for `retentionMs`, the offsets of topics that a group no longer consumes (counted from
+ * their commit), and groups with nothing left. Skips groups that are rebalancing, and offsets that a transaction is about to replace. See
+ * Kafka's offsets.retention.minutes and KIP-211.
+ */
+export function expireOffsets(
+  { groups }: GroupsImage,
+  nowMs: number,
+  retentionMs: number,
+  {
+    classic = noClassicMembers,
+    topicName = () => undefined,
+  }: { readonly classic?: ClassicMembership; readonly topicName?: TopicName } = {},
+): GroupRecord[] {
+  const records: GroupRecord[] = [];
+  let count = 0;
+  for (const group of groups.values()) {
+    if (count >= MAX_EXPIRED) break;
+    const { groupId, offsets, pending, emptySinceMs, epoch, assignmentEpoch } = group;
+    const size = sizeOf(group);
+    // During a rebalance, new members have no partitions and those of departed members have no owner. They may be consumed again in a
+    // moment.
+    if ((size > 0 && assignmentEpoch !== epoch) || classic.isRebalancing(groupId)) continue;
+    const isConsumed = consumption(group, topicName);
+    const isOld = ({ committedAtMs, retentionMs: ownMs }: CommittedOffset) =>
+      ownMs === undefined ? nowMs - Math.max(committedAtMs, emptySinceMs) >= retentionMs : nowMs - committedAtMs >= ownMs;
+    const isDue = ([key, offset]: readonly [PartitionKey, CommittedOffset]) =>
+      isConsumed(topicOf(key)) === false && !pending.has(key) && isOld(offset);
+    const expired = new Set([...offsets].filter(isDue).map(([key]) => key));
+    const isLeftOver = size === 0 && pending.size === 0 && expired.size === offsets.size && nowMs - emptySinceMs >= retentionMs;
+    if (isLeftOver) records.push({ type: 'groupRemoved', groupId });
+    else if (expired.size > 0) records.push({ type: 'offsetsRemoved', groupId, partitions: expired });
+    if (isLeftOver || expired.size > 0) count += expired.size + Number(isLeftOver) + Math.floor(groupId.length / 100);
+  }
+  return records;
+}
+
+/**
+ * Returns a test for whether the group consumes a topic. All topics count as consumed if the subscriptions cannot be parsed. The test
+ * returns undefined if this broker does not know the topic's name.
+ */
+function consumption({ members, classic, protocolType, assignor }: Group, topicName: TopicName): (topicId: TopicId) => boolean | undefined {
+  if (classic === undefined || members.size > 0) {
+    const topics = new Set([...members.values()].flatMap(({ target, held }) => [...target, ...held.keys()].map(topicOf)));
+    return (topicId) => topics.has(topicId);
+  }
+  const names = new Set<string>();
+  for (const { protocols } of classic.members.values()) {
+    const chosen = protocolType === CONSUMER ? protocols.find(({ name }) => name === assignor) : undefined;
+    const topics = chosen && subscribedTopics(chosen.metadata);
+    if (topics === undefined) return () => true;
+    for (const topic of topics) names.add(topic);
+  }
+  return (topicId) => {
+    const name = topicName(topicId);
+    return name === undefined ? undefined : names.has(name);
+  };
+}
+
+function hasOffset({ offsets, pending }: Group, key: PartitionKey): boolean {
+  return offsets.has(key) || pending.has(key);
+}
+
+function writtenOffsets(groupId: string, committedAtMs: number, offsets: Commit['offsets']): WrittenOffsets {
+  const said = [...offsets].map(([key, { rewind: _rewind, forgets: _forgets, ...committed }]) => [key, committed] as const);
+  return { groupId, committedAtMs, offsets: new Map(said) };
+}
+
+function notEmpty(groupId: string, members: number, advice: string): FlotillaError {
+  return new FlotillaError('NON_EMPTY_GROUP', `Group ${groupId} has ${members} members. ${advice}`);
+}

@@ -1,0 +1,132 @@
+/** Applies records to an image, and returns the next image and the delta. Pure. Unchanged parts are shared. */
+import { must, unreachable } from '../../../base/assert.ts';
+import { PersistentMap } from '../../../metadata/persistent-map.ts';
+import { logAfter } from '../offsets/log.ts';
+import { applyTransactionRecord, withoutPending } from '../offsets/pending.ts';
+import type { ClassicGeneration, ClassicMember, CommittedOffset, Group, GroupDetails, GroupsDelta, GroupsImage, Member } from './image.ts';
+import type { PartitionKey } from './partition-key.ts';
+import type { GroupRecord, OffsetsLogRecord, TransactionRecord } from './records.ts';
+
+export const noGroups: GroupsImage = { groups: PersistentMap.empty(), transactions: PersistentMap.empty(), markers: PersistentMap.empty() };
+
+const nothingYet: Omit<Group, keyof GroupDetails> = {
+  members: PersistentMap.empty(),
+  classic: undefined,
+  offsets: PersistentMap.empty(),
+  pending: PersistentMap.empty(),
+};
+
+export function applyGroupRecords(
+  image: GroupsImage,
+  records: readonly GroupRecord[],
+): { readonly state: GroupsImage; readonly delta: GroupsDelta } {
+  let state = image;
+  const members: { groupId: string; memberId: string }[] = [];
+  for (const record of records) {
+    for (const member of changedMembers(state, record)) members.push(member);
+    const { groups, transactions, markers } = applyRecord(state, record);
+    state = { groups, transactions, markers, offsetsLog: logAfter(state.offsetsLog, record, state, groups) };
+  }
+  return { state, delta: { members } };
+}
+
+function changedMembers({ groups }: GroupsImage, record: GroupRecord): GroupsDelta['members'] {
+  if (record.type === 'member') return [{ groupId: record.groupId, memberId: record.member.memberId }];
+  if (record.type === 'classicGeneration' && record.isOver)
+    return Array.from(groups.get(record.groupId)?.members.keys() ?? [], (memberId) => ({ groupId: record.groupId, memberId }));
+  if (!('memberId' in record)) return [];
+  const { groupId, memberId } = record;
+  return groups.get(groupId)?.members.has(memberId) ? [{ groupId, memberId }] : [];
+}
+
+function applyRecord(image: GroupsImage, record: GroupRecord): GroupsImage {
+  const { groups } = image;
+  switch (record.type) {
+    case 'pendingOffsets':
+    case 'marker':
+    case 'markersRemoved':
+      return applyTransactionRecord(image, record);
+    case 'offsetsLog':
+    case 'tombstonesRemoved':
+      return image;
+    case 'groupRemoved':
+      return { ...image, groups: groups.without(record.groupId) };
+    default:
+      return { ...image, groups: groups.with(record.groupId, applyTo(groups.get(record.groupId), record)) };
+  }
+}
+
+function applyTo(
+  group: Group | undefined,
+  record: Exclude<GroupRecord, { type: 'groupRemoved' } | TransactionRecord | OffsetsLogRecord>,
+): Group {
+  if (record.type === 'group') {
+    const { type: _, ...said } = record;
+    const { members, classic, offsets, pending } = group ?? nothingYet;
+    return { members, classic, offsets, pending, ...said };
+  }
+  const known = must(group, "the record's group exists", record.groupId);
+  switch (record.type) {
+    case 'member': {
+      const { member } = record;
+      const before = known.members.get(member.memberId);
+      const { epoch, target, held } = before ?? { epoch: 0, target: new Set<PartitionKey>(), held: new Map<PartitionKey, number>() };
+      return { ...known, members: known.members.with(member.memberId, { ...member, epoch, target, held }) };
+    }
+    case 'memberRemoved':
+      return { ...known, members: known.members.without(record.memberId), classic: withoutClassic(known.classic, record.memberId) };
+    case 'target':
+      return withMember(known, record.memberId, { target: record.partitions });
+    case 'held':
+      return withMember(known, record.memberId, { epoch: record.epoch, held: record.partitions });
+    case 'offsets':
+      return { ...known, offsets: withOffsets(known.offsets, record), pending: withoutPending(known.pending, record.offsets) };
+    case 'offsetsRemoved': {
+      let { offsets } = known;
+      for (const key of record.partitions) offsets = offsets.without(key);
+      return { ...known, offsets, pending: withoutPending(known.pending, record.partitions) };
+    }
+    case 'classicGeneration': {
+      const { leader, isOver } = record;
+      const classic = { members: PersistentMap.empty<string, ClassicMember>(), ...known.classic, leader, isOver };
+      // When a generation is over and its members rejoin, all of them use the classic protocol.
+      return { ...known, members: isOver ? PersistentMap.empty() : known.members, classic };
+    }
+    case 'classicMember': {
+      const { member } = record;
+      const { assignment = new Uint8Array() } = known.classic?.members.get(member.memberId) ?? {};
+      return withClassicMember(known, { ...member, assignment });
+    }
+    case 'classicAssignment': {
+      const member = must(known.classic?.members.get(record.memberId), "the assignment's member exists", record.memberId);
+      return withClassicMember(known, { ...member, assignment: record.assignment });
+    }
+    default:
+      return unreachable(record);
+  }
+}
+
+function withClassicMember(group: Group, member: ClassicMember): Group {
+  const classic = must(group.classic, 'a classic member belongs to a generation', member.memberId);
+  return { ...group, classic: { ...classic, members: classic.members.with(member.memberId, member) } };
+}
+
+/** Returns undefined when the last member is removed. */
+function withoutClassic(classic: ClassicGeneration | undefined, memberId: string): ClassicGeneration | undefined {
+  const members = classic?.members.without(memberId);
+  return classic === undefined || members === undefined || members.size === 0 ? undefined : { ...classic, members };
+}
+
+function withMember(group: Group, memberId: string, change: Partial<Member>): Group {
+  const member = must(group.members.get(memberId), "the record's member exists", memberId);
+  return { ...group, members: group.members.with(memberId, { ...member, ...change }) };
+}
+
+function withOffsets(
+  offsets: Group['offsets'],
+  { committedAtMs, offsets: committed }: Extract<GroupRecord, { type: 'offsets' }>,
+): Group['offsets'] {
+  let all = offsets;
+  for (const [key, offset] of committed) all = all.with(key, { ...offset, committedAtMs } satisfies CommittedOffset);
+  return all;
+}

@@ -1,0 +1,246 @@
+/**
+ * Encodes all groups of a partition, as the state in its log's snapshots.
+ *
+ *   u8 format (4; 3 without an offsets log; 2 if there are also no transactions or markers; 1 if no group has classic members either)
+ *   varint groups, for each by id:
+ *     the body of a `group` record (records.ts)
+ *     varint members, for each by id: member details, varint epoch, target partitions,
+ *       held partitions, each with: varint the epoch at which it was assigned
+ *     since format 2: u8 0, or u8 1 and the classic generation: string leader, u8 isOver,
+ *       varint members, for each by id: classic member (records.ts), varint length, assignment bytes
+ *     partitions with offsets, each with: varint committedAtMs, the offset as in an `offsets` record
+ *     since format 3: partitions with pending offsets, each with: varint offsets,
+ *       for each in order: varint producerId, an offset as above
+ *   since format 3, each sorted by producer id as text:
+ *     varint open transactions, for each: transaction (records.ts), varint groups, for each by id: string groupId
+ *     varint last markers, for each: transaction, varint writtenAtMs
+ *   since format 4, the offsets log:
+ *     varint endOffset, varint clockMs, the topics of an `offsetsLog` record
+ *     varint groups, for each by id: string groupId, varint records, for each by key: string key, varint offset, varint timestampMs, and
+ *       u8 0 for a tombstone, or
+ *       u8 1, varint offset, varint leaderEpoch + 1, string metadata, or
+ *       u8 2, string protocolType, varint generation, string protocol, the classic generation as above
+ */
+import { must } from '../../../base/assert.ts';
+import { PersistentMap } from '../../../metadata/persistent-map.ts';
+import { ByteReader, ByteWriter, MalformedRecordError } from '../../../rsm/codec.ts';
+import { noGroups } from './apply.ts';
+import type {
+  ClassicGeneration,
+  ClassicMember,
+  CommittedOffset,
+  Group,
+  GroupsImage,
+  LastMarker,
+  LoggedRecord,
+  Member,
+  OffsetsLog,
+  OffsetTransaction,
+  PendingOffset,
+} from './image.ts';
+import { type PartitionKey, readPartitions, writePartitions } from './partition-key.ts';
+import {
+  readBytes,
+  readClassicMember,
+  readGroup,
+  readHeld,
+  readMember,
+  readOffset,
+  readSet,
+  readTopicNames,
+  readTransaction,
+  writeBytes,
+  writeClassicMember,
+  writeGroup,
+  writeHeld,
+  writeMember,
+  writeOffset,
+  writeTopicNames,
+  writeTransaction,
+} from './records.ts';
+
+/** Brokers below feature level 4 read only this format. At those levels no group has classic members. */
+const FIRST_FORMAT = 1;
+const CLASSIC_FORMAT = 2;
+/** Requires feature level 6. */
+const TRANSACTIONS_FORMAT = 3;
+/** Requires feature level 9. */
+const FORMAT = 4;
+
+const [TOMBSTONE, COMMIT, METADATA] = [0, 1, 2];
+
+const noPending: Group['pending'] = PersistentMap.empty();
+
+function oldestFormatOf({ groups, transactions, markers, offsetsLog }: GroupsImage): number {
+  if (offsetsLog !== undefined) return FORMAT;
+  if (transactions.size + markers.size > 0) return TRANSACTIONS_FORMAT;
+  return [...groups.values()].some(({ classic }) => classic !== undefined) ? CLASSIC_FORMAT : FIRST_FORMAT;
+}
+
+export function encodeGroups(image: GroupsImage): Uint8Array {
+  const { groups } = image;
+  const format = oldestFormatOf(image);
+  const w = new ByteWriter().u8(format).varint(groups.size);
+  for (const group of inOrder(groups)) {
+    writeGroup(w, group);
+    w.varint(group.members.size);
+    for (const member of inOrder(group.members)) {
+      writeMember(w, member);
+      writePartitions(w.varint(member.epoch), member.target);
+      writeHeld(w, member.held);
+    }
+    if (format >= CLASSIC_FORMAT) writeClassic(w, group.classic);
+    writePartitions(w, group.offsets.keys(), (key) => writeCommitted(w, must(group.offsets.get(key), 'a key of the map', key)));
+    if (format >= TRANSACTIONS_FORMAT) writePending(w, group.pending);
+  }
+  if (format >= TRANSACTIONS_FORMAT) writeTransactions(w, image);
+  if (image.offsetsLog !== undefined) writeOffsetsLog(w, image.offsetsLog);
+  return w.finish();
+}
+
+export function decodeGroups(bytes: Uint8Array): GroupsImage {
+  const r = new ByteReader(bytes);
+  const format = r.u8();
+  if (format < FIRST_FORMAT || format > FORMAT)
+    throw new MalformedRecordError(`The groups checkpoint has format ${format}, which this broker cannot read. Upgrade the broker.`);
+  let groups = PersistentMap.empty<string, Group>();
+  for (let left = r.count(10); left > 0; left--) {
+    const group = {
+      ...readGroup(r),
+      members: readMembers(r),
+      classic: format >= CLASSIC_FORMAT ? readClassic(r) : undefined,
+      offsets: readOffsets(r),
+      pending: format >= TRANSACTIONS_FORMAT ? readPending(r) : noPending,
+    };
+    groups = groups.with(group.groupId, group);
+  }
+  const image = { ...noGroups, groups, ...(format >= TRANSACTIONS_FORMAT && readTransactions(r)) };
+  const offsetsLog = format === FORMAT ? readOffsetsLog(r) : undefined;
+  r.end();
+  return { ...image, offsetsLog };
+}
+
+function readMembers(r: ByteReader): Group['members'] {
+  let members = PersistentMap.empty<string, Member>();
+  for (let left = r.count(10); left > 0; left--) {
+    const member = { ...readMember(r), epoch: r.varint(), target: readSet(r), held: readHeld(r) };
+    members = members.with(member.memberId, member);
+  }
+  return members;
+}
+
+function writeClassic(w: ByteWriter, classic: ClassicGeneration | undefined): void {
+  w.u8(classic === undefined ? 0 : 1);
+  if (classic === undefined) return;
+  w.string(classic.leader).u8(Number(classic.isOver)).varint(classic.members.size);
+  for (const member of inOrder(classic.members)) {
+    writeClassicMember(w, member);
+    writeBytes(w, member.assignment);
+  }
+}
+
+function readClassic(r: ByteReader): ClassicGeneration | undefined {
+  if (r.u8() === 0) return undefined;
+  const [leader, isOver] = [r.string(), r.u8() !== 0];
+  let members = PersistentMap.empty<string, ClassicMember>();
+  for (let left = r.count(8); left > 0; left--) {
+    const member = { ...readClassicMember(r), assignment: readBytes(r) };
+    members = members.with(member.memberId, member);
+  }
+  return { leader, isOver, members };
+}
+
+function readOffsets(r: ByteReader): Group['offsets'] {
+  let offsets = PersistentMap.empty<PartitionKey, CommittedOffset>();
+  readPartitions(r, (key) => {
+    offsets = offsets.with(key, readCommitted(r));
+  });
+  return offsets;
+}
+
+function writeCommitted(w: ByteWriter, committed: CommittedOffset): void {
+  writeOffset(w.varint(committed.committedAtMs), committed);
+}
+
+function readCommitted(r: ByteReader): CommittedOffset {
+  const committedAtMs = r.varint();
+  return { ...readOffset(r), committedAtMs };
+}
+
+function writePending(w: ByteWriter, pending: Group['pending']): void {
+  writePartitions(w, pending.keys(), (key) => {
+    const waiting = must(pending.get(key), 'a key of the map', key);
+    w.varint(waiting.length);
+    for (const { producerId, offset } of waiting) writeCommitted(w.varint(producerId), offset);
+  });
+}
+
+function readPending(r: ByteReader): Group['pending'] {
+  let pending = noPending;
+  const readOne = (): PendingOffset => ({ producerId: r.varint(), offset: readCommitted(r) });
+  readPartitions(r, (key) => {
+    pending = pending.with(key, Array.from({ length: r.count(7) }, readOne));
+  });
+  return pending;
+}
+
+function writeTransactions(w: ByteWriter, { transactions, markers }: GroupsImage): void {
+  w.varint(transactions.size);
+  for (const transaction of inOrder(transactions)) {
+    writeTransaction(w, transaction).varint(transaction.groupIds.size);
+    for (const groupId of [...transaction.groupIds].sort()) w.string(groupId);
+  }
+  w.varint(markers.size);
+  for (const marker of inOrder(markers)) writeTransaction(w, marker).varint(marker.writtenAtMs);
+}
+
+function readTransactions(r: ByteReader): Omit<GroupsImage, 'groups'> {
+  const readGroupIds = () => new Set(Array.from({ length: r.count(1) }, () => r.string()));
+  const transactions = Array.from({ length: r.count(4) }, (): OffsetTransaction => ({ ...readTransaction(r), groupIds: readGroupIds() }));
+  const markers = Array.from({ length: r.count(4) }, (): LastMarker => ({ ...readTransaction(r), writtenAtMs: r.varint() }));
+  return {
+    transactions: PersistentMap.from(transactions.map((each) => [`${each.producerId}`, each])),
+    markers: PersistentMap.from(markers.map((each) => [`${each.producerId}`, each])),
+  };
+}
+
+function writeOffsetsLog(w: ByteWriter, { endOffset, clockMs, topicNames, groups }: OffsetsLog): void {
+  writeTopicNames(w.varint(endOffset).varint(clockMs), topicNames);
+  w.varint(groups.size);
+  for (const { groupId, records } of inOrder(groups)) {
+    w.string(groupId).varint(records.size);
+    for (const { key, offset, timestampMs, value } of inOrder(records)) {
+      w.string(key).varint(offset).varint(timestampMs);
+      if (value === undefined) w.u8(TOMBSTONE);
+      else if ('offset' in value)
+        w.u8(COMMIT)
+          .varint(value.offset)
+          .varint(value.leaderEpoch + 1)
+          .string(value.metadata);
+      else writeClassic(w.u8(METADATA).string(value.protocolType).varint(value.generation).string(value.protocol), value.classic);
+    }
+  }
+}
+
+function readOffsetsLog(r: ByteReader): OffsetsLog {
+  const [endOffset, clockMs, topicNames] = [r.varint(), r.varint(), PersistentMap.from(readTopicNames(r))];
+  const readRecord = (): LoggedRecord => ({ key: r.string(), offset: r.varint(), timestampMs: r.varint(), value: readLoggedValue(r) });
+  const groups = Array.from({ length: r.count(2) }, () => {
+    const groupId = r.string();
+    const records = Array.from({ length: r.count(4) }, readRecord);
+    return [groupId, { groupId, records: PersistentMap.from(records.map((record) => [record.key, record])) }] as const;
+  });
+  return { endOffset, clockMs, topicNames, groups: PersistentMap.from(groups) };
+}
+
+function readLoggedValue(r: ByteReader): LoggedRecord['value'] {
+  const kind = r.u8();
+  if (kind === TOMBSTONE) return undefined;
+  if (kind === COMMIT) return { offset: r.varint(), leaderEpoch: r.varint() - 1, metadata: r.string() };
+  if (kind === METADATA) return { protocolType: r.string(), generation: r.varint(), protocol: r.string(), classic: readClassic(r) };
+  throw new MalformedRecordError(`A record of the offsets log has the kind ${kind}.`);
+}
+
+function inOrder<V>(map: PersistentMap<string, V>): V[] {
+  return [...map.keys()].sort().map((key) => must(map.get(key), 'a key of the map', key));
+}

@@ -1,0 +1,228 @@
+/**
+ * An immutable image of the groups of one partition of __consumer_offsets, built by applying its log's records (records.ts) in order. If
+ * any member of a group uses Flotilla's protocol or KIP-848, `members` holds all the members, and `classic` holds the extra data of those
+ * that use Kafka's classic protocol. If all members use the classic protocol, only `classic` holds them.
+ *
+ * There are three epochs, as in KIP-848. The group epoch rises when members, subscriptions or partitions change. The assignment epoch is
+ * the group epoch that the targets were computed for. A member's epoch catches up once it holds nothing outside its target.
+ */
+import type { TopicId } from '../../../base/ids.ts';
+import type { PersistentMap } from '../../../metadata/persistent-map.ts';
+import type { TransactionIdentity } from '../../../record/marker.ts';
+import type { PartitionKey } from './partition-key.ts';
+
+export interface GroupsImage {
+  readonly groups: PersistentMap<string, Group>;
+  /** The transactions that have written offsets to this log and have no marker in it, by producer id in decimal digits. */
+  readonly transactions: PersistentMap<string, OffsetTransaction>;
+  /** Each producer's last marker, by producer id in decimal digits. */
+  readonly markers: PersistentMap<string, LastMarker>;
+  /** What clients read from the partition. It begins at feature level 9. */
+  readonly offsetsLog?: OffsetsLog | undefined;
+}
+
+export interface OffsetTransaction extends TransactionIdentity {
+  /** The groups whose offsets it wrote. They may have been deleted since. */
+  readonly groupIds: ReadonlySet<string>;
+}
+
+export interface LastMarker extends TransactionIdentity {
+  /** Wall clock, milliseconds. */
+  readonly writtenAtMs: number;
+}
+
+export interface Group {
+  readonly groupId: string;
+  /** Usually `consumer`. Members of Kafka's classic protocol may use another type, such as `connect`. */
+  readonly protocolType: string;
+  /** 0 if the group has never had members. */
+  readonly epoch: number;
+  readonly assignmentEpoch: number;
+  /** The assignor that computed the targets. Empty before the first assignment. */
+  readonly assignor: string;
+  /** The metadata index that the targets are based on. A broker with older metadata does not change them. 0 if classic. */
+  readonly metadataIndex: number;
+  /** The wall clock time in milliseconds at which the group became empty. 0 if it has members or never had any. */
+  readonly emptySinceMs: number;
+  readonly members: PersistentMap<string, Member>;
+  /** Undefined if no member uses Kafka's classic protocol. */
+  readonly classic: ClassicGeneration | undefined;
+  readonly offsets: PersistentMap<PartitionKey, CommittedOffset>;
+  /**
+   * Offsets that wait for their transaction's marker. Each list is in log order, is never empty, and has at most one entry per producer.
+   */
+  readonly pending: PersistentMap<PartitionKey, readonly PendingOffset[]>;
+}
+
+/** A group without its members and offsets. */
+export type GroupDetails = Omit<Group, 'members' | 'classic' | 'offsets' | 'pending'>;
+
+/**
+ * The members of the latest classic generation. The generation number is the group's `epoch`, and the chosen protocol is its `assignor`.
+ * `assignmentEpoch` equals `epoch` once the leader has sent the assignment.
+ */
+export interface ClassicGeneration {
+  /** The member that computes the assignment. */
+  readonly leader: string;
+  /** True if a member has left or is joining, so that the others must rejoin. */
+  readonly isOver: boolean;
+  readonly members: PersistentMap<string, ClassicMember>;
+}
+
+/** The details that a classic member sends when it joins. */
+export interface ClassicMemberDetails {
+  readonly memberId: string;
+  /** group.instance.id. Empty for a dynamic member. */
+  readonly instanceId: string;
+  readonly clientId: string;
+  /** The member's address, for display. */
+  readonly host: string;
+  readonly rebalanceTimeoutMs: number;
+  readonly sessionTimeoutMs: number;
+  /** In order of preference. */
+  readonly protocols: readonly ClassicProtocol[];
+}
+
+/** An assignment protocol that a member supports, with its metadata for that protocol. Only members interpret the metadata. */
+export interface ClassicProtocol {
+  readonly name: string;
+  readonly metadata: Uint8Array;
+}
+
+export interface ClassicMember extends ClassicMemberDetails {
+  /** The assignment from the newest generation that has one. Only members interpret it. */
+  readonly assignment: Uint8Array;
+}
+
+/** The details that a member sends when it joins. */
+export interface MemberDetails {
+  readonly memberId: string;
+  /** group.instance.id. Empty for a dynamic member. */
+  readonly instanceId: string;
+  readonly clientId: string;
+  /** The member's address, for display. */
+  readonly host: string;
+  /** Empty if the member reported no rack. */
+  readonly rack: string;
+  readonly rebalanceTimeoutMs: number;
+  readonly sessionTimeoutMs: number;
+  readonly subscription: Subscription;
+}
+
+export interface Subscription {
+  /** Names, sorted. */
+  readonly topics: readonly string[];
+  /** Empty if there is no pattern. */
+  readonly pattern: string;
+  /** Empty for the default assignor. */
+  readonly assignor: string;
+  /** Data for a client-side assignor. */
+  readonly userData: Uint8Array;
+}
+
+export interface Member extends MemberDetails {
+  /** 0 if the member has not received an assignment yet, not even an empty one, or if it {@link isEvicted}. */
+  readonly epoch: number;
+  /** The partitions that the member should eventually hold. */
+  readonly target: ReadonlySet<PartitionKey>;
+  /**
+   * The partitions that the member holds, each with the member epoch at which it was assigned. No other member gets them. The member must
+   * release those outside its target, and holds them until it confirms the release.
+   */
+  readonly held: ReadonlyMap<PartitionKey, number>;
+}
+
+export interface CommittedOffset {
+  /** The next record to read. */
+  readonly offset: number;
+  /** -1 if unknown. */
+  readonly leaderEpoch: number;
+  readonly metadata: string;
+  /** Processed records above `offset`, as inclusive, ascending ranges with gaps between them. */
+  readonly acknowledged: readonly OffsetRange[];
+  /** Wall clock, milliseconds. */
+  readonly committedAtMs: number;
+  /** Replaces offsets.retention.minutes, and counts from the commit. Only OffsetCommit up to version 4 sets it. Above 0. */
+  readonly retentionMs?: number | undefined;
+}
+
+export interface PendingOffset {
+  readonly producerId: number;
+  readonly offset: CommittedOffset;
+}
+
+export interface OffsetRange {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** The compacted log that clients read. offsets/log.ts maintains it. */
+export interface OffsetsLog {
+  /** The offset of the next record. */
+  readonly endOffset: number;
+  /** The timestamp of records other than commits, in milliseconds since the epoch. The leader writes it before such records. */
+  readonly clockMs: number;
+  /** Kafka's keys hold topic names. A name is empty until a leader knows it, and until then the topic's offsets have no records. */
+  readonly topicNames: PersistentMap<TopicId, string>;
+  readonly groups: PersistentMap<string, LoggedGroup>;
+}
+
+export interface LoggedGroup {
+  readonly groupId: string;
+  readonly records: PersistentMap<string, LoggedRecord>;
+}
+
+export interface LoggedRecord {
+  /** `TOPIC/PARTITION`, or empty for the group's metadata. */
+  readonly key: string;
+  readonly offset: number;
+  /** Milliseconds since the epoch. */
+  readonly timestampMs: number;
+  /** Undefined for a tombstone. */
+  readonly value: LoggedCommit | LoggedMetadata | undefined;
+}
+
+export type LoggedCommit = Pick<CommittedOffset, 'offset' | 'leaderEpoch' | 'metadata'>;
+
+/** A generation of a classic group, with its assignment. */
+export interface LoggedMetadata {
+  readonly protocolType: string;
+  readonly generation: number;
+  readonly protocol: string;
+  /** Undefined if the group is empty. */
+  readonly classic: ClassicGeneration | undefined;
+}
+
+/** The changes of one entry. Sessions use it to notify their members. */
+export interface GroupsDelta {
+  /** The members that were changed or removed, except those of purely classic groups. */
+  readonly members: readonly { readonly groupId: string; readonly memberId: string }[];
+}
+
+/** Returns the number of members, of any protocol. */
+export function sizeOf({ members, classic }: Group): number {
+  return members.size || (classic?.members.size ?? 0);
+}
+
+/** Whether the member uses Kafka's classic protocol. */
+export function speaksClassic({ classic }: Group, memberId: string): boolean {
+  return classic?.members.has(memberId) === true;
+}
+
+/**
+ * An evicted member holds partitions that it may neither commit nor process. It must rejoin. No other member gets the partitions until it
+ * does, or until its session expires.
+ */
+export function isEvicted({ epoch, held }: Pick<Member, 'epoch' | 'held'>): boolean {
+  return epoch === 0 && held.size > 0;
+}
+
+/** Returns the partitions that a member may process, which are those that it holds and need not release. */
+export function assignedOf({ held, target }: Pick<Member, 'held' | 'target'>): PartitionKey[] {
+  return [...held.keys()].filter((key) => target.has(key));
+}
+
+/** Returns the partitions that a member must release. */
+export function revokedOf({ held, target }: Pick<Member, 'held' | 'target'>): PartitionKey[] {
+  return [...held.keys()].filter((key) => !target.has(key));
+}

@@ -1,0 +1,93 @@
+import * as zlib from 'node:zlib';
+import { FlotillaError } from '../../base/errors.ts';
+import { type BackgroundCompression, tooLarge } from '../../record/compression.ts';
+import type { Compression } from '../../record/types.ts';
+import { firstZstdFrameSize, statedZstdSize, zstdInJavaScript } from '../../record/zstd/frames.ts';
+
+export const gzipCompression: Compression = {
+  name: 'gzip',
+  compress: (bytes) => zlib.gzipSync(bytes),
+  decompress: (bytes, maxBytes) => bounded(maxBytes, () => zlib.gunzipSync(bytes, outputOptions(statedGzipSize(bytes), maxBytes))),
+};
+
+/** Undefined if Node has no zstd (before 22.15). */
+export const zstdCompression: Compression | undefined =
+  typeof zlib.zstdCompressSync === 'function'
+    ? {
+        name: 'zstd',
+        compress: (bytes) => zlib.zstdCompressSync(bytes),
+        // Node's decoder stops after the first frame without an error.
+        decompress: (bytes, maxBytes) =>
+          firstZstdFrameSize(bytes) === bytes.length
+            ? bounded(maxBytes, () => zlib.zstdDecompressSync(bytes, outputOptions(statedZstdSize(bytes), maxBytes)))
+            : zstdInJavaScript.decompress(bytes, maxBytes),
+      }
+    : undefined;
+
+/** The codecs that are built into Node. */
+export const nodeCompressions: readonly Compression[] =
+  zstdCompression === undefined ? [gzipCompression] : [gzipCompression, zstdCompression];
+
+/**
+ * The level for `compression: 'auto'`. For JSON, level 1 output is about 3% larger than with zstd's default level, and 17% larger than with
+ * gzip's. Node treats -1 as "no level set".
+ */
+const QUICK_LEVEL = 1;
+
+/** Each output chunk costs a round trip to the thread pool, and Node's default chunks are only 16 KiB. */
+const chunkSizeFor = (bytes: Uint8Array) => Math.max(zlib.constants.Z_MIN_CHUNK, bytes.length >> 1);
+
+const quickGzipOptions = (bytes: Uint8Array) => ({ level: QUICK_LEVEL, chunkSize: chunkSizeFor(bytes) });
+
+/** If zstd knows the input size, it allocates only the memory that this batch needs. */
+const quickZstdOptions = (bytes: Uint8Array) => ({
+  params: { [zlib.constants.ZSTD_c_compressionLevel]: QUICK_LEVEL },
+  chunkSize: chunkSizeFor(bytes),
+  pledgedSrcSize: bytes.length,
+});
+
+export const quickGzip: BackgroundCompression = {
+  ...gzipCompression,
+  compress: (bytes) => zlib.gzipSync(bytes, quickGzipOptions(bytes)),
+  compressInBackground: (bytes) => outputOf((done) => zlib.gzip(bytes, quickGzipOptions(bytes), done)),
+};
+
+/** Undefined if Node has no zstd. */
+export const quickZstd: BackgroundCompression | undefined = zstdCompression && {
+  ...zstdCompression,
+  compress: (bytes) => zlib.zstdCompressSync(bytes, quickZstdOptions(bytes)),
+  compressInBackground: (bytes) => outputOf((done) => zlib.zstdCompress(bytes, quickZstdOptions(bytes), done)),
+};
+
+/** Returns the error for bytes that are not a valid frame of the codec. */
+export function damaged(name: string): FlotillaError {
+  return new FlotillaError('CORRUPT_MESSAGE', `The record batch does not decompress as ${name}: its frame is damaged.`);
+}
+
+function outputOf(start: (done: zlib.CompressCallback) => void): Promise<Uint8Array> {
+  return new Promise((resolve, reject) => start((error, output) => (error ? reject(error) : resolve(output))));
+}
+
+/** A false size wastes at most this much memory. */
+const MAX_CHUNK_BYTES = 4 << 20;
+
+/** Node joins its output chunks by copying them. It needs only one if that is larger than the output. */
+function outputOptions(statedBytes: number | undefined, maxBytes: number) {
+  const chunkSize = Math.min((statedBytes ?? zlib.constants.Z_DEFAULT_CHUNK) + 1, maxBytes, MAX_CHUNK_BYTES);
+  return { maxOutputLength: maxBytes, chunkSize: Math.max(chunkSize, zlib.constants.Z_DEFAULT_CHUNK) };
+}
+
+/** A gzip member ends with its decompressed size. */
+function statedGzipSize(bytes: Uint8Array): number | undefined {
+  return bytes.length < 4 ? undefined : new DataView(bytes.buffer, bytes.byteOffset).getUint32(bytes.length - 4, true);
+}
+
+function bounded(maxBytes: number, decompress: () => Uint8Array): Uint8Array {
+  if (maxBytes <= 0) throw tooLarge(maxBytes);
+  try {
+    return decompress();
+  } catch (error) {
+    if (error instanceof RangeError && (error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE') throw tooLarge(maxBytes);
+    throw error;
+  }
+}

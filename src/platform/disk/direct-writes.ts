@@ -1,0 +1,43 @@
+/**
+ * Synced writes that bypass the page cache (Linux's O_DIRECT). The write-ahead log is read only at startup, so caching it wastes CPU time
+ * and memory. Position, length and memory must all be aligned to pages.
+ */
+import fs from 'node:fs';
+import { promisify } from 'node:util';
+import { isPageAligned, pageAligned } from '../../base/bytes.ts';
+
+const PAGE_BYTES = 4096;
+/** Bytes that are not aligned in memory are copied first, up to this many. */
+const STAGE_BYTES = 64 << 10;
+
+/** Resolves with undefined if the file system does not support direct writes. */
+export function openDirect(path: string): Promise<number | undefined> {
+  const { O_WRONLY, O_DSYNC, O_DIRECT } = fs.constants;
+  return promisify(fs.open)(path, O_WRONLY | O_DSYNC | O_DIRECT).catch(() => undefined);
+}
+
+export class DirectWrites {
+  /** Aligned buffers that are not in use. */
+  readonly #stages: Uint8Array[] = [];
+  #isSupported = true;
+
+  /** Calls `done` with the number of durable bytes, which may be 0. The caller writes the rest in the ordinary way. */
+  write(fd: number, position: number, bytes: Uint8Array, done: (error: Error | null, count: number) => void): void {
+    const isAligned = isPageAligned(bytes);
+    const fits = position % PAGE_BYTES === 0 && bytes.length % PAGE_BYTES === 0 && (isAligned || bytes.length <= STAGE_BYTES);
+    if (!fits || !this.#isSupported) {
+      done(null, 0);
+      return;
+    }
+    const stage = isAligned ? undefined : (this.#stages.pop() ?? pageAligned(STAGE_BYTES));
+    stage?.set(bytes);
+    fs.write(fd, stage ?? bytes, 0, bytes.length, position, (error, count) => {
+      if (stage !== undefined) this.#stages.push(stage);
+      // The disk needs a different alignment, and nothing was written. Every other error is fatal (hazard B25).
+      if (error?.code === 'EINVAL') {
+        this.#isSupported = false;
+        done(null, 0);
+      } else done(error, count);
+    });
+  }
+}

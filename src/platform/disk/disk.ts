@@ -1,0 +1,245 @@
+/**
+ * The real disk. Calls go through libuv's thread pool on plain descriptors, because `FileHandle` would add an object, a close-on-collect
+ * hook and a promise layer per call.
+ */
+import fs from 'node:fs';
+import fsPromises from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { promisify } from 'node:util';
+import type { Disk, DiskFile, DiskLock, DiskSpace, OpenOptions } from '../../base/environment.ts';
+import { DirectWrites, openDirect } from './direct-writes.ts';
+import { acquireLock } from './lock.ts';
+
+/** Linux's IOV_MAX. A writev with more buffers fails with EINVAL. */
+const IOV_MAX = 1024;
+
+/** On other systems O_DSYNC is missing, or leaves the bytes in the disk's own cache, as on macOS. */
+const SYNCS_WRITES = process.platform === 'linux';
+
+const open = promisify(fs.open);
+const close = promisify(fs.close);
+const fdatasync = promisify(fs.fdatasync);
+const fsync = promisify(fs.fsync);
+const ftruncate = promisify(fs.ftruncate);
+const fstat = promisify(fs.fstat);
+
+export class NodeDisk implements Disk {
+  readonly openFileLimit: number | undefined;
+  readonly #direct = new DirectWrites();
+
+  constructor(limit?: number) {
+    this.openFileLimit = limit;
+  }
+
+  async open(path: string, { create, synced = false }: OpenOptions): Promise<DiskFile> {
+    const isSynced = synced && SYNCS_WRITES;
+    const flags = fs.constants.O_RDWR | (create ? fs.constants.O_CREAT : 0) | (isSynced ? fs.constants.O_DSYNC : 0);
+    const fd = await open(path, flags, 0o644);
+    const direct = isSynced ? await openDirect(path) : undefined;
+    return new NodeFile(fd, isSynced, direct === undefined ? undefined : { fd: direct, writes: this.#direct });
+  }
+
+  /**
+   * Creates one level at a time. Node's recursive mkdir loops forever at 100% CPU if an existing directory returns ENOENT, as /proc does.
+   */
+  async makeDirectory(path: string): Promise<void> {
+    try {
+      await fsPromises.mkdir(path);
+    } catch (error) {
+      if (await isDirectory(path)) return;
+      const parent = dirname(path);
+      if (parent === path || (await this.exists(parent))) throw error;
+      await this.makeDirectory(parent);
+      await this.makeDirectory(path);
+    }
+  }
+
+  async list(path: string): Promise<string[]> {
+    try {
+      return (await fsPromises.readdir(path)).sort();
+    } catch (error) {
+      if (isMissing(error) || (error as NodeJS.ErrnoException).code === 'ENOTDIR') return [];
+      throw error;
+    }
+  }
+
+  async exists(path: string): Promise<boolean> {
+    try {
+      await fsPromises.stat(path);
+      return true;
+    } catch (error) {
+      if (isMissing(error)) return false;
+      throw error;
+    }
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return fsPromises.rename(from, to);
+  }
+
+  remove(path: string): Promise<void> {
+    return fsPromises.unlink(path);
+  }
+
+  removeTree(path: string): Promise<void> {
+    return fsPromises.rm(path, { recursive: true, force: true });
+  }
+
+  async syncDirectory(path: string): Promise<void> {
+    // Windows cannot open directories, and NTFS journals name changes itself.
+    if (process.platform === 'win32') return;
+    const fd = await open(path, fs.constants.O_RDONLY);
+    try {
+      await fsync(fd);
+    } finally {
+      await close(fd);
+    }
+  }
+
+  async freeSpace(path: string): Promise<DiskSpace> {
+    return spaceOf(await fsPromises.statfs(path));
+  }
+
+  lock(path: string): Promise<DiskLock> {
+    return acquireLock(path);
+  }
+}
+
+/**
+ * Blocks are counted in units of `frsize` (POSIX statvfs), which Node 20 does not report. On Docker Desktop's mounts, `bsize` is 256 times
+ * as large.
+ */
+export function spaceOf({
+  frsize,
+  bsize,
+  bavail,
+  blocks,
+}: Pick<fs.StatsFs, 'bsize' | 'bavail' | 'blocks'> & { readonly frsize?: number }): DiskSpace {
+  const blockBytes = frsize || bsize;
+  return { freeBytes: blockBytes * bavail, totalBytes: blockBytes * blocks };
+}
+
+/** Opens files read-only, to inspect a directory without changing it. */
+export class ReadOnlyDisk extends NodeDisk {
+  override async open(path: string): Promise<DiskFile> {
+    return new NodeFile(await open(path, fs.constants.O_RDONLY), false);
+  }
+
+  override lock(path: string): Promise<DiskLock> {
+    return acquireLock(path, { leaveNoFile: true });
+  }
+}
+
+/** A second descriptor of a file, which bypasses the page cache. */
+interface Direct {
+  readonly fd: number;
+  readonly writes: DirectWrites;
+}
+
+class NodeFile implements DiskFile {
+  readonly #fd: number;
+  /** Whether each write is durable when the call returns. */
+  readonly #isSynced: boolean;
+  readonly #direct: Direct | undefined;
+
+  constructor(fd: number, isSynced: boolean, direct?: Direct) {
+    this.#direct = direct;
+    this.#fd = fd;
+    this.#isSynced = isSynced;
+  }
+
+  async size(): Promise<number> {
+    return (await fstat(this.#fd)).size;
+  }
+
+  read(position: number, length: number, room?: Uint8Array): Promise<Uint8Array> {
+    // Avoid Buffer's pool, because the caller may hold the bytes for a long time.
+    const bytes = room === undefined ? new Uint8Array(length) : room.subarray(0, length);
+    return new Promise((resolve, reject) => {
+      const readFrom = (done: number): void => {
+        fs.read(this.#fd, bytes, done, length - done, position + done, (error, count) => {
+          if (error) reject(error);
+          else if (count === 0) resolve(bytes.subarray(0, done));
+          else if (done + count === length) resolve(bytes);
+          else readFrom(done + count);
+        });
+      };
+      if (length === 0) resolve(bytes);
+      else readFrom(0);
+    });
+  }
+
+  write(position: number, buffers: readonly Uint8Array[]): Promise<void> {
+    const single = buffers.length === 1 ? buffers[0] : undefined;
+    return single === undefined ? this.#writeMany(position, buffers) : this.#writeAll(position, single);
+  }
+
+  async #writeMany(position: number, buffers: readonly Uint8Array[]): Promise<void> {
+    let at = position;
+    for (let from = 0; from < buffers.length; from += IOV_MAX) at += await this.#writeVector(at, buffers.slice(from, from + IOV_MAX));
+  }
+
+  sync(): Promise<void> {
+    return fdatasync(this.#fd);
+  }
+
+  writeSynced(position: number, buffers: readonly Uint8Array[]): Promise<void> {
+    const written = this.write(position, buffers);
+    return this.#isSynced ? written : written.then(() => this.sync());
+  }
+
+  truncate(length: number): Promise<void> {
+    return ftruncate(this.#fd, length);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([close(this.#fd), this.#direct && close(this.#direct.fd)]);
+  }
+
+  #writeAll(position: number, bytes: Uint8Array): Promise<void> {
+    return new Promise((resolve, reject) => {
+      let done = 0;
+      const written = (error: Error | null, count: number): void => {
+        done += count;
+        if (error) reject(error);
+        else if (done === bytes.length) resolve();
+        else fs.write(this.#fd, bytes, done, bytes.length - done, position + done, written);
+      };
+      if (this.#direct === undefined) written(null, 0);
+      else this.#direct.writes.write(this.#direct.fd, position, bytes, written);
+    });
+  }
+
+  async #writeVector(position: number, buffers: readonly Uint8Array[]): Promise<number> {
+    let total = 0;
+    for (const buffer of buffers) total += buffer.length;
+    if (total === 0) return 0;
+    const written = await new Promise<number>((resolve, reject) => {
+      fs.writev(this.#fd, buffers, position, (error, count) => (error ? reject(error) : resolve(count)));
+    });
+    if (written < total) await this.#finishVector(position, buffers, written);
+    return total;
+  }
+
+  /** Writes the rest after a short writev, one buffer at a time. Short writes are rare (a full disk, a signal). */
+  async #finishVector(position: number, buffers: readonly Uint8Array[], written: number): Promise<void> {
+    let start = 0;
+    for (const buffer of buffers) {
+      const skip = Math.min(Math.max(written - start, 0), buffer.length);
+      if (skip < buffer.length) await this.#writeAll(position + start + skip, buffer.subarray(skip));
+      start += buffer.length;
+    }
+  }
+}
+
+async function isDirectory(path: string): Promise<boolean> {
+  try {
+    return (await fsPromises.stat(path)).isDirectory();
+  } catch {
+    return false;
+  }
+}
+
+function isMissing(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'ENOENT';
+}

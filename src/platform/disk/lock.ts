@@ -1,0 +1,206 @@
+/**
+ * The lock of a data directory. It consists of two files:
+ *
+ * - `lock.kernel` is empty, and the kernel keeps a lock on it (kernel-lock.ts). That lock is authoritative.
+ * - `lock` names the holder, for error messages. Earlier releases, and Node before 22.13, use only this file. Their lock lasts as long as
+ *   the process that it names, identified by process id, start time and boot id.
+ */
+import fs from 'node:fs/promises';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { DiskLock } from '../../base/environment.ts';
+import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { isAlive } from '../process/alive.ts';
+import { hasKernelLocks, type KernelLock, lockFile } from './kernel-lock.ts';
+
+interface Process {
+  readonly pid: number;
+  /** Clock ticks since boot (Linux, /proc/PID/stat field 22), or empty if unknown. */
+  readonly startedAt: string;
+  readonly bootId: string;
+  readonly host: string;
+}
+
+interface Holder extends Process {
+  /** The holder also has the kernel lock, so it is dead if that lock is free. */
+  readonly kernelLock: boolean;
+}
+
+/** How often to try taking over a dead holder's file. An attempt fails if another process is doing the same. */
+const ATTEMPTS = 5;
+
+/** Time for a process that has just taken the kernel's lock to write its name. */
+const NAMING_MS = 100;
+
+/** Gives concurrent calls in one process distinct temporary files. */
+let calls = 0;
+
+/** `leaveNoFile` is for a process that only reads. It then takes the kernel lock only if an earlier holder has left `lock.kernel`. */
+export async function acquireLock(directory: string, { leaveNoFile = false } = {}): Promise<DiskLock> {
+  const kernelLock = await acquireKernelLock(directory, leaveNoFile);
+  try {
+    const release = await writeHolder(directory, kernelLock !== undefined);
+    return {
+      release: async () => {
+        try {
+          await release();
+        } finally {
+          kernelLock?.release();
+        }
+      },
+    };
+  } catch (error) {
+    kernelLock?.release();
+    throw error;
+  }
+}
+
+/** Resolves with undefined if kernel locks are unavailable, or if the file is missing and must not be created. */
+async function acquireKernelLock(directory: string, leaveNoFile: boolean): Promise<KernelLock | undefined> {
+  const path = join(directory, 'lock.kernel');
+  const size = await sizeOf(path);
+  if (!hasKernelLocks(path) || (leaveNoFile && size === undefined)) return undefined;
+  // The file can only have content by mistake, and that must not keep a broker from starting.
+  if (size !== undefined && size > 0) await fs.truncate(path);
+  const lock = await lockOrExplain(directory, path);
+  if (lock !== undefined && !(await hasOpenState(directory))) return lock;
+  lock?.release();
+  await sleep(NAMING_MS);
+  throw inUse(directory, parseHolder((await readText(join(directory, 'lock'))) ?? ''));
+}
+
+async function lockOrExplain(directory: string, path: string): Promise<KernelLock | undefined> {
+  try {
+    return lockFile(path);
+  } catch (error) {
+    // If the directory itself is not writable, the system error explains why.
+    await fs.access(directory, fs.constants.W_OK);
+    const why = `${directory} can't be locked, because ${path} can't be written: ${sentenceOf(error)}`;
+    throw new FlotillaError('DATA_DIRECTORY', `${why} Make this user the owner of all files in the directory.`, { cause: error });
+  }
+}
+
+/**
+ * Whether a broker has its state store open. LevelDB keeps its own kernel lock on the store. This detects brokers that do not hold
+ * `lock.kernel`: earlier releases, and brokers whose lock files were deleted.
+ *
+ * Call this only while you hold `lock.kernel`. It briefly takes the store's lock, and a broker that opened its store then would fail.
+ */
+async function hasOpenState(directory: string): Promise<boolean> {
+  const path = join(directory, 'state', 'LOCK');
+  try {
+    if ((await sizeOf(path)) !== 0) return false;
+    const lock = lockFile(path);
+    lock?.release();
+    return lock === undefined;
+  } catch {
+    return false; // The file cannot be opened. The broker reports that when it opens its store.
+  }
+}
+
+/** Records this process in the file `lock`. Resolves with a function that removes the file. */
+async function writeHolder(directory: string, kernelLock: boolean): Promise<() => Promise<void>> {
+  const path = join(directory, 'lock');
+  const self = JSON.stringify({ ...(await describeProcess(process.pid)), kernelLock });
+  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    if (await createLock(path, self)) return () => releaseLock(path, self);
+    const text = await readText(path);
+    if (text === undefined) continue;
+    const holder = parseHolder(text);
+    const isDead = holder === undefined || (kernelLock && holder.kernelLock) || !(await isRunning(holder));
+    if (!isDead) throw inUse(directory, holder);
+    await removeStale(path, text, attempt);
+  }
+  throw new FlotillaError(
+    'DATA_DIRECTORY',
+    `${directory} can't be locked, because other processes are also trying to take ${path}. Start only one broker per directory.`,
+  );
+}
+
+/** Writes a temporary file and links it, so that a lock file is never seen half-written. */
+async function createLock(path: string, self: string): Promise<boolean> {
+  const aside = `${path}.${process.pid}.${calls++}`;
+  try {
+    await fs.writeFile(aside, self);
+    await fs.link(aside, path);
+    return true;
+  } catch (error) {
+    if (codeOf(error) === 'EEXIST') return false;
+    throw error;
+  } finally {
+    await fs.rm(aside, { force: true });
+  }
+}
+
+/** Moves the dead holder's file away. If the moved file turns out to be another process's new lock, puts it back. */
+async function removeStale(path: string, stale: string, attempt: number): Promise<void> {
+  const aside = `${path}.stale.${process.pid}.${attempt}`;
+  try {
+    await fs.rename(path, aside);
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return;
+    throw error;
+  }
+  if ((await readText(aside)) !== stale) await fs.link(aside, path).catch(() => {});
+  await fs.rm(aside, { force: true });
+}
+
+async function releaseLock(path: string, self: string): Promise<void> {
+  if ((await readText(path)) === self) await fs.rm(path, { force: true });
+}
+
+async function isRunning(holder: Process): Promise<boolean> {
+  const here = await describeProcess(holder.pid);
+  // If the machine has rebooted, the holder is gone. Containers change their host name, but share the machine's boot id.
+  if (holder.bootId !== '' && here.bootId !== '' && holder.bootId !== here.bootId) return false;
+  if (!isAlive(holder.pid)) return false;
+  return holder.startedAt === '' || here.startedAt === '' || holder.startedAt === here.startedAt;
+}
+
+async function describeProcess(pid: number): Promise<Process> {
+  const stat = await readText(`/proc/${pid}/stat`);
+  // The command name (field 2) may contain spaces and parentheses, so count fields after its last parenthesis.
+  const startedAt = stat?.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? '';
+  const bootId = (await readText('/proc/sys/kernel/random/boot_id'))?.trim() ?? '';
+  return { pid, startedAt, bootId, host: hostname() };
+}
+
+function parseHolder(text: string): Holder | undefined {
+  try {
+    const holder = JSON.parse(text) as Partial<Holder>;
+    if (typeof holder.pid !== 'number') return undefined;
+    const { pid, startedAt = '', bootId = '', host = '', kernelLock = false } = holder;
+    return { pid, startedAt, bootId, host, kernelLock };
+  } catch {
+    return undefined;
+  }
+}
+
+function inUse(directory: string, holder: Process | undefined): FlotillaError {
+  const known = `${directory} is in use by process ${holder?.pid} on ${holder?.host}. Stop that broker first.`;
+  const unknown = `${directory} is in use by another process. Stop it first. If none is running, the file system does not support locks, so use another one.`;
+  return new FlotillaError('DATA_DIRECTORY', holder === undefined ? unknown : known);
+}
+
+async function sizeOf(path: string): Promise<number | undefined> {
+  try {
+    return (await fs.stat(path)).size;
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return undefined;
+    throw error;
+  }
+}
+
+async function readText(path: string): Promise<string | undefined> {
+  try {
+    return await fs.readFile(path, 'utf8');
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return undefined;
+    throw error;
+  }
+}
+
+function codeOf(error: unknown): unknown {
+  return error instanceof Error && 'code' in error ? error.code : undefined;
+}

@@ -1,0 +1,26 @@
+/** The messages between compute.ts and its worker threads (compute-worker.ts). */
+import type { CleaningOptions, Inspection, InspectionOptions, Noted } from '../../base/compute.ts';
+
+export type ComputeRequest =
+  | { readonly type: 'begin'; readonly options: CleaningOptions }
+  | { readonly type: 'note' | 'clean'; readonly bytes: Uint8Array }
+  | { readonly type: 'end' }
+  | { readonly type: 'inspect'; readonly bytes: Uint8Array; readonly options: InspectionOptions };
+
+/** The worker sends one answer per request, in request order. */
+export interface ComputeAnswer {
+  readonly noted?: Noted;
+  readonly inspection?: Inspection;
+  readonly bytes?: Uint8Array;
+  /** `number` is the numeric code of a FlotillaError. */
+  readonly error?: { readonly number: number | undefined; readonly message: string };
+}
+
+/**
+ * Returns bytes whose entire buffer can be transferred to another thread. A small view is copied, because Node cuts small reads from a
+ * shared buffer.
+ */
+export function transferable(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
+  const { buffer } = bytes;
+  return buffer instanceof ArrayBuffer && bytes.length * 2 > buffer.byteLength ? (bytes as Uint8Array<ArrayBuffer>) : bytes.slice();
+}

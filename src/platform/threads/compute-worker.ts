@@ -1,0 +1,54 @@
+/** A worker thread of compute.ts. */
+import { parentPort } from 'node:worker_threads';
+import { must } from '../../base/assert.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { readBatchHeader } from '../../record/batch.ts';
+import { BatchCleaning } from '../../record/cleaning.ts';
+import { CompressionTable } from '../../record/compression.ts';
+import { inspectBatch } from '../../record/inspection.ts';
+import { nodeCompressions } from '../compression/codecs.ts';
+import { nativeCompressions } from '../compression/native.ts';
+import { nativeCrc32c } from '../crc32c.ts';
+import { type ComputeAnswer, type ComputeRequest, transferable } from './compute-messages.ts';
+import { yieldToOthers } from './priority.ts';
+
+const codecs = { compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]), crc32c: nativeCrc32c };
+const port = must(parentPort ?? undefined, 'this module must run in a worker thread');
+let cleaning: BatchCleaning | undefined;
+
+function answer(request: ComputeRequest): ComputeAnswer {
+  switch (request.type) {
+    case 'inspect':
+      return { inspection: inspectBatch(request.bytes, readBatchHeader(request.bytes), codecs, request.options) };
+    case 'begin':
+      // Producers wait for inspections, but nobody waits for the thread that cleans.
+      yieldToOthers();
+      cleaning = new BatchCleaning(codecs, request.options);
+      return {};
+    case 'note':
+      return { noted: must(cleaning, 'a cleaning must have begun').note(request.bytes) };
+    case 'clean':
+      return { bytes: transferable(must(cleaning, 'a cleaning must have begun').clean(request.bytes)) };
+    case 'end':
+      cleaning = undefined;
+      return {};
+  }
+}
+
+port.on('message', (request: ComputeRequest) => {
+  try {
+    const answered = answer(request);
+    port.postMessage(answered, answered.bytes === undefined ? [] : [answered.bytes.buffer as ArrayBuffer]);
+  } catch (error) {
+    port.postMessage({ error: { number: error instanceof FlotillaError ? error.number : undefined, message: messageOf(error) } });
+  }
+  if ('bytes' in request) free(request.bytes);
+});
+
+/**
+ * Frees the buffer immediately, unless it was transferred back. The heap changes little here, so the garbage collector would let tens of MB
+ * of buffers pile up.
+ */
+function free({ buffer }: Uint8Array): void {
+  if (buffer instanceof ArrayBuffer && !buffer.detached) buffer.transfer(0);
+}

@@ -1,0 +1,60 @@
+/** Implements {@link Compute} with a worker thread for cleanings and one for inspections. Each starts on first use, and after it dies. */
+import { assert } from '../../base/assert.ts';
+import type { Cleaning, CleaningOptions, Compute, Inspection, InspectionOptions, Noted } from '../../base/compute.ts';
+import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { type ComputeAnswer, type ComputeRequest, transferable } from './compute-messages.ts';
+import { Thread } from './worker-thread.ts';
+
+type ComputeThread = Thread<ComputeRequest, ComputeAnswer>;
+
+export class WorkerCompute implements Compute {
+  readonly #path: URL;
+  #cleaner: ComputeThread | undefined;
+  #inspector: ComputeThread | undefined;
+  #closed = false;
+
+  /** `path` is the worker's module. It is next to this module in the compiled output too. */
+  constructor(path = new URL(`./compute-worker.${import.meta.url.endsWith('.ts') ? 'ts' : 'js'}`, import.meta.url)) {
+    this.#path = path;
+  }
+
+  beginCleaning(options: CleaningOptions): Cleaning {
+    assert(!this.#closed, 'a closed worker cannot begin a cleaning');
+    if (this.#cleaner?.dead !== false) this.#cleaner = new Thread(this.#path, 'compute');
+    const thread = this.#cleaner;
+    // If this fails, for example for lack of memory, the thread ends and the next call rejects.
+    thread.ask({ type: 'begin', options }).catch((error: Error) => thread.end(error));
+    return {
+      note: async (bytes) => (await thread.ask(...moving({ type: 'note', bytes }))).noted as Noted,
+      clean: async (bytes) => (await thread.ask(...moving({ type: 'clean', bytes }))).bytes as Uint8Array,
+      end: () => void thread.ask({ type: 'end' }).catch(() => {}),
+    };
+  }
+
+  async inspect(bytes: Uint8Array, options: InspectionOptions): Promise<Inspection> {
+    try {
+      if (this.#closed) throw stopping();
+      if (this.#inspector?.dead !== false) this.#inspector = new Thread(this.#path, 'compute');
+      return (await this.#inspector.ask(...moving({ type: 'inspect', bytes, options }))).inspection as Inspection;
+    } catch (error) {
+      if (error instanceof FlotillaError && error.code !== 'CLOSED') throw error;
+      const message = `The record batch could not be checked, so it was not appended: ${sentenceOf(error)} Send it again.`;
+      throw new FlotillaError('REQUEST_TIMED_OUT', message, { cause: error });
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+    await Promise.all([this.#cleaner?.end(stopping()), this.#inspector?.end(stopping())]);
+  }
+}
+
+/** Moves the request's bytes to the thread instead of copying them. */
+function moving(request: Extract<ComputeRequest, { readonly bytes: Uint8Array }>): [ComputeRequest, ArrayBuffer[]] {
+  const bytes = transferable(request.bytes);
+  return [{ ...request, bytes }, [bytes.buffer]];
+}
+
+function stopping(): FlotillaError {
+  return new FlotillaError('CLOSED', 'The broker is stopping.');
+}

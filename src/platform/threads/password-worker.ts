@@ -1,0 +1,17 @@
+/** The worker thread of password-thread.ts. */
+import { constants } from 'node:os';
+import { parentPort } from 'node:worker_threads';
+import { must } from '../../base/assert.ts';
+import type { Cryptography } from '../../base/cryptography.ts';
+import { nodeCryptography } from '../cryptography.ts';
+import { yieldToOthers } from './priority.ts';
+
+const port = must(parentPort ?? undefined, 'this module must run in a worker thread');
+
+// Clients wait for this thread. At the lowest priority, their logins would time out on a busy machine.
+yieldToOthers(constants.priority.PRIORITY_BELOW_NORMAL);
+
+// Copy the result, because it may be a view of Node's buffer pool.
+port.on('message', async (request: Parameters<Cryptography['saltPassword']>) => {
+  port.postMessage(Uint8Array.from(await nodeCryptography.saltPassword(...request)));
+});

@@ -1,0 +1,245 @@
+/**
+ * A disk that limits the number of open files, because there can be more segments than a process may keep open. A file stays open after use
+ * while there is room. At the limit, the least recently used file is closed. It reopens automatically on its next use.
+ */
+import type { Disk, DiskFile } from '../../base/environment.ts';
+import { DiskLayer } from './layer.ts';
+
+/** How many files to examine when looking for one to close. */
+const MAX_LOOKS = 64;
+
+export class PooledDisk extends DiskLayer {
+  readonly #limit: number;
+  /** Open files, least recently used first. */
+  readonly #open = new Set<PooledFile>();
+  /** The number of files that are open, being opened, or being closed. */
+  #taken = 0;
+  #waiting: (() => void)[] = [];
+
+  /** If `limit` files are in use, a caller that needs another one waits. */
+  constructor(disk: Disk, limit: number) {
+    super(disk);
+    this.#limit = Math.max(1, limit);
+  }
+
+  /** The number of open files. */
+  get openCount(): number {
+    return this.#taken;
+  }
+
+  async open(path: string, options: { readonly create: boolean }): Promise<DiskFile> {
+    const file = new PooledFile(this, path);
+    await file.begin(options.create);
+    file.end();
+    return file;
+  }
+
+  /** Syncing a directory opens it, so it counts against the limit. */
+  override async syncDirectory(path: string): Promise<void> {
+    await this.#room();
+    try {
+      await this.below.syncDirectory(path);
+    } finally {
+      this.#giveBack();
+    }
+  }
+
+  /** @internal Opens a file once there is room for it. */
+  async take(path: string, create: boolean): Promise<DiskFile> {
+    await this.#room();
+    try {
+      return await this.below.open(path, { create });
+    } catch (error) {
+      this.#giveBack();
+      throw error;
+    }
+  }
+
+  /** @internal */
+  used(file: PooledFile): void {
+    this.#open.delete(file);
+    this.#open.add(file);
+  }
+
+  /** @internal Reports that a file is idle and may be closed to make room. */
+  idle(): void {
+    if (this.#waiting.length > 0) this.#wake();
+  }
+
+  /** @internal Closes a file that {@link take} opened. If `sync` is set, syncs it first. */
+  async release(file: PooledFile, opened: Promise<DiskFile>, sync: boolean): Promise<void> {
+    this.#open.delete(file);
+    const taken = await opened;
+    try {
+      if (sync) await taken.sync();
+    } finally {
+      await taken.close().finally(() => this.#giveBack());
+    }
+  }
+
+  async #room(): Promise<void> {
+    while (this.#taken >= this.#limit) await (this.#closeOldest() ?? this.#someoneDone());
+    this.#taken++;
+  }
+
+  #giveBack(): void {
+    this.#taken--;
+    this.#wake();
+  }
+
+  #someoneDone(): Promise<void> {
+    return new Promise((resolve) => this.#waiting.push(resolve));
+  }
+
+  #wake(): void {
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const resolve of waiting) resolve();
+  }
+
+  /**
+   * Closes the oldest idle file, or returns undefined if all are in use. It prefers files without unsynced writes, because closing the
+   * others takes a sync that their owner will soon do anyway.
+   */
+  #closeOldest(): Promise<void> | undefined {
+    let spared: PooledFile | undefined;
+    let looks = 0;
+    for (const file of this.#open) {
+      if (file.isIdle && !file.isDirty) return file.letGo();
+      if (file.isIdle) spared ??= file;
+      if (++looks >= MAX_LOOKS && spared !== undefined) break;
+    }
+    return spared?.letGo();
+  }
+}
+
+class PooledFile implements DiskFile {
+  readonly #pool: PooledDisk;
+  readonly #path: string;
+  #file: Promise<DiskFile> | undefined;
+  #users = 0;
+  #unsynced = false;
+  /** An error from syncing or evicting the file. It is permanent, like any failed sync (hazard B25). */
+  #failure: { readonly error: unknown } | undefined;
+  #closing: Promise<void> = Promise.resolve();
+  #closed = false;
+  /** Callbacks to run once the file has no users. */
+  #unused: (() => void)[] = [];
+
+  constructor(pool: PooledDisk, path: string) {
+    this.#pool = pool;
+    this.#path = path;
+  }
+
+  get isIdle(): boolean {
+    return this.#users === 0 && this.#file !== undefined;
+  }
+
+  get isDirty(): boolean {
+    return this.#unsynced;
+  }
+
+  /** Returns the open file, which stays open until {@link end}. */
+  async begin(create = false): Promise<DiskFile> {
+    this.#users++;
+    try {
+      await this.#closing;
+      if (this.#failure !== undefined) throw this.#failure.error;
+      this.#file ??= this.#pool.take(this.#path, create);
+      const file = await this.#file;
+      this.#pool.used(this);
+      return file;
+    } catch (error) {
+      this.#file = undefined;
+      this.end();
+      throw error;
+    }
+  }
+
+  end(): void {
+    this.#users--;
+    if (this.#users > 0) return;
+    for (const resolve of this.#unused.splice(0)) resolve();
+    // A user that arrived after close() reopened the file.
+    if (this.#closed) void this.letGo();
+    this.#pool.idle();
+  }
+
+  /** Closes the file. The next use reopens it. */
+  letGo(): Promise<void> {
+    const file = this.#file;
+    if (file === undefined) return this.#closing;
+    const wasDirty = this.#unsynced;
+    this.#file = undefined;
+    this.#unsynced = false;
+    this.#closing = this.#pool.release(this, file, wasDirty).catch((error: unknown) => {
+      this.#failure = { error };
+    });
+    return this.#closing;
+  }
+
+  size(): Promise<number> {
+    return this.#use((file) => file.size());
+  }
+
+  read(position: number, length: number, room?: Uint8Array): Promise<Uint8Array> {
+    return this.#use((file) => file.read(position, length, room));
+  }
+
+  write(position: number, buffers: readonly Uint8Array[]): Promise<void> {
+    return this.#change((file) => file.write(position, buffers));
+  }
+
+  /** Not optimized, because segments are synced later and all at once. */
+  async writeSynced(position: number, buffers: readonly Uint8Array[]): Promise<void> {
+    await this.write(position, buffers);
+    await this.sync();
+  }
+
+  truncate(length: number): Promise<void> {
+    return this.#change((file) => file.truncate(length));
+  }
+
+  sync(): Promise<void> {
+    return this.#use(async (file) => {
+      // Clear the flag first, because the sync does not cover writes that happen during it.
+      this.#unsynced = false;
+      try {
+        await file.sync();
+      } catch (error) {
+        this.#failure = { error };
+        throw error;
+      }
+    });
+  }
+
+  /** Waits until the file has no users. A descriptor that is closed during a sync or read could immediately be reused for another file. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    for (await this.#closing; this.#users > 0; await this.#closing) {
+      await new Promise<void>((resolve) => {
+        this.#unused.push(resolve);
+      });
+    }
+    const file = this.#file;
+    this.#file = undefined;
+    if (file !== undefined) await this.#pool.release(this, file, false);
+    if (this.#failure !== undefined) throw this.#failure.error;
+  }
+
+  #change(work: (file: DiskFile) => Promise<void>): Promise<void> {
+    return this.#use(async (file) => {
+      await work(file);
+      this.#unsynced = true;
+    });
+  }
+
+  async #use<T>(work: (file: DiskFile) => Promise<T>): Promise<T> {
+    const file = await this.begin();
+    try {
+      return await work(file);
+    } finally {
+      this.end();
+    }
+  }
+}

@@ -1,0 +1,114 @@
+/** Inspects the data directory of a stopped broker, for `flotilla log`. It changes nothing. */
+import type { Disk } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { formatGroupKey, type GroupKey, type ReplicaId } from '../../base/ids.ts';
+import { groupOfDirectory } from '../directory/groups.ts';
+import { type DirectoryIdentity, IDENTITY_FILES, readIdentityFile } from '../directory/identity.ts';
+import { isAside } from '../directory/quarantine.ts';
+import { boundTo } from '../directory/replica-file.ts';
+import { readFile } from '../disk/files.ts';
+import type { Checksums } from '../payload.ts';
+import { parseSegmentName } from '../segment/files.ts';
+import { decodeSnapshot, type SegmentSnapshot } from '../snapshot/record.ts';
+import { readWal, type StoredWal, type StoredWalGroup } from '../wal/recovery.ts';
+import { type Damage, listSegments, type StoredSegment } from './log.ts';
+
+export interface StoredDirectory {
+  /** Undefined if the identity is missing or damaged. */
+  readonly identity: DirectoryIdentity | undefined;
+  readonly wal: StoredWal;
+  readonly replicas: readonly StoredReplica[];
+  /** Logs that were set aside. They are never purged (directory/quarantine.ts). */
+  readonly aside: readonly StoredReplica[];
+  /** The names of deleted or replaced logs. directory/quarantine.ts describes how long they stay. */
+  readonly quarantine: readonly string[];
+  /** The damage that can be found without reading the segments in full. */
+  readonly damage: readonly Damage[];
+}
+
+export interface StoredReplica {
+  readonly group: GroupKey;
+  readonly directory: string;
+  /** Undefined if the `replica` file is damaged or missing. */
+  readonly replicaId: ReplicaId | undefined;
+  /** The group's state in the write-ahead log. If it is undefined, the replica could not start. */
+  readonly wal: StoredWalGroup | undefined;
+  readonly segments: readonly StoredSegment[];
+  /** The readable snapshots, in order. */
+  readonly snapshots: readonly SegmentSnapshot[];
+}
+
+export interface Access extends Checksums {
+  readonly disk: Disk;
+  /** The data directory. */
+  readonly path: string;
+}
+
+/** @throws DATA_DIRECTORY if the path is not a data directory. */
+export async function readStored(access: Access): Promise<StoredDirectory> {
+  const { disk, path } = access;
+  const damage: Damage[] = [];
+  const identity = await readIdentity(access, damage);
+  const checksums = { crc32: access.crc32, crc32c: access.crc32c };
+  const wal = await readWal({ disk, path: `${path}/wal`, checksums });
+  const names = await disk.list(`${path}/groups`);
+  if (identity === undefined && damage.length === 0 && wal.files.length === 0 && names.length === 0) {
+    throw new FlotillaError(
+      'DATA_DIRECTORY',
+      `${path} is not a data directory. Give the path that log.dirs has in the broker's configuration.`,
+    );
+  }
+  damage.push(...wal.damage);
+  const replicas: StoredReplica[] = [];
+  for (const name of names) {
+    const group = groupOfDirectory(name);
+    if (group === undefined) continue;
+    const replica = await readReplica(access, group, `${path}/groups/${name}`, wal.groups.get(group), damage);
+    replicas.push(replica);
+    if (replica.wal?.whole === false) {
+      const what = `the write-ahead log can't prove that ${formatGroupKey(group)} is complete, so this replica will not start and must be replaced`;
+      damage.push({ file: `${path}/wal`, position: 0, what });
+    }
+  }
+  const quarantine = await disk.list(`${path}/quarantine`);
+  const aside: StoredReplica[] = [];
+  for (const name of quarantine) {
+    const group = isAside(name) ? groupOfDirectory(name.split('.', 2).join('.')) : undefined;
+    if (group !== undefined) aside.push(await readReplica(access, group, `${path}/quarantine/${name}`, undefined, []));
+  }
+  return { identity, wal, replicas, aside, quarantine, damage };
+}
+
+async function readIdentity({ disk, path, crc32 }: Access, damage: Damage[]): Promise<DirectoryIdentity | undefined> {
+  let identity: DirectoryIdentity | undefined;
+  for (const file of IDENTITY_FILES) {
+    try {
+      identity ??= await readIdentityFile({ disk, path, crc32 }, file);
+    } catch (error) {
+      if (!(error instanceof FlotillaError)) throw error;
+      damage.push({ file: `${path}/${file}`, position: 0, what: error.message });
+    }
+  }
+  return identity;
+}
+
+async function readReplica(
+  { disk, crc32 }: Access,
+  group: GroupKey,
+  directory: string,
+  wal: StoredWalGroup | undefined,
+  damage: Damage[],
+): Promise<StoredReplica> {
+  const owner = await boundTo(disk, directory, crc32);
+  if (owner === undefined)
+    damage.push({ file: `${directory}/replica`, position: 0, what: 'does not say which replica owns the directory' });
+  const snapshots: SegmentSnapshot[] = [];
+  for (const name of await disk.list(directory)) {
+    if (parseSegmentName(name, 'snapshot') === undefined) continue;
+    const snapshot = decodeSnapshot(await readFile(disk, `${directory}/${name}`), crc32);
+    if (snapshot !== undefined) snapshots.push(snapshot);
+    else damage.push({ file: `${directory}/${name}`, position: 0, what: 'does not match its checksum, or was written by a newer release' });
+  }
+  const segments = await listSegments({ disk, directory, crc32 });
+  return { group, directory, replicaId: owner, wal, segments, snapshots };
+}

@@ -1,0 +1,427 @@
+/**
+ * One replica's log of committed entries. New entries wait in memory until a large run is written to the last segment. They are synced
+ * every 8 MiB, when their write-ahead log file is about to be recycled, at a roll, and on flush. Until then the write-ahead log holds them.
+ * Recovery therefore trusts segments exactly up to the index that the write-ahead log records as synced, and rewrites later entries from
+ * the write-ahead log.
+ */
+import { assert, must } from '../../base/assert.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { decodeConfiguration } from '../../raft/core/configuration.ts';
+import { type Entry, EntryKind } from '../../raft/core/entry.ts';
+import type { Configuration, LogPosition, TermStart } from '../../raft/core/types.ts';
+import type { SegmentBase } from '../segment/files.ts';
+import { SegmentList } from '../segment/list.ts';
+import type { Segment } from '../segment/segment.ts';
+import { LogSnapshots, type LogStart } from '../snapshot/log-snapshots.ts';
+import { chainOf, describeConfiguration, type SegmentSnapshot } from '../snapshot/record.ts';
+import type { BatchRun, CleanableSegment, LogSettings, LogSnapshot, PartitionLog } from '../types.ts';
+import { type CleanBatches, type Cleaned, LogCleaning } from './cleaner.ts';
+import type { LogContext } from './context.ts';
+import { LogReader } from './reader.ts';
+import type { LoadedLog } from './recovery.ts';
+import type { WritableLog } from './segment-writer.ts';
+import { decodeLogStart } from './start.ts';
+import { LogTail } from './tail.ts';
+import { decodeTombstoneFloor } from './tombstone-floor.ts';
+import { LogWriter } from './writer.ts';
+
+/** Segments could not be dropped. No data is lost, so this error is not fatal. */
+class DropError extends Error {
+  constructor(cause: unknown) {
+    super('Segments could not be dropped.', { cause });
+  }
+}
+
+export class SegmentedLog implements PartitionLog, WritableLog {
+  readonly snapshot: PartitionLog['snapshot'];
+  snapshotSource: PartitionLog['snapshotSource'];
+  readonly #context: LogContext;
+  readonly #segments: SegmentList;
+  readonly #tail = new LogTail();
+  readonly #snapshots: LogSnapshots;
+  readonly #reader: LogReader;
+  readonly #writer: LogWriter;
+  readonly #cleaning: LogCleaning;
+  #settings: LogSettings;
+  #initial: PartitionLog['initial'];
+  #terms: readonly TermStart[];
+  #configuration: { readonly index: number; readonly configuration: Configuration; readonly payload: Uint8Array } | undefined;
+  #logStartOffset: number;
+  #tombstoneFloor: number;
+  /** The position of the last entry, written or not. Holding the entry itself would keep the whole frame that it arrived in alive. */
+  #last: LogPosition;
+  #sizeBytes: number;
+  /** Bytes freed by dropping segments since the log was opened. */
+  #droppedBytes = 0;
+  /** Segments below the log's start whose files are not removed yet. */
+  readonly #dropped: Segment[] = [];
+  #closed = false;
+  #closing: Promise<void> | undefined;
+
+  constructor(context: LogContext, settings: LogSettings, loaded: LoadedLog) {
+    this.#context = context;
+    this.#settings = settings;
+    this.#terms = loaded.terms;
+    this.#configuration = loaded.configuration;
+    this.#last = positionOf(loaded.last);
+    this.#sizeBytes = loaded.sizeBytes;
+    this.#logStartOffset = loaded.start.logStartOffset;
+    this.#tombstoneFloor = loaded.tombstoneFloor;
+    this.snapshot = loaded.snapshot;
+    const { disk, directory, group, checksums, monotonicMs, syncedDurably } = context;
+    const { firstReplicableIndex } = loaded.start;
+    this.#segments = new SegmentList(loaded.segments, firstReplicableIndex);
+    this.#snapshots = new LogSnapshots(
+      { disk, directory, group, crc32: checksums.crc32, monotonicMs, syncedDurably },
+      loaded.newestSnapshot,
+    );
+    const [segments, tail, snapshots] = [this.#segments, this.#tail, this.#snapshots];
+    this.#writer = new LogWriter(context, { segments, tail, snapshots }, loaded.last);
+    this.#reader = new LogReader({ context, segments, tail, writtenOffset: () => this.#writer.written.nextOffset });
+    const raise = (index: number) => this.#raise(this.#segments.firstIndex ?? index, index);
+    const freed = (bytes: number): void => {
+      this.#sizeBytes -= bytes;
+    };
+    this.#cleaning = new LogCleaning({ context, segments, snapshots, writer: this.#writer, raise, freed });
+    this.#initial = { base: this.#last, terms: loaded.terms, firstReplicableIndex };
+  }
+
+  get logStartOffset(): number {
+    return this.#logStartOffset;
+  }
+
+  get tombstoneFloor(): number {
+    return this.#tombstoneFloor;
+  }
+
+  get firstReplicableIndex(): number {
+    return this.#segments.firstReplicableIndex;
+  }
+
+  get initial(): PartitionLog['initial'] {
+    return this.#initial;
+  }
+
+  get lastSnapshot(): PartitionLog['lastSnapshot'] {
+    const newest = this.#snapshots.newest;
+    return newest && { index: newest.lastIndex, nextOffset: newest.nextOffset };
+  }
+
+  get configuration(): PartitionLog['configuration'] {
+    return this.#configuration;
+  }
+
+  get terms(): readonly TermStart[] {
+    return this.#terms;
+  }
+
+  get lastIndex(): number {
+    return this.#last.index;
+  }
+
+  get nextOffset(): number {
+    return this.#last.nextOffset;
+  }
+
+  /** The last entry, written or not. */
+  get last(): LogPosition {
+    return this.#last;
+  }
+
+  get writtenIndex(): number {
+    return this.#writer.written.index;
+  }
+
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
+  get closed(): boolean {
+    return this.#closed;
+  }
+
+  get pendingBytes(): number {
+    return this.#tail.bytes;
+  }
+
+  get isDue(): boolean {
+    return this.#writer.mustRoll || !this.#tail.isLight;
+  }
+
+  get unsyncedBytes(): number {
+    return this.#writer.unsyncedBytes;
+  }
+
+  configure(settings: Pick<LogSettings, 'segmentBytes' | 'segmentMs' | 'segmentRecords'>): void {
+    this.#settings = { ...this.#settings, ...settings };
+  }
+
+  append(entries: readonly Entry[]): void {
+    if (entries.length === 0) return;
+    assert(!this.#closed, 'the log is open', this.#context.directory);
+    let payloadBytes = 0;
+    for (const entry of entries) payloadBytes += entry.payload.length;
+    const { nextOffset } = must(entries.at(-1), 'entries are appended');
+    // Roll only between runs of commits, when the owner's state is known. The host appends a run before it applies it.
+    const fits = this.#writer.hasRoom({ bytes: payloadBytes, entries: entries.length, nextOffset }, this.#settings);
+    if (!fits || this.#writer.isOld(this.#settings)) this.#roll();
+    const waiting = this.#tail.bytes;
+    for (const entry of entries) this.#take(entry);
+    this.#last = positionOf(this.#last);
+    this.#writer.planned(payloadBytes, entries.length);
+    this.#sizeBytes += payloadBytes;
+    this.#context.writer.added(this, this.#tail.bytes - waiting);
+  }
+
+  /** Appends entries that recovery knows to be committed, and moves {@link initial} past them. Call it before anything else. */
+  adopt(entries: readonly Entry[]): void {
+    this.append(entries);
+    this.#initial = { ...this.#initial, base: this.#last, terms: this.#terms };
+  }
+
+  async read(fromOffset: number, untilOffset: number, maxBytes: number): Promise<BatchRun> {
+    if (fromOffset < this.logStartOffset) {
+      throw new FlotillaError('OFFSET_OUT_OF_RANGE', `Offset ${fromOffset} is below the log's start, ${this.logStartOffset}.`);
+    }
+    return this.#reader.read(fromOffset, untilOffset, maxBytes);
+  }
+
+  async readEntries(fromIndex: number, maxBytes: number): Promise<Entry[]> {
+    return fromIndex > this.#last.index ? [] : this.#reader.readEntries(fromIndex, maxBytes);
+  }
+
+  offsetForTime(timestampMs: number, fromOffset: number = this.logStartOffset): Promise<number | undefined> {
+    return this.#reader.offsetForTime(timestampMs, fromOffset);
+  }
+
+  async scanBatchHeaders(fromOffset: number, visit: (header: Uint8Array, nextOffset: number) => void): Promise<void> {
+    const end = this.nextOffset;
+    // Include batches below the log's start, because their producers may resend them (hazard B30).
+    const first = this.#segments.first?.base.offset ?? this.#writer.written.nextOffset;
+    await this.#reader.scan(Math.max(fromOffset, Math.min(first, end)), end, (header, nextOffset) => {
+      visit(header, nextOffset);
+      return true;
+    });
+  }
+
+  /** Opens the snapshot while no segment can be dropped. From then on, its segments are pinned. */
+  openSnapshot(): Promise<LogSnapshot | undefined> {
+    return this.#writer.alone(async () =>
+      this.#closed ? undefined : this.#snapshots.open([...this.#segments], this.#start, this.#settings.stateAlone === true),
+    );
+  }
+
+  async dropBefore(index: number): Promise<number> {
+    const isCovered = this.#writer.atRoll && (this.#snapshots.newest?.lastIndex ?? 0) === this.#last.index;
+    if (index > this.#last.index && !isCovered) this.#roll();
+    await this.flush();
+    // Wait before blocking segment writes, because the write-ahead log may be waiting for them.
+    await this.#context.settled();
+    await this.#writer.alone(() => this.#drop(index));
+    return this.firstReplicableIndex;
+  }
+
+  reclaimSoon(): void {
+    if (!this.#closed) this.#context.writer.reclaimSoon(this);
+  }
+
+  /** Segments that cannot be dropped now stay until the next call. The new start is durable before any file is removed. */
+  async reclaim(): Promise<number> {
+    const droppedBefore = this.#droppedBytes;
+    const { logStartOffset } = this;
+    // To drop everything, a snapshot must cover it all, and an owner that is still being restored has no state yet.
+    const nothingLeft = logStartOffset === this.nextOffset && this.#sizeBytes > 0 && this.#ownState() !== undefined;
+    const index = nothingLeft ? this.lastIndex + 1 : (this.#segments.ofOffset(logStartOffset)?.base.index ?? 0);
+    const isDone = index <= (this.#segments.first?.base.index ?? 0) && this.#dropped.length === 0;
+    if (this.#closed || isDone) return 0;
+    try {
+      await this.dropBefore(index);
+    } catch (error) {
+      if (!(error instanceof DropError)) throw error;
+      this.#context.log.warn('segments.not-dropped', { directory: this.#context.directory, error: error.cause });
+    }
+    return this.#droppedBytes - droppedBefore;
+  }
+
+  rollIfOld(): void {
+    if (this.#closed || !this.#writer.isOld(this.#settings)) return;
+    this.#roll();
+    this.#context.writer.added(this, 0);
+  }
+
+  segments(): readonly Segment[] {
+    return [...this.#segments];
+  }
+
+  /**
+   * Replaces a damaged snapshot by rolling, unless the owner has no state yet. If nothing was appended since, the new snapshot overwrites
+   * the damaged one. Otherwise the damaged one is removed, so that later checks do not report it again.
+   */
+  async renewSnapshot({ index }: SegmentBase): Promise<void> {
+    if (this.#closed || this.#ownState() === undefined) return;
+    this.#snapshots.forget(index - 1);
+    this.#roll();
+    await this.flush();
+    await this.undisturbed(() => this.#snapshots.removeIfDamaged(index - 1));
+  }
+
+  /** Runs `work` while nothing is written, cleaned or dropped. Skips it if the log is closed. */
+  undisturbed(work: () => Promise<void>): Promise<void> {
+    return this.#writer.alone(async () => {
+      if (!this.#closed) await work();
+    });
+  }
+
+  cleanable(): readonly CleanableSegment[] {
+    return this.#settings.stateAlone === true ? [] : this.#cleaning.describe(this.nextOffset);
+  }
+
+  async clean(throughIndex: number, clean: CleanBatches, signal: AbortSignal): Promise<Cleaned> {
+    assert(this.#settings.stateAlone !== true, "a state machine's log has no records to clean", this.#context.directory);
+    const due = this.#cleaning.segments(this.nextOffset).filter(({ lastIndex }) => lastIndex <= throughIndex);
+    return this.#cleaning.run(due, this.#settings.segmentBytes, clean, signal);
+  }
+
+  get cleanedTo(): number {
+    return [...this.#segments].find(({ cleaned }) => !cleaned)?.base.offset ?? this.#writer.written.nextOffset;
+  }
+
+  /** Writes the pending entries to segments, without a sync. Concurrent calls share the pass in flight. */
+  write(): Promise<void> {
+    return this.#writer.write();
+  }
+
+  flush(): Promise<void> {
+    return this.#writer.flush(this.#last.index);
+  }
+
+  /** Concurrent calls wait for the same close. After a disk error, another call closes whatever is still open. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close().catch((error: unknown) => {
+      this.#closing = undefined;
+      throw error;
+    });
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    if (!this.#closed) {
+      this.#closed = true;
+      await this.#cleaning.close();
+      await this.#writer.close(this.isDue ? this.#last.index : this.#writer.written.index);
+    }
+    // Retire the segments. Otherwise a late read would reopen their files, and nothing would close them.
+    const error = new FlotillaError('NOT_LEADER_OR_FOLLOWER', 'The log was closed on this broker. Refresh metadata and retry.');
+    for (const segment of this.#segments) await segment.retire(error);
+  }
+
+  /** Closes the log without writing, because it is being deleted. */
+  async discard(): Promise<void> {
+    this.#closed = true;
+    this.#closing ??= Promise.resolve();
+    const error = new FlotillaError(
+      'NOT_LEADER_OR_FOLLOWER',
+      'The log was deleted or replaced on this broker. Refresh metadata and retry.',
+    );
+    await this.#cleaning.close();
+    await this.#writer.stop(error);
+    this.#snapshots.releaseAll();
+    for (const segment of this.#segments) await segment.retire(error);
+  }
+
+  #take(entry: Entry): void {
+    assert(entry.index === this.#last.index + 1, 'committed entries come in order', { index: entry.index, last: this.#last.index });
+    assert(entry.nextOffset >= this.#last.nextOffset, 'offsets never go back (B31)', { index: entry.index, nextOffset: entry.nextOffset });
+    if (entry.term !== this.#last.term) this.#terms = this.#terms.concat({ term: entry.term, index: entry.index });
+    if (entry.kind === EntryKind.config) {
+      this.#configuration = { index: entry.index, configuration: decodeConfiguration(entry.payload), payload: entry.payload };
+    }
+    if (entry.kind === EntryKind.setLogStart) this.#startAt(decodeLogStart(entry.payload));
+    if (entry.kind === EntryKind.tombstoneFloor) this.#tombstoneFloor = Math.max(this.#tombstoneFloor, decodeTombstoneFloor(entry.payload));
+    this.#last = entry;
+    this.#tail.push(entry);
+  }
+
+  /** Moves the start for readers immediately. The next {@link reclaim} drops the segments below it. */
+  #startAt(offset: number): void {
+    assert(offset <= this.nextOffset, 'a log starts at or before its end', { offset, nextOffset: this.nextOffset });
+    if (offset <= this.logStartOffset) return;
+    this.#logStartOffset = offset;
+    this.reclaimSoon();
+  }
+
+  #roll(): void {
+    const after = this.#last;
+    const state = this.#ownState();
+    const snapshot = state && {
+      group: this.#context.group,
+      lastIndex: after.index,
+      lastTerm: after.term,
+      nextOffset: after.nextOffset,
+      logStartOffset: this.logStartOffset,
+      chain: chainOf(after),
+      terms: this.#terms,
+      configuration: describeConfiguration(this.#configuration),
+      tombstoneFloor: this.tombstoneFloor,
+      state,
+    };
+    this.#writer.roll({ after, snapshot });
+  }
+
+  #ownState(): Uint8Array | undefined {
+    return this.snapshotSource?.(this.#last.nextOffset, this.#last.index);
+  }
+
+  /** Makes the new start durable, and then removes the segments. After a crash, recovery removes what is left of them. */
+  async #drop(index: number): Promise<void> {
+    const floor = Math.min(index, this.#snapshots.coveredBelow, this.#snapshots.pinnedFrom);
+    const first = this.#segments.ofIndex(floor);
+    const isRaised = first === undefined || first === this.#segments.first;
+    if (this.#closed || (isRaised && this.#dropped.length === 0)) return;
+    try {
+      if (!isRaised) {
+        await this.#raise(first.base.index, first.base.index, first.base.offset);
+        this.#dropped.push(...this.#segments.dropBefore(first));
+      }
+      for (let segment = this.#dropped[0]; segment !== undefined; segment = this.#dropped[0]) {
+        // A `-=` around the await would read the size too early, and lose concurrent appends.
+        const bytes = await segment.remove();
+        this.#sizeBytes -= bytes;
+        this.#droppedBytes += bytes;
+        this.#dropped.shift();
+      }
+      await this.#context.disk.syncDirectory(this.#context.directory);
+    } catch (error) {
+      throw new DropError(error);
+    }
+  }
+
+  /** Durably records the log's new start, which never moves back. */
+  async #raise(firstIndex: number, firstReplicableIndex: number, logStartOffset = 0): Promise<void> {
+    const start = {
+      firstIndex,
+      firstReplicableIndex: Math.max(firstReplicableIndex, this.firstReplicableIndex),
+      logStartOffset: Math.max(logStartOffset, this.logStartOffset),
+    };
+    await this.#snapshots.raise(start, (snapshot) => this.#completed(snapshot));
+    this.#segments.firstReplicableIndex = start.firstReplicableIndex;
+    this.#logStartOffset = Math.max(start.logStartOffset, this.#logStartOffset);
+  }
+
+  get #start(): LogStart {
+    const { firstReplicableIndex, logStartOffset } = this;
+    return { firstIndex: this.#segments.firstIndex ?? this.writtenIndex + 1, firstReplicableIndex, logStartOffset };
+  }
+
+  /** Adds the facts about the last entry that a snapshot from an earlier release lacks. */
+  async #completed(snapshot: SegmentSnapshot): Promise<SegmentSnapshot> {
+    if (snapshot.chain !== undefined) return snapshot;
+    const segment = this.#segments.ofIndex(snapshot.lastIndex);
+    const row = must(await segment?.rowOf(snapshot.lastIndex), 'a segment holds the last entry of the snapshot', snapshot.lastIndex);
+    return { ...snapshot, group: this.#context.group, lastTerm: row.term, chain: chainOf(row) };
+  }
+}
+
+function positionOf({ index, term, nextOffset, chainHigh, chainLow }: LogPosition): LogPosition {
+  return { index, term, nextOffset, chainHigh, chainLow };
+}

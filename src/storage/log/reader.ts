@@ -1,0 +1,166 @@
+/** Reads one log: its segments, followed by the entries that are not written yet. */
+import { must } from '../../base/assert.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Entry } from '../../raft/core/entry.ts';
+import { batchBaseOffsetAt, batchMaxTimestampAt } from '../payload.ts';
+import { wholeBatches } from '../segment/batches.ts';
+import type { SegmentList } from '../segment/list.ts';
+import type { HeaderVisitor, Segment } from '../segment/segment.ts';
+import type { BatchRun } from '../types.ts';
+import type { LogContext } from './context.ts';
+import type { LogTail } from './tail.ts';
+
+export interface LogReaderOptions {
+  readonly context: Pick<LogContext, 'directory' | 'checksums' | 'readBuffers' | 'damaged'>;
+  readonly segments: SegmentList;
+  readonly tail: LogTail;
+  /** The offset after the last record in segments. */
+  readonly writtenOffset: () => number;
+}
+
+/** PartitionLog documents these methods. This class does not check the log start offset. */
+export class LogReader {
+  readonly #options: LogReaderOptions;
+
+  constructor(options: LogReaderOptions) {
+    this.#options = options;
+  }
+
+  async read(fromOffset: number, untilOffset: number, maxBytes: number): Promise<BatchRun> {
+    const { segments, tail, writtenOffset } = this.#options;
+    for (let offset = fromOffset; offset < untilOffset; ) {
+      if (offset >= writtenOffset()) return tail.read(offset, untilOffset, maxBytes);
+      const segment = must(segments.ofOffset(offset), 'a segment holds the offset', offset);
+      const run = await this.#readSegment(segment, offset, untilOffset, maxBytes);
+      if (run === 'replaced') continue;
+      if (run !== undefined) return run;
+      // Compaction removed everything up to the end of the segment.
+      offset = must(segment.nextOffset, 'a segment holds the offset', offset);
+    }
+    return { chunks: [], bytes: 0, nextOffset: fromOffset };
+  }
+
+  /** Returns undefined if the segment has no batch at or after the offset. */
+  async #readSegment(segment: Segment, offset: number, untilOffset: number, maxBytes: number): Promise<BatchRun | 'replaced' | undefined> {
+    const { readBuffers, checksums, damaged: tell } = this.#options.context;
+    let room: Uint8Array | undefined;
+    const take = (length: number) => {
+      room = readBuffers.take(length);
+      return room;
+    };
+    const giveBack = (error: unknown) => {
+      if (room !== undefined) readBuffers.give(room);
+      throw error;
+    };
+    const stored = await this.#from(segment, () => segment.readBatches(offset, maxBytes, take).catch(giveBack));
+    if (stored === undefined || stored === 'replaced') return stored;
+    const { bytes, nextOffset, damaged } = wholeBatches(stored, offset, untilOffset, checksums);
+    if (damaged) {
+      tell(segment.base.index);
+      // Serve the batches before the damaged one. The next read starts at the damage and fails.
+      if (bytes === 0) giveBack(this.#damaged(offset));
+    }
+    return {
+      chunks: bytes === 0 ? [] : [stored.bytes.subarray(0, bytes)],
+      bytes,
+      nextOffset,
+      release: () => readBuffers.give(stored.bytes),
+    };
+  }
+
+  async readEntries(fromIndex: number, maxBytes: number): Promise<Entry[]> {
+    const { segments, tail } = this.#options;
+    if (fromIndex >= tail.firstIndex) return tail.entriesFrom(fromIndex, maxBytes);
+    if (fromIndex >= segments.firstReplicableIndex) {
+      const segment = must(segments.ofIndex(fromIndex), 'a segment holds the entry', fromIndex);
+      const entries = await this.#from(segment, () => segment.readEntries(fromIndex, maxBytes));
+      if (entries !== 'replaced') return entries;
+    }
+    const { firstReplicableIndex } = segments;
+    throw new FlotillaError('OFFSET_OUT_OF_RANGE', `Entry ${fromIndex} is below the first retained entry, ${firstReplicableIndex}.`);
+  }
+
+  async offsetForTime(timestampMs: number, fromOffset: number): Promise<number | undefined> {
+    for (;;) {
+      const offset = await unlessReplaced(() => this.#offsetForTime(timestampMs, fromOffset));
+      if (offset !== 'replaced') return offset;
+    }
+  }
+
+  async #offsetForTime(timestampMs: number, fromOffset: number): Promise<number | undefined> {
+    const { tail, writtenOffset } = this.#options;
+    const segments = [...this.#options.segments];
+    for (const [at, segment] of segments.entries()) {
+      const end = segments[at + 1]?.base.offset ?? writtenOffset();
+      if (end <= fromOffset || (await segment.maxTimestamp()) < timestampMs) continue;
+      const found = await segment.batchForTime(timestampMs);
+      // Index timestamps are running maximums, so a match below `fromOffset` hides later matches. In that case, scan the batches one by
+      // one.
+      const offset =
+        found === undefined || found.nextOffset > fromOffset ? found?.baseOffset : await this.#scanForTime(timestampMs, fromOffset, end);
+      if (offset !== undefined) return offset;
+    }
+    return tail.offsetForTime(timestampMs, fromOffset);
+  }
+
+  /** Visits batch headers until `visit` returns false. */
+  async scan(fromOffset: number, untilOffset: number, visit: HeaderVisitor): Promise<void> {
+    const { segments, tail, writtenOffset } = this.#options;
+    for (let offset = fromOffset; offset < untilOffset; ) {
+      const written = writtenOffset();
+      if (offset >= written) return tail.visitHeaders(offset, untilOffset, visit);
+      const segment = must(segments.ofOffset(offset), 'a segment holds the offset', offset);
+      const segmentEnd = segments.after(segment)?.base.offset ?? written;
+      const visited: HeaderVisitor = (header, nextOffset) => {
+        offset = nextOffset;
+        return visit(header, nextOffset);
+      };
+      const goOn = await this.#from(segment, () => segment.visitHeaders(offset, Math.min(segmentEnd, untilOffset), visited));
+      if (goOn === 'replaced') continue;
+      if (!goOn) return;
+      offset = segmentEnd;
+    }
+  }
+
+  async #scanForTime(timestampMs: number, fromOffset: number, untilOffset: number): Promise<number | undefined> {
+    let found: number | undefined;
+    await this.scan(fromOffset, untilOffset, (header) => {
+      if (found === undefined && batchMaxTimestampAt(header, 0) >= timestampMs) found = batchBaseOffsetAt(header, 0);
+      return found === undefined;
+    });
+    return found;
+  }
+
+  /** Runs a read on a segment, and reports any damage so that it is repaired soon (raft/repairs.ts). */
+  async #from<T>({ base }: Segment, work: () => Promise<T>): Promise<T | 'replaced'> {
+    try {
+      return await unlessReplaced(work);
+    } catch (error) {
+      if (error instanceof FlotillaError && error.code === 'STORAGE_ERROR') this.#options.context.damaged(base.index);
+      throw error;
+    }
+  }
+
+  #damaged(offset: number): FlotillaError {
+    return new FlotillaError(
+      'STORAGE_ERROR',
+      `${this.#options.context.directory}: the batch at offset ${offset} is damaged. Read it from another replica.`,
+    );
+  }
+}
+
+/** Compaction replaced the segment during a read. The reader should retry. */
+export class SegmentReplaced extends FlotillaError {
+  constructor() {
+    super('NOT_LEADER_OR_FOLLOWER', 'The segment was compacted during the read. Try again.');
+  }
+}
+
+async function unlessReplaced<T>(work: () => Promise<T>): Promise<T | 'replaced'> {
+  try {
+    return await work();
+  } catch (error) {
+    if (error instanceof SegmentReplaced) return 'replaced';
+    throw error;
+  }
+}

@@ -1,0 +1,261 @@
+/**
+ * Writes one log to its segments. It writes pending entries in large runs, and starts a new segment with a snapshot at each roll. All other
+ * changes to the log's files also go through this class, so they happen one at a time.
+ */
+import { must } from '../../base/assert.ts';
+import type { FlotillaError } from '../../base/errors.ts';
+import type { LogPosition } from '../../raft/core/types.ts';
+import type { SegmentList } from '../segment/list.ts';
+import { Segment } from '../segment/segment.ts';
+import type { LogSnapshots } from '../snapshot/log-snapshots.ts';
+import type { SegmentSnapshot } from '../snapshot/record.ts';
+import type { LogSettings } from '../types.ts';
+import type { LogContext } from './context.ts';
+import type { LogTail } from './tail.ts';
+
+/** The size of one write to a segment. */
+const RUN_BYTES = 4 << 20;
+/** The maximum number of entries in a segment. Their rows take 72 MiB. */
+export const MAX_SEGMENT_ENTRIES = 1 << 20;
+
+/** A request to start a new segment after an entry. */
+export interface Roll {
+  readonly after: LogPosition;
+  /**
+   * The snapshot up to that entry, without the fields that are known only when it is written. Undefined if the log's owner has no state
+   * yet. Recovery then starts from the previous snapshot.
+   */
+  readonly snapshot: Omit<SegmentSnapshot, 'firstIndex' | 'firstReplicableIndex'> | undefined;
+}
+
+/** The size of an append, and the offset after it. */
+interface Appended {
+  readonly bytes: number;
+  readonly entries: number;
+  readonly nextOffset: number;
+}
+
+export interface LogFiles {
+  readonly segments: SegmentList;
+  readonly tail: LogTail;
+  readonly snapshots: LogSnapshots;
+}
+
+export class LogWriter {
+  readonly #context: LogContext;
+  readonly #segments: SegmentList;
+  readonly #tail: LogTail;
+  readonly #snapshots: LogSnapshots;
+  #written: { readonly index: number; readonly nextOffset: number };
+  #rolls: Roll[] = [];
+  /** The bytes and entries of the segment that the next append goes to, including pending entries. */
+  #plannedBytes: number;
+  #plannedEntries: number;
+  /** The base offset of that segment. */
+  #plannedFrom: number;
+  /** When that segment got its first entry since this process started. */
+  #plannedSinceMs: number | undefined;
+  #unsyncedBytes = 0;
+  #passing: Promise<void> | undefined;
+  #stopped = false;
+  /** Set when the log is closed. Resolves once everything written is synced. */
+  #ending: Promise<void> | undefined;
+  #hasLetGo = false;
+
+  constructor(context: LogContext, { segments, tail, snapshots }: LogFiles, last: LogPosition) {
+    this.#context = context;
+    this.#segments = segments;
+    this.#tail = tail;
+    this.#snapshots = snapshots;
+    this.#written = { index: last.index, nextOffset: last.nextOffset };
+    this.#plannedBytes = segments.last?.logBytes ?? 0;
+    this.#plannedEntries = segments.last?.rowCount ?? 0;
+    this.#plannedFrom = segments.last?.base.offset ?? last.nextOffset;
+  }
+
+  /** The end of the entries that are in segments. */
+  get written(): { readonly index: number; readonly nextOffset: number } {
+    return this.#written;
+  }
+
+  get unsyncedBytes(): number {
+    return this.#unsyncedBytes;
+  }
+
+  /** Whether a roll is pending. */
+  get mustRoll(): boolean {
+    return this.#rolls.length > 0;
+  }
+
+  /** Whether the segment that the next append goes to is still empty. */
+  get atRoll(): boolean {
+    return this.#plannedEntries === 0;
+  }
+
+  /** Whether the segment that the next append goes to has room for it. */
+  hasRoom({ bytes, entries, nextOffset }: Appended, { segmentBytes, segmentRecords = Number.POSITIVE_INFINITY }: LogSettings): boolean {
+    if (this.atRoll) return true;
+    const fits = this.#plannedBytes + bytes <= segmentBytes && this.#plannedEntries + entries <= MAX_SEGMENT_ENTRIES;
+    return fits && nextOffset - this.#plannedFrom <= segmentRecords;
+  }
+
+  /** Whether the segment that the next append goes to is old enough to roll. If its age is unknown, it counts from this call. */
+  isOld({ segmentMs = Number.POSITIVE_INFINITY }: LogSettings): boolean {
+    if (this.atRoll) return false;
+    const now = this.#context.monotonicMs();
+    this.#plannedSinceMs ??= now;
+    return now - this.#plannedSinceMs >= segmentMs;
+  }
+
+  /** Records that entries with `bytes` of payload were added to the tail. */
+  planned(bytes: number, entries: number): void {
+    this.#plannedBytes += bytes;
+    this.#plannedEntries += entries;
+    this.#plannedSinceMs ??= this.#context.monotonicMs();
+  }
+
+  /** Entries added to the tail from now on go to a new segment. */
+  roll(roll: Roll): void {
+    this.#rolls.push(roll);
+    this.#plannedBytes = 0;
+    this.#plannedEntries = 0;
+    this.#plannedFrom = roll.after.nextOffset;
+    this.#plannedSinceMs = undefined;
+  }
+
+  /** Writes the pending entries, without a sync. Concurrent calls share the pass in flight. */
+  write(): Promise<void> {
+    return this.#passing ?? this.#pass(async () => {});
+  }
+
+  /**
+   * Writes and syncs the pending entries up to an index. An error ends the process (hazard B25), because entries that are written but not
+   * synced are no longer in memory.
+   */
+  async flush(untilIndex: number): Promise<void> {
+    try {
+      await this.#flush(untilIndex);
+    } catch (error) {
+      this.#context.writer.failed(error);
+      throw error;
+    }
+  }
+
+  /**
+   * Runs `work` on the files while nothing else is written. The same pass then writes the pending entries. If that write fails, the process
+   * ends (hazard B25), but the caller still gets the outcome of `work`. If `work` fails, the pending entries are still written.
+   */
+  async alone<T>(work: () => Promise<T>): Promise<T> {
+    while (this.#passing !== undefined) await this.#passing.catch(() => {});
+    let outcome: Promise<T> | undefined;
+    const pass = this.#pass(async () => {
+      outcome = work();
+      await outcome.catch(() => {});
+    });
+    await pass.catch((error: unknown) => this.#context.writer.failed(error));
+    return must(outcome, 'the work was begun');
+  }
+
+  /**
+   * Writes and syncs the pending entries up to an index, and then stops writing. Any remaining entries are not worth a file, and no longer
+   * count as pending. An error ends the process.
+   */
+  async close(untilIndex: number): Promise<void> {
+    await this.flush(untilIndex);
+    // The log was deleted in the meantime.
+    if (this.#stopped) return;
+    this.#stopped = true;
+    this.#ending = this.#end();
+    await this.flush(untilIndex);
+    this.#letGo();
+  }
+
+  /**
+   * The pass in flight may be writing the remaining entries. They would be lost without a sync, because the write-ahead log forgets written
+   * entries and does not request syncs of closed logs.
+   */
+  async #end(): Promise<void> {
+    await this.#passing;
+    await this.#sync();
+  }
+
+  /** Stops writing and discards the pending entries. Later reads of them get the error. */
+  async stop(error: FlotillaError): Promise<void> {
+    this.#stopped = true;
+    await this.#passing;
+    this.#letGo();
+    this.#tail.retire(error);
+  }
+
+  async #flush(untilIndex: number): Promise<void> {
+    while (this.#isBehind(untilIndex) && !this.#stopped) await this.write();
+    await (this.#stopped ? this.#ending : this.#sync());
+  }
+
+  async #sync(): Promise<void> {
+    const { index } = this.#written;
+    this.#unsyncedBytes = 0;
+    await this.#segments.last?.sync();
+    if (index > 0) this.#context.synced(index);
+  }
+
+  #letGo(): void {
+    if (!this.#hasLetGo) this.#context.writer.written(this.#tail.bytes);
+    this.#hasLetGo = true;
+  }
+
+  /** Runs `work`, and then writes the pending entries. */
+  #pass(work: () => Promise<void>): Promise<void> {
+    this.#passing = work()
+      .then(() => this.#writeTail())
+      .finally(() => {
+        this.#passing = undefined;
+      });
+    return this.#passing;
+  }
+
+  #isBehind(target: number): boolean {
+    return this.#written.index < target || this.#rolls[0]?.after.index === this.#written.index;
+  }
+
+  async #writeTail(): Promise<void> {
+    const target = this.#tail.lastIndex ?? this.#written.index;
+    while (this.#isBehind(target) && !this.#stopped) {
+      const roll = this.#rolls[0];
+      if (roll !== undefined && roll.after.index === this.#written.index) {
+        await this.#startSegment(roll);
+        this.#rolls.shift();
+      } else await this.#writeRun(roll?.after.index ?? Number.MAX_SAFE_INTEGER);
+    }
+  }
+
+  async #writeRun(untilIndex: number): Promise<void> {
+    const run = this.#tail.run(untilIndex, RUN_BYTES);
+    let segment = this.#segments.last;
+    if (segment === undefined) {
+      segment = this.#newSegment();
+      this.#segments.push(segment);
+    }
+    await segment.append(run.entries);
+    this.#tail.drop(run);
+    this.#unsyncedBytes += run.bytes;
+    this.#written = { index: run.last.index, nextOffset: run.last.nextOffset };
+    this.#context.writer.written(run.bytes);
+    this.#context.written(run.last.index);
+  }
+
+  async #startSegment({ after, snapshot }: Roll): Promise<void> {
+    await this.#segments.last?.sync();
+    const { firstIndex = after.index + 1, firstReplicableIndex } = this.#segments;
+    if (snapshot !== undefined) await this.#snapshots.write({ ...snapshot, firstIndex, firstReplicableIndex });
+    this.#context.synced(after.index);
+    // An empty last segment can serve as the new one.
+    if (this.#segments.last?.rowCount !== 0) this.#segments.push(this.#newSegment());
+  }
+
+  #newSegment(): Segment {
+    const { disk, directory, checksums } = this.#context;
+    const base = { index: this.#written.index + 1, offset: this.#written.nextOffset, generation: 0 };
+    return new Segment(disk, directory, checksums, base, undefined);
+  }
+}

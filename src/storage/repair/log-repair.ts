@@ -1,0 +1,175 @@
+/**
+ * Finds damage in the segments of one open log, and repairs it by writing another replica's entries in place. Each row identifies its
+ * entry, and the hash chain runs through all entries, so the received entries are checked against what this replica had (docs/adr/0008).
+ */
+import { assert, must } from '../../base/assert.ts';
+import type { Disk } from '../../base/environment.ts';
+import { LOG_ORIGIN } from '../../raft/core/chain.ts';
+import type { Entry } from '../../raft/core/entry.ts';
+import type { LogPosition } from '../../raft/core/types.ts';
+import { readFile, withFile } from '../disk/files.ts';
+import { checkSegment, type Damage } from '../inspection/log.ts';
+import type { Checksums } from '../payload.ts';
+import { parseSegmentName, type SegmentBase, type SegmentName, segmentName } from '../segment/files.ts';
+import { INDEX_ROW_BYTES, type IndexRow, isHeadOf, PayloadFile, payloadFileOf, putIndexRow, readIndexRow } from '../segment/rows.ts';
+import { decodeSnapshot } from '../snapshot/record.ts';
+import type { LogRepair } from '../types.ts';
+import { IntactRows, type Place } from './intact-rows.ts';
+import { RepairedFiles } from './repaired-files.ts';
+import { isOwn, verifyOwn } from './verify-entries.ts';
+
+/** The part of the log that repair needs. */
+export interface RepairedLog {
+  segments(): readonly { readonly base: SegmentName }[];
+  /** Segments hold all entries up to this index. They are durable after a {@link flush}. */
+  readonly writtenIndex: number;
+  flush(): Promise<void>;
+  readonly last: LogPosition;
+  /** Writes a new snapshot to replace an unreadable one. */
+  renewSnapshot(damaged: SegmentBase): Promise<void>;
+  /** Runs `work` while nothing is written or dropped. */
+  undisturbed(work: () => Promise<void>): Promise<void>;
+}
+
+export interface SegmentsRepairOptions extends Checksums {
+  readonly disk: Disk;
+  readonly directory: string;
+  readonly log: RepairedLog;
+  /** Called when a write or a sync failed. The process must exit (hazard B25). */
+  readonly failed: (error: unknown) => void;
+}
+
+export class SegmentsRepair implements LogRepair {
+  readonly #options: SegmentsRepairOptions;
+
+  constructor(options: SegmentsRepairOptions) {
+    this.#options = options;
+  }
+
+  segments(): readonly number[] {
+    return this.#options.log.segments().map(({ base }) => base.index);
+  }
+
+  async check(firstIndex: number, paced: (bytes: number) => Promise<void>): Promise<readonly Damage[]> {
+    const { log } = this.#options;
+    const found = this.#segment(firstIndex);
+    if (found === undefined) return [];
+    const damages: Damage[] = [];
+    const report = (damage: Damage) => void damages.push(damage);
+    // Flush first, because reads also use entries that are written but not yet durable.
+    if (found.next === undefined) await log.flush();
+    const synced = log.writtenIndex;
+    try {
+      await checkSegment({ ...this.#options, synced, report }, found.base, found.next, paced);
+    } catch (error) {
+      if (this.#isThere(found)) throw error;
+    }
+    // The segment was dropped or cleaned in the meantime. Check its replacement, if it has one.
+    if (!this.#isThere(found)) return this.check(firstIndex, paced);
+    const last = found.next === undefined ? synced : found.next.index - 1;
+    return damages.filter(({ entries }) => (entries?.[0] ?? 0) <= last);
+  }
+
+  async renewSnapshots(paced: (bytes: number) => Promise<void>): Promise<readonly Damage[]> {
+    const { disk, directory, log, crc32 } = this.#options;
+    const damages: Damage[] = [];
+    for (const name of await disk.list(directory)) {
+      const base = parseSegmentName(name, 'snapshot');
+      if (base === undefined) continue;
+      const path = `${directory}/${name}`;
+      const bytes = await readFile(disk, path).catch(() => undefined);
+      await paced(bytes?.length ?? 0);
+      if (bytes === undefined || decodeSnapshot(bytes, crc32) !== undefined) continue;
+      damages.push({ file: path, position: 0, what: 'the snapshot does not match its checksum' });
+      await log.renewSnapshot(base);
+    }
+    return damages;
+  }
+
+  async write(firstIndex: number, entries: readonly Entry[], damagedTo: number): Promise<void> {
+    await this.#options.log.undisturbed(async () => {
+      const found = this.#segment(firstIndex);
+      if (found?.base.generation === 0) await this.#write(found, entries, damagedTo);
+    });
+  }
+
+  isCleaned(firstIndex: number): boolean {
+    return (this.#segment(firstIndex)?.base.generation ?? 0) > 0;
+  }
+
+  #isThere({ base }: Found): boolean {
+    return this.#segment(base.index)?.base.generation === base.generation;
+  }
+
+  #segment(firstIndex: number): Found | undefined {
+    const segments = this.#options.log.segments();
+    const at = segments.findIndex(({ base }) => base.index === firstIndex);
+    const base = segments[at]?.base;
+    return base && { base, next: segments[at + 1]?.base, before: segments[at - 1]?.base };
+  }
+
+  async #write({ base, next, before }: Found, entries: readonly Entry[], damagedTo: number): Promise<void> {
+    const { disk, directory, log, crc32, failed } = this.#options;
+    const first = must(entries[0], 'there are entries to write');
+    const last = must(entries.at(-1), 'there are entries to write');
+    const end = next === undefined ? log.writtenIndex : next.index - 1;
+    assert(first.index >= base.index && last.index <= end, 'the entries are of the segment', { first: first.index, last: last.index, end });
+    const files = new RepairedFiles(disk, `${directory}/${segmentName(base)}`, failed);
+    try {
+      const intact = new IntactRows(await files.open('entries'), base, crc32);
+      const rows = await intact.between(first.index, last.index);
+      const { place, ...start } = await intact.placeOf(first.index);
+      const previous = start.previous ?? (await this.#endOf(before, base));
+      const following = last.index === damagedTo ? await this.#following(intact, next, damagedTo + 1) : undefined;
+      verifyOwn(entries, { rows, previous, following, next, end: log.last }, this.#options);
+      for (const entry of entries) await this.#put(files, base, entry, rows, place);
+      await files.sync();
+      await disk.syncDirectory(directory);
+    } finally {
+      await files.close();
+    }
+  }
+
+  /** Returns the last entry before a segment, or undefined if it is no longer known. */
+  async #endOf(before: SegmentName | undefined, { index }: SegmentBase): Promise<LogPosition | undefined> {
+    if (index === 1) return LOG_ORIGIN;
+    if (before === undefined) return undefined;
+    const { disk, directory } = this.#options;
+    return withFile(disk, `${directory}/${segmentName(before)}.entries`, async (file) => {
+      // A cleaned segment has gaps in its rows, but its last row is always its last entry.
+      const place = before.generation === 0 ? index - 1 - before.index : Math.floor((await file.size()) / INDEX_ROW_BYTES) - 1;
+      const row = readIndexRow(await file.read(place * INDEX_ROW_BYTES, INDEX_ROW_BYTES), 0, this.#options.crc32);
+      return row?.index === index - 1 ? row : undefined;
+    });
+  }
+
+  /** Returns the row after the damage, from this segment or the next, or undefined if it is no longer known. */
+  async #following(intact: IntactRows, next: SegmentName | undefined, index: number): Promise<IndexRow | undefined> {
+    if (index !== next?.index) return intact.at(index);
+    const { disk, directory, crc32 } = this.#options;
+    const path = `${directory}/${segmentName(next)}.entries`;
+    if (!(await disk.exists(path))) return undefined;
+    return withFile(disk, path, (file) => new IntactRows(file, next, crc32).at(index));
+  }
+
+  async #put(files: RepairedFiles, base: SegmentName, entry: Entry, rows: ReadonlyMap<number, IndexRow>, place: Place): Promise<void> {
+    const { crc32 } = this.#options;
+    const file = payloadFileOf(entry);
+    const own = rows.get(entry.index);
+    const isWhole = own !== undefined && isOwn(own, entry) && isHeadOf(own, entry.payload, crc32);
+    const position = isWhole ? own.position : place.ends[file];
+    if (entry.payload.length > 0) await files.write(file === PayloadFile.log ? 'log' : 'control', position, entry.payload);
+    const row = new Uint8Array(INDEX_ROW_BYTES);
+    place.timestamp = putIndexRow(row, 0, entry, { position, timestampBefore: place.timestamp }, crc32);
+    place.ends[file] = position + entry.payload.length;
+    // Keep a correct row unchanged, even if it has an earlier version.
+    const isRight = isWhole && (!own.isRunning || own.maxTimestamp === place.timestamp);
+    if (!isRight) await files.write('entries', (entry.index - base.index) * INDEX_ROW_BYTES, row);
+  }
+}
+
+interface Found {
+  readonly base: SegmentName;
+  readonly next: SegmentName | undefined;
+  readonly before: SegmentName | undefined;
+}

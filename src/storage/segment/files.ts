@@ -1,0 +1,165 @@
+/**
+ * The files of one segment. They are named after its first offset and first index, with 20 digits each:
+ * `00000000000000000042-00000000000000000057.log`. The files of a cleaned segment also have a generation, starting at 1:
+ * `00000000000000000042-00000000000000000057.1.log`. segment.ts specifies their content.
+ */
+import { must } from '../../base/assert.ts';
+import type { Disk, DiskFile } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { closeAll } from '../disk/files.ts';
+
+export interface SegmentBase {
+  readonly index: number;
+  readonly offset: number;
+}
+
+export interface SegmentName extends SegmentBase {
+  /** 0 for a segment as originally written. Each cleaning creates a higher generation. */
+  readonly generation: number;
+}
+
+export type Extension = 'log' | 'entries' | 'control';
+export const EXTENSIONS: readonly Extension[] = ['entries', 'control', 'log'];
+
+export function segmentName({ offset, index, generation = 0 }: SegmentBase & { readonly generation?: number }): string {
+  const name = `${String(offset).padStart(20, '0')}-${String(index).padStart(20, '0')}`;
+  return generation === 0 ? name : `${name}.${generation}`;
+}
+
+/** Parses a file name. Returns undefined if it is not a segment file with that extension. */
+export function parseSegmentName(name: string, extension: string): SegmentName | undefined {
+  const match = /^(\d{20})-(\d{20})(?:\.([1-9]\d{0,9}))?\.(\w+)$/.exec(name);
+  if (match === null || match[4] !== extension) return undefined;
+  return { offset: Number(match[1]), index: Number(match[2]), generation: Number(match[3] ?? 0) };
+}
+
+const NOTHING = Promise.resolve();
+const NO_FILES: readonly Extension[] = [];
+
+export class SegmentFiles {
+  readonly name: string;
+  /** At most three files. A plain object saves memory, since there are thousands of segments. */
+  #open: Partial<Record<Extension, Promise<DiskFile>>> = {};
+  #dirty: readonly Extension[] = NO_FILES;
+  /** The error for late readers. It is set once the files are deleted or belong to another log. */
+  #retired: FlotillaError | undefined;
+  /** Starts as false for existing files too, because the process that created them may have been killed before it synced the directory. */
+  #namesDurable = false;
+  #syncing: Promise<void> = NOTHING;
+  readonly #disk: Disk;
+  readonly #directory: string;
+
+  constructor(disk: Disk, directory: string, name: SegmentName) {
+    this.#disk = disk;
+    this.#directory = directory;
+    this.name = segmentName(name);
+  }
+
+  pathOf(extension: Extension): string {
+    return `${this.#directory}/${this.name}.${extension}`;
+  }
+
+  async read(extension: Extension, position: number, length: number, room?: Uint8Array): Promise<Uint8Array> {
+    return (await this.#file(extension)).read(position, length, room);
+  }
+
+  /** Writes without a sync. */
+  async write(extension: Extension, position: number, buffers: readonly Uint8Array[]): Promise<void> {
+    const file = await this.#file(extension);
+    await file.write(position, buffers);
+    // Mark it only after the write, because a sync that ran in the meantime did not cover it.
+    this.#markDirty(extension);
+    if (position === 0) this.#namesDurable = false;
+  }
+
+  async size(extension: Extension): Promise<number> {
+    return (await this.#file(extension)).size();
+  }
+
+  /** Truncates the file to `bytes` if it is longer. */
+  async trim(extension: Extension, bytes: number): Promise<void> {
+    const file = await this.#file(extension);
+    if ((await file.size()) <= bytes) return;
+    await file.truncate(bytes);
+    this.#markDirty(extension);
+  }
+
+  /** Makes all writes durable, including the file names (hazard B26). */
+  sync(): Promise<void> {
+    // Run syncs one at a time. Otherwise a second caller would find nothing dirty and return while the first sync is in flight.
+    this.#syncing = this.#syncing.then(() => this.#syncDirty());
+    return this.#syncing;
+  }
+
+  async #syncDirty(): Promise<void> {
+    // The order of payloads and rows does not matter for safety, because nothing counts as synced until all files are.
+    for (const extension of this.#dirty) {
+      this.#dirty = this.#dirty.filter((other) => other !== extension);
+      await (await this.#file(extension)).sync();
+    }
+    if (this.#namesDurable) return;
+    this.#namesDurable = true;
+    await this.#disk.syncDirectory(this.#directory);
+  }
+
+  /** Lists the files that exist, with their lengths. */
+  async list(): Promise<{ readonly name: string; readonly length: number }[]> {
+    const files: { name: string; length: number }[] = [];
+    for (const extension of EXTENSIONS) {
+      if (this.#open[extension] === undefined && !(await this.#disk.exists(this.pathOf(extension)))) continue;
+      files.push({ name: `${this.name}.${extension}`, length: await this.size(extension) });
+    }
+    return files;
+  }
+
+  /** Reads from a file that {@link list} returned. */
+  async readNamed(name: string, position: number, length: number): Promise<Uint8Array> {
+    const extension = EXTENSIONS.find((candidate) => name === `${this.name}.${candidate}`);
+    return this.read(must(extension, 'the file belongs to this segment', name), position, length);
+  }
+
+  /** Closes the files. They reopen when needed. */
+  async close(): Promise<void> {
+    // Wait for a sync in flight, so that it does not reopen a file afterwards. If it fails, its own caller gets the error.
+    await this.#syncing.catch(() => {});
+    const files = Object.values(this.#open);
+    this.#open = {};
+    await closeAll(files);
+  }
+
+  /** Closes the files permanently. Later reads get the error. */
+  async retire(error: FlotillaError): Promise<void> {
+    await this.#syncing.catch(() => {});
+    this.#retired = error;
+    await this.close();
+  }
+
+  /** The removal is durable once the directory is synced. */
+  async remove(error?: FlotillaError): Promise<void> {
+    await this.retire(
+      error ?? new FlotillaError('OFFSET_OUT_OF_RANGE', `${this.pathOf('log')} is no longer kept. Read from the log's start.`),
+    );
+    // Remove the rows file last, so that recovery still finds the segment if a crash interrupts this.
+    for (const extension of EXTENSIONS.toReversed()) {
+      const path = this.pathOf(extension);
+      if (await this.#disk.exists(path)) await this.#disk.remove(path);
+    }
+  }
+
+  #markDirty(extension: Extension): void {
+    if (!this.#dirty.includes(extension)) this.#dirty = this.#dirty.concat(extension);
+  }
+
+  #file(extension: Extension): Promise<DiskFile> {
+    if (this.#retired !== undefined) return Promise.reject(this.#retired);
+    let file = this.#open[extension];
+    if (file === undefined) {
+      file = this.#disk.open(this.pathOf(extension), { create: true }).catch((error: unknown) => {
+        delete this.#open[extension];
+        throw error;
+      });
+      this.#open[extension] = file;
+    }
+    return file;
+  }
+}

@@ -1,0 +1,218 @@
+/**
+ * The `.entries` file of a segment. It has one row of 72 bytes per entry, so entry i of the segment is at i * 72. A row identifies its
+ * entry, and the file that holds the payload, even if the payload is damaged. Big-endian:
+ *
+ *    0  the entry's own 48-byte header (raft/core/entry.ts), with its checksum
+ *   48  u64  maxTimestamp     milliseconds: the maximum over this entry and all before it in the segment, so the last row has the
+ *                             segment's maximum. 2^64 - 1: none
+ *   56  u16  version          4, or 5 for a sparse row in a cleaned segment
+ *   58  u16  file             0: the segment's `.log`; 1: its `.control` (not a batch); 2: none, compaction removed the payload
+ *   60  u32  position         of the payload in that file
+ *   64  u32  headChecksum     crc32 of the payload's first 61 bytes, or of all of a shorter one. That is a batch's header, which is
+ *                             read without its records to restore producer state. The batch's own CRC32C covers header and
+ *                             records together, and nothing before byte 21
+ *   68  u32  rowChecksum      crc32 of bytes 0 … 67
+ *
+ * A cleaned segment has only sparse rows, in ascending index order. There is one for each entry with remaining records, and always one for
+ * the last entry, so that the log position after the segment is known. Sparse rows are found by searching on the offset. The header in such
+ * a row keeps the entry's original index, term, offsets and chain. Its payloadLength, payloadChecksum and headerCrc describe the remaining
+ * payload, and `file` is 2 if nothing remains.
+ *
+ * Older segments contain rows of earlier versions, which are still read and are checked by their own rules. In versions 2 and 3 (sparse),
+ * headChecksum covers only the payload's first 21 bytes, which a batch's own CRC32C does not cover. The same holds for version 1, whose
+ * rows have 0 in the version field and only their own entry's timestamp in maxTimestamp. A segment may begin with rows of an earlier
+ * version and continue with a later one.
+ */
+
+import { readUint32, readUint64, writeInt32, writeInt64 } from '../../base/big-endian.ts';
+import { ENTRY_HEADER_BYTES, type Entry, EntryKind } from '../../raft/core/entry.ts';
+import { BATCH_CRC_START, BATCH_HEADER_BYTES, statedCrc } from '../../record/batch.ts';
+import { newerFormat } from '../newer-format.ts';
+import { batchMaxTimestampAt, maxTimestampOf } from '../payload.ts';
+import type { Crc32 } from '../wal/frame.ts';
+
+export const INDEX_ROW_BYTES = 72;
+const FORMER_ROW_VERSION = 2;
+const FORMER_SPARSE_ROW_VERSION = 3;
+const ROW_VERSION = 4;
+const SPARSE_ROW_VERSION = 5;
+const NEWEST_VERSION = SPARSE_ROW_VERSION;
+const NO_TIMESTAMP = 0xffffffff;
+
+export const PayloadFile = { log: 0, control: 1, gone: 2 } as const;
+export type PayloadFile = (typeof PayloadFile)[keyof typeof PayloadFile];
+
+export interface IndexRow {
+  readonly index: number;
+  readonly term: number;
+  readonly kind: EntryKind;
+  readonly nextOffset: number;
+  readonly recordCount: number;
+  readonly length: number;
+  readonly payloadChecksum: number;
+  readonly chainHigh: number;
+  readonly chainLow: number;
+  /** -1 if there is none. */
+  readonly maxTimestamp: number;
+  /** Whether maxTimestamp is a running maximum that includes the earlier entries of the segment. */
+  readonly isRunning: boolean;
+  /** Whether the row belongs to a cleaned segment. */
+  readonly isSparse: boolean;
+  readonly file: number;
+  readonly position: number;
+  readonly headChecksum: number;
+  /** How many bytes headChecksum covers, if the payload is that long. */
+  readonly headBytes: number;
+  /** The entry's header, as stored in the row. */
+  readonly header: Uint8Array;
+}
+
+export function payloadFileOf(entry: Entry): PayloadFile {
+  return entry.kind === EntryKind.batch ? PayloadFile.log : PayloadFile.control;
+}
+
+/** The position of a row's payload in its file, and the maxTimestamp of the previous row in the segment. */
+interface RowPlace {
+  readonly position: number;
+  readonly timestampBefore: number;
+}
+
+/** Returns the row's maxTimestamp. */
+export function putIndexRow(bytes: Uint8Array, at: number, entry: Entry, { position, timestampBefore }: RowPlace, crc32: Crc32): number {
+  bytes.set(entry.header, at);
+  const maxTimestamp = Math.max(timestampBefore, maxTimestampOf(entry));
+  putRest(bytes, at, { version: ROW_VERSION, file: payloadFileOf(entry), position, maxTimestamp, payload: entry.payload }, crc32);
+  return maxTimestamp;
+}
+
+/**
+ * Like {@link putIndexRow}, for a cleaned segment. `was` is the original row, and `payload` is the remaining payload, which may be empty.
+ */
+export function putSparseRow(
+  bytes: Uint8Array,
+  at: number,
+  was: IndexRow,
+  payload: Uint8Array,
+  { position, timestampBefore }: RowPlace,
+  crc32: Crc32,
+): number {
+  bytes.set(was.header, at);
+  writeInt32(bytes, at + 4, payload.length);
+  writeInt32(bytes, at + 32, payload.length === 0 ? 0 : statedCrc(payload));
+  writeInt32(bytes, at, crc32(bytes.subarray(at + 4, at + ENTRY_HEADER_BYTES)));
+  const file = payload.length === 0 ? PayloadFile.gone : PayloadFile.log;
+  const maxTimestamp = payload.length === 0 ? timestampBefore : Math.max(timestampBefore, batchMaxTimestampAt(payload, 0));
+  putRest(bytes, at, { version: SPARSE_ROW_VERSION, file, position, maxTimestamp, payload }, crc32);
+  return maxTimestamp;
+}
+
+interface RowRest {
+  readonly version: number;
+  readonly file: PayloadFile;
+  readonly position: number;
+  readonly maxTimestamp: number;
+  readonly payload: Uint8Array;
+}
+
+/** Writes the fields after the entry's header. */
+function putRest(bytes: Uint8Array, at: number, { version, file, position, maxTimestamp, payload }: RowRest, crc32: Crc32): void {
+  if (maxTimestamp < 0) bytes.fill(0xff, at + 48, at + 56);
+  else writeInt64(bytes, at + 48, maxTimestamp);
+  writeInt32(bytes, at + 56, (version << 16) | file);
+  writeInt32(bytes, at + 60, position);
+  writeInt32(bytes, at + 64, headChecksumOf(payload, BATCH_HEADER_BYTES, crc32));
+  writeInt32(bytes, at + 68, crc32(bytes.subarray(at, at + 68)));
+}
+
+/** Returns the row at `at`, or undefined if it is damaged. @throws DATA_DIRECTORY if a newer release wrote it. */
+export function readIndexRow(bytes: Uint8Array, at: number, crc32: Crc32): IndexRow | undefined {
+  if (at + INDEX_ROW_BYTES > bytes.length || readUint32(bytes, at + 68) !== crc32(bytes.subarray(at, at + 68))) return undefined;
+  const version = readUint32(bytes, at + 56) >>> 16;
+  if (version > NEWEST_VERSION) throw newerFormat('A row of a segment', version, NEWEST_VERSION);
+  return {
+    index: readUint64(bytes, at + 8),
+    term: readUint32(bytes, at + 16),
+    kind: bytes[at + 20] as EntryKind,
+    nextOffset: readUint64(bytes, at + 24),
+    recordCount: readUint32(bytes, at + 36),
+    length: readUint32(bytes, at + 4),
+    payloadChecksum: readUint32(bytes, at + 32),
+    chainHigh: readUint32(bytes, at + 40),
+    chainLow: readUint32(bytes, at + 44),
+    maxTimestamp: readUint32(bytes, at + 48) === NO_TIMESTAMP ? -1 : readUint64(bytes, at + 48),
+    isRunning: version >= FORMER_ROW_VERSION,
+    isSparse: version === SPARSE_ROW_VERSION || version === FORMER_SPARSE_ROW_VERSION,
+    file: readUint32(bytes, at + 56) & 0xffff,
+    position: readUint32(bytes, at + 60),
+    headChecksum: readUint32(bytes, at + 64),
+    headBytes: version >= ROW_VERSION ? BATCH_HEADER_BYTES : BATCH_CRC_START,
+    header: bytes.subarray(at, at + ENTRY_HEADER_BYTES),
+  };
+}
+
+/** Whether the start of a payload matches the row's headChecksum. `payload` must be complete, or hold at least a batch header. */
+export function isHeadOf({ headChecksum, headBytes }: IndexRow, payload: Uint8Array, crc32: Crc32): boolean {
+  return headChecksumOf(payload, headBytes, crc32) === headChecksum;
+}
+
+function headChecksumOf(payload: Uint8Array, headBytes: number, crc32: Crc32): number {
+  return crc32(payload.subarray(0, headBytes)) >>> 0;
+}
+
+/** Builds the entry from its row and its payload. */
+export function entryOfRow(row: IndexRow, payload: Uint8Array): Entry {
+  const { index, term, kind, nextOffset, recordCount, payloadChecksum, chainHigh, chainLow, header } = row;
+  return { index, term, kind, nextOffset, recordCount, payloadChecksum, chainHigh, chainLow, header, payload };
+}
+
+/** The number of rows per sample in the sparse index. One lookup reads this many. */
+export const BLOCK_ROWS = 64;
+
+/** The in-memory index of a segment's rows: two numbers for every {@link BLOCK_ROWS} rows, or a quarter of a byte per entry. */
+export class SparseIndex {
+  /** For each block, the nextOffset of its last row and the greatest maxTimestamp up to its end. */
+  #nextOffsets: number[] = [];
+  #maxTimestamps: number[] = [];
+  #rows = 0;
+  maxTimestamp = -1;
+
+  get rows(): number {
+    return this.#rows;
+  }
+
+  add(row: Pick<IndexRow, 'nextOffset' | 'maxTimestamp'>): void {
+    const block = Math.floor(this.#rows / BLOCK_ROWS);
+    if (this.#rows === 0) {
+      // Use literals, because the first push would allocate room for 16 more elements, and most of the thousands of segments have one
+      // block.
+      this.#nextOffsets = [row.nextOffset];
+      this.#maxTimestamps = [row.maxTimestamp];
+    }
+    this.#nextOffsets[block] = row.nextOffset;
+    this.maxTimestamp = Math.max(this.maxTimestamp, row.maxTimestamp);
+    this.#maxTimestamps[block] = this.maxTimestamp;
+    this.#rows++;
+  }
+
+  /** Returns the block with the first row whose nextOffset is above `offset`, or undefined if there is none. */
+  blockOfOffset(offset: number): number | undefined {
+    return firstWhere(this.#nextOffsets, (next) => next > offset);
+  }
+
+  /** The first block with a timestamp at or after `timestampMs`. */
+  blockOfTime(timestampMs: number): number | undefined {
+    return firstWhere(this.#maxTimestamps, (time) => time >= timestampMs);
+  }
+}
+
+/** Returns the index of the first number in an ascending list for which `holds` is true, or undefined if there is none. */
+function firstWhere(ascending: readonly number[], holds: (value: number) => boolean): number | undefined {
+  let low = 0;
+  let high = ascending.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (holds(ascending[middle] as number)) high = middle;
+    else low = middle + 1;
+  }
+  return low < ascending.length ? low : undefined;
+}

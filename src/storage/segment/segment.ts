@@ -1,0 +1,509 @@
+/**
+ * One segment of a replica's log. It holds only committed entries, which are never truncated once synced. It has three files
+ * (files.ts):
+ *
+ *   .log      only the payloads of batch entries, back to back, which a fetch serves unchanged
+ *   .entries  one row per entry (rows.ts)
+ *   .control  the payloads of Raft's own entries (configurations), back to back; created for the first such entry
+ *
+ * A cleaned segment (cleaned.ts) is read-only. It holds the batches that compaction kept, their rows, and always a row for the last
+ * entry. It has no `.control` file, because Raft no longer reads the segment and a later snapshot records the effect of those entries.
+ */
+
+import { assert, must } from '../../base/assert.ts';
+import { assertNotFreed } from '../../base/counted-buffers.ts';
+import type { Disk } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Entry } from '../../raft/core/entry.ts';
+import type { LogPosition } from '../../raft/core/types.ts';
+import { BATCH_CRC_START, BATCH_HEADER_BYTES, statedCrc } from '../../record/batch.ts';
+import { MARKER_BYTES, scannedPartOf } from '../../record/marker.ts';
+import { type Checksums, maxTimestampOf, payloadIntact } from '../payload.ts';
+import { isOfRow, type StoredBatches } from './batches.ts';
+import { EXTENSIONS, SegmentFiles, type SegmentName } from './files.ts';
+import {
+  BLOCK_ROWS,
+  entryOfRow,
+  INDEX_ROW_BYTES,
+  type IndexRow,
+  isHeadOf,
+  PayloadFile,
+  payloadFileOf,
+  putIndexRow,
+  readIndexRow,
+  SparseIndex,
+} from './rows.ts';
+
+/** Rows read at once while scanning. */
+const SCAN_ROWS = 8192;
+/** The maximum number of rows for one readEntries call. */
+const READ_ROWS = 4096;
+/** Nearby headers are fetched in one read, as long as reading the gap between them costs less than a separate read. */
+const MAX_GAP_BYTES = 16 << 10;
+const MAX_HEADERS_BYTES = 1 << 20;
+/** The maximum size of a segment, because positions are u32. */
+const MAX_FILE_BYTES = 2 ** 32 - 1;
+
+/** Receives the 61 bytes of a batch's header, or all of a marker. Returns false to stop the scan. */
+export type HeaderVisitor = (header: Uint8Array, nextOffset: number) => boolean;
+
+/** Describes a segment that already exists on disk. */
+export interface ExistingRows {
+  readonly rows: number;
+  /** For a cleaned segment, the log position after its last entry. */
+  readonly end?: LogPosition;
+}
+
+/** Consecutive batches of a segment, as stored in its file. */
+export interface BatchRows {
+  readonly rows: readonly IndexRow[];
+  readonly bytes: Uint8Array;
+}
+
+export class Segment {
+  readonly base: SegmentName;
+  logBytes = 0;
+  #controlBytes = 0;
+  #rowCount = 0;
+  /** The payload bytes, recorded when removal begins. */
+  #goneBytes: number | undefined;
+  #index: Promise<SparseIndex> | undefined;
+  readonly #end: LogPosition | undefined;
+  readonly #files: SegmentFiles;
+  readonly #checksums: Checksums;
+
+  constructor(disk: Disk, directory: string, checksums: Checksums, base: SegmentName, existing: ExistingRows | undefined) {
+    this.#files = new SegmentFiles(disk, directory, base);
+    this.#checksums = checksums;
+    this.base = base;
+    this.#rowCount = existing?.rows ?? 0;
+    this.#end = existing?.end;
+    if (existing === undefined) this.#index = Promise.resolve(new SparseIndex());
+  }
+
+  get rowCount(): number {
+    return this.#rowCount;
+  }
+
+  get name(): string {
+    return this.#files.name;
+  }
+
+  /** Whether compaction wrote this segment. */
+  get cleaned(): boolean {
+    return this.base.generation > 0;
+  }
+
+  get lastIndex(): number {
+    return this.#end?.index ?? this.base.index + this.#rowCount - 1;
+  }
+
+  /** For a cleaned segment, the offset after its last entry. */
+  get nextOffset(): number | undefined {
+    return this.#end?.nextOffset;
+  }
+
+  /** Appends entries, without a sync. */
+  async append(entries: readonly Entry[]): Promise<void> {
+    assert(!this.cleaned, 'a cleaned segment takes no entries', this.name);
+    const rows = new Uint8Array(entries.length * INDEX_ROW_BYTES);
+    const logPayloads: Uint8Array[] = [];
+    const controlPayloads: Uint8Array[] = [];
+    let logEnd = this.logBytes;
+    let controlEnd = this.#controlBytes;
+    const index = await this.#loaded();
+    let timestampBefore = index.maxTimestamp;
+    for (let i = 0; i < entries.length; i++) {
+      const entry = must(entries[i], 'an entry is there');
+      assert(entry.index === this.lastIndex + 1 + i, 'a segment takes consecutive entries', { index: entry.index, last: this.lastIndex });
+      assertNotFreed(entry.payload);
+      const inLog = payloadFileOf(entry) === PayloadFile.log;
+      const position = inLog ? logEnd : controlEnd;
+      timestampBefore = putIndexRow(rows, i * INDEX_ROW_BYTES, entry, { position, timestampBefore }, this.#checksums.crc32);
+      if (inLog) logEnd += entry.payload.length;
+      else controlEnd += entry.payload.length;
+      if (entry.payload.length > 0) (inLog ? logPayloads : controlPayloads).push(entry.payload);
+    }
+    assert(logEnd <= MAX_FILE_BYTES, 'a segment is below 4 GiB; lower segment.bytes', logEnd);
+    if (logPayloads.length > 0) await this.#files.write('log', this.logBytes, logPayloads);
+    if (controlPayloads.length > 0) await this.#files.write('control', this.#controlBytes, controlPayloads);
+    await this.#files.write('entries', this.#rowCount * INDEX_ROW_BYTES, [rows]);
+    for (const entry of entries) index.add({ nextOffset: entry.nextOffset, maxTimestamp: maxTimestampOf(entry) });
+    this.logBytes = logEnd;
+    this.#controlBytes = controlEnd;
+    this.#rowCount += entries.length;
+  }
+
+  /** Makes all appended entries durable, including the file names (hazard B26). */
+  sync(): Promise<void> {
+    return this.#files.sync();
+  }
+
+  /**
+   * Recovers the segment. Reads and checks at most `rows` rows, and ends the segment after the last intact one. With `verifyPayloads`, it
+   * also stops at an entry whose payload does not match.
+   */
+  async recover(rows: number, visit: (row: IndexRow) => void, verifyPayloads: boolean): Promise<number> {
+    const index = new SparseIndex();
+    this.#index = Promise.resolve(index);
+    const stored = Math.floor((await this.#files.size('entries')) / INDEX_ROW_BYTES);
+    this.#rowCount = 0;
+    await this.#scan(0, Math.min(rows, stored), async (row) => {
+      if (verifyPayloads && !(await this.#payloadReadable(row))) return false;
+      index.add(row);
+      this.#rowCount++;
+      if (row.file === PayloadFile.log) this.logBytes = row.position + row.length;
+      else this.#controlBytes = row.position + row.length;
+      visit(row);
+      return true;
+    });
+    return this.#rowCount;
+  }
+
+  /**
+   * Truncates the files after the last row. The removed data is in the write-ahead log, or was never acknowledged. `names` is the directory
+   * listing.
+   */
+  async trim(names: readonly string[]): Promise<void> {
+    const lengths = { log: this.logBytes, control: this.#controlBytes, entries: this.#rowCount * INDEX_ROW_BYTES };
+    for (const extension of EXTENSIONS.toReversed())
+      if (names.includes(`${this.name}.${extension}`)) await this.#files.trim(extension, lengths[extension]);
+  }
+
+  /** The last row, or undefined when there is none. */
+  async lastRow(): Promise<IndexRow | undefined> {
+    return this.#rowCount === 0 ? undefined : (await this.#rows(this.#rowCount - 1, 1))[0];
+  }
+
+  /** Returns the row of an entry, or undefined if the entry is not in this segment. */
+  async rowOf(index: number): Promise<IndexRow | undefined> {
+    return index < this.base.index || index > this.lastIndex ? undefined : (await this.#rows(index - this.base.index, 1))[0];
+  }
+
+  /** Visits rows from `index` on. Returns false if it stopped at a damaged row. */
+  async visitRows(index: number, visit: (row: IndexRow) => void): Promise<boolean> {
+    const from = index - this.base.index;
+    const visited = await this.#scan(from, this.#rowCount, async (row) => {
+      visit(row);
+      return true;
+    });
+    return visited === this.#rowCount - from;
+  }
+
+  /**
+   * Reads up to `bytes` stored bytes, but at least one batch, starting at the batch that holds `offset`. Returns undefined if no batch here
+   * ends above the offset. `room` may supply the buffer. The bytes are not verified: wholeBatches (batches.ts) determines which may
+   * be served.
+   */
+  async readBatches(offset: number, bytes: number, room: (length: number) => Uint8Array | undefined): Promise<StoredBatches | undefined> {
+    const block = (await this.#loaded()).blockOfOffset(offset);
+    if (block === undefined) return undefined;
+    const rows = (await this.#block(block)).filter((row) => isInLog(row) && row.nextOffset > offset);
+    const row = rows[0];
+    // Only the last entry of a cleaned segment remains, and its records are gone.
+    if (row === undefined) return undefined;
+    const end = await this.#logEnd();
+    const wanted = Math.min(Math.max(bytes, row.length), end - row.position);
+    const stored = await this.#files.read('log', row.position, wanted, room(wanted));
+    return { bytes: stored, rows: await this.#rowsUntil(row.position + wanted, rows, (block + 1) * BLOCK_ROWS) };
+  }
+
+  /**
+   * Extends `rows` until it covers all batches that begin before `position`, and possibly a few more. Stops at a damaged row. `at` is the
+   * number of the next row to read.
+   */
+  async #rowsUntil(position: number, rows: IndexRow[], at: number): Promise<readonly IndexRow[]> {
+    const start = must(rows[0], 'rows are at hand').position;
+    for (let next = at; next < this.#rowCount; ) {
+      const last = must(rows.at(-1), 'rows are at hand');
+      const end = last.position + last.length;
+      if (end >= position) break;
+      const likely = Math.ceil(((position - end) * rows.length) / (end - start));
+      const wanted = Math.min(READ_ROWS, likely, this.#rowCount - next);
+      const found = await this.#intactRows(next, wanted);
+      rows.push(...found.filter(isInLog));
+      if (found.length < wanted) break;
+      next += wanted;
+    }
+    return rows;
+  }
+
+  /**
+   * Visits the headers of the batches that end above `fromOffset` and at or below `untilOffset`. The records of large batches are not read.
+   * Returns false if `visit` stopped the scan.
+   */
+  async visitHeaders(fromOffset: number, untilOffset: number, visit: HeaderVisitor): Promise<boolean> {
+    const block = (await this.#loaded()).blockOfOffset(fromOffset);
+    for (let at = (block ?? Number.POSITIVE_INFINITY) * BLOCK_ROWS; at < this.#rowCount; at += READ_ROWS) {
+      const rows = await this.#rows(at, READ_ROWS);
+      if ((rows[0]?.nextOffset ?? untilOffset) > untilOffset) return true;
+      const batches = rows.filter((row) => isInLog(row) && row.nextOffset > fromOffset && row.nextOffset <= untilOffset);
+      for (const run of headerRuns(batches)) if (!(await this.#visitRun(run, visit))) return false;
+    }
+    return true;
+  }
+
+  async #visitRun(rows: readonly IndexRow[], visit: HeaderVisitor): Promise<boolean> {
+    const start = must(rows[0], 'a run has rows').position;
+    const last = must(rows.at(-1), 'a run has rows');
+    const bytes = await this.#files.read('log', start, last.position + scannedBytes(last) - start);
+    for (const row of rows) {
+      const header = scannedPartOf(bytes.subarray(row.position - start, row.position - start + scannedBytes(row)));
+      // A row's checksum covers only the header, so the rest of a marker is checked against the batch's own checksum.
+      const isWhole = header.length < MARKER_BYTES || this.#checksums.crc32c(header.subarray(BATCH_CRC_START)) === statedCrc(header);
+      if (!isWhole) throw this.#corrupt(`entry ${row.index}`);
+      if (!isOfRow(row, header, 0, this.#checksums.crc32)) throw this.#corrupt(`entry ${row.index}`);
+      if (!visit(header, row.nextOffset)) return false;
+    }
+    return true;
+  }
+
+  /**
+   * Reads and verifies about `maxBytes` of entries from `index` on, and at least one. It stops before a damaged entry, and fails only if
+   * the first entry is damaged.
+   */
+  readEntries(index: number, maxBytes: number): Promise<Entry[]> {
+    assert(!this.cleaned, 'Raft must not read a cleaned segment', { name: this.name, index });
+    return this.readRows(index - this.base.index, maxBytes);
+  }
+
+  /** Like {@link readEntries}, but starts at a row number. */
+  async readRows(place: number, maxBytes: number): Promise<Entry[]> {
+    const wanted = Math.min(READ_ROWS, this.#rowCount - place);
+    const rows = await this.#intactRows(place, wanted);
+    if (rows.length === 0 && wanted > 0) throw this.#corruptRow(place);
+    const taken: IndexRow[] = [];
+    let bytes = 0;
+    for (const row of rows) {
+      if (taken.length > 0 && bytes + row.header.length + row.length > maxBytes) break;
+      bytes += row.header.length + row.length;
+      taken.push(row);
+    }
+    const log = await this.#span(taken, PayloadFile.log);
+    const control = await this.#span(taken, PayloadFile.control);
+    const entries = taken.map((row) => this.#entryIn(row, row.file === PayloadFile.log ? log : control));
+    const damaged = entries.findIndex((entry, at) => !this.#intact(entry, taken[at] as IndexRow));
+    if (damaged === 0) throw this.#corrupt(`entry ${taken[0]?.index}`);
+    return damaged < 0 ? entries : entries.slice(0, damaged);
+  }
+
+  /** Yields all batches, verified, in runs of about `maxBytes` and at least one batch. */
+  async *batches(maxBytes: number): AsyncGenerator<BatchRows> {
+    let run: IndexRow[] = [];
+    let bytes = 0;
+    for (let place = 0; place < this.#rowCount; place += READ_ROWS) {
+      for (const row of await this.#rows(place, READ_ROWS)) {
+        if (!isInLog(row)) continue;
+        if (run.length > 0 && bytes + row.length > maxBytes) {
+          yield await this.#batchRows(run);
+          run = [];
+          bytes = 0;
+        }
+        run.push(row);
+        bytes += row.length;
+      }
+    }
+    if (run.length > 0) yield await this.#batchRows(run);
+  }
+
+  async #batchRows(rows: readonly IndexRow[]): Promise<BatchRows> {
+    const span = await this.#span(rows, PayloadFile.log);
+    for (const row of rows) if (!this.#intact(this.#entryIn(row, span), row)) throw this.#corrupt(`entry ${row.index}`);
+    return { rows, bytes: span.bytes };
+  }
+
+  /** The first batch with a timestamp at or after the time. */
+  async batchForTime(timestampMs: number): Promise<{ readonly baseOffset: number; readonly nextOffset: number } | undefined> {
+    const block = (await this.#loaded()).blockOfTime(timestampMs);
+    if (block === undefined) return undefined;
+    const row = (await this.#block(block)).find((candidate) => candidate.maxTimestamp >= timestampMs);
+    return row && { baseOffset: row.nextOffset - row.recordCount, nextOffset: row.nextOffset };
+  }
+
+  /** Returns the greatest batch timestamp in milliseconds since the epoch, or -1 if there is none. */
+  async maxTimestamp(): Promise<number> {
+    const last = this.#index === undefined ? await this.lastRow() : undefined;
+    return last?.isRunning ? last.maxTimestamp : (await this.#loaded()).maxTimestamp;
+  }
+
+  /** Returns the total size of the payloads. */
+  async payloadBytes(): Promise<number> {
+    if (this.#index !== undefined) {
+      await this.#loaded();
+      return this.logBytes + this.#controlBytes;
+    }
+    let bytes = 0;
+    for (const { name, length } of await this.#files.list()) if (!name.endsWith('.entries')) bytes += length;
+    return bytes;
+  }
+
+  /** Closes the files. They reopen when needed. */
+  close(): Promise<void> {
+    return this.#files.close();
+  }
+
+  /** Closes the files permanently. Later reads get the error. */
+  retire(error: FlotillaError): Promise<void> {
+    return this.#files.retire(error);
+  }
+
+  /**
+   * Removes the files and returns the payload bytes freed. Later reads get `error`, by default OFFSET_OUT_OF_RANGE. The removal is durable
+   * once the directory is synced.
+   */
+  async remove(error?: FlotillaError): Promise<number> {
+    // Remember the size, because a retry may find only some of the files.
+    const bytes = this.#goneBytes ?? (await this.payloadBytes());
+    this.#goneBytes = bytes;
+    await this.#files.remove(error);
+    return bytes;
+  }
+
+  /** Lists the segment's files, with their lengths. */
+  files(): Promise<{ readonly name: string; readonly length: number }[]> {
+    return this.#files.list();
+  }
+
+  /** Reads from one of the {@link files}. */
+  readFile(name: string, position: number, length: number): Promise<Uint8Array> {
+    return this.#files.readNamed(name, position, length);
+  }
+
+  /** Returns the sparse index. If an earlier process closed the segment, the index is loaded on first use. */
+  #loaded(): Promise<SparseIndex> {
+    this.#index ??= this.#load().catch((error: unknown) => {
+      // Let the next caller retry, because a read error may be transient.
+      this.#index = undefined;
+      throw error;
+    });
+    return this.#index;
+  }
+
+  async #load(): Promise<SparseIndex> {
+    const index = new SparseIndex();
+    const rows = await this.#scan(0, this.#rowCount, async (row) => {
+      index.add(row);
+      if (row.file === PayloadFile.log) this.logBytes = row.position + row.length;
+      else this.#controlBytes = row.position + row.length;
+      return true;
+    });
+    if (rows < this.#rowCount) throw this.#corruptRow(rows);
+    return index;
+  }
+
+  async #logEnd(): Promise<number> {
+    await this.#loaded();
+    return this.logBytes;
+  }
+
+  #block(block: number): Promise<IndexRow[]> {
+    return this.#rows(block * BLOCK_ROWS, BLOCK_ROWS);
+  }
+
+  async #rows(from: number, count: number): Promise<IndexRow[]> {
+    const wanted = Math.min(count, this.#rowCount - from);
+    const rows = await this.#intactRows(from, wanted);
+    if (rows.length < wanted) throw this.#corruptRow(from + rows.length);
+    return rows;
+  }
+
+  /** Reads rows up to the first damaged one. */
+  async #intactRows(from: number, count: number): Promise<IndexRow[]> {
+    const bytes = await this.#files.read('entries', from * INDEX_ROW_BYTES, count * INDEX_ROW_BYTES);
+    const rows: IndexRow[] = [];
+    for (let i = 0; i < count; i++) {
+      const row = readIndexRow(bytes, i * INDEX_ROW_BYTES, this.#checksums.crc32);
+      if (row === undefined || !this.#isInPlace(row, from + i, rows.at(-1))) break;
+      rows.push(row);
+    }
+    return rows;
+  }
+
+  /** Visits rows until one is damaged or `visit` returns false. Returns the number of rows visited. */
+  async #scan(from: number, to: number, visit: (row: IndexRow) => Promise<boolean>): Promise<number> {
+    let before: IndexRow | undefined;
+    for (let at = from; at < to; at += SCAN_ROWS) {
+      const wanted = Math.min(SCAN_ROWS, to - at);
+      const bytes = await this.#files.read('entries', at * INDEX_ROW_BYTES, wanted * INDEX_ROW_BYTES);
+      for (let i = 0; i < wanted; i++) {
+        const row = readIndexRow(bytes, i * INDEX_ROW_BYTES, this.#checksums.crc32);
+        if (row === undefined || !this.#isInPlace(row, at + i, before) || !(await visit(row))) return at + i - from;
+        before = row;
+      }
+    }
+    return to - from;
+  }
+
+  /** Entry i of a segment must be in row i. In a cleaned segment, each row must have a higher index than the previous one. */
+  #isInPlace(row: IndexRow, place: number, before: IndexRow | undefined): boolean {
+    if (row.isSparse !== this.cleaned) return false;
+    if (!this.cleaned) return row.index === this.base.index + place;
+    return row.index >= this.base.index && row.index > (before?.index ?? 0) && row.index <= this.lastIndex;
+  }
+
+  async #span(rows: readonly IndexRow[], file: PayloadFile): Promise<{ start: number; bytes: Uint8Array }> {
+    const inFile = rows.filter((row) => row.file === file && row.length > 0);
+    const first = inFile[0];
+    const last = inFile.at(-1);
+    if (first === undefined || last === undefined) return { start: 0, bytes: new Uint8Array(0) };
+    const extension = file === PayloadFile.log ? 'log' : 'control';
+    return {
+      start: first.position,
+      bytes: await this.#files.read(extension, first.position, last.position + last.length - first.position),
+    };
+  }
+
+  #entryIn(row: IndexRow, span: { start: number; bytes: Uint8Array }): Entry {
+    const from = row.position - span.start;
+    return entryOfRow(row, row.length === 0 ? new Uint8Array(0) : span.bytes.subarray(from, from + row.length));
+  }
+
+  #intact(entry: Entry, row: IndexRow): boolean {
+    const { payload } = entry;
+    return payload.length === row.length && isHeadOf(row, payload, this.#checksums.crc32) && payloadIntact(entry, this.#checksums);
+  }
+
+  async #payloadReadable(row: IndexRow): Promise<boolean> {
+    const span = await this.#span([row], row.file === PayloadFile.log ? PayloadFile.log : PayloadFile.control);
+    return this.#intact(entryOfRow(row, span.bytes), row);
+  }
+
+  #corruptRow(place: number): FlotillaError {
+    return this.#corrupt(this.cleaned ? `row ${place}` : `entry ${this.base.index + place}`);
+  }
+
+  /** Damaged data is never served or replicated. Another replica has an intact copy (hazard B23). */
+  #corrupt(what: string): FlotillaError {
+    return new FlotillaError(
+      'STORAGE_ERROR',
+      `${this.#files.pathOf('entries')}: ${what} is damaged. Read it from another replica, and check this disk.`,
+    );
+  }
+}
+
+function isInLog({ file }: IndexRow): boolean {
+  return file === PayloadFile.log;
+}
+
+/** Groups the rows into runs whose headers are fetched in one read. */
+function headerRuns(rows: readonly IndexRow[]): IndexRow[][] {
+  const runs: IndexRow[][] = [];
+  let run: IndexRow[] = [];
+  let start = 0;
+  let end = Number.NEGATIVE_INFINITY;
+  for (const row of rows) {
+    if (row.position - end > MAX_GAP_BYTES || row.position - start > MAX_HEADERS_BYTES) {
+      run = [];
+      runs.push(run);
+      start = row.position;
+    }
+    run.push(row);
+    end = row.position + BATCH_HEADER_BYTES;
+  }
+  return runs;
+}
+
+/** Returns how many bytes of a batch a scan reads. A batch with the size of a marker may be one, so it is read in full. */
+function scannedBytes({ length }: IndexRow): number {
+  return length === MARKER_BYTES ? MARKER_BYTES : BATCH_HEADER_BYTES;
+}

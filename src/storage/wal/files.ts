@@ -1,0 +1,139 @@
+/**
+ * The files of the write-ahead log. There are a few of equal size, and each is reused by overwriting it from the start under the next
+ * generation.
+ */
+import { assert, must } from '../../base/assert.ts';
+import { pageAligned } from '../../base/bytes.ts';
+import type { Disk, DiskFile } from '../../base/environment.ts';
+import { closeAll, withFile } from '../disk/files.ts';
+import { PAGE_BYTES } from './frame.ts';
+
+const ZERO_FILL_BYTES = 1 << 20;
+/**
+ * The size of a new log's first file, if the other files are more than twice as large. It is small because startup waits for it, and it is
+ * removed after one use.
+ */
+export const FIRST_FILE_BYTES = 8 << 20;
+
+export interface WalFile {
+  readonly name: string;
+  readonly file: DiskFile;
+  readonly size: number;
+  /** 0 if the file was never used or its content is void. */
+  generation: number;
+}
+
+/** Returns the write-ahead log files in a directory listing, such as `00000001.wal`. */
+export function walFileNames(names: readonly string[]): string[] {
+  return names.filter((name) => /^\d{8}\.wal$/.test(name));
+}
+
+export class WalFiles {
+  readonly #disk: Disk;
+  readonly #path: string;
+  readonly #fileBytes: number;
+  readonly #firstFileBytes: number;
+  readonly #used: WalFile[] = [];
+  readonly #free: WalFile[] = [];
+  #lastNumber = 0;
+
+  constructor(disk: Disk, path: string, fileBytes: number, firstFileBytes = FIRST_FILE_BYTES) {
+    assert(fileBytes % PAGE_BYTES === 0, 'the size of a WAL file must be a multiple of the page size', fileBytes);
+    this.#disk = disk;
+    this.#path = path;
+    this.#fileBytes = fileBytes;
+    this.#firstFileBytes = fileBytes > 2 * firstFileBytes ? firstFileBytes : fileBytes;
+  }
+
+  /** Takes over a file that recovery opened. Generation 0 means that the file is free. */
+  adopt(file: WalFile): void {
+    this.#lastNumber = Math.max(this.#lastNumber, Number.parseInt(file.name, 10));
+    (file.generation === 0 ? this.#free : this.#used).push(file);
+    this.#used.sort((a, b) => a.generation - b.generation);
+  }
+
+  get count(): number {
+    return this.#used.length + this.#free.length;
+  }
+
+  get usedCount(): number {
+    return this.#used.length;
+  }
+
+  get freeCount(): number {
+    return this.#free.length;
+  }
+
+  /** The file that is being written. */
+  get current(): WalFile {
+    return must(this.#used.at(-1), 'a WAL file is in use');
+  }
+
+  get oldest(): WalFile {
+    return must(this.#used[0], 'a WAL file is in use');
+  }
+
+  /** Returns the oldest file that remains once these generations are retired. */
+  oldestExcept(generations: readonly number[]): WalFile {
+    return must(
+      this.#used.find(({ generation }) => !generations.includes(generation)),
+      'the file in use is never retired',
+    );
+  }
+
+  /** Switches to a free file under a new generation. */
+  turn(generation: number): void {
+    const next = must(this.#free.shift(), 'a WAL file is free');
+    next.generation = generation;
+    this.#used.push(next);
+  }
+
+  /** Frees a file whose content is no longer needed. */
+  async retire(generation: number): Promise<void> {
+    const at = this.#used.findIndex((file) => file.generation === generation);
+    const file = must(this.#used[at], 'the file is in use', generation);
+    assert(file !== this.current, 'the file in use is never retired');
+    this.#used.splice(at, 1);
+    file.generation = 0;
+    if (this.isReusable(file)) this.#free.push(file);
+    else await this.remove(file);
+  }
+
+  /** Returns false for a file that is smaller than the current file size, because a frame might not fit. */
+  isReusable(file: WalFile): boolean {
+    return file.size >= this.#fileBytes;
+  }
+
+  /** The removal is not synced. If a crash undoes it, recovery finds the file free. */
+  async remove({ file, name }: WalFile): Promise<void> {
+    await file.close();
+    await this.#disk.remove(`${this.#path}/${name}`);
+  }
+
+  /**
+   * Creates another free file with its blocks allocated, so that writing to it changes no metadata. With `inBackground`, it is synced in
+   * pieces, because one sync of the whole file would stall concurrent frames for a tenth of a second.
+   */
+  async create({ inBackground = false } = {}): Promise<void> {
+    const size = this.#lastNumber === 0 ? this.#firstFileBytes : this.#fileBytes;
+    const name = `${String(++this.#lastNumber).padStart(8, '0')}.wal`;
+    const path = `${this.#path}/${name}`;
+    await withFile(this.#disk, path, (file) => this.#allocate(file, size, inBackground), { create: true, synced: inBackground });
+    await this.#disk.syncDirectory(this.#path);
+    const file = await this.#disk.open(path, { create: false, synced: true });
+    this.#free.push({ name, file, size, generation: 0 });
+  }
+
+  async #allocate(file: DiskFile, size: number, inPieces: boolean): Promise<void> {
+    const zeros = pageAligned(Math.min(ZERO_FILL_BYTES, this.#fileBytes));
+    for (let at = 0; at < size; at += zeros.length) {
+      const piece = [zeros.subarray(0, Math.min(zeros.length, size - at))];
+      await (inPieces ? file.writeSynced(at, piece) : file.write(at, piece));
+    }
+    await file.sync();
+  }
+
+  async close(): Promise<void> {
+    await closeAll([...this.#used, ...this.#free].map(({ file }) => file));
+  }
+}

@@ -1,0 +1,482 @@
+/**
+ * Writes the queue of the write-ahead log to its files.
+ *
+ * Flushes: one frame is in flight at a time, so a frame that fails verification is a torn tail if and only if no later frame exists.
+ * Everything queued meanwhile shares the next frame (group commit). After 50 ms without a flush, a mark-only frame (one without rows)
+ * records that the last frame is durable.
+ *
+ * Files are recycled oldest first. The segments of the groups in the file are synced, its live (uncommitted) entries are appended again,
+ * and a frame declares the file void (oldestGeneration). Only then is it overwritten. Each file starts with every group's HardState.
+ */
+import { assert } from '../../base/assert.ts';
+import type { Environment, Logger, Timer } from '../../base/environment.ts';
+import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import type { GroupKey } from '../../base/ids.ts';
+import { Latencies } from '../../base/latencies.ts';
+import type { Entry } from '../../raft/core/entry.ts';
+import type { WalStatistics } from '../types.ts';
+import type { WalFiles } from './files.ts';
+import { type Crc32, FrameBuffer, frameBytes, type NewRow, PAGE_BYTES, ROW_BYTES, RowKind } from './frame.ts';
+import type { WalGroup } from './groups.ts';
+import { WalQueue, type WalRecord } from './queue.ts';
+
+/** The idle time before a mark-only frame is written. Until then, damage to the last frame would look like a torn tail. */
+const IDLE_MARK_MS = 50;
+/**
+ * After a startup with a short first file, the second file is created this much later. By then startup is over, and writes need not wait
+ * for it.
+ */
+export const SECOND_FILE_MS = 500;
+/** A sixteenth of each file, but at least this much, is reserved for the entries that recycling appends again. */
+const MIN_RESERVE_BYTES = 4 * PAGE_BYTES;
+/**
+ * Recycling runs one concurrent sync for every this many groups in the file. With few groups the syncs are long, and must leave a thread
+ * free for this log. With a thousand they are short, and would not finish one at a time before the log is full.
+ */
+const GROUPS_PER_SYNC = 64;
+const MAX_SYNCS = 8;
+
+export interface WalSettings {
+  /** The size of each file in bytes, a multiple of 4 KiB. Default: 64 MiB. */
+  readonly fileBytes: number;
+  /**
+   * How many files are in use before the oldest is recycled, at least 2. Default: 4. Up to twice as many are used while recycling waits for
+   * segments.
+   */
+  readonly files: number;
+  /** The size limit of one frame in bytes, unless a single entry is larger. Default: 4 MiB. */
+  readonly maxFrameBytes: number;
+}
+
+export const DEFAULT_WAL_SETTINGS: WalSettings = { fileBytes: 64 << 20, files: 4, maxFrameBytes: 4 << 20 };
+
+export interface WalOptions {
+  readonly environment: Environment;
+  readonly crc32: Crc32;
+  readonly log: Logger;
+  readonly settings: WalSettings;
+  /** Writes and syncs the group's committed entries. It is called before a file that holds its entries is recycled. */
+  readonly flushSegments: (group: GroupKey) => Promise<void>;
+  /** Called once, when a write or sync failed. The process must exit (hazard B25). */
+  readonly failed: (error: Error) => void;
+}
+
+/** The position at which a recovered log continues. */
+export interface WalPosition {
+  readonly lsn: number;
+  readonly checksum: number;
+  /** Frames up to this lsn are known to be durable. The content of later frames is written again. */
+  readonly durableUpTo: number;
+  readonly generation: number;
+  /** Groups that have records in each generation still in use. */
+  readonly touched: Map<number, Set<WalGroup>>;
+  /** Groups with records above durableUpTo, and their live entries in those frames. */
+  readonly unproven: ReadonlyMap<WalGroup, readonly Entry[]>;
+}
+
+export class WalWriter {
+  readonly #options: WalOptions;
+  readonly #files: WalFiles;
+  readonly #groups: Map<GroupKey, WalGroup>;
+  readonly #touched: Map<number, Set<WalGroup>>;
+  /** For each file that this process started, the highest index that it holds for each group. */
+  readonly #highest = new Map<number, Map<WalGroup, number>>();
+  /** The records that are not durable yet, in order. */
+  readonly queue: WalQueue;
+  readonly #buffer: FrameBuffer;
+  readonly #maxFrameBytes: number;
+  #lsn: number;
+  #checksum: number;
+  #durableUpTo: number;
+  #generation: number;
+  #oldestGeneration: number;
+  #nonce = 0;
+  /** Where the next frame goes in the current file. */
+  #position = 0;
+  #starting = true;
+  /** True until startup has rewritten everything that is not known to be durable. */
+  #rewriting = true;
+  #flushing: Promise<void> | undefined;
+  /** 0 if no frame is in flight. */
+  #flushStartedMs = 0;
+  #lastFlushMs = 0;
+  #idleTimer: Timer | undefined;
+  #secondFileTimer: Timer | undefined;
+  /** The last frame is mark-only, so no further mark is needed. */
+  #marked = false;
+  /**
+   * The generation in which records last became void, or in which a recycled file had little live data. Files started after it hold only
+   * live data, so recycling them would free nothing.
+   */
+  #voidAt: number;
+  #preparing: 'no' | 'creating' | 'syncing' | 'moving' = 'no';
+  #preparation: Promise<void> = Promise.resolve();
+  #failure: FlotillaError | undefined;
+  #closed = false;
+  #flushes = 0;
+  #bytes = 0;
+  #fileTurns = 0;
+  readonly #latencies = new Latencies();
+
+  constructor(options: WalOptions, files: WalFiles, groups: Map<GroupKey, WalGroup>, position: WalPosition) {
+    const { settings } = options;
+    assert(settings.files >= 2, 'the WAL has at least two files', settings.files);
+    this.#options = options;
+    this.#files = files;
+    this.#groups = groups;
+    this.#touched = position.touched;
+    this.#maxFrameBytes = Math.min(settings.maxFrameBytes, Math.floor(settings.fileBytes / 4 / PAGE_BYTES) * PAGE_BYTES);
+    this.queue = new WalQueue(this.#maxFrameBytes);
+    this.#buffer = new FrameBuffer(options.crc32);
+    this.#lsn = position.lsn;
+    this.#checksum = position.checksum;
+    this.#durableUpTo = position.durableUpTo;
+    this.#generation = position.generation;
+    this.#voidAt = position.generation;
+    this.#oldestGeneration = files.usedCount > 0 ? files.oldest.generation : position.generation + 1;
+  }
+
+  /**
+   * Switches to a new file and rewrites everything that is not known to be durable (hazard B25). The files of the generations in
+   * `unprovenFiles` hold nothing else. Call it once, before anything else.
+   */
+  async start(unproven: ReadonlyMap<WalGroup, readonly Entry[]>, unprovenFiles: readonly number[]): Promise<void> {
+    await this.#turn();
+    for (const [group, entries] of unproven) {
+      if (group.forgotten) {
+        this.queue.push({ group, kind: RowKind.forget, term: 0, index: 0, extra: 0, entries: undefined });
+        continue;
+      }
+      // The rewritten frame may have contained a truncation, so record where the log ends before writing its entries.
+      const last = group.liveEntries.at(-1)?.index ?? group.synced;
+      this.queue.push({ group, kind: RowKind.truncate, term: 0, index: last, extra: 0, entries: undefined });
+      this.queue.pushEntries(group, RowKind.moved, entries);
+    }
+    while (!this.queue.empty) await this.#flushFrame();
+    this.#rewriting = false;
+    this.#durableUpTo = this.#lsn;
+    await this.#freeUnproven(unprovenFiles);
+    // Each startup switches to a new file, so recycle here, or a process that keeps dying early would fill the disk. Uncommitted entries
+    // may still need more files than the limit.
+    this.#voidAt = this.#generation;
+    while (this.#files.usedCount >= 2 * this.#options.settings.files && !this.#isDense)
+      if (!(await this.#retireOldest())) await this.#turn();
+    this.#starting = false;
+    // The startup is valid only because of its last frame, so that frame needs a mark even though it has no rows.
+    this.#marked = false;
+    this.flushWhenIdle();
+    if (this.#isInShortFile)
+      this.#secondFileTimer = this.#options.environment.after(SECOND_FILE_MS, () => this.#prepare(this.#isInShortFile));
+  }
+
+  /**
+   * Frees files whose content is now in the current file. They may not have reached the disk, so a frame declares them void before any is
+   * overwritten.
+   */
+  async #freeUnproven(generations: readonly number[]): Promise<void> {
+    this.#oldestGeneration = this.#files.oldestExcept(generations).generation;
+    if (frameBytes(0, 0) > this.#room(false)) await this.#turn();
+    else await this.#writeFrame([], false);
+    for (const generation of generations) {
+      this.#touched.delete(generation);
+      await this.#files.retire(generation);
+    }
+  }
+
+  /** Set once a write or sync has failed. Nothing is written after that. */
+  get failure(): FlotillaError | undefined {
+    return this.#failure;
+  }
+
+  get isClosed(): boolean {
+    return this.#closed;
+  }
+
+  /** The generation of the file whose live entries are being moved, or soon will be. */
+  get recycledGeneration(): number | undefined {
+    return this.#preparing === 'syncing' || this.#preparing === 'moving' ? this.#files.oldest.generation : undefined;
+  }
+
+  stalledMs(): number {
+    return this.#flushStartedMs === 0 ? 0 : this.#options.environment.monotonicMs() - this.#flushStartedMs;
+  }
+
+  /** Resolves when everything queued is durable. */
+  flush(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.queue.pushBarrier({ resolve, reject });
+      this.#kick();
+    });
+  }
+
+  async close(): Promise<void> {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#idleTimer?.cancel();
+    this.#secondFileTimer?.cancel();
+    while (this.#failure === undefined && (this.#preparing === 'syncing' || this.#preparing === 'creating')) await this.#preparation;
+    while (
+      this.#failure === undefined &&
+      (this.#flushing !== undefined || !this.queue.empty || this.#preparing === 'moving' || !this.#marked)
+    ) {
+      if (this.#flushing === undefined && this.queue.empty) this.queue.pushBarrier(undefined);
+      this.#kick();
+      await this.#flushing;
+    }
+    if (this.#failure === undefined) await this.#preparation;
+    await this.#files.close();
+  }
+
+  get statistics(): WalStatistics {
+    return { flushes: this.#flushes, bytes: this.#bytes, fileTurns: this.#fileTurns, latencies: this.#latencies };
+  }
+
+  #kick(): void {
+    if (this.#flushing !== undefined || this.#failure !== undefined || this.#starting) return;
+    this.#flushing = this.#flushAll();
+  }
+
+  async #flushAll(): Promise<void> {
+    try {
+      while (!this.queue.empty || this.#preparing === 'moving') await this.#flushFrame();
+    } catch (error) {
+      this.#fail(error);
+    }
+    this.#flushing = undefined;
+    this.flushWhenIdle();
+  }
+
+  async #flushFrame(): Promise<void> {
+    if (this.#preparing === 'moving' && !(await this.#retireOldest())) await this.#turn();
+    if (this.queue.empty) return;
+    const { records, bytes } = this.queue.take();
+    let rowCount = 0;
+    for (const record of records) if (record.group !== undefined) rowCount++;
+    if (frameBytes(rowCount, bytes - rowCount * ROW_BYTES) > this.#room(true)) await this.#turn();
+    const rows: NewRow[] = [];
+    for (const record of records) this.#apply(record, rows);
+    await this.#writeFrame(rows, false);
+    for (const { group, kind, index } of records)
+      if (kind === RowKind.synced && group !== undefined) group.syncedDurably = Math.max(group.syncedDurably, index);
+    this.queue.completed(bytes);
+    this.#prepare();
+  }
+
+  /** Applies a record to the group's state and adds its row to the frame. It becomes durable with that frame. */
+  #apply(record: WalRecord, rows: NewRow[]): void {
+    const { group, kind, entries } = record;
+    if (group === undefined) return;
+    switch (kind) {
+      case RowKind.hardState:
+        group.hardState = { term: record.term, vote: record.index as WalGroup['hardState']['vote'], commit: record.extra };
+        break;
+      case RowKind.truncate:
+        this.#voidAt = this.#generation;
+        group.truncate(record.index);
+        break;
+      case RowKind.entries:
+        this.#touch(group, entries);
+        if (entries !== undefined) for (const entry of entries) group.append(entry, this.#generation);
+        break;
+      case RowKind.moved:
+        this.#touch(group, entries);
+        if (entries !== undefined) group.moved(entries, this.#generation);
+        break;
+      case RowKind.synced:
+        this.#voidAt = this.#generation;
+        group.synced = Math.max(group.synced, record.index);
+        group.flushed = Math.max(group.flushed, record.index);
+        group.release(record.index);
+        break;
+      case RowKind.forget:
+        this.#voidAt = this.#generation;
+        group.forgotten = true;
+    }
+    rows.push(rowOf(group, record));
+  }
+
+  #touch(group: WalGroup, entries: readonly Entry[] | undefined): void {
+    const highest = this.#highest.get(this.#generation);
+    highest?.set(group, Math.max(highest.get(group) ?? 0, entries?.at(-1)?.index ?? 0));
+    let groups = this.#touched.get(this.#generation);
+    if (groups === undefined) {
+      groups = new Set();
+      this.#touched.set(this.#generation, groups);
+    }
+    groups.add(group);
+  }
+
+  async #writeFrame(rows: readonly NewRow[], firstOfFile: boolean): Promise<void> {
+    const { file, size } = this.#files.current;
+    const frame = {
+      firstOfFile,
+      generation: this.#generation,
+      oldestGeneration: this.#oldestGeneration,
+      lsn: this.#lsn + 1,
+      durableUpTo: this.#durableUpTo,
+      previousChecksum: this.#checksum,
+      nonce: this.#nonce,
+    };
+    const { bytes, checksum } = this.#buffer.encode(frame, rows);
+    assert(this.#position + bytes.length <= size, 'a frame fits its file; raise walFileBytes', { bytes: bytes.length, size });
+    const startedMs = this.#options.environment.monotonicMs();
+    this.#flushStartedMs = startedMs;
+    await file.writeSynced(this.#position, [bytes]);
+    this.#flushStartedMs = 0;
+    this.#lastFlushMs = this.#options.environment.monotonicMs();
+    this.#latencies.took(this.#lastFlushMs - startedMs);
+    this.#lsn = frame.lsn;
+    this.#checksum = checksum;
+    if (!this.#rewriting) this.#durableUpTo = frame.lsn;
+    this.#position += bytes.length;
+    this.#marked = rows.length === 0;
+    this.#flushes++;
+    this.#bytes += bytes.length;
+  }
+
+  /** Switches to a free file, which starts with every group's HardState. */
+  async #turn(): Promise<void> {
+    while (this.#files.freeCount === 0) {
+      if (this.#failure !== undefined) throw this.#failure;
+      const full = this.#files.count >= 2 * this.#options.settings.files;
+      if (this.#preparing === 'creating' || (this.#preparing === 'syncing' && full)) await this.#preparation;
+      else if (this.#preparing !== 'moving' || !(await this.#retireOldest())) await this.#files.create();
+    }
+    this.#files.turn(++this.#generation);
+    this.#highest.set(this.#generation, new Map());
+    this.#nonce = this.#options.environment.uint32();
+    this.#position = 0;
+    this.#fileTurns++;
+    const rows: NewRow[] = [];
+    for (const group of this.#groups.values()) headRows(group, rows);
+    const limit = Math.max(1, Math.floor(this.#maxFrameBytes / (2 * ROW_BYTES)) - 1);
+    for (let from = 0; from === 0 || from < rows.length; from += limit) await this.#writeFrame(rows.slice(from, from + limit), from === 0);
+  }
+
+  /** Ensures that a free file is ready when the current one is full, and that no more files are in use than configured. */
+  #prepare(isEarly = false): void {
+    // A startup that dies before it has rewritten everything is ignored, so until then no data may exist only in its frames.
+    if (this.#preparing !== 'no' || this.#rewriting || this.#closed || this.#failure !== undefined) return;
+    const excess = this.#files.usedCount - this.#options.settings.files;
+    const soonFull = this.#files.freeCount === 0 && (isEarly || this.#position > this.#files.current.size / 2);
+    if (!soonFull && (excess <= 0 || this.#isDense)) return;
+    const create = excess < 0 || this.#isDense;
+    this.#preparing = create ? 'creating' : 'syncing';
+    this.#preparation = (create ? this.#create() : this.#syncOldest()).catch((error: unknown) => this.#fail(error));
+  }
+
+  get #isInShortFile(): boolean {
+    return !this.#files.isReusable(this.#files.current);
+  }
+
+  get #isDense(): boolean {
+    return this.#files.oldest.generation > this.#voidAt;
+  }
+
+  async #create(): Promise<void> {
+    await this.#files.create({ inBackground: true });
+    this.#preparing = 'no';
+  }
+
+  async #syncOldest(): Promise<void> {
+    const { generation } = this.#files.oldest;
+    const touched = this.#touched.get(generation) ?? new Set();
+    // All runners share one iterator.
+    const groups = touched.values();
+    const run = async (): Promise<void> => {
+      for (const group of groups) {
+        // A sync for an earlier file has often covered this one too.
+        const isCovered = group.flushed >= (this.#highest.get(generation)?.get(group) ?? Number.POSITIVE_INFINITY);
+        if (!group.forgotten && !group.isLight && !isCovered) await this.#options.flushSegments(group.key);
+      }
+    };
+    await Promise.all(Array.from({ length: Math.min(MAX_SYNCS, Math.ceil(touched.size / GROUPS_PER_SYNC)) }, run));
+    // Let a switch that waited for the segments continue. Moving entries needs the flush loop.
+    this.#preparing = 'moving';
+    this.#kick();
+  }
+
+  /**
+   * Moves the live entries of the oldest file, declares the file void, and frees it. Returns false if the current file has no room for all
+   * entries, in which case the rest must still be moved. It may overtake queued records, because it only repeats the state as of the last
+   * frame.
+   */
+  async #retireOldest(): Promise<boolean> {
+    const { generation } = this.#files.oldest;
+    const moves = new WalQueue(this.#maxFrameBytes);
+    for (const group of this.#touched.get(generation) ?? []) {
+      if (group.forgotten) continue;
+      // The `synced` row from the segment flush may still be queued behind others. Without it, recovery would consider the entries missing.
+      if (group.flushed > group.synced) {
+        moves.push({ group, kind: RowKind.synced, term: 0, index: group.flushed, extra: 0, entries: undefined });
+      }
+      for (const run of group.runsIn(generation)) moves.pushEntries(group, RowKind.moved, run);
+    }
+    let moved = 0;
+    do {
+      const { records, bytes } = moves.take();
+      moved += bytes;
+      if (frameBytes(records.length, bytes - records.length * ROW_BYTES) > this.#room(false)) return false;
+      const rows: NewRow[] = [];
+      for (const record of records) this.#apply(record, rows);
+      // Declare the file void in the frame with its last moved entries. Then either all of them are durable, or the old file is still
+      // valid.
+      // The new oldest generation is not simply the next number, because a crash during a switch uses up a generation that has no file.
+      if (moves.empty) this.#oldestGeneration = this.#files.oldestExcept([generation]).generation;
+      await this.#writeFrame(rows, false);
+    } while (!moves.empty);
+    await this.#files.retire(generation);
+    if (moved < this.#files.current.size / 2) this.#voidAt = this.#generation;
+    this.#touched.delete(generation);
+    this.#highest.delete(generation);
+    this.#preparing = 'no';
+    return true;
+  }
+
+  /** Returns the bytes left in the current file. With `keepReserve`, excludes the space reserved for {@link #retireOldest}. */
+  #room(keepReserve: boolean): number {
+    const { size } = this.#files.current;
+    return size - this.#position - (keepReserve ? Math.min(Math.max(size / 16, MIN_RESERVE_BYTES), size / 4) : 0);
+  }
+
+  /** Schedules an idle flush. It writes queued records even if no flush was requested, and records that the last frame is durable. */
+  flushWhenIdle(): void {
+    if (this.#idleTimer !== undefined || this.#closed || this.#starting || this.#failure !== undefined) return;
+    if (this.#marked && this.queue.empty) return;
+    const wait = Math.max(1, this.#lastFlushMs + IDLE_MARK_MS - this.#options.environment.monotonicMs());
+    this.#idleTimer = this.#options.environment.after(wait, () => {
+      this.#idleTimer = undefined;
+      const idle = this.#options.environment.monotonicMs() - this.#lastFlushMs >= IDLE_MARK_MS;
+      if (this.#flushing !== undefined) return;
+      if (!idle) return this.flushWhenIdle();
+      if (this.queue.empty) this.queue.pushBarrier(undefined);
+      this.#kick();
+    });
+  }
+
+  /** Disk errors are never retried, because the page cache may have dropped the data that it failed to write (hazard B25). */
+  #fail(error: unknown): void {
+    if (this.#failure !== undefined) return;
+    this.#failure = new FlotillaError(
+      'STORAGE_ERROR',
+      `The write-ahead log could not be written: ${sentenceOf(error)} Check the disk, then restart.`,
+      {
+        cause: error,
+      },
+    );
+    this.#options.log.error('wal.failed', { error });
+    this.queue.failAll(this.#failure);
+    this.#options.failed(this.#failure);
+  }
+}
+
+function rowOf(group: WalGroup, record: Pick<NewRow, 'kind' | 'term' | 'index' | 'extra' | 'entries'>): NewRow {
+  const { kind, term, index, extra, entries } = record;
+  return { group: group.key, kind, damaged: group.damaged, term, index, extra, sequence: ++group.sequence, entries };
+}
+
+function headRows(group: WalGroup, rows: NewRow[]): void {
+  const { term, vote, commit } = group.hardState;
+  rows.push(rowOf(group, { kind: RowKind.hardState, term, index: vote, extra: commit, entries: undefined }));
+  if (group.synced > 0) rows.push(rowOf(group, { kind: RowKind.synced, term: 0, index: group.synced, extra: 0, entries: undefined }));
+}

@@ -1,7 +1,0 @@
-/** A worker that answers every request except `clean`. */
-import { parentPort } from 'node:worker_threads';
-import type { ComputeRequest } from '../../src/platform/compute-messages.ts';
-
-parentPort?.on('message', ({ type }: ComputeRequest) => {
-  if (type !== 'clean') parentPort?.postMessage({ noted: { full: false, unreadable: 0 } });
-});
