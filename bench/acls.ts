@@ -2,19 +2,19 @@
  * Measures the time of one authorization among many ACLs, in several distributions, and the time to add the ACLs one by one. No broker
  * runs.
  */
-import { Rights } from '../src/broker/access/rights/rights.ts';
+import { BrokerAuthorizer } from '../src/broker/access/authorization/broker-authorizer.ts';
 import { applyRecords } from '../src/metadata/apply.ts';
 import { SECURITY_LEVEL } from '../src/metadata/records.ts';
 import { MetadataStore } from '../src/metadata/view.ts';
 import { nodeEnvironment } from '../src/platform/environment.ts';
-import type { AccessQuestion, Acl } from '../src/security/acl.ts';
+import type { AccessRequest, Acl } from '../src/security/acl.ts';
 import { type Figures, median } from './figures.ts';
 
 const ROUNDS = 7;
 /** The kernel may count a thread's time in steps of 4 ms, so a round must take much longer than that. */
 const PASSES = 20;
 
-type Spread = (n: number) => { readonly acl: Partial<Acl>; readonly question: Partial<AccessQuestion> };
+type Spread = (n: number) => { readonly acl: Partial<Acl>; readonly question: Partial<AccessRequest> };
 
 const topicOf = (n: number) => `company.team-${n % 100}.service-${n}.events`;
 const addressOf = (n: number, last: number) => `10.${(n >> 8) & 255}.${n & 255}.${last}`;
@@ -33,7 +33,7 @@ export function noteAcls(figures: Figures, count: number): void {
     const all = Array.from({ length: count }, (_, n) => spread(n));
     const metadata = new MetadataStore();
     const security = { hasAuthorizer: true, allowsWithoutAcl: false, superUsers: new Set<string>(), listeners: new Map() };
-    const rights = new Rights({ security, metadata, environment: nodeEnvironment, audit: { access() {} } });
+    const rights = new BrokerAuthorizer({ security, metadata, environment: nodeEnvironment, audit: { access() {} } });
     metadata.publish(applyRecords(metadata.image, 1, [{ type: 'featureLevel', level: SECURITY_LEVEL }]));
     const addMs = timed(() => {
       for (const each of all) {

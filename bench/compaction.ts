@@ -14,7 +14,7 @@ const RECORDS_A_KEY = 4;
 const SEGMENTS_A_PARTITION = 8;
 const SHARE_OF_PEAK = 0.5;
 const LOAD_SEGMENT_BYTES = 128 << 20;
-const LOOK_MS = 250;
+const POLL_INTERVAL_MS = 250;
 const MOST_TIMES_AS_LONG = 5;
 /** The number of records sent between two clock reads. */
 const BURST = 16;
@@ -50,7 +50,7 @@ export async function noteCompaction(figures: Figures, { bytes, seconds, atMostS
   let residentBefore = 0;
   const look = setInterval(() => {
     residentBefore = Math.max(residentBefore, residentOf(cluster));
-  }, LOOK_MS);
+  }, POLL_INTERVAL_MS);
   const without = new Latencies();
   const [earlier, during, later] = [new Latencies(), new Latencies(), new Latencies()];
   await produceAt(client, rate, [without, earlier], (elapsed) => elapsed < seconds);
@@ -63,7 +63,7 @@ export async function noteCompaction(figures: Figures, { bytes, seconds, atMostS
   let resident = 0;
   const watch = (async () => {
     while (!done && performance.now() - started < MOST_TIMES_AS_LONG * atMostSeconds * 1000) {
-      await sleep(LOOK_MS);
+      await sleep(POLL_INTERVAL_MS);
       resident = Math.max(resident, residentOf(cluster));
       done = await isCleaned(client, segmentBytes / RECORD_BYTES).catch(() => false);
     }
@@ -108,14 +108,14 @@ async function produceAt(
   client: Client,
   rate: number,
   latencies: readonly Latencies[],
-  goesOn: (seconds: number) => boolean,
+  continues: (seconds: number) => boolean,
 ): Promise<void> {
   await using producer = client.producer();
   const value = new Uint8Array(RECORD_BYTES);
   const started = performance.now();
   const pace = new Pace(rate, started);
   let failure: unknown;
-  while (goesOn((performance.now() - started) / 1000) && failure === undefined) {
+  while (continues((performance.now() - started) / 1000) && failure === undefined) {
     for (let burst = 0; burst < BURST && pace.dueMs <= performance.now(); burst++) {
       const due = pace.take();
       producer.send('load', { value }).then(

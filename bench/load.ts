@@ -18,7 +18,7 @@ import { DevCluster } from '../test/dev-cluster.ts';
 import { chosen, Figures, median } from './figures.ts';
 import { type Amount, makeTopic, measureProduce, RECORD_BYTES } from './measures.ts';
 import { cpuSecondsOf, largestResident } from './peers/system.ts';
-import { untilWhole } from './planned-restarts.ts';
+import { untilHealthy } from './planned-restarts.ts';
 
 const TOPIC = 'load';
 /** Enough for the write-ahead log to create all its files, and for V8 to optimize the produce path. */
@@ -60,7 +60,7 @@ class Loaded implements AsyncDisposable {
     const cluster = started.use(await DevCluster.start({ quiet: true }));
     const client = started.use(await connect({ bootstrap: cluster.bootstrap }));
     await makeTopic(client, TOPIC, partitions);
-    await untilWhole(client, WHOLE_WITHIN_MS);
+    await untilHealthy(client, WHOLE_WITHIN_MS);
     await measureProduce(client, TOPIC, WARM_UP);
     started.move();
     return new Loaded(cluster, client);

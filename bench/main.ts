@@ -63,7 +63,7 @@ import { GROUP, noteMembers, SMALL_GROUP } from './members.ts';
 import { MOVE, noteReplacement, noteThrottledMove, REPLACEMENT, SMALL_MOVE, SMALL_REPLACEMENT } from './moves.ts';
 import { notePlannedRestarts } from './planned-restarts.ts';
 import { plot } from './plot.ts';
-import { measureSwallowedGap } from './proxied.ts';
+import { measureBlackholeGap } from './proxied.ts';
 import { noteQuota } from './quota.ts';
 import { noteRecovery, noteRestart } from './restart.ts';
 import { noteSdk, SDK, SMALL_SDK } from './sdk.ts';
@@ -236,7 +236,7 @@ async function gaps(client: Client): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve, RECOVER_MS));
   const killed = await measureGap(client, 'failover', (leader) => cluster.signal(leader, 'SIGKILL'));
   figures.note('longest gap after kill -9 of a leader, ms', killed.gapMs);
-  figures.note('longest gap after a link that swallows everything, ms', await measureSwallowedGap());
+  figures.note('longest gap after a link that swallows everything, ms', await measureBlackholeGap());
   const stalled = await measureStalledDisk();
   if (stalled === undefined) console.log('Stalled disk: not measured, because it needs Linux and a C compiler.');
   else {

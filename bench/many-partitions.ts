@@ -9,7 +9,7 @@ import { grpcConnect } from '../src/rpc/grpc-channel.ts';
 import { METADATA_INDEX_HEADER, type RpcChannel } from '../src/rpc/types.ts';
 import { DevCluster } from '../test/dev-cluster.ts';
 import { type Figures, percentile } from './figures.ts';
-import { untilWhole } from './planned-restarts.ts';
+import { untilHealthy } from './planned-restarts.ts';
 
 const TOPIC = 'many';
 const SMALL = 'small';
@@ -18,7 +18,7 @@ const CALL_MS = 5_000;
 /** Time for the new partitions to go idle. */
 const SETTLE_MS = 3_000;
 const CHANGES = 200;
-const LOOK_MS = 100;
+const POLL_INTERVAL_MS = 100;
 const RESTARTED = 1;
 
 export async function noteManyPartitions(figures: Figures, partitions: number): Promise<void> {
@@ -30,7 +30,7 @@ export async function noteManyPartitions(figures: Figures, partitions: number): 
   const made = await client.admin.createTopic({ name: TOPIC, partitions, replicas: 3 }, { timeoutMs: LED_WITHIN_MS });
   figures.note('partitions created in one request', made.partitions.length);
   figures.note('created, s until the SDK says that all have leaders', elapsed(), { atMost: 30 });
-  await untilWhole(client, LED_WITHIN_MS);
+  await untilHealthy(client, LED_WITHIN_MS);
   figures.note('created, s until `cluster health` finds all whole', elapsed());
   noteBrokers(figures, cluster, 'created');
   await sleep(SETTLE_MS);
@@ -44,7 +44,7 @@ export async function noteManyPartitions(figures: Figures, partitions: number): 
     const seconds = await rejoined(cluster, partitions);
     figures.note(`restarted after ${how}, s until all are led or followed`, seconds, { atMost: 15 });
     figures.note(`restarted after ${how}, CPU s of the broker until then`, cluster.usage(RESTARTED)?.cpuSeconds ?? Number.NaN);
-    await untilWhole(client, LED_WITHIN_MS);
+    await untilHealthy(client, LED_WITHIN_MS);
     await sleep(SETTLE_MS);
   }
 }
@@ -123,7 +123,7 @@ async function rejoined(cluster: DevCluster, partitions: number): Promise<number
   try {
     while (!(await knowsLeaders(channel, partitions))) {
       if (performance.now() - started > LED_WITHIN_MS) throw new Error('The restarted broker did not learn all leaders in time.');
-      await sleep(LOOK_MS);
+      await sleep(POLL_INTERVAL_MS);
     }
   } finally {
     channel.close();

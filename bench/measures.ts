@@ -81,17 +81,17 @@ export async function measureConsume(client: Client, topic: string, records: num
   return { records: seen, seconds: elapsed, megabytesPerSecond: bytes / 1e6 / elapsed };
 }
 
-/** Produces 1 KiB records as fast as possible with the SDK's defaults, while `goesOn` returns true. Returns MB/s. */
+/** Produces 1 KiB records as fast as possible with the SDK's defaults, while `continues` returns true. Returns MB/s. */
 export async function produceWhile(
   client: Client,
   topic: string,
-  goesOn: (producedBytes: number, seconds: number) => boolean,
+  continues: (producedBytes: number, seconds: number) => boolean,
 ): Promise<number> {
   const producer = client.producer();
   const value = new Uint8Array(RECORD_BYTES).map((_, i) => (i * 131) & 0xff);
   const started = performance.now();
   let sent = 0;
-  while (goesOn(sent * RECORD_BYTES, (performance.now() - started) / 1000)) {
+  while (continues(sent * RECORD_BYTES, (performance.now() - started) / 1000)) {
     for (let i = 0; i < 256; i++) producer.enqueue(topic, { value });
     sent += 256;
     await producer.ready();

@@ -2,7 +2,7 @@
  * `node bench/metrics.ts` measures the cost of /metrics: one scrape with few and with many partitions, and the counting of one batch. It
  * uses CPU time, so that the results hold on a busy machine.
  */
-import { Latencies } from '../src/base/latencies.ts';
+import { LatencyHistogram } from '../src/base/latency-histogram.ts';
 import { loadConfig } from '../src/broker/config/config.ts';
 import { MethodCounts } from '../src/broker/operations/request-counts.ts';
 import { TopicTotals } from '../src/broker/partition/topic-totals.ts';
@@ -21,12 +21,12 @@ function cpuMs(): number {
 }
 
 function countBatches(): void {
-  const [commits, counts, totals] = [new Latencies(), new MethodCounts(), new TopicTotals('orders')];
+  const [commits, counts, totals] = [new LatencyHistogram(), new MethodCounts(), new TopicTotals('orders')];
   for (let n = 0; n < BATCHES; n++) {
     totals.producedBytes += n;
     totals.producedRecords++;
-    commits.took(n & 15);
-    counts.answered(undefined);
+    commits.record(n & 15);
+    counts.completed(undefined);
   }
 }
 
@@ -42,9 +42,9 @@ for (const partitions of [10, 1_990]) {
   await client.admin.createTopic({ name: `topic-${partitions}`, partitions, replicas: 1 });
   while ([...broker.replicas].some(({ leadership }) => !leadership.ready) || !broker.readiness.ready)
     await new Promise((resolve) => setTimeout(resolve, 100));
-  for (let n = 0; n < SCRAPES; n++) await page.answer(broker);
+  for (let n = 0; n < SCRAPES; n++) await page.render(broker);
   const before = cpuMs();
-  for (let n = 0; n < SCRAPES; n++) await page.answer(broker);
+  for (let n = 0; n < SCRAPES; n++) await page.render(broker);
   console.log(`a scrape with ${[...broker.replicas].length - 1} partitions: ${((cpuMs() - before) / SCRAPES).toFixed(2)} ms`);
 }
 await client.close();

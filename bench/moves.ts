@@ -6,12 +6,12 @@ import { type Client, connect } from '../src/client/index.ts';
 import { DevCluster } from '../test/dev-cluster.ts';
 import type { Figures } from './figures.ts';
 import { produceWhile } from './measures.ts';
-import { noteJudged, untilWhole } from './planned-restarts.ts';
+import { noteJudged, untilHealthy } from './planned-restarts.ts';
 import { SteadyLoad } from './steady-load.ts';
 
 /** The last broker is the one that receives replicas or dies. */
 const BROKERS = 4;
-const LOOK_MS = 250;
+const POLL_INTERVAL_MS = 250;
 /** The longest time to keep producing while waiting for the replicas to move. */
 const MOST_SECONDS = 240;
 const SEGMENT_BYTES = 64 << 20;
@@ -51,9 +51,9 @@ export async function noteThrottledMove(figures: Figures, { bytes, bytesPerSecon
   const points: { ms: number; bytes: number }[] = [];
   let done = false;
   const watch = (async () => {
-    for (; !done; await sleep(LOOK_MS)) {
+    for (; !done; await sleep(POLL_INTERVAL_MS)) {
       points.push({ ms: performance.now(), bytes: arrived() });
-      done = points.length * LOOK_MS > MOST_SECONDS * 1000 || (await admin.listReassignments(['moved'])).length === 0;
+      done = points.length * POLL_INTERVAL_MS > MOST_SECONDS * 1000 || (await admin.listReassignments(['moved'])).length === 0;
     }
   })();
   const during = await produceWhile(client, 'load', () => !done);
@@ -94,7 +94,7 @@ export async function noteReplacement(figures: Figures, { replicas, bytes, secon
   await admin.createTopic({ name: 'load', partitions: 3, replicas: 3, configs: keptShortly });
   await produceWhile(client, 'rebuilt', (produced) => produced < partitions * bytes);
   const load = await SteadyLoad.start(client, 'steady');
-  await untilWhole(client);
+  await untilHealthy(client);
   const before = await produceWhile(client, 'load', (_bytes, elapsed) => elapsed < seconds);
 
   const lost = await replicasOn(client, BROKERS);
@@ -104,7 +104,7 @@ export async function noteReplacement(figures: Figures, { replicas, bytes, secon
   let left = lost;
   const watch = (async () => {
     while (left > 0 && performance.now() - started < MOST_SECONDS * 1000) {
-      await sleep(LOOK_MS);
+      await sleep(POLL_INTERVAL_MS);
       left = await replicasOn(client, BROKERS).catch(() => left);
     }
   })();

@@ -5,21 +5,21 @@ import { DevCluster } from '../test/dev-cluster.ts';
 import { type Figures, percentile } from './figures.ts';
 import { type Judged, SteadyLoad } from './steady-load.ts';
 
-const WHOLE_WITHIN_MS = 60_000;
-const LOOK_MS = 200;
+const HEALTHY_WITHIN_MS = 60_000;
+const POLL_INTERVAL_MS = 200;
 
 export async function notePlannedRestarts(figures: Figures, restarts: number): Promise<void> {
   await using cluster = await DevCluster.start({ quiet: true });
   await using client = await connect({ bootstrap: cluster.bootstrap });
   const load = await SteadyLoad.start(client, 'steady');
   const gaps: number[] = [];
-  await untilWhole(client);
+  await untilHealthy(client);
   for (let done = 0; done < restarts; done++) {
     const broker = 1 + (done % cluster.brokers);
     load.takeGap();
     await cluster.end(broker, 'SIGTERM');
     cluster.start(broker);
-    await untilWhole(client);
+    await untilHealthy(client);
     gaps.push(load.takeGap());
   }
   figures.note('planned restarts', restarts);
@@ -39,9 +39,9 @@ export function noteJudged(figures: Figures, what: string, { acknowledged, lost,
 }
 
 /** Waits until every broker is up, and every partition has a leader and all replicas in sync. */
-export async function untilWhole(client: Client, withinMs = WHOLE_WITHIN_MS): Promise<void> {
+export async function untilHealthy(client: Client, withinMs = HEALTHY_WITHIN_MS): Promise<void> {
   const deadline = performance.now() + withinMs;
-  for (let why = ''; ; await sleep(LOOK_MS)) {
+  for (let why = ''; ; await sleep(POLL_INTERVAL_MS)) {
     if (performance.now() > deadline) throw new Error(`The cluster did not become healthy within ${withinMs / 1000} s: ${why}`);
     try {
       const { status, findings } = await client.admin.clusterHealth();

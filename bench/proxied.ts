@@ -7,7 +7,7 @@ import { makeTopic, measureGap } from './measures.ts';
  * Measures the longest gap after all of a leader's links to brokers and clients begin to drop traffic silently, without refusing or
  * resetting connections. It uses a separate cluster, because every connection must go through a proxy in this process.
  */
-export async function measureSwallowedGap(): Promise<number> {
+export async function measureBlackholeGap(): Promise<number> {
   await using cluster = await Cluster.start();
   await using client = await connect({ bootstrap: cluster.bootstrap });
   await makeTopic(client, 'failover');

@@ -8,7 +8,7 @@ import { DevCluster } from '../test/dev-cluster.ts';
 import { makeTopic, measureGap } from './measures.ts';
 
 const STALL_MS = 5_000;
-const LOOK_MS = 20;
+const POLL_INTERVAL_MS = 20;
 
 export interface Stall {
   /** The time until another broker led the partition. */
@@ -50,6 +50,6 @@ async function untilMoved(client: Client, from: number): Promise<number> {
     const leader = partitions[0]?.leader ?? 0;
     const elapsed = performance.now() - started;
     if ((leader !== 0 && leader !== from) || elapsed > STALL_MS) return elapsed;
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
   }
 }

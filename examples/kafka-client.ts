@@ -15,8 +15,8 @@ const kafka = new Kafka({ clientId: 'shop', brokers: bootstrap.split(','), logLe
 
 const admin = kafka.admin();
 await admin.connect();
-const isThere = (await admin.listTopics()).includes(topic);
-if (!isThere) await admin.createTopics({ topics: [{ topic, numPartitions: 3 }] });
+const exists = (await admin.listTopics()).includes(topic);
+if (!exists) await admin.createTopics({ topics: [{ topic, numPartitions: 3 }] });
 await admin.disconnect();
 
 const producer = kafka.producer({ idempotent: true });

@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util';
 import { appendResult } from './checks/results.ts';
 import { runSteps } from './checks/run.ts';
 import { STAGES, STEPS, type Step, stepsNamed } from './checks/steps.ts';
-import { root } from './steps.ts';
+import { root } from './repository.ts';
 
 const namesIn = (stage: string) => STEPS.flatMap((step) => (step.stage === stage ? [step.name] : [])).join(' ');
 const USAGE = `npm run check                 lint, types and npm test: what every change must pass

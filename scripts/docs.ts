@@ -2,11 +2,11 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { actions } from '../src/broker/access/rights/actions.ts';
+import { actions } from '../src/broker/access/authorization/actions.ts';
 import { groupSettingKeys } from '../src/broker/config/group-settings.ts';
-import { idleTopicKeys } from '../src/broker/config/idle-topic-keys.ts';
 import { inKafka, kafkaSettings } from '../src/broker/config/kafka.ts';
 import { brokerKeys } from '../src/broker/config/keys.ts';
+import { noEffectTopicKeys } from '../src/broker/config/no-effect-topic-keys.ts';
 import { topicKeys } from '../src/broker/config/topic-keys.ts';
 import type { ConfigKey } from '../src/broker/config/value.ts';
 import { metrics } from '../src/broker/metrics/metrics.ts';
@@ -19,7 +19,7 @@ import { cliReference } from './cli-reference.ts';
 import { dashboard } from './dashboard.ts';
 import { errorReference } from './error-reference.ts';
 import { table } from './markdown.ts';
-import { root } from './steps.ts';
+import { root } from './repository.ts';
 
 const INT32_MAX = 2_147_483_647;
 
@@ -93,10 +93,10 @@ function brokerTable(): string {
 function kafkaTable(): string {
   return table(
     ['Kafka setting', 'in Flotilla'],
-    kafkaSettings.map(({ names, says, refusedUnless }) => {
+    kafkaSettings.map(({ names, explanation, refusedUnless }) => {
       const values = (refusedUnless ?? []).map((value) => `\`${value}\``).join(', ');
       const refused = values === '' ? '**Refused:** ' : `**Refused unless it is ${values}:** `;
-      return [names.map((name) => `\`${name}\``).join(', '), `${refusedUnless === undefined ? '' : refused}${says}`];
+      return [names.map((name) => `\`${name}\``).join(', '), `${refusedUnless === undefined ? '' : refused}${explanation}`];
     }),
   );
 }
@@ -143,7 +143,7 @@ function actionTable(): string {
 function idleTopicTable(): string {
   return table(
     ['topic key', 'default', 'allowed', 'meaning in Kafka', 'why it has no effect'],
-    idleTopicKeys.map((row) => [`\`${row.key}\``, defaultOf(row), allowedOf(row), row.doc, row.noEffect]),
+    noEffectTopicKeys.map((row) => [`\`${row.key}\``, defaultOf(row), allowedOf(row), row.doc, row.noEffect]),
   );
 }
 

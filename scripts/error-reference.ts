@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ErrorCodes } from '../src/base/errors.ts';
 import { table } from './markdown.ts';
-import { root } from './steps.ts';
+import { root } from './repository.ts';
 
 /** @throws if a code has no comment. */
 export function errorReference(): string {

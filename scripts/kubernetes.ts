@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { TOOLS } from './checks/tools.ts';
-import { root } from './steps.ts';
+import { root } from './repository.ts';
 
 const CHART = 'deploy/helm/flotilla';
 /** The source and destination of the alert rules. The chart needs a copy, because it cannot read files outside its folder. */

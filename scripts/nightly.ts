@@ -4,7 +4,7 @@
  * recorded results.
  */
 import { spawn } from 'node:child_process';
-import { root } from './steps.ts';
+import { root } from './repository.ts';
 
 const hours = Number(process.argv[2] ?? 8);
 if (!(hours > 0)) {

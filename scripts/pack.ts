@@ -11,7 +11,7 @@ import { dirname, join, sep } from 'node:path';
 import { buildBundle } from '../src/cli/bundle/build.ts';
 import { BUNDLED_COMMANDS, shippedBundle } from '../src/cli/bundle/layout.ts';
 import { withoutTypes } from '../src/platform/web-files.ts';
-import { root, tool } from './steps.ts';
+import { root, tool } from './repository.ts';
 
 interface Manifest {
   readonly name: string;
@@ -181,7 +181,7 @@ async function shipBundles(): Promise<void> {
 }
 
 /** Builds the package `flotilla` without packing it. Resolves with its folder. */
-export async function buildWhole(): Promise<string> {
+export async function buildFullPackage(): Promise<string> {
   compile(whole, 'tsconfig.package.json');
   cpSync(join(root, 'bin'), join(whole, 'bin'), { recursive: true });
   copyConsole();
@@ -209,5 +209,5 @@ function pack(directory: string): void {
 if (import.meta.main) {
   const [wanted] = process.argv.slice(2);
   if (wanted !== 'flotilla') pack(buildClient());
-  if (wanted !== 'client') pack(await buildWhole());
+  if (wanted !== 'client') pack(await buildFullPackage());
 }

@@ -11,7 +11,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { loadConsole } from '../test/http/load-console.ts';
 import { freePorts } from '../test/processes.ts';
-import { root, tool } from './steps.ts';
+import { root, tool } from './repository.ts';
 import { copyTracked } from './tracked.ts';
 
 const READY_WITHIN_MS = 60_000;

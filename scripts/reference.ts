@@ -6,7 +6,7 @@
  * demand.
  */
 import { spawnSync } from 'node:child_process';
-import { root } from './steps.ts';
+import { root } from './repository.ts';
 
 const PACKAGES = ['typedoc@0.28.20', 'typescript@6.0.3'];
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { readResults, type Status, statusOf } from './checks/results.ts';
 import { STEPS, type Step, stepsNamed } from './checks/steps.ts';
-import { root } from './steps.ts';
+import { root } from './repository.ts';
 
 const USAGE = `npm run test:all               runs the steps that are due. Stop it at any time; the next run goes on from there
 npm run test:all -- STEP...    runs these steps, even if they are not due

@@ -7,7 +7,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { type Tier, testFiles, tierOf } from './checks/tiers.ts';
-import { root, tool } from './steps.ts';
+import { root, tool } from './repository.ts';
 
 interface Report {
   readonly numPassedTests: number;

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from './steps.ts';
+import { root } from './repository.ts';
 
 /** Copies the tracked files from the working tree. Without git, copies everything except node_modules and .git. */
 export function copyTracked(to: string): void {

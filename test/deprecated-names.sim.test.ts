@@ -3,11 +3,11 @@ import { afterAll, beforeAll, describe, expect, expectTypeOf, test, vi } from 'v
 import { reassignmentProgress } from '../src/admin/reassignment-progress.ts';
 import { silentLogger } from '../src/base/environment.ts';
 import { connectCluster } from '../src/cli/connect.ts';
-import { UnreachableBrokerError } from '../src/client/cluster/reach.ts';
+import { UnreachableBrokerError } from '../src/client/cluster/reachability.ts';
 import type * as sdk from '../src/client/index.ts';
 import type { ReplicaPlan } from '../src/http/api/admin/replicas.ts';
 import { reasonsOf } from '../src/http/api/live/reasons.ts';
-import { QuietLog } from '../src/port/quiet-log.ts';
+import { RateLimitedLog } from '../src/port/rate-limited-log.ts';
 import { TestCluster } from '../src/testing/index.ts';
 import { FakeCluster, flotilla } from './cli/fake.ts';
 import { ApiClient } from './http/api/api-client.ts';
@@ -36,9 +36,9 @@ describe('the SDK', () => {
     await using subscription = client.subscribe('orders', { group: 'billing', ack: 'manual' });
     await subscription[Symbol.asyncIterator]().next();
     expect(subscription.partitions.find(({ partition }) => partition === 0)).toMatchObject({ unacknowledged: 1, inHand: 1 });
-    const { inFlight, underWay } = client.statistics;
+    const { inFlight, underWay: inProgress } = client.statistics;
     expect(inFlight.streams).toBeGreaterThan(0);
-    expect(underWay).toEqual(inFlight);
+    expect(inProgress).toEqual(inFlight);
   });
 
   test('told is report', async () => {
@@ -134,7 +134,7 @@ test('newcomers, step and state stand beside addingReplicas and status', async (
 test('unsaid is suppressed', () => {
   const warn = vi.fn();
   using now = vi.spyOn(performance, 'now').mockReturnValue(0);
-  const log = new QuietLog({ ...silentLogger, warn });
+  const log = new RateLimitedLog({ ...silentLogger, warn });
   for (let line = 0; line < 3; line++) log.warn('tls.refused', 'plain', {});
   now.mockReturnValue(60_000);
   log.warn('tls.refused', 'plain', {});

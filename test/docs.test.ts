@@ -4,7 +4,7 @@ import { dirname, join, relative } from 'node:path';
 import { Readable, Writable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import { parts, withPart } from '../scripts/docs.ts';
-import { root } from '../scripts/steps.ts';
+import { root } from '../scripts/repository.ts';
 import { ErrorCodes } from '../src/base/errors.ts';
 import { Exit } from '../src/cli/failures.ts';
 import { parse } from '../src/cli/program.ts';

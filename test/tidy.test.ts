@@ -124,7 +124,7 @@ function files(directory: string): string[] {
   });
 }
 
-function roomOf(path: string): string {
+function folderOf(path: string): string {
   const place = relative(source, path).replaceAll('\\', '/');
   if (place.startsWith('raft/core/')) return 'raft/core';
   if (place === 'rpc/types.ts') return 'rpc/types';
@@ -135,7 +135,7 @@ const sources = files(source);
 const imports = sources.flatMap((path) => {
   const whole = readFileSync(path, 'utf8');
   // The console imports the types of the API's responses from their declarations. Browsers never load those files.
-  const text = roomOf(path) === 'console' ? whole.replaceAll(/^import type [^;]*\/(?:http|client|registry)\/[^;]*;/gm, '') : whole;
+  const text = folderOf(path) === 'console' ? whole.replaceAll(/^import type [^;]*\/(?:http|client|registry)\/[^;]*;/gm, '') : whole;
   return [...text.matchAll(/(?:from|import)\s*\(?\s*'([^']+)'/g)].map((match) => ({ path, target: match[1] as string }));
 });
 
@@ -180,11 +180,11 @@ describe('the house is in order', () => {
 
   test('imports between the folders of the broker point one way', () => {
     const levelOf = (path: string) => {
-      const room = relative(join(source, 'broker'), path).split(/[\\/]/)[0] as string;
-      return room.endsWith('.ts') ? inBroker.length : inBroker.indexOf(room);
+      const folder = relative(join(source, 'broker'), path).split(/[\\/]/)[0] as string;
+      return folder.endsWith('.ts') ? inBroker.length : inBroker.indexOf(folder);
     };
     const within = imports.filter(({ path, target }) => {
-      return target.startsWith('.') && roomOf(path) === 'broker' && roomOf(resolve(dirname(path), target)) === 'broker';
+      return target.startsWith('.') && folderOf(path) === 'broker' && folderOf(resolve(dirname(path), target)) === 'broker';
     });
     expect(within.map(({ path }) => levelOf(path))).not.toContain(-1);
     const upwards = within.filter(({ path, target }) => levelOf(resolve(dirname(path), target)) > levelOf(path));
@@ -201,8 +201,8 @@ describe('the house is in order', () => {
   test('imports point one way', () => {
     const wrong = imports.flatMap(({ path, target }) => {
       if (!target.startsWith('.')) return [];
-      const from = roomOf(path);
-      const to = roomOf(resolve(dirname(path), target));
+      const from = folderOf(path);
+      const to = folderOf(resolve(dirname(path), target));
       const extra = composition[relative(source, path).replaceAll('\\', '/')] ?? [];
       if (from === to || (allowed[from] ?? []).includes(to) || extra.includes(to)) return [];
       return [`${relative(root, path)} imports ${target}: ${from} may import only ${(allowed[from] ?? []).join(', ')}`];
@@ -214,9 +214,9 @@ describe('the house is in order', () => {
     const entries = ['client/index.ts', 'client/schemas/index.ts'].map((entry) => join(source, entry));
     const wrong = imports.filter(({ path, target }) => {
       // The test cluster ships in the SDK's package.
-      if (!target.startsWith('.') || ['client', 'testing'].includes(roomOf(path))) return false;
+      if (!target.startsWith('.') || ['client', 'testing'].includes(folderOf(path))) return false;
       const imported = resolve(dirname(path), target);
-      return roomOf(imported) === 'client' && !entries.includes(imported);
+      return folderOf(imported) === 'client' && !entries.includes(imported);
     });
     expect(wrong.map(({ path, target }) => `${relative(root, path)} imports ${target}; import it from src/client/index.ts`)).toEqual([]);
   });
@@ -228,19 +228,19 @@ describe('the house is in order', () => {
     expect(outside.map(({ path, target }) => `${relative(root, path)} imports ${target}`)).toEqual([]);
     const hooks =
       /\b(?:fail-?points?|inject(?:ed)?-?(?:faults?|errors?|failures?)|fault-?injection|nemesis|chaos|sabotage|Sim(?:Disk|Network|Cluster))\b/i;
-    const inProduction = sources.filter((path) => roomOf(path) !== 'testing');
+    const inProduction = sources.filter((path) => folderOf(path) !== 'testing');
     const hooked = inProduction.filter((path) => hooks.test(readFileSync(path, 'utf8')));
     expect(hooked.map((path) => relative(root, path))).toEqual([]);
-    expect(Object.keys(allowed).filter((room) => allowed[room]?.includes('testing'))).toEqual([]);
+    expect(Object.keys(allowed).filter((folder) => allowed[folder]?.includes('testing'))).toEqual([]);
   });
 
   test('every folder is in the import table', () => {
-    expect([...new Set(sources.map(roomOf))].filter((room) => allowed[room] === undefined)).toEqual([]);
+    expect([...new Set(sources.map(folderOf))].filter((folder) => allowed[folder] === undefined)).toEqual([]);
   });
 
   test('only platform, the edges to the network, the server and the command line use Node', () => {
     const wrong = imports.filter(
-      ({ path, target }) => target.startsWith('node:') && !impure.includes(roomOf(path)) && path !== IN_PLACE_OF_NODE,
+      ({ path, target }) => target.startsWith('node:') && !impure.includes(folderOf(path)) && path !== IN_PLACE_OF_NODE,
     );
     expect(
       wrong.map(({ path, target }) => `${relative(root, path)} imports ${target}; take it by injection (src/base/environment.ts)`),
@@ -252,7 +252,7 @@ describe('the house is in order', () => {
     const wrong = sources
       .filter(
         (path) =>
-          !['platform', 'server', 'cli', 'gen', 'port', 'http', 'browser', 'console'].includes(roomOf(path)) &&
+          !['platform', 'server', 'cli', 'gen', 'port', 'http', 'browser', 'console'].includes(folderOf(path)) &&
           !/rpc[\\/](?:grpc-|single-stream)|kafka[\\/](?:connection|protocol)\.ts/.test(path) &&
           path !== IN_PLACE_OF_NODE,
       )
@@ -267,10 +267,10 @@ describe('the house is in order', () => {
       'broker/schemas/log.ts',
       'broker/time/trusted-clock.ts',
     ];
-    const client = ['client/health/ask-health.ts', 'client/login/credentials.ts', 'client/producer/sender.ts'];
+    const client = ['client/health/fetch-reports.ts', 'client/login/credentials.ts', 'client/producer/sender.ts'];
     const allowed = [
       'base/environment.ts',
-      'broker/access/rights/audit.ts',
+      'broker/access/authorization/audit.ts',
       'broker/access/logins/logins.ts',
       ...broker,
       ...client,
@@ -311,13 +311,13 @@ describe('the house is in order', () => {
   });
 
   test('every folder has a README', () => {
-    const rooms = readdirSync(source).filter((name) => name !== 'gen' && statSync(join(source, name)).isDirectory());
-    const missing = [...rooms, 'raft/core'].filter((room) => !readdirSync(join(source, room)).includes('README.md'));
+    const folders = readdirSync(source).filter((name) => name !== 'gen' && statSync(join(source, name)).isDirectory());
+    const missing = [...folders, 'raft/core'].filter((folder) => !readdirSync(join(source, folder)).includes('README.md'));
     expect(missing).toEqual([]);
   });
 
   test('files stay readable: 600 lines at most', () => {
-    const long = [...sources.filter((path) => roomOf(path) !== 'gen'), ...files(join(root, 'test'))]
+    const long = [...sources.filter((path) => folderOf(path) !== 'gen'), ...files(join(root, 'test'))]
       .map((path) => ({ path: relative(root, path), lines: readFileSync(path, 'utf8').split('\n').length }))
       .filter(({ lines }) => lines > 600);
     expect(long).toEqual([]);

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { root } from '../scripts/steps.ts';
+import { root } from '../scripts/repository.ts';
 
 /** The formatter's line width. It does not wrap comments. */
 const WIDTH = 140;

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { getPriority, setPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { root, tool } from '../steps.ts';
+import { root, tool } from '../repository.ts';
 import { type Step, stepOf } from './steps.ts';
 import { testFiles } from './tiers.ts';
 

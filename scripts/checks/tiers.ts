@@ -1,6 +1,6 @@
 /** The tiers of tests. A file's name says its tier: `x.test.ts`, `x.sim.test.ts`, `x.e2e.test.ts` or `x.long.test.ts`. */
 import { globSync } from 'node:fs';
-import { root } from '../steps.ts';
+import { root } from '../repository.ts';
 
 export const TIERS = ['unit', 'sim', 'e2e', 'long'] as const;
 export type Tier = (typeof TIERS)[number];

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { SmallFileSystem } from '../../test/faults/small-file-system.ts';
 import { Namespaces } from '../../test/jepsen-lite/namespaces.ts';
-import { root } from '../steps.ts';
+import { root } from '../repository.ts';
 
 export interface Tool {
   readonly isPresent: () => boolean;

@@ -2,9 +2,9 @@
 
 import { FlotillaError } from '../base/errors.ts';
 import { byMachine } from '../base/failure-domains.ts';
+import { many } from '../base/format-value.ts';
 import { formatGroupName as nameOf } from '../base/group-name.ts';
 import type { BrokerId } from '../base/ids.ts';
-import { many } from '../base/shown.ts';
 import type { BrokerInfo } from '../client/index.ts';
 import { unknownBroker } from './brokers.ts';
 import type { Layout, LayoutPartition } from './layout.ts';

@@ -7,7 +7,7 @@ import { offsetsAt } from './offsets-at.ts';
 type Position = GroupPartition & { readonly offset: number };
 
 /** The first of `offsets`, `shift` and `to` that is set takes precedence. */
-export interface ResetWish {
+export interface ResetSpec {
   readonly offsets?: readonly Position[] | undefined;
   readonly shift?: number | undefined;
   /** Default: the end. */
@@ -29,11 +29,11 @@ export interface PlannedReset extends Position {
 export async function planReset(
   admin: Admin,
   committed: readonly GroupOffset[],
-  wish: ResetWish,
+  spec: ResetSpec,
   call: CallOptions,
 ): Promise<PlannedReset[]> {
   const known = new Map(committed.map((offset) => [keyOf(offset), offset.offset]));
-  const positions = await wantedOffsets(admin, committed, wish, call);
+  const positions = await wantedOffsets(admin, committed, spec, call);
   const [starts, ends] = await Promise.all([offsetsAt(admin, positions, 'beginning', call), offsetsAt(admin, positions, 'end', call)]);
   return positions.map(({ topic, partition, offset: asked }, at) => {
     const [start = 0, end = 0] = [starts[at], ends[at]];
@@ -46,7 +46,7 @@ export async function planReset(
 async function wantedOffsets(
   admin: Admin,
   committed: readonly GroupOffset[],
-  { offsets: exact, shift, to = 'end', topics }: ResetWish,
+  { offsets: exact, shift, to = 'end', topics }: ResetSpec,
   call: CallOptions,
 ): Promise<readonly Position[]> {
   if (exact !== undefined) return exact.filter((offset) => isChosen(offset, topics));
@@ -74,7 +74,7 @@ async function partitionsNamed(admin: Admin, names: readonly string[], call: Cal
 }
 
 /** Returns undefined if the group does not exist. A reset would create it. */
-export async function describeIfThere(admin: Admin, name: string, call: CallOptions): Promise<GroupDescription | undefined> {
+export async function describeIfExists(admin: Admin, name: string, call: CallOptions): Promise<GroupDescription | undefined> {
   try {
     return await admin.groups.describe(name, call);
   } catch (error) {
@@ -89,8 +89,8 @@ export function isChosen({ topic, partition }: GroupPartition, names: readonly s
 }
 
 /** An offset beyond the end of the log that is at least this large is probably a timestamp. In seconds, this is the year 2001. */
-const LEAST_SECONDS = 1e9;
+const MIN_EPOCH_SECONDS = 1e9;
 
 export function looksLikeTime({ wanted, end }: Pick<PlannedReset, 'wanted' | 'end'>): boolean {
-  return wanted >= LEAST_SECONDS && wanted > end;
+  return wanted >= MIN_EPOCH_SECONDS && wanted > end;
 }

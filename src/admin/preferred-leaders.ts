@@ -17,19 +17,19 @@ interface Transfer {
 }
 
 /**
- * Returns a transfer for each partition in `asked` (default: all) that its preferred leader does not lead.
+ * Returns a transfer for each partition in `requested` (default: all) that its preferred leader does not lead.
  * @throws UNKNOWN_TOPIC_OR_PARTITION
  */
 export async function preferredTransfers(
   admin: Admin,
-  asked: readonly { readonly topic: string; readonly partition: number }[] | undefined,
+  requested: readonly { readonly topic: string; readonly partition: number }[] | undefined,
   call: CallOptions,
 ): Promise<Transfer[]> {
   const { topics } = await admin.describeCluster(call);
   const known = new Map(
     topics.flatMap(({ name: topic, partitions }) => partitions.map((each) => [`${topic}/${each.partition}`, { topic, ...each }])),
   );
-  const wanted = asked?.map((place) => {
+  const wanted = requested?.map((place) => {
     const found = known.get(nameOf(place));
     if (found !== undefined) return found;
     throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no ${nameOf(place)}.`);

@@ -56,7 +56,7 @@ export interface CleanedTransactions {
 /** One compaction of one log. Calls must be sequential. A call that rejects ends the cleaning, since the noted keys may be lost. */
 export interface Cleaning {
   /** Notes the newest offset of each key in a run of complete, consecutive batches. Throws CORRUPT_MESSAGE. */
-  note(batches: Uint8Array): Promise<Noted>;
+  note(batches: Uint8Array): Promise<OffsetMapResult>;
   /**
    * Returns what compaction keeps of a run of complete, consecutive batches. Pass the runs in order, from the start of the log. Throws
    * CORRUPT_MESSAGE.
@@ -66,7 +66,7 @@ export interface Cleaning {
   end(): void;
 }
 
-export interface Noted {
+export interface OffsetMapResult {
   /** The map is full, so at least one key of the run was not noted. */
   readonly full: boolean;
   /** Number of batches that cannot be decoded (missing codec, or too large when decompressed). They are kept unchanged. */

@@ -77,10 +77,10 @@ export interface OpenOptions {
 export interface DiskFile {
   size(): Promise<number>;
   /**
-   * Reads exactly `length` bytes, or fewer if the file ends first. The caller owns the result. If `room` is given, it must hold at least
+   * Reads exactly `length` bytes, or fewer if the file ends first. The caller owns the result. If `buffer` is given, it must hold at least
    * `length` bytes, and the result is a view of it.
    */
-  read(position: number, length: number, room?: Uint8Array): Promise<Uint8Array>;
+  read(position: number, length: number, buffer?: Uint8Array): Promise<Uint8Array>;
   /** Writes all bytes of all buffers at `position`. The buffers must not be changed until it resolves (hazard B42). */
   write(position: number, buffers: readonly Uint8Array[]): Promise<void>;
   /** Makes all earlier writes durable (fdatasync). A rejection is fatal: the process must exit (hazard B25). */

@@ -345,10 +345,10 @@ export function sentenceOf(error: unknown): string {
 
 /** Passes on only the first error, because one failure is often noticed in several places. */
 export function once(failed: (error: Error) => void): (error: Error) => void {
-  let told = false;
+  let reported = false;
   return (error) => {
-    if (told) return;
-    told = true;
+    if (reported) return;
+    reported = true;
     failed(error);
   };
 }

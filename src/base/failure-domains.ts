@@ -3,7 +3,8 @@
  *
  * - A partition never gets a second replica on the same machine ({@link mayHold}). If no other machine is available, the request is refused
  *   or the replica waits.
- * - Among the remaining brokers, those on the rack with the fewest replicas of the partition are preferred ({@link bySharing}).
+ * - Among the remaining brokers, those on the rack with the fewest replicas of the partition are preferred ({@link
+ *   compareBySharedDomains}).
  */
 import { FlotillaError } from './errors.ts';
 
@@ -27,7 +28,7 @@ export function domainsOf({ brokerId, rack, machine: name }: Location): Domains 
 }
 
 /** How many of `others` fail together with `one`. */
-export function sharing(level: keyof Domains, one: Domains, others: readonly Domains[]): number {
+export function sharedDomainCount(level: keyof Domains, one: Domains, others: readonly Domains[]): number {
   let count = 0;
   for (const other of others) if (other[level] === one[level]) count++;
   return count;
@@ -38,12 +39,15 @@ export function sharing(level: keyof Domains, one: Domains, others: readonly Dom
  * (`from`) may move to any machine that it shares with no more replicas than now.
  */
 export function mayHold(to: Domains, others: readonly Domains[], from?: Domains): boolean {
-  return sharing('machine', to, others) <= (from === undefined ? 0 : sharing('machine', from, others));
+  return sharedDomainCount('machine', to, others) <= (from === undefined ? 0 : sharedDomainCount('machine', from, others));
 }
 
 /** Returns a negative number if `a` is the better place for a replica, given the partition's other replicas (`others`). */
-export function bySharing(a: Domains, b: Domains, others: readonly Domains[]): number {
-  return sharing('machine', a, others) - sharing('machine', b, others) || sharing('rack', a, others) - sharing('rack', b, others);
+export function compareBySharedDomains(a: Domains, b: Domains, others: readonly Domains[]): number {
+  return (
+    sharedDomainCount('machine', a, others) - sharedDomainCount('machine', b, others) ||
+    sharedDomainCount('rack', a, others) - sharedDomainCount('rack', b, others)
+  );
 }
 
 /** Groups the brokers by machine, keeping their order. */

@@ -41,7 +41,7 @@ export function isUuid(text: string): boolean {
 }
 
 /** A random (version 4) UUID as 32 hex digits, from an injected source of 32-bit numbers. */
-export function mintUuid(uint32: () => number): string {
+export function randomUuid(uint32: () => number): string {
   let text = '';
   for (let word = 0; word < 4; word++) text += (uint32() >>> 0).toString(16).padStart(8, '0');
   const variant = ((Number.parseInt(text.charAt(16), 16) & 0x3) | 0x8).toString(16);

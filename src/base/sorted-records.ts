@@ -145,8 +145,8 @@ export class SortedRecords {
   #placeOf(page: Uint8Array, key: Uint8Array): readonly [number, number] {
     const starts = this.#startsOf(page);
     const start = starts[countWhile(starts.length, (at) => compare(this.#layout, key, page, starts[at] as number) > 0)] ?? page.length;
-    const isThere = start < page.length && compare(this.#layout, key, page, start) === 0;
-    return [start, isThere ? this.#layout.end(page, start) : start];
+    const exists = start < page.length && compare(this.#layout, key, page, start) === 0;
+    return [start, exists ? this.#layout.end(page, start) : start];
   }
 
   #startsOf(page: Uint8Array): number[] {

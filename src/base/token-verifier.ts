@@ -13,10 +13,10 @@ export interface TokenRules {
 }
 
 /** `expiresMs` is in milliseconds since the epoch. `refused` is the reason, and is safe to show to the token's holder. */
-export type TokenVerdict = { readonly subject: string; readonly expiresMs: number } | { readonly refused: string };
+export type TokenVerification = { readonly subject: string; readonly expiresMs: number } | { readonly refused: string };
 
 export interface TokenVerifier {
   /** `nowMs` is in milliseconds since the epoch. Throws BROKER_NOT_AVAILABLE if the issuer's keys cannot be fetched. */
-  verify(token: string, nowMs: number): Promise<TokenVerdict>;
+  verify(token: string, nowMs: number): Promise<TokenVerification>;
   close(): void;
 }

@@ -5,32 +5,32 @@
 
 import { FlotillaError, messageOf, once } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
-import type { RegisteredProcess } from '../controller/forming.ts';
+import type { RegisteredProcess } from '../controller/formation.ts';
 import type { BrokerRegistration, MetadataImage } from '../metadata/image.ts';
 import { MetadataStore } from '../metadata/view.ts';
 import type { Replica } from '../raft/types.ts';
+import { Audit } from './access/authorization/audit.ts';
 import { Logins } from './access/logins/logins.ts';
 import { Quotas } from './access/quotas/quotas.ts';
-import { Audit } from './access/rights/audit.ts';
 import { openAccess } from './assembly/access.ts';
 import { type Assembly, assemble } from './assembly/assembly.ts';
-import { handOverOptions } from './assembly/membership.ts';
-import type { BrokerOptions, Served } from './assembly/options.ts';
+import { leaderTransferOptions } from './assembly/membership.ts';
+import type { BoundListeners, BrokerOptions } from './assembly/options.ts';
 import { Parts } from './assembly/parts.ts';
 import { listenersForBrokers } from './config/broker-listeners.ts';
 import type { BrokerConfig } from './config/config.ts';
-import { passOnUntil, passOnWhileForgotten } from './membership/hand-over.ts';
-import { type Asker, type Home, identifyHandler, openHome } from './membership/home.ts';
+import { type DataDirectory, identifyHandler, openDataDirectory, type Requester } from './membership/data-directory.ts';
+import { transferUntilJoined, transferWhileUnregistered } from './membership/leader-transfer.ts';
 import { type Readiness, readinessOf } from './membership/readiness.ts';
 import type { Observation } from './metrics/observation.ts';
-import type { ServedOperations } from './operations/served.ts';
+import type { BrokerOperations } from './operations/broker-operations.ts';
 import type { RebuildProgress } from './partition/outdated-copy.ts';
+import { Dispatcher } from './rpc/dispatcher.ts';
 import { withRequestQuota } from './rpc/request-quota.ts';
-import { Switchboard } from './rpc/switchboard.ts';
 import { until } from './time/image-wait.ts';
 import type { Scrubber } from './upkeep/scrubber.ts';
 
-export type { BrokerOptions, Serve, Served, ServedTransport } from './assembly/options.ts';
+export type { BoundListeners, BrokerOptions, Serve, ServedTransport } from './assembly/options.ts';
 
 /** The DATA_DIRECTORY error for a broker that the cluster removed before this process started. */
 export class RemovedDirectory extends FlotillaError {}
@@ -70,50 +70,61 @@ export async function startBroker(given: BrokerOptions): Promise<Broker> {
   const audit = new Audit(options);
   const logins = new Logins({ ...options, security: options.config.security, audit });
   const quotas = new Quotas(metadata, options.environment);
-  const home = await openHome(options);
+  const dataDirectory = await openDataDirectory(options);
   const parts = new Parts(options.environment, options.log);
-  parts.add('lock', { stop: () => home.lock.release() });
+  parts.add('lock', { stop: () => dataDirectory.lock.release() });
   parts.add('audit log', audit);
   parts.add('passwords', { stop: () => options.cryptography.close?.() });
   parts.add('logins', logins);
-  const switchboard = new Switchboard(options.environment, listenersForBrokers(options.config));
+  const dispatcher = new Dispatcher(options.environment, listenersForBrokers(options.config));
   let broker: RunningBroker | undefined;
-  switchboard.addUnary(identifyHandler(home, (asker) => broker?.registered(asker)));
+  dispatcher.addUnary(identifyHandler(dataDirectory, (requester) => broker?.registered(requester)));
   try {
-    const operations = Promise.withResolvers<ServedOperations>();
+    const operations = Promise.withResolvers<BrokerOperations>();
     const { listeners } = options.config;
-    const service = gate(withRequestQuota(switchboard, { quotas, environment: options.environment }), logins, () => [
+    const service = gate(withRequestQuota(dispatcher, { quotas, environment: options.environment }), logins, () => [
       ...(broker?.addresses.values() ?? []),
     ]);
     const served = await options.serve({ listeners, service, logins, quotas, operations: operations.promise, log: options.log });
     parts.add('listeners', {
       stop: (leftMs) => {
-        switchboard.clear();
+        dispatcher.clear();
         return served.close(leftMs);
       },
     });
     parts.add('quotas', quotas);
-    broker = new RunningBroker({ options, home, switchboard, metadata, audit, logins, quotas, served, parts, serving: operations.resolve });
+    broker = new RunningBroker({
+      options,
+      dataDirectory,
+      dispatcher,
+      metadata,
+      audit,
+      logins,
+      quotas,
+      served,
+      parts,
+      serving: operations.resolve,
+    });
     return broker;
   } catch (error) {
-    await home.lock.release();
+    await dataDirectory.lock.release();
     throw error;
   }
 }
 
 interface Listening {
   readonly options: BrokerOptions;
-  readonly home: Home;
-  readonly switchboard: Switchboard;
+  readonly dataDirectory: DataDirectory;
+  readonly dispatcher: Dispatcher;
   readonly metadata: MetadataStore;
   readonly audit: Audit;
   readonly logins: Logins;
   readonly quotas: Quotas;
-  readonly served: Served;
+  readonly served: BoundListeners;
   /** The parts for the directory and the listeners. {@link assemble} adds the others. */
   readonly parts: Parts;
   /** Called with the client operations once the broker serves clients. */
-  readonly serving: (operations: ServedOperations) => void;
+  readonly serving: (operations: BrokerOperations) => void;
 }
 
 class RunningBroker implements Broker {
@@ -150,15 +161,15 @@ class RunningBroker implements Broker {
   }
 
   async observe(): Promise<Observation> {
-    const { options, served, switchboard, logins } = this.#listening;
-    const rooms = await this.#assembly?.observe();
+    const { options, served, dispatcher, logins } = this.#listening;
+    const components = await this.#assembly?.observe();
     return {
       ready: this.readiness.ready,
       connections: served.connections,
-      requests: switchboard.requests,
+      requests: dispatcher.requests,
       logins: logins.counts,
       certificates: options.certificates?.() ?? [],
-      rooms,
+      components,
     };
   }
 
@@ -170,15 +181,15 @@ class RunningBroker implements Broker {
    * Returns the process that is registered for the asker's directory. Returns undefined until this broker's own process is registered,
    * because earlier metadata may be stale or may describe the original of a copied directory.
    */
-  registered({ brokerId, directoryId }: Asker): RegisteredProcess | undefined {
-    const brokers = this.#assembly?.ground.metadata.image.brokers;
-    if (brokers?.get(this.brokerId)?.incarnation !== this.#assembly?.ground.storage.incarnation) return undefined;
+  registered({ brokerId, directoryId }: Requester): RegisteredProcess | undefined {
+    const brokers = this.#assembly?.assemblyContext.metadata.image.brokers;
+    if (brokers?.get(this.brokerId)?.incarnation !== this.#assembly?.assemblyContext.storage.incarnation) return undefined;
     const known = brokers?.get(brokerId);
     return known?.directoryId === directoryId ? known : undefined;
   }
 
   get replicas(): Iterable<Replica> {
-    return this.#assembly?.ground.host.replicas ?? [];
+    return this.#assembly?.assemblyContext.host.replicas ?? [];
   }
 
   get scrubber(): Scrubber | undefined {
@@ -186,7 +197,7 @@ class RunningBroker implements Broker {
   }
 
   get metadata(): MetadataImage | undefined {
-    return this.#assembly?.ground.metadata.image;
+    return this.#assembly?.assemblyContext.metadata.image;
   }
 
   async ready(signal: AbortSignal): Promise<void> {
@@ -202,17 +213,17 @@ class RunningBroker implements Broker {
 
   kill(): void {
     this.#stopping.abort();
-    this.#listening.switchboard.clear();
+    this.#listening.dispatcher.clear();
   }
 
   async #assemble(): Promise<Assembly> {
-    const { options, home, switchboard, metadata, audit, quotas, parts } = this.#listening;
-    const cluster = await home.formation.form(this.#stopping.signal);
+    const { options, dataDirectory, dispatcher, metadata, audit, quotas, parts } = this.#listening;
+    const cluster = await dataDirectory.formation.form(this.#stopping.signal);
     const assembly = await assemble({
       options,
-      home,
+      dataDirectory,
       cluster,
-      switchboard,
+      dispatcher,
       metadata,
       audit,
       quotas,
@@ -230,20 +241,20 @@ class RunningBroker implements Broker {
         () => {
           this.#listening.serving(assembly.serveClients(this.#listening.logins, this.#stopping.signal));
           this.#awaitRemoval(assembly);
-          void passOnWhileForgotten(metadata, this.#stopping.signal, handOverOptions(assembly.ground));
-          void assembly.ground.outdated?.settle(rebuildProgress(assembly), this.#stopping.signal);
+          void transferWhileUnregistered(metadata, this.#stopping.signal, leaderTransferOptions(assembly.assemblyContext));
+          void assembly.assemblyContext.outdated?.settle(rebuildProgress(assembly), this.#stopping.signal);
         },
         () => undefined,
       )
       .finally(() => joining.abort());
-    void passOnUntil(joining.signal, handOverOptions(assembly.ground));
+    void transferUntilJoined(joining.signal, leaderTransferOptions(assembly.assemblyContext));
     options.log.info('broker.started', { brokerId: this.brokerId, clusterId: cluster.clusterId, addresses: [...this.addresses.values()] });
     return assembly;
   }
 
-  #awaitRemoval({ ground: { metadata, storage } }: Assembly): void {
+  #awaitRemoval({ assemblyContext: { metadata, storage } }: Assembly): void {
     this.#hasJoined = true;
-    const { directoryId } = this.#listening.home;
+    const { directoryId } = this.#listening.dataDirectory;
     const { incarnation } = storage;
     const isOut = ({ brokers }: MetadataImage) => {
       const own = brokers.get(this.brokerId);
@@ -279,11 +290,11 @@ class RunningBroker implements Broker {
   }
 
   /** Resolves when this broker's metadata contains its own registration, which proves that the metadata is at least that recent. */
-  #joined({ ground: { metadata, storage } }: Assembly, signal: AbortSignal): Promise<void> {
+  #joined({ assemblyContext: { metadata, storage } }: Assembly, signal: AbortSignal): Promise<void> {
     const isMember = (image: MetadataImage) => {
       const own = image.brokers.get(this.brokerId);
       // Two directories can have the same incarnation, and replayed metadata may describe another broker that had this id.
-      return own?.incarnation === storage.incarnation && own.directoryId === this.#listening.home.directoryId && !own.fenced;
+      return own?.incarnation === storage.incarnation && own.directoryId === this.#listening.dataDirectory.directoryId && !own.fenced;
     };
     return until(metadata, isMember, signal);
   }
@@ -302,8 +313,8 @@ class RunningBroker implements Broker {
   }
 }
 
-function rebuildProgress({ held, quorum }: Assembly): RebuildProgress {
-  const { assignedReplicas } = held.broker;
+function rebuildProgress({ hosted, quorum }: Assembly): RebuildProgress {
+  const { assignedReplicas } = hosted.broker;
   return {
     isMetadataChecked: () => quorum.quorum.hasCheckedReplica,
     isComplete: () => assignedReplicas.unopened === 0 && [...assignedReplicas.failed()].length === 0,

@@ -19,7 +19,7 @@ type Message =
   | { readonly type: 'ready' | 'alive' | 'error' };
 
 /** A broker sends a message at least every 15 seconds. */
-const SILENCE_MS = 45_000;
+const IDLE_TIMEOUT_MS = 45_000;
 /** How long to wait for the final commit. */
 const LEAVE_MS = 10_000;
 
@@ -48,7 +48,7 @@ export class Connection {
     socket.addEventListener('message', ({ data }) => this.#receive(parse(String(data)) as Message));
     socket.addEventListener('error', () => this.#finish(lost()));
     socket.addEventListener('close', ({ code }) => this.#finish(this.#isLeaving && code === 1000 ? null : lost()));
-    this.#expectWithin(SILENCE_MS);
+    this.#expectWithin(IDLE_TIMEOUT_MS);
   }
 
   /** Resolves when more records arrive or the connection ends. */
@@ -82,7 +82,7 @@ export class Connection {
   #receive(message: Message): void {
     if (message.type === 'error') this.#finish(refusalOf(message));
     if (this.end !== undefined || this.#isLeaving) return;
-    this.#expectWithin(SILENCE_MS);
+    this.#expectWithin(IDLE_TIMEOUT_MS);
     this.hasWorked ||= message.type !== 'ready';
     if (message.type === 'records') this.records.push(...message.records);
     if ('partitions' in message) {

@@ -10,10 +10,10 @@ export async function connectCluster(
   bootstrap: string,
   signal: AbortSignal,
   { tls, sasl, clientId }: Access = {},
-  tell: (text: string) => void = () => {},
+  notify: (text: string) => void = () => {},
 ): Promise<Client> {
   try {
-    return await connect({ bootstrap, tls, sasl, clientId, signal, codecs: nativeCompressions, logger: waitLogger(tell) });
+    return await connect({ bootstrap, tls, sasl, clientId, signal, codecs: nativeCompressions, logger: waitLogger(notify) });
   } catch (error) {
     if (!(error instanceof FlotillaError) || error.code !== 'BROKER_NOT_AVAILABLE') throw error;
     throw new FlotillaError('BROKER_NOT_AVAILABLE', `No broker answers at ${bootstrap}.`, { cause: error });
@@ -21,14 +21,14 @@ export async function connectCluster(
 }
 
 /** Commands print their own messages, but only the client knows why it keeps retrying, and what it skips. */
-export function waitLogger(tell: (text: string) => void): ClientLogger {
+export function waitLogger(notify: (text: string) => void): ClientLogger {
   return {
     ...silentLogger,
     warn: (event, fields) => {
-      if (event === 'operation.stalled' || event === 'batch.skipped') tell(String(fields?.['advice']));
+      if (event === 'operation.stalled' || event === 'batch.skipped') notify(String(fields?.['advice']));
     },
     info: (event, fields) => {
-      if (event === 'operation.resumed') tell(`The wait is over: ${fields?.['operation']}.`);
+      if (event === 'operation.resumed') notify(`The wait is over: ${fields?.['operation']}.`);
     },
   };
 }

@@ -24,7 +24,7 @@ export class StoppedAtLine extends Error {
 
   /** `before` and `behind` count the acknowledged records before and after the line. */
   constructor(line: number, reason: unknown, { before, behind }: { readonly before: number; readonly behind: number }) {
-    const told =
+    const summary =
       before === 0
         ? 'No record before it was acknowledged'
         : `${count(before, 'record')} before it ${before === 1 ? 'was' : 'were'} acknowledged`;
@@ -32,7 +32,7 @@ export class StoppedAtLine extends Error {
       behind === 0
         ? 'and nothing after it was sent'
         : `and ${count(behind, 'record')} already in flight after it ${behind === 1 ? 'was' : 'were'} acknowledged`;
-    super(`Line ${line}: ${sentenceOf(reason)} ${told}, ${rest}.`, { cause: reason });
+    super(`Line ${line}: ${sentenceOf(reason)} ${summary}, ${rest}.`, { cause: reason });
     this.line = line;
     this.acknowledged = before + behind;
     this.reason = reason;

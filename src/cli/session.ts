@@ -6,8 +6,8 @@ import type { Flags } from './access/settings.ts';
 import { Exit, explain, explainJson, StoppedAtLine, UsageError } from './failures.ts';
 import { Output, type Streams, wantsColour } from './io.ts';
 
-/** `tell` gets a sentence when the client has been retrying for a while, and another when that ends. */
-export type Connect = (bootstrap: string, signal: AbortSignal, access: Access, tell: (text: string) => void) => Promise<Client>;
+/** `notify` gets a sentence when the client has been retrying for a while, and another when that ends. */
+export type Connect = (bootstrap: string, signal: AbortSignal, access: Access, notify: (text: string) => void) => Promise<Client>;
 
 /** The options passed to each call to the cluster. */
 export interface Call extends CallOptions {
@@ -38,7 +38,7 @@ export class Session {
   exitCode: number = Exit.done;
   readonly #stop = new AbortController();
   #interrupted = false;
-  #way: { readonly bootstrap: string; readonly access: Access } | undefined;
+  #target: { readonly bootstrap: string; readonly access: Access } | undefined;
 
   constructor(streams: Streams, connect: Connect, options: GlobalOptions) {
     this.streams = streams;
@@ -70,19 +70,19 @@ export class Session {
 
   /** Only the first call reads profiles and asks for a password. */
   async connect(): Promise<Client> {
-    const way = this.#way ?? (await this.#findWay());
-    this.#way = way;
-    return this.#connect(way.bootstrap, this.signal, way.access, (text) => this.#remark(text));
+    const way = this.#target ?? (await this.#resolveTarget());
+    this.#target = way;
+    return this.#connect(way.bootstrap, this.signal, way.access, (text) => this.#printNote(text));
   }
 
-  async #findWay() {
+  async #resolveTarget() {
     const [{ chooseSettings }, { accessOf }] = await Promise.all([import('./access/sources.ts'), import('./access/access.ts')]);
     const chosen = await chooseSettings(this.flags, this.streams.env);
-    for (const note of chosen.notes) this.#remark(note);
+    for (const note of chosen.notes) this.#printNote(note);
     return { bootstrap: chosen.bootstrap, access: await accessOf(chosen, this.streams, this.signal) };
   }
 
-  #remark(note: string): void {
+  #printNote(note: string): void {
     this.note(this.json ? JSON.stringify({ note }) : `flotilla: ${note}`);
   }
 
@@ -112,7 +112,7 @@ export class Session {
   }
 
   #explain(error: unknown): void {
-    const advice = this.#way && adviceFor(error instanceof StoppedAtLine ? error.reason : error, this.#way.access);
+    const advice = this.#target && adviceFor(error instanceof StoppedAtLine ? error.reason : error, this.#target.access);
     this.note(this.json ? explainJson(error) : `flotilla: ${explain(error)}${advice === undefined ? '' : `\n  ${advice}`}`);
   }
 }

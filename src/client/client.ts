@@ -9,7 +9,7 @@ import { Admin } from './admin/admin.ts';
 import { Channels } from './cluster/channels.ts';
 import type { Cluster } from './cluster/cluster.ts';
 import { MetadataCache } from './cluster/metadata-cache.ts';
-import { Reach } from './cluster/reach.ts';
+import { Reachability } from './cluster/reachability.ts';
 import { type ClientOptions, checkConnect } from './connect-options.ts';
 import { Consumer } from './consumer/consumer.ts';
 import type { ConsumerOptions, ConsumerRecordOf, TopicToRead } from './consumer/options.ts';
@@ -101,7 +101,7 @@ export class Client implements AsyncDisposable {
     const codecs = { compression, autoCodec, crc32c: platform.crc32c ?? crc32c, maxDecompressedBytes };
     for (const warning of warnings) observer.warnOnce(...warning);
     const tracing = openTelemetry && new Tracing(openTelemetry);
-    const reach = new Reach({ environment, channels, metadata, log: observer.log, closing: closing.signal });
+    const reach = new Reachability({ environment, channels, metadata, log: observer.log, closing: closing.signal });
     const shared = { environment, channels, metadata, reach, codecs, observer, tracing, cryptography };
     const client = new Client({ ...shared, clientId: settings.clientId, closing: closing.signal }, closing);
     const late = environment.after(connectTimeoutMs, () =>

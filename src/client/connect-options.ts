@@ -1,11 +1,20 @@
 /** The options of `connect`. */
 import { FlotillaError } from '../base/errors.ts';
-import { quoted } from '../base/shown.ts';
+import { quoted } from '../base/format-value.ts';
 import type { Compression } from '../record/types.ts';
 import { bootstrapAddresses, bootstrapAsksForTls } from './options/bootstrap.ts';
 import { readSasl, type SaslOptions, type SaslSettings } from './options/sasl.ts';
 import { readTls, type TlsOptions, type TlsSettings } from './options/tls.ts';
-import { abortSignal, duration, listOf, objectLike, type Read, type Reads, readOptions, refused } from './options/values.ts';
+import {
+  abortSignal,
+  duration,
+  invalidOption,
+  listOf,
+  type OptionReader,
+  type OptionReaders,
+  objectLike,
+  readOptions,
+} from './options/values.ts';
 import type { ClientLogger, Observer } from './telemetry/observer.ts';
 import type { OpenTelemetryApi } from './telemetry/open-telemetry.ts';
 
@@ -66,12 +75,12 @@ export function checkConnect(options: unknown): ConnectSettings {
   });
   if (tls !== undefined && ssl !== undefined) throw new FlotillaError('INVALID_REQUEST', 'tls and ssl are the same option. Set only tls.');
   const given = tls ?? ssl;
-  const asked = bootstrapAsksForTls((options as ConnectOptions).bootstrap);
-  if (asked !== undefined && given !== undefined && asked !== (given !== false)) {
-    const conflict = asked ? 'SSL://, but tls is false' : 'PLAINTEXT://, but tls is on';
+  const wantsTls = bootstrapAsksForTls((options as ConnectOptions).bootstrap);
+  if (wantsTls !== undefined && given !== undefined && wantsTls !== (given !== false)) {
+    const conflict = wantsTls ? 'SSL://, but tls is false' : 'PLAINTEXT://, but tls is on';
     throw new FlotillaError('INVALID_REQUEST', `bootstrap has ${conflict}. Remove one of the two.`);
   }
-  return { ...read, tls: given || (asked ? {} : undefined), warnings };
+  return { ...read, tls: given || (wantsTls ? {} : undefined), warnings };
 }
 
 /** Rejects security options in other clients' spellings. Ignoring them would leave the connection unprotected. */
@@ -90,36 +99,36 @@ const PROTECTION: readonly (readonly [RegExp, string])[] = [
   [/^(sasl|(user(name)?|pass(word)?|token|auth|credentials)$)/i, 'sasl: { username, password }, or sasl: { token }'],
 ];
 
-const codec: Read<Compression> = (value, name) => {
+const codec: OptionReader<Compression> = (value, name) => {
   const { name: called, compress, decompress } = objectLike(value, name, '{ name, compress, decompress }');
   if (typeof called === 'string' && typeof compress === 'function' && typeof decompress === 'function') return value as Compression;
-  throw refused(name, 'a codec with name, compress and decompress', value);
+  throw invalidOption(name, 'a codec with name, compress and decompress', value);
 };
 
 const levels = ['debug', 'info', 'warn', 'error'] as const;
 
 /** Accepts a logger that lacks some levels, such as `debug`. Events at those levels are dropped. */
-const logger: Read<ClientLogger> = (value, name) => {
+const logger: OptionReader<ClientLogger> = (value, name) => {
   const given = Object(value) as Partial<ClientLogger>;
   const has = levels.filter((level) => typeof given[level] === 'function');
   if (has.length === levels.length) return given as ClientLogger;
-  if (has.length === 0) throw refused(name, 'an object with debug, info, warn and error, such as console', value);
+  if (has.length === 0) throw invalidOption(name, 'an object with debug, info, warn and error, such as console', value);
   const log = (level: (typeof levels)[number]) => (event: string, fields?: object) => given[level]?.(event, { ...fields });
   return { debug: log('debug'), info: log('info'), warn: log('warn'), error: log('error') };
 };
 
-const openTelemetry: Read<OpenTelemetryApi> = (value, name) => {
+const openTelemetry: OptionReader<OpenTelemetryApi> = (value, name) => {
   const { trace, context, propagation } = Object(value) as Partial<OpenTelemetryApi>;
   if (trace !== undefined && context !== undefined && propagation !== undefined) return value as OpenTelemetryApi;
-  throw refused(name, "the entire '@opentelemetry/api' module", value);
+  throw invalidOption(name, "the entire '@opentelemetry/api' module", value);
 };
 
-const clientId: Read<string> = (value, name) => {
+const clientId: OptionReader<string> = (value, name) => {
   if (typeof value === 'string' && /^\P{Cs}{0,255}$/u.test(value)) return value;
-  throw refused(name, 'text of at most 255 characters', value);
+  throw invalidOption(name, 'text of at most 255 characters', value);
 };
 
-const readsWith = (observer: Pick<Observer, 'warnOnce'>): Reads<Given> => ({
+const readsWith = (observer: Pick<Observer, 'warnOnce'>): OptionReaders<Given> => ({
   bootstrap: bootstrapAddresses,
   signal: abortSignal,
   connectTimeoutMs: duration,

@@ -54,7 +54,7 @@ export type { TransactionDescription, TransactionPartition, TransactionStateName
 export type { SetUserOptions, UserAdmin, UserInfo } from './admin/users.ts';
 export { Client, type ClientPlatform } from './client.ts';
 export type { CallOptions } from './cluster/calls.ts';
-export { UnreachableBrokerError } from './cluster/reach.ts';
+export { UnreachableBrokerError } from './cluster/reachability.ts';
 export { IncompatibleSchemaError, type SchemaDifference } from './cluster/registry.ts';
 export { connect } from './connect.ts';
 export type { ClientOptions, ConnectOptions } from './connect-options.ts';

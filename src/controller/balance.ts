@@ -5,7 +5,7 @@
 import type { Logger } from '../base/environment.ts';
 import { messageOf } from '../base/errors.ts';
 import type { BrokerId, TopicId } from '../base/ids.ts';
-import { type MetadataImage, takesReplicas } from '../metadata/image.ts';
+import { acceptsReplicas, type MetadataImage } from '../metadata/image.ts';
 import { isLost } from './reassignment.ts';
 
 /** How long a broker must be live before leaderships return to it. */
@@ -24,13 +24,13 @@ export type TransferLeadership = (topicId: TopicId, partition: number, to: Broke
 export function settledBrokers(image: MetadataImage, liveForMs: (broker: BrokerId) => number): Set<BrokerId> {
   const settled = new Set<BrokerId>();
   for (const broker of image.brokers.values()) {
-    if (takesReplicas(broker) && liveForMs(broker.brokerId) >= SETTLED_MS) settled.add(broker.brokerId);
+    if (acceptsReplicas(broker) && liveForMs(broker.brokerId) >= SETTLED_MS) settled.add(broker.brokerId);
   }
   return settled;
 }
 
 /** A partition that its preferred leader could lead but does not. */
-interface Away {
+interface PendingTransfer {
   readonly key: string;
   readonly topicId: TopicId;
   readonly topic: string;
@@ -38,8 +38,8 @@ interface Away {
   readonly to: BrokerId;
 }
 
-function awayFromPreferred(image: MetadataImage, settled: ReadonlySet<BrokerId>): ReadonlyMap<string, Away> {
-  const away = new Map<string, Away>();
+function notLedByPreferred(image: MetadataImage, settled: ReadonlySet<BrokerId>): ReadonlyMap<string, PendingTransfer> {
+  const away = new Map<string, PendingTransfer>();
   for (const { topicId, name: topic, partitions } of image.topics.values()) {
     for (const partitionImage of partitions) {
       const { partition, replicas, target, leader } = partitionImage;
@@ -58,7 +58,7 @@ export class LeaderBalancer {
   readonly #transfer: TransferLeadership;
   readonly #logger: Logger;
   /** The time of each partition's last transfer request. Entries expire after RETRY_MS unless the partition still needs a transfer. */
-  readonly #asked = new Map<string, number>();
+  readonly #requestedAtMs = new Map<string, number>();
   #inFlight = 0;
 
   constructor(transfer: TransferLeadership, logger: Logger) {
@@ -68,18 +68,21 @@ export class LeaderBalancer {
 
   /** Starts the transfers that are due, without waiting for them. */
   pass(image: MetadataImage, nowMs: number, settled: ReadonlySet<BrokerId>): void {
-    const away = awayFromPreferred(image, settled);
-    for (const [key, askedMs] of this.#asked) if (nowMs - askedMs >= RETRY_MS && !away.has(key)) this.#asked.delete(key);
-    const askedMs = ({ key }: Away): number => this.#asked.get(key) ?? -RETRY_MS;
+    const away = notLedByPreferred(image, settled);
+    for (const [key, requestedMs] of this.#requestedAtMs)
+      if (nowMs - requestedMs >= RETRY_MS && !away.has(key)) this.#requestedAtMs.delete(key);
+    const lastRequestMs = ({ key }: PendingTransfer): number => this.#requestedAtMs.get(key) ?? -RETRY_MS;
     // The least recently tried partitions come first. Otherwise transfers that keep failing would starve the others.
-    const due = [...away.values()].filter((one) => nowMs - askedMs(one) >= RETRY_MS).sort((a, b) => askedMs(a) - askedMs(b));
+    const due = [...away.values()]
+      .filter((one) => nowMs - lastRequestMs(one) >= RETRY_MS)
+      .sort((a, b) => lastRequestMs(a) - lastRequestMs(b));
     for (const one of due.slice(0, TRANSFERS_PER_PASS - this.#inFlight)) {
-      this.#asked.set(one.key, nowMs);
-      void this.#ask(one);
+      this.#requestedAtMs.set(one.key, nowMs);
+      void this.#requestTransfer(one);
     }
   }
 
-  async #ask({ topicId, topic, partition, to }: Away): Promise<void> {
+  async #requestTransfer({ topicId, topic, partition, to }: PendingTransfer): Promise<void> {
     this.#inFlight++;
     try {
       await this.#transfer(topicId, partition, to, TRANSFER_DEADLINE_MS);

@@ -12,6 +12,7 @@ import { FlotillaError } from '../base/errors.ts';
 import { brokersOn, byMachine, onOneMachine } from '../base/failure-domains.ts';
 import type { BrokerId } from '../base/ids.ts';
 import {
+  acceptsReplicas,
   type BrokerRegistration,
   type BrokerState,
   type MetadataImage,
@@ -19,12 +20,11 @@ import {
   type PartitionImage,
   type ReplicaAssignment,
   type TopicImage,
-  takesReplicas,
 } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import { ONE_A_MACHINE } from './policy.ts';
 import { wantedReplicas } from './reassignment.ts';
-import { bearable, isWhole } from './repair.ts';
+import { hasHealthyMajority, isHealthy } from './repair.ts';
 
 /** The maximum number of topics or partitions that an error message lists. */
 const MAX_NAMED = 5;
@@ -63,10 +63,10 @@ function stateRecords(image: MetadataImage, brokers: readonly BrokerRegistration
     const advice = `First run flotilla controller remove ${controller}, or drain the broker instead.`;
     throw new FlotillaError('INVALID_REQUEST', `Broker ${controller} is a controller and cannot leave. ${advice}`);
   }
-  if (!force && state === 'decommissioning') checkReplicasHavePlace(image, new Set(changing.map(({ brokerId }) => brokerId)));
+  if (!force && state === 'decommissioning') checkReplicasCanMove(image, new Set(changing.map(({ brokerId }) => brokerId)));
   // An offline or decommissioning broker already leads nothing.
   const serving = changing.find((broker) => broker.state === 'active' && !broker.fenced);
-  if (!force && state === 'draining' && serving !== undefined) checkOthersSuffice(image, serving);
+  if (!force && state === 'draining' && serving !== undefined) checkMajorityRemains(image, serving);
   return changing.map(({ brokerId }) => ({ type: 'brokerState', brokerId, state }));
 }
 
@@ -78,7 +78,7 @@ function isController({ controllers }: MetadataImage, brokerId: BrokerId): boole
  * Checks that each partition on the broker's machine has a majority and a possible leader without that machine. Draining brokers do not
  * count, because they may be stopped too.
  */
-function checkOthersSuffice(image: MetadataImage, broker: BrokerRegistration): void {
+function checkMajorityRemains(image: MetadataImage, broker: BrokerRegistration): void {
   const stopping = new Set([...image.brokers.values()].filter((other) => onOneMachine(broker, other)).map(({ brokerId }) => brokerId));
   const who = broker.machine === undefined ? `broker ${broker.brokerId}` : `machine ${broker.machine}`;
   const stateOf = (replica: ReplicaAssignment) => image.brokers.get(replica.brokerId)?.state;
@@ -89,7 +89,7 @@ function checkOthersSuffice(image: MetadataImage, broker: BrokerRegistration): v
       `Without ${who}, the metadata quorum would have no majority. Move controllers to other machines with flotilla controller add and remove.`,
     );
   const short = partitionsOn(image, stopping).filter(({ partition }) => {
-    const others = partition.replicas.filter((replica) => !stopping.has(replica.brokerId) && isWhole(image, partition, replica));
+    const others = partition.replicas.filter((replica) => !stopping.has(replica.brokerId) && isHealthy(image, partition, replica));
     const staying = others.filter((replica) => stateOf(replica) !== 'draining');
     return staying.length <= partition.replicas.length / 2 || !staying.some((replica) => stateOf(replica) === 'active');
   });
@@ -113,37 +113,39 @@ function helpOf(brokerId: BrokerId, broker: BrokerRegistration | undefined): str
 }
 
 /** Checks that enough machines remain for every partition of the leaving brokers, and that each has enough healthy replicas to move. */
-function checkReplicasHavePlace(image: MetadataImage, leaving: ReadonlySet<BrokerId>): void {
-  const staying = [...image.brokers.values()].filter((other) => !leaving.has(other.brokerId) && takesReplicas(other));
-  const takers = byMachine(staying).length;
+function checkReplicasCanMove(image: MetadataImage, leaving: ReadonlySet<BrokerId>): void {
+  const staying = [...image.brokers.values()].filter((other) => !leaving.has(other.brokerId) && acceptsReplicas(other));
+  const machineCount = byMachine(staying).length;
   const on = partitionsOn(image, leaving);
   const tooMany = new Map<string, number>();
   for (const { topic, partition } of on) {
     const { length } = wantedReplicas(partition);
-    if (length > takers) tooMany.set(topic.name, Math.max(length, tooMany.get(topic.name) ?? 0));
+    if (length > machineCount) tooMany.set(topic.name, Math.max(length, tooMany.get(topic.name) ?? 0));
   }
   if (tooMany.size > 0) {
     const topics = listed(
       [...tooMany].map(([name, replicas]) => `${name} (${replicas} replicas)`),
       'topics',
     );
-    const [what, why] = takers === staying.length ? ['broker', ''] : ['machine', ` (${ONE_A_MACHINE})`];
+    const [what, reason] = machineCount === staying.length ? ['broker', ''] : ['machine', ` (${ONE_A_MACHINE})`];
     const others =
-      takers === 1 ? `Only 1 other ${what} is live and takes replicas` : `Only ${takers} other ${what}s are live and take replicas`;
-    refuse(`${others}, too few for ${topics}${why}. Start or undrain others, add a ${what}, or give the topics fewer replicas.`);
+      machineCount === 1
+        ? `Only 1 other ${what} is live and takes replicas`
+        : `Only ${machineCount} other ${what}s are live and take replicas`;
+    refuse(`${others}, too few for ${topics}${reason}. Start or undrain others, add a ${what}, or give the topics fewer replicas.`);
   }
-  const immovable = on.filter(({ partition }) => !bearable(image, partition));
+  const immovable = on.filter(({ partition }) => !hasHealthyMajority(image, partition));
   if (immovable.length === 0) return;
   refuse(`Cannot move ${named(immovable)}: most of the replicas are lost or on brokers that are down. Start those brokers first.`);
 }
 
-interface Place {
+interface TopicPartition {
   readonly topic: TopicImage;
   readonly partition: PartitionImage;
 }
 
 /** Returns the partitions that have a current or planned voter on one of the brokers. */
-function partitionsOn(image: MetadataImage, brokers: ReadonlySet<BrokerId>): Place[] {
+function partitionsOn(image: MetadataImage, brokers: ReadonlySet<BrokerId>): TopicPartition[] {
   const isHere = (replica: ReplicaAssignment) => brokers.has(replica.brokerId);
   return [...image.topics.values()].flatMap((topic) =>
     topic.partitions
@@ -152,7 +154,7 @@ function partitionsOn(image: MetadataImage, brokers: ReadonlySet<BrokerId>): Pla
   );
 }
 
-function named(places: readonly Place[]): string {
+function named(places: readonly TopicPartition[]): string {
   return listed(
     places.map(({ topic, partition }) => `${topic.name}-${partition.partition}`),
     'partitions',
@@ -164,6 +166,6 @@ function listed(all: readonly string[], what: string): string {
   return more > 0 ? `${all.slice(0, MAX_NAMED).join(', ')} and ${more} more ${what}` : all.join(', ');
 }
 
-function refuse(why: string): never {
-  throw new FlotillaError('INELIGIBLE_REPLICA', why);
+function refuse(reason: string): never {
+  throw new FlotillaError('INELIGIBLE_REPLICA', reason);
 }

@@ -97,11 +97,11 @@ export function controllerService(options: ControllerServiceOptions): RpcService
 /** Rejects callers from another cluster. A copied cluster with a new id may still know addresses of the original, and vice versa. */
 function otherCluster(
   { clusterId }: ControllerServiceOptions,
-  asks: { readonly brokerId: number; readonly clusterId: string },
+  caller: { readonly brokerId: number; readonly clusterId: string },
 ): FlotillaError | undefined {
   // Earlier releases do not send the cluster id.
-  if (asks.clusterId === '' || asks.clusterId === clusterId) return undefined;
-  const what = `Broker ${asks.brokerId} belongs to cluster ${asks.clusterId}, but this broker belongs to ${clusterId}`;
+  if (caller.clusterId === '' || caller.clusterId === clusterId) return undefined;
+  const what = `Broker ${caller.brokerId} belongs to cluster ${caller.clusterId}, but this broker belongs to ${clusterId}`;
   return new FlotillaError('INCONSISTENT_CLUSTER_ID', `${what}. Correct the addresses in controller.quorum.voters.`);
 }
 

@@ -5,7 +5,7 @@
 import { must } from '../base/assert.ts';
 import { type Environment, type Logger, randomBelow, type StateStore, type Timer } from '../base/environment.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
-import { type BrokerId, type ClusterId, mintUuid, type TopicId } from '../base/ids.ts';
+import { type BrokerId, type ClusterId, randomUuid, type TopicId } from '../base/ids.ts';
 import type { BrokerRegistration, MetadataDelta, MetadataImage } from '../metadata/image.ts';
 import { metadataMachine } from '../metadata/machine.ts';
 import { FEATURE_LEVEL, type MetadataRecord, OPERATIONS_LEVEL } from '../metadata/records.ts';
@@ -14,7 +14,7 @@ import { StateMachineRuntime } from '../rsm/runtime.ts';
 import type { Operation, StateMachineReplica } from '../rsm/types.ts';
 import { LeaderBalancer, settledBrokers, type TransferLeadership } from './balance.ts';
 import type { ValidateBrokerConfigs } from './broker-configs.ts';
-import { evacuate, leavers, removals } from './evacuation.ts';
+import { evacuate, leavingBrokers, removals } from './evacuation.ts';
 import { laggingRecords } from './lagging.ts';
 import { LeaderSpread, preferenceRecords } from './leader-spread.ts';
 import { operationRecords } from './operations.ts';
@@ -24,12 +24,12 @@ import { lostControllerRecords, type MetadataReplica, QuorumMembers } from './qu
 import { type DescribesLog, type QuorumStatus, quorumStatus } from './quorum-status.ts';
 import { reassignRecords, reportRecords } from './reassignment.ts';
 import {
+  type BrokerAddresses,
   checkDisplaced,
   checkKeptAddress,
   checkRegistered,
   forgottenAddresses,
   type Identify,
-  type Place,
   registrationRecords,
 } from './registrations.ts';
 import { replaceLost } from './repair.ts';
@@ -84,7 +84,7 @@ export interface QuorumControllerOptions {
   /** See QuorumMembersOptions. */
   readonly isAlive: (brokerId: BrokerId) => boolean;
   /** This broker and its advertised addresses. */
-  readonly here: Place & { readonly brokerId: BrokerId };
+  readonly here: BrokerAddresses & { readonly brokerId: BrokerId };
   readonly identify: Identify;
   /** Called when the quorum's leader changes, or when this controller becomes active or inactive. */
   readonly leaderChanged?: () => void;
@@ -199,7 +199,7 @@ export class QuorumController implements Controller {
     };
     checkPartitions(complete.partitions);
     validateTopicConfig(request.configs);
-    const draw = { topicId: mintUuid(() => environment.uint32()) as TopicId, seed: environment.uint32() };
+    const draw = { topicId: randomUuid(() => environment.uint32()) as TopicId, seed: environment.uint32() };
     const { response, index } = await this.#runtime.run((image) => {
       const record = createTopicRecord(image, complete, draw);
       return { records: request.validateOnly ? [] : [record], response: collidingTopic(image, request.name) };
@@ -259,17 +259,17 @@ export class QuorumController implements Controller {
     const { brokerId } = registration;
     // A copied cluster has the same directory ids as the original. Ignore answers from processes in another cluster.
     const identify = async (address: string) => {
-      const answer = await this.#options.identify(address);
-      return answer?.cluster !== undefined && answer.cluster.clusterId !== cluster.clusterId ? undefined : answer;
+      const response = await this.#options.identify(address);
+      return response?.cluster !== undefined && response.cluster.clusterId !== cluster.clusterId ? undefined : response;
     };
     if (this.#hasFormerAddresses) await this.#forgetAddresses(signal);
-    const asked = this.active ? await checkRegistered(this.#runtime.newest, registration, identify) : undefined;
+    const probed = this.active ? await checkRegistered(this.#runtime.newest, registration, identify) : undefined;
     const displaced = this.active ? await checkDisplaced(this.#runtime.newest, registration, identify) : undefined;
     await this.#runtime.run((image) => {
-      return { records: registrationRecords(image, registration, { asked, displaced, isLive: this.#isLive }), response: undefined };
+      return { records: registrationRecords(image, registration, { probed, displaced, isLive: this.#isLive }), response: undefined };
     }, signal);
     this.#repairDue = true;
-    this.#sessions.heard(brokerId, environment.monotonicMs());
+    this.#sessions.recordHeartbeat(brokerId, environment.monotonicMs());
   }
 
   readonly #isLive = (broker: BrokerId): boolean => this.#sessions.isLive(broker, this.#options.environment.monotonicMs());
@@ -283,14 +283,14 @@ export class QuorumController implements Controller {
       await this.#runtime.run((image) => {
         const known = registered(image, brokerId, incarnation);
         checkKeptAddress(image, known, this.#isLive);
-        this.#sessions.heard(brokerId, this.#options.environment.monotonicMs(), maxFeatureLevel, metadataIndex);
+        this.#sessions.recordHeartbeat(brokerId, this.#options.environment.monotonicMs(), maxFeatureLevel, metadataIndex);
         const records = leaderRecords(image, reports);
         if (stopping !== known.fenced) records.push({ type: stopping ? 'fenceBroker' : 'unfenceBroker', brokerId });
         return { records, response: undefined };
       }, signal);
       from += LEADERS_PER_ENTRY;
     } while (from < leaders.length);
-    this.#leaderSpread.heard(brokerId, load);
+    this.#leaderSpread.recordLoad(brokerId, load);
   }
 
   async reassign(
@@ -320,8 +320,8 @@ export class QuorumController implements Controller {
       const records = operationRecords(image, operation, { seed, atMs, maxFeatureLevel, configuration, ...validate });
       return { records: validateOnly ? [] : records, response: records.length };
     }, signal);
-    const told = operation.type === 'changeSecurity' ? { type: operation.type, records: response } : operation;
-    if (!validateOnly && response > 0) logger.info('operation.decided', { ...told, index });
+    const logged = operation.type === 'changeSecurity' ? { type: operation.type, records: response } : operation;
+    if (!validateOnly && response > 0) logger.info('operation.decided', { ...logged, index });
     this.#repairDue = true;
     return { index };
   }
@@ -341,7 +341,7 @@ export class QuorumController implements Controller {
     const [nowMs, monotonicMs] = [environment.wallMs(), environment.monotonicMs()];
     const heard = (brokerId: BrokerId) => {
       const last = this.#sessions.lastOf(brokerId);
-      return last && { atMs: Math.round(nowMs - monotonicMs + last.heardMs), metadataIndex: last.metadataIndex };
+      return last && { atMs: Math.round(nowMs - monotonicMs + last.lastHeartbeatMs), metadataIndex: last.metadataIndex };
     };
     return quorumStatus(this.#runtime.state, must(this.#replica, 'active without a replica'), here.brokerId, { nowMs, heard });
   }
@@ -357,7 +357,7 @@ export class QuorumController implements Controller {
     this.#leading = new AbortController();
     const now = environment.monotonicMs();
     this.#sessions.clear();
-    for (const broker of this.#runtime.state.brokers.values()) if (!broker.fenced) this.#sessions.heard(broker.brokerId, now);
+    for (const broker of this.#runtime.state.brokers.values()) if (!broker.fenced) this.#sessions.recordHeartbeat(broker.brokerId, now);
     this.#nextBalanceMs = now + BALANCE_INTERVAL_MS;
     this.#leaderSpread.begin(now);
     this.#repairDue = true;
@@ -478,19 +478,19 @@ export class QuorumController implements Controller {
   #evacuate(image: MetadataImage): void {
     const { replaceAfterMs } = this.#options.settings;
     const isGone = (brokerId: BrokerId) => replaceAfterMs > 0 && this.#sessions.awayForMs(brokerId) >= replaceAfterMs;
-    const leaving = [...leavers(image, isGone)].join();
+    const leaving = [...leavingBrokers(image, isGone)].join();
     if (leaving === '' || (this.#evacuated?.image === image && this.#evacuated.leaving === leaving)) return;
     void this.#decide('move replicas off brokers that leave', (newest) => {
-      const { records, stuck } = evacuate(newest, leavers(newest, isGone));
+      const { records, stuck } = evacuate(newest, leavingBrokers(newest, isGone));
       const removed = removals(newest);
-      this.#tellEvacuation(leaving, records.length, stuck, removed);
+      this.#logEvacuation(leaving, records.length, stuck, removed);
       const done = records.length + removed.length === 0;
       this.#evacuated = done ? { image: newest, leaving } : undefined;
       return { records: [...records, ...removed], response: undefined };
     });
   }
 
-  #tellEvacuation(leaving: string, moved: number, stranded: number, removed: readonly MetadataRecord[]): void {
+  #logEvacuation(leaving: string, moved: number, stranded: number, removed: readonly MetadataRecord[]): void {
     const { logger } = this.#options;
     if (moved > 0) logger.info('replicas.evacuating', { brokers: leaving, partitions: moved });
     if (stranded > 0 && stranded !== this.#stranded) {

@@ -7,21 +7,21 @@
  * A move never exceeds what a group can tolerate (see repair.ts). Only a few partitions move at a time, and those most at risk move first.
  * If no broker can take a replica, it stays where it is.
  */
-import { bySharing, type Domains, domainsOf, mayHold } from '../base/failure-domains.ts';
+import { compareBySharedDomains, type Domains, domainsOf, mayHold } from '../base/failure-domains.ts';
 import type { BrokerId } from '../base/ids.ts';
 import { isInternal } from '../base/internal-topics.ts';
 import {
+  acceptsReplicas,
   type BrokerRegistration,
   domainsIn,
   type MetadataImage,
   namedReplicas,
   type PartitionImage,
   type TopicImage,
-  takesReplicas,
 } from '../metadata/image.ts';
 import { type MetadataRecord, MOVING_REPLICAS_LEVEL } from '../metadata/records.ts';
 import { heldOn, ReplicaIds, targetRecord, wantedReplicas } from './reassignment.ts';
-import { bearable, isWhole } from './repair.ts';
+import { hasHealthyMajority, isHealthy } from './repair.ts';
 
 /** The maximum number of partitions that move at once. Each move competes with producers for bandwidth. */
 export const MOVES_AT_A_TIME = 32;
@@ -36,7 +36,7 @@ export interface Evacuation {
  * Returns the brokers whose replicas must move, including processes that no longer have the broker role. A draining broker is expected to
  * return, however long it is offline.
  */
-export function leavers(image: MetadataImage, isGone: (brokerId: BrokerId) => boolean): Set<BrokerId> {
+export function leavingBrokers(image: MetadataImage, isGone: (brokerId: BrokerId) => boolean): Set<BrokerId> {
   const found = new Set<BrokerId>();
   for (const { brokerId, state, fenced, roles } of image.brokers.values()) {
     if (state === 'decommissioning' || !roles.broker || (state === 'active' && fenced && isGone(brokerId))) found.add(brokerId);
@@ -47,20 +47,21 @@ export function leavers(image: MetadataImage, isGone: (brokerId: BrokerId) => bo
 /** Plans targets that exclude `leaving`, up to the limit on concurrent moves. */
 export function evacuate(image: MetadataImage, leaving: ReadonlySet<BrokerId>): Evacuation {
   if (image.featureLevel < MOVING_REPLICAS_LEVEL || leaving.size === 0) return { records: [], stuck: 0 };
-  const { due, underWay } = survey(image, leaving);
+  const { due, inProgress } = findPendingMoves(image, leaving);
   due.sort((a, b) => Number(b.internal) - Number(a.internal) || a.copies - b.copies);
-  const takers = new Takers(image, leaving);
+  const targetBrokers = new TargetBrokers(image, leaving);
   const ids = new ReplicaIds(image);
   const records: MetadataRecord[] = [];
   let stuck = 0;
   for (const { topic, partition } of due) {
-    if (underWay + records.length >= MOVES_AT_A_TIME) break;
+    if (inProgress + records.length >= MOVES_AT_A_TIME) break;
     const wanted = wantedReplicas(partition);
     const taken = new Set(wanted.map(({ brokerId }) => brokerId));
     const replicas = wanted.map((replica) => {
-      const taker = leaving.has(replica.brokerId) && bearable(image, partition) ? takers.take(taken, replica.brokerId) : undefined;
-      if (taker === undefined) return replica;
-      const { brokerId, directoryId } = taker;
+      const targetBroker =
+        leaving.has(replica.brokerId) && hasHealthyMajority(image, partition) ? targetBrokers.take(taken, replica.brokerId) : undefined;
+      if (targetBroker === undefined) return replica;
+      const { brokerId, directoryId } = targetBroker;
       return heldOn(image, partition, brokerId) ?? { replicaId: ids.take(), brokerId, directoryId };
     });
     if (replicas.every((replica, at) => replica === wanted[at])) stuck++;
@@ -89,7 +90,7 @@ export function removals(image: MetadataImage): MetadataRecord[] {
   ]);
 }
 
-interface Due {
+interface PendingMove {
   readonly topic: TopicImage;
   readonly partition: PartitionImage;
   readonly internal: boolean;
@@ -101,45 +102,48 @@ interface Due {
  * Finds the partitions whose wanted replicas include a leaving broker, and counts those already moving off one. A move that waits for an
  * offline broker uses no bandwidth and is not counted.
  */
-function survey(image: MetadataImage, leaving: ReadonlySet<BrokerId>): { readonly due: Due[]; readonly underWay: number } {
-  const due: Due[] = [];
-  let underWay = 0;
+function findPendingMoves(
+  image: MetadataImage,
+  leaving: ReadonlySet<BrokerId>,
+): { readonly due: PendingMove[]; readonly inProgress: number } {
+  const due: PendingMove[] = [];
+  let inProgress = 0;
   const isOnLeaver = ({ brokerId }: { readonly brokerId: BrokerId }) => leaving.has(brokerId);
   const isLive = ({ brokerId }: { readonly brokerId: BrokerId }) => image.brokers.get(brokerId)?.fenced === false;
   for (const topic of image.topics.values()) {
     const internal = isInternal(topic.name);
     for (const partition of topic.partitions) {
       if (wantedReplicas(partition).some(isOnLeaver)) {
-        const copies = partition.replicas.filter((replica) => isWhole(image, partition, replica)).length;
+        const copies = partition.replicas.filter((replica) => isHealthy(image, partition, replica)).length;
         due.push({ topic, partition, internal, copies });
-      } else if (partition.target?.replicas.every(isLive) && partition.replicas.some(isOnLeaver)) underWay++;
+      } else if (partition.target?.replicas.every(isLive) && partition.replicas.some(isOnLeaver)) inProgress++;
     }
   }
-  return { due, underWay };
+  return { due, inProgress };
 }
 
-interface Taker {
+interface TargetBroker {
   readonly broker: BrokerRegistration;
   readonly domains: Domains;
   replicas: number;
 }
 
 /** The brokers that accept replicas, which are the live, active ones. */
-export class Takers {
+export class TargetBrokers {
   readonly #image: MetadataImage;
-  readonly #takers = new Map<BrokerId, Taker>();
+  readonly #brokers = new Map<BrokerId, TargetBroker>();
 
   constructor(image: MetadataImage, leaving: ReadonlySet<BrokerId>) {
     this.#image = image;
     for (const broker of image.brokers.values()) {
-      if (takesReplicas(broker) && !leaving.has(broker.brokerId))
-        this.#takers.set(broker.brokerId, { broker, domains: domainsOf(broker), replicas: 0 });
+      if (acceptsReplicas(broker) && !leaving.has(broker.brokerId))
+        this.#brokers.set(broker.brokerId, { broker, domains: domainsOf(broker), replicas: 0 });
     }
     for (const { partitions } of image.topics.values()) {
       for (const partition of partitions) {
         for (const { brokerId } of wantedReplicas(partition)) {
-          const taker = this.#takers.get(brokerId);
-          if (taker !== undefined) taker.replicas++;
+          const targetBroker = this.#brokers.get(brokerId);
+          if (targetBroker !== undefined) targetBroker.replicas++;
         }
       }
     }
@@ -152,11 +156,14 @@ export class Takers {
   take(taken: Set<BrokerId>, leaver?: BrokerId): BrokerRegistration | undefined {
     const others = [...taken].filter((brokerId) => brokerId !== leaver).map((brokerId) => domainsIn(this.#image, brokerId));
     const from = leaver === undefined ? undefined : domainsIn(this.#image, leaver);
-    let best: Taker | undefined;
-    for (const taker of this.#takers.values()) {
-      if (taken.has(taker.broker.brokerId) || !mayHold(taker.domains, others, from)) continue;
-      const order = best === undefined ? -1 : bySharing(taker.domains, best.domains, others) || taker.replicas - best.replicas;
-      if (order < 0) best = taker;
+    let best: TargetBroker | undefined;
+    for (const targetBroker of this.#brokers.values()) {
+      if (taken.has(targetBroker.broker.brokerId) || !mayHold(targetBroker.domains, others, from)) continue;
+      const order =
+        best === undefined
+          ? -1
+          : compareBySharedDomains(targetBroker.domains, best.domains, others) || targetBroker.replicas - best.replicas;
+      if (order < 0) best = targetBroker;
     }
     if (best === undefined) return undefined;
     best.replicas++;

@@ -64,7 +64,7 @@ export class MetadataFollower {
       progressed: () => {
         this.#failures = 0;
       },
-      ended: (why) => this.#reconnectLater(`${address}: ${why}`),
+      ended: (reason) => this.#reconnectLater(`${address}: ${reason}`),
       unreadable: (error) => {
         this.stop();
         this.#options.failed(error);
@@ -72,13 +72,13 @@ export class MetadataFollower {
     });
   }
 
-  #reconnectLater(why: string): void {
+  #reconnectLater(reason: string): void {
     this.#session = undefined;
     if (this.#stopped) return;
     const { environment, logger } = this.#options;
     const ms = backoffMs(this.#failures++, environment);
     // Log only the first failure at info level. Failures may continue for as long as the quorum is down.
-    logger[this.#failures === 1 ? 'info' : 'debug']('metadata.stream-reconnecting', { reason: why, inMs: Math.round(ms) });
+    logger[this.#failures === 1 ? 'info' : 'debug']('metadata.stream-reconnecting', { reason, inMs: Math.round(ms) });
     this.#retry = environment.after(ms, () => this.#connect());
   }
 }
@@ -93,7 +93,7 @@ function divergedAt(index: number): FlotillaError {
 interface SessionOwner {
   progressed(): void;
   /** Called once, unless `close` or `unreadable` was called first. */
-  ended(why: string): void;
+  ended(reason: string): void;
   unreadable(error: Error): void;
 }
 
@@ -158,9 +158,9 @@ class FollowSession {
     this.#silence = this.#options.environment.after(FOLLOW_SILENCE_MS, () => this.#end('silent for too long'));
   }
 
-  #end(why: string): void {
+  #end(reason: string): void {
     if (this.#closed) return;
     this.close();
-    this.#owner.ended(why);
+    this.#owner.ended(reason);
   }
 }

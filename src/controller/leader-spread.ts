@@ -21,16 +21,16 @@ import type { LeaderLoad } from './types.ts';
 /** The weight of the newest measurement in the moving average. */
 const NEWEST_SHARE = 0.2;
 /** The number of consecutive checks that must find something to change. */
-export const PATIENCE = 3;
+export const UNEVEN_CHECKS_REQUIRED = 3;
 /** The limit on preferred leaders changed per check. A check may exceed it by a few. */
-export const MOST_PER_CHECK = 50;
+export const MAX_MOVES_PER_CHECK = 50;
 /** How long a partition keeps a preferred leader that was chosen here. */
-export const REST_MS = 30 * 60_000;
+export const COOLDOWN_MS = 30 * 60_000;
 /** Counts are uneven if they differ by at least this many leaderships and by at least COUNT_BEGIN of the mean. */
 export const COUNT_SLACK = 3;
 const COUNT_BEGIN = 0.2;
 /** Load differences below this many bytes per second are negligible. */
-export const LEAST_LOAD = 5e6;
+export const MIN_LOAD = 5e6;
 
 interface Partition extends BalancePartition {
   readonly topicId: TopicId;
@@ -65,7 +65,7 @@ export class LeaderSpread {
     this.#begun = false;
   }
 
-  heard(brokerId: BrokerId, load: LeaderLoad | undefined): void {
+  recordLoad(brokerId: BrokerId, load: LeaderLoad | undefined): void {
     if (load !== undefined) this.#loads.set(brokerId, load);
   }
 
@@ -73,16 +73,16 @@ export class LeaderSpread {
   check(image: MetadataImage, nowMs: number, settled: ReadonlySet<BrokerId>): readonly BalanceMove[] {
     if (nowMs - this.#checkedMs < this.#intervalMs() || image.featureLevel < MOVING_REPLICAS_LEVEL) return [];
     this.#checkedMs = nowMs;
-    for (const [key, chosenMs] of this.#chosenMs) if (nowMs - chosenMs >= REST_MS) this.#chosenMs.delete(key);
+    for (const [key, chosenMs] of this.#chosenMs) if (nowMs - chosenMs >= COOLDOWN_MS) this.#chosenMs.delete(key);
     const partitions = this.#partitionsOf(image);
     const brokers = [...image.brokers.keys()].map((brokerId) => ({ brokerId, takes: settled.has(brokerId) }));
-    const moves = this.#begun || isUneven(partitions, settled) ? planLeaders(brokers, partitions, MOST_PER_CHECK) : [];
+    const moves = this.#begun || isUneven(partitions, settled) ? planLeaders(brokers, partitions, MAX_MOVES_PER_CHECK) : [];
     this.#begun &&= moves.length > 0;
     this.#uneven = moves.length === 0 ? 0 : this.#uneven + 1;
-    if (this.#uneven < PATIENCE) return [];
+    if (this.#uneven < UNEVEN_CHECKS_REQUIRED) return [];
     this.#begun = true;
     // Skip one check before the next moves, so that the measurements reflect these.
-    this.#uneven = PATIENCE - 2;
+    this.#uneven = UNEVEN_CHECKS_REQUIRED - 2;
     for (const { topic, partition } of moves) this.#chosenMs.set(`${image.topicIds.get(topic)}-${partition}`, nowMs);
     return moves;
   }
@@ -167,7 +167,7 @@ function isUneven(partitions: readonly Partition[], settled: ReadonlySet<BrokerI
     ) ||
     differs(
       brokers.map(({ load }) => load),
-      LEAST_LOAD,
+      MIN_LOAD,
       LOAD_BEGIN,
     )
   );

@@ -4,7 +4,7 @@
  */
 import { FlotillaError } from '../base/errors.ts';
 import { type BrokerId, METADATA_TOPIC_ID } from '../base/ids.ts';
-import { type MetadataImage, takesReplicas } from '../metadata/image.ts';
+import { acceptsReplicas, type MetadataImage } from '../metadata/image.ts';
 import type { CreateTopicRecord, MetadataRecord } from '../metadata/records.ts';
 import { checkPartitions, checkTopicName, refuseColliding } from './policy.ts';
 import { findTopic, isAwaited, refuseExisting, replicationFactorOf } from './topics.ts';
@@ -51,7 +51,7 @@ export function placePartitionsRecords(
   return [{ type: 'addPartitions', topicId: topic.topicId, ...placed(image, { name, first: present, partitions, replicas }) }];
 }
 
-interface Wanted {
+interface RequestedPlacement {
   readonly name: string;
   /** The number of the first partition. */
   readonly first: number;
@@ -60,12 +60,12 @@ interface Wanted {
   readonly replicas: number;
 }
 
-function placed(image: MetadataImage, wanted: Wanted): Pick<CreateTopicRecord, 'firstReplicaId' | 'disks' | 'partitions'> {
+function placed(image: MetadataImage, wanted: RequestedPlacement): Pick<CreateTopicRecord, 'firstReplicaId' | 'disks' | 'partitions'> {
   const { name, first, partitions, replicas } = wanted;
   const disks = new Map<BrokerId, CreateTopicRecord['disks'][number] & { readonly at: number }>();
   const places = partitions.map((brokers, offset) => {
     const what = `${name}-${first + offset}`;
-    checkPlaces(what, brokers, replicas);
+    checkPlacement(what, brokers, replicas);
     const mayBeDown = 2 * brokers.filter((brokerId) => image.brokers.get(brokerId)?.fenced === false).length > brokers.length;
     return brokers.map((brokerId) => {
       const { directoryId } = diskOf(image, what, brokerId, mayBeDown);
@@ -81,7 +81,7 @@ function placed(image: MetadataImage, wanted: Wanted): Pick<CreateTopicRecord, '
   };
 }
 
-function checkPlaces(what: string, brokers: readonly BrokerId[], replicas: number): void {
+function checkPlacement(what: string, brokers: readonly BrokerId[], replicas: number): void {
   const twice = brokers.toSorted((a, b) => a - b).find((brokerId, at, sorted) => sorted[at - 1] === brokerId);
   if (brokers.length === 0) throw refusal(`${what} needs at least one broker.`);
   if (twice !== undefined) throw refusal(`${what} cannot be on broker ${twice} twice.`);
@@ -91,12 +91,12 @@ function checkPlaces(what: string, brokers: readonly BrokerId[], replicas: numbe
 /** `mayBeDown` is true if the partition has a majority on live brokers. */
 function diskOf(image: MetadataImage, what: string, brokerId: BrokerId, mayBeDown: boolean) {
   const broker = image.brokers.get(brokerId);
-  if (broker !== undefined && (takesReplicas(broker) || (mayBeDown && isAwaited(broker)))) return broker;
-  const takers = [...image.brokers.values()].filter(takesReplicas).map((each) => each.brokerId);
-  const why = broker === undefined ? 'is not registered' : isAwaited(broker) ? 'is down' : 'takes no replicas';
-  throw refusal(`${what} cannot be on broker ${brokerId}, which ${why}. Choose from ${takers.sort((a, b) => a - b).join(', ')}.`);
+  if (broker !== undefined && (acceptsReplicas(broker) || (mayBeDown && isAwaited(broker)))) return broker;
+  const eligible = [...image.brokers.values()].filter(acceptsReplicas).map((each) => each.brokerId);
+  const reason = broker === undefined ? 'is not registered' : isAwaited(broker) ? 'is down' : 'takes no replicas';
+  throw refusal(`${what} cannot be on broker ${brokerId}, which ${reason}. Choose from ${eligible.sort((a, b) => a - b).join(', ')}.`);
 }
 
-function refusal(why: string): FlotillaError {
-  return new FlotillaError('INVALID_REPLICA_ASSIGNMENT', why);
+function refusal(reason: string): FlotillaError {
+  return new FlotillaError('INVALID_REPLICA_ASSIGNMENT', reason);
 }

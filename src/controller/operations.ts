@@ -87,9 +87,9 @@ export function operationRecords(image: MetadataImage, operation: Operation, inp
 }
 
 /** Refuses a late request about a deleted topic, because the next topic may have given out the same id. */
-function schemaIdRecords({ schemaIds, topics }: MetadataImage, asked: Omit<SchemaIdsRecord, 'type'>): MetadataRecord[] {
-  if (!topics.has(asked.registryTopicId)) throw new FlotillaError('INVALID_REQUEST', `${SCHEMAS_TOPIC} was deleted in the meantime.`);
-  return hasSchemaId(schemaIds, asked) ? [] : [{ ...asked, type: 'schemaIds' }];
+function schemaIdRecords({ schemaIds, topics }: MetadataImage, request: Omit<SchemaIdsRecord, 'type'>): MetadataRecord[] {
+  if (!topics.has(request.registryTopicId)) throw new FlotillaError('INVALID_REQUEST', `${SCHEMAS_TOPIC} was deleted in the meantime.`);
+  return hasSchemaId(schemaIds, request) ? [] : [{ ...request, type: 'schemaIds' }];
 }
 
 /** Throws UNSUPPORTED_VERSION if the cluster's feature level is below `needed`. */
@@ -101,8 +101,8 @@ export function checkLevel({ featureLevel }: MetadataImage, needed: number): voi
 
 /** The feature level is KIP-584's finalized features as one number. It only rises, and only if all brokers are live and support it. */
 function raiseFeatureLevel(image: MetadataImage, level: number, { maxFeatureLevel }: OperationInput): MetadataRecord[] {
-  const refuse = (why: string): never => {
-    throw new FlotillaError('FEATURE_UPDATE_FAILED', why);
+  const refuse = (reason: string): never => {
+    throw new FlotillaError('FEATURE_UPDATE_FAILED', reason);
   };
   if (level === image.featureLevel) return [];
   if (level < image.featureLevel) refuse(`The cluster is at feature level ${image.featureLevel} and cannot go back to ${level}.`);

@@ -5,9 +5,9 @@
 import { FlotillaError } from '../base/errors.ts';
 import { type MetadataImage, namedReplicas, type PartitionImage, type TopicImage } from '../metadata/image.ts';
 import { type MetadataRecord, OPERATIONS_LEVEL } from '../metadata/records.ts';
-import { Takers } from './evacuation.ts';
+import { TargetBrokers } from './evacuation.ts';
 import { heldOn, isLost, ReplicaIds, targetRecord, wantedReplicas } from './reassignment.ts';
-import { bearable, isWhole, REPAIRS_PER_ENTRY, type Repairs } from './repair.ts';
+import { hasHealthyMajority, isHealthy, REPAIRS_PER_ENTRY, type Repairs } from './repair.ts';
 import { findTopic } from './topics.ts';
 import type { RecoverPartition } from './types.ts';
 
@@ -15,7 +15,7 @@ import type { RecoverPartition } from './types.ts';
  * A margin for unreported elections. Leaders of the abandoned group may have had higher terms than any replica or the metadata knows.
  * Anyone who has seen such a leader must still regard the new group's leaders as newer.
  */
-const UNTOLD_TERMS = 1_000;
+const TERM_MARGIN = 1_000;
 
 /**
  * Returns no records if the partition was already recovered from that replica.
@@ -41,19 +41,20 @@ export function recoverPartitionRecords(image: MetadataImage, request: RecoverPa
   const survivor = namedReplicas(partition).find((replica) => replica.replicaId === replicaId);
   const broker = survivor && image.brokers.get(survivor.brokerId);
   if (survivor === undefined || broker === undefined || broker.fenced || broker.directoryId !== survivor.directoryId) {
-    const why = survivor === undefined ? `it has no replica ${replicaId}` : `broker ${survivor.brokerId} is down or has a different disk`;
-    throw new FlotillaError('INELIGIBLE_REPLICA', `${what} cannot be recovered from that replica: ${why}.`);
+    const reason =
+      survivor === undefined ? `it has no replica ${replicaId}` : `broker ${survivor.brokerId} is down or has a different disk`;
+    throw new FlotillaError('INELIGIBLE_REPLICA', `${what} cannot be recovered from that replica: ${reason}.`);
   }
   if (!force) checkStuck(image, what, partition);
   const { topicId: id } = topic;
-  const leaderEpoch = Math.max(partition.leaderEpoch, term) + UNTOLD_TERMS;
+  const leaderEpoch = Math.max(partition.leaderEpoch, term) + TERM_MARGIN;
   return [{ type: 'recoverPartition', topicId: id, partition: number, replicaId, leaderEpoch, endOffset, lastTerm, atMs }];
 }
 
 /** Refuses a recovery, which may lose data, if the partition can still elect a leader. */
 function checkStuck(image: MetadataImage, what: string, partition: PartitionImage): void {
-  if (!bearable(image, partition)) return;
-  const there = partition.replicas.filter((replica) => isWhole(image, partition, replica)).map(({ brokerId }) => brokerId);
+  if (!hasHealthyMajority(image, partition)) return;
+  const there = partition.replicas.filter((replica) => isHealthy(image, partition, replica)).map(({ brokerId }) => brokerId);
   throw new FlotillaError(
     'INELIGIBLE_REPLICA',
     `A majority of the replicas of ${what} is intact, on live brokers (${there.join(', ')}), and can elect a leader. Wait for the election, and check flotilla raft describe ${what}.`,
@@ -66,13 +67,15 @@ export function restoreReplicas(image: MetadataImage): Repairs {
   let stuck = 0;
   const due = image.featureLevel < OPERATIONS_LEVEL ? [] : [...owed(image)];
   if (due.length === 0) return { records, stuck };
-  const takers = new Takers(image, new Set());
+  const targetBrokers = new TargetBrokers(image, new Set());
   const ids = new ReplicaIds(image);
   for (const [at, { topic, partition }] of due.entries()) {
     if (records.length >= REPAIRS_PER_ENTRY) return { records, stuck: stuck + due.length - at };
     const wanted = wantedReplicas(partition);
     const taken = new Set(wanted.map(({ brokerId }) => brokerId));
-    const added = Array.from({ length: partition.owedReplicas }, () => takers.take(taken)).flatMap((taker) => taker ?? []);
+    const added = Array.from({ length: partition.owedReplicas }, () => targetBrokers.take(taken)).flatMap(
+      (targetBroker) => targetBroker ?? [],
+    );
     if (added.length === 0) stuck++;
     else {
       const replicas = added.map(

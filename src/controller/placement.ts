@@ -15,7 +15,7 @@
  */
 
 import { assert, must } from '../base/assert.ts';
-import { byMachine, type Domains, domainsOf, type Location, mayHold, sharing } from '../base/failure-domains.ts';
+import { byMachine, type Domains, domainsOf, type Location, mayHold, sharedDomainCount } from '../base/failure-domains.ts';
 import type { BrokerId } from '../base/ids.ts';
 
 export interface PlacementBroker extends Location {
@@ -121,7 +121,7 @@ function placeOne(
   while (chosen.length < replicas) {
     const others = chosen.map(({ domains }) => domains);
     const isFree = (candidate: Candidate): boolean => mayHold(candidate.domains, others) && takes(candidate);
-    const used = ({ brokers }: Group): number => sharing('rack', must(brokers[0], 'a rack has brokers').domains, others);
+    const used = ({ brokers }: Group): number => sharedDomainCount('rack', must(brokers[0], 'a rack has brokers').domains, others);
     const open = racks.filter((rack) => rack.brokers.some(isFree));
     const rack = least(open, draw, (a, b) => used(a) - used(b) || meanOf(a) - meanOf(b));
     const broker = least(rack.brokers.filter(isFree), draw, (a, b) => meanOf(a.machine) - meanOf(b.machine) || a.replicas - b.replicas);

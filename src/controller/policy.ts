@@ -16,8 +16,8 @@ const legalName = /^[a-zA-Z0-9._-]+$/;
 
 /** Throws INVALID_TOPIC_EXCEPTION unless Kafka would accept the name. */
 export function checkTopicName(name: string): void {
-  const refuse = (why: string): never => {
-    throw new FlotillaError('INVALID_TOPIC_EXCEPTION', `Topic name ${JSON.stringify(name.slice(0, MAX_TOPIC_NAME + 1))} ${why}.`);
+  const refuse = (reason: string): never => {
+    throw new FlotillaError('INVALID_TOPIC_EXCEPTION', `Topic name ${JSON.stringify(name.slice(0, MAX_TOPIC_NAME + 1))} ${reason}.`);
   };
   if (name.length === 0) refuse('is empty');
   if (name.length > MAX_TOPIC_NAME) refuse(`has ${name.length} characters, but at most ${MAX_TOPIC_NAME} are allowed`);
@@ -41,10 +41,10 @@ export function checkMachines(replicas: number, live: readonly Location[]): void
   if (replicas <= machines) return;
   const what = machines === live.length ? 'broker' : 'machine';
   const there = machines === 1 ? `there is 1 live ${what}` : `there are ${machines} live ${what}s`;
-  const why = what === 'broker' ? '' : ` (${ONE_A_MACHINE})`;
+  const reason = what === 'broker' ? '' : ` (${ONE_A_MACHINE})`;
   throw new FlotillaError(
     'INVALID_REPLICATION_FACTOR',
-    `A replication factor of ${replicas} needs ${replicas} live ${what}${replicas === 1 ? '' : 's'}, but ${there}${why}.`,
+    `A replication factor of ${replicas} needs ${replicas} live ${what}${replicas === 1 ? '' : 's'}, but ${there}${reason}.`,
   );
 }
 

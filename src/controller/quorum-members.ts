@@ -94,8 +94,8 @@ function memberOn(image: MetadataImage, brokerId: BrokerId, inForce: Configurati
 function eligible(image: MetadataImage, brokerId: BrokerId): Pick<ReplicaAssignment, 'brokerId' | 'directoryId'> {
   const broker = image.brokers.get(brokerId);
   if (broker === undefined) throw unknownBroker(image, brokerId);
-  const refuse = (why: string): never => {
-    throw new FlotillaError('INELIGIBLE_REPLICA', `Broker ${brokerId} cannot become a controller: ${why}`);
+  const refuse = (reason: string): never => {
+    throw new FlotillaError('INELIGIBLE_REPLICA', `Broker ${brokerId} cannot become a controller: ${reason}`);
   };
   if (broker.fenced) refuse('it is down. Start it first.');
   if (!broker.roles.controller) refuse('its process.roles does not include controller. Add that role and restart it.');

@@ -26,7 +26,7 @@ export interface QuorumMember {
 }
 
 /** The time of a broker's last heartbeat, and the metadata index that it reported. */
-export interface Heard {
+export interface LastHeartbeat {
   readonly atMs: number;
   readonly metadataIndex: number;
 }
@@ -40,7 +40,7 @@ export function quorumStatus(
   { brokers }: Pick<MetadataImage, 'brokers'>,
   replica: DescribesLog,
   leader: BrokerId,
-  { nowMs, heard }: { readonly nowMs: number; readonly heard: (brokerId: BrokerId) => Heard | undefined },
+  { nowMs, heard }: { readonly nowMs: number; readonly heard: (brokerId: BrokerId) => LastHeartbeat | undefined },
 ): QuorumStatus {
   const { term, commitIndex, lastIndex, configuration, followers } = replica.describe();
   const member = (brokerId: BrokerId, index: number, atMs = heard(brokerId)?.atMs ?? -1): QuorumMember => ({

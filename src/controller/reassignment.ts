@@ -153,8 +153,8 @@ export function checkFree({ name }: TopicImage, { partition, replicas, target }:
 }
 
 function checkBrokers(what: string, brokers: readonly BrokerId[]): void {
-  const refuse = (why: string): never => {
-    throw new FlotillaError('INVALID_REPLICA_ASSIGNMENT', `${what} ${why}.`);
+  const refuse = (reason: string): never => {
+    throw new FlotillaError('INVALID_REPLICA_ASSIGNMENT', `${what} ${reason}.`);
   };
   if (brokers.length === 0) refuse('needs at least one broker');
   if (brokers.length > MAX_REPLICAS) refuse(`can be on at most ${MAX_REPLICAS} brokers, not ${brokers.length}`);

@@ -7,7 +7,7 @@ import { FlotillaError } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
 import type { BrokerRegistration, MetadataImage } from '../metadata/image.ts';
 import { MACHINES_LEVEL, type MetadataRecord, OPERATIONS_LEVEL } from '../metadata/records.ts';
-import type { DirectoryIdentity } from './forming.ts';
+import type { DirectoryIdentity } from './formation.ts';
 import { checkLevel } from './operations.ts';
 import type { RegisterBroker } from './types.ts';
 
@@ -16,7 +16,7 @@ export type Identify = (address: string) => Promise<DirectoryIdentity | undefine
 
 export interface RegistrationCheck {
   /** The result of {@link checkRegistered}: the previous registration, whose process is known not to answer. */
-  readonly asked: BrokerRegistration | undefined;
+  readonly probed: BrokerRegistration | undefined;
   /** The result of {@link checkDisplaced}. */
   readonly displaced?: BrokerRegistration | undefined;
   /** Reports whether the broker sent a heartbeat within its session timeout. */
@@ -29,15 +29,15 @@ export interface RegistrationCheck {
  */
 export async function checkRegistered(
   image: MetadataImage,
-  asks: RegisterBroker,
+  request: RegisterBroker,
   identify: Identify,
 ): Promise<BrokerRegistration | undefined> {
-  const known = image.brokers.get(asks.brokerId);
-  if (known === undefined || !isOther(known, asks) || known.peerAddress === '') return known;
-  const answer = await identify(known.peerAddress);
-  if (answer?.brokerId !== known.brokerId || answer.directoryId !== known.directoryId) return known;
+  const known = image.brokers.get(request.brokerId);
+  if (known === undefined || !isOther(known, request) || known.peerAddress === '') return known;
+  const response = await identify(known.peerAddress);
+  if (response?.brokerId !== known.brokerId || response.directoryId !== known.directoryId) return known;
   // If the process reports no incarnation and has the caller's address, it can only be the caller.
-  const isAsker = answer.incarnation ? answer.incarnation === asks.incarnation : known.peerAddress === asks.peerAddress;
+  const isAsker = response.incarnation ? response.incarnation === request.incarnation : known.peerAddress === request.peerAddress;
   if (isAsker) return known;
   throw duplicate(known, `a process on a copy of the data directory ${known.directoryId}`);
 }
@@ -49,13 +49,13 @@ export async function checkRegistered(
  */
 export async function checkDisplaced(
   image: MetadataImage,
-  asks: RegisterBroker,
+  request: RegisterBroker,
   identify: Identify,
 ): Promise<BrokerRegistration | undefined> {
-  const [other] = othersAt(image, asks);
-  if (other === undefined || image.brokers.get(asks.brokerId)?.incarnation === asks.incarnation) return undefined;
-  const answer = await identify(asks.peerAddress);
-  return answer?.directoryId === asks.directoryId && answer.incarnation === asks.incarnation ? other : undefined;
+  const [other] = othersAt(image, request);
+  if (other === undefined || image.brokers.get(request.brokerId)?.incarnation === request.incarnation) return undefined;
+  const response = await identify(request.peerAddress);
+  return response?.directoryId === request.directoryId && response.incarnation === request.incarnation ? other : undefined;
 }
 
 /**
@@ -66,23 +66,23 @@ export async function checkDisplaced(
  * @throws BROKER_NOT_AVAILABLE if another process registered in the meantime.
  * @throws UNSUPPORTED_VERSION if a machine is given and the feature level is too low for that.
  */
-export function registrationRecords(image: MetadataImage, asks: RegisterBroker, check: RegistrationCheck): MetadataRecord[] {
-  const { asked, displaced, isLive } = check;
-  checkNotRemoved(image, asks);
-  if (asks.machine !== undefined) checkLevel(image, MACHINES_LEVEL);
-  const known = image.brokers.get(asks.brokerId);
-  if (known !== undefined && known.directoryId !== asks.directoryId) {
+export function registrationRecords(image: MetadataImage, request: RegisterBroker, check: RegistrationCheck): MetadataRecord[] {
+  const { probed, displaced, isLive } = check;
+  checkNotRemoved(image, request);
+  if (request.machine !== undefined) checkLevel(image, MACHINES_LEVEL);
+  const known = image.brokers.get(request.brokerId);
+  if (known !== undefined && known.directoryId !== request.directoryId) {
     if (!known.fenced && isLive(known.brokerId)) throw duplicate(known, `the data directory ${known.directoryId}`);
-  } else if (known !== undefined && isOther(known, asks) && known.incarnation !== asked?.incarnation) {
-    throw new FlotillaError('BROKER_NOT_AVAILABLE', `Another process has just registered as broker ${asks.brokerId}. Try again.`);
+  } else if (known !== undefined && isOther(known, request) && known.incarnation !== probed?.incarnation) {
+    throw new FlotillaError('BROKER_NOT_AVAILABLE', `Another process has just registered as broker ${request.brokerId}. Try again.`);
   }
-  const others = othersAt(image, asks);
+  const others = othersAt(image, request);
   const gone = others.find(({ brokerId, incarnation }) => brokerId === displaced?.brokerId && incarnation === displaced.incarnation);
   checkAddress(
-    asks,
+    request,
     others.find((other) => other !== gone && isLive(other.brokerId)),
   );
-  const records = registered(asks, image.featureLevel);
+  const records = registered(request, image.featureLevel);
   return gone === undefined ? records : [{ type: 'fenceBroker', brokerId: gone.brokerId }, ...records];
 }
 
@@ -122,14 +122,14 @@ function registered(process: RegisterBroker, featureLevel: number): MetadataReco
 }
 
 /** A broker's current addresses. */
-export interface Place {
+export interface BrokerAddresses {
   readonly peerAddress: string;
   /** The addresses of all its listeners. */
   readonly addresses?: readonly string[];
 }
 
 /** Reports whether a broker is still where it registered. Advertising a different one of its listeners to peers is not a move. */
-export function isStillAt({ peerAddress }: BrokerRegistration, here: Place): boolean {
+export function isStillAt({ peerAddress }: BrokerRegistration, here: BrokerAddresses): boolean {
   return peerAddress === here.peerAddress || here.addresses?.includes(peerAddress) === true;
 }
 
@@ -140,7 +140,7 @@ export function isStillAt({ peerAddress }: BrokerRegistration, here: Place): boo
  */
 export function forgottenAddresses(
   { brokers, featureLevel }: MetadataImage,
-  here: Place & { readonly brokerId: BrokerId },
+  here: BrokerAddresses & { readonly brokerId: BrokerId },
 ): MetadataRecord[] {
   const own = brokers.get(here.brokerId);
   if (own === undefined || isStillAt(own, here)) return [];

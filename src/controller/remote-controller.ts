@@ -181,7 +181,7 @@ class RoutedController implements ControllerRouter {
   ): Promise<T> {
     let failures = 0;
     let leaderChanges = this.#leaderChanges;
-    let mayBeDone = false;
+    let maybeApplied = false;
     let last = 'No controller was contacted.';
     for (;;) {
       if (signal.aborted) throw new FlotillaError('REQUEST_TIMED_OUT', `No controller answered in time. ${last}`);
@@ -197,8 +197,8 @@ class RoutedController implements ControllerRouter {
           const interrupted = error instanceof FlotillaError && error.code === 'ABORTED' && !signal.aborted;
           // A controller that did not answer in time is not tried first on the next call.
           if (signal.aborted) this.#hint = undefined;
-          if (!interrupted && !worthRetrying(error)) throw mayBeDone && isOneOf(done, error) ? inDoubt(error) : error;
-          mayBeDone ||= isOneOf(doubtful, error);
+          if (!interrupted && !isRetriable(error)) throw maybeApplied && isOneOf(done, error) ? inDoubt(error) : error;
+          maybeApplied ||= isOneOf(doubtful, error);
           last = `The last attempt, at ${target.address ?? 'this broker'}, failed: ${sentenceOf(error)}`;
           if (interrupted) continue;
           const hinted = error instanceof HintedError && error.address !== target.address;
@@ -288,7 +288,7 @@ const retried: ReadonlySet<ErrorCode> = new Set([
 /** Errors after which the call may have been carried out: the response was lost, or the leader stepped down before it knew. */
 const doubtful: readonly ErrorCode[] = ['NOT_CONTROLLER', 'NETWORK_EXCEPTION', 'REQUEST_TIMED_OUT', 'CLOSED'];
 
-function worthRetrying(error: unknown): boolean {
+function isRetriable(error: unknown): boolean {
   return error instanceof FlotillaError && retried.has(error.code);
 }
 
@@ -309,12 +309,12 @@ function isNotController(error: unknown): boolean {
 class RemoteController implements Controller {
   readonly #channel: RpcChannel;
   readonly #clusterId: ClusterId;
-  readonly #answered: () => void;
+  readonly #onResponse: () => void;
 
-  constructor(channel: RpcChannel, clusterId: ClusterId, answered: () => void) {
+  constructor(channel: RpcChannel, clusterId: ClusterId, onResponse: () => void) {
     this.#channel = channel;
     this.#clusterId = clusterId;
-    this.#answered = answered;
+    this.#onResponse = onResponse;
   }
 
   async createTopic(request: CreateTopic, signal: AbortSignal): Promise<{ readonly topicId: TopicId; readonly index: number }> {
@@ -469,7 +469,7 @@ class RemoteController implements Controller {
     // Every response of these services has this field.
     const { error } = response as { readonly error?: WireError };
     if (error === undefined) {
-      this.#answered();
+      this.#onResponse();
       return response;
     }
     const known = FlotillaError.fromNumber(error.code, error.message);

@@ -28,7 +28,7 @@ export function replaceLost(image: MetadataImage): Repairs {
       const wanted = wantedReplicas(partition);
       if (!wanted.some((replica) => isLost(image, partition, replica) && !leaves(image, replica))) continue;
       if (records.length >= REPAIRS_PER_ENTRY) return { records, stuck };
-      const replicas = bearable(image, partition) ? wanted.map((replica) => successor(image, partition, replica, ids)) : wanted;
+      const replicas = hasHealthyMajority(image, partition) ? wanted.map((replica) => successor(image, partition, replica, ids)) : wanted;
       if (replicas.every((replica, at) => replica === wanted[at])) stuck++;
       else records.push(targetRecord(topic, partition, replicas));
     }
@@ -43,12 +43,12 @@ function leaves(image: MetadataImage, { brokerId }: ReplicaAssignment): boolean 
 }
 
 /** Reports whether a majority of the voters is intact and on live brokers. */
-export function bearable(image: MetadataImage, partition: PartitionImage): boolean {
+export function hasHealthyMajority(image: MetadataImage, partition: PartitionImage): boolean {
   const { replicas } = partition;
-  return replicas.filter((replica) => isWhole(image, partition, replica)).length > replicas.length / 2;
+  return replicas.filter((replica) => isHealthy(image, partition, replica)).length > replicas.length / 2;
 }
 
-export function isWhole(image: MetadataImage, partition: PartitionImage, replica: ReplicaAssignment): boolean {
+export function isHealthy(image: MetadataImage, partition: PartitionImage, replica: ReplicaAssignment): boolean {
   return !isLost(image, partition, replica) && image.brokers.get(replica.brokerId)?.fenced === false;
 }
 

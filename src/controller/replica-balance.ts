@@ -17,7 +17,7 @@
  */
 
 import { must } from '../base/assert.ts';
-import { type Domains, domainsOf, type Location, mayHold, sharing } from '../base/failure-domains.ts';
+import { type Domains, domainsOf, type Location, mayHold, sharedDomainCount } from '../base/failure-domains.ts';
 import type { BrokerId } from '../base/ids.ts';
 
 export interface BalanceBroker extends Location {
@@ -113,7 +113,7 @@ interface Step {
 class Plan {
   readonly #partitions: readonly Placed[];
   /** The brokers that take part, sorted by id so that ties go to the lowest id. */
-  readonly #takers: readonly Broker[];
+  readonly #eligible: readonly Broker[];
 
   constructor(brokers: readonly BalanceBroker[], partitions: readonly BalancePartition[]) {
     const known = new Map<BrokerId, Broker>();
@@ -130,7 +130,7 @@ class Plan {
       lead(placed);
       return placed;
     });
-    this.#takers = [...known.values()].filter(({ takes }) => takes);
+    this.#eligible = [...known.values()].filter(({ takes }) => takes);
   }
 
   /** Moves all replicas off brokers that do not take part, if other brokers can take them. */
@@ -148,9 +148,10 @@ class Plan {
     for (const placed of this.#partitions) {
       for (const from of [...placed.replicas].reverse()) {
         const others = othersOf(placed, from);
-        const onMachine = sharing('machine', from, others);
-        const to = from.takes && onMachine + sharing('rack', from, others) > 0 ? this.#best(placed, from) : undefined;
-        if (to !== undefined && (sharing('machine', to, others) < onMachine || rackGain(from, to, others) > 0)) move({ placed, from, to });
+        const onMachine = sharedDomainCount('machine', from, others);
+        const to = from.takes && onMachine + sharedDomainCount('rack', from, others) > 0 ? this.#best(placed, from) : undefined;
+        if (to !== undefined && (sharedDomainCount('machine', to, others) < onMachine || rackGain(from, to, others) > 0))
+          move({ placed, from, to });
       }
     }
   }
@@ -159,9 +160,9 @@ class Plan {
   #best(placed: Placed, from: Broker): Broker | undefined {
     if (placed.of.fixed === true) return undefined;
     const others = othersOf(placed, from);
-    const able = this.#takers.filter((to) => !placed.replicas.includes(to) && mayHold(to, others, from));
+    const able = this.#eligible.filter((to) => !placed.replicas.includes(to) && mayHold(to, others, from));
     const order = (a: Broker, b: Broker): number =>
-      sharing('machine', a, others) - sharing('machine', b, others) ||
+      sharedDomainCount('machine', a, others) - sharedDomainCount('machine', b, others) ||
       rackGain(from, b, others) - rackGain(from, a, others) ||
       a.holds.size - b.holds.size ||
       a.bytes - b.bytes;
@@ -176,7 +177,7 @@ class Plan {
    * Finds the shortest chain of moves that takes a replica from a broker, fullest first, and gives one to a broker with at least two fewer.
    */
   #pathToFewer(byBytes: boolean): Step[] | undefined {
-    const most = [...this.#takers].sort((a, b) => b.holds.size - a.holds.size || b.bytes - a.bytes);
+    const most = [...this.#eligible].sort((a, b) => b.holds.size - a.holds.size || b.bytes - a.bytes);
     const fewest = [...most].reverse();
     const least = fewest[0]?.holds.size ?? 0;
     for (const from of most) {
@@ -212,14 +213,14 @@ class Plan {
   }
 
   #bytesDifferBy(share: number): boolean {
-    const bytes = this.#takers.map((broker) => broker.bytes);
+    const bytes = this.#eligible.map((broker) => broker.bytes);
     const mean = bytes.reduce((sum, each) => sum + each, 0) / Math.max(1, bytes.length);
     return Math.max(0, ...bytes) - Math.min(Number.MAX_SAFE_INTEGER, ...bytes) > share * mean;
   }
 
   /** Returns the first worthwhile swap, pairing brokers from the fullest down with brokers from the emptiest up. */
   #bestSwap(): readonly Step[] | undefined {
-    const byBytes = [...this.#takers].sort((a, b) => b.bytes - a.bytes);
+    const byBytes = [...this.#eligible].sort((a, b) => b.bytes - a.bytes);
     for (const full of byBytes) {
       for (const empty of [...byBytes].reverse()) {
         if (empty.bytes >= full.bytes) break;
@@ -241,8 +242,8 @@ class Plan {
   }
 
   #leadersPath(): Step[] | undefined {
-    const least = Math.min(...this.#takers.map(({ leads }) => leads.size));
-    for (const from of [...this.#takers].sort((a, b) => b.leads.size - a.leads.size)) {
+    const least = Math.min(...this.#eligible.map(({ leads }) => leads.size));
+    for (const from of [...this.#eligible].sort((a, b) => b.leads.size - a.leads.size)) {
       if (from.leads.size - least < 2) return undefined;
       const reachedBy = new Map<Broker, Step | undefined>([[from, undefined]]);
       for (const at of reachedBy.keys()) {
@@ -258,7 +259,7 @@ class Plan {
 
   /** Finds two leaderships to swap between two brokers so that the more loaded broker's load falls. */
   #leaderSwap(): readonly Step[] | undefined {
-    const byLoad = [...this.#takers].sort((a, b) => b.loadLed - a.loadLed);
+    const byLoad = [...this.#eligible].sort((a, b) => b.loadLed - a.loadLed);
     const least = (LOAD_BEGIN * byLoad.reduce((sum, { loadLed }) => sum + loadLed, 0)) / Math.max(1, byLoad.length);
     const between = (from: Broker, to: Broker) => [...from.leads].filter(({ of, replicas }) => of.fixed !== true && replicas.includes(to));
     for (const full of byLoad) {
@@ -367,7 +368,7 @@ function othersOf({ replicas }: Placed, one: Broker): Broker[] {
 
 /** Returns how many more racks the partition spans after the move. */
 function rackGain(from: Broker, to: Broker, others: readonly Broker[]): number {
-  return Number(sharing('rack', to, others) === 0) - Number(sharing('rack', from, others) === 0);
+  return Number(sharedDomainCount('rack', to, others) === 0) - Number(sharedDomainCount('rack', from, others) === 0);
 }
 
 function move({ placed, from, to }: Step): void {

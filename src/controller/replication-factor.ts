@@ -6,16 +6,16 @@
 
 import { must } from '../base/assert.ts';
 import { FlotillaError } from '../base/errors.ts';
-import { byMachine, domainsOf, mayHold, sharing } from '../base/failure-domains.ts';
+import { byMachine, domainsOf, mayHold, sharedDomainCount } from '../base/failure-domains.ts';
 import type { BrokerId, TopicId } from '../base/ids.ts';
 import {
+  acceptsReplicas,
   type BrokerRegistration,
   domainsIn,
   type MetadataImage,
   namedReplicas,
   type PartitionImage,
   type ReplicaAssignment,
-  takesReplicas,
 } from '../metadata/image.ts';
 import type { MetadataRecord, ReplicaReference, SetTargetsRecord } from '../metadata/records.ts';
 import { addReplicas, type PlacementBroker } from './placement.ts';
@@ -40,15 +40,15 @@ export function replicationFactorRecords(
   const { topic: name, topicId, replicas } = request;
   checkReplicas(replicas);
   const topic = findTopic(image, { name, topicId });
-  const takers = [...image.brokers.values()].filter(takesReplicas);
+  const eligible = [...image.brokers.values()].filter(acceptsReplicas);
   const changing = topic.partitions.filter((partition) => assigned(partition).length !== replicas);
   if (changing.length === 0) return [];
   for (const partition of changing) checkFree(topic, partition);
   const brokers = withLoads(image, [...image.brokers.values()]);
   const growing = changing.filter((partition) => assigned(partition).length < replicas);
-  for (const partition of growing) checkRoom(image, name, partition, replicas, takers);
+  for (const partition of growing) checkEnoughBrokers(image, name, partition, replicas, eligible);
   const held = growing.map((partition) => assigned(partition).map(({ brokerId }) => brokerId));
-  const takerIds = new Set(takers.map(({ brokerId }) => brokerId));
+  const takerIds = new Set(eligible.map(({ brokerId }) => brokerId));
   const added = addReplicas(brokers, held, replicas, { seed, takes: (brokerId) => takerIds.has(brokerId) });
   const addedTo = new Map(growing.map((partition, at) => [partition, added[at] ?? []]));
   const shrinking = new Shrinking(image, brokers);
@@ -80,20 +80,20 @@ function assigned({ replicas, target }: PartitionImage): readonly ReplicaAssignm
   return target?.replicas ?? replicas;
 }
 
-function checkRoom(
+function checkEnoughBrokers(
   image: MetadataImage,
   topic: string,
   partition: PartitionImage,
   replicas: number,
-  takers: readonly BrokerRegistration[],
+  eligible: readonly BrokerRegistration[],
 ): void {
   const held = assigned(partition).map(({ brokerId }) => domainsIn(image, brokerId));
-  const able = held.length + byMachine(takers.filter((broker) => mayHold(domainsOf(broker), held))).length;
+  const able = held.length + byMachine(eligible.filter((broker) => mayHold(domainsOf(broker), held))).length;
   if (able >= replicas) return;
-  const [what, why] = takers.some(({ machine }) => machine !== undefined) ? ['machines', ` (${ONE_A_MACHINE})`] : ['brokers', ''];
+  const [what, reason] = eligible.some(({ machine }) => machine !== undefined) ? ['machines', ` (${ONE_A_MACHINE})`] : ['brokers', ''];
   throw new FlotillaError(
     'INVALID_REPLICATION_FACTOR',
-    `${topic}-${partition.partition} can have ${able} replicas, not ${replicas}. That needs as many ${what} that are live and neither drained nor leaving${why}.`,
+    `${topic}-${partition.partition} can have ${able} replicas, not ${replicas}. That needs as many ${what} that are live and neither drained nor leaving${reason}.`,
   );
 }
 
@@ -134,7 +134,7 @@ class Shrinking {
   keep(partition: PartitionImage, count: number): readonly ReplicaAssignment[] {
     let kept = assigned(partition);
     // The first live, intact replica is the preferred leader.
-    const leader = kept.find((replica) => this.#isAble(partition, replica)) ?? kept[0];
+    const leader = kept.find((replica) => this.#isHealthy(partition, replica)) ?? kept[0];
     while (kept.length > count) {
       const goes = this.#worst(partition, kept, leader);
       this.#loads.set(goes.brokerId, this.#loadOf(goes) - 1);
@@ -148,8 +148,8 @@ class Shrinking {
     const ranked = kept.flatMap((replica, at) => {
       if (replica === leader) return [];
       const own = domainsIn(this.#image, replica.brokerId);
-      const [onMachine, alone] = [sharing('machine', own, all), sharing('rack', own, all) === 1 ? 1 : 0];
-      const able = this.#isAble(partition, replica) ? 1 : 0;
+      const [onMachine, alone] = [sharedDomainCount('machine', own, all), sharedDomainCount('rack', own, all) === 1 ? 1 : 0];
+      const able = this.#isHealthy(partition, replica) ? 1 : 0;
       const stays = this.#image.brokers.get(replica.brokerId)?.state === 'active' ? 1 : 0;
       return { replica, able, stays, onMachine, alone, load: this.#loadOf(replica), at };
     });
@@ -159,7 +159,7 @@ class Shrinking {
     return must(ranked[0], 'a replica other than the leader').replica;
   }
 
-  #isAble(partition: PartitionImage, replica: ReplicaAssignment): boolean {
+  #isHealthy(partition: PartitionImage, replica: ReplicaAssignment): boolean {
     return this.#image.brokers.get(replica.brokerId)?.fenced === false && !isLost(this.#image, partition, replica);
   }
 

@@ -4,7 +4,7 @@
  */
 import { unreachable } from '../base/assert.ts';
 import { type ErrorCode, FlotillaError } from '../base/errors.ts';
-import { quoted } from '../base/shown.ts';
+import { quoted } from '../base/format-value.ts';
 import type { SecurityRecord, SetQuotaRecord } from '../metadata/security-records.ts';
 import { type Acl, CLUSTER_NAME } from '../security/acl.ts';
 import { addressBytes, plainAddress } from '../security/address.ts';

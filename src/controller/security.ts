@@ -1,6 +1,6 @@
 /** Decides changes to users, ACLs, quotas and delegation tokens atomically. A change without effect produces no record. */
 import { FlotillaError } from '../base/errors.ts';
-import { quoted } from '../base/shown.ts';
+import { quoted } from '../base/format-value.ts';
 import type { SecurityImage } from '../metadata/security.ts';
 import { applySecurityRecord } from '../metadata/security-apply.ts';
 import type { SecurityRecord } from '../metadata/security-records.ts';

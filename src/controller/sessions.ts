@@ -2,7 +2,7 @@
 import type { BrokerId } from '../base/ids.ts';
 
 interface Session {
-  readonly heardMs: number;
+  readonly lastHeartbeatMs: number;
   /** The start of the current unbroken run of heartbeats. */
   readonly sinceMs: number;
   /** From the last heartbeat. Undefined before the first one. */
@@ -23,15 +23,15 @@ export class BrokerSessions {
     this.#timeoutMs = timeoutMs;
   }
 
-  heard(brokerId: BrokerId, nowMs: number, maxFeatureLevel?: number, metadataIndex = 0): void {
+  recordHeartbeat(brokerId: BrokerId, nowMs: number, maxFeatureLevel?: number, metadataIndex = 0): void {
     const before = this.#sessions.get(brokerId);
-    const unbroken = before !== undefined && nowMs - before.heardMs < this.#timeoutMs();
+    const unbroken = before !== undefined && nowMs - before.lastHeartbeatMs < this.#timeoutMs();
     this.#away.delete(brokerId);
-    this.#sessions.set(brokerId, { heardMs: nowMs, sinceMs: unbroken ? before.sinceMs : nowMs, maxFeatureLevel, metadataIndex });
+    this.#sessions.set(brokerId, { lastHeartbeatMs: nowMs, sinceMs: unbroken ? before.sinceMs : nowMs, maxFeatureLevel, metadataIndex });
   }
 
   /** Returns the time and content of the broker's last heartbeat, or undefined if there was none since this controller became leader. */
-  lastOf(brokerId: BrokerId): Pick<Session, 'heardMs' | 'metadataIndex'> | undefined {
+  lastOf(brokerId: BrokerId): Pick<Session, 'lastHeartbeatMs' | 'metadataIndex'> | undefined {
     return this.#sessions.get(brokerId);
   }
 
@@ -42,7 +42,7 @@ export class BrokerSessions {
 
   isLive(brokerId: BrokerId, nowMs: number): boolean {
     const session = this.#sessions.get(brokerId);
-    return session !== undefined && nowMs - session.heardMs < this.#timeoutMs();
+    return session !== undefined && nowMs - session.lastHeartbeatMs < this.#timeoutMs();
   }
 
   /** Returns how long the broker has been continuously live, or 0 if it is not live. */

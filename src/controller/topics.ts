@@ -3,7 +3,7 @@ import { must } from '../base/assert.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { byMachine, onOneMachine } from '../base/failure-domains.ts';
 import type { BrokerId, TopicId } from '../base/ids.ts';
-import { type BrokerRegistration, type MetadataImage, type TopicImage, takesReplicas } from '../metadata/image.ts';
+import { acceptsReplicas, type BrokerRegistration, type MetadataImage, type TopicImage } from '../metadata/image.ts';
 import type { CreateTopicRecord, MetadataRecord } from '../metadata/records.ts';
 import { type PlacementBroker, placeReplicas } from './placement.ts';
 import { checkMachines, checkPartitions, checkReplicas, refuseColliding } from './policy.ts';
@@ -63,17 +63,17 @@ function place(
   { partitions, replicas }: { readonly partitions: number; readonly replicas: number },
   seed: number,
 ): Pick<CreateTopicRecord, 'firstReplicaId' | 'disks' | 'partitions'> {
-  const live = [...image.brokers.values()].filter(takesReplicas);
+  const live = [...image.brokers.values()].filter(acceptsReplicas);
   checkReplicas(replicas);
   const { down, onDown } = downBrokersFor(image, live, replicas);
   if (onDown === 0) checkMachines(replicas, live);
   const placed = placeReplicas(withLoads(image, live), partitions, replicas - onDown, seed);
   const awaited = onDown === 0 ? [] : placeReplicas(withLoads(image, down), partitions, onDown, seed);
-  const takers = [...live, ...down];
-  const indexOf = new Map(takers.map((broker, index) => [broker.brokerId, index]));
+  const eligible = [...live, ...down];
+  const indexOf = new Map(eligible.map((broker, index) => [broker.brokerId, index]));
   return {
     firstReplicaId: image.nextReplicaId,
-    disks: takers.map(({ brokerId, directoryId }) => ({ brokerId, directoryId })),
+    disks: eligible.map(({ brokerId, directoryId }) => ({ brokerId, directoryId })),
     partitions: placed.map((brokers, at) =>
       [...brokers, ...(awaited[at] ?? [])].map((brokerId) => must(indexOf.get(brokerId), 'placed on a known broker', brokerId)),
     ),
@@ -93,7 +93,7 @@ function downBrokersFor(image: MetadataImage, live: readonly BrokerRegistration[
 
 /** Whether the broker is down, and would take replicas otherwise. */
 export function isAwaited(broker: BrokerRegistration): boolean {
-  return broker.fenced && takesReplicas({ ...broker, fenced: false });
+  return broker.fenced && acceptsReplicas({ ...broker, fenced: false });
 }
 
 /** Throws UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID. */

@@ -128,11 +128,11 @@ export function operationToWire(operation: Operation): NonNullable<MessageInitSh
     case 'placeTopic': {
       const { topicId, name, configs, partitions } = operation;
       const value = { topicId: topicIdToBytes(topicId), name, configs: configsToWire(Object.entries(configs)) };
-      return { case: 'placeTopic', value: { ...value, partitions: placesToWire(partitions) } };
+      return { case: 'placeTopic', value: { ...value, partitions: placementToWire(partitions) } };
     }
     case 'placePartitions': {
       const { present, partitions } = operation;
-      return { case: 'placePartitions', value: { ...named(operation), present, partitions: placesToWire(partitions) } };
+      return { case: 'placePartitions', value: { ...named(operation), present, partitions: placementToWire(partitions) } };
     }
     case 'changeSecurity': {
       const { changes, onlyAsFirstUsers = false, requiredUsers = [], requiredAdministrator } = operation;
@@ -156,11 +156,11 @@ export function configsFromWire(entries: readonly ConfigEntry[]): ReadonlyMap<st
   return new Map(entries.map(({ key, value }) => [key, value]));
 }
 
-function placesToWire(partitions: PlaceTopic['partitions']): { brokers: number[] }[] {
+function placementToWire(partitions: PlaceTopic['partitions']): { brokers: number[] }[] {
   return partitions.map((brokers) => ({ brokers: [...brokers] }));
 }
 
-function placesFromWire(partitions: readonly PlacedPartition[]): PlaceTopic['partitions'] {
+function placementFromWire(partitions: readonly PlacedPartition[]): PlaceTopic['partitions'] {
   return partitions.map(({ brokers }) => brokers as BrokerId[]);
 }
 
@@ -211,7 +211,7 @@ export function operationFromWire({ operation }: OperateRequest): Operation {
         topicId: topicIdFromBytes(topicId),
         name,
         configs: settingsOf(configs),
-        partitions: placesFromWire(partitions),
+        partitions: placementFromWire(partitions),
       };
     }
     case 'placePartitions': {
@@ -221,7 +221,7 @@ export function operationFromWire({ operation }: OperateRequest): Operation {
         topic,
         topicId: optionalTopicIdFromBytes(topicId),
         present,
-        partitions: placesFromWire(partitions),
+        partitions: placementFromWire(partitions),
       };
     }
     case 'changeSecurity': {

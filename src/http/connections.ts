@@ -4,10 +4,10 @@ import { constants, type IncomingHttpHeaders, type ServerHttp2Stream } from 'nod
 import type { Socket } from 'node:net';
 import type { Http2Connection } from '../port/http2-requests.ts';
 import { isEncrypted } from '../port/tls.ts';
-import { respond, send } from './answer.ts';
 import { HttpError } from './errors.ts';
 import { requestOn, StreamResponse } from './http2.ts';
-import { PageRules, preflightHeaders } from './pages.ts';
+import { OriginPolicy, preflightHeaders } from './origin-policy.ts';
+import { respond, send } from './respond.ts';
 import type { HttpOptions, HttpResponse } from './routes.ts';
 import { refusal } from './routes.ts';
 import { MAX_CONNECTIONS, nodeHttp, REQUEST_TIMEOUT_MS } from './server.ts';
@@ -33,7 +33,7 @@ interface Connection {
 
 export class HttpConnections {
   readonly #options: HttpOptions;
-  readonly #rules: PageRules;
+  readonly #rules: OriginPolicy;
   readonly #site: Site | undefined;
   readonly #server: Server;
   readonly #open = new Map<Socket, Connection>();
@@ -44,18 +44,18 @@ export class HttpConnections {
 
   constructor(options: HttpOptions) {
     this.#options = options;
-    this.#rules = new PageRules(options.names, options.site?.config.http.allowedOrigins);
+    this.#rules = new OriginPolicy(options.names, options.site?.config.http.allowedOrigins);
     this.#site = options.site && new Site(options.site, options.log);
     // Java's client offers an upgrade to HTTP/2 with ordinary requests.
     const shouldUpgradeCallback = ({ headers }: IncomingMessage) => headers.upgrade?.toLowerCase() === 'websocket';
     const settings: ServerOptions = { shouldUpgradeCallback, keepAliveTimeout: 0 };
-    this.#server = nodeHttp.createServer(settings, (request, response) => this.#answer(request.socket, request, response));
+    this.#server = nodeHttp.createServer(settings, (request, response) => this.#handle(request.socket, request, response));
     this.#server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => this.#upgrade(request, socket, head));
   }
 
   take(socket: Socket): void {
     if (socket.destroyed) return;
-    if (!this.#hasRoom) {
+    if (!this.#hasCapacity) {
       socket.destroy();
       return;
     }
@@ -67,17 +67,17 @@ export class HttpConnections {
   takeStream(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, shared: Http2Connection): void {
     const { socket } = shared;
     if (stream.destroyed || stream.closed || socket.destroyed) return;
-    if (!this.#hasRoom) {
+    if (!this.#hasCapacity) {
       stream.close(constants.NGHTTP2_REFUSED_STREAM);
       return;
     }
     if (!this.#open.has(socket)) this.#add(socket, shared);
     this.#streams++;
     stream.once('close', () => this.#streams--);
-    this.#answer(socket, requestOn(stream, headers, socket), new StreamResponse(stream));
+    this.#handle(socket, requestOn(stream, headers, socket), new StreamResponse(stream));
   }
 
-  get #hasRoom(): boolean {
+  get #hasCapacity(): boolean {
     return !this.#isClosing && this.#open.size + this.#streams < (this.#options.site?.config.http.maxConnections ?? MAX_CONNECTIONS);
   }
 
@@ -121,19 +121,19 @@ export class HttpConnections {
     response.shouldKeepAlive = false;
     response.assignSocket(socket);
     response.once('finish', () => socket.destroySoon());
-    this.#answer(socket, request, response, head);
+    this.#handle(socket, request, response, head);
   }
 
-  #answer(socket: Socket, request: IncomingMessage, response: HttpResponse, head?: Buffer): void {
+  #handle(socket: Socket, request: IncomingMessage, response: HttpResponse, head?: Buffer): void {
     const { headers, method, url = '/' } = request;
     const connection = this.#open.get(socket);
     if (connection === undefined || (connection.waiting >= MAX_PIPELINED && !connection.isHttp2)) return void socket.destroy();
     if (!this.#isClosing) clearTimeout(connection.timer);
     connection.waiting++;
-    response.once('close', () => this.#answered(socket, connection));
+    response.once('close', () => this.#responded(socket, connection));
     const site = this.#site?.has(url) ? this.#site : undefined;
     const refused = this.#rules.refusalOf(headers, isEncrypted(socket) ? 'https' : 'http', site?.isPublic(request) === true);
-    const sharing = this.#rules.sharingWith(headers);
+    const sharing = this.#rules.corsHeadersFor(headers);
     for (const [name, value] of Object.entries(sharing ?? {})) response.setHeader(name, value);
     if (refused !== undefined) {
       // A refused client must not occupy a connection that permitted clients need.
@@ -152,7 +152,7 @@ export class HttpConnections {
     connection.timer = setTimeout(connection.drop, connection.hasUsedSite ? KEEP_ALIVE_MS : REQUEST_TIMEOUT_MS);
   }
 
-  #answered(socket: Socket, connection: Connection): void {
+  #responded(socket: Socket, connection: Connection): void {
     if (--connection.waiting > 0) return;
     this.#closeWhenQuiet();
     if (this.#isClosing && !connection.isHttp2) socket.end();

@@ -2,7 +2,7 @@
 import type { OutgoingHttpHeaders } from 'node:http';
 import { type ErrorCode, FlotillaError } from '../base/errors.ts';
 
-interface More {
+interface ErrorExtras {
   readonly headers?: OutgoingHttpHeaders;
   /** More fields for the body. They may replace `error_code`. */
   readonly details?: Readonly<Record<string, unknown>>;
@@ -11,12 +11,12 @@ interface More {
 /** An error whose status does not follow from its code. */
 export class HttpError extends FlotillaError {
   readonly status: number;
-  readonly more: More;
+  readonly extras: ErrorExtras;
 
-  constructor(status: number, code: ErrorCode, message: string, more: More = {}) {
+  constructor(status: number, code: ErrorCode, message: string, more: ErrorExtras = {}) {
     super(code, message);
     this.status = status;
-    this.more = more;
+    this.extras = more;
   }
 }
 
@@ -75,16 +75,16 @@ export interface ErrorBody {
 /** The error body for paths under `/api`. */
 export function errorBody(error: FlotillaError): ErrorBody {
   const { code, message, retriable } = error;
-  return { code, message, retriable, ...(error instanceof HttpError && error.more.details) };
+  return { code, message, retriable, ...(error instanceof HttpError && error.extras.details) };
 }
 
 /** The error body for the registry and `/v3`. */
 export function confluentErrorBody(error: FlotillaError): { readonly error_code: number; readonly message: string } {
   const status = statusOf(error);
   const number = status === 401 || status === 403 ? status * 100 + 1 : status;
-  return { error_code: number, message: error.message, ...(error instanceof HttpError && error.more.details) };
+  return { error_code: number, message: error.message, ...(error instanceof HttpError && error.extras.details) };
 }
 
 export function errorHeaders(error: FlotillaError): OutgoingHttpHeaders {
-  return { ...([429, 503].includes(statusOf(error)) && { 'retry-after': '1' }), ...(error instanceof HttpError && error.more.headers) };
+  return { ...([429, 503].includes(statusOf(error)) && { 'retry-after': '1' }), ...(error instanceof HttpError && error.extras.headers) };
 }

@@ -16,7 +16,7 @@ export const STALL_TIMEOUT_MS = 30_000;
 const PIECE_BYTES = 256 * 1024;
 
 /** State shared by the exchanges of a listener. */
-export interface Bounds {
+export interface ExchangeLimits {
   readonly memory: RequestMemory;
   readonly stallTimeoutMs: number;
 }
@@ -36,12 +36,12 @@ export class Exchange {
   /** Aborts when the client is gone, the broker stops, or the login ends. Its reason is a FlotillaError. */
   readonly signal: AbortSignal;
   readonly #ending = new AbortController();
-  readonly #bounds: Bounds;
+  readonly #bounds: ExchangeLimits;
   #share: Share | undefined;
   /** True from the time that bytes are held until they are known to be complete. */
   #isIncomplete = false;
 
-  constructor(request: IncomingMessage, response: HttpResponse, bounds: Bounds) {
+  constructor(request: IncomingMessage, response: HttpResponse, bounds: ExchangeLimits) {
     const { url = '/', method = 'GET' } = request;
     const at = url.indexOf('?');
     this.request = request;
@@ -107,7 +107,7 @@ export class Exchange {
       this.#isIncomplete = chunk === null && !request.complete;
       if (chunk !== null) yield chunk;
       else if (request.complete) return;
-      else await once(request, 'readable', { signal }).catch(() => Promise.reject(signal.aborted ? signal.reason : clientGone()));
+      else await once(request, 'readable', { signal }).catch(() => Promise.reject(signal.aborted ? signal.reason : clientDisconnected()));
     }
   }
 
@@ -215,7 +215,7 @@ export class Exchange {
     try {
       await once(response, 'drain', { signal });
     } catch {
-      throw signal.aborted ? signal.reason : clientGone();
+      throw signal.aborted ? signal.reason : clientDisconnected();
     } finally {
       clearTimeout(timer);
     }
@@ -229,7 +229,7 @@ function closing(response: HttpResponse): AbortSignal {
   return closed.signal;
 }
 
-export function clientGone(): FlotillaError {
+export function clientDisconnected(): FlotillaError {
   return new FlotillaError('ABORTED', 'The client disconnected.');
 }
 

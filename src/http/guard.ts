@@ -1,10 +1,10 @@
 /** Access control for HTTP on a secured broker. A listener requires the same login and permissions as for its other protocols. */
 import { FlotillaError } from '../base/errors.ts';
+import type { BrokerAuthorizer } from '../broker/access/authorization/broker-authorizer.ts';
 import type { Login, Logins } from '../broker/access/logins/logins.ts';
-import type { Rights } from '../broker/access/rights/rights.ts';
 import { requiresLogin, type SecurityConfig } from '../broker/config/security.ts';
 import { ANONYMOUS } from '../security/principal.ts';
-import { type HttpAnswer, type HttpRequest, type HttpRoute, refusal } from './routes.ts';
+import { type HttpReply, type HttpRequest, type HttpRoute, refusal } from './routes.ts';
 
 /** The listener name that is used for `flotilla.http.listener`. */
 export const HTTP_LISTENER = 'flotilla.http.listener';
@@ -16,7 +16,7 @@ export class HttpGuard {
   /** Undefined until the listeners are open. */
   logins: Logins | undefined;
   /** Undefined until the broker serves clients. */
-  rights: Rights | undefined;
+  authorizer: BrokerAuthorizer | undefined;
   readonly #security: SecurityConfig;
   #waiting = 0;
 
@@ -25,7 +25,7 @@ export class HttpGuard {
   }
 
   /** A probe answers every caller. If a login is required, a caller without one gets only the status. */
-  probe(listener: string, route: (isBrief: boolean) => HttpAnswer): HttpRoute {
+  probe(listener: string, route: (isBrief: boolean) => HttpReply): HttpRoute {
     const listeners = [...this.#security.listeners].filter(([name]) => listener === HTTP_LISTENER || name === listener);
     if (!listeners.every(([, each]) => requiresLogin(each))) return () => route(false);
     if (listener === HTTP_LISTENER) return () => route(true);
@@ -44,8 +44,8 @@ export class HttpGuard {
     return async (request) => {
       try {
         const { principal } = listener === HTTP_LISTENER ? { principal: ANONYMOUS } : await this.loginOf(listener, request);
-        if (hasAuthorizer && this.rights === undefined) throw unavailable('The broker is starting and cannot check permissions yet.');
-        this.rights?.require({ principal, host: request.caller.host, clientId: '', listener }, action);
+        if (hasAuthorizer && this.authorizer === undefined) throw unavailable('The broker is starting and cannot check permissions yet.');
+        this.authorizer?.require({ principal, host: request.caller.host, clientId: '', listener }, action);
       } catch (error) {
         if (error instanceof FlotillaError) return this.#refusalFor(listener, error);
         throw error;
@@ -79,7 +79,7 @@ export class HttpGuard {
     return [...new Set(challenges)];
   }
 
-  #refusalFor(listener: string, { code, message }: FlotillaError): HttpAnswer {
+  #refusalFor(listener: string, { code, message }: FlotillaError): HttpReply {
     if (code === 'CLUSTER_AUTHORIZATION_FAILED') return refusal(403, message);
     if (code !== 'SASL_AUTHENTICATION_FAILED') return { ...refusal(503, message), headers: { 'retry-after': '1' } };
     const challenges = this.challengesOf(listener);

@@ -4,11 +4,11 @@
  */
 import { collectDefaultMetrics, type Metric as PromMetric, Registry } from 'prom-client';
 import { must } from '../base/assert.ts';
-import { LATENCY_BOUNDS_MS, type Latencies } from '../base/latencies.ts';
+import { LATENCY_BOUNDS_MS, type LatencyHistogram } from '../base/latency-histogram.ts';
 import type { Broker } from '../broker/broker.ts';
 import { type Metric, metrics, type Sample } from '../broker/metrics/metrics.ts';
 import type { Observation } from '../broker/metrics/observation.ts';
-import type { HttpAnswer } from './routes.ts';
+import type { HttpReply } from './routes.ts';
 
 /** The prom-client process metrics that matter for a broker, with their descriptions. */
 export const processMetrics: Readonly<Record<string, string>> = {
@@ -58,7 +58,7 @@ export class MetricsPage {
   }
 
   /** If `broker` is undefined, there is no broker yet and only the process metrics are reported. */
-  async answer(broker: Pick<Broker, 'observe'> | undefined): Promise<HttpAnswer> {
+  async render(broker: Pick<Broker, 'observe'> | undefined): Promise<HttpReply> {
     this.#now = await broker?.observe();
     return { status: 200, content: { type: this.#registry.contentType, data: await this.#registry.metrics() } };
   }
@@ -88,7 +88,7 @@ function lines(name: string, { labels, value }: Sample): Line[] {
 }
 
 /** Prometheus' buckets are cumulative, and their bounds are in seconds. */
-function histogram(name: string, labels: Line['labels'], { counts, sumMs }: Latencies): Line[] {
+function histogram(name: string, labels: Line['labels'], { counts, sumMs }: LatencyHistogram): Line[] {
   let count = 0;
   const buckets = Array.from(counts, (more, at) => {
     const boundMs = LATENCY_BOUNDS_MS[at];

@@ -6,7 +6,7 @@ import { isSecured, requiresLogin } from '../broker/config/security.ts';
 import { HTTP_LISTENER, type HttpGuard } from './guard.ts';
 import type { MetricsPage } from './metrics.ts';
 import type { Profiles } from './profiles.ts';
-import { type HttpAnswer, type HttpRoute, type HttpRoutes, refusal } from './routes.ts';
+import { type HttpReply, type HttpRoute, type HttpRoutes, refusal } from './routes.ts';
 import type { HttpServer } from './server.ts';
 
 type Watched = Pick<Broker, 'readiness' | 'observe'> & Partial<Pick<Broker, 'metadata'>>;
@@ -71,11 +71,11 @@ export class Probes {
   }
 
   /** Any response proves that the broker's event loop is running. A broker that cannot continue exits by itself. */
-  #live(isBrief: boolean): HttpAnswer {
+  #live(isBrief: boolean): HttpReply {
     return { status: 200, body: { status: 'alive', ...(!isBrief && { brokerId: this.#config.nodeId, release: RELEASE }) } };
   }
 
-  #ready(isBrief: boolean): HttpAnswer {
+  #ready(isBrief: boolean): HttpReply {
     const own = this.#broker?.readiness ?? { ready: false, reasons: ['its data directory is being opened'] };
     const others = this.#others();
     const [ready, reasons] = [own.ready && others.length === 0, [...own.reasons, ...others]];
@@ -83,8 +83,8 @@ export class Probes {
     return { status: ready ? 200 : 503, body };
   }
 
-  async #metrics(): Promise<HttpAnswer> {
-    return (await this.#loadPage()).answer(this.#broker);
+  async #metrics(): Promise<HttpReply> {
+    return (await this.#loadPage()).render(this.#broker);
   }
 
   #profileRoutes(listener: string, allowed: (route: HttpRoute) => HttpRoute): HttpRoutes {

@@ -2,7 +2,7 @@
 
 import { allocationProfile, cpuProfile, heapSnapshot } from '../platform/process/profiles.ts';
 import { isLoopback } from '../security/address.ts';
-import { type HttpAnswer, type HttpContent, type HttpRoute, refusal } from './routes.ts';
+import { type HttpContent, type HttpReply, type HttpRoute, refusal } from './routes.ts';
 
 const DEFAULT_SECONDS = 10;
 const MAX_SECONDS = 120;
@@ -51,6 +51,6 @@ export function profiles(): Profiles {
   };
 }
 
-function file(data: HttpContent['data'], extension: string): HttpAnswer {
+function file(data: HttpContent['data'], extension: string): HttpReply {
   return { status: 200, content: { type: 'application/json', data, fileName: `broker.${extension}` } };
 }

@@ -4,25 +4,25 @@ import { withinRequestQuota } from '../broker/access/quotas/request-turn.ts';
 import { MAX_SCHEMA_LENGTH } from '../schema/types.ts';
 import { HttpError } from './errors.ts';
 import type { Exchange } from './exchange.ts';
-import type { Visitor } from './visitor.ts';
+import type { RequestContext } from './request-context.ts';
 
 const MEDIA_TYPE = 'application/vnd.schemaregistry.v1+json';
 const TAKEN = new Set([MEDIA_TYPE, 'application/vnd.schemaregistry+json', 'application/json', 'application/octet-stream', '']);
 /** The longest schema, with room for its escapes. */
 const MAX_BYTES = 4 * MAX_SCHEMA_LENGTH;
 
-export async function serveRegistry(exchange: Exchange, { caller, served }: Visitor): Promise<void> {
+export async function serveRegistry(exchange: Exchange, { caller, served }: RequestContext): Promise<void> {
   const { method, request, signal, mediaType } = exchange;
   const body = exchange.hasBody ? await exchange.text(MAX_BYTES).catch((error: unknown) => Promise.reject(explained(error))) : '';
   if (body !== '' && !TAKEN.has(mediaType))
     throw new HttpError(415, 'INVALID_REQUEST', `The body has the type ${mediaType}. Send it with Content-Type: application/json.`);
   const acceptsUnknownProperties = request.headers['confluent-accept-unknown-properties'] !== undefined;
-  const asked = { method: method === 'HEAD' ? 'GET' : method, url: request.url ?? '', body, acceptsUnknownProperties };
-  const answer = await withinRequestQuota(served.broker, caller, signal, () =>
-    served.schemas.call(asked, { caller, signal, timeoutMs: 0, forwarded: false }),
+  const registryRequest = { method: method === 'HEAD' ? 'GET' : method, url: request.url ?? '', body, acceptsUnknownProperties };
+  const response = await withinRequestQuota(served.broker, caller, signal, () =>
+    served.schemas.call(registryRequest, { caller, signal, timeoutMs: 0, forwarded: false }),
   );
   const type = request.headers.accept === 'application/json' ? 'application/json' : MEDIA_TYPE;
-  exchange.send(answer.status, { 'content-type': type }, answer.body);
+  exchange.send(response.status, { 'content-type': type }, response.body);
 }
 
 function explained(error: unknown): unknown {

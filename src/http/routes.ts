@@ -4,7 +4,7 @@ import type { Readable, Writable } from 'node:stream';
 import type { Logger } from '../base/environment.ts';
 import type { Login } from '../broker/access/logins/logins.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
-import type { ServedOperations } from '../broker/operations/served.ts';
+import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
 
 /** The part of Node's `ServerResponse` that both versions of HTTP have. */
 export interface HttpResponse extends Writable {
@@ -16,7 +16,7 @@ export interface HttpResponse extends Writable {
 }
 
 /** A JSON body, or other `content`. */
-export type HttpAnswer =
+export type HttpReply =
   | { readonly status: number; readonly body: unknown; readonly headers?: OutgoingHttpHeaders }
   | { readonly status: number; readonly content: HttpContent };
 
@@ -39,7 +39,7 @@ export interface HttpRequest {
   readonly signal: AbortSignal;
 }
 
-export type HttpRoute = (request: HttpRequest) => HttpAnswer | Promise<HttpAnswer>;
+export type HttpRoute = (request: HttpRequest) => HttpReply | Promise<HttpReply>;
 
 export type HttpRoutes = Readonly<Record<string, HttpRoute>>;
 
@@ -52,7 +52,7 @@ export interface SiteOptions {
     challengesOf(listener: string): readonly string[];
   };
   /** Returns undefined until the broker serves clients. */
-  readonly served: () => ServedOperations | undefined;
+  readonly served: () => BrokerOperations | undefined;
   /** Ends the process after an invariant is violated. */
   readonly fatal: (error: Error) => void;
 }
@@ -66,6 +66,6 @@ export interface HttpOptions {
   readonly log: Logger;
 }
 
-export function refusal(status: number, error: string): HttpAnswer {
+export function refusal(status: number, error: string): HttpReply {
   return { status, body: { error } };
 }

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { FlotillaError, sentenceOf } from '../base/errors.ts';
-import { respond } from './answer.ts';
+import { respond } from './respond.ts';
 import type { HttpRoutes } from './routes.ts';
 
 export interface HttpServer {

@@ -7,9 +7,9 @@ import { nodeEnvironment } from '../platform/environment.ts';
 import { RequestMemory } from '../port/request-memory.ts';
 import { isRegistryPath } from '../registry/paths.ts';
 import { confluentErrorBody, errorBody, errorHeaders, HttpError, statusOf } from './errors.ts';
-import { type Bounds, clientGone, Exchange, MAX_HELD_BYTES, STALL_TIMEOUT_MS } from './exchange.ts';
+import { clientDisconnected, Exchange, type ExchangeLimits, MAX_HELD_BYTES, STALL_TIMEOUT_MS } from './exchange.ts';
+import { authenticate } from './request-context.ts';
 import type { HttpResponse, SiteOptions } from './routes.ts';
-import { admit } from './visitor.ts';
 
 type Part = 'root' | 'console' | 'api' | 'registry';
 
@@ -40,7 +40,7 @@ function partOf(url: string): Part | undefined {
 export class Site {
   readonly #options: SiteOptions;
   readonly #log: Logger;
-  readonly #bounds: Bounds;
+  readonly #bounds: ExchangeLimits;
   readonly #open = new Set<Exchange>();
   #isClosed = false;
 
@@ -65,7 +65,7 @@ export class Site {
     const exchange = new Exchange(request, response, this.#bounds);
     const { socket } = request;
     // Listen on the socket, because Node does not close a pipelined response that is still waiting for its turn.
-    const gone = () => exchange.abort(clientGone());
+    const gone = () => exchange.abort(clientDisconnected());
     socket.once('close', gone);
     this.#open.add(exchange);
     try {
@@ -96,9 +96,9 @@ export class Site {
     if (part === 'registry' && !hasRegistry) throw isOff('The schema registry is', 'flotilla.schema.registry');
     if (part !== 'registry' && !hasApi) throw isOff('The REST API and the console are', 'flotilla.http.api');
     if (part === 'console') return (await consoleFiles()).serveConsole(exchange);
-    using visitor = await admit(exchange, this.#options);
-    if (part === 'registry') await (await registry()).serveRegistry(exchange, visitor);
-    else await (await api()).serveApi(exchange, visitor, head);
+    using requestContext = await authenticate(exchange, this.#options);
+    if (part === 'registry') await (await registry()).serveRegistry(exchange, requestContext);
+    else await (await api()).serveApi(exchange, requestContext, head);
   }
 
   #root(exchange: Exchange): void {
@@ -113,7 +113,7 @@ export class Site {
   #fail(exchange: Exchange, thrown: unknown): void {
     const { signal, response, path } = exchange;
     // The details report how far an interrupted request got.
-    const hasDetails = thrown instanceof HttpError && thrown.more.details !== undefined;
+    const hasDetails = thrown instanceof HttpError && thrown.extras.details !== undefined;
     const error = failureOf({ log: this.#log, fatal: this.#options.fatal }, signal.aborted && !hasDetails ? signal.reason : thrown);
     if (response.headersSent) return void response.destroy();
     const body = /^\/(?:api|console)(?:\/|$)/.test(path) ? errorBody(error) : confluentErrorBody(error);

@@ -6,7 +6,7 @@ import { FlotillaError } from '../base/errors.ts';
 import type { ConfigResource } from '../broker/operations/config-resources.ts';
 import type { Outcome } from '../broker/operations/outcomes.ts';
 import { type KafkaError, outcomeOf } from './errors.ts';
-import { type AskedResource, resourceOf, withoutSettings } from './settings.ts';
+import { type RequestedResource, resourceOf, withoutSettings } from './settings.ts';
 import type { Written } from './wire/codec.ts';
 import { int8, int16, string } from './wire/primitives.ts';
 import { nullable, struct } from './wire/schema.ts';
@@ -19,13 +19,13 @@ type Result = Written<typeof resourceResult>;
  * `change` gets the result of `changeOf` for each resource that has settings, and returns outcomes in the same order. If `changeOf` throws
  * a FlotillaError, only that resource is refused.
  */
-export async function alteredResources<Asked extends AskedResource, Change>(
-  asked: readonly Asked[],
+export async function alteredResources<Asked extends RequestedResource, Change>(
+  requested: readonly Asked[],
   changeOf: (resource: Asked, named: ConfigResource) => Change,
   change: (changes: readonly Change[]) => Promise<readonly Outcome<ConfigResource>[]>,
 ): Promise<readonly Result[]> {
   const changes: Change[] = [];
-  const refusals = asked.map((resource) => {
+  const refusals = requested.map((resource) => {
     try {
       const named = resourceOf(resource);
       if (named === undefined) throw new FlotillaError('INVALID_REQUEST', withoutSettings(resource));
@@ -37,12 +37,12 @@ export async function alteredResources<Asked extends AskedResource, Change>(
     }
   });
   const outcomes = (await change(changes)).values();
-  return asked.map(({ resourceType, resourceName }, at) => ({
+  return requested.map(({ resourceType, resourceName }, at) => ({
     ...{ resourceType, resourceName },
     ...outcomeOf(refusals[at] ?? outcomes.next().value?.error),
   }));
 }
 
-export function refusedResources({ errorCode, errorMessage }: KafkaError, asked: readonly AskedResource[]): readonly Result[] {
-  return asked.map(({ resourceType, resourceName }) => ({ errorCode, errorMessage, resourceType, resourceName }));
+export function refusedResources({ errorCode, errorMessage }: KafkaError, requested: readonly RequestedResource[]): readonly Result[] {
+  return requested.map(({ resourceType, resourceName }) => ({ errorCode, errorMessage, resourceType, resourceName }));
 }

@@ -1,6 +1,7 @@
 /** An API of Kafka's protocol: its request, its response and its handler. */
+
+import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
 import type { Call } from '../broker/operations/call.ts';
-import type { ServedOperations } from '../broker/operations/served.ts';
 import type { KafkaError } from './errors.ts';
 import type { SessionState } from './session-state.ts';
 import type { Codec, Read, Type, Version, Written } from './wire/codec.ts';
@@ -13,18 +14,18 @@ export class UnansweredRequestError extends Error {
 /** The caller of a request, and the context needed to answer it. */
 export interface KafkaCall extends Call {
   readonly version: number;
-  readonly operations: ServedOperations;
+  readonly operations: BrokerOperations;
   /** All served APIs. */
   readonly apis: ReadonlyMap<number, Api>;
   /**
    * Aborts when other work is queued behind this request, or when the client stops waiting. A request that is waiting for data should then
    * respond.
    */
-  patience(): AbortSignal;
+  longPollSignal(): AbortSignal;
   /** The state that the connection keeps between requests. */
   readonly session: SessionState;
   /** Calls `release` once the response has been sent or dropped, so that its bytes are no longer used. */
-  afterAnswer(release: () => void): void;
+  afterResponse(release: () => void): void;
 }
 
 export interface ApiDefinition<Request extends Type<unknown, never>, Response extends Type<unknown, never>> {
@@ -38,7 +39,7 @@ export interface ApiDefinition<Request extends Type<unknown, never>, Response ex
   readonly request: Request;
   readonly response: Response;
   /** Returns the response, or undefined to send none. A thrown error goes to `refuse`, unless it is an {@link UnansweredRequestError}. */
-  answer(request: Read<Request>, call: KafkaCall): Promise<Written<Response> | undefined> | Written<Response> | undefined;
+  handle(request: Read<Request>, call: KafkaCall): Promise<Written<Response> | undefined> | Written<Response> | undefined;
   /** Builds the response for a request that failed as a whole. */
   refuse(error: KafkaError, request: Read<Request>, call: KafkaCall): Written<Response>;
 }
@@ -49,7 +50,7 @@ export interface Api {
   readonly name: string;
   readonly versions: readonly [number, number];
   codecs(version: number): ApiCodecs;
-  answer(request: unknown, call: KafkaCall): Promise<unknown> | unknown;
+  handle(request: unknown, call: KafkaCall): Promise<unknown> | unknown;
   refuse(error: KafkaError, request: unknown, call: KafkaCall): unknown;
 }
 

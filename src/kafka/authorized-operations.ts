@@ -3,7 +3,7 @@ import { type AclOperation, aclOperations, CLUSTER_NAME } from '../security/acl.
 import type { KafkaCall } from './api.ts';
 
 /** The value for clients that did not ask for the operations. */
-export const NOT_ASKED = -2_147_483_648;
+export const AUTHORIZED_OPERATIONS_OMITTED = -2_147_483_648;
 
 /** Kafka's number for the first entry of `aclOperations`. */
 const FIRST_OPERATION = 2;
@@ -23,7 +23,7 @@ export function authorizedOperations(
   const { principal, host } = caller;
   const all: readonly AclOperation[] = supported[resourceType];
   return all
-    .filter((operation) => operations.broker.rights.decide({ principal, host, operation, resourceType, resourceName }).allowed)
+    .filter((operation) => operations.broker.authorizer.decide({ principal, host, operation, resourceType, resourceName }).allowed)
     .reduce((bits, operation) => bits | bitOf(operation), 0);
 }
 

@@ -1,7 +1,7 @@
 /** Connects a socket that speaks Kafka's protocol to its session. */
 import type { Socket } from 'node:net';
 import { FlotillaError } from '../base/errors.ts';
-import type { ServedOperations } from '../broker/operations/served.ts';
+import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
 import { borrowReads } from '../port/borrowed-reads.ts';
 import { type Share, STALLED_MS } from '../port/request-memory.ts';
 import { certificateSubjectOf } from '../port/tls.ts';
@@ -11,7 +11,7 @@ import { KafkaSession } from './session.ts';
 import { MalformedMessageError } from './wire/reader.ts';
 
 export interface ConnectionOptions {
-  readonly operations: ServedOperations;
+  readonly operations: BrokerOperations;
   readonly memory: KafkaMemory;
   readonly listener: string;
   /** Called with the reason when the connection ends because of a request that cannot be answered. */
@@ -54,7 +54,7 @@ export class KafkaConnection {
   /** Nothing more is read. */
   #isEnding = false;
   /** The socket is closed. As in Kafka, requests with acks=0 that arrived before that are still carried out. */
-  #isGone = false;
+  #isSocketClosed = false;
 
   constructor(socket: Socket, options: ConnectionOptions) {
     this.#socket = socket;
@@ -70,7 +70,7 @@ export class KafkaConnection {
       listener,
       host: socket.remoteAddress ?? '',
       certificate: certificateSubjectOf(socket),
-      answer: (parts, sent) => this.#send(parts, sent),
+      sendResponse: (parts, sent) => this.#send(parts, sent),
       isBackedUp: () => socket.writableNeedDrain,
       isShortOfMemory: () => memory.isFullOfResponses,
       unanswered: () => this.#settleSoon(),
@@ -85,11 +85,11 @@ export class KafkaConnection {
     };
     socket.on('drain', resume);
     socket.once('close', () => {
-      this.#isGone = true;
+      this.#isSocketClosed = true;
       this.#flow();
       resume();
     });
-    socket.setTimeout(this.#maxIdleMs, () => this.#fallenSilent());
+    socket.setTimeout(this.#maxIdleMs, () => this.#idleTimedOut());
     const nextBytes = () => UNRESERVED_BYTES + (this.#reservedBytes > 0 ? this.#frames.missingBytes : 0);
     borrowReads(socket, (chunk) => this.#arrived(chunk), nextBytes);
   }
@@ -129,7 +129,7 @@ export class KafkaConnection {
         this.#count();
         return !this.#isFull;
       });
-      if (this.#socket.timeout !== this.#silentMs && !this.#isEnding) this.#socket.setTimeout(this.#silentMs);
+      if (this.#socket.timeout !== this.#idleTimeoutMs && !this.#isEnding) this.#socket.setTimeout(this.#idleTimeoutMs);
       return taken;
     } catch (error) {
       this.#refuse(error);
@@ -137,14 +137,14 @@ export class KafkaConnection {
     }
   }
 
-  get #silentMs(): number {
-    return this.#frames.isHalf ? Math.min(HALF_REQUEST_MS, this.#maxIdleMs) : this.#maxIdleMs;
+  get #idleTimeoutMs(): number {
+    return this.#frames.isPartial ? Math.min(HALF_REQUEST_MS, this.#maxIdleMs) : this.#maxIdleMs;
   }
 
-  #fallenSilent(): void {
+  #idleTimedOut(): void {
     // A slow request does not count as idleness, unless it is waiting for a client that reads no responses.
     if ((this.#session.pending > 0 || this.#awaitsMemory) && !this.#socket.writableNeedDrain) return;
-    if (this.#frames.isHalf && !this.#isEnding) this.#refuse(new MalformedMessageError('The rest of a request never arrived.'));
+    if (this.#frames.isPartial && !this.#isEnding) this.#refuse(new MalformedMessageError('The rest of a request never arrived.'));
     else this.#socket.destroy();
   }
 
@@ -153,7 +153,7 @@ export class KafkaConnection {
     this.#count();
     this.#countUnsent();
     const hasUnread = this.#unread.length > 0 && !this.#isEnding;
-    if (this.#isGone && !hasUnread && !this.#session.hasUnanswered) this.#close();
+    if (this.#isSocketClosed && !hasUnread && !this.#session.hasPendingNoAck) this.#close();
     if (this.#isEnding) return;
     const isFull = this.#isFull || !this.#reserve();
     if (isFull || hasUnread) this.#socket.pause();
@@ -163,8 +163,8 @@ export class KafkaConnection {
   }
 
   get #isFull(): boolean {
-    const { pending, pendingBytes, login, holdsUnanswered } = this.#session;
-    if (holdsUnanswered) return true;
+    const { pending, pendingBytes, login, hasQueuedNoAck } = this.#session;
+    if (hasQueuedNoAck) return true;
     if (pending > 0 && this.#reservedBytes === 0 && this.#options.memory.requests.isFull) return true;
     // Before the login, the meaning of a frame depends on the response to the previous one.
     return pending >= (login.current === undefined ? 1 : MAX_PENDING) || pendingBytes > this.#maxBytes || this.#socket.writableNeedDrain;
@@ -177,7 +177,7 @@ export class KafkaConnection {
     this.#awaitsMemory = !this.#share.reserve(bytes, () => {
       this.#awaitsMemory = false;
       this.#reservedBytes = bytes;
-      if (!this.#isEnding) this.#socket.setTimeout(this.#silentMs);
+      if (!this.#isEnding) this.#socket.setTimeout(this.#idleTimeoutMs);
       this.#settleSoon();
     });
     if (!this.#awaitsMemory) this.#reservedBytes = bytes;

@@ -1,6 +1,6 @@
 /** The cluster's features and their levels, as Kafka clients and tools know them. */
 import type { MetadataImage } from '../metadata/image.ts';
-import { FEATURE_LEVEL, LEAST_FEATURE_LEVEL, TRANSACTIONS_LEVEL } from '../metadata/records.ts';
+import { FEATURE_LEVEL, MIN_FEATURE_LEVEL, TRANSACTIONS_LEVEL } from '../metadata/records.ts';
 
 /** Determines which records and requests brokers write. It is raised once all brokers are upgraded. */
 export const CLUSTER_FEATURE = 'flotilla.version';
@@ -22,7 +22,7 @@ export interface Feature {
 
 export function featuresOf({ featureLevel }: Pick<MetadataImage, 'featureLevel'>): readonly Feature[] {
   return [
-    { name: CLUSTER_FEATURE, least: LEAST_FEATURE_LEVEL, highest: FEATURE_LEVEL, now: featureLevel },
+    { name: CLUSTER_FEATURE, least: MIN_FEATURE_LEVEL, highest: FEATURE_LEVEL, now: featureLevel },
     { name: GROUPS, least: 0, highest: 1, now: 1 },
     { name: TRANSACTIONS_FEATURE, least: 0, highest: 2, now: featureLevel >= TRANSACTIONS_LEVEL ? 2 : 0 },
   ];

@@ -36,27 +36,27 @@ export interface SessionRequest<P extends SessionPosition> {
 }
 
 /** The partition state that was sent, or is about to be sent, to the client. */
-export interface Told {
+export interface SentState {
   readonly errorCode: number;
   readonly highWatermark: number;
   readonly lastStableOffset: number;
   readonly logStartOffset: number;
   /** The result must be sent regardless of earlier responses, because it has records or a redirect. */
-  readonly isNews: boolean;
+  readonly mustRespond: boolean;
 }
 
-interface Member<P> {
+interface CachedPartition<P> {
   position: P;
-  told: Told | undefined;
+  sent: SentState | undefined;
 }
 
 /** The partitions that one request reads, and the session of its response. */
-export interface Opened<P> {
+export interface FetchContext<P> {
   readonly errorCode: number;
   readonly sessionId: number;
   readonly positions: readonly P[];
   /** Reports whether the response must include this state of the partition. */
-  readonly tells: (position: P, told: Told) => boolean;
+  readonly mustInclude: (position: P, state: SentState) => boolean;
 }
 
 const everything = () => true;
@@ -68,75 +68,75 @@ export class FetchSessions<P extends SessionPosition> {
   #epoch = LAST_EPOCH;
   #byId = false;
   /** Partitions that returned records move to the end, so that the others get their turn. */
-  readonly #members = new Map<string, Member<P>>();
+  readonly #members = new Map<string, CachedPartition<P>>();
 
   constructor(environment: Environment) {
     this.#environment = environment;
   }
 
-  open(request: SessionRequest<P>): Opened<P> {
+  open(request: SessionRequest<P>): FetchContext<P> {
     const { sessionId, sessionEpoch, positions } = request;
     const isWhole = sessionEpoch === FIRST_EPOCH || sessionEpoch === LAST_EPOCH;
-    if (!isWhole) return this.#goOn(request);
+    if (!isWhole) return this.#continue(request);
     if (sessionEpoch === FIRST_EPOCH || sessionId === this.#id) this.#end();
     if (sessionEpoch === FIRST_EPOCH && positions.length > 0 && positions.length <= MAX_SESSION_PARTITIONS) return this.#begin(request);
-    return { errorCode: 0, sessionId: NO_SESSION, positions, tells: everything };
+    return { errorCode: 0, sessionId: NO_SESSION, positions, mustInclude: everything };
   }
 
-  #begin({ positions, byId }: SessionRequest<P>): Opened<P> {
+  #begin({ positions, byId }: SessionRequest<P>): FetchContext<P> {
     this.#id = 1 + randomBelow(this.#environment, MAX_EPOCH);
     this.#epoch = 1;
     this.#byId = byId;
-    for (const position of positions) this.#members.set(keyOf(position), { position, told: undefined });
-    return this.#opened((position, told) => {
-      this.#tells(position, told);
+    for (const position of positions) this.#members.set(keyOf(position), { position, sent: undefined });
+    return this.#opened((position, state) => {
+      this.#mustInclude(position, state);
       return true;
     });
   }
 
-  #goOn({ sessionId, sessionEpoch, positions, forgotten, byId }: SessionRequest<P>): Opened<P> {
+  #continue({ sessionId, sessionEpoch, positions, forgotten, byId }: SessionRequest<P>): FetchContext<P> {
     if (sessionId !== this.#id || sessionId === NO_SESSION) return refused(FETCH_SESSION_ID_NOT_FOUND);
     if (sessionEpoch !== this.#epoch) return refused(INVALID_FETCH_SESSION_EPOCH);
     if (byId !== this.#byId) return refused(FETCH_SESSION_TOPIC_ID_ERROR);
     for (const position of positions) {
       const member = this.#members.get(keyOf(position));
-      if (member === undefined) this.#members.set(keyOf(position), { position, told: undefined });
+      if (member === undefined) this.#members.set(keyOf(position), { position, sent: undefined });
       else member.position = position;
     }
     for (const position of forgotten) this.#members.delete(keyOf(position));
     if (this.#members.size === 0 || this.#members.size > MAX_SESSION_PARTITIONS) {
       const left = Array.from(this.#members.values(), ({ position }) => position);
       this.#end();
-      return { errorCode: 0, sessionId: NO_SESSION, positions: left, tells: everything };
+      return { errorCode: 0, sessionId: NO_SESSION, positions: left, mustInclude: everything };
     }
     this.#epoch = this.#epoch === MAX_EPOCH ? 1 : this.#epoch + 1;
-    return this.#opened((position, told) => this.#tells(position, told));
+    return this.#opened((position, state) => this.#mustInclude(position, state));
   }
 
-  #opened(tells: Opened<P>['tells']): Opened<P> {
+  #opened(mustInclude: FetchContext<P>['mustInclude']): FetchContext<P> {
     const positions = Array.from(this.#members.values(), ({ position }) => position);
-    return { errorCode: 0, sessionId: this.#id, positions, tells };
+    return { errorCode: 0, sessionId: this.#id, positions, mustInclude };
   }
 
-  #tells(position: P, told: Told): boolean {
+  #mustInclude(position: P, state: SentState): boolean {
     const key = keyOf(position);
     const member = this.#members.get(key);
     if (member === undefined) return true;
-    const before = member.told;
-    member.told = told;
-    if (told.isNews) {
+    const before = member.sent;
+    member.sent = state;
+    if (state.mustRespond) {
       this.#members.delete(key);
       this.#members.set(key, member);
     }
     // Include the partition again after an error, so that the client knows that the error is over.
     return (
-      told.isNews ||
-      told.errorCode !== 0 ||
+      state.mustRespond ||
+      state.errorCode !== 0 ||
       before === undefined ||
       before.errorCode !== 0 ||
-      before.highWatermark !== told.highWatermark ||
-      before.lastStableOffset !== told.lastStableOffset ||
-      before.logStartOffset !== told.logStartOffset
+      before.highWatermark !== state.highWatermark ||
+      before.lastStableOffset !== state.lastStableOffset ||
+      before.logStartOffset !== state.logStartOffset
     );
   }
 
@@ -147,8 +147,8 @@ export class FetchSessions<P extends SessionPosition> {
   }
 }
 
-function refused<P>(errorCode: number): Opened<P> {
-  return { errorCode, sessionId: NO_SESSION, positions: [], tells: everything };
+function refused<P>(errorCode: number): FetchContext<P> {
+  return { errorCode, sessionId: NO_SESSION, positions: [], mustInclude: everything };
 }
 
 function keyOf({ name, topicId, partition }: SessionPosition): string {

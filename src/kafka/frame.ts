@@ -43,15 +43,15 @@ const header = struct({ apiKey: int16, version: int16, correlationId: int32, cli
 const tags = struct({}).at({ number: 0, flexible: true });
 
 /** Checks the start of an incomplete request. @throws UnservedRequestError */
-export function checkServed(head: Buffer): void {
-  served(head.readInt16BE(0), head.readInt16BE(2));
+export function checkSupported(head: Buffer): void {
+  supportedApi(head.readInt16BE(0), head.readInt16BE(2));
 }
 
 /** @throws MalformedMessageError, UnservedRequestError */
 export function readRequest(frame: Buffer): Request {
   const reader = new WireReader(frame);
   const { apiKey, version, correlationId, clientId } = header.read(reader);
-  const { api, codecs } = served(apiKey, version);
+  const { api, codecs } = supportedApi(apiKey, version);
   if (codecs.flexible) tags.read(reader);
   return { api, version, codecs, correlationId, clientId: clientId ?? '', message: codecs.request.read(reader), bytes: frame.length };
 }
@@ -62,7 +62,7 @@ export function readBareToken(frame: Buffer): Request {
   return { api, version: 0, codecs: api.codecs(0), correlationId: undefined, clientId: '', message, bytes: frame.length };
 }
 
-function served(apiKey: number, version: number): Pick<Request, 'api' | 'codecs'> {
+function supportedApi(apiKey: number, version: number): Pick<Request, 'api' | 'codecs'> {
   const api = apis.get(apiKey);
   const codecs = codecsFor(api, version);
   if (api !== undefined && codecs !== undefined) return { api, codecs };

@@ -26,7 +26,7 @@ export class Frames {
   }
 
   /** True if a frame is only partly received. */
-  get isHalf(): boolean {
+  get isPartial(): boolean {
     return this.#held > 0;
   }
 

@@ -2,37 +2,37 @@
 import type { Socket } from 'node:net';
 import type { Logger } from '../base/environment.ts';
 import { messageOf } from '../base/errors.ts';
-import type { ServedOperations } from '../broker/operations/served.ts';
+import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
 import type { Protocol } from '../port/protocol.ts';
-import { QuietLog } from '../port/quiet-log.ts';
+import { RateLimitedLog } from '../port/rate-limited-log.ts';
 import { KafkaConnection } from './connection.ts';
 import { KafkaMemory } from './memory.ts';
 
 export interface KafkaProtocolOptions {
   readonly listener: string;
   /** Resolves once the broker serves clients. */
-  readonly operations: Promise<ServedOperations>;
+  readonly operations: Promise<BrokerOperations>;
   readonly log: Logger;
 }
 
 /** A connection begins with the length of its first request, which is below 112 MiB. */
 const MAX_FIRST_BYTE = 0x06;
 /** How long a client waits for a starting broker. After that, it should try another broker. */
-const START_PATIENCE_MS = 10_000;
+const STARTUP_WAIT_MS = 10_000;
 /** All listeners of a broker share one. */
-const memories = new WeakMap<ServedOperations, KafkaMemory>();
+const memories = new WeakMap<BrokerOperations, KafkaMemory>();
 
 export class KafkaProtocol implements Protocol {
   readonly name = 'Kafka';
   readonly #options: KafkaProtocolOptions;
-  readonly #log: QuietLog;
+  readonly #log: RateLimitedLog;
   readonly #connections = new Map<Socket, KafkaConnection | undefined>();
   readonly #closed = Promise.withResolvers<void>();
   #isClosing = false;
 
   constructor(options: KafkaProtocolOptions) {
     this.#options = options;
-    this.#log = new QuietLog(options.log);
+    this.#log = new RateLimitedLog(options.log);
   }
 
   recognizes(first: Buffer): boolean {
@@ -49,7 +49,7 @@ export class KafkaProtocol implements Protocol {
       this.#connections.delete(socket);
       this.#closeWhenQuiet();
     });
-    socket.setTimeout(START_PATIENCE_MS, () => socket.destroy());
+    socket.setTimeout(STARTUP_WAIT_MS, () => socket.destroy());
     void this.#options.operations.then((operations) => {
       if (socket.destroyed || this.#isClosing) return;
       socket.removeAllListeners('timeout');
@@ -65,7 +65,7 @@ export class KafkaProtocol implements Protocol {
     return this.#closed.promise;
   }
 
-  #connectionOf(socket: Socket, operations: ServedOperations): KafkaConnection {
+  #connectionOf(socket: Socket, operations: BrokerOperations): KafkaConnection {
     const { listener } = this.#options;
     const memory = memories.get(operations) ?? new KafkaMemory(operations.broker);
     memories.set(operations, memory);

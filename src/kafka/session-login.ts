@@ -85,7 +85,7 @@ export class SessionLogin {
   }
 
   /** Records that the client has received the API versions. Before the login it may ask only once. */
-  toldVersions(): void {
+  markVersionsSent(): void {
     this.#knowsVersions = true;
   }
 
@@ -97,7 +97,7 @@ export class SessionLogin {
     if (this.#expiresMs === undefined || key === SASL_HANDSHAKE || (key === SASL_AUTHENTICATE && this.#step !== undefined)) return;
     const { logins, origin } = this.#options;
     if (this.current === undefined || this.hasTimeLeft) return;
-    logins.tellFate('expired', origin, this.current);
+    logins.auditLoginEvent('expired', origin, this.current);
     throw new NoLoginError(`The login of ${this.current.principal} has expired, and was not renewed.`);
   }
 
@@ -129,14 +129,14 @@ export class SessionLogin {
     if (step === undefined) throw illegalState(this.mechanisms.length === 0 ? 'This listener has no SASL.' : 'Send SaslHandshake first.');
     try {
       if (message.length > this.#options.maxBytes) await this.#refuse('the message is larger than sasl.server.max.receive.size');
-      const answer = await step(message);
-      this.#step = 'next' in answer ? answer.next : undefined;
-      if ('next' in answer) return { reply: answer.reply, lifetimeMs: 0 };
-      const { principal } = this.current ?? answer.login;
-      if (principal !== answer.login.principal) await this.#refuse(`a renewal must log in as ${principal} again`);
-      if (this.current !== undefined) this.#options.logins.tellFate('renewed', this.#options.origin, answer.login);
-      this.#take(answer.login);
-      return { reply: answer.reply, lifetimeMs: answer.login.lifetimeMs ?? 0 };
+      const response = await step(message);
+      this.#step = 'next' in response ? response.next : undefined;
+      if ('next' in response) return { reply: response.reply, lifetimeMs: 0 };
+      const { principal } = this.current ?? response.login;
+      if (principal !== response.login.principal) await this.#refuse(`a renewal must log in as ${principal} again`);
+      if (this.current !== undefined) this.#options.logins.auditLoginEvent('renewed', this.#options.origin, response.login);
+      this.#take(response.login);
+      return { reply: response.reply, lifetimeMs: response.login.lifetimeMs ?? 0 };
     } catch (error) {
       throw error instanceof FlotillaError ? this.#fail(error) : error;
     }

@@ -7,7 +7,7 @@ import { messageOf } from '../base/errors.ts';
 import type { Caller } from '../broker/access/caller.ts';
 import { REQUEST_MS, Throttle } from '../broker/access/quotas/throttle.ts';
 import { Appends } from '../broker/operations/append.ts';
-import type { ServedOperations } from '../broker/operations/served.ts';
+import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
 import { plainAddress } from '../security/address.ts';
 import { ANONYMOUS } from '../security/principal.ts';
 import { apiVersions } from './api/api-versions.ts';
@@ -15,20 +15,20 @@ import { produce } from './api/produce.ts';
 import { type KafkaCall, UnansweredRequestError } from './api.ts';
 import { apis } from './apis.ts';
 import { kafkaError } from './errors.ts';
-import { checkServed, encodeResponse, type Request, readBareToken, readRequest } from './frame.ts';
+import { checkSupported, encodeResponse, type Request, readBareToken, readRequest } from './frame.ts';
 import { byteQuotaOf, changesTopics, isLenient } from './quotas.ts';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE, SessionLogin } from './session-login.ts';
 import type { SessionState } from './session-state.ts';
 
 export interface SessionOptions {
-  readonly operations: ServedOperations;
+  readonly operations: BrokerOperations;
   /** The listener that accepted the connection, and the client's address. */
   readonly listener: string;
   readonly host: string;
   /** The subject of the client's verified certificate. */
   readonly certificate?: string | undefined;
   /** Sends one response, including its length prefix. Call `sent` when its bytes are no longer used. */
-  readonly answer: (parts: readonly Uint8Array[], sent: () => void) => void;
+  readonly sendResponse: (parts: readonly Uint8Array[], sent: () => void) => void;
   /** True while the client is behind in reading responses. Call {@link KafkaSession.resume} when it has caught up. */
   readonly isBackedUp?: () => boolean;
   /** See {@link SessionState.isShortOfMemory}. */
@@ -42,13 +42,13 @@ export interface SessionOptions {
   readonly failed: (error: unknown) => void;
 }
 
-interface Begun {
+interface InFlightRequest {
   readonly request: Request;
   /** Undefined until the request is done. An empty array sends nothing. An error ends the connection. */
   response: readonly Uint8Array[] | Error | undefined;
-  readonly afterwards: (() => void)[];
+  readonly releases: (() => void)[];
   /** Set for a long-polling request. */
-  patience: AbortController | undefined;
+  longPoll: AbortController | undefined;
 }
 
 export class KafkaSession implements SessionState {
@@ -65,7 +65,7 @@ export class KafkaSession implements SessionState {
    */
   readonly #inTime = new WeakSet<Request>();
   /** The running requests, in order. */
-  readonly #begun: Begun[] = [];
+  readonly #inFlight: InFlightRequest[] = [];
   readonly #kept = new Map<unknown, object>();
   #abort: AbortController | undefined;
   #appends: Appends | undefined;
@@ -73,7 +73,7 @@ export class KafkaSession implements SessionState {
   #caller: Caller | undefined;
   #bytes = 0;
   /** The bytes of the running requests. */
-  #begunBytes = 0;
+  #inFlightBytes = 0;
   #isClosed = false;
 
   constructor(options: SessionOptions) {
@@ -97,23 +97,23 @@ export class KafkaSession implements SessionState {
   }
 
   get pending(): number {
-    return this.#early.length + this.#waiting.length + this.#begun.length;
+    return this.#early.length + this.#waiting.length + this.#inFlight.length;
   }
 
   /** True if the last request has acks=0 and has not started. Its client waits for nothing, so only back-pressure can slow it down. */
-  get holdsUnanswered(): boolean {
+  get hasQueuedNoAck(): boolean {
     const last = this.#waiting.at(-1);
-    return last !== undefined && isUnanswered(last);
+    return last !== undefined && expectsNoResponse(last);
   }
 
   /** True if a request with acks=0 is not done. Its client may have left, and {@link close} would drop the request. */
-  get hasUnanswered(): boolean {
-    return !this.#isClosed && (this.#waiting.some(isUnanswered) || this.#begun.some(({ request }) => isUnanswered(request)));
+  get hasPendingNoAck(): boolean {
+    return !this.#isClosed && (this.#waiting.some(expectsNoResponse) || this.#inFlight.some(({ request }) => expectsNoResponse(request)));
   }
 
   /** True if the oldest request is a Produce that has started. */
   get isAppending(): boolean {
-    return this.#begun[0]?.request.api.key === produce.key;
+    return this.#inFlight[0]?.request.api.key === produce.key;
   }
 
   get isShortOfMemory(): boolean {
@@ -143,7 +143,7 @@ export class KafkaSession implements SessionState {
   /** Checks an incomplete frame whose full size is `bytes`. @throws NoLoginError, UnservedRequestError. The connection must then end. */
   checkHead(head: Buffer, bytes: number): void {
     if (this.login.current === undefined) this.login.checkEarly(head, bytes);
-    if (!this.login.awaitsBareToken) checkServed(head);
+    if (!this.login.awaitsBareToken) checkSupported(head);
   }
 
   /** Takes a request without its length prefix. @throws MalformedMessageError, UnservedRequestError. The connection must then end. */
@@ -174,19 +174,19 @@ export class KafkaSession implements SessionState {
     this.throttle.close();
     this.#appends?.close();
     this.#abort?.abort();
-    for (const { patience } of this.#begun) patience?.abort();
+    for (const { longPoll } of this.#inFlight) longPoll?.abort();
   }
 
   #begin(): void {
-    if (this.#early.length > 0 && this.#waiting.length + this.#begun.length === 0) this.#readEarly();
+    if (this.#early.length > 0 && this.#waiting.length + this.#inFlight.length === 0) this.#readEarly();
     for (let next = this.#waiting[0]; next !== undefined && this.#mayBegin(next) && !this.#isThrottled(next); next = this.#waiting[0]) {
       this.#waiting.shift();
-      const begun: Begun = { request: next, response: undefined, afterwards: [], patience: undefined };
-      this.#begun.push(begun);
-      this.#begunBytes += next.bytes;
-      void this.#carryOut(begun);
+      const inFlight: InFlightRequest = { request: next, response: undefined, releases: [], longPoll: undefined };
+      this.#inFlight.push(inFlight);
+      this.#inFlightBytes += next.bytes;
+      void this.#execute(inFlight);
     }
-    this.#hurry();
+    this.#endLongPoll();
   }
 
   #readEarly(): void {
@@ -196,7 +196,7 @@ export class KafkaSession implements SessionState {
       if (login.current === undefined) login.checkEarly(frame, frame.length);
       const request = login.awaitsBareToken ? readBareToken(frame) : readRequest(frame);
       // A client that started with an unknown version asks again.
-      if (request.api.key === apiVersions.key && request.version <= apiVersions.versions[1]) login.toldVersions();
+      if (request.api.key === apiVersions.key && request.version <= apiVersions.versions[1]) login.markVersionsSent();
       this.#waiting.push(request);
     } catch (error) {
       this.#fail(error instanceof Error ? error : new Error(messageOf(error)));
@@ -207,18 +207,18 @@ export class KafkaSession implements SessionState {
    * Ends a long poll only if another kind of request is queued. Otherwise a client that pipelines such requests would get empty responses
    * forever.
    */
-  #hurry(): void {
-    const last = this.#begun.at(-1);
-    if (last?.patience !== undefined && this.#waiting.some(({ api }) => api !== last.request.api)) last.patience.abort();
+  #endLongPoll(): void {
+    const last = this.#inFlight.at(-1);
+    if (last?.longPoll !== undefined && this.#waiting.some(({ api }) => api !== last.request.api)) last.longPoll.abort();
   }
 
   /** A batch above the connection's in-flight limit would be refused, so it waits here instead. */
   #mayBegin({ api, bytes }: Request): boolean {
-    const last = this.#begun.at(-1);
+    const last = this.#inFlight.at(-1);
     // Only Produce responses are certain to be small.
     if (last === undefined) return api.key === produce.key || this.#options.isBackedUp?.() !== true;
     const areProduced = last.request.api.key === produce.key && api.key === produce.key;
-    return areProduced && this.#begunBytes + bytes <= this.#options.operations.broker.config.queuedMaxRequestBytes;
+    return areProduced && this.#inFlightBytes + bytes <= this.#options.operations.broker.config.queuedMaxRequestBytes;
   }
 
   /** A login is never throttled, because the old login could expire meanwhile. */
@@ -229,25 +229,25 @@ export class KafkaSession implements SessionState {
     return this.throttle.holds(() => this.#begin());
   }
 
-  async #carryOut(begun: Begun): Promise<void> {
+  async #execute(inFlight: InFlightRequest): Promise<void> {
     const { broker } = this.#options.operations;
-    const { request } = begun;
+    const { request } = inFlight;
     const counts = broker.requests.of({ name: request.api.name, parent: { name: 'Kafka' } });
     const sinceMs = broker.environment.monotonicMs();
     counts.inFlight++;
     try {
       if (!this.#inTime.has(request)) this.login.checkNotExpired(request.api.key);
-      const call = this.#callOf(begun);
-      const { body, error } = await this.#answer(request, call);
-      counts.answered(error);
-      begun.response = body === undefined ? [] : this.#encode(request, call, body);
+      const call = this.#callOf(inFlight);
+      const { body, error } = await this.#handle(request, call);
+      counts.completed(error);
+      inFlight.response = body === undefined ? [] : this.#encode(request, call, body);
     } catch (error) {
       // End the connection. With this response missing, the client could not match later responses to their requests.
-      begun.response = error instanceof Error ? error : new Error(messageOf(error));
+      inFlight.response = error instanceof Error ? error : new Error(messageOf(error));
     }
     counts.inFlight--;
-    counts.latencies.took(broker.environment.monotonicMs() - sinceMs);
-    this.#answerInOrder();
+    counts.latencies.record(broker.environment.monotonicMs() - sinceMs);
+    this.#respondInOrder();
   }
 
   /** The response states how long the connection is now throttled (KIP-219). */
@@ -258,12 +258,12 @@ export class KafkaSession implements SessionState {
     return throttle.timed(caller, 0, () => encodeResponse(request, throttleTimeMs === 0 ? body : { ...(body as object), throttleTimeMs }));
   }
 
-  async #answer(
+  async #handle(
     { api, message }: Request,
     call: KafkaCall,
   ): Promise<{ readonly body: unknown; readonly error?: { readonly code: number } }> {
     try {
-      return { body: await this.throttle.timed(call.caller, REQUEST_MS, () => api.answer(message, call)) };
+      return { body: await this.throttle.timed(call.caller, REQUEST_MS, () => api.handle(message, call)) };
     } catch (thrown) {
       if (thrown instanceof UnansweredRequestError) throw thrown;
       const error = kafkaError(this.#options.operations.broker, thrown);
@@ -271,15 +271,15 @@ export class KafkaSession implements SessionState {
     }
   }
 
-  #callOf(begun: Begun): KafkaCall {
-    const { api, clientId, version } = begun.request;
+  #callOf(inFlight: InFlightRequest): KafkaCall {
+    const { api, clientId, version } = inFlight.request;
     // No getters here. V8 puts them in its old generation, where they would retain each request's bytes until a full collection.
     return {
       caller: this.#callerOf(clientId),
       signal: this.signal,
-      patience: () => {
-        begun.patience ??= new AbortController();
-        return begun.patience.signal;
+      longPollSignal: () => {
+        inFlight.longPoll ??= new AbortController();
+        return inFlight.longPoll.signal;
       },
       timeoutMs: 0,
       forwarded: false,
@@ -288,23 +288,23 @@ export class KafkaSession implements SessionState {
       operations: this.#options.operations,
       apis,
       session: this,
-      afterAnswer: (release) => begun.afterwards.push(release),
+      afterResponse: (release) => inFlight.releases.push(release),
     };
   }
 
-  #answerInOrder(): void {
-    for (let first = this.#begun[0]; first?.response !== undefined; first = this.#begun[0]) {
-      this.#begun.shift();
-      const { request, response, afterwards } = first;
+  #respondInOrder(): void {
+    for (let first = this.#inFlight[0]; first?.response !== undefined; first = this.#inFlight[0]) {
+      this.#inFlight.shift();
+      const { request, response, releases } = first;
       this.#bytes -= request.bytes;
-      this.#begunBytes -= request.bytes;
+      this.#inFlightBytes -= request.bytes;
       const sent = () => {
-        for (const release of afterwards) release();
+        for (const release of releases) release();
       };
       if (response instanceof Error) this.#fail(response);
       else if (response.length === 0) this.#options.unanswered?.();
       if (this.#isClosed || response instanceof Error || response.length === 0) sent();
-      else this.#options.answer(response, sent);
+      else this.#options.sendResponse(response, sent);
     }
     if (this.login.failure !== undefined) this.#fail(this.login.failure);
     if (!this.#isClosed) this.#begin();
@@ -326,6 +326,6 @@ export class KafkaSession implements SessionState {
   }
 }
 
-function isUnanswered({ api, message }: Request): boolean {
+function expectsNoResponse({ api, message }: Request): boolean {
   return api.key === produce.key && (message as { readonly acks: number }).acks === 0;
 }

@@ -33,7 +33,7 @@ const UNKNOWN = 0;
 export const ResourceType = { topic: 2, broker: 4, brokerLogger: 8, clientMetrics: 16, group: 32 } as const;
 
 /** The fields that all responses about settings share. */
-export function toldOf({ key, plainValue, dynamic, source, sensitive }: DescribedSetting) {
+export function configFieldsOf({ key, plainValue, dynamic, source, sensitive }: DescribedSetting) {
   return {
     name: key,
     value: sensitive ? null : (plainValue ?? null),
@@ -52,13 +52,13 @@ export function typeNumber(type: DescribedSetting['type']): number {
 }
 
 /** A resource of a request. */
-export interface AskedResource {
+export interface RequestedResource {
   readonly resourceType: number;
   readonly resourceName: string;
 }
 
 /** Returns undefined if the resource has no settings in Flotilla. A broker's loggers are a setting of that broker. */
-export function resourceOf({ resourceType, resourceName: name }: AskedResource): ConfigResource | undefined {
+export function resourceOf({ resourceType, resourceName: name }: RequestedResource): ConfigResource | undefined {
   if (resourceType === ResourceType.topic) return { type: 'topic', name };
   if (resourceType === ResourceType.group) return { type: 'group', name };
   const isOfBroker = resourceType === ResourceType.broker || (resourceType === ResourceType.brokerLogger && name !== '');
@@ -66,7 +66,7 @@ export function resourceOf({ resourceType, resourceName: name }: AskedResource):
 }
 
 /** The error message for a resource without settings. */
-export function withoutSettings({ resourceType }: AskedResource): string {
+export function withoutSettings({ resourceType }: RequestedResource): string {
   if (resourceType === ResourceType.brokerLogger) return 'Loggers belong to one broker. Give its id.';
   if (resourceType === ResourceType.clientMetrics)
     return 'Brokers do not collect metrics from clients, so a subscription would have no effect.';

@@ -54,7 +54,7 @@ export const emptyImage: MetadataImage = {
 
 /** Applies the records of the entry at `index`. For an entry without metadata records, `records` is empty. */
 export function applyRecords(image: MetadataImage, index: number, records: readonly MetadataRecord[]): MetadataDelta {
-  const draft = new Draft(image);
+  const draft = new ImageBuilder(image);
   for (const record of records) draft.apply(record);
   return draft.finish(index);
 }
@@ -63,7 +63,7 @@ export function applyRecords(image: MetadataImage, index: number, records: reado
 type TopicRecord = Extract<MetadataRecord, { readonly topicId: TopicId }>;
 
 /** The next image while the records of one entry are applied. Each touched topic's partitions are copied once. */
-class Draft {
+class ImageBuilder {
   readonly #before: MetadataImage;
   #clusterId: ClusterId | undefined;
   #featureLevel: number;
@@ -256,12 +256,14 @@ class Draft {
       changedConfigs: [...this.#configured].filter((topicId) => !this.#created.has(topicId)).map((topicId) => this.#topic(topicId)),
       changedLeaders: this.#changed(this.#ledPartitions),
       changedReplicas: this.#changed(this.#movedPartitions).filter(({ topic, partition }) =>
-        this.#wasThere(topic.topicId, partition.partition),
+        this.#existedBefore(topic.topicId, partition.partition),
       ),
       changedLagging: [...this.#laggingTopics].filter((topicId) => !this.#created.has(topicId)).map((topicId) => this.#topic(topicId)),
       addedPartitions: [...this.#grownTopics].flatMap((topicId) => {
         const topic = this.#topic(topicId);
-        return topic.partitions.filter(({ partition }) => !this.#wasThere(topicId, partition)).map((partition) => ({ topic, partition }));
+        return topic.partitions
+          .filter(({ partition }) => !this.#existedBefore(topicId, partition))
+          .map((partition) => ({ topic, partition }));
       }),
       changedBrokers: [...this.#changedBrokers].map((brokerId) => must(this.#brokers.get(brokerId), 'changed broker', brokerId)),
       removedBrokers: [...this.#before.brokers.keys()].filter((brokerId) => !this.#brokers.has(brokerId)),
@@ -271,7 +273,7 @@ class Draft {
     };
   }
 
-  #wasThere(topicId: TopicId, partition: number): boolean {
+  #existedBefore(topicId: TopicId, partition: number): boolean {
     return !this.#created.has(topicId) && this.#before.topics.get(topicId)?.partitions[partition] !== undefined;
   }
 

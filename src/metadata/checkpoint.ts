@@ -53,15 +53,15 @@ import {
   MOVING_REPLICAS_LEVEL,
   OPERATIONS_LEVEL,
   readBrokerState,
-  readIntroduction,
   readOptional,
   readRecovery,
+  readRegistrationInfo,
   readReplicas as readReplicasWithDisks,
   readRoles,
   SECURITY_LEVEL,
-  writeIntroduction,
   writeOptional,
   writeRecovery,
+  writeRegistrationInfo,
   writeReplicas as writeReplicasWithDisks,
   writeRoles,
 } from './records.ts';
@@ -170,7 +170,7 @@ function readQuorum(r: ByteReader): Pick<MetadataImage, 'controllers' | 'recover
 }
 
 function writeBroker(w: ByteWriter, broker: BrokerRegistration, format: number): void {
-  writeIntroduction(w, broker);
+  writeRegistrationInfo(w, broker);
   w.u8(broker.fenced ? 1 : 0);
   if (format >= OPERATIONS_FORMAT) writeRoles(w.u8(brokerStates.indexOf(broker.state)), broker.roles);
   if (format >= MACHINES_FORMAT) writeOptional(w, broker.machine);
@@ -192,7 +192,7 @@ function readBrokerConfigs(r: ByteReader): MetadataImage['brokerConfigs'] {
 
 function readBroker(r: ByteReader, format: number): BrokerRegistration {
   const broker: BrokerRegistration = {
-    ...readIntroduction(r),
+    ...readRegistrationInfo(r),
     fenced: r.u8() === 1,
     state: format >= OPERATIONS_FORMAT ? readBrokerState(r) : 'active',
     roles: format >= OPERATIONS_FORMAT ? readRoles(r) : ALL_ROLES,

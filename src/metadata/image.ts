@@ -76,7 +76,7 @@ export const brokerStates = ['active', 'draining', 'decommissioning'] as const;
 export type BrokerState = (typeof brokerStates)[number];
 
 /** The information that a broker sends when it registers. */
-export interface BrokerIntroduction {
+export interface BrokerRegistrationInfo {
   readonly brokerId: BrokerId;
   readonly directoryId: DirectoryId;
   readonly incarnation: number;
@@ -86,7 +86,7 @@ export interface BrokerIntroduction {
   readonly peerAddress: string;
 }
 
-export interface BrokerRegistration extends BrokerIntroduction {
+export interface BrokerRegistration extends BrokerRegistrationInfo {
   /** True if the controller no longer receives the broker's heartbeats. */
   readonly fenced: boolean;
   readonly state: BrokerState;
@@ -96,7 +96,7 @@ export interface BrokerRegistration extends BrokerIntroduction {
 }
 
 /** Reports whether new partition replicas may be placed on the broker. */
-export function takesReplicas({ fenced, state, roles }: BrokerRegistration): boolean {
+export function acceptsReplicas({ fenced, state, roles }: BrokerRegistration): boolean {
   return !fenced && state === 'active' && roles.broker;
 }
 

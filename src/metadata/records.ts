@@ -68,7 +68,7 @@ import {
 } from '../rsm/codec.ts';
 import { type GroupConfigsRecord, groupConfigsBodies } from './group-configs.ts';
 import {
-  type BrokerIntroduction,
+  type BrokerRegistrationInfo,
   type BrokerState,
   brokerStates,
   type ProcessRoles,
@@ -112,7 +112,7 @@ export type MetadataRecord =
   | RecoverPartitionRecord
   | SecurityRecord;
 
-export interface RegisterBrokerRecord extends BrokerIntroduction {
+export interface RegisterBrokerRecord extends BrokerRegistrationInfo {
   readonly type: 'registerBroker';
 }
 
@@ -230,7 +230,7 @@ export const KAFKA_PARITY_LEVEL = 9;
 /** The feature level that a new cluster starts at, and the highest that this build supports. */
 export const FEATURE_LEVEL = KAFKA_PARITY_LEVEL;
 /** The lowest feature level that this build supports. */
-export const LEAST_FEATURE_LEVEL = 1;
+export const MIN_FEATURE_LEVEL = 1;
 
 const bodies: BodyCodecs<MetadataRecord> = {
   featureLevel: {
@@ -243,7 +243,7 @@ const bodies: BodyCodecs<MetadataRecord> = {
     write: (w, r) => w.uuid(r.clusterId).varint(r.nextReplicaId),
     read: (r) => ({ type: 'clusterFormed', clusterId: r.uuid() as ClusterId, nextReplicaId: r.varint() }),
   },
-  registerBroker: { number: 3, write: writeIntroduction, read: (r) => ({ type: 'registerBroker', ...readIntroduction(r) }) },
+  registerBroker: { number: 3, write: writeRegistrationInfo, read: (r) => ({ type: 'registerBroker', ...readRegistrationInfo(r) }) },
   fenceBroker: {
     number: 4,
     write: (w, r) => w.varint(r.brokerId),
@@ -433,13 +433,13 @@ export function readOptional(reader: ByteReader): string | undefined {
   return reader.u8() === 0 ? undefined : reader.string();
 }
 
-export function writeIntroduction(w: ByteWriter, r: BrokerIntroduction): void {
+export function writeRegistrationInfo(w: ByteWriter, r: BrokerRegistrationInfo): void {
   w.varint(r.brokerId).uuid(r.directoryId).varint(r.incarnation);
   writeOptional(w, r.rack);
   w.strings(r.listeners).string(r.peerAddress);
 }
 
-export function readIntroduction(r: ByteReader): BrokerIntroduction {
+export function readRegistrationInfo(r: ByteReader): BrokerRegistrationInfo {
   return {
     brokerId: r.varint() as BrokerId,
     directoryId: r.uuid() as DirectoryId,

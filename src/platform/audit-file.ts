@@ -68,7 +68,7 @@ export class AuditFile implements AuditOutput {
       } catch (error) {
         if (!this.#isFailing) this.#log.error('audit-file.failed', { reason: messageOf(error), effect: 'Its lines are lost and counted.' });
         this.#isFailing = true;
-        for (const tell of lost) tell();
+        for (const notify of lost) notify();
       }
     }
     this.#writing = undefined;

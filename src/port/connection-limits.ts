@@ -37,7 +37,7 @@ interface Counted {
   isCounted: boolean;
 }
 
-export interface Arriving {
+export interface NewConnection {
   readonly listener: string;
   /** The listener's own limit. */
   readonly max: number;
@@ -61,14 +61,14 @@ export class ConnectionLimits {
   }
 
   /** Counts a socket until it closes. Returns the limit that refuses it, or a function to call when a protocol takes it. */
-  add(socket: Socket, { listener, max: ofListener, isLimited }: Arriving): string | (() => void) {
+  add(socket: Socket, { listener, max: ofListener, isLimited }: NewConnection): string | (() => void) {
     const { max, maxPerAddress, maxByHost } = this.#settings();
     this.#follow(maxByHost);
     const address = plainAddress(socket.remoteAddress ?? '');
     const [own, neighbours] = [this.#byListener.get(listener) ?? newPool(), this.#byAddress.get(address) ?? newPool()];
-    if (isLimited && !this.#hasRoom(neighbours, this.#maxByAddress.get(address) ?? maxPerAddress)) return 'max.connections.per.ip';
-    if (!this.#hasRoom(own, ofListener)) return 'the limit on open files';
-    if (isLimited && !this.#hasRoom(this.#all, max)) return 'max.connections';
+    if (isLimited && !this.#hasCapacity(neighbours, this.#maxByAddress.get(address) ?? maxPerAddress)) return 'max.connections.per.ip';
+    if (!this.#hasCapacity(own, ofListener)) return 'the limit on open files';
+    if (isLimited && !this.#hasCapacity(this.#all, max)) return 'max.connections';
     this.#byListener.set(listener, own);
     if (isLimited) this.#byAddress.set(address, neighbours);
     const pools = isLimited ? [own, neighbours, this.#all] : [own];
@@ -83,7 +83,7 @@ export class ConnectionLimits {
     };
   }
 
-  #hasRoom(pool: Pool, max: number): boolean {
+  #hasCapacity(pool: Pool, max: number): boolean {
     for (const oldest of pool.untaken) {
       if (pool.count < max || performance.now() - oldest.sinceMs < SAFE_MS) break;
       this.#log.debug('connection.silent', { from: `${oldest.socket.remoteAddress}:${oldest.socket.remotePort}` });

@@ -3,23 +3,23 @@ import type { Socket } from 'node:net';
 import type { Protocol } from './protocol.ts';
 
 /** The time that a connection has to identify its protocol, once it has sent a byte. */
-const FIRST_WORD_MS = 4_000;
+const DETECTION_TIMEOUT_MS = 4_000;
 
-export interface Greeted<P> {
+export interface DetectionCallbacks<P> {
   /** The connection uses this protocol. */
-  readonly spoken: (protocol: P) => void;
+  readonly detected: (protocol: P) => void;
   /** The connection uses none of the protocols. */
-  readonly foreign: (first: Buffer) => void;
+  readonly unknown: (first: Buffer) => void;
   /** The connection timed out. */
   readonly silent: () => void;
 }
 
-/** Calls exactly one of the callbacks, or none if the connection closes first. The first byte may take `patienceMs`. */
+/** Calls exactly one of the callbacks, or none if the connection closes first. The first byte may take `timeoutMs`. */
 export function readFirstBytes<P extends Pick<Protocol, 'recognizes'>>(
   socket: Socket,
   protocols: readonly P[],
-  { spoken, foreign, silent }: Greeted<P>,
-  patienceMs = FIRST_WORD_MS,
+  { detected, unknown, silent }: DetectionCallbacks<P>,
+  timeoutMs = DETECTION_TIMEOUT_MS,
 ): void {
   let first: Buffer = Buffer.alloc(0);
   const giveUp = (): void => {
@@ -31,7 +31,7 @@ export function readFirstBytes<P extends Pick<Protocol, 'recognizes'>>(
     // If this process was busy the whole time, the bytes may have arrived but not been read yet.
     late = setImmediate(giveUp);
   };
-  let timer = setTimeout(expire, patienceMs);
+  let timer = setTimeout(expire, timeoutMs);
   const done = (): void => {
     clearTimeout(timer);
     clearImmediate(late);
@@ -45,17 +45,17 @@ export function readFirstBytes<P extends Pick<Protocol, 'recognizes'>>(
     if (protocol === undefined && answers.includes(undefined)) {
       if (first !== bytes) return;
       clearTimeout(timer);
-      timer = setTimeout(expire, FIRST_WORD_MS);
+      timer = setTimeout(expire, DETECTION_TIMEOUT_MS);
       return;
     }
     done();
     if (protocol === undefined) {
-      foreign(first);
+      unknown(first);
       return;
     }
     socket.pause();
     socket.unshift(first);
-    spoken(protocol);
+    detected(protocol);
   };
   socket.on('data', read);
   socket.once('close', done);

@@ -57,7 +57,7 @@ const REFUSALS: Readonly<Record<string, Reason>> = {
 };
 
 /** `plain` holds the client's first bytes. Closing either socket also closes the other. */
-export function shakeHands(plain: Socket, { context, clientAuth }: ServerTls, events: HandshakeEvents): void {
+export function startHandshake(plain: Socket, { context, clientAuth }: ServerTls, events: HandshakeEvents): void {
   const socket = new TLSSocket(plain, {
     isServer: true,
     secureContext: context(),

@@ -3,11 +3,11 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import type { Logger } from '../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../base/errors.ts';
 import { plainAddress } from '../security/address.ts';
+import { Acceptor } from './acceptor.ts';
 import { ConnectionLimits, type ConnectionSettings } from './connection-limits.ts';
 import type { ServerTls } from './handshake.ts';
 import type { Protocol } from './protocol.ts';
-import { QuietLog } from './quiet-log.ts';
-import { Reception } from './reception.ts';
+import { RateLimitedLog } from './rate-limited-log.ts';
 
 export interface Listener {
   readonly name: string;
@@ -108,11 +108,11 @@ class Port {
   readonly #protocols: readonly Protocol[];
   readonly #log: Logger;
   readonly #server: Server;
-  readonly #reception: Reception;
+  readonly #acceptor: Acceptor;
   readonly #admit: PortsOptions['admit'];
   readonly #shared: Shared;
   readonly #isLimited: boolean;
-  readonly #quiet: QuietLog;
+  readonly #limitedLog: RateLimitedLog;
   readonly #sockets = new Set<Socket>();
   /** Sockets that no protocol has taken yet. */
   readonly #new = new Set<Socket>();
@@ -125,9 +125,9 @@ class Port {
     this.#admit = admit;
     this.#shared = shared;
     this.#isLimited = unlimited?.has(listener.name) !== true;
-    this.#quiet = new QuietLog(log);
+    this.#limitedLog = new RateLimitedLog(log);
     const maxIdleMs = () => shared.settings().maxIdleMs;
-    this.#reception = new Reception({ listener: listener.name, protocols: this.#protocols, tls: tls?.(listener), maxIdleMs, log });
+    this.#acceptor = new Acceptor({ listener: listener.name, protocols: this.#protocols, tls: tls?.(listener), maxIdleMs, log });
     this.#server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) => this.#accept(socket));
   }
 
@@ -174,7 +174,11 @@ class Port {
     const listener = this.#listener.name;
     const taken = this.#shared.limits.add(socket, { listener, max: this.#shared.maxConnections, isLimited: this.#isLimited });
     if (typeof taken === 'string') {
-      this.#quiet.warn('connection.over-limit', taken, { listener, from: `${socket.remoteAddress}:${socket.remotePort}`, limit: taken });
+      this.#limitedLog.warn('connection.over-limit', taken, {
+        listener,
+        from: `${socket.remoteAddress}:${socket.remotePort}`,
+        limit: taken,
+      });
       socket.destroy();
       return;
     }
@@ -186,7 +190,7 @@ class Port {
     });
     socket.on('error', (error) => this.#log.debug('connection.failed', { listener, error: error.message }));
     const receive = (): void =>
-      this.#reception.receive(socket, () => {
+      this.#acceptor.receive(socket, () => {
         this.#new.delete(socket);
         taken();
       });

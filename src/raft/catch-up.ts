@@ -8,14 +8,15 @@
  * The follower with the least lag goes first, because it finishes and restores its group's majority soonest. Every {@link OLDEST_EVERY}th
  * read goes to the longest-waiting request instead, so followers that are far behind never starve.
  */
-import { ByteRate, MAX_RATE_WAIT_MS } from '../base/byte-rate.ts';
+
 import type { Clock, Logger, Scheduler } from '../base/environment.ts';
 import { messageOf } from '../base/errors.ts';
 import { formatGroupKey } from '../base/ids.ts';
+import { ByteRateLimiter, MAX_RATE_WAIT_MS } from '../base/rate-limiter.ts';
 import { Timers } from '../base/timers.ts';
 import type { Entry } from './core/entry.ts';
 import { entrySize } from './core/entry-codec.ts';
-import type { EntriesWanted } from './core/types.ts';
+import type { EntriesReadRequest } from './core/types.ts';
 import type { RaftReplica } from './replica.ts';
 import type { RaftHostSettings } from './settings.ts';
 
@@ -35,18 +36,18 @@ export interface CatchUpOptions {
   /** Read on each use. */
   readonly settings: Pick<RaftHostSettings, 'maxCatchUpBytes' | 'catchUpBytesPerSecond' | 'throttledBytesPerSecond'>;
   /** The throttle shared by all traffic to replicas that are catching up. */
-  readonly throttle: ByteRate;
+  readonly throttle: ByteRateLimiter;
 }
 
 interface Request {
   readonly replica: RaftReplica;
-  readonly wanted: EntriesWanted;
+  readonly wanted: EntriesReadRequest;
 }
 
 export class CatchUp {
   readonly #options: CatchUpOptions;
   /** Limits the bytes read per second. */
-  readonly #rate: ByteRate;
+  readonly #rate: ByteRateLimiter;
   /** In order of arrival. */
   #queue: Request[] = [];
   /** The number of bytes being read. */
@@ -55,33 +56,33 @@ export class CatchUp {
   #waiting = false;
   readonly #timers: Timers;
   /** The number of followers with a read in flight or queued. */
-  #underWay = 0;
+  #inFlight = 0;
   #stopped = false;
 
   constructor(options: CatchUpOptions) {
     this.#options = options;
     this.#timers = new Timers(options.scheduler);
-    this.#rate = new ByteRate(() => options.settings.catchUpBytesPerSecond);
+    this.#rate = new ByteRateLimiter(() => options.settings.catchUpBytesPerSecond);
   }
 
-  get underWay(): number {
-    return this.#underWay;
+  get inFlight(): number {
+    return this.#inFlight;
   }
 
   /** Stops starting reads. */
   stop(): void {
     this.#stopped = true;
-    this.#underWay -= this.#queue.length;
+    this.#inFlight -= this.#queue.length;
     this.#queue = [];
     this.#timers.close();
   }
 
   /** Reads the entries and supplies them to the core, when the budget allows. */
-  request(replica: RaftReplica, wanted: EntriesWanted): void {
+  request(replica: RaftReplica, wanted: EntriesReadRequest): void {
     if (this.#stopped || replica.reading.has(wanted.to)) return;
     replica.reading = new Set([...replica.reading, wanted.to]);
     this.#queue.push({ replica, wanted });
-    this.#underWay++;
+    this.#inFlight++;
     this.#startReads();
   }
 
@@ -91,8 +92,8 @@ export class CatchUp {
    */
   #startReads(dueMs = Number.POSITIVE_INFINITY): void {
     const { scheduler, throttle } = this.#options;
-    const most = this.#mostBytes();
-    while (this.#queue.length > 0 && (this.#bytes === 0 || this.#bytes < most) && !this.#waiting) {
+    const limit = this.#maxBytes();
+    while (this.#queue.length > 0 && (this.#bytes === 0 || this.#bytes < limit) && !this.#waiting) {
       const nowMs = scheduler.monotonicMs();
       const waitMs = Math.max(this.#rate.waitMs(nowMs), throttle.waitMs(nowMs));
       if (waitMs > 0) {
@@ -104,14 +105,14 @@ export class CatchUp {
         return;
       }
       const { replica, wanted } = this.#next();
-      const maxBytes = Math.min(wanted.maxBytes, Math.max(most, MIN_READ_BYTES));
+      const maxBytes = Math.min(wanted.maxBytes, Math.max(limit, MIN_READ_BYTES));
       this.#bytes += maxBytes;
       void this.#read({ replica, wanted: { ...wanted, maxBytes } }, Math.max(nowMs - MAX_AHEAD_MS, Math.min(nowMs, dueMs)));
     }
   }
 
   /** Returns the limit on bytes being read at the same time. */
-  #mostBytes(): number {
+  #maxBytes(): number {
     const { maxCatchUpBytes, catchUpBytesPerSecond, throttledBytesPerSecond } = this.#options.settings;
     return Math.min(maxCatchUpBytes, (Math.min(catchUpBytesPerSecond, throttledBytesPerSecond) * MAX_AHEAD_MS) / 1000);
   }
@@ -128,15 +129,15 @@ export class CatchUp {
     const entries = await this.#entries(replica, wanted);
     replica.reading = new Set([...replica.reading].filter((to) => to !== wanted.to));
     this.#bytes -= wanted.maxBytes;
-    this.#underWay--;
-    this.#pay(entries ?? [], sinceMs);
+    this.#inFlight--;
+    this.#charge(entries ?? [], sinceMs);
     if (entries !== undefined) replica.supply(wanted.to, entries);
     else this.#timers.after(RETRY_MS, () => replica.supply(wanted.to, []));
     this.#startReads();
   }
 
   /** Charges the bytes from the time the read began, so that the time spent reading does not count as idle time. */
-  #pay(entries: readonly Entry[], sinceMs: number): void {
+  #charge(entries: readonly Entry[], sinceMs: number): void {
     let bytes = 0;
     for (const entry of entries) bytes += entrySize(entry);
     this.#rate.take(bytes, sinceMs);
@@ -144,7 +145,7 @@ export class CatchUp {
   }
 
   /** Returns undefined if the read failed. */
-  async #entries(replica: RaftReplica, wanted: EntriesWanted): Promise<readonly Entry[] | undefined> {
+  async #entries(replica: RaftReplica, wanted: EntriesReadRequest): Promise<readonly Entry[] | undefined> {
     if (replica.closed) return [];
     try {
       return await replica.log.readEntries(wanted.fromIndex, wanted.maxBytes);

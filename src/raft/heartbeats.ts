@@ -89,7 +89,7 @@ export class Heartbeats {
   }
 
   /** Makes the next heartbeat ask the peer to wake the quiesced groups that it leads and shares with this broker. */
-  askToWake(broker: BrokerId): void {
+  requestWake(broker: BrokerId): void {
     const peer = this.#peers.get(broker);
     if (peer !== undefined) peer.wake = true;
   }

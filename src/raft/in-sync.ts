@@ -6,7 +6,7 @@ import type { BrokerId } from '../base/ids.ts';
 import type { FollowerProgress } from './core/progress.ts';
 import type { RaftCore } from './core/raft.ts';
 
-export class InSync {
+export class InSyncTracker {
   /** The commit indexes from two lag intervals ago and from one interval ago. */
   #before = 0;
   #now = 0;

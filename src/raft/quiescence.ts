@@ -54,14 +54,14 @@ interface Mismatch extends Digest {
 }
 
 /** The digests in which a quiesced group is counted. */
-interface Rest {
+interface QuiescedGroup {
   readonly hash: number;
   readonly digests: readonly MutableDigest[];
 }
 
 export class Quiescence {
   readonly #active = new Set<RaftReplica>();
-  readonly #resting = new Map<RaftReplica, Rest>();
+  readonly #quiesced = new Map<RaftReplica, QuiescedGroup>();
   readonly #incomplete = new Set<RaftReplica>();
   /** Quiesced groups with entries in memory that are not in segments yet. */
   readonly #unwritten = new Set<RaftReplica>();
@@ -102,7 +102,7 @@ export class Quiescence {
   settle(replica: RaftReplica): void {
     const rests = replica.core.quiesced || replica.core.damage !== undefined;
     if (replica.closed || rests !== this.#active.has(replica)) return;
-    if (rests) this.#rest(replica);
+    if (rests) this.#quiesce(replica);
     else this.#wake(replica);
   }
 
@@ -129,7 +129,7 @@ export class Quiescence {
   /** Called when a broker is down. Groups that were quiesced with it stay quiesced without it. */
   lost(broker: BrokerId): void {
     this.#led.delete(broker);
-    for (const replica of this.#resting.keys())
+    for (const replica of this.#quiesced.keys())
       if (replica.core.role === 'leader' && replica.isMember(broker)) this.#incomplete.add(replica);
   }
 
@@ -143,11 +143,11 @@ export class Quiescence {
   }
 
   wakeLedWith(broker: BrokerId): void {
-    for (const replica of [...this.#resting.keys()]) if (replica.core.role === 'leader' && replica.isMember(broker)) replica.wake();
+    for (const replica of [...this.#quiesced.keys()]) if (replica.core.role === 'leader' && replica.isMember(broker)) replica.wake();
   }
 
   wakeFollowed(broker: BrokerId): void {
-    for (const replica of [...this.#resting.keys()]) if (replica.leaderBroker === broker) replica.wake();
+    for (const replica of [...this.#quiesced.keys()]) if (replica.leaderBroker === broker) replica.wake();
   }
 
   /** Lets quiesced groups release entries that have since been written to segments. */
@@ -155,7 +155,7 @@ export class Quiescence {
     for (const replica of this.#unwritten) if (replica.release()) this.#unwritten.delete(replica);
   }
 
-  #rest(replica: RaftReplica): void {
+  #quiesce(replica: RaftReplica): void {
     this.#active.delete(replica);
     if (!replica.release()) this.#unwritten.add(replica);
     const hash = hashOf(replica.group, replica.core.term);
@@ -167,13 +167,13 @@ export class Quiescence {
     const leader = replica.leaderBroker;
     if (leader !== undefined && leader !== this.#self) digests.push(digestOf(this.#followed, leader));
     for (const digest of digests) digest.add(hash);
-    this.#resting.set(replica, { hash, digests });
+    this.#quiesced.set(replica, { hash, digests });
   }
 
   #wake(replica: RaftReplica): void {
-    const rest = this.#resting.get(replica);
+    const rest = this.#quiesced.get(replica);
     if (rest === undefined) return;
-    this.#resting.delete(replica);
+    this.#quiesced.delete(replica);
     this.#unwritten.delete(replica);
     this.#incomplete.delete(replica);
     for (const digest of rest.digests) digest.remove(rest.hash);

@@ -4,31 +4,42 @@
  */
 
 import { assert } from '../base/assert.ts';
-import { ByteRate } from '../base/byte-rate.ts';
 import { release } from '../base/counted-buffers.ts';
 import { type Environment, type Logger, randomBelow, type Timer } from '../base/environment.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { type BrokerId, type DirectoryId, formatGroupKey, type GroupKey, METADATA_GROUP, type ReplicaId } from '../base/ids.ts';
-import type { Heir, LogSettings, OpenedLog, Storage } from '../storage/types.ts';
+import { ByteRateLimiter } from '../base/rate-limiter.ts';
+import type { LogSettings, OpenedLog, Storage, SuccessorGroup } from '../storage/types.ts';
 import { CatchUp } from './catch-up.ts';
 import { decodeFrame, type GroupMessage } from './codec.ts';
 import { type Entry, EntryKind } from './core/entry.ts';
 import type { Message } from './core/types.ts';
-import { CoreMaker } from './core-maker.ts';
+import { CoreFactory } from './core-factory.ts';
 import { decodeHeartbeat, type NodeHeartbeat } from './heartbeat-codec.ts';
 import { Heartbeats } from './heartbeats.ts';
 import { LateCommits } from './late-commits.ts';
 import { Outbox } from './outbox.ts';
-import { OwnPace } from './own-pace.ts';
 import { Quiescence } from './quiescence.ts';
+import { ReadyLoop } from './ready-loop.ts';
 import { REPAIR_MAGIC } from './repair-codec.ts';
 import { Repairs } from './repairs.ts';
 import { RaftReplica, type ReplicaHost } from './replica.ts';
 import { CAMPAIGN_PACE_MS, type RaftHostSettings } from './settings.ts';
 import { installSnapshot, type SnapshotInstallOptions } from './snapshot-install.ts';
 import { SnapshotTransfer } from './snapshot-transfer.ts';
-import { TurnLoop } from './turn-loop.ts';
-import type { Lane, MakeCore, Peer, PeerTransport, RaftHost, RepairStatistics, Replica, ReplicaOptions, Room, Transfers } from './types.ts';
+import { StallDetector } from './stall-detector.ts';
+import type {
+  DiskSpaceLevel,
+  Lane,
+  MakeCore,
+  Peer,
+  PeerTransport,
+  RaftHost,
+  RepairStatistics,
+  Replica,
+  ReplicaOptions,
+  Transfers,
+} from './types.ts';
 import { waitAtMost } from './wait.ts';
 
 export interface RaftHostOptions {
@@ -59,7 +70,7 @@ const MAX_TICKS_AT_ONCE = 2;
 const MAX_EARLY_VOTES = 4096;
 /** See {@link Quiescence.seek}. */
 const MS_BETWEEN_SEARCHES = 1_000;
-const MS_BETWEEN_HAND_OVERS = 1000;
+const MS_BETWEEN_TRANSFERS = 1000;
 
 /** Creates the host, and starts the transport and the ticks. */
 export function createRaftHost(options: RaftHostOptions): RaftHost {
@@ -70,11 +81,11 @@ class GroupHost implements RaftHost, ReplicaHost {
   readonly settings: RaftHostSettings;
   readonly deadlines: Environment;
   readonly #options: RaftHostOptions;
-  readonly #cores: CoreMaker;
-  readonly #own: OwnPace;
+  readonly #cores: CoreFactory;
+  readonly #stallDetector: StallDetector;
   readonly #heartbeats: Heartbeats;
   readonly #quiescence: Quiescence;
-  readonly #loop: TurnLoop;
+  readonly #loop: ReadyLoop;
   readonly #commits: LateCommits;
   readonly #catchUp: CatchUp;
   readonly #snapshots: SnapshotTransfer;
@@ -87,10 +98,10 @@ class GroupHost implements RaftHost, ReplicaHost {
   #timer: Timer;
   #tickedAt: number;
   /** The milliseconds of running time until each periodic task is due. */
-  #untilBeat = 0;
+  #untilHeartbeat = 0;
   #untilLagSample = 0;
-  #untilSought = 0;
-  #untilHandOver = 0;
+  #untilSearch = 0;
+  #untilTransfer = 0;
   #stopped = false;
   #stopping: Promise<void> | undefined;
 
@@ -99,8 +110,8 @@ class GroupHost implements RaftHost, ReplicaHost {
     this.#options = options;
     this.settings = settings;
     this.deadlines = environment;
-    this.#cores = new CoreMaker(options, (broker) => !this.isAlive(broker));
-    this.#own = new OwnPace(settings, storage.wal);
+    this.#cores = new CoreFactory(options, (broker) => !this.isAlive(broker));
+    this.#stallDetector = new StallDetector(settings, storage.wal);
     this.#quiescence = new Quiescence(brokerId, (broker) => this.isAlive(broker));
     this.#heartbeats = new Heartbeats({
       transport,
@@ -110,10 +121,10 @@ class GroupHost implements RaftHost, ReplicaHost {
       peerUp: (broker) => this.#peerUp(broker),
       quiescedWith: (broker) => this.#quiescence.ledWith(broker),
     });
-    const throttle = new ByteRate(() => settings.throttledBytesPerSecond);
+    const throttle = new ByteRateLimiter(() => settings.throttledBytesPerSecond);
     this.#catchUp = new CatchUp({ scheduler: environment, log, settings, throttle });
     this.#commits = new LateCommits(environment, settings.lateCommitMs, () => this.#loop);
-    this.#loop = new TurnLoop({
+    this.#loop = new ReadyLoop({
       scheduler: environment,
       wal: storage.wal,
       outbox: new Outbox(transport, this.#heartbeats),
@@ -127,7 +138,7 @@ class GroupHost implements RaftHost, ReplicaHost {
       loop: this.#loop,
       scheduler: environment,
       schedule: (replica) => this.schedule(replica),
-      newCore: (replicaOptions, opened) => this.#cores.make(replicaOptions, opened),
+      newCore: (replicaOptions, opened) => this.#cores.create(replicaOptions, opened),
       abandon: (replica, error) => this.#abandon(replica, error),
       replaced: (group) => this.#repairs.forget(group, true),
     };
@@ -140,7 +151,7 @@ class GroupHost implements RaftHost, ReplicaHost {
       log,
       replica: (group) => this.#replicas.get(group),
       install: (replica, snapshot) => installSnapshot(installing, replica, snapshot),
-      doubted: ({ group }) => {
+      onRejected: ({ group }) => {
         for (const firstIndex of storage.repairOf(group)?.segments() ?? []) this.#repairs.suspect(group, firstIndex);
       },
     });
@@ -192,26 +203,26 @@ class GroupHost implements RaftHost, ReplicaHost {
   }
 
   isDiskFresh(broker: BrokerId): boolean {
-    return broker === this.#options.brokerId ? this.#own.isDiskFresh : this.#heartbeats.isDiskFresh(broker);
+    return broker === this.#options.brokerId ? this.#stallDetector.isDiskFresh : this.#heartbeats.isDiskFresh(broker);
   }
 
   mayLead(broker: BrokerId): boolean {
     if (broker !== this.#options.brokerId) return this.#heartbeats.mayLead(broker);
-    return this.#own.isLoopFresh && this.#own.hasRoom && this.#own.isDiskFresh;
+    return this.#stallDetector.isLoopFresh && this.#stallDetector.hasRoom && this.#stallDetector.isDiskFresh;
   }
 
-  setRoom(room: Room): void {
-    this.#own.room = room;
+  setDiskSpace(room: DiskSpaceLevel): void {
+    this.#stallDetector.room = room;
     // Hand over at the next tick.
-    this.#untilHandOver = 0;
+    this.#untilTransfer = 0;
   }
 
   get someDiskStalls(): boolean {
-    return !this.#own.isDiskFresh || this.#heartbeats.someDiskStalls;
+    return !this.#stallDetector.isDiskFresh || this.#heartbeats.someDiskStalls;
   }
 
   get diskStalls(): boolean {
-    return this.#own.diskStalls;
+    return this.#stallDetector.diskStalls;
   }
 
   quarantined(replica: RaftReplica, reason: string): void {
@@ -243,8 +254,8 @@ class GroupHost implements RaftHost, ReplicaHost {
     this.#repairs.suspect(group, firstIndex);
   }
 
-  untilWhole(group: GroupKey): Promise<boolean> {
-    return this.#repairs.untilWhole(group);
+  untilRepaired(group: GroupKey): Promise<boolean> {
+    return this.#repairs.untilRepaired(group);
   }
 
   damageOf(group: GroupKey): string | undefined {
@@ -260,8 +271,8 @@ class GroupHost implements RaftHost, ReplicaHost {
   }
 
   get transfers(): Transfers {
-    const { out: snapshotsOut, in: snapshotsIn } = this.#snapshots.underWay;
-    return { entries: this.#catchUp.underWay, snapshotsOut, snapshotsIn };
+    const { out: snapshotsOut, in: snapshotsIn } = this.#snapshots.inFlight;
+    return { entries: this.#catchUp.inFlight, snapshotsOut, snapshotsIn };
   }
 
   get pendingDiskBytes(): number {
@@ -306,15 +317,15 @@ class GroupHost implements RaftHost, ReplicaHost {
   /** Opens the log. If it cannot be read or proved intact, a replica with `mayReturn` starts again with an empty log. */
   async #openLog({ group, settings, replicaId, mayReturn = false, latest = false }: ReplicaOptions): Promise<OpenedLog> {
     const { storage, log } = this.#options;
-    let why = 'Its log cannot be proved intact.';
+    let reason = 'Its log cannot be proved intact.';
     try {
       const opened = await storage.openLog(group, settings, replicaId, latest);
       if (opened.whole || !mayReturn) return opened;
     } catch (error) {
       if (!mayReturn || !(error instanceof FlotillaError && error.code === 'STORAGE_ERROR')) throw error;
-      why = error.message;
+      reason = error.message;
     }
-    log.error('probation.started', { group: formatGroupKey(group), replicaId, why });
+    log.error('probation.started', { group: formatGroupKey(group), replicaId, why: reason });
     this.#cores.beginProbation();
     return storage.restartLog(group, settings, replicaId);
   }
@@ -345,9 +356,9 @@ class GroupHost implements RaftHost, ReplicaHost {
     await this.#options.storage.deleteLog(group);
   }
 
-  async inherit(former: GroupKey, heir: Heir): Promise<void> {
+  async inherit(former: GroupKey, successor: SuccessorGroup): Promise<void> {
     await this.close(former);
-    await this.#options.storage.inheritLog(former, heir);
+    await this.#options.storage.inheritLog(former, successor);
   }
 
   async abandon(group: GroupKey, settings: LogSettings, endOffset: number): Promise<boolean> {
@@ -397,7 +408,7 @@ class GroupHost implements RaftHost, ReplicaHost {
 
   #start(options: ReplicaOptions, opened: OpenedLog): Replica {
     const { group } = options;
-    const replica = new RaftReplica(options, this.#cores.make(options, opened), opened.log, this);
+    const replica = new RaftReplica(options, this.#cores.create(options, opened), opened.log, this);
     this.#replicas.set(group, replica);
     this.#quiescence.add(replica);
     replica.recovered(opened.tail);
@@ -431,7 +442,7 @@ class GroupHost implements RaftHost, ReplicaHost {
     if (heartbeat.wake) this.#quiescence.wakeLedWith(from);
     if (!this.#quiescence.differs(from, heartbeat.quiesced)) return;
     this.#quiescence.wakeFollowed(from);
-    this.#heartbeats.askToWake(from);
+    this.#heartbeats.requestWake(from);
   }
 
   #receive(from: BrokerId, messages: readonly GroupMessage[]): void {
@@ -447,7 +458,7 @@ class GroupHost implements RaftHost, ReplicaHost {
 
   /** Only record batches are refused. Other entries are needed for elections and deletion. The metadata group is always accepted. */
   #lacksRoomFor(group: GroupKey, entries: readonly Entry[]): boolean {
-    return this.#own.room === 'none' && group !== METADATA_GROUP && entries.some(({ kind }) => kind === EntryKind.batch);
+    return this.#stallDetector.room === 'none' && group !== METADATA_GROUP && entries.some(({ kind }) => kind === EntryKind.batch);
   }
 
   #keepEarlyVote(group: GroupKey, from: BrokerId, message: Message): void {
@@ -490,11 +501,11 @@ class GroupHost implements RaftHost, ReplicaHost {
     const { tickMs } = this.settings;
     const now = this.#options.environment.monotonicMs();
     const ticks = Math.min(MAX_TICKS_AT_ONCE, Math.max(1, Math.floor((now - this.#tickedAt) / tickMs)));
-    this.#own.ticked(now - this.#tickedAt - tickMs);
+    this.#stallDetector.recordTick(now - this.#tickedAt - tickMs);
     this.#tickedAt = now;
     this.#timer = this.#options.environment.after(tickMs, () => this.#tick());
     this.#loop.run(() => {
-      this.#own.watchDisk(ticks * tickMs);
+      this.#stallDetector.checkDisk(ticks * tickMs);
       this.#heartbeats.advance(ticks * tickMs);
       for (const replica of this.#quiescence.active) {
         for (let i = 0; i < ticks; i++) replica.tick();
@@ -507,21 +518,21 @@ class GroupHost implements RaftHost, ReplicaHost {
 
   #periodic(ms: number): void {
     const { settings } = this;
-    this.#untilBeat -= ms;
+    this.#untilHeartbeat -= ms;
     this.#untilLagSample -= ms;
-    this.#untilSought -= ms;
-    this.#untilHandOver -= ms;
+    this.#untilSearch -= ms;
+    this.#untilTransfer -= ms;
     this.#snapshots.advance(ms);
-    if (this.#untilBeat <= 0) {
-      this.#untilBeat = settings.heartbeatMs;
+    if (this.#untilHeartbeat <= 0) {
+      this.#untilHeartbeat = settings.heartbeatMs;
       this.#heartbeats.beat({
-        diskFresh: this.#own.isDiskFresh,
-        loopFresh: this.#own.isLoopFresh,
-        hasRoom: this.#own.hasRoom,
+        diskFresh: this.#stallDetector.isDiskFresh,
+        loopFresh: this.#stallDetector.isLoopFresh,
+        hasRoom: this.#stallDetector.hasRoom,
       });
     }
-    if (this.#untilSought <= 0) {
-      this.#untilSought = MS_BETWEEN_SEARCHES;
+    if (this.#untilSearch <= 0) {
+      this.#untilSearch = MS_BETWEEN_SEARCHES;
       this.#quiescence.seek();
     }
     if (this.#untilLagSample <= 0) {
@@ -529,10 +540,11 @@ class GroupHost implements RaftHost, ReplicaHost {
       for (const replica of this.#quiescence.active) replica.sampleLag();
       this.#quiescence.release();
     }
-    const allHandOver = this.#own.mustHandOver;
-    if ((allHandOver || this.#repairs.statistics.damaged > 0) && this.#untilHandOver <= 0) {
-      this.#untilHandOver = MS_BETWEEN_HAND_OVERS;
-      for (const replica of this.#replicas.values()) if (allHandOver || this.damageOf(replica.group) !== undefined) replica.handOver();
+    const allHandOver = this.#stallDetector.mustTransferLeadership;
+    if ((allHandOver || this.#repairs.statistics.damaged > 0) && this.#untilTransfer <= 0) {
+      this.#untilTransfer = MS_BETWEEN_TRANSFERS;
+      for (const replica of this.#replicas.values())
+        if (allHandOver || this.damageOf(replica.group) !== undefined) replica.shedLeadership();
     }
   }
 

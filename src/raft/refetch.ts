@@ -14,7 +14,7 @@ import type { RaftReplica } from './replica.ts';
 const WRITE_BYTES = 8 << 20;
 
 export interface RefetchOptions {
-  readonly exchange: Pick<RepairExchange, 'ask'>;
+  readonly exchange: Pick<RepairExchange, 'request'>;
   readonly isAlive: (broker: BrokerId) => boolean;
   readonly log: Logger;
 }
@@ -56,13 +56,13 @@ export class Refetch {
     let entries: Entry[] = [];
     let bytes = 0;
     for (let next = first; next <= last; ) {
-      const answer = await this.#options.exchange.ask(segment.replica, peer, next, last);
-      if (answer?.entries[0] === undefined) return answer?.without ?? 'notNow';
-      for (const entry of answer.entries) {
+      const response = await this.#options.exchange.request(segment.replica, peer, next, last);
+      if (response?.entries[0] === undefined) return response?.without ?? 'notNow';
+      for (const entry of response.entries) {
         entries.push(entry);
         bytes += entrySize(entry);
       }
-      next += answer.entries.length;
+      next += response.entries.length;
       if (bytes < WRITE_BYTES && next <= last) continue;
       if (!(await this.#write(segment, peer.brokerId, entries, last))) return 'notNow';
       entries = [];

@@ -44,7 +44,7 @@ export interface EntriesRequest extends Envelope {
   readonly last: number;
 }
 
-export interface EntriesAnswer extends Envelope {
+export interface EntriesResponse extends Envelope {
   readonly type: 'give';
   /** Consecutive entries starting at `first`. A large request may get fewer than it asked for. */
   readonly entries: readonly Entry[];
@@ -52,7 +52,7 @@ export interface EntriesAnswer extends Envelope {
   readonly without: 'gone' | 'notNow' | undefined;
 }
 
-export type RepairMessage = EntriesRequest | EntriesAnswer;
+export type RepairMessage = EntriesRequest | EntriesResponse;
 
 /** Returns the parts of a frame. */
 export function encodeRepairMessage(message: RepairMessage): Uint8Array[] {

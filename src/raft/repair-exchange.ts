@@ -4,14 +4,14 @@ import { messageOf } from '../base/errors.ts';
 import { type BrokerId, formatGroupKey, type GroupKey, type ReplicaId } from '../base/ids.ts';
 import type { Entry } from './core/entry.ts';
 import type { Member } from './core/types.ts';
-import { decodeRepairMessage, type EntriesAnswer, type EntriesRequest, encodeRepairMessage, type RepairMessage } from './repair-codec.ts';
+import { decodeRepairMessage, type EntriesRequest, type EntriesResponse, encodeRepairMessage, type RepairMessage } from './repair-codec.ts';
 import type { RaftReplica } from './replica.ts';
 import type { PeerTransport } from './types.ts';
 
 /** The limit on entry bytes in one response. */
-const ANSWER_BYTES = 1 << 20;
+const MAX_RESPONSE_BYTES = 1 << 20;
 /** How long to wait for a peer's response. */
-const ANSWER_MS = 3_000;
+const RESPONSE_TIMEOUT_MS = 3_000;
 
 export interface RepairExchangeOptions {
   readonly environment: Pick<Environment, 'uint32' | 'after'>;
@@ -20,15 +20,15 @@ export interface RepairExchangeOptions {
   readonly replica: (group: GroupKey) => RaftReplica | undefined;
 }
 
-interface Asked {
+interface PendingRequest {
   readonly id: number;
   readonly from: ReplicaId;
-  readonly resolve: (answer: EntriesAnswer | undefined) => void;
+  readonly resolve: (response: EntriesResponse | undefined) => void;
 }
 
 export class RepairExchange {
   readonly #options: RepairExchangeOptions;
-  #asked: Asked | undefined;
+  #pending: PendingRequest | undefined;
   #stopped = false;
 
   constructor(options: RepairExchangeOptions) {
@@ -41,18 +41,23 @@ export class RepairExchange {
     const replica = this.#options.replica(message.group);
     if (replica === undefined || replica.replicaId !== message.to || replica.brokerOf(message.from) !== from) return;
     if (message.type === 'want') void this.#serve(replica, from, message);
-    else if (this.#asked?.id === message.id && this.#asked.from === message.from) this.#asked.resolve(message);
+    else if (this.#pending?.id === message.id && this.#pending.from === message.from) this.#pending.resolve(message);
   }
 
   /** Requests the entries from `first` to `last`. The peer may send only a prefix. Resolves with undefined if there is no response. */
-  ask(replica: RaftReplica, peer: Pick<Member, 'replicaId' | 'brokerId'>, first: number, last: number): Promise<EntriesAnswer | undefined> {
+  request(
+    replica: RaftReplica,
+    peer: Pick<Member, 'replicaId' | 'brokerId'>,
+    first: number,
+    last: number,
+  ): Promise<EntriesResponse | undefined> {
     if (this.#stopped) return Promise.resolve(undefined);
     const { environment } = this.#options;
     const id = (environment.uint32() & 0xfffff) * 2 ** 32 + environment.uint32();
     const { group, replicaId: from } = replica;
-    const { promise, resolve } = Promise.withResolvers<EntriesAnswer | undefined>();
-    const timer = environment.after(ANSWER_MS, () => resolve(undefined));
-    this.#asked = { id, from: peer.replicaId, resolve };
+    const { promise, resolve } = Promise.withResolvers<EntriesResponse | undefined>();
+    const timer = environment.after(RESPONSE_TIMEOUT_MS, () => resolve(undefined));
+    this.#pending = { id, from: peer.replicaId, resolve };
     if (!this.#send(peer.brokerId, { type: 'want', group, from, to: peer.replicaId, id, first, last })) resolve(undefined);
     return promise.finally(() => timer.cancel());
   }
@@ -60,18 +65,18 @@ export class RepairExchange {
   /** Stops sending requests and abandons the pending one. */
   stop(): void {
     this.#stopped = true;
-    this.#asked?.resolve(undefined);
+    this.#pending?.resolve(undefined);
   }
 
   /** Sends only entries that are committed and that read back intact (hazard B23). */
   async #serve(replica: RaftReplica, to: BrokerId, { group, from, id, first, last }: EntriesRequest): Promise<void> {
     let entries: readonly Entry[] = [];
-    let without: EntriesAnswer['without'];
+    let without: EntriesResponse['without'];
     const { log } = replica;
     if (first < log.firstReplicableIndex) without = 'gone';
     else {
       try {
-        entries = (await log.readEntries(first, ANSWER_BYTES)).filter(({ index }) => index <= last);
+        entries = (await log.readEntries(first, MAX_RESPONSE_BYTES)).filter(({ index }) => index <= last);
       } catch (error) {
         this.#options.log.warn('repair.read-failed', { group: formatGroupKey(group), first, error: messageOf(error) });
       }

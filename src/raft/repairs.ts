@@ -31,7 +31,7 @@ export interface RepairsOptions {
 }
 
 /** A segment that may be damaged. */
-interface Suspect {
+interface SuspectSegment {
   readonly group: GroupKey;
   readonly firstIndex: number;
   /** A description of the damage, once it is known. */
@@ -45,8 +45,8 @@ export class Repairs {
   readonly #options: RepairsOptions;
   readonly #exchange: RepairExchange;
   readonly #refetch: Refetch;
-  readonly #suspects = new Map<string, Suspect>();
-  readonly #queue: Suspect[] = [];
+  readonly #suspects = new Map<string, SuspectSegment>();
+  readonly #queue: SuspectSegment[] = [];
   #running = false;
   #stopped = false;
   #waiting: { readonly group: GroupKey; readonly resolve: (whole: boolean) => void }[] = [];
@@ -82,7 +82,7 @@ export class Repairs {
   }
 
   /** Resolves with true once the group's log has no known damage. Resolves with false if the replica closes first or must be replaced. */
-  untilWhole(group: GroupKey): Promise<boolean> {
+  untilRepaired(group: GroupKey): Promise<boolean> {
     if (this.#stopped) return Promise.resolve(false);
     if (!this.#isSuspect(group)) return Promise.resolve(true);
     return new Promise((resolve) => this.#waiting.push({ group, resolve }));
@@ -91,7 +91,7 @@ export class Repairs {
   /** Called when the replica is closed or its log is replaced. */
   forget(group: GroupKey, whole: boolean): void {
     for (const [key, suspect] of this.#suspects) if (suspect.group === group) this.#drop(key, suspect);
-    this.#tellWaiting(group, whole);
+    this.#notifyWaiters(group, whole);
   }
 
   /** @throws INVALID_REQUEST or CORRUPT_MESSAGE if the frame is malformed. */
@@ -115,9 +115,9 @@ export class Repairs {
       if (this.#suspects.get(key) !== suspect) continue;
       const repair = this.#options.storage.repairOf(suspect.group);
       const replica = this.#options.replica(suspect.group);
-      const whole = repair === undefined || replica === undefined || (await this.#putRight(suspect, repair, replica));
+      const whole = repair === undefined || replica === undefined || (await this.#repair(suspect, repair, replica));
       if (this.#suspects.get(key) !== suspect) continue;
-      if (whole) this.#isWhole(key, suspect);
+      if (whole) this.#isIntact(key, suspect);
       else this.#retryLater(suspect);
     }
     this.#running = false;
@@ -128,25 +128,25 @@ export class Repairs {
     return false;
   }
 
-  #isWhole(key: string, suspect: Suspect): void {
+  #isIntact(key: string, suspect: SuspectSegment): void {
     this.#drop(key, suspect);
     const { group, firstIndex, what } = suspect;
     if (what !== undefined) this.#options.log.info('segment.repaired', { group: formatGroupKey(group), firstIndex });
-    if (!this.#isSuspect(group)) this.#tellWaiting(group, true);
+    if (!this.#isSuspect(group)) this.#notifyWaiters(group, true);
   }
 
-  #drop(key: string, suspect: Suspect): void {
+  #drop(key: string, suspect: SuspectSegment): void {
     suspect.timer?.cancel();
     this.#suspects.delete(key);
   }
 
-  #tellWaiting(group: GroupKey, whole: boolean): void {
-    const told = this.#waiting.filter((waiting) => waiting.group === group);
+  #notifyWaiters(group: GroupKey, whole: boolean): void {
+    const waiters = this.#waiting.filter((waiting) => waiting.group === group);
     this.#waiting = this.#waiting.filter((waiting) => waiting.group !== group);
-    for (const { resolve } of told) resolve(whole);
+    for (const { resolve } of waiters) resolve(whole);
   }
 
-  #retryLater(suspect: Suspect): void {
+  #retryLater(suspect: SuspectSegment): void {
     suspect.timer = this.#options.environment.after(exponentialMs(suspect.retries++, MIN_RETRY_MS, MAX_RETRY_MS), () => {
       this.#queue.push(suspect);
       void this.#run();
@@ -154,7 +154,7 @@ export class Repairs {
   }
 
   /** Returns true if the segment is intact or has been repaired. */
-  async #putRight(suspect: Suspect, repair: LogRepair, replica: RaftReplica): Promise<boolean> {
+  async #repair(suspect: SuspectSegment, repair: LogRepair, replica: RaftReplica): Promise<boolean> {
     const { group, firstIndex } = suspect;
     const { log } = this.#options;
     try {
@@ -193,7 +193,7 @@ export class Repairs {
     if (replica.closed) return;
     this.#options.irreparable(replica, reason);
     // Release the waiters, because they may be blocking the replacement replica.
-    this.#tellWaiting(replica.group, false);
+    this.#notifyWaiters(replica.group, false);
   }
 }
 

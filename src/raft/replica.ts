@@ -1,5 +1,5 @@
 /**
- * One replica of a Raft group: its core, its log and its owner. The turn loop (turn-loop.ts) drives it.
+ * One replica of a Raft group: its core, its log and its owner. The turn loop (ready-loop.ts) drives it.
  *
  * A turn has two halves. `take` collects the core's Ready, whose messages and writes go out together with those of all other groups.
  * `deliver` then notifies the owner, in log order: leadership, truncation, appended entries, committed entries, confirmed reads. An owner
@@ -19,8 +19,8 @@ import { Quorum } from './core/quorum.ts';
 import type { RaftCore } from './core/raft.ts';
 import type { Configuration, Member, Message, Proposal, Ready } from './core/types.ts';
 import { describeReplica } from './describe.ts';
-import { InSync } from './in-sync.ts';
-import { LeaderCalls, type PendingRead } from './leader-calls.ts';
+import { InSyncTracker } from './in-sync.ts';
+import { LeaderRequests, type PendingRead } from './leader-requests.ts';
 import type { RaftHostSettings } from './settings.ts';
 import type { Leadership, Replica, ReplicaDescription, ReplicaOptions, ReplicaOwner, TransferOptions } from './types.ts';
 import { type Deadlines, waitFor } from './wait.ts';
@@ -56,7 +56,7 @@ export interface ReplicaHost {
 const MAX_LEARNED_BROKERS = 64;
 
 /** A replica with corrupt segments lets the others campaign first. Its clock runs this many times slower. */
-const STAND_BACK = 4;
+const DAMAGED_TICK_DIVISOR = 4;
 
 /** Shared empty values. There are thousands of groups, so state that most never need is shared or allocated lazily. */
 const NOBODY: ReadonlySet<ReplicaId> = new Set();
@@ -94,14 +94,14 @@ export class RaftReplica implements Replica {
   #configuration: Configuration | undefined;
   #configuredAtMs = 0;
   /** Created by the first call and then kept, so that round numbers are never reused. */
-  #calls: LeaderCalls | undefined;
+  #calls: LeaderRequests | undefined;
   #quarantined: string | undefined;
-  #ticksStoodBack = 0;
+  #skippedTicks = 0;
   #onProbation: boolean;
   #heldVote: Message | undefined;
   /** The voter that was last asked to take over because the disk here stalls. */
   #successor: ReplicaId | 0 = 0;
-  readonly #inSync = new InSync();
+  readonly #inSync = new InSyncTracker();
 
   constructor(options: ReplicaOptions, core: RaftCore, log: PartitionLog, host: ReplicaHost) {
     this.options = options;
@@ -197,19 +197,21 @@ export class RaftReplica implements Replica {
   }
 
   propose(proposal: Proposal): { readonly index: number; readonly term: number; readonly nextOffset: number } {
-    this.#mustLead();
+    this.#requireLeader();
     if (this.#host.diskIsBehind()) {
       throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', 'The disk cannot keep up with the produce rate. Send again later.');
     }
     const { firstIndex, term } = this.core.propose([proposal]);
     retain(proposal.payload);
     this.#host.schedule(this);
-    this.#tellAppended(must(this.core.entriesBetween(this.#appendedIndex + 1, this.core.lastIndex), 'what was just proposed is in memory'));
+    this.#notifyAppended(
+      must(this.core.entriesBetween(this.#appendedIndex + 1, this.core.lastIndex), 'what was just proposed is in memory'),
+    );
     return { index: firstIndex, term, nextOffset: this.core.lastNextOffset };
   }
 
   async readIndex(signal: AbortSignal): Promise<number> {
-    this.#mustLead();
+    this.#requireLeader();
     return await waitFor<number>(this.#host.deadlines, {
       signal,
       timeoutMs: this.#host.settings.readTimeoutMs,
@@ -219,7 +221,7 @@ export class RaftReplica implements Replica {
   }
 
   async transferLeadership(to: ReplicaId, signal: AbortSignal, { anyLeader = false }: TransferOptions = {}): Promise<void> {
-    this.#mustLead();
+    this.#requireLeader();
     const broker = this.brokerOf(to);
     if (broker !== undefined && !this.#host.isAlive(broker)) throw this.#wentDown(broker);
     if (!this.core.transferLeadership(to)) {
@@ -234,14 +236,14 @@ export class RaftReplica implements Replica {
       timeoutMs: this.#host.settings.transferTimeoutMs,
       timeout: `Replica ${to} did not take over ${formatGroupKey(this.group)} in time. It may be lagging, or its broker may be unreachable.`,
       start: (resolve, reject) => {
-        this.#calls ??= new LeaderCalls();
+        this.#calls ??= new LeaderRequests();
         return this.#calls.transfer({ to, anyLeader, resolve, reject });
       },
     });
   }
 
   changeMembers(target: Members): number {
-    this.#mustLead();
+    this.#requireLeader();
     const index = this.core.proposeMembers(target);
     this.#host.schedule(this);
     return index;
@@ -281,8 +283,8 @@ export class RaftReplica implements Replica {
   }
 
   /** Announces the commit index to followers that are not being sent anything else. */
-  tellCommit(): void {
-    this.core.tellCommit();
+  broadcastCommit(): void {
+    this.core.broadcastCommit();
     this.#host.schedule(this);
   }
 
@@ -333,7 +335,7 @@ export class RaftReplica implements Replica {
 
   /** Reports to the owner, as appended, the entries beyond the segments that were recovered from the write-ahead log. */
   recovered(tail: readonly Entry[]): void {
-    this.#tellAppended(tail);
+    this.#notifyAppended(tail);
   }
 
   /**
@@ -341,7 +343,7 @@ export class RaftReplica implements Replica {
    * a different one than last time (hazard B38). An election needs a majority of working disks. Without that, a transfer only makes things
    * worse.
    */
-  handOver(): void {
+  shedLeadership(): void {
     if (this.core.role !== 'leader' || !this.#reaches(({ brokerId }) => this.#host.isDiskFresh(brokerId))) return;
     const others = this.core.configuration.voters.filter(({ replicaId }) => replicaId !== this.replicaId);
     const fresh = others.filter(({ brokerId }) => this.#host.mayLead(brokerId)).map(({ replicaId }) => replicaId);
@@ -363,7 +365,7 @@ export class RaftReplica implements Replica {
   tick(): void {
     if (this.paused) return;
     const leads = this.core.role === 'leader';
-    if (!leads && this.damage !== undefined && ++this.#ticksStoodBack % STAND_BACK !== 0) return;
+    if (!leads && this.damage !== undefined && ++this.#skippedTicks % DAMAGED_TICK_DIVISOR !== 0) return;
     if (leads || !this.#host.diskStalls) this.core.tick(leads && this.#host.someDiskStalls && this.#disksStall());
     this.release();
     if (this.core.hasReady()) this.#host.schedule(this);
@@ -423,7 +425,7 @@ export class RaftReplica implements Replica {
   /** The second half of a turn. */
   deliver(ready: Ready | undefined): void {
     this.#calls?.closeRound();
-    this.#tellLeadership();
+    this.#notifyLeadership();
     this.#watchDamage();
     this.#watchProbation();
     const persist = ready?.persist;
@@ -432,9 +434,9 @@ export class RaftReplica implements Replica {
       this.#appendedIndex = persist.truncateTo;
       this.#owner.truncated(persist.truncateTo, first === undefined ? this.core.lastNextOffset : first.nextOffset - first.recordCount);
     }
-    if (persist !== undefined) this.#tellAppended(persist.entries);
+    if (persist !== undefined) this.#notifyAppended(persist.entries);
     if (ready !== undefined) this.#commit(ready);
-    this.#tellReady();
+    this.#notifyReady();
     for (const { context, index } of ready?.readStates ?? []) this.#calls?.confirmed(context, index);
     if (this.#progressed) {
       this.#progressed = false;
@@ -491,7 +493,7 @@ export class RaftReplica implements Replica {
     this.release();
   }
 
-  #tellAppended(entries: readonly Entry[]): void {
+  #notifyAppended(entries: readonly Entry[]): void {
     const last = entries.at(-1);
     if (last === undefined || last.index <= this.#appendedIndex) return;
     const first = entries[0];
@@ -501,8 +503,8 @@ export class RaftReplica implements Replica {
     this.#owner.appended(fresh);
   }
 
-  /** Announces a change of role, term or leader. A new leader is not ready. {@link #tellReady} follows once its no-op has committed. */
-  #tellLeadership(): void {
+  /** Announces a change of role, term or leader. A new leader is not ready. {@link #notifyReady} follows once its no-op has committed. */
+  #notifyLeadership(): void {
     const { role, term, leader: leaderId } = this.core;
     const before = this.#leadership;
     if (role === before.role && term === before.term && leaderId === this.#announcedLeader) return;
@@ -512,13 +514,13 @@ export class RaftReplica implements Replica {
     const ready = before.ready && role === 'leader' && term === before.term;
     this.#leadership = { role, term, leader, ready };
     const deposed = before.role === 'leader' && (role !== 'leader' || term !== before.term);
-    if (deposed) this.#calls?.deposed(this.#notLeader());
+    if (deposed) this.#calls?.leadershipLost(this.#notLeader());
     if (leaderId !== 0) this.#calls?.elected(leaderId, () => this.#ledByOther());
     if (role === 'leader' && term !== before.term) this.#inSync.begin(this.core);
     this.#owner.leadershipChanged(this.#leadership);
   }
 
-  #tellReady(): void {
+  #notifyReady(): void {
     if (this.#leadership.role !== 'leader' || this.#leadership.ready || !this.core.isReady) return;
     this.#leadership = { ...this.#leadership, ready: true };
     this.#owner.leadershipChanged(this.#leadership);
@@ -535,7 +537,7 @@ export class RaftReplica implements Replica {
 
   /** Adds a reader to the round that this turn starts. Returns a function that removes it. */
   #joinRead(read: PendingRead): () => void {
-    this.#calls ??= new LeaderCalls();
+    this.#calls ??= new LeaderRequests();
     return this.#calls.read(read, (context) => {
       this.core.readIndex(context);
       this.#host.schedule(this);
@@ -546,7 +548,7 @@ export class RaftReplica implements Replica {
    * Checks the announced term as well as the core's role. The owner must have been notified of everything before this leadership. Otherwise
    * its next proposal would build on a state that it does not know.
    */
-  #mustLead(): void {
+  #requireLeader(): void {
     if (this.closed || this.core.role !== 'leader' || this.#leadership.role !== 'leader' || this.#leadership.term !== this.core.term) {
       throw this.#notLeader();
     }

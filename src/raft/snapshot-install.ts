@@ -3,13 +3,13 @@ import type { Scheduler } from '../base/environment.ts';
 import type { GroupKey } from '../base/ids.ts';
 import type { OpenedLog, Storage } from '../storage/types.ts';
 import type { RaftCore } from './core/raft.ts';
+import type { ReadyLoop } from './ready-loop.ts';
 import type { RaftReplica } from './replica.ts';
-import type { TurnLoop } from './turn-loop.ts';
 import type { ReplicaOptions } from './types.ts';
 
 export interface SnapshotInstallOptions {
   readonly storage: Pick<Storage, 'installSnapshot' | 'discardStaged'>;
-  readonly loop: TurnLoop;
+  readonly loop: ReadyLoop;
   readonly scheduler: Pick<Scheduler, 'nextTurn'>;
   /** Gives the replica a turn. It may have been quiesced. */
   readonly schedule: (replica: RaftReplica) => void;

@@ -25,16 +25,16 @@ export interface SnapshotReceiverHost {
   install(replica: RaftReplica, snapshot: { readonly lastIndex: number; readonly lastTerm: number }): Promise<boolean>;
 }
 
-interface Asked {
+interface ChunkRequest {
   readonly chunk: ChunkName;
   /** The checksum of the bytes already staged for this chunk. */
   checksum: number | undefined;
-  askedMs: number;
+  requestedMs: number;
   writing: boolean;
 }
 
 /** One incoming snapshot. */
-interface Arrival {
+interface IncomingSnapshot {
   readonly replica: RaftReplica;
   readonly from: BrokerId;
   readonly offer: SnapshotOffer;
@@ -42,7 +42,7 @@ interface Arrival {
   /** The next chunk to ask for. */
   file: number;
   position: number;
-  readonly asked: Map<string, Asked>;
+  readonly requests: Map<string, ChunkRequest>;
   pumping: boolean;
   /** True once all chunks have arrived and the snapshot is being verified and installed. */
   finishing: boolean;
@@ -52,7 +52,7 @@ interface Arrival {
 
 export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions;
-  readonly #arrivals = new Map<GroupKey, Arrival>();
+  readonly #incoming = new Map<GroupKey, IncomingSnapshot>();
   /** The staging directories being prepared, including those of transfers that were abandoned meanwhile. */
   readonly #staging = new Map<GroupKey, Promise<void>>();
   /** The number of snapshots installed since the process started. */
@@ -62,8 +62,8 @@ export class SnapshotReceiver {
     this.#options = options;
   }
 
-  get underWay(): number {
-    return this.#arrivals.size;
+  get inFlight(): number {
+    return this.#incoming.size;
   }
 
   received(replica: RaftReplica, from: BrokerId, message: SnapshotOffer | SnapshotChunk | SnapshotGone): void {
@@ -72,148 +72,148 @@ export class SnapshotReceiver {
       this.#offered(replica, from, message);
       return;
     }
-    const arrival = this.#arrivals.get(replica.group);
-    if (arrival?.offer.id !== message.id || arrival.from !== from || arrival.finishing) return;
-    arrival.idleMs = 0;
-    if (message.type === 'gone') void this.#end(arrival);
-    else void this.#take(arrival, message);
+    const incoming = this.#incoming.get(replica.group);
+    if (incoming?.offer.id !== message.id || incoming.from !== from || incoming.finishing) return;
+    incoming.idleMs = 0;
+    if (message.type === 'gone') void this.#end(incoming);
+    else void this.#receiveChunk(incoming, message);
   }
 
   advance(ms: number): void {
     const { settings, environment } = this.#options;
     const now = environment.monotonicMs();
-    for (const arrival of [...this.#arrivals.values()]) {
-      if (arrival.finishing) continue;
-      arrival.idleMs += ms;
-      if (arrival.replica.closed || arrival.idleMs >= settings.snapshotTimeoutMs) void this.#end(arrival);
+    for (const incoming of [...this.#incoming.values()]) {
+      if (incoming.finishing) continue;
+      incoming.idleMs += ms;
+      if (incoming.replica.closed || incoming.idleMs >= settings.snapshotTimeoutMs) void this.#end(incoming);
       else
-        for (const asked of arrival.asked.values())
-          if (now - asked.askedMs >= settings.snapshotRetryMs && !asked.writing) this.#ask(arrival, asked);
+        for (const request of incoming.requests.values())
+          if (now - request.requestedMs >= settings.snapshotRetryMs && !request.writing) this.#requestChunk(incoming, request);
     }
   }
 
   stop(): void {
-    for (const arrival of [...this.#arrivals.values()]) void this.#end(arrival);
+    for (const incoming of [...this.#incoming.values()]) void this.#end(incoming);
   }
 
   #offered(replica: RaftReplica, from: BrokerId, offer: SnapshotOffer): void {
     const { settings, host } = this.#options;
-    const present = this.#arrivals.get(replica.group);
+    const present = this.#incoming.get(replica.group);
     // Ignore a repeated offer, and a different offer while the current transfer is still making progress.
     if (present !== undefined && (present.finishing || present.offer.id === offer.id || present.idleMs < 2 * settings.snapshotRetryMs))
       return;
     if (replica.hasCommitted(offer.lastIndex, offer.lastTerm)) {
-      host.send(from, { type: 'done', ...answer(offer), failed: false });
+      host.send(from, { type: 'done', ...response(offer), failed: false });
       return;
     }
     if (!replica.mayInstall(offer.lastTerm)) return;
     // The new offer replaces the current one.
     if (present !== undefined) void this.#end(present);
-    else if (this.#arrivals.size >= settings.maxSnapshotTransfers) return;
-    const arrival: Arrival = {
+    else if (this.#incoming.size >= settings.maxSnapshotTransfers) return;
+    const incoming: IncomingSnapshot = {
       replica,
       from,
       offer,
       staging: undefined,
       file: 0,
       position: 0,
-      asked: new Map(),
+      requests: new Map(),
       pumping: false,
       finishing: false,
       ended: false,
       idleMs: 0,
     };
-    this.#arrivals.set(replica.group, arrival);
-    void this.#begin(arrival, present);
+    this.#incoming.set(replica.group, incoming);
+    void this.#begin(incoming, present);
   }
 
-  async #begin(arrival: Arrival, before: Arrival | undefined): Promise<void> {
-    const { group } = arrival.replica;
+  async #begin(incoming: IncomingSnapshot, before: IncomingSnapshot | undefined): Promise<void> {
+    const { group } = incoming.replica;
     try {
-      const staged = this.#stage(arrival, before, this.#staging.get(group));
+      const staged = this.#stage(incoming, before, this.#staging.get(group));
       this.#staging.set(group, staged);
       await staged.finally(() => {
         if (this.#staging.get(group) === staged) this.#staging.delete(group);
       });
       // If the transfer was abandoned meanwhile, nothing else would close the staging that was just opened.
-      if (arrival.ended) return await this.#end(arrival);
-      this.#options.log.info('snapshot.receiving', { group: formatGroupKey(group), from: arrival.from, index: arrival.offer.lastIndex });
-      await this.#pump(arrival);
+      if (incoming.ended) return await this.#end(incoming);
+      this.#options.log.info('snapshot.receiving', { group: formatGroupKey(group), from: incoming.from, index: incoming.offer.lastIndex });
+      await this.#pump(incoming);
     } catch (error) {
-      await this.#failed(arrival, error);
+      await this.#failed(incoming, error);
     }
   }
 
-  async #stage(arrival: Arrival, before: Arrival | undefined, underWay: Promise<void> | undefined): Promise<void> {
+  async #stage(incoming: IncomingSnapshot, before: IncomingSnapshot | undefined, inFlight: Promise<void> | undefined): Promise<void> {
     // Wait for the previous staging. Otherwise it could remove files that it does not need but this one does.
-    await underWay?.catch(() => {});
+    await inFlight?.catch(() => {});
     await before?.staging?.close();
-    arrival.staging = await this.#options.storage.stageSnapshot(arrival.replica.group, arrival.offer.files);
+    incoming.staging = await this.#options.storage.stageSnapshot(incoming.replica.group, incoming.offer.files);
   }
 
   /** Keeps the window of requested chunks full. */
-  async #pump(arrival: Arrival): Promise<void> {
-    const { staging } = arrival;
-    if (arrival.pumping || staging === undefined) return;
-    arrival.pumping = true;
+  async #pump(incoming: IncomingSnapshot): Promise<void> {
+    const { staging } = incoming;
+    if (incoming.pumping || staging === undefined) return;
+    incoming.pumping = true;
     try {
-      while (!arrival.ended && arrival.asked.size < this.#options.settings.snapshotWindowChunks) {
-        const chunk = this.#nextChunk(arrival);
+      while (!incoming.ended && incoming.requests.size < this.#options.settings.snapshotWindowChunks) {
+        const chunk = this.#nextChunk(incoming);
         if (chunk === undefined) break;
-        const asked: Asked = { chunk, checksum: undefined, askedMs: 0, writing: true };
-        arrival.asked.set(nameOf(chunk), asked);
-        asked.checksum = await staging.storedChecksum(chunk.file, chunk.position, chunk.length);
-        if (arrival.ended) return;
-        asked.writing = false;
-        this.#ask(arrival, asked);
+        const request: ChunkRequest = { chunk, checksum: undefined, requestedMs: 0, writing: true };
+        incoming.requests.set(nameOf(chunk), request);
+        request.checksum = await staging.storedChecksum(chunk.file, chunk.position, chunk.length);
+        if (incoming.ended) return;
+        request.writing = false;
+        this.#requestChunk(incoming, request);
       }
     } finally {
-      arrival.pumping = false;
+      incoming.pumping = false;
     }
-    if (!arrival.ended && !arrival.finishing && arrival.asked.size === 0) await this.#finish(arrival, staging);
+    if (!incoming.ended && !incoming.finishing && incoming.requests.size === 0) await this.#finish(incoming, staging);
   }
 
-  #nextChunk(arrival: Arrival): ChunkName | undefined {
-    const { file, position } = arrival;
-    const source = arrival.offer.files[file];
+  #nextChunk(incoming: IncomingSnapshot): ChunkName | undefined {
+    const { file, position } = incoming;
+    const source = incoming.offer.files[file];
     if (source === undefined) return undefined;
     const length = Math.min(this.#options.settings.snapshotChunkBytes, source.length - position);
-    arrival.position += length;
-    if (arrival.position === source.length) {
-      arrival.file++;
-      arrival.position = 0;
+    incoming.position += length;
+    if (incoming.position === source.length) {
+      incoming.file++;
+      incoming.position = 0;
     }
     return { file, position, length };
   }
 
-  #ask(arrival: Arrival, asked: Asked): void {
-    asked.askedMs = this.#options.environment.monotonicMs();
-    this.#options.host.send(arrival.from, { type: 'pull', ...answer(arrival.offer), ...asked.chunk, checksum: asked.checksum });
+  #requestChunk(incoming: IncomingSnapshot, request: ChunkRequest): void {
+    request.requestedMs = this.#options.environment.monotonicMs();
+    this.#options.host.send(incoming.from, { type: 'pull', ...response(incoming.offer), ...request.chunk, checksum: request.checksum });
   }
 
-  async #take(arrival: Arrival, { file, position, length, checksum, bytes }: SnapshotChunk): Promise<void> {
-    const { staging } = arrival;
-    const asked = arrival.asked.get(nameOf({ file, position, length }));
-    if (staging === undefined || asked === undefined || asked.writing) return;
-    if (bytes === undefined && asked.checksum !== checksum) return;
-    asked.writing = true;
+  async #receiveChunk(incoming: IncomingSnapshot, { file, position, length, checksum, bytes }: SnapshotChunk): Promise<void> {
+    const { staging } = incoming;
+    const request = incoming.requests.get(nameOf({ file, position, length }));
+    if (staging === undefined || request === undefined || request.writing) return;
+    if (bytes === undefined && request.checksum !== checksum) return;
+    request.writing = true;
     try {
       if (bytes !== undefined && !(await staging.write(file, position, bytes, checksum))) {
         // The chunk was corrupted in transit. It will be requested again.
-        asked.writing = false;
+        request.writing = false;
         return;
       }
-      if (arrival.ended) return;
-      arrival.asked.delete(nameOf(asked.chunk));
-      await this.#pump(arrival);
+      if (incoming.ended) return;
+      incoming.requests.delete(nameOf(request.chunk));
+      await this.#pump(incoming);
     } catch (error) {
-      await this.#failed(arrival, error);
+      await this.#failed(incoming, error);
     }
   }
 
-  async #finish(arrival: Arrival, staging: Staging): Promise<void> {
-    arrival.finishing = true;
-    const { replica, from, offer } = arrival;
+  async #finish(incoming: IncomingSnapshot, staging: Staging): Promise<void> {
+    incoming.finishing = true;
+    const { replica, from, offer } = incoming;
     const { host, log, storage } = this.#options;
     const group = formatGroupKey(replica.group);
     let snapshot: { readonly lastIndex: number; readonly lastTerm: number };
@@ -225,25 +225,25 @@ export class SnapshotReceiver {
       throw error;
     }
     const installed = await host.install(replica, snapshot);
-    await this.#end(arrival);
+    await this.#end(incoming);
     if (installed) this.installed++;
     if (installed) log.info('snapshot.installed', { group, from, index: snapshot.lastIndex });
-    if (installed) host.send(from, { type: 'done', ...answer(offer), failed: false });
+    if (installed) host.send(from, { type: 'done', ...response(offer), failed: false });
   }
 
-  async #failed(arrival: Arrival, error: unknown): Promise<void> {
-    if (arrival.ended) return;
+  async #failed(incoming: IncomingSnapshot, error: unknown): Promise<void> {
+    if (incoming.ended) return;
     const { host, log } = this.#options;
-    log.warn('snapshot.receive-failed', { group: formatGroupKey(arrival.replica.group), from: arrival.from, error: messageOf(error) });
-    host.send(arrival.from, { type: 'done', ...answer(arrival.offer), failed: true });
-    await this.#end(arrival);
+    log.warn('snapshot.receive-failed', { group: formatGroupKey(incoming.replica.group), from: incoming.from, error: messageOf(error) });
+    host.send(incoming.from, { type: 'done', ...response(incoming.offer), failed: true });
+    await this.#end(incoming);
   }
 
   /** Ends the transfer but keeps the staged data. */
-  async #end(arrival: Arrival): Promise<void> {
-    arrival.ended = true;
-    if (this.#arrivals.get(arrival.replica.group) === arrival) this.#arrivals.delete(arrival.replica.group);
-    await arrival.staging?.close().catch((error: unknown) => this.#options.log.warn('snapshot.close-failed', { error: messageOf(error) }));
+  async #end(incoming: IncomingSnapshot): Promise<void> {
+    incoming.ended = true;
+    if (this.#incoming.get(incoming.replica.group) === incoming) this.#incoming.delete(incoming.replica.group);
+    await incoming.staging?.close().catch((error: unknown) => this.#options.log.warn('snapshot.close-failed', { error: messageOf(error) }));
   }
 }
 
@@ -251,6 +251,6 @@ function nameOf({ file, position }: ChunkName): string {
   return `${file}/${position}`;
 }
 
-function answer({ group, from, to, id }: SnapshotOffer) {
+function response({ group, from, to, id }: SnapshotOffer) {
   return { group, from: to, to: from, id };
 }

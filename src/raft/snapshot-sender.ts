@@ -3,10 +3,11 @@
  * limited, so that appends and producers are not starved. A transfer is abandoned if the follower stops pulling or leaves the group. The
  * core asks again if the follower still needs a snapshot.
  */
-import { ByteRate, MAX_RATE_WAIT_MS } from '../base/byte-rate.ts';
+
 import type { Environment, Logger, Timer } from '../base/environment.ts';
 import { messageOf } from '../base/errors.ts';
 import { type BrokerId, formatGroupKey, type ReplicaId } from '../base/ids.ts';
+import { ByteRateLimiter, MAX_RATE_WAIT_MS } from '../base/rate-limiter.ts';
 import type { LogSnapshot } from '../storage/types.ts';
 import type { RaftReplica } from './replica.ts';
 import type { RaftHostSettings } from './settings.ts';
@@ -17,10 +18,10 @@ export interface SnapshotSenderOptions {
   readonly settings: RaftHostSettings;
   readonly log: Logger;
   /** The throttle shared by all traffic to replicas that are catching up. */
-  readonly throttle: ByteRate;
+  readonly throttle: ByteRateLimiter;
   readonly send: (to: BrokerId, message: SnapshotMessage) => void;
   /** Called if a follower could not use a snapshot. The local copy may be corrupt. */
-  readonly doubted: (replica: RaftReplica) => void;
+  readonly onRejected: (replica: RaftReplica) => void;
 }
 
 /** One follower's snapshot. */
@@ -41,7 +42,7 @@ interface Transfer {
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
   /** A chunk is sent once the rate has covered the chunks before it. */
-  readonly #rate: ByteRate;
+  readonly #rate: ByteRateLimiter;
   /** The queued chunks, keyed by name because a follower that waits for long asks again. */
   readonly #chunks = new Map<string, { readonly transfer: Transfer; readonly pull: SnapshotPull }>();
   #timer: Timer | undefined;
@@ -50,10 +51,10 @@ export class SnapshotSender {
 
   constructor(options: SnapshotSenderOptions) {
     this.#options = options;
-    this.#rate = new ByteRate(() => options.settings.snapshotBytesPerSecond);
+    this.#rate = new ByteRateLimiter(() => options.settings.snapshotBytesPerSecond);
   }
 
-  get underWay(): number {
+  get inFlight(): number {
     return this.#transfers.size;
   }
 
@@ -74,7 +75,7 @@ export class SnapshotSender {
       const { group, to, id } = message;
       this.#options.send(from, { type: 'gone', group, from: to, to: message.from, id });
     } else if (message.type === 'done') {
-      if (message.failed) this.#options.doubted(transfer.replica);
+      if (message.failed) this.#options.onRejected(transfer.replica);
       this.#end(transfer, message.failed ? undefined : transfer.snapshot.lastIndex);
     } else {
       transfer.idleMs = 0;

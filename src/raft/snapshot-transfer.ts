@@ -1,7 +1,8 @@
 /** Sends and receives snapshots between brokers, over the bulk lane. */
-import type { ByteRate } from '../base/byte-rate.ts';
+
 import type { Environment, Logger } from '../base/environment.ts';
 import type { BrokerId, GroupKey, ReplicaId } from '../base/ids.ts';
+import type { ByteRateLimiter } from '../base/rate-limiter.ts';
 import type { Storage } from '../storage/types.ts';
 import type { RaftReplica } from './replica.ts';
 import type { RaftHostSettings } from './settings.ts';
@@ -16,12 +17,12 @@ export interface SnapshotTransferOptions {
   readonly transport: PeerTransport;
   readonly settings: RaftHostSettings;
   /** The throttle shared by all traffic to replicas that are catching up. */
-  readonly throttle: ByteRate;
+  readonly throttle: ByteRateLimiter;
   readonly log: Logger;
   readonly replica: (group: GroupKey) => RaftReplica | undefined;
   readonly install: SnapshotReceiverHost['install'];
   /** Called if a follower could not use the snapshot that this replica sent. */
-  readonly doubted: (replica: RaftReplica) => void;
+  readonly onRejected: (replica: RaftReplica) => void;
 }
 
 export class SnapshotTransfer {
@@ -30,10 +31,10 @@ export class SnapshotTransfer {
   readonly #receiver: SnapshotReceiver;
 
   constructor(options: SnapshotTransferOptions) {
-    const { environment, storage, transport, settings, throttle, log, install, doubted } = options;
+    const { environment, storage, transport, settings, throttle, log, install, onRejected } = options;
     this.#options = options;
     const send = (to: BrokerId, message: SnapshotMessage): void => void transport.send(to, 'bulk', encodeSnapshotMessage(message));
-    this.#sender = new SnapshotSender({ environment, settings, throttle, log, send, doubted });
+    this.#sender = new SnapshotSender({ environment, settings, throttle, log, send, onRejected });
     this.#receiver = new SnapshotReceiver({ storage, settings, environment, log, host: { send, install } });
   }
 
@@ -43,8 +44,8 @@ export class SnapshotTransfer {
   }
 
   /** The number of outgoing and incoming transfers in flight. */
-  get underWay(): { readonly out: number; readonly in: number } {
-    return { out: this.#sender.underWay, in: this.#receiver.underWay };
+  get inFlight(): { readonly out: number; readonly in: number } {
+    return { out: this.#sender.inFlight, in: this.#receiver.inFlight };
   }
 
   /** Starts a snapshot for a follower. The outcome is reported to the replica's core. */

@@ -1,6 +1,6 @@
 /** The interfaces of the Raft host, which runs many groups on one turn loop, with one write-ahead log and one stream per broker pair. */
 import type { BrokerId, ClusterId, DirectoryId, GroupKey, ReplicaId } from '../base/ids.ts';
-import type { Heir, LogSettings, PartitionLog } from '../storage/types.ts';
+import type { LogSettings, PartitionLog, SuccessorGroup } from '../storage/types.ts';
 import type { Entry } from './core/entry.ts';
 import type { Members } from './core/membership.ts';
 import type { ProgressState } from './core/progress.ts';
@@ -212,8 +212,8 @@ export interface RaftHost {
   close(group: GroupKey): Promise<void>;
   /** Stops taking part and deletes the data. Call it only for a committed tombstone. */
   remove(group: GroupKey): Promise<void>;
-  /** See Storage.inheritLog. The former replica stops taking part. The caller opens the heir next. */
-  inherit(former: GroupKey, heir: Heir): Promise<void>;
+  /** See Storage.inheritLog. The former replica stops taking part. The caller opens the successor next. */
+  inherit(former: GroupKey, successor: SuccessorGroup): Promise<void>;
   /** See Storage.abandonLog. The replica stops taking part. */
   abandon(group: GroupKey, settings: LogSettings, endOffset: number): Promise<boolean>;
   get(group: GroupKey): Replica | undefined;
@@ -232,7 +232,7 @@ export interface RaftHost {
   /** Starts repairing a corrupt segment, identified by its first index, from the other replicas. */
   repair(group: GroupKey, firstIndex: number): void;
   /** Resolves with true once the log has no known damage. Resolves with false if the replica closes first or must be replaced. */
-  untilWhole(group: GroupKey): Promise<boolean>;
+  untilRepaired(group: GroupKey): Promise<boolean>;
   /** Describes the damage in the group's local log for an operator. Returns undefined if none is known. */
   damageOf(group: GroupKey): string | undefined;
   /** Totals across all groups. */
@@ -247,7 +247,7 @@ export interface RaftHost {
    * Reports how much room the disk has left. Unless it is 'ample', leaderships move to brokers with more room. If it is 'none', record
    * batches from other leaders are refused, except in the metadata group.
    */
-  setRoom(room: Room): void;
+  setDiskSpace(room: DiskSpaceLevel): void;
   stop(): Promise<void>;
 }
 
@@ -270,7 +270,7 @@ export interface Transfers {
 /**
  * The free space on a disk (hazard B37). 'low' means that no records should be accepted. 'none' means that the emergency reserve is in use.
  */
-export type Room = 'ample' | 'low' | 'none';
+export type DiskSpaceLevel = 'ample' | 'low' | 'none';
 
 export interface Peer {
   readonly brokerId: BrokerId;

@@ -109,7 +109,7 @@ export function batchSize(bytes: Uint8Array, at = 0): number {
 // Accessors for single fields, for hot paths where allocating a header object costs too much.
 
 /** Returns the CRC32C stored in the batch's header. */
-export function statedCrc(batch: Uint8Array, at = 0): number {
+export function storedCrc(batch: Uint8Array, at = 0): number {
   return readUint32(batch, at + BatchField.crc);
 }
 
@@ -165,12 +165,12 @@ export function validateBatch(bytes: Uint8Array, options: { readonly maxBytes: n
   const header = readBatchHeader(bytes);
   checkCrc(bytes, header, crc32c);
   if (header.compression === undefined) throw unknownCodec(header.attributes);
-  const wrong = wrongInHeader(header);
+  const wrong = headerProblem(header);
   if (wrong !== undefined) throw invalidBatch(wrong);
   return header;
 }
 
-function wrongInHeader(header: BatchHeader): string | undefined {
+function headerProblem(header: BatchHeader): string | undefined {
   const { recordCount, lastOffsetDelta, producerId, producerEpoch, baseSequence } = header;
   if (recordCount <= 0) return `its record count is ${recordCount}`;
   if (lastOffsetDelta !== recordCount - 1) return `${recordCount} records can't end at offset delta ${lastOffsetDelta}`;

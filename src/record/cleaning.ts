@@ -5,7 +5,7 @@
  */
 
 import { concat } from '../base/bytes.ts';
-import type { Cleaning, CleaningOptions, Compute, Noted } from '../base/compute.ts';
+import type { Cleaning, CleaningOptions, Compute, OffsetMapResult } from '../base/compute.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { AbortedRanges } from './aborted-ranges.ts';
 import { checkCrc, decodeBatch, readBatchHeader, splitBatches } from './batch.ts';
@@ -16,9 +16,9 @@ import { OffsetMap } from './offset-map.ts';
 import type { BatchHeader, Record } from './types.ts';
 
 /** The largest decompressed batch that the broker decodes on its event loop: for REST, to check schemas, or to find a record by time. */
-export const MAX_LOOKED_INTO_BYTES = 16 << 20;
+export const MAX_INSPECTED_BYTES = 16 << 20;
 
-export class BatchCleaning {
+export class BatchCleaner {
   readonly #codecs: Codecs;
   readonly #tombstoneFloor: number;
   readonly #newest: OffsetMap;
@@ -36,7 +36,7 @@ export class BatchCleaning {
   }
 
   /** See {@link Cleaning.note}. */
-  note(batches: Uint8Array): Noted {
+  note(batches: Uint8Array): OffsetMapResult {
     let unreadable = 0;
     for (const batch of splitBatches(batches)) {
       const header = this.#headerOf(batch);
@@ -113,7 +113,7 @@ function readable<T>(read: () => T): T | undefined {
 export function inlineCompute(codecs: Codecs): Compute {
   return {
     beginCleaning: (options) => {
-      const cleaning = new BatchCleaning(codecs, options);
+      const cleaning = new BatchCleaner(codecs, options);
       return {
         note: async (batches) => cleaning.note(batches),
         clean: async (batches) => cleaning.clean(batches),

@@ -127,10 +127,10 @@ function decompressed({ value, magic }: Message, name: CompressionName, maxBytes
   }
 }
 
-function corrupt(why: string): FlotillaError {
-  return new FlotillaError('CORRUPT_MESSAGE', `The message set is damaged: ${sentenceOf(why)} Send it again.`);
+function corrupt(reason: string): FlotillaError {
+  return new FlotillaError('CORRUPT_MESSAGE', `The message set is damaged: ${sentenceOf(reason)} Send it again.`);
 }
 
-function invalid(why: string): FlotillaError {
-  return new FlotillaError('INVALID_RECORD', `The message set is refused: ${why}.`);
+function invalid(reason: string): FlotillaError {
+  return new FlotillaError('INVALID_RECORD', `The message set is refused: ${reason}.`);
 }

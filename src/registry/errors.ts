@@ -1,6 +1,6 @@
 /** Refusals in Confluent's form. The HTTP status is the first three digits of the code. */
-import { printable } from '../base/shown.ts';
-import type { RegistryAnswer } from './types.ts';
+import { printable } from '../base/format-value.ts';
+import type { RegistryResponse } from './types.ts';
 
 const codes = {
   BAD_REQUEST: 400,
@@ -48,7 +48,7 @@ export class Refusal extends Error {
     this.#details = details;
   }
 
-  get answer(): RegistryAnswer {
+  get answer(): RegistryResponse {
     const code = codes[this.kind];
     const body = JSON.stringify({ error_code: code, message: this.message, ...this.#details });
     return { status: code < 1000 ? code : Math.floor(code / 100), body };

@@ -1,6 +1,6 @@
 /** Reads JSON objects as Confluent does: null counts as absent, unknown fields are ignored, and numbers and strings are interchangeable. */
 import { sentenceOf } from '../base/errors.ts';
-import { quoted, shown } from '../base/shown.ts';
+import { formatValue, quoted } from '../base/format-value.ts';
 import { Refusal, type RefusalKind } from './errors.ts';
 
 export const MAX_INT = 2 ** 31 - 1;
@@ -130,5 +130,5 @@ function textOf(value: unknown, path: string): string {
 }
 
 function wrong(path: string, wanted: string, value: unknown): Refusal {
-  return new Refusal('BAD_REQUEST', `${path} must be ${wanted}, not ${shown(value)}.`);
+  return new Refusal('BAD_REQUEST', `${path} must be ${wanted}, not ${formatValue(value)}.`);
 }

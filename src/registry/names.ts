@@ -2,7 +2,7 @@
  * Subjects and contexts. `:.eu:orders` is the subject `orders` in the context `.eu`. A subject of the default context `.` has no prefix. A
  * setting applies to a scope: a subject, a context (`:.eu:`, or the empty string for the default context), or `ALL_CONTEXTS`.
  */
-import { quoted } from '../base/shown.ts';
+import { quoted } from '../base/format-value.ts';
 import { Refusal } from './errors.ts';
 
 export const DEFAULT_CONTEXT = '.';

@@ -2,9 +2,9 @@
 import { must } from '../base/assert.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import type { SchemaName } from '../schema/framing.ts';
-import type { SchemaWorker } from '../schema/questions.ts';
+import type { SchemaWorker } from '../schema/worker-requests.ts';
+import { Denial, RegistryAuthorizer } from './api/authorizer.ts';
 import { type Call, ok } from './api/call.ts';
-import { Denial, Rights } from './api/rights.ts';
 import { routeOf } from './api/routes.ts';
 import { Refusal } from './errors.ts';
 import { Fields } from './fields.ts';
@@ -18,17 +18,17 @@ import { aliasTarget } from './settings.ts';
 import type {
   FindOptions,
   FoundSchema,
-  IdLedger,
   RegistryAccess,
-  RegistryAnswer,
   RegistryRequest,
+  RegistryResponse,
   SchemaId,
+  SchemaIdStore,
   SchemaRegistry,
 } from './types.ts';
 
 export interface RegistryOptions extends ReaderOptions {
   readonly clusterId: string;
-  readonly ids: IdLedger;
+  readonly ids: SchemaIdStore;
   /** Examines large schemas. Default: the event loop does. */
   readonly worker?: SchemaWorker | undefined;
 }
@@ -51,9 +51,9 @@ export class Registry implements SchemaRegistry {
     this.#matcher = new Matcher(this.#parser, options.md5);
   }
 
-  async handle(request: RegistryRequest, access: RegistryAccess, signal: AbortSignal): Promise<RegistryAnswer> {
+  async handle(request: RegistryRequest, access: RegistryAccess, signal: AbortSignal): Promise<RegistryResponse> {
     try {
-      return await this.#handle(request, new Rights(access), signal);
+      return await this.#handle(request, new RegistryAuthorizer(access), signal);
     } catch (error) {
       const missing = error instanceof Denial ? error.audit() : undefined;
       if (missing !== undefined) return new Refusal('FORBIDDEN', `${messageOf(error)}: ${missing.message}`).answer;
@@ -65,7 +65,7 @@ export class Registry implements SchemaRegistry {
 
   async find(name: SchemaName, subject: string, { signal, isFresh }: FindOptions): Promise<FoundSchema | undefined> {
     const context = contextOf(subject);
-    const ask = async (state: State): Promise<FoundSchema | undefined> => {
+    const query = async (state: State): Promise<FoundSchema | undefined> => {
       const all = [...('id' in name ? state.withId(context, name.id) : state.withGuid(name.guid))];
       const here = all.filter((version) => version.context === context);
       const first = here[0] ?? all[0];
@@ -81,7 +81,7 @@ export class Registry implements SchemaRegistry {
       };
     };
     try {
-      return await this.#reader.answer(isFresh ? 'fresh' : 'recent', signal, ask);
+      return await this.#reader.answer(isFresh ? 'fresh' : 'recent', signal, query);
     } catch (error) {
       throw error instanceof Refusal ? new FlotillaError('INVALID_SCHEMA', error.message) : error;
     }
@@ -97,27 +97,28 @@ export class Registry implements SchemaRegistry {
     return this.#reader.known.ambiguousIds();
   }
 
-  async #handle(request: RegistryRequest, rights: Rights, signal: AbortSignal): Promise<RegistryAnswer> {
+  async #handle(request: RegistryRequest, authorizer: RegistryAuthorizer, signal: AbortSignal): Promise<RegistryResponse> {
     const { endpoint, followsAlias, ...route } = routeOf(request.method, request.url);
     const { freshness = 'known', fixed, read, write } = endpoint;
     if (fixed !== undefined) return ok(fixed(this.#options.clusterId));
     // Without the right on the subject, the caller may still read a version that its own schemas refer to.
-    const isByReference = endpoint.servesReferences === true && !rights.mayRead(route.subject);
+    const isByReference = endpoint.servesReferences === true && !authorizer.mayRead(route.subject);
     const right = isByReference ? undefined : endpoint.right;
-    if (right !== undefined) rights.require(right, route.subject);
+    if (right !== undefined) authorizer.require(right, route.subject);
     if (request.body.length > MAX_BODY_LENGTH)
       throw new Refusal('TOO_LARGE', `The body has ${request.body.length} characters. The limit is ${MAX_BODY_LENGTH}.`);
     const fields = request.method === 'POST' || request.method === 'PUT' ? Fields.parse(request.body) : new Fields({});
     const callOn = (state: State): Call => {
       const subject = followsAlias && !isByReference ? aliasTarget(state.configs, route.subject) : route.subject;
-      if (right !== undefined && subject !== route.subject) rights.requireUnnamed(right, subject, 'the subject that this alias stands for');
+      if (right !== undefined && subject !== route.subject)
+        authorizer.requireUnnamed(right, subject, 'the subject that this alias stands for');
       const { acceptsUnknownProperties } = request;
       const { md5, ids } = this.#options;
       return {
         ...route,
         subject,
         state,
-        rights,
+        authorizer,
         body: fields,
         acceptsUnknownProperties,
         parser: this.#parser,

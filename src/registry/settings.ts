@@ -12,7 +12,7 @@ export type Mode = (typeof modes)[number];
 
 /** Has only the fields that are set. */
 export type Config = Readonly<Partial<ReturnType<typeof configFields>>>;
-export type ConfigInForce = Config & { readonly compatibilityLevel: Level };
+export type EffectiveConfig = Config & { readonly compatibilityLevel: Level };
 
 /** Requests call the level `compatibility`. Records and most answers call it `compatibilityLevel`. */
 export function configFields(fields: Fields, levelField: 'compatibility' | 'compatibilityLevel') {
@@ -38,13 +38,13 @@ export function onlySet(config: Config): Config {
 }
 
 /** Each field comes from the nearest scope that sets it. An alias is not inherited. */
-export function configInForce(configs: ReadonlyMap<string, Config>, scope: string): ConfigInForce {
+export function effectiveConfig(configs: ReadonlyMap<string, Config>, scope: string): EffectiveConfig {
   const merged: Config = Object.assign({}, ...scopesOf(scope).map((each) => configs.get(each)));
   return { ...merged, alias: configs.get(scope)?.alias, compatibilityLevel: merged.compatibilityLevel ?? 'BACKWARD' };
 }
 
 /** The mode of the nearest scope that has one, unless a wider scope has READONLY_OVERRIDE. */
-export function modeInForce(scopeModes: ReadonlyMap<string, Mode>, scope: string): Mode {
+export function effectiveMode(scopeModes: ReadonlyMap<string, Mode>, scope: string): Mode {
   const found = scopesOf(scope).map((each) => scopeModes.get(each));
   return found.includes('READONLY_OVERRIDE') ? 'READONLY_OVERRIDE' : (found.findLast((mode) => mode !== undefined) ?? 'READWRITE');
 }

@@ -44,7 +44,7 @@ export interface SchemaId {
 }
 
 /** Remembers the highest ids outside `_schemas`, so that they survive the loss of its records. */
-export interface IdLedger {
+export interface SchemaIdStore {
   /** Returns 0 if it has no id of the context. */
   last(context: string): number;
   /** Called after a schema was stored in the topic with this id, and before the response. Throws if that topic was deleted meanwhile. */
@@ -63,23 +63,23 @@ export interface RegistryRequest {
   readonly acceptsUnknownProperties: boolean;
 }
 
-export interface RegistryAnswer {
+export interface RegistryResponse {
   readonly status: number;
   /** Empty with status 204. */
   readonly body: string;
 }
 
 /** `read`: see schemas and settings. `register`: add a version. `alter`: delete, or change a level or a mode. */
-export type SubjectRight = 'read' | 'register' | 'alter';
+export type SubjectPermission = 'read' | 'register' | 'alter';
 
 /** The permissions of one caller. An undefined subject means the settings of the registry or of a context. */
 export interface RegistryAccess {
   /** Used for lists, which leave out what the caller may not see. */
-  allows(right: SubjectRight, subject: string | undefined): boolean;
+  allows(right: SubjectPermission, subject: string | undefined): boolean;
   /** Whether a rule forbids reading the subject. That is more than the lack of a permission. */
   forbids(subject: string): boolean;
   /** Returns undefined if the caller has the permission. The decision is audited. */
-  refusal(right: SubjectRight, subject: string | undefined): FlotillaError | undefined;
+  refusal(right: SubjectPermission, subject: string | undefined): FlotillaError | undefined;
 }
 
 export interface FoundSchema {
@@ -92,7 +92,7 @@ export interface FoundSchema {
 
 export interface SchemaRegistry {
   /** Never rejects because of the caller's input. A refusal is a response in Confluent's format. */
-  handle(request: RegistryRequest, access: RegistryAccess, signal: AbortSignal): Promise<RegistryAnswer>;
+  handle(request: RegistryRequest, access: RegistryAccess, signal: AbortSignal): Promise<RegistryResponse>;
   /**
    * Finds the schema that a record names. `subject` selects the context. If the schema is unknown or `isFresh` is set, it first reads the
    * log to its end. Returns undefined if there is no such schema. Throws INVALID_SCHEMA or the errors of the log.

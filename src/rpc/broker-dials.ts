@@ -1,8 +1,8 @@
 /** Opens a broker's connections to other brokers. */
 import type { Logger } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
-import { QuietLog } from '../port/quiet-log.ts';
-import type { Dialing } from './client-tls.ts';
+import { RateLimitedLog } from '../port/rate-limited-log.ts';
+import type { DialOptions } from './client-tls.ts';
 import { GrpcChannel } from './grpc-channel.ts';
 import { singleStreamChannel } from './single-stream/channel.ts';
 import type { Dial } from './types.ts';
@@ -11,9 +11,9 @@ import type { Dial } from './types.ts';
  * `tlsOf` returns a listener's TLS options, if it has any. A failed handshake is logged once a minute for each address. Callers get
  * NETWORK_EXCEPTION and retry, so the cluster recovers without a restart once the certificate is fixed.
  */
-export function brokerDials(tlsOf: (listener: string) => Dialing['tls'], log: Logger): { connect: Dial; connectLane: Dial } {
-  const quiet = new QuietLog(log);
-  const dialing = (address: string, listener: string | undefined): Dialing => ({
+export function brokerDials(tlsOf: (listener: string) => DialOptions['tls'], log: Logger): { connect: Dial; connectLane: Dial } {
+  const quiet = new RateLimitedLog(log);
+  const dialing = (address: string, listener: string | undefined): DialOptions => ({
     tls: listener === undefined ? undefined : tlsOf(listener),
     handshakeFailed: (error) => {
       quiet.warn('peer.tls-failed', address, { address, listener, error: error.message });

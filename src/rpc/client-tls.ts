@@ -5,7 +5,7 @@ import { FlotillaError, messageOf, sentenceOf } from '../base/errors.ts';
 import type { ClientTls } from './types.ts';
 
 /** How a channel opens its connections. */
-export interface Dialing {
+export interface DialOptions {
   /** Called for each new connection, so that new certificates take effect. If not set, TLS is off. */
   readonly tls?: (() => ConnectionOptions) | undefined;
   /** Returns the error that callers get instead of SSL_HANDSHAKE_FAILED. */
@@ -13,7 +13,16 @@ export interface Dialing {
 }
 
 /** @throws INVALID_CONFIG if the certificates or the key cannot be used */
-export function dialingWith({ ca, cert, key, pfx, passphrase, servername, rejectUnauthorized, checkServerIdentity }: ClientTls): Dialing {
+export function dialOptions({
+  ca,
+  cert,
+  key,
+  pfx,
+  passphrase,
+  servername,
+  rejectUnauthorized,
+  checkServerIdentity,
+}: ClientTls): DialOptions {
   for (const [name, value] of Object.entries({ ca, cert, key })) {
     // Node silently ignores a `ca` that is not PEM, and then trusts no certificate.
     if ([value ?? []].flat().some((each) => !Buffer.from(each).includes('-----BEGIN ')))
@@ -84,6 +93,6 @@ export function handshakeFailure(socket: TLSSocket, error: NodeJS.ErrnoException
   return isRefusal ? failure(`Its certificate is refused: ${sentenceOf(error)}`) : undefined;
 }
 
-export function handshakeError(address: string, why: string, options?: ErrorOptions): FlotillaError {
-  return new FlotillaError('SSL_HANDSHAKE_FAILED', `TLS with ${address} failed. ${why}`, options);
+export function handshakeError(address: string, reason: string, options?: ErrorOptions): FlotillaError {
+  return new FlotillaError('SSL_HANDSHAKE_FAILED', `TLS with ${address} failed. ${reason}`, options);
 }

@@ -3,10 +3,10 @@ import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import type { DescMethod, Message, MessageShape } from '@bufbuild/protobuf';
 import { Client, type ClientDuplexStream, connectivityState, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { FlotillaError } from '../base/errors.ts';
-import { type Dialing, handshakeError, handshakeFailure, startTls } from './client-tls.ts';
+import { type DialOptions, handshakeError, handshakeFailure, startTls } from './client-tls.ts';
 import { codecFor, FLOW_CONTROL_WINDOW_BYTES, MAX_MESSAGE_BYTES } from './grpc-codec.ts';
 import { crashOnInvariant, fromServiceError } from './grpc-errors.ts';
-import { FirstWord } from './grpc-first-word.ts';
+import { FirstBytesTimeout } from './grpc-first-bytes.ts';
 import { FALLBACK_KEEPALIVE, keepAlive, sessionOn } from './grpc-keepalive.ts';
 import type { CallOptions, ClientTls, Connect, RpcChannel, RpcStream, StreamOptions, StreamReceiver } from './types.ts';
 
@@ -29,17 +29,17 @@ export const grpcConnect: Connect = (address) => new GrpcChannel(address, {});
 
 export class GrpcChannel implements RpcChannel {
   readonly address: string;
-  private readonly dialing: Dialing;
+  private readonly dialing: DialOptions;
   /** Kept here because gRPC reports only the text of the last error, which may be from another address of the same host. */
   private failedHandshake: { readonly error: FlotillaError; readonly atMs: number } | undefined;
-  private readonly firstWord = new FirstWord();
+  private readonly firstBytes = new FirstBytesTimeout();
   private client: Client;
   /** The timer of the connection attempt in progress. */
   private deadline: NodeJS.Timeout | undefined;
   private readonly openCalls = new Set<{ cancel(): void }>();
   private isClosed = false;
 
-  constructor(address: string, dialing: Dialing) {
+  constructor(address: string, dialing: DialOptions) {
     this.address = address;
     this.dialing = dialing;
     this.client = this.open();
@@ -48,7 +48,7 @@ export class GrpcChannel implements RpcChannel {
   private open(): Client {
     const { tls } = this.dialing;
     const watch = (socket: Socket) => keepAlive(socket, { session: () => sessionOn(socket), isUsed: () => this.openCalls.size > 0 });
-    const credentials = this.firstWord.credentials(tls && ((socket) => this.secure(socket, tls())), watch);
+    const credentials = this.firstBytes.credentials(tls && ((socket) => this.secure(socket, tls())), watch);
     return new Client(this.address, credentials, {
       'grpc-node.flow_control_window': FLOW_CONTROL_WINDOW_BYTES,
       'grpc.max_receive_message_length': MAX_MESSAGE_BYTES,
@@ -80,12 +80,13 @@ export class GrpcChannel implements RpcChannel {
   }
 
   private failure(ended: ServiceError): FlotillaError {
-    const told = fromServiceError(ended, this.address);
+    const converted = fromServiceError(ended, this.address);
     const failed = this.failedHandshake;
-    const isExplained = failed !== undefined && told.code === 'NETWORK_EXCEPTION' && performance.now() - failed.atMs < HANDSHAKE_FAILURE_MS;
-    const refusal = told.code === 'SSL_HANDSHAKE_FAILED' ? handshakeError(this.address, told.message) : undefined;
+    const isExplained =
+      failed !== undefined && converted.code === 'NETWORK_EXCEPTION' && performance.now() - failed.atMs < HANDSHAKE_FAILURE_MS;
+    const refusal = converted.code === 'SSL_HANDSHAKE_FAILED' ? handshakeError(this.address, converted.message) : undefined;
     const error = isExplained ? failed.error : refusal;
-    return error === undefined ? told : (this.dialing.handshakeFailed?.(error) ?? error);
+    return error === undefined ? converted : (this.dialing.handshakeFailed?.(error) ?? error);
   }
 
   /**
@@ -96,7 +97,7 @@ export class GrpcChannel implements RpcChannel {
     if (this.deadline === undefined && !this.isReady) {
       this.deadline = setTimeout(() => {
         this.deadline = undefined;
-        if (this.isReady || this.firstWord.isAwaited) return;
+        if (this.isReady || this.firstBytes.isAwaited) return;
         const { client } = this;
         this.client = this.open();
         client.close();
@@ -166,7 +167,7 @@ export class GrpcChannel implements RpcChannel {
     clearTimeout(this.deadline);
     for (const call of this.openCalls) call.cancel();
     this.client.close();
-    this.firstWord.close();
+    this.firstBytes.close();
   }
 }
 

@@ -43,7 +43,7 @@ const TOO_LARGE = /larger than/;
 const FROM_PROXY = /^$|^Received HTTP status code/;
 
 /** A proxy between this client and the broker rejects the client, and will do so again. */
-class TurnedAwayError extends FlotillaError {
+class ProxyRejectedError extends FlotillaError {
   override readonly retriable = false;
   constructor(message: string, cause: Error) {
     super('NETWORK_EXCEPTION', message, { cause });
@@ -74,7 +74,7 @@ export function fromServiceError(error: Partial<ServiceError> & Error, address: 
       );
     case status.PERMISSION_DENIED:
     case status.UNAUTHENTICATED:
-      return new TurnedAwayError(`A proxy at ${address} rejects this client: ${sentenceOf(details || 'it gives no reason')}`, error);
+      return new ProxyRejectedError(`A proxy at ${address} rejects this client: ${sentenceOf(details || 'it gives no reason')}`, error);
     case status.UNIMPLEMENTED:
       // The proxy's routes may not be configured yet, so the error is retriable.
       if (FROM_PROXY.test(details))

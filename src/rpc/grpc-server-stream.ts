@@ -54,7 +54,7 @@ export class ServerStream implements RpcStream<Message> {
       const receiver = this.receiver;
       duplex.on('data', (message: Message) => this.guard(() => this.receiver?.message(message)));
       duplex.on('drain', () => this.guard(() => this.receiver?.drained()));
-      if (this.options.reportsHalfClose) duplex.on('end', () => setImmediate(() => this.tell(receiver, undefined)));
+      if (this.options.reportsHalfClose) duplex.on('end', () => setImmediate(() => this.notifyClosed(receiver, undefined)));
     });
   }
 
@@ -99,7 +99,7 @@ export class ServerStream implements RpcStream<Message> {
     this.over(error instanceof Error ? error : new Error(String(error)));
   }
 
-  private tell(receiver: StreamReceiver<Message>, error: Error | undefined): void {
+  private notifyClosed(receiver: StreamReceiver<Message>, error: Error | undefined): void {
     if (this.receiver === undefined) return;
     this.receiver = undefined;
     try {
@@ -112,7 +112,7 @@ export class ServerStream implements RpcStream<Message> {
   private over(error: Error | undefined): void {
     if (this.isReleased) return;
     this.isReleased = true;
-    if (this.receiver !== undefined) this.tell(this.receiver, error);
+    if (this.receiver !== undefined) this.notifyClosed(this.receiver, error);
     this.abort.abort();
     this.options.released();
   }

@@ -36,7 +36,7 @@ export class GrpcProtocol implements Protocol {
   /** Undefined if the listener requires no login. */
   private readonly deadlines: LoginDeadlines | undefined;
   private calls = 0;
-  private onQuiet: (() => void) | undefined;
+  private onIdle: (() => void) | undefined;
 
   constructor({ listener, service, log, requests }: GrpcOptions) {
     this.listener = listener;
@@ -76,15 +76,15 @@ export class GrpcProtocol implements Protocol {
     for (const stream of this.streams) stream.end();
     // Each connection closes after its last call. gRPC's own callback fires earlier than that, so it is not used.
     this.grpc.tryShutdown(() => {});
-    this.onQuiet = resolve;
-    this.toldIfQuiet();
+    this.onIdle = resolve;
+    this.notifyIfIdle();
     return promise;
   }
 
-  private toldIfQuiet(): void {
+  private notifyIfIdle(): void {
     if (this.calls > 0 || this.streams.size > 0) return;
-    this.onQuiet?.();
-    this.onQuiet = undefined;
+    this.onIdle?.();
+    this.onIdle = undefined;
   }
 
   private registerUnary(key: string, { method, handle }: UnaryHandler, admit: Admission | undefined): void {
@@ -104,13 +104,13 @@ export class GrpcProtocol implements Protocol {
         signal: abort.signal,
       };
       this.calls++;
-      const answer = (request: Message) => this.answer(handle as UnaryCall, request, context);
+      const reply = (request: Message) => this.answer(handle as UnaryCall, request, context);
       const answered =
         admit === undefined
-          ? answer((incoming as ServerUnaryCall<Message, Message>).request)
+          ? reply((incoming as ServerUnaryCall<Message, Message>).request)
           : admit(method, context)
               .then(() => requestOf(incoming as UnreadCall, abort.signal))
-              .then(answer);
+              .then(reply);
       answered
         .then(
           (response) => respond(null, response),
@@ -120,7 +120,7 @@ export class GrpcProtocol implements Protocol {
         )
         .finally(() => {
           this.calls--;
-          this.toldIfQuiet();
+          this.notifyIfIdle();
         });
     };
     // Both kinds are the same on the wire, but gRPC reads a client stream only on demand, which lets admission run first.
@@ -144,7 +144,7 @@ export class GrpcProtocol implements Protocol {
         failed: (error) => this.failed(key, error),
         released: () => {
           this.streams.delete(stream);
-          this.toldIfQuiet();
+          this.notifyIfIdle();
         },
       });
       this.streams.add(stream);

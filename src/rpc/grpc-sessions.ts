@@ -19,7 +19,7 @@ const REQUEST_WINDOW_BYTES = 256 * 1024;
 export interface SessionsOptions {
   readonly deadlines: LoginDeadlines | undefined;
   readonly requests: Http2Requests | undefined;
-  readonly failed: (why: string) => void;
+  readonly failed: (reason: string) => void;
 }
 
 interface Served extends Http2Connection {

@@ -54,13 +54,13 @@ export class PeerLane {
   private failures = 0;
   private timer: Timer | undefined;
   /** The timers that cancel dropped streams. */
-  private readonly endings: Timers;
+  private readonly cancelTimers: Timers;
   /** The last logged code, so that a failure that repeats every second is logged once. */
   private logged: string | undefined;
 
   constructor(options: PeerLaneOptions) {
     this.options = options;
-    this.endings = new Timers(options.environment);
+    this.cancelTimers = new Timers(options.environment);
   }
 
   get isConnected(): boolean {
@@ -130,11 +130,11 @@ export class PeerLane {
     if (stream === undefined) return;
     this.lost(error);
     stream.end();
-    this.endings.after(END_TIMEOUT_MS, () => stream.cancel());
+    this.cancelTimers.after(END_TIMEOUT_MS, () => stream.cancel());
   }
 
   /** Reopens the stream without further backoff, because the peer has just shown that it is alive. */
-  hurry(): void {
+  reconnectNow(): void {
     if (this.stream !== undefined) return;
     this.failures = 0;
     this.open();
@@ -147,7 +147,7 @@ export class PeerLane {
     this.lost(undefined);
     stream?.end();
     this.timer?.cancel();
-    this.endings.close();
+    this.cancelTimers.close();
     this.options.channel.close();
   }
 
@@ -200,9 +200,9 @@ export class PeerLane {
     const code = error instanceof FlotillaError ? error.code : 'ended';
     const refused = error instanceof FlotillaError && !error.retriable;
     // An unreachable peer causes various error codes, so they all count as one.
-    const said = refused ? code : 'lost';
-    if (said === this.logged) return;
-    this.logged = said;
+    const logKey = refused ? code : 'lost';
+    if (logKey === this.logged) return;
+    this.logged = logKey;
     const { peer, lane, log } = this.options;
     const fields = { broker: peer.brokerId, address: peer.address, lane, code, error: error === undefined ? undefined : messageOf(error) };
     // A refusal lasts until an operator acts. Other failures are temporary.

@@ -25,7 +25,7 @@ const MAX_LOGGED_REFUSALS = 256;
 const LANES: readonly Lane[] = ['raft', 'heartbeat', 'bulk'];
 
 /** A process that was heard from within this time is still running. It sends several heartbeats in this time. */
-const STILL_HEARD_MS = 600;
+const RECENTLY_ACTIVE_MS = 600;
 
 interface Lanes extends Readonly<Record<Lane, PeerLane>> {
   readonly peer: Peer;
@@ -37,7 +37,7 @@ interface Incoming {
   readonly responder: RpcStream<Frame>;
   readonly incarnation: number;
   readonly address: string | undefined;
-  heardMs: number;
+  lastReceivedMs: number;
 }
 
 /**
@@ -163,19 +163,19 @@ export class RpcPeerTransport implements PeerTransport {
     this.endFormer(caller, lane);
     this.follow(brokerId, address);
     const streams = this.incoming[lane];
-    const incoming: Incoming = { responder, incarnation, address, heardMs: this.options.environment.monotonicMs() };
+    const incoming: Incoming = { responder, incarnation, address, lastReceivedMs: this.options.environment.monotonicMs() };
     streams.set(brokerId, incoming);
     responder.send(create(PeerFrameSchema, { payload: encodeAccept(this.options.identity.incarnation) }));
     const outgoing = this.peers.get(brokerId)?.[lane];
     if (outgoing?.isConnected && outgoing.peerIncarnation !== caller.incarnation) {
       outgoing.drop(new FlotillaError('NETWORK_EXCEPTION', `Broker ${brokerId} was restarted.`));
     }
-    outgoing?.hurry();
+    outgoing?.reconnectNow();
     return {
       message: (frame) => {
         if (streams.get(brokerId) !== incoming) return;
         if (lane === 'heartbeat') {
-          incoming.heardMs = this.options.environment.monotonicMs();
+          incoming.lastReceivedMs = this.options.environment.monotonicMs();
           // When the peer called, a half-open connection to its old address may still have seemed to work.
           this.follow(brokerId, address);
         }
@@ -222,7 +222,7 @@ export class RpcPeerTransport implements PeerTransport {
   private checkAlone({ brokerId, incarnation }: PeerIdentity): void {
     const first = this.incoming.heartbeat.get(brokerId);
     if (first === undefined || first.incarnation === incarnation) return;
-    if (this.options.environment.monotonicMs() - first.heardMs >= STILL_HEARD_MS) return;
+    if (this.options.environment.monotonicMs() - first.lastReceivedMs >= RECENTLY_ACTIVE_MS) return;
     throw new FlotillaError('BROKER_NOT_AVAILABLE', `Another process of broker ${brokerId} is still sending heartbeats to this broker.`);
   }
 

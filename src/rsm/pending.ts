@@ -32,7 +32,7 @@ export class PendingOperations {
     return this.#queue.at(-1);
   }
 
-  checkRoom(): void {
+  checkCapacity(): void {
     if (this.#queue.length < MAX_PENDING_OPERATIONS) return;
     throw new FlotillaError(
       'THROTTLING_QUOTA_EXCEEDED',

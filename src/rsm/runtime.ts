@@ -115,7 +115,7 @@ export class StateMachineRuntime<State, R, Delta> implements ReplicaOwner {
     if (signal.aborted) throw new FlotillaError('ABORTED', 'The call was aborted before it began.');
     if (this.#failure !== undefined) throw this.#notLeader(`stopped: ${sentenceOf(this.#failure)}`);
     if (!this.#active) throw this.#notLeader(this.#whyNotActive());
-    this.#pending.checkRoom();
+    this.#pending.checkCapacity();
     const decided = decide(operation, this.#newest);
     if ('refusal' in decided) {
       await this.#confirmed(undefined, signal);
@@ -327,8 +327,8 @@ export class StateMachineRuntime<State, R, Delta> implements ReplicaOwner {
     this.#options.observer.activeChanged(active);
   }
 
-  #dropPending(why: string): void {
-    const error = this.#notLeader(`${why} while the operation was pending. It may have been committed, so check before you retry.`);
+  #dropPending(reason: string): void {
+    const error = this.#notLeader(`${reason} while the operation was pending. It may have been committed, so check before you retry.`);
     this.#newest = this.#state;
     // Leadership may have ended and begun again between two calls. Observers must discard their state in that case too.
     if (this.#active) {
@@ -338,8 +338,8 @@ export class StateMachineRuntime<State, R, Delta> implements ReplicaOwner {
     this.#pending.rejectAll(error);
   }
 
-  #notLeader(why: string): FlotillaError {
-    return new FlotillaError(this.#options.notLeader, `${this.#options.name}: ${why}`);
+  #notLeader(reason: string): FlotillaError {
+    return new FlotillaError(this.#options.notLeader, `${this.#options.name}: ${reason}`);
   }
 
   #whyNotActive(): string {

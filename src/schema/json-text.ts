@@ -1,6 +1,6 @@
 /** Reads and prints the JSON text of a schema without loss. `JSON.parse` would round large numbers and reorder numeric keys. */
 import { FlotillaError } from '../base/errors.ts';
-import { quoted } from '../base/shown.ts';
+import { quoted } from '../base/format-value.ts';
 import { MAX_DEPTH, MAX_SCHEMA_LENGTH } from './types.ts';
 
 export class JsonNumber {

@@ -1,6 +1,6 @@
 /** The schemas that an Avro schema or a JSON Schema refers to, directly or not. */
 import { FlotillaError, sentenceOf } from '../base/errors.ts';
-import { quoted } from '../base/shown.ts';
+import { quoted } from '../base/format-value.ts';
 import { MAX_DEPTH, MAX_SCHEMA_LENGTH, type NamedSource, type SchemaSource } from './types.ts';
 
 const MAX_REFERENCED_LENGTH = 2 * MAX_SCHEMA_LENGTH;

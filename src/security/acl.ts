@@ -60,7 +60,7 @@ export interface AclFilter {
 }
 
 /** Asks whether this principal, calling from this host, may perform this operation. */
-export interface AccessQuestion {
+export interface AccessRequest {
   readonly principal: string;
   readonly host: string;
   readonly operation: AclOperation;

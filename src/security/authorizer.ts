@@ -2,7 +2,7 @@
  * Decides who may do what, as Kafka's StandardAuthorizer does. ACLs are indexed by resource, then principal, then host, so that a decision
  * looks only at the ACLs that apply to it, however many others there are.
  */
-import { type AccessDecision, type AccessQuestion, type Acl, type AclOperation, aclKey, type ResourceType } from './acl.ts';
+import { type AccessDecision, type AccessRequest, type Acl, type AclOperation, aclKey, type ResourceType } from './acl.ts';
 import { Host, HostAcls } from './host-acls.ts';
 import { PrefixTree } from './prefix-tree.ts';
 import { BROKER } from './principal.ts';
@@ -65,7 +65,7 @@ export class Authorizer {
   }
 
   /** A super user may do everything. Otherwise a matching DENY refuses the request, and failing that, a matching ALLOW permits it. */
-  decide(question: AccessQuestion): AccessDecision {
+  decide(question: AccessRequest): AccessDecision {
     if (this.isSuperUser(question.principal)) return SUPER_USER;
     const patterns = this.#patternsOf(question, true);
     if (patterns.length === 0) return this.#settings.allowsWithoutAcl ? NO_ACL : NO_MATCH;
@@ -76,7 +76,7 @@ export class Authorizer {
    * Decides whether the principal may perform the operation on any resource of the type, existing or not. This is Kafka's
    * `authorizeByResourceType`.
    */
-  decideAny(question: Omit<AccessQuestion, 'resourceName'>): AccessDecision {
+  decideAny(question: Omit<AccessRequest, 'resourceName'>): AccessDecision {
     const { principal, resourceType, operation } = question;
     if (this.isSuperUser(principal)) return SUPER_USER;
     const { literal, byPrincipal } = this.#ofType(resourceType);
@@ -93,7 +93,7 @@ export class Authorizer {
   }
 
   /** The patterns that name the resource, the widest first. */
-  #patternsOf({ resourceType, resourceName }: AccessQuestion, withLiteral: boolean): PatternAcls[] {
+  #patternsOf({ resourceType, resourceName }: AccessRequest, withLiteral: boolean): PatternAcls[] {
     const { literal, prefixed } = this.#ofType(resourceType);
     const all = literal.get('*');
     const patterns = all === undefined ? [] : [all];
@@ -103,7 +103,7 @@ export class Authorizer {
     return patterns;
   }
 
-  #decideBy(patterns: readonly PatternAcls[], { principal, host, operation }: AccessQuestion): AccessDecision {
+  #decideBy(patterns: readonly PatternAcls[], { principal, host, operation }: AccessRequest): AccessDecision {
     const from = this.#hostOf(host);
     const applying: (readonly Acl[])[] = [];
     for (const pattern of patterns) {

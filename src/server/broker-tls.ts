@@ -8,7 +8,7 @@ import type { ServerTls } from '../port/handshake.ts';
 import type { Ports } from '../port/port.ts';
 import { subjectOf } from '../security/subject.ts';
 
-const LOOK_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
 interface Secured {
   readonly settings: TlsSettings;
@@ -63,9 +63,9 @@ export class BrokerTls {
   watchedWhileOpen(ports: Ports): Ports {
     let isOpen = true;
     const timer = setTimeout(async () => {
-      for (const { stores } of this.#listeners.values()) await stores.look();
+      for (const { stores } of this.#listeners.values()) await stores.reloadIfChanged();
       if (isOpen) timer.refresh();
-    }, LOOK_MS).unref();
+    }, POLL_INTERVAL_MS).unref();
     return {
       addresses: ports.addresses,
       get connections() {

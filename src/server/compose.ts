@@ -1,12 +1,12 @@
 /** Assembles the production broker, with the real clock, disk, state store and ports behind the broker's interfaces. */
 
 import { hostname } from 'node:os';
-import { intoLog } from '../broker/access/rights/audit.ts';
+import { intoLog } from '../broker/access/authorization/audit.ts';
 import { type Broker, startBroker } from '../broker/broker.ts';
 import { listenersForBrokers } from '../broker/config/broker-listeners.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
 import { exposedListeners, exposureWarning } from '../broker/config/protection.ts';
-import type { ServedOperations } from '../broker/operations/served.ts';
+import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
 import { HttpGuard } from '../http/guard.ts';
 import { Probes } from '../http/probes.ts';
 import { HttpProtocol } from '../http/protocol.ts';
@@ -58,10 +58,10 @@ export async function composeBroker(
     createTransport: (options) => new RpcPeerTransport(options),
     serve: ({ listeners, service, logins, quotas, operations }) => {
       guard.logins = logins;
-      let served: ServedOperations | undefined;
+      let served: BrokerOperations | undefined;
       void operations.then((ready) => {
         served = ready;
-        guard.rights = ready.broker.rights;
+        guard.authorizer = ready.broker.authorizer;
       });
       return openPorts({
         listeners,

@@ -3,7 +3,7 @@ import { accessSync, constants, existsSync, lchownSync, lstatSync, readdirSync, 
 import { dirname, join, resolve } from 'node:path';
 import { byteSize } from '../base/byte-size.ts';
 import { FlotillaError } from '../base/errors.ts';
-import { shellWord } from '../base/shown.ts';
+import { shellWord } from '../base/format-value.ts';
 import { spaceOf } from '../platform/disk/disk.ts';
 
 /** SQLite holds the directory's lock and LevelDB its state, and both have their own error codes. */
@@ -37,14 +37,14 @@ export function explainDirectory(error: unknown, directory: string): unknown {
 export async function usingDirectory<T>(directory: string, work: () => Promise<T>): Promise<T> {
   try {
     const result = await work();
-    if (process.getuid?.() === 0) giveToOwner(directory, statSync(directory));
+    if (process.getuid?.() === 0) chownToOwner(directory, statSync(directory));
     return result;
   } catch (error) {
     throw explainDirectory(error, directory);
   }
 }
 
-function giveToOwner(directory: string, { uid, gid }: Stats): void {
+function chownToOwner(directory: string, { uid, gid }: Stats): void {
   if (uid === 0) return;
   for (const entry of readdirSync(directory, { withFileTypes: true, recursive: true })) {
     const path = join(entry.parentPath, entry.name);

@@ -2,7 +2,7 @@
 import { readInt64, readUint32 } from '../base/big-endian.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import { EntryKind } from '../raft/core/entry.ts';
-import { BATCH_CRC_START, BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField, statedCrc } from '../record/batch.ts';
+import { BATCH_CRC_START, BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField, storedCrc } from '../record/batch.ts';
 import type { Crc32c } from '../record/types.ts';
 import type { Crc32 } from './wal/frame.ts';
 
@@ -49,7 +49,7 @@ export function batchLengthAt(bytes: Uint8Array, at: number): number | undefined
 
 /** Whether a complete batch matches its own CRC32C. */
 export function batchIntactAt(bytes: Uint8Array, at: number, length: number, crc32c: Crc32c): boolean {
-  return crc32c(bytes.subarray(at + BATCH_CRC_START, at + length)) >>> 0 === statedCrc(bytes, at);
+  return crc32c(bytes.subarray(at + BATCH_CRC_START, at + length)) >>> 0 === storedCrc(bytes, at);
 }
 
 export function batchBaseOffsetAt(bytes: Uint8Array, at: number): number {

@@ -29,7 +29,7 @@ import type { Checksums } from './payload.ts';
 import { SegmentsRepair } from './repair/log-repair.ts';
 import { readSnapshot } from './snapshot/record.ts';
 import { StagedSnapshot } from './snapshot/staged.ts';
-import type { Heir, LogRepair, LogSettings, OpenedLog, RecoveredGroup, SnapshotFile, Storage, WriteAheadLog } from './types.ts';
+import type { LogRepair, LogSettings, OpenedLog, RecoveredGroup, SnapshotFile, Storage, SuccessorGroup, WriteAheadLog } from './types.ts';
 import { INITIAL_HARD_STATE } from './wal/groups.ts';
 import { recoverWal } from './wal/recovery.ts';
 import { Wal } from './wal/wal.ts';
@@ -245,7 +245,7 @@ export class BrokerStorage implements Storage {
   }
 
   /** Marks the group as damaged, because its replica may have forgotten votes or acknowledgements. Durable when it resolves. */
-  async distrust(group: GroupKey): Promise<void> {
+  async markDamaged(group: GroupKey): Promise<void> {
     const recovered = this.#recovered.get(group);
     if (recovered !== undefined) this.#recovered.set(group, { ...recovered, whole: false });
     await this.#wal.markDamaged(group);
@@ -281,25 +281,25 @@ export class BrokerStorage implements Storage {
   }
 
   async releaseAside(group: GroupKey): Promise<void> {
-    await this.#wal.markWhole(group);
+    await this.#wal.markIntact(group);
     await this.#directories.releaseAside(group);
   }
 
   /**
-   * The write-ahead log records the heir before the directory is renamed, and keeps the former group until afterwards. So at every step one
-   * of the two has the complete log (hazard B27), and the former group never has more than it had.
+   * The write-ahead log records the successor before the directory is renamed, and keeps the former group until afterwards. So at every
+   * step one of the two has the complete log (hazard B27), and the former group never has more than it had.
    */
-  async inheritLog(former: GroupKey, heir: Heir): Promise<void> {
-    const { group } = heir;
+  async inheritLog(former: GroupKey, successor: SuccessorGroup): Promise<void> {
+    const { group } = successor;
     if (this.#directories.has(group)) return;
     // If an earlier attempt already renamed the directory, the rename only has to become durable.
-    if (!(await this.#directories.isNamed(group))) await this.#prepareHeir(former, heir);
+    if (!(await this.#directories.isNamed(group))) await this.#prepareSuccessor(former, successor);
     await this.#directories.rename(former, group);
     await this.#wal.forget(former);
     this.#recovered.delete(former);
   }
 
-  async #prepareHeir(former: GroupKey, { group, replicaId, settings, term, configuration }: Heir): Promise<void> {
+  async #prepareSuccessor(former: GroupKey, { group, replicaId, settings, term, configuration }: SuccessorGroup): Promise<void> {
     const { log, tail, hardState: before, gapless } = await this.#openOwn(former, settings, replicaId);
     // Flush explicitly. Closing would leave a few no-ops in the write-ahead log, which is about to forget the group.
     await log.flush();
@@ -355,13 +355,13 @@ export class BrokerStorage implements Storage {
   }
 
   /**
-   * Finishes the snapshot installations (hazard B27) and handovers to an heir that a crash interrupted. Call it once, before any log is
+   * Finishes the snapshot installations (hazard B27) and handovers to a successor that a crash interrupted. Call it once, before any log is
    * opened.
    */
   async finishInstalls(): Promise<void> {
     for (const group of this.#directories.installed) await this.#finishInstall(group);
     const generations = new Map(this.#directories.groups.map((group) => [partitionKeyOf(group), generationOf(group)]));
-    // If the directory already has its heir's name, the former group's records are obsolete.
+    // If the directory already has its successor's name, the former group's records are obsolete.
     const isInherited = (group: GroupKey) => generationOf(group) < (generations.get(partitionKeyOf(group)) ?? 0);
     for (const group of [...this.#recovered.keys()].filter(isInherited)) {
       await this.#wal.forget(group);

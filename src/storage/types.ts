@@ -4,7 +4,7 @@
  */
 
 import type { DirectoryId, GroupKey, ReplicaId } from '../base/ids.ts';
-import type { Latencies } from '../base/latencies.ts';
+import type { LatencyHistogram } from '../base/latency-histogram.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import type { Configuration, HardState, InitialLog, TermStart } from '../raft/core/types.ts';
 import type { Damage } from './inspection/log.ts';
@@ -32,12 +32,12 @@ export interface WriteAheadLog {
   /** Voids the records of a group that was deleted or whose replica was replaced. Durable when it resolves. */
   forget(group: GroupKey): Promise<void>;
   /**
-   * Marks the group's log as damaged until the group is forgotten or {@link markWhole} is called. Its replica can no longer open the log as
-   * complete (hazards B03, B29). Durable when it resolves.
+   * Marks the group's log as damaged until the group is forgotten or {@link markIntact} is called. Its replica can no longer open the log
+   * as complete (hazards B03, B29). Durable when it resolves.
    */
   markDamaged(group: GroupKey): Promise<void>;
   /** Reverses {@link markDamaged}, once the replica again has everything that it could have acknowledged. Durable when it resolves. */
-  markWhole(group: GroupKey): Promise<void>;
+  markIntact(group: GroupKey): Promise<void>;
   /** Waits for the last flush, writes a mark-only frame, and closes the files. */
   close(): Promise<void>;
   readonly statistics: WalStatistics;
@@ -48,7 +48,7 @@ export interface WalStatistics {
   readonly bytes: number;
   readonly fileTurns: number;
   /** The time to write and sync a frame. */
-  readonly latencies: Latencies;
+  readonly latencies: LatencyHistogram;
 }
 
 /** One group's state, as recovered from the write-ahead log. */
@@ -254,7 +254,7 @@ export interface OpenedLog {
 }
 
 /** The group that continues a replica's log after the majority of its former group was abandoned (docs/adr/0013). */
-export interface Heir {
+export interface SuccessorGroup {
   readonly group: GroupKey;
   /** The replica that has the log. Its id does not change. */
   readonly replicaId: ReplicaId;
@@ -334,11 +334,11 @@ export interface Storage {
   /** Ends the probation. The log counts as complete again, and the log that was set aside is purged later. */
   releaseAside(group: GroupKey): Promise<void>;
   /**
-   * Hands the closed log of `former` to the heir. The heir gets all its entries, committed or not, followed by an entry with the heir's
-   * configuration. After a crash, one of the two groups has the complete log.
+   * Hands the closed log of `former` to the successor. The successor gets all its entries, committed or not, followed by an entry with the
+   * successor's configuration. After a crash, one of the two groups has the complete log.
    * @throws DATA_DIRECTORY if there is no such log or it is not this replica's, and STORAGE_ERROR if its segments have gaps.
    */
-  inheritLog(former: GroupKey, heir: Heir): Promise<void>;
+  inheritLog(former: GroupKey, successor: SuccessorGroup): Promise<void>;
   /**
    * Moves this closed log to quarantine, because the group continued from another log that ended at `endOffset`. If this log has records
    * after that offset, or if that is unknown, it is set aside and never purged, because those records may have been acknowledged and exist

@@ -7,7 +7,7 @@ import type { VirtualTime } from './world/virtual-environment.ts';
 export type Duration = number | string;
 
 /** How many events run before the clock yields to the real event loop. */
-const EVENTS_A_TURN = 200;
+const EVENTS_PER_TURN = 200;
 /** If an event is later than this, the process is considered suspended, and the cluster's time stops with it. */
 const MAX_LATE_MS = 50;
 
@@ -69,7 +69,7 @@ export class Clock {
   async hold<T>(work: () => T | PromiseLike<T>): Promise<T> {
     this.#assertOpen();
     this.#holds++;
-    this.#time.stand();
+    this.#time.stopRealTime();
     try {
       return await work();
     } finally {
@@ -132,18 +132,18 @@ export class Clock {
     const time = this.#time;
     const isAhead = this.#aheads > 0;
     const beganMs = nodeEnvironment.monotonicMs();
-    time.stand();
+    time.stopRealTime();
     const untilMs = isAhead ? Number.POSITIVE_INFINITY : time.nowMs;
     try {
-      time.runEvents(() => this.#closed || this.#holds > 0 || isAhead !== this.#aheads > 0, untilMs, EVENTS_A_TURN);
+      time.runEvents(() => this.#closed || this.#holds > 0 || isAhead !== this.#aheads > 0, untilMs, EVENTS_PER_TURN);
     } finally {
-      if (this.#holds === 0 && this.#aheads === 0) this.#goOn(isAhead ? nodeEnvironment.monotonicMs() : beganMs);
+      if (this.#holds === 0 && this.#aheads === 0) this.#followRealTime(isAhead ? nodeEnvironment.monotonicMs() : beganMs);
       this.#arm();
     }
   }
 
   /** Follows real time from `fromMs` on. */
-  #goOn(fromMs: number): void {
+  #followRealTime(fromMs: number): void {
     const time = this.#time;
     const lastMs = time.nowMs;
     this.#setWall();

@@ -9,32 +9,32 @@ import { abortError, sleep } from '../client/wait.ts';
 import type { VirtualEnvironment } from './world/virtual-environment.ts';
 
 /** Describes code in a simulated world. It has an environment and a callback for errors that its timers throw. */
-export interface Inhabitant {
+export interface SimulatedContext {
   readonly environment: VirtualEnvironment;
   readonly failed: (error: unknown) => void;
 }
 
 type Callback = (...args: unknown[]) => void;
-type Virtual = (inhabitant: Inhabitant, ...args: never[]) => unknown;
+type Virtual = (context: SimulatedContext, ...args: never[]) => unknown;
 
 const require = createRequire(import.meta.url);
-const inhabitants = new Set<Inhabitant>();
+const contexts = new Set<SimulatedContext>();
 let restore: (() => void) | undefined;
 
 /** Gives code in the world simulated time and random numbers, until the returned function is called. */
-export function inhabit(inhabitant: Inhabitant): () => void {
-  inhabitants.add(inhabitant);
+export function installVirtualTime(context: SimulatedContext): () => void {
+  contexts.add(context);
   restore ??= replace();
   return () => {
-    inhabitants.delete(inhabitant);
-    if (inhabitants.size > 0) return;
+    contexts.delete(context);
+    if (contexts.size > 0) return;
     restore?.();
     restore = undefined;
   };
 }
 
-function current(): Inhabitant | undefined {
-  for (const inhabitant of inhabitants) if (inhabitant.environment.time.running) return inhabitant;
+function current(): SimulatedContext | undefined {
+  for (const context of contexts) if (context.environment.time.running) return context;
   return undefined;
 }
 
@@ -77,9 +77,9 @@ class VirtualTimer {
 }
 
 /** The minimum delay of Node's timers. */
-const LEAST_MS = 1;
+const MIN_DELAY_MS = 1;
 
-function run({ failed }: Inhabitant, task: () => void): void {
+function run({ failed }: SimulatedContext, task: () => void): void {
   try {
     task();
   } catch (error) {
@@ -87,28 +87,33 @@ function run({ failed }: Inhabitant, task: () => void): void {
   }
 }
 
-function timeout(inhabitant: Inhabitant, task: Callback, ms = LEAST_MS, ...args: unknown[]): VirtualTimer {
-  const { environment } = inhabitant;
-  return new VirtualTimer(() => environment.after(Math.max(LEAST_MS, ms), () => run(inhabitant, () => task(...args))));
+function timeout(context: SimulatedContext, task: Callback, ms = MIN_DELAY_MS, ...args: unknown[]): VirtualTimer {
+  const { environment } = context;
+  return new VirtualTimer(() => environment.after(Math.max(MIN_DELAY_MS, ms), () => run(context, () => task(...args))));
 }
 
-function interval(inhabitant: Inhabitant, task: Callback, ms = LEAST_MS, ...args: unknown[]): VirtualTimer {
-  const { environment } = inhabitant;
+function interval(context: SimulatedContext, task: Callback, ms = MIN_DELAY_MS, ...args: unknown[]): VirtualTimer {
+  const { environment } = context;
   const timer: VirtualTimer = new VirtualTimer(() =>
-    environment.after(Math.max(LEAST_MS, ms), () => {
+    environment.after(Math.max(MIN_DELAY_MS, ms), () => {
       timer.refresh();
-      run(inhabitant, () => task(...args));
+      run(context, () => task(...args));
     }),
   );
   return timer;
 }
 
-function immediate(inhabitant: Inhabitant, task: Callback, ...args: unknown[]): VirtualTimer {
-  return new VirtualTimer(() => inhabitant.environment.after(0, () => run(inhabitant, () => task(...args))));
+function immediate(context: SimulatedContext, task: Callback, ...args: unknown[]): VirtualTimer {
+  return new VirtualTimer(() => context.environment.after(0, () => run(context, () => task(...args))));
 }
 
-async function delay({ environment }: Inhabitant, ms = LEAST_MS, value?: unknown, options?: { signal?: AbortSignal }): Promise<unknown> {
-  await sleep(environment, Math.max(LEAST_MS, ms), options?.signal).catch((error: unknown) => {
+async function delay(
+  { environment }: SimulatedContext,
+  ms = MIN_DELAY_MS,
+  value?: unknown,
+  options?: { signal?: AbortSignal },
+): Promise<unknown> {
+  await sleep(environment, Math.max(MIN_DELAY_MS, ms), options?.signal).catch((error: unknown) => {
     throw options?.signal === undefined
       ? error
       : new DOMException('The operation was aborted', { name: 'AbortError', cause: abortError(options.signal) });
@@ -116,13 +121,13 @@ async function delay({ environment }: Inhabitant, ms = LEAST_MS, value?: unknown
   return value;
 }
 
-function abortAfter({ environment }: Inhabitant, ms: number): AbortSignal {
+function abortAfter({ environment }: SimulatedContext, ms: number): AbortSignal {
   const controller = new AbortController();
   environment.after(ms, () => controller.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError')));
   return controller.signal;
 }
 
-function uuid({ environment }: Inhabitant): string {
+function uuid({ environment }: SimulatedContext): string {
   const hex = Array.from({ length: 4 }, () => environment.uint32().toString(16).padStart(8, '0')).join('');
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-4${hex.slice(13, 16)}-a${hex.slice(17, 20)}-${hex.slice(20)}`;
 }
@@ -138,8 +143,8 @@ function replace(): () => void {
   const swap = (target: object, key: string, virtual: Virtual) => {
     const real = Reflect.get(target, key) as Callback;
     const apply = (_: unknown, self: unknown, args: unknown[]) => {
-      const inhabitant = current();
-      return inhabitant === undefined ? Reflect.apply(real, self, args) : virtual(inhabitant, ...(args as never[]));
+      const context = current();
+      return context === undefined ? Reflect.apply(real, self, args) : virtual(context, ...(args as never[]));
     };
     put(target, key, new Proxy(real, { apply }));
   };
@@ -156,7 +161,7 @@ function replace(): () => void {
   }
   const promises = require('node:timers/promises') as object;
   swap(promises, 'setTimeout', delay);
-  swap(promises, 'setImmediate', (inhabitant, value: unknown) => delay(inhabitant, 0, value));
+  swap(promises, 'setImmediate', (context, value: unknown) => delay(context, 0, value));
   swap(performance, 'now', ({ environment }) => environment.monotonicMs());
   swap(AbortSignal, 'timeout', abortAfter);
   swap(Math, 'random', ({ environment }) => environment.uint32() / 2 ** 32);

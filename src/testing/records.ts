@@ -3,7 +3,7 @@ import { FlotillaError } from '../base/errors.ts';
 import type { Client } from '../client/client.ts';
 import type { ConsumerRecord } from '../client/consumer/fetch-buffer.ts';
 import type { Isolation } from '../client/consumer/offsets.ts';
-import { whenLate } from './patience.ts';
+import { afterTimeout } from './timeout.ts';
 
 /** A record with its bytes decoded as text, for comparison in tests. */
 export interface TextRecord {
@@ -34,7 +34,7 @@ export async function readRecords(
   { topic, count, withinMs, isolation }: ReadOptions,
 ): Promise<TextRecord[]> {
   const late = new AbortController();
-  const timer = whenLate(environment, withinMs, () => late.abort());
+  const timer = afterTimeout(environment, withinMs, () => late.abort());
   const records: TextRecord[] = [];
   const consumer = client.consumer({
     topics: [topic],

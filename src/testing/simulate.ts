@@ -1,9 +1,9 @@
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { withDeadline } from '../client/wait.ts';
 import { type Duration, millisecondsOf } from './clock.ts';
-import { inhabit } from './process-time.ts';
+import { type FaultName, faultNames, runNemesis } from './nemesis.ts';
+import { installVirtualTime } from './process-time.ts';
 import { TestCluster, type TestClusterOptions } from './test-cluster.ts';
-import { blow, type FaultName, faultNames } from './weather.ts';
 import type { SeededRandom } from './world/random.ts';
 
 export interface SimulateOptions extends Omit<TestClusterOptions, 'time' | 'seed'> {
@@ -93,18 +93,18 @@ async function runSeed(seed: number, options: SimulateOptions, scenario: Scenari
   const faults: string[] = [];
   const over = new AbortController();
   const accident = Promise.withResolvers<never>();
-  const leave = inhabit({ environment, failed: accident.reject });
+  const leave = installVirtualTime({ environment, failed: accident.reject });
   process.on('unhandledRejection', accident.reject);
   const beganMs = time.nowMs;
-  const say = (line: string) => void faults.push(`${((time.nowMs - beganMs) / 1000).toFixed(3)} s: ${line}`);
+  const log = (line: string) => void faults.push(`${((time.nowMs - beganMs) / 1000).toFixed(3)} s: ${line}`);
   const late = () => new FlotillaError('REQUEST_TIMED_OUT', `The scenario has not ended after ${withinMs} simulated ms.`);
-  const weather = blow({ cluster, environment, random: random.fork(), faults: kinds, signal: over.signal, say });
+  const nemesis = runNemesis({ cluster, environment, random: random.fork(), faults: kinds, signal: over.signal, log });
   let failure: Run['failure'];
   try {
     // Start in a task of the world, so that the scenario's first statements run inside it too.
     const began = new Promise<void>((resolve) => environment.nextTurn(resolve));
     const run = began.then(() => scenario(cluster, random.fork()));
-    const ended = Promise.race([run, accident.promise, weather.then(() => accident.promise)]);
+    const ended = Promise.race([run, accident.promise, nemesis.then(() => accident.promise)]);
     await cluster.clock.ahead(withDeadline(environment, withinMs, ended, late));
   } catch (error) {
     failure = { error };

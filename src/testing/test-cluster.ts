@@ -12,10 +12,10 @@ import { CompressionTable } from '../record/compression.ts';
 import { loadFormat } from '../schema/formats.ts';
 import { schemaTypes } from '../schema/types.ts';
 import { Clock, type Duration, millisecondsOf } from './clock.ts';
-import { whenLate } from './patience.ts';
 import { readRecords, type TextRecord } from './records.ts';
 import { unsettled } from './settled.ts';
-import { telling } from './waiting.ts';
+import { afterTimeout } from './timeout.ts';
+import { tracked } from './waiting.ts';
 import { hostOf, SimCluster } from './world/cluster.ts';
 
 export interface TestClusterOptions {
@@ -47,8 +47,8 @@ const MAX_CONTROLLERS = 3;
 /** How long the cluster may take to form, settle or deliver records. */
 const DEADLINE: Duration = '30s';
 /** The first and the longest interval between two checks of a condition. */
-const LOOK_FIRST_MS = 2;
-const LOOK_MAX_MS = 100;
+const FIRST_POLL_MS = 2;
+const MAX_POLL_MS = 100;
 /** The maximum length of a condition's source code in an error. */
 const MAX_SOURCE = 100;
 /** The deadline for a clean stop. */
@@ -132,7 +132,7 @@ export class TestCluster implements AsyncDisposable {
   /** Connects a client on its own simulated host, like `connect` with these options. Closing the cluster also closes the client. */
   async client(options: Omit<ClientOptions, 'bootstrap'> = {}): Promise<Client> {
     this.#assertOpen();
-    return telling(await this.clock.waitedFor(this.#connect(options)), this.clock);
+    return tracked(await this.clock.waitedFor(this.#connect(options)), this.clock);
   }
 
   /** Kills brokers, as `kill -9` does. */
@@ -234,7 +234,7 @@ export class TestCluster implements AsyncDisposable {
         return error instanceof Error ? error : new Error(String(error));
       }
     };
-    await this.clock.waitedFor(this.#until(look, within, whenLate));
+    await this.clock.waitedFor(this.#until(look, within, afterTimeout));
   }
 
   /**
@@ -316,14 +316,14 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** Waits until `look` returns no reason to keep waiting. */
-  async #until(look: () => Reason | Promise<Reason>, within: Duration, after: typeof whenLate): Promise<void> {
+  async #until(look: () => Reason | Promise<Reason>, within: Duration, after: typeof afterTimeout): Promise<void> {
     const ms = millisecondsOf(within);
     let isLate = false;
     const timer = after(this.#environment, ms, () => {
       isLate = true;
     });
     try {
-      for (let pauseMs = LOOK_FIRST_MS; ; pauseMs = Math.min(LOOK_MAX_MS, pauseMs * 2)) {
+      for (let pauseMs = FIRST_POLL_MS; ; pauseMs = Math.min(MAX_POLL_MS, pauseMs * 2)) {
         const reason = await look();
         if (reason === undefined) return;
         if (isLate)

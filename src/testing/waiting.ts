@@ -12,23 +12,23 @@ import type { Clock } from './clock.ts';
 
 type Handle = Client | Admin | Producer | Transaction | Consumer | AsyncIterator<unknown>;
 
-export function telling<T extends Handle>(handle: T, clock: Clock): T {
-  const told = (value: unknown): unknown => {
+export function tracked<T extends Handle>(handle: T, clock: Clock): T {
+  const track = (value: unknown): unknown => {
     if (value instanceof Promise) {
       const waited = clock.waitedFor(value);
       // The sends of a transaction need not be awaited.
       if ('commitOffsets' in handle) waited.catch(() => {});
       return waited;
     }
-    return isHandle(value) ? telling(value, clock) : value;
+    return isHandle(value) ? tracked(value, clock) : value;
   };
   return new Proxy(handle, {
     get(target, key) {
       if (key === 'transaction' && target instanceof Producer) return transacting(target, clock);
       const value: unknown = Reflect.get(target, key, target);
       // Call methods on the target, because the proxy has no private fields.
-      if (typeof value === 'function') return (...args: unknown[]) => told(Reflect.apply(value, target, args));
-      return told(value);
+      if (typeof value === 'function') return (...args: unknown[]) => track(Reflect.apply(value, target, args));
+      return track(value);
     },
   });
 }
@@ -44,7 +44,7 @@ function transacting(producer: Producer, clock: Clock) {
     const watched = async (tx: Transaction) => {
       began.resolve();
       try {
-        return await work(telling(tx, clock));
+        return await work(tracked(tx, clock));
       } finally {
         worked.resolve();
       }

@@ -6,8 +6,8 @@ import {
   formatGroupKey,
   generationOf,
   isUuid,
-  mintUuid,
   partitionKeyOf,
+  randomUuid,
   type TopicId,
   topicIdFromBytes,
   topicIdToBytes,
@@ -45,7 +45,7 @@ describe('identities', () => {
 
   test('a minted UUID is a version 4 UUID', () => {
     let word = 0x9e3779b9;
-    const uuid = mintUuid(() => {
+    const uuid = randomUuid(() => {
       word = (word * 1664525 + 1013904223) >>> 0;
       return word;
     });

@@ -4,7 +4,7 @@ import { must } from '../../src/base/assert.ts';
 import type { Partition } from '../../src/broker/partition/partition.ts';
 import { Partitions } from '../../src/broker/partition/partitions.ts';
 import { EntryKind } from '../../src/raft/core/entry.ts';
-import { readBatchHeader, splitBatches, statedCrc } from '../../src/record/batch.ts';
+import { readBatchHeader, splitBatches, storedCrc } from '../../src/record/batch.ts';
 import { anyStep, readCommitted, type Seen, type Step, TransactionalLog, tableOf } from '../record/transactional-log.ts';
 import { SimWorld } from './sim-world.ts';
 
@@ -49,7 +49,7 @@ class Compacted {
       );
       const payload = this.uncleaned.add(step).slice();
       const { recordCount } = readBatchHeader(payload);
-      replica.propose({ kind: EntryKind.batch, payload, recordCount, payloadChecksum: statedCrc(payload) });
+      replica.propose({ kind: EntryKind.batch, payload, recordCount, payloadChecksum: storedCrc(payload) });
       await this.#until(() => replica.log.nextOffset === this.uncleaned.nextOffset);
     }
   }

@@ -1,15 +1,15 @@
 import { silentLogger } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import type { TopicId } from '../../src/base/ids.ts';
+import { Audit } from '../../src/broker/access/authorization/audit.ts';
+import { BrokerAuthorizer } from '../../src/broker/access/authorization/broker-authorizer.ts';
 import { Logins } from '../../src/broker/access/logins/logins.ts';
 import { Quotas } from '../../src/broker/access/quotas/quotas.ts';
-import { Audit } from '../../src/broker/access/rights/audit.ts';
-import { Rights } from '../../src/broker/access/rights/rights.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
 import { BatchValidator } from '../../src/broker/operations/batch-validator.ts';
+import { ProduceLoad } from '../../src/broker/operations/catch-up-reads.ts';
 import type { BrokerContext } from '../../src/broker/operations/context.ts';
 import { FetchLoad } from '../../src/broker/operations/fetch-load.ts';
-import { ProduceLoad } from '../../src/broker/operations/old-reads.ts';
 import { RequestCounts } from '../../src/broker/operations/request-counts.ts';
 import type { AssignedReplicas } from '../../src/broker/partition/assigned-replicas.ts';
 import { HotKeys } from '../../src/broker/partition/hot-keys.ts';
@@ -53,7 +53,7 @@ export function contextOf(
     partitions: { find, topicIdOf } as unknown as Partitions,
     assignedReplicas: { opening: () => undefined } as unknown as AssignedReplicas,
     metadata,
-    rights: new Rights({ security: config.security, metadata, environment, audit }),
+    authorizer: new BrokerAuthorizer({ security: config.security, metadata, environment, audit }),
     audit,
     environment,
     quotas: new Quotas(metadata, environment),

@@ -15,17 +15,17 @@ import { hostOf } from '../../src/testing/world/cluster.ts';
 import { KafkaCaller } from '../kafka/caller.ts';
 import { recordsOf, TopicCaller } from '../kafka/data.ts';
 import { batch } from './batches.ts';
-import { ServedWorld } from './operations/served-world.ts';
+import { OperationsWorld } from './operations/operations-world.ts';
 import type { SimWorld, Topic } from './sim-world.ts';
 
 const BROKERS = [1, 2, 3];
 const READ_COMMITTED = { isolationLevel: 1 };
 const NO_DEADLINE = 1e9;
 
-let served: ServedWorld;
+let served: OperationsWorld;
 let world: SimWorld;
 beforeAll(async () => {
-  served = await ServedWorld.start();
+  served = await OperationsWorld.start();
   world = served.sim;
 });
 afterAll(() => served[Symbol.asyncDispose]());

@@ -1,7 +1,7 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { expect } from 'vitest';
 import { type ErrorCode, FlotillaError } from '../../src/base/errors.ts';
-import type { ServedOperations } from '../../src/broker/operations/served.ts';
+import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { Client } from '../../src/client/client.ts';
 import type { Consumer } from '../../src/client/consumer/consumer.ts';
 import type { ConsumerRecord } from '../../src/client/consumer/fetch-buffer.ts';
@@ -23,7 +23,7 @@ import { maxTimestampOf } from '../../src/record/batch.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
 import type { Connect, RpcChannel, RpcStream } from '../../src/rpc/types.ts';
 import { SimCluster, type SimClusterOptions } from '../../src/testing/world/cluster.ts';
-import { leftOver, stopAll } from '../sim/books.ts';
+import { leftOver, stopAll } from '../sim/resource-leaks.ts';
 
 export type ProduceBatchInit = MessageInitShape<typeof ProduceBatchSchema>;
 
@@ -97,7 +97,7 @@ export class SimWorld implements AsyncDisposable {
 
   /** Appends a batch whose records nobody has looked at, as releases before feature level 9 did. */
   async storeUnchecked(topic: Topic, batch: Uint8Array): Promise<void> {
-    const { broker } = await (this.cluster.machine(await this.leaderOf(topic)).operations as Promise<ServedOperations>);
+    const { broker } = await (this.cluster.machine(await this.leaderOf(topic)).operations as Promise<BrokerOperations>);
     const time = maxTimestampOf(batch);
     const inspection = { oldestTimestamp: time, newestTimestamp: time, hasUntimed: false, largestRecordBytes: 0, keyless: [] };
     const partition = broker.partitions.find(broker.partitions.topicIdOf(topic.name), 0);
@@ -154,11 +154,11 @@ export interface Topic {
 }
 
 /** The state of a stream: 'open', or how it ended. */
-export type Ending = 'open' | Error | undefined;
+export type StreamState = 'open' | Error | undefined;
 
 export class RawFetch {
   readonly results: FetchResult[] = [];
-  closedWith: Ending = 'open';
+  closedWith: StreamState = 'open';
   readonly stream: RpcStream<FetchRequest>;
 
   constructor(channel: RpcChannel) {
@@ -172,7 +172,7 @@ export class RawFetch {
 
 export class RawProduce {
   readonly results: ProduceResult[] = [];
-  closedWith: Ending = 'open';
+  closedWith: StreamState = 'open';
   readonly stream: RpcStream<ProduceRequest>;
   readonly #world: SimWorld;
 

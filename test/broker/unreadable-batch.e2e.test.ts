@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { decodeGroupKey } from '../../src/base/ids.ts';
 import { EntryKind } from '../../src/raft/core/entry.ts';
-import { stampBatch, statedCrc } from '../../src/record/batch.ts';
+import { stampBatch, storedCrc } from '../../src/record/batch.ts';
 import { openEvents, type RecordsRig, startRecordsRig } from '../http/api/records-rig.ts';
 import { run } from '../processes.ts';
 import { oddBatches } from '../record/odd-batches.ts';
@@ -19,7 +19,7 @@ beforeAll(async () => {
   const replica = [...broker.replicas].find(({ group }) => decodeGroupKey(group).topicId === topicId)!;
   const { bytes: payload } = oddBatches(Date.now()).find(({ what }) => what === 'gzip: nothing is compressed')!;
   stampBatch(payload, replica.nextOffset, replica.leadership.term);
-  replica.propose({ kind: EntryKind.batch, payload, recordCount: 3, payloadChecksum: statedCrc(payload) });
+  replica.propose({ kind: EntryKind.batch, payload, recordCount: 3, payloadChecksum: storedCrc(payload) });
   await topic.send([{ value: 'after' }]);
 });
 afterAll(() => rig[Symbol.asyncDispose]());

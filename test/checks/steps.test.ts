@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { dependsOn, STEPS, stepOf, stepsNamed } from '../../scripts/checks/steps.ts';
 import { testFiles, tierOf } from '../../scripts/checks/tiers.ts';
-import { root } from '../../scripts/steps.ts';
+import { root } from '../../scripts/repository.ts';
 
 const files = testFiles();
 const read = (path: string) => readFileSync(join(root, path), 'utf8');

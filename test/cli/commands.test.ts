@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
 import { defineProgram } from '../../src/cli/program.ts';
-import { UnreachableBrokerError } from '../../src/client/cluster/reach.ts';
+import { UnreachableBrokerError } from '../../src/client/cluster/reachability.ts';
 import { FakeCluster, flotilla, ordersWith } from './fake.ts';
 import { useVirtualClock } from './virtual-clock.ts';
 

@@ -26,7 +26,7 @@ export function healthy(): ClusterHealth {
   };
 }
 
-export function answerOf(brokerId: number): BrokerAnswer {
+export function responseOf(brokerId: number): BrokerAnswer {
   const told = {
     release: '1.0.0',
     incarnation: 1,

@@ -38,7 +38,7 @@ import type {
   Subscription,
   TopicInfo,
 } from '../../src/client/index.ts';
-import { answerOf, healthy } from './fake-health.ts';
+import { healthy, responseOf } from './fake-health.ts';
 
 const FAKE_KEYS: readonly string[] = ['num.partitions', 'leader.replication.throttled.rate'];
 /** This key is listed for the cluster or a topic only if it is set. */
@@ -91,7 +91,7 @@ export class FakeCluster {
   /** The results of successive health checks. The last one repeats. */
   health: (ClusterHealth | FlotillaError)[] = [this.whole];
   looked: (looks: number) => void = () => {};
-  reports: BrokerAnswer[] = [1, 2, 3].map(answerOf);
+  reports: BrokerAnswer[] = [1, 2, 3].map(responseOf);
   reportsNow: () => BrokerAnswer[] = () => this.reports;
   readonly raised: { level: number; validateOnly: boolean }[] = [];
   readonly transfers: { topic: string; partition: number; to: number }[] = [];

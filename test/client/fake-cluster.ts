@@ -315,12 +315,12 @@ export class FakeBroker {
         return create(CreateTopicResponseSchema, { topic: { name, topicId: cluster.topicId(name), partitions: [] } });
       }),
       unaryHandler(Admin.method.deleteTopic, async ({ name }) => {
-        const isThere = cluster.topics.delete(name);
+        const exists = cluster.topics.delete(name);
         if (cluster.answersLost > 0) {
           cluster.answersLost--;
           return create(DeleteTopicResponseSchema, { error: wireError('REQUEST_TIMED_OUT', 'who was asked did not answer') });
         }
-        if (!isThere) return create(DeleteTopicResponseSchema, { error: wireError('UNKNOWN_TOPIC_OR_PARTITION', 'no such topic') });
+        if (!exists) return create(DeleteTopicResponseSchema, { error: wireError('UNKNOWN_TOPIC_OR_PARTITION', 'no such topic') });
         return create(DeleteTopicResponseSchema, {});
       }),
       unaryHandler(Admin.method.alterTopicConfigs, async (request) => create(AlterTopicConfigsResponseSchema, cluster.change(request))),

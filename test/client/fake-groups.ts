@@ -85,10 +85,10 @@ export class FakeGroups {
         return create(FindCoordinatorResponseSchema, { coordinator: { brokerId: this.coordinator, address } });
       }),
       unaryHandler(Groups.method.deleteGroup, async ({ groupId }) => {
-        const isThere = this.empty.delete(groupId);
+        const exists = this.empty.delete(groupId);
         const isLost = this.cluster.answersLost > 0;
         if (isLost) this.cluster.answersLost--;
-        if (isThere && !isLost) return create(DeleteGroupResponseSchema);
+        if (exists && !isLost) return create(DeleteGroupResponseSchema);
         const error = isLost ? wireError('NOT_COORDINATOR', 'stepped down') : wireError('GROUP_ID_NOT_FOUND', `no group ${groupId}`);
         return create(DeleteGroupResponseSchema, { error });
       }),

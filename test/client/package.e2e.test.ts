@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { root, tool } from '../../scripts/steps.ts';
+import { root, tool } from '../../scripts/repository.ts';
 import { DevCluster } from '../dev-cluster.ts';
 import { TemporaryDirectory } from '../processes.ts';
 

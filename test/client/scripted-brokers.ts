@@ -12,16 +12,16 @@ import { SeededRandom } from '../../src/testing/world/random.ts';
 import { VirtualEnvironment, VirtualTime } from '../../src/testing/world/virtual-environment.ts';
 
 /** A message as a test writes it. Omitted fields have their defaults. */
-export type Told<T> = T extends Uint8Array | bigint
+export type ScriptedMessage<T> = T extends Uint8Array | bigint
   ? T
   : T extends readonly (infer Item)[]
-    ? readonly Told<Item>[]
+    ? readonly ScriptedMessage<Item>[]
     : T extends object
-      ? { readonly [Key in Exclude<keyof T, '$typeName' | '$unknown'>]?: Told<T[Key]> | undefined }
+      ? { readonly [Key in Exclude<keyof T, '$typeName' | '$unknown'>]?: ScriptedMessage<T[Key]> | undefined }
       : T;
 
 /** A call as it was sent. Bytes are in base64, and fields with default values are omitted. */
-export interface Asked {
+export interface RecordedCall {
   readonly broker: number;
   readonly method: string;
   readonly request: JsonValue;
@@ -44,7 +44,7 @@ export interface OpenStream<M extends DescMethod = DescMethod> {
   breakOff(error?: Error): void;
 }
 
-type Output<M extends DescMethod> = Told<MessageShape<M['output']>>;
+type Output<M extends DescMethod> = ScriptedMessage<MessageShape<M['output']>>;
 type Answer<M extends DescMethod> = Output<M> | ((request: MessageShape<M['input']>, broker: number) => Output<M> | Promise<Output<M>>);
 
 const addressOf = (broker: number) => `b${broker}:9400`;
@@ -52,12 +52,12 @@ const addressOf = (broker: number) => `b${broker}:9400`;
 export class ScriptedBrokers {
   readonly time = new VirtualTime();
   readonly environment = new VirtualEnvironment(this.time, new SeededRandom(1));
-  readonly asked: Asked[] = [];
+  readonly asked: RecordedCall[] = [];
   readonly streams: OpenStream[] = [];
   readonly #answers = new Map<string, Answer<DescMethod>>();
 
   /** @param metadata The cluster metadata that all brokers return, apart from the list of brokers. */
-  constructor(brokers = 3, metadata: Told<MetadataResponse> = {}) {
+  constructor(brokers = 3, metadata: ScriptedMessage<MetadataResponse> = {}) {
     const nodes = Array.from({ length: brokers }, (_, at) => ({ brokerId: at + 1, address: addressOf(at + 1), alive: true }));
     const known = { clusterId: 'c'.repeat(32), apiVersion: 1, controllerId: 1, brokers: nodes, ...metadata };
     this.answer(Admin.method.metadata, ({ topics }) => {
@@ -72,7 +72,7 @@ export class ScriptedBrokers {
   }
 
   /** Returns the calls of this method. */
-  calls(method: string): Asked[] {
+  calls(method: string): RecordedCall[] {
     return this.asked.filter((asked) => asked.method === method);
   }
 

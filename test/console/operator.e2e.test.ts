@@ -4,7 +4,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startWebCluster, type WebCluster } from '../http/web-cluster.ts';
 import { launchChromium, visit } from './chromium.ts';
-import { inShell, personAt } from './person.ts';
+import { inShell, userAt } from './user-actions.ts';
 
 const HOUR_AGO = Date.now() - 3_600_000;
 const ODD = `-it's <img src=x> $(id)/#?%`;
@@ -37,7 +37,7 @@ async function submit(page: Page, name?: string): Promise<void> {
 
 /** Pastes the command that the dialog shows into a shell, and closes the dialog. */
 async function paste(page: Page): Promise<void> {
-  await inShell(await personAt(page).command());
+  await inShell(await userAt(page).command());
   await page.keyboard.press('Escape');
 }
 

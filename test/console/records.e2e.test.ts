@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ConsumerRecord, ProducerRecord } from '../../src/client/index.ts';
 import { startWebCluster, type WebCluster } from '../http/web-cluster.ts';
 import { launchChromium, PHONE, visit } from './chromium.ts';
-import { inShell, MARKUP, personAt, upload } from './person.ts';
+import { inShell, MARKUP, upload, userAt } from './user-actions.ts';
 
 let cluster: WebCluster;
 let browser: Browser;
@@ -35,7 +35,7 @@ async function stored(topic: string) {
 }
 
 async function downloaded(page: Page): Promise<string> {
-  const [file] = await Promise.all([page.waitForEvent('download'), personAt(page).confirm('Download')]);
+  const [file] = await Promise.all([page.waitForEvent('download'), userAt(page).confirm('Download')]);
   return readFileSync(await file.path(), 'utf8');
 }
 
@@ -56,7 +56,7 @@ test('looking for records: pages, time, filters, a link for a colleague, downloa
     Array.from({ length: 120 }, (_, at) => order(at)),
   );
   await using tab = await visit(browser, cluster.url, { timezoneId: 'Europe/Berlin' });
-  const person = personAt(tab.page);
+  const person = userAt(tab.page);
   const keys = () => person.column('records', 3);
   const first = async () => (await keys())[0];
   await tab.open('#/topics/orders?tab=records');
@@ -95,8 +95,8 @@ test('looking for records: pages, time, filters, a link for a colleague, downloa
 
   await using colleague = await visit(browser, cluster.url, { ...PHONE, timezoneId: 'Asia/Tokyo', colorScheme: 'dark' });
   await colleague.page.goto(tab.page.url());
-  await expect.poll(() => personAt(colleague.page).column('records', 3)).toEqual(['order-63', 'order-66', 'order-69']);
-  await personAt(colleague.page).press('0 · 63');
+  await expect.poll(() => userAt(colleague.page).column('records', 3)).toEqual(['order-63', 'order-66', 'order-69']);
+  await userAt(colleague.page).press('0 · 63');
   await colleague.page.getByText('"customer": "Ada"').scrollIntoViewIfNeeded();
   await colleague.check('records-phone');
 
@@ -137,7 +137,7 @@ test('records are text, whatever they hold; what is not edited keeps its bytes',
     { key: 'blob', value: new Uint8Array(900_000).fill(0x99) },
   ]);
   await using tab = await visit(browser, cluster.url);
-  const person = personAt(tab.page);
+  const person = userAt(tab.page);
   await tab.open('#/topics/odd?tab=records');
   for (const offset of [0, 2, 3]) await person.press(`0 · ${offset}`);
   await expect.poll(() => person.field('Value').count()).toBe(3);
@@ -168,7 +168,7 @@ test('producing with a schema and from files, and decoding without a registry', 
   await fill('readings', []);
   await cluster.client.admin.schemas.register('readings-value', { type: 'AVRO', schema: JSON.stringify(schema) });
   await using tab = await visit(browser, cluster.url);
-  const person = personAt(tab.page);
+  const person = userAt(tab.page);
   const values = () => person.column('records', 4);
   await tab.open('#/topics/readings?tab=records');
   await person.press('Produce');
@@ -253,7 +253,7 @@ test('dead letters of the SDK are read, and brought back after a preview', async
   await running;
 
   await using tab = await visit(browser, cluster.url, { colorScheme: 'dark' });
-  const person = personAt(tab.page);
+  const person = userAt(tab.page);
   await tab.open();
   await tab.page.getByRole('navigation').getByRole('link', { name: 'Topics' }).click();
   await person.follow('payments.dead');

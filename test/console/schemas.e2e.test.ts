@@ -5,7 +5,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startWebCluster, type WebCluster } from '../http/web-cluster.ts';
 import { launchChromium, PHONE, visit } from './chromium.ts';
-import { inShell, MARKUP, personAt, upload } from './person.ts';
+import { inShell, MARKUP, upload, userAt } from './user-actions.ts';
 
 let cluster: WebCluster;
 let browser: Browser;
@@ -29,7 +29,7 @@ test('a subject from its first version to its permanent deletion', async () => {
   const odd = `a/b %2F ${MARKUP}`;
   await schemas.register(odd, { type: 'AVRO', schema: money });
   await using tab = await visit(browser, cluster.url);
-  const person = personAt(tab.page);
+  const person = userAt(tab.page);
 
   await tab.open('#/topics/orders');
   await person.press('Register orders-value');
@@ -81,7 +81,7 @@ test('a subject from its first version to its permanent deletion', async () => {
 
   await using phone = await visit(browser, cluster.url, { ...PHONE, colorScheme: 'dark' });
   await phone.open('#/schemas/orders-value');
-  await personAt(phone.page).sees('Changes from');
+  await userAt(phone.page).sees('Changes from');
   await phone.check('subject-phone');
 
   await person.follow('orders-value');
@@ -107,7 +107,7 @@ test('a broker without a registry and without downloads says so, and offers neit
   await using producer = plain.client.producer();
   await producer.send('notes', { value: 'hello' });
   await using tab = await visit(browser, plain.url);
-  const person = personAt(tab.page);
+  const person = userAt(tab.page);
   await tab.open('#/schemas/notes-value');
   await person.sees('The schema registry is off.');
   await tab.open('#/topics/notes?tab=records');
@@ -118,7 +118,7 @@ test('a broker without a registry and without downloads says so, and offers neit
 test('the dialog that deletes _schemas says that the schemas go with it, and shows the refusal', async () => {
   await cluster.client.admin.schemas.register('kept', { type: 'AVRO', schema: money });
   await using tab = await visit(browser, cluster.url);
-  const person = personAt(tab.page);
+  const person = userAt(tab.page);
   await tab.open('#/topics/_schemas?tab=settings');
   await person.press('Delete');
   await person.sees('These records are the schemas of the registry.');

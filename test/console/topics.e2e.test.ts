@@ -2,7 +2,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startWebCluster, type WebCluster } from '../http/web-cluster.ts';
 import { launchChromium, PHONE, visit } from './chromium.ts';
-import { inShell, personAt } from './person.ts';
+import { inShell, userAt } from './user-actions.ts';
 
 let cluster: WebCluster;
 let browser: Browser;
@@ -19,7 +19,7 @@ async function shapeOf(name: string) {
 
 test('a topic from its creation to its deletion, and the shown command lines do the same', async () => {
   await using tab = await visit(browser, cluster.url);
-  const person = personAt(tab.page);
+  const person = userAt(tab.page);
   await tab.open('#/topics');
   await person.sees('No topics yet.');
   await person.press('Create a topic');
@@ -95,13 +95,13 @@ test('a topic from its creation to its deletion, and the shown command lines do 
 
   await using phone = await visit(browser, cluster.url, { ...PHONE, colorScheme: 'dark' });
   await phone.open('#/topics/twin');
-  await personAt(phone.page).sees('No group has offsets');
+  await userAt(phone.page).sees('No group has offsets');
   await phone.check('topic-phone');
 });
 
 test('10,000 topics: search, favourites, groups and hidden prefixes; the address keeps the view, and the browser the choices', async () => {
   await using tab = await visit(browser, cluster.url);
-  const person = personAt(tab.page);
+  const person = userAt(tab.page);
   const names = Array.from({ length: 10_000 }, (_, at) => `${['shop.eu', 'shop.us', 'tmp', 'iot'][at % 4]}.t${at}`);
   const topics = [...names, '__consumer_offsets'].map((name) => ({
     name,

@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { BrokerId } from '../../src/base/ids.ts';
 import { brokerStateRecords } from '../../src/controller/broker-state.ts';
-import { evacuate, leavers, MOVES_AT_A_TIME, removals } from '../../src/controller/evacuation.ts';
+import { evacuate, leavingBrokers, MOVES_AT_A_TIME, removals } from '../../src/controller/evacuation.ts';
 import { reassignRecords, reportRecords, wantedReplicas } from '../../src/controller/reassignment.ts';
-import { isWhole, replaceLost } from '../../src/controller/repair.ts';
+import { isHealthy, replaceLost } from '../../src/controller/repair.ts';
 import { type BrokerState, namedReplicas, type PartitionImage } from '../../src/metadata/image.ts';
 import { brokerRecord, replica } from '../metadata/arbitrary.ts';
 import { refusalOf } from '../refusal.ts';
@@ -31,7 +31,7 @@ class Fleet extends Quorum {
   evacuate() {
     const { records, stuck } = evacuate(
       this.image,
-      leavers(this.image, (brokerId) => this.gone.has(brokerId)),
+      leavingBrokers(this.image, (brokerId) => this.gone.has(brokerId)),
     );
     this.apply(records);
     return { moved: records.length, stuck };
@@ -50,7 +50,7 @@ class Fleet extends Quorum {
   /** Elects a live voter, which reports that the target is reached. Returns false if that is impossible, for example without a majority. */
   reach(partition: number): boolean {
     const { replicas, target, leaderEpoch, targetEpoch, configuration } = this.partitions[partition]!;
-    const live = replicas.filter((replica) => isWhole(this.image, this.partitions[partition]!, replica));
+    const live = replicas.filter((replica) => isHealthy(this.image, this.partitions[partition]!, replica));
     if (target === undefined || live.length <= replicas.length / 2) return false;
     if (target.replicas.some(({ brokerId }) => this.image.brokers.get(brokerId)?.fenced !== false)) return false;
     const leader = live[0]!.brokerId;
@@ -356,7 +356,7 @@ test('any sequence of events keeps one replica per broker, moves only with a maj
           fleet.partitions.forEach((now, number) => {
             const was = before[number]!;
             if (now.target === was.target) return;
-            expect(was.replicas.filter((replica) => isWhole(image, was, replica)).length).toBeGreaterThan(was.replicas.length / 2);
+            expect(was.replicas.filter((replica) => isHealthy(image, was, replica)).length).toBeGreaterThan(was.replicas.length / 2);
             for (const { brokerId, replicaId } of now.target!.replicas) {
               if (wantedReplicas(was).some((replica) => replica.replicaId === replicaId)) continue;
               expect(image.brokers.get(brokerId)).toMatchObject({ fenced: false, state: 'active' });
@@ -394,7 +394,7 @@ test('any sequence of events keeps one replica per broker, moves only with a maj
       }
       // A partition with a wiped majority can no longer move. An operator must recover it.
       const alive = fleet.partitions.filter(
-        (each) => each.replicas.filter((replica) => isWhole(fleet.image, each, replica)).length > each.replicas.length / 2,
+        (each) => each.replicas.filter((replica) => isHealthy(fleet.image, each, replica)).length > each.replicas.length / 2,
       );
       for (const each of alive)
         for (const brokerId of namedReplicas(each)) expect(fleet.image.brokers.get(brokerId.brokerId)?.state).toBe('active');

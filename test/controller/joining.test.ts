@@ -1,4 +1,4 @@
-/** Tests how one broker finds its cluster, for any responses from the others. forming.test.ts tests several brokers at once. */
+/** Tests how one broker finds its cluster, for any responses from the others. formation.test.ts tests several brokers at once. */
 import { describe, expect, test } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
 import type { BrokerId, ClusterId, DirectoryId } from '../../src/base/ids.ts';
@@ -8,7 +8,7 @@ import {
   type FormationOptions,
   type FormedCluster,
   ROUND_MS,
-} from '../../src/controller/forming.ts';
+} from '../../src/controller/formation.ts';
 import { ManualEnvironment, neverAborted, outcome, settled } from '../rsm/fakes.ts';
 
 const directory = (digit: string) => digit.repeat(32) as DirectoryId;

@@ -1,7 +1,7 @@
 /** Tests the choice of preferred leaders by measured load, over hours of virtual time. The metadata is real, and the load is synthetic. */
 import { describe, expect, test } from 'vitest';
 import type { BrokerId } from '../../src/base/ids.ts';
-import { LeaderSpread, MOST_PER_CHECK, PATIENCE, preferenceRecords } from '../../src/controller/leader-spread.ts';
+import { LeaderSpread, MAX_MOVES_PER_CHECK, preferenceRecords, UNEVEN_CHECKS_REQUIRED } from '../../src/controller/leader-spread.ts';
 import { reassignRecords, reportRecords } from '../../src/controller/reassignment.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
 import { Quorum, topicId } from './quorum.ts';
@@ -65,7 +65,7 @@ class Cluster {
     const heaviest = led.map(({ partition }) => ({ topicId, partition, weight: this.loadOf(partition, this.now) }));
     heaviest.sort((a, b) => b.weight - a.weight);
     const weight = heaviest.reduce((sum, each) => sum + each.weight, 0);
-    this.spread.heard(brokerId, { weight, partitions: led.length, heaviest: heaviest.slice(0, 5) });
+    this.spread.recordLoad(brokerId, { weight, partitions: led.length, heaviest: heaviest.slice(0, 5) });
   }
 
   /** The leader commits the new order and transfers leadership. */
@@ -94,7 +94,7 @@ describe('preferred leaders', () => {
     cluster.run(10);
     expect(spreadOf(cluster.sums(load))).toBeLessThan(0.8);
     expect(cluster.sums(() => 1)).toEqual([4, 4, 4]);
-    expect(cluster.changes[0]![0]).toBeGreaterThanOrEqual(PATIENCE * MINUTE);
+    expect(cluster.changes[0]![0]).toBeGreaterThanOrEqual(UNEVEN_CHECKS_REQUIRED * MINUTE);
     const { length } = cluster.changes;
     cluster.run(4 * 60);
     expect(cluster.changes).toHaveLength(length);
@@ -136,8 +136,8 @@ describe('preferred leaders', () => {
     );
     cluster.run(60);
     expect(cluster.sums(() => 1)).toEqual([100, 100, 100]);
-    expect(Math.max(...cluster.changes.map(([, partitions]) => partitions))).toBeLessThanOrEqual(MOST_PER_CHECK + 2);
-    expect(cluster.changes.length).toBeGreaterThanOrEqual(200 / (MOST_PER_CHECK + 2));
+    expect(Math.max(...cluster.changes.map(([, partitions]) => partitions))).toBeLessThanOrEqual(MAX_MOVES_PER_CHECK + 2);
+    expect(cluster.changes.length).toBeGreaterThanOrEqual(200 / (MAX_MOVES_PER_CHECK + 2));
   });
 
   test('a small difference in leader counts is left alone', () => {
@@ -167,10 +167,10 @@ describe('preferred leaders', () => {
   test('a new controller forgets earlier imbalances and measurements', () => {
     let hot = 20e6;
     const cluster = new Cluster(twelve, (partition) => (partition % 3 === 0 ? hot : 2e6));
-    cluster.run(PATIENCE);
+    cluster.run(UNEVEN_CHECKS_REQUIRED);
     expect(cluster.changes).toEqual([]);
     cluster.spread.begin(cluster.now);
-    cluster.run(PATIENCE);
+    cluster.run(UNEVEN_CHECKS_REQUIRED);
     expect(cluster.changes).toEqual([]);
     cluster.spread.begin(cluster.now);
     hot = 2e6;

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { BrokerId, ClusterId, TopicId } from '../../src/base/ids.ts';
-import { evacuate, leavers } from '../../src/controller/evacuation.ts';
+import { evacuate, leavingBrokers } from '../../src/controller/evacuation.ts';
 import { operationRecords } from '../../src/controller/operations.ts';
 import { restoreReplicas } from '../../src/controller/partition-recovery.ts';
 import { wantedReplicas } from '../../src/controller/reassignment.ts';
@@ -40,7 +40,7 @@ class Cluster {
 
   register(brokerId: number, machine: string | undefined, rack?: string): void {
     const asks = { ...brokerRecord(brokerId, 1, rack), machine, roles: ALL_ROLES } as RegisterBroker;
-    this.apply(registrationRecords(this.image, asks, { asked: undefined, isLive: () => true }));
+    this.apply(registrationRecords(this.image, asks, { probed: undefined, isLive: () => true }));
   }
 
   create(partitions: number, replicas: number, seed = 1, name = topic): void {
@@ -72,7 +72,7 @@ class Cluster {
 
   /** Treats brokers that are down as permanently gone. */
   evacuate(): void {
-    const leaving = leavers(this.image, () => true);
+    const leaving = leavingBrokers(this.image, () => true);
     this.apply(evacuate(this.image, leaving).records);
   }
 

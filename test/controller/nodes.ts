@@ -3,7 +3,7 @@ import { silentLogger } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import type { BrokerId, ClusterId, DirectoryId, TopicId } from '../../src/base/ids.ts';
 import { QuorumController } from '../../src/controller/controller.ts';
-import type { DirectoryIdentity } from '../../src/controller/forming.ts';
+import type { DirectoryIdentity } from '../../src/controller/formation.ts';
 import type { CreateTopic, Operation } from '../../src/controller/types.ts';
 import { ALL_ROLES } from '../../src/metadata/image.ts';
 import { MetadataStore } from '../../src/metadata/view.ts';

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { BrokerId, ClusterId, TopicId } from '../../src/base/ids.ts';
-import { evacuate, leavers } from '../../src/controller/evacuation.ts';
+import { evacuate, leavingBrokers } from '../../src/controller/evacuation.ts';
 import { preferenceRecords } from '../../src/controller/leader-spread.ts';
 import { operationRecords } from '../../src/controller/operations.ts';
 import { reassignRecords, wantedReplicas } from '../../src/controller/reassignment.ts';
@@ -124,7 +124,7 @@ test('evacuating brokers uses as many racks as possible', () => {
           asked,
           evacuate(
             asked,
-            leavers(asked, () => false),
+            leavingBrokers(asked, () => false),
           ).records,
         );
         partitionsOf(image).forEach((partition, at) => {

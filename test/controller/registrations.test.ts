@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { BrokerId, DirectoryId } from '../../src/base/ids.ts';
-import type { DirectoryIdentity } from '../../src/controller/forming.ts';
+import type { DirectoryIdentity } from '../../src/controller/formation.ts';
 import {
   checkDisplaced,
   checkKeptAddress,
@@ -64,7 +64,7 @@ describe('another process on the directory of a registered broker', () => {
 describe('a registration', () => {
   const quorum = new Quorum();
   const known = quorum.image.brokers.get(two);
-  const live = (...brokers: number[]) => ({ asked: known, isLive: (brokerId: BrokerId) => brokers.includes(brokerId) });
+  const live = (...brokers: number[]) => ({ probed: known, isLive: (brokerId: BrokerId) => brokers.includes(brokerId) });
 
   test('records the process, and records its roles only if it does not have all of them', () => {
     const { roles: _, ...record } = process2;
@@ -89,11 +89,11 @@ describe('a registration', () => {
   });
 
   test('must be retried if another process registered after the check', () => {
-    expect(refusalOf(() => registrationRecords(quorum.image, process2, { ...live(), asked: undefined }))).toBe(
+    expect(refusalOf(() => registrationRecords(quorum.image, process2, { ...live(), probed: undefined }))).toBe(
       'BROKER_NOT_AVAILABLE: Another process has just registered as broker 2. Try again.',
     );
     // This is a retry after a lost response.
-    expect(refusalOf(() => registrationRecords(quorum.image, { ...process2, incarnation: 1 }, { ...live(), asked: undefined }))).toBe(
+    expect(refusalOf(() => registrationRecords(quorum.image, { ...process2, incarnation: 1 }, { ...live(), probed: undefined }))).toBe(
       'none',
     );
   });
@@ -159,7 +159,7 @@ describe('a controller', () => {
     for (const [brokerId, broker] of quorum.image.brokers)
       expect(broker).toEqual({ ...before.get(brokerId), incarnation: 0, listeners: new Map(), peerAddress: '', fenced: true });
     // Only brokers that have registered again since then have an address to forget.
-    quorum.apply(registrationRecords(quorum.image, process2, { asked: quorum.image.brokers.get(two), isLive: () => false }));
+    quorum.apply(registrationRecords(quorum.image, process2, { probed: quorum.image.brokers.get(two), isLive: () => false }));
     expect(
       forgottenAddresses(quorum.image, { brokerId: two, peerAddress: 'again:1' }).map((each) => 'brokerId' in each && each.brokerId),
     ).toEqual([2, 2]);

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { root } from '../../scripts/steps.ts';
+import { root } from '../../scripts/repository.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
 import { exposedListeners } from '../../src/broker/config/protection.ts';
 import { readSources } from '../../src/cli/files/config.ts';

@@ -5,7 +5,7 @@ import { parser } from '@prometheus-io/lezer-promql';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { dashboard } from '../../scripts/dashboard.ts';
-import { root } from '../../scripts/steps.ts';
+import { root } from '../../scripts/repository.ts';
 import { metrics } from '../../src/broker/metrics/metrics.ts';
 import { processMetrics } from '../../src/http/metrics.ts';
 

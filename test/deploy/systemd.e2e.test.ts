@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { root } from '../../scripts/steps.ts';
+import { root } from '../../scripts/repository.ts';
 
 // Where the unit has its clone, this one is.
 const unit = readFileSync(join(root, 'deploy/systemd/flotilla.service'), 'utf8').replaceAll('/opt/flotilla', root);

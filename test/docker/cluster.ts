@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { DockerComposeEnvironment } from 'testcontainers';
-import { root } from '../../scripts/steps.ts';
+import { root } from '../../scripts/repository.ts';
 import { freePorts } from '../processes.ts';
 import { IMAGE } from './images.ts';
 

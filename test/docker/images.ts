@@ -1,6 +1,6 @@
 /** Builds the image of deploy/Dockerfile twice. The second build stands in for the next release. */
 import { spawnSync } from 'node:child_process';
-import { root } from '../../scripts/steps.ts';
+import { root } from '../../scripts/repository.ts';
 
 /** The name is not `flotilla`, because a running cluster may use that image. */
 export const IMAGE = 'flotilla-test:now';

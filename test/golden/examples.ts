@@ -12,7 +12,13 @@ import type { Configuration, Message } from '../../src/raft/core/types.ts';
 import type { SnapshotMessage } from '../../src/raft/snapshot-codec.ts';
 import { stampBatch } from '../../src/record/batch.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
-import { type Access, formatDirectory, initDirectory, nextIncarnation, separateCopy } from '../../src/storage/directory/identity.ts';
+import {
+  type DirectoryContext,
+  formatDirectory,
+  initDirectory,
+  nextIncarnation,
+  separateCopy,
+} from '../../src/storage/directory/identity.ts';
 import { RowKind } from '../../src/storage/wal/frame.ts';
 import { SimDisk } from '../../src/testing/world/disk.ts';
 import { text } from '../record/fixtures.ts';
@@ -334,7 +340,7 @@ export const snapshotMessages: readonly SnapshotMessage[] = [
   { type: 'gone', ...snapshotEnvelope },
 ];
 
-export async function directoryFile(change?: (access: Access) => Promise<unknown>): Promise<Uint8Array> {
+export async function directoryFile(change?: (access: DirectoryContext) => Promise<unknown>): Promise<Uint8Array> {
   const disk = new SimDisk(new TestEnvironment(), seeded(1));
   const access = { disk, path: 'data', crc32 };
   let words = 0;

@@ -4,14 +4,14 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
-import type { ServedOperations } from '../../src/broker/operations/served.ts';
-import { type Bounds, Exchange } from '../../src/http/exchange.ts';
+import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
+import { Exchange, type ExchangeLimits } from '../../src/http/exchange.ts';
 import { HttpGuard } from '../../src/http/guard.ts';
-import { admit } from '../../src/http/visitor.ts';
+import { authenticate } from '../../src/http/request-context.ts';
 import { RequestMemory, STALLED_MS } from '../../src/port/request-memory.ts';
 import { basic, LoginRig, ORIGIN } from '../broker/access/login-rig.ts';
 import { ManualEnvironment } from '../broker/manual-environment.ts';
-import { Caller } from '../port/speaking.ts';
+import { Caller } from '../port/echo-protocol.ts';
 
 let server: Server;
 afterEach(() => {
@@ -19,7 +19,7 @@ afterEach(() => {
   server.close();
 });
 
-async function requested(text: string, given: Partial<Bounds> = {}) {
+async function requested(text: string, given: Partial<ExchangeLimits> = {}) {
   const bounds = { memory: new RequestMemory(new ManualEnvironment(), () => 1_000), stallTimeoutMs: 60_000, ...given };
   server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -113,9 +113,9 @@ it.each([
   const { config, environment, logins } = rig;
   await rig.setUser('alice', 'secret');
   const guard = Object.assign(new HttpGuard(config.security), { logins });
-  const served = () => ({ logins, broker: { environment } }) as unknown as ServedOperations;
+  const served = () => ({ logins, broker: { environment } }) as unknown as BrokerOperations;
   const { exchange } = await requested(`GET / HTTP/1.1\r\nHost: a\r\nAuthorization: ${basic('alice', 'secret')}\r\n\r\n`);
-  using _visitor = await admit(exchange, { listener: ORIGIN.listener, config, guard, served, fatal() {} });
+  using _visitor = await authenticate(exchange, { listener: ORIGIN.listener, config, guard, served, fatal() {} });
   environment.advance(4_999);
   expect(exchange.signal.aborted).toBe(false);
   end(rig);

@@ -1,10 +1,10 @@
 /** HTTP access control on a secured broker. */
 import { get, type RequestOptions } from 'node:https';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Rights } from '../../src/broker/access/rights/rights.ts';
+import { BrokerAuthorizer } from '../../src/broker/access/authorization/broker-authorizer.ts';
 import { HttpGuard, MAX_WAITING_LOGINS } from '../../src/http/guard.ts';
 import { Probes } from '../../src/http/probes.ts';
-import type { HttpAnswer } from '../../src/http/routes.ts';
+import type { HttpReply } from '../../src/http/routes.ts';
 import { basic, LoginRig, ORIGIN } from '../broker/access/login-rig.ts';
 import { CLUSTER_SECRET, type InProcess, initialUsers, startInProcess } from '../broker/access/secured-broker.ts';
 import { contextOf } from '../broker/handlers.ts';
@@ -85,7 +85,7 @@ async function probesOf(rig: LoginRig, isServing = true) {
   const guard = new HttpGuard(config.security);
   const probes = await Probes.open(config, guard);
   guard.logins = logins;
-  if (isServing) guard.rights = new Rights({ ...contextOf([], environment), security: config.security, metadata });
+  if (isServing) guard.authorizer = new BrokerAuthorizer({ ...contextOf([], environment), security: config.security, metadata });
   probes.watch({ readiness: { ready: true, reasons: [] }, observe: () => Promise.resolve(undefined as never), metadata: metadata.image });
   return {
     probes,
@@ -131,7 +131,7 @@ it('failing logins leave connections for probes, and a good password gets in at 
   await using served = await probesOf(rig);
   const route = served.probes.routesOf(ORIGIN.listener)['/debug/heap']!;
   const request = { query: new URLSearchParams(), host: '', caller: { host: ORIGIN.host, certificate: undefined } };
-  const ask = async (authorization: string): Promise<HttpAnswer> =>
+  const ask = async (authorization: string): Promise<HttpReply> =>
     route({ ...request, authorization, signal: new AbortController().signal });
   const failing = Array.from({ length: MAX_WAITING_LOGINS }, () => ask(basic('alice', 'guess')));
   expect(await ask(basic('alice', 'secret'))).toMatchObject({ status: 503 });

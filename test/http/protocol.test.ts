@@ -5,7 +5,7 @@ import { HttpConnections } from '../../src/http/connections.ts';
 import { HttpProtocol } from '../../src/http/protocol.ts';
 import { REQUEST_TIMEOUT_MS } from '../../src/http/server.ts';
 import type { Ports } from '../../src/port/port.ts';
-import { Caller, portWith } from '../port/speaking.ts';
+import { Caller, portWith } from '../port/echo-protocol.ts';
 
 let ports: Ports;
 let port: number;

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { loadConfig } from '../../src/broker/config/config.ts';
 import { Exchange } from '../../src/http/exchange.ts';
 import { CLUSTER_SECRET, initialUsers } from '../broker/access/secured-broker.ts';
-import { Caller } from '../port/speaking.ts';
+import { Caller } from '../port/echo-protocol.ts';
 import { basic, startWebCluster, type WebCluster } from './web-cluster.ts';
 
 const SHOP = 'https://shop.example';

@@ -88,8 +88,8 @@ export class Cluster implements AsyncDisposable {
     this.#brokers = layout.brokers.map(({ client }, at) => {
       const home = this.#home(at + 1);
       const files = { config: join(home, CONFIG), pid: `${home}.pid`, log: `${home}.log`, groups: join(home, 'groups') };
-      const surroundings = { environment: this.#machines[at]?.environment, within: this.namespaces?.within(at + 1) };
-      return new BrokerProcess(at + 1, `${this.hostOf(at + 1)}:${client}`, files, (event) => this.#seen(event), surroundings);
+      const processOptions = { environment: this.#machines[at]?.environment, within: this.namespaces?.within(at + 1) };
+      return new BrokerProcess(at + 1, `${this.hostOf(at + 1)}:${client}`, files, (event) => this.#seen(event), processOptions);
     });
   }
 

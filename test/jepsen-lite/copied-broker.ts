@@ -2,7 +2,7 @@
 import type { Dirent } from 'node:fs';
 import { copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { BrokerProcess, type BrokerSurroundings } from '../../src/server/processes/broker-process.ts';
+import { BrokerProcess, type BrokerProcessOptions } from '../../src/server/processes/broker-process.ts';
 import type { Settings } from './addresses.ts';
 
 /** A file of zeros that reserves disk space. */
@@ -17,7 +17,7 @@ export interface CopyOptions {
   readonly config: string;
   /** Settings to override in the copy. */
   readonly settings: Settings;
-  readonly within: BrokerSurroundings['within'];
+  readonly within: BrokerProcessOptions['within'];
   /** The node number that the proxy uses for it. */
   readonly node: number;
 }
@@ -34,8 +34,8 @@ export class CopiedBroker {
     this.#home = to;
     const files = { config: join(to, config), pid: `${to}.pid`, log: `${to}.log`, groups: join(to, 'groups') };
     // Keep its trace apart, because the checked traces must have only one process per broker at a time.
-    const surroundings = { environment: { FLOTILLA_TRACE: to }, within };
-    this.#process = new BrokerProcess(id, '', files, ({ what, detail }) => this.#seen(what, detail), surroundings);
+    const processOptions = { environment: { FLOTILLA_TRACE: to }, within };
+    this.#process = new BrokerProcess(id, '', files, ({ what, detail }) => this.#seen(what, detail), processOptions);
   }
 
   static async make(options: CopyOptions): Promise<CopiedBroker> {

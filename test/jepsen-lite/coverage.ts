@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { byWorkload, leastCovered, totalsOf, validRuns } from './ledger.ts';
-import { EXCLUDED, meansWith, possibleFaults, possiblePairs } from './pairs.ts';
+import { capabilitiesWith, EXCLUDED, possibleFaults, possiblePairs } from './pairs.ts';
 import { argumentsOf } from './run.ts';
 
 /** The coverage goals, and how much one run covers. */
@@ -30,7 +30,7 @@ export interface CoverOptions {
   /** Makes all runs secure. By default, only every {@link SECURE_EVERY}th seed is. */
   readonly secure: boolean;
   readonly trace: string;
-  /** See Setting for `burst` and `restMs`. */
+  /** See WorkloadContext for `burst` and `restMs`. */
   readonly burst: number | undefined;
   readonly restMs: number | undefined;
   /** The number of concurrent clusters. Each uses about half a core. */
@@ -41,21 +41,21 @@ export interface CoverOptions {
 export async function cover(goal: Goal, options: CoverOptions): Promise<boolean> {
   const { of, seconds, atATime } = GOALS[goal];
   const { trace, clusters } = options;
-  const names = of(meansWith(options.brokers));
+  const names = of(capabilitiesWith(options.brokers));
   const invalid: string[] = [];
-  const underWay = new Set<string>();
+  const inFlight = new Set<string>();
   const deadline = performance.now() + options.seconds * 1000;
   let next = options.seed;
   const oneByOne = async (cluster: number) => {
     while (performance.now() < deadline) {
-      const free = names.filter((name) => !underWay.has(name));
+      const free = names.filter((name) => !inFlight.has(name));
       const taken = leastCovered(free, atATime, byWorkload(validRuns()).get(options.workload) ?? []);
-      for (const name of taken) underWay.add(name);
+      for (const name of taken) inFlight.add(name);
       const seed = next++;
       const secure = options.secure || seed % SECURE_EVERY === 0;
       const again = argumentsOf({ ...options, nemesis: taken.join(), seconds, seed, secure });
       if (!(await succeeds([...again, '--trace', trace, '--ledger'], clusters === 1 ? '' : `${cluster} | `))) invalid.push(again.join(' '));
-      for (const name of taken) underWay.delete(name);
+      for (const name of taken) inFlight.delete(name);
     }
   };
   await Promise.all(Array.from({ length: Math.min(clusters, names.length) }, (_, at) => oneByOne(at + 1)));
@@ -78,7 +78,7 @@ export function printLedger(brokers: number): void {
   const minutes = runs.reduce((sum, { seconds }) => sum + seconds / 60, 0);
   const acknowledged = runs.reduce((sum, run) => sum + run.acknowledged, 0);
   console.log(`${runs.length} valid runs of this code, ${minutes.toFixed(0)} minutes, ${acknowledged} records acknowledged and checked`);
-  const means = meansWith(brokers);
+  const means = capabilitiesWith(brokers);
   for (const [goal, { of, seconds }] of Object.entries(GOALS)) {
     const names = of(means);
     const covered = names.filter((name) => (totals.get(name)?.seconds ?? 0) >= seconds);

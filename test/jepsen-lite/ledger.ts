@@ -27,7 +27,7 @@ export interface Run {
   readonly covered: Readonly<Record<string, Amount>>;
 }
 
-export function writeDown(run: Omit<Run, 'code' | 'commit'>, path = LEDGER): void {
+export function recordRun(run: Omit<Run, 'code' | 'commit'>, path = LEDGER): void {
   appendFileSync(path, `${JSON.stringify({ code: codeHash('broker'), commit: commitName(), ...run } satisfies Run)}\n`);
 }
 

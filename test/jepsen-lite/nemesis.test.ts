@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { faultNames } from './faults/index.ts';
-import { leastCovered, totalsOf, validRuns, writeDown } from './ledger.ts';
+import { leastCovered, recordRun, totalsOf, validRuns } from './ledger.ts';
 import { nemesisOf } from './nemesis.ts';
 import { EXCLUDED, nameOf, possiblePairs } from './pairs.ts';
 
@@ -48,8 +48,8 @@ describe('the ledger', () => {
   const run = { command: 'npm run jepsen', brokers: 3, seconds: 60, acknowledged: 9 };
 
   test('adds up over runs of the same code, and says what is next', () => {
-    writeDown({ ...run, covered: { 'kill+slow': { seconds: 20, acknowledged: 5 } } }, path);
-    writeDown({ ...run, covered: { 'kill+slow': { seconds: 20, acknowledged: 4 }, 'kill+wipe': { seconds: 10, acknowledged: 1 } } }, path);
+    recordRun({ ...run, covered: { 'kill+slow': { seconds: 20, acknowledged: 5 } } }, path);
+    recordRun({ ...run, covered: { 'kill+slow': { seconds: 20, acknowledged: 4 }, 'kill+wipe': { seconds: 10, acknowledged: 1 } } }, path);
     const runs = validRuns(path);
     expect(totalsOf(runs).get('kill+slow')).toEqual({ seconds: 40, acknowledged: 9 });
     expect(leastCovered(['kill+slow', 'kill+wipe', 'kill+stop'], 2, runs)).toEqual(['kill+stop', 'kill+wipe']);

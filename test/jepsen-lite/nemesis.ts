@@ -29,14 +29,14 @@ const families: Readonly<Record<string, readonly FaultName[]>> = {
 export const nemesisNames: readonly string[] = [...faultNames, ...Object.keys(families)];
 
 /** The pause between two faults, in a storm and in a row. */
-const PAUSE_MS = { storm: [1_000, 4_000], row: [0, 500] } as const;
+const PAUSE_MS = { injectFaults: [1_000, 4_000], row: [0, 500] } as const;
 
 /** Faults that run concurrently. */
-export type Together = readonly FaultName[];
+export type FaultSet = readonly FaultName[];
 
 export interface Nemesis {
   readonly kind: 'storm' | 'row';
-  readonly steps: readonly Together[];
+  readonly steps: readonly FaultSet[];
 }
 
 /** Parses a comma-separated list. A list that contains a pair `A+B` is a row. Throws on an unknown name. */
@@ -54,30 +54,30 @@ function faultsOf(name: string): readonly FaultName[] {
 }
 
 /** Receives reports of faults. */
-export interface Witness {
+export interface FaultObserver {
   readonly gaps: Gaps;
   readonly history: { write(line: FaultLine): void; now(): number };
 }
 
 /** Injects faults until the signal, then heals. Leader faults run sequentially, because each is measured in isolation. */
-export async function storm(world: World, names: Together, witness: Witness, signal: AbortSignal): Promise<void> {
+export async function injectFaults(world: World, names: FaultSet, witness: FaultObserver, signal: AbortSignal): Promise<void> {
   const alone = names.some((name) => LEADER.includes(name));
   const of = (kind: Fault['of']) => names.filter((name) => faults[name].of === kind);
   const storms = alone ? [names] : [of('brokers'), of('network')].filter((some) => some.length > 0);
-  await sideBySide(world, storms, PAUSE_MS.storm, witness, signal);
+  await sideBySide(world, storms, PAUSE_MS.injectFaults, witness, signal);
 }
 
 /** Injects the faults of one step of a row concurrently and repeatedly until the signal, then heals. */
-export async function step(world: World, names: Together, witness: Witness, signal: AbortSignal): Promise<void> {
-  const each = names.map((name): Together => [name]);
+export async function step(world: World, names: FaultSet, witness: FaultObserver, signal: AbortSignal): Promise<void> {
+  const each = names.map((name): FaultSet => [name]);
   await sideBySide(world, each, PAUSE_MS.row, witness, signal);
 }
 
 async function sideBySide(
   world: World,
-  lines: readonly Together[],
+  lines: readonly FaultSet[],
   pauseMs: readonly [number, number],
-  witness: Witness,
+  witness: FaultObserver,
   signal: AbortSignal,
 ): Promise<void> {
   const worlds = lines.map(() => ({ ...world, random: world.random.fork() }));
@@ -86,9 +86,9 @@ async function sideBySide(
 
 async function oneByOne(
   world: World,
-  names: Together,
+  names: FaultSet,
   [from, to]: readonly [number, number],
-  { gaps, history }: Witness,
+  { gaps, history }: FaultObserver,
   signal: AbortSignal,
 ): Promise<void> {
   const untried = [...names];

@@ -28,23 +28,23 @@ export function nameOf(names: readonly FaultName[]): string {
 }
 
 /** The capabilities of a run. */
-export interface Means {
+export interface Capabilities {
   readonly brokers: number;
   /** The reason why each capability is unavailable, if it is. */
   readonly missing: { readonly machines: string | undefined; readonly namespaces: string | undefined };
 }
 
 /** Returns the capabilities of this machine and user. */
-export function meansWith(brokers: number): Means {
+export function capabilitiesWith(brokers: number): Capabilities {
   return { brokers, missing: { machines: missingCompiler(), namespaces: Namespaces.missing() } };
 }
 
-export function possibleFaults(means: Means): readonly FaultName[] {
-  return faultNames.filter((name) => whyNot(name, means) === undefined);
+export function possibleFaults(means: Capabilities): readonly FaultName[] {
+  return faultNames.filter((name) => unavailableReason(name, means) === undefined);
 }
 
 /** Returns all possible pairs, mixed so that a short prefix has pairs of all kinds. */
-export function possiblePairs(means: Means): string[] {
+export function possiblePairs(means: Capabilities): string[] {
   const names = possibleFaults(means).filter((name) => !REPEATED.includes(name));
   const excluded = new Set(EXCLUDED.map(({ pair }) => nameOf(pair)));
   const pairs = names.flatMap((one, at) => names.slice(at + 1).map((other) => nameOf([one, other])));
@@ -52,7 +52,7 @@ export function possiblePairs(means: Means): string[] {
 }
 
 /** Returns the reason why a fault cannot be injected, or undefined if it can. */
-export function whyNot(name: FaultName, { brokers, missing }: Means): string | undefined {
+export function unavailableReason(name: FaultName, { brokers, missing }: Capabilities): string | undefined {
   const { needs } = faults[name];
   if (needs === 'five') return brokers < 5 ? 'it needs five brokers' : undefined;
   return needs && missing[needs];

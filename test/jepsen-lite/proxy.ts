@@ -20,7 +20,7 @@ export type LinkMode = 'flow' | 'hold' | 'swallow' | 'cut';
 /** A direction, from node to node. */
 export type Direction = readonly [from: number, to: number];
 
-export interface Breakage {
+export interface LinkFault {
   readonly mode: LinkMode;
   readonly delayMs?: number;
   /** The maximum extra delay, drawn separately for each chunk. */
@@ -29,16 +29,16 @@ export interface Breakage {
 
 /** A direction and its active faults. The most severe one applies. */
 class Link {
-  readonly breakages = new Set<Breakage>();
+  readonly faults = new Set<LinkFault>();
 
   get mode(): LinkMode {
-    const modes = [...this.breakages].map(({ mode }) => mode);
+    const modes = [...this.faults].map(({ mode }) => mode);
     return WORST_FIRST.find((mode) => modes.includes(mode)) ?? 'flow';
   }
 
   /** The delay for the next chunk. */
   get delayMs(): number {
-    return Math.max(0, ...[...this.breakages].map(({ delayMs = 0, jitterMs = 0 }) => delayMs + Math.random() * jitterMs));
+    return Math.max(0, ...[...this.faults].map(({ delayMs = 0, jitterMs = 0 }) => delayMs + Math.random() * jitterMs));
   }
 }
 
@@ -87,12 +87,12 @@ export class TcpProxy {
   }
 
   /** Breaks directions between nodes. The returned function removes this fault, and leaves other faults in place. */
-  break(directions: readonly Direction[], breakage: Breakage): () => void {
+  break(directions: readonly Direction[], fault: LinkFault): () => void {
     const links = directions.map(([from, to]) => this.#link(from, to));
-    for (const link of links) link.breakages.add(breakage);
+    for (const link of links) link.faults.add(fault);
     this.#adapt();
     return () => {
-      for (const link of links) link.breakages.delete(breakage);
+      for (const link of links) link.faults.delete(fault);
       this.#adapt();
     };
   }

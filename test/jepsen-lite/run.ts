@@ -10,9 +10,9 @@ import { attempt, type World } from './faults/fault.ts';
 import { faults } from './faults/index.ts';
 import { Gaps } from './gaps.ts';
 import { HistoryWriter } from './history.ts';
-import { type Amount, writeDown } from './ledger.ts';
-import { type Nemesis, nemesisOf, step, storm, type Together, type Witness } from './nemesis.ts';
-import { type Means, meansWith, nameOf, whyNot } from './pairs.ts';
+import { type Amount, recordRun } from './ledger.ts';
+import { type FaultObserver, type FaultSet, injectFaults, type Nemesis, nemesisOf, step } from './nemesis.ts';
+import { type Capabilities, capabilitiesWith, nameOf, unavailableReason } from './pairs.ts';
 import { writeRunPage } from './report/commands.ts';
 import { report } from './report.ts';
 import { BrokerTrace } from './trace.ts';
@@ -21,7 +21,7 @@ import { startWorkload } from './workloads/index.ts';
 
 /** How long to wait between two steps of a row, so that the next step starts with a working cluster. */
 const WHOLE_WITHIN_MS = 30_000;
-const LOOK_EVERY_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 export interface RunOptions {
   readonly workload: string;
@@ -31,10 +31,10 @@ export interface RunOptions {
   readonly seed: number;
   readonly brokers: number;
   readonly port: number | undefined;
-  /** See Setting for `burst` and `restMs`. */
+  /** See WorkloadContext for `burst` and `restMs`. */
   readonly burst: number | undefined;
   readonly restMs: number | undefined;
-  /** See Setting. */
+  /** See WorkloadContext. */
   readonly isolation?: Isolation | undefined;
   /** Broker settings as `key=value`. */
   readonly set: readonly string[];
@@ -54,7 +54,7 @@ export interface RunOptions {
 export async function run(options: RunOptions): Promise<boolean> {
   const command = `npm run jepsen -- ${argumentsOf(options).join(' ')}`;
   console.log(command);
-  const means = meansWith(options.brokers);
+  const means = capabilitiesWith(options.brokers);
   const nemesis = possible(nemesisOf(options.nemesis), means);
   const names = nemesis.steps.flat();
   const started = performance.now();
@@ -110,7 +110,7 @@ export async function run(options: RunOptions): Promise<boolean> {
     trace?.remove();
     const { brokers } = options;
     const seconds = Math.round((performance.now() - started) / 1000);
-    if (options.ledger) writeDown({ command, brokers, seconds, acknowledged: findings.acknowledged, covered });
+    if (options.ledger) recordRun({ command, brokers, seconds, acknowledged: findings.acknowledged, covered });
   } else {
     cluster.keep = true;
     if (trace !== undefined) console.log(`the traces of Raft stay in ${trace.directory}`);
@@ -133,10 +133,10 @@ export function argumentsOf({ seed, workload, nemesis, seconds, brokers, burst, 
 }
 
 /** Removes and reports the faults that cannot be injected here. Throws if none are left. */
-function possible({ kind, steps }: Nemesis, means: Means): Nemesis {
-  const reasons = new Map(steps.flat().map((name) => [name, whyNot(name, means)]));
+function possible({ kind, steps }: Nemesis, means: Capabilities): Nemesis {
+  const reasons = new Map(steps.flat().map((name) => [name, unavailableReason(name, means)]));
   for (const [name, why] of reasons) if (why !== undefined) console.log(`left out: ${name} (${why})`);
-  const isPossible = (name: Together[number]) => reasons.get(name) === undefined;
+  const isPossible = (name: FaultSet[number]) => reasons.get(name) === undefined;
   // Half of a pair proves nothing about it.
   const left = kind === 'row' ? steps.filter((names) => names.every(isPossible)) : steps.map((names) => names.filter(isPossible));
   if (left.flat().length === 0) throw new Error('None of these nemeses can run here.');
@@ -144,7 +144,7 @@ function possible({ kind, steps }: Nemesis, means: Means): Nemesis {
 }
 
 /** Returns how long each step ran and how many records were acknowledged during it. */
-async function inflict(world: World, { kind, steps }: Nemesis, witness: Witness, ms: number): Promise<Record<string, Amount>> {
+async function inflict(world: World, { kind, steps }: Nemesis, witness: FaultObserver, ms: number): Promise<Record<string, Amount>> {
   const covered: Record<string, Amount> = {};
   const interrupted = new AbortController();
   process.once('SIGINT', () => interrupted.abort());
@@ -155,7 +155,7 @@ async function inflict(world: World, { kind, steps }: Nemesis, witness: Witness,
     const before = witness.gaps.total;
     const begun = performance.now();
     const signal = AbortSignal.any([interrupted.signal, AbortSignal.timeout(ms)]);
-    await (kind === 'row' ? step : storm)(world, names, witness, signal);
+    await (kind === 'row' ? step : injectFaults)(world, names, witness, signal);
     const seconds = Math.min(ms, Math.round(performance.now() - begun)) / 1000;
     covered[name] = { seconds, acknowledged: witness.gaps.total - before };
     if (kind === 'row') await acknowledges(witness.gaps);
@@ -167,19 +167,19 @@ async function inflict(world: World, { kind, steps }: Nemesis, witness: Witness,
 async function acknowledges(gaps: Gaps): Promise<void> {
   const before = gaps.total;
   for (const deadline = performance.now() + WHOLE_WITHIN_MS; gaps.total === before && performance.now() < deadline; )
-    await setTimeout(LOOK_EVERY_MS);
+    await setTimeout(POLL_INTERVAL_MS);
 }
 
 /** Records leader changes in the history. */
 async function watchLeaders(client: Client, topic: string, history: HistoryWriter, signal: AbortSignal): Promise<void> {
   const known = new Map<number, string>();
   while (!signal.aborted) {
-    const description = await attempt(client.admin.describeTopic(topic, { timeoutMs: LOOK_EVERY_MS * 4 }));
+    const description = await attempt(client.admin.describeTopic(topic, { timeoutMs: POLL_INTERVAL_MS * 4 }));
     for (const { partition, leader = 0, leaderEpoch: epoch } of description?.partitions ?? []) {
       if (known.get(partition) === `${leader}/${epoch}`) continue;
       known.set(partition, `${leader}/${epoch}`);
       history.write({ type: 'leader', partition, leader, epoch, at: history.now() });
     }
-    await setTimeout(LOOK_EVERY_MS, undefined, { signal }).catch(() => {});
+    await setTimeout(POLL_INTERVAL_MS, undefined, { signal }).catch(() => {});
   }
 }

@@ -1,6 +1,6 @@
 /** A client that speaks Kafka's protocol to a simulated broker. It sends the given request in the given version, and never retries. */
 import { countReferences } from '../../src/base/counted-buffers.ts';
-import type { ServedOperations } from '../../src/broker/operations/served.ts';
+import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import type { Api, ApiDefinition } from '../../src/kafka/api.ts';
 import { KafkaSession } from '../../src/kafka/session.ts';
@@ -21,14 +21,14 @@ export class KafkaCaller {
   readonly #clientId: string;
   #sent = 0;
 
-  private constructor(world: World, operations: ServedOperations, clientId: string) {
+  private constructor(world: World, operations: BrokerOperations, clientId: string) {
     this.#world = world;
     this.#clientId = clientId;
     this.session = new KafkaSession({
       operations,
       listener: 'CLIENT',
       host: '10.0.0.1',
-      answer: (parts, sent) => {
+      sendResponse: (parts, sent) => {
         const frame = Buffer.concat(parts);
         sent();
         this.#waiting.get(frame.readInt32BE(4))?.(frame);
@@ -45,7 +45,7 @@ export class KafkaCaller {
   }
 
   /** Like `connect`, but does not advance the simulated time. `changed` replaces some of the broker's operations. */
-  static async open(world: World, brokerId: number, clientId: string, changed: Partial<ServedOperations> = {}): Promise<KafkaCaller> {
+  static async open(world: World, brokerId: number, clientId: string, changed: Partial<BrokerOperations> = {}): Promise<KafkaCaller> {
     const { operations } = world.cluster.machine(brokerId);
     if (operations === undefined) throw new Error(`broker ${brokerId} has never run`);
     return new KafkaCaller(world, { ...(await operations), ...changed }, clientId);

@@ -82,7 +82,7 @@ export class ClassicConsumer {
   /** A static member sends no request, as in Kafka's client. */
   async leave(): Promise<void> {
     this.#isOver = true;
-    await this.#letGo([...this.held]);
+    await this.#releaseAll([...this.held]);
     const { groupId, instanceId } = this.#options;
     if (instanceId !== '') return this.kill();
     await this.#ask(leaveGroup, 5, { groupId, memberId: this.id, members: [{ memberId: this.id, groupInstanceId: null, reason: null }] });
@@ -105,7 +105,7 @@ export class ClassicConsumer {
   /** Returns whether the consumer may continue at once. */
   async #join(): Promise<boolean> {
     const { groupId, instanceId, sessionTimeoutMs, rebalanceTimeoutMs, isCooperative, topic } = this.#options;
-    if (!isCooperative) await this.#letGo([...this.held]);
+    if (!isCooperative) await this.#releaseAll([...this.held]);
     if (this.#isOver) return false;
     this.joins++;
     const protocol = isCooperative ? 'cooperative-sticky' : 'range';
@@ -141,7 +141,7 @@ export class ClassicConsumer {
     const numbers = (assignedPartitions(answer.assignment) ?? []).flatMap(({ partitions }) => partitions);
     const assigned = new Set(numbers.map((partition) => `${topic.topicId}-${partition}`));
     const revoked = [...this.held].filter((key) => !assigned.has(key));
-    if (revoked.length > 0) await this.#letGo(revoked);
+    if (revoked.length > 0) await this.#releaseAll(revoked);
     if (this.#isOver) return false;
     for (const key of assigned) this.#take(key);
     // Other members are waiting for the partitions that this one released.
@@ -192,7 +192,7 @@ export class ClassicConsumer {
   }
 
   /** Commits the consumer's progress, and then releases the partitions. */
-  async #letGo(keys: readonly string[]): Promise<void> {
+  async #releaseAll(keys: readonly string[]): Promise<void> {
     if (keys.length === 0) return;
     const { groupId, instanceId, lettingGoMs, topic } = this.#options;
     if (lettingGoMs > 0) await this.#pause(lettingGoMs);

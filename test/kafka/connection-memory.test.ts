@@ -1,14 +1,14 @@
 /** The memory that Kafka connections share is free again when their requests are done, however they ended. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
-import type { ServedOperations } from '../../src/broker/operations/served.ts';
+import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
 import { KafkaProtocol } from '../../src/kafka/protocol.ts';
 import { openPorts } from '../../src/port/port.ts';
 import { RequestMemory } from '../../src/port/request-memory.ts';
 import { contextOf, loginsOf } from '../broker/handlers.ts';
 import { ManualEnvironment } from '../broker/manual-environment.ts';
-import { Caller } from '../port/speaking.ts';
+import { Caller } from '../port/echo-protocol.ts';
 import { frameOf } from './caller.ts';
 
 /** A Produce request of 600 kB with its length prefix, for a topic that does not exist. */
@@ -23,7 +23,7 @@ function large(correlationId: number, acks = 1): string {
 async function open() {
   const settings = ['listeners=A://127.0.0.1:0,B://127.0.0.1:0', 'inter.broker.listener.name=A', 'flotilla.kafka.memory.bytes=1MiB'];
   const broker = contextOf([], new ManualEnvironment(), settings);
-  const operations = Promise.resolve({ broker, logins: loginsOf(broker) } as unknown as ServedOperations);
+  const operations = Promise.resolve({ broker, logins: loginsOf(broker) } as unknown as BrokerOperations);
   const ports = await openPorts({
     listeners: broker.config.listeners,
     protocols: ({ name }) => [new KafkaProtocol({ listener: name, operations, log: silentLogger })],

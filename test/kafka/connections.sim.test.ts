@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { Account, Quotas } from '../../src/broker/access/quotas/quotas.ts';
-import type { ServedOperations } from '../../src/broker/operations/served.ts';
+import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import type { Partition } from '../../src/broker/partition/partition.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import { fetch } from '../../src/kafka/api/fetch.ts';
@@ -16,8 +16,8 @@ import { batch, openPartition } from '../broker/batches.ts';
 import { FakeReplica } from '../broker/fake-replica.ts';
 import { contextOf, loginsOf } from '../broker/handlers.ts';
 import { ManualEnvironment } from '../broker/manual-environment.ts';
+import { Caller, portWith, Received } from '../port/echo-protocol.ts';
 import { brokerTls, settingsOf } from '../port/secured.ts';
-import { Caller, Heard, portWith } from '../port/speaking.ts';
 import { testCertificates } from '../security/certificates.ts';
 import { frameOf } from './caller.ts';
 
@@ -26,7 +26,7 @@ const MAX_REQUEST_BYTES = 1 << 20;
 let ports: Ports;
 let port: number;
 let protocols: PortsOptions['protocols'];
-let log: Heard;
+let log: Received;
 let environment: ManualEnvironment;
 let partitions: Partition[];
 /** Fetches whose records are still held. */
@@ -35,7 +35,7 @@ let fetches: ReadonlySet<unknown>;
 let counted: (api: string) => number | undefined;
 
 async function open(...settings: string[]): Promise<void> {
-  log = new Heard();
+  log = new Received();
   partitions = [];
   environment = new ManualEnvironment();
   const broker = contextOf(partitions, environment, [
@@ -45,7 +45,7 @@ async function open(...settings: string[]): Promise<void> {
   ]);
   fetches = broker.fetchLoad.streams;
   counted = (api) => broker.requests.methods.get(`Kafka/${api}`)?.succeeded;
-  const operations = Promise.resolve({ broker, logins: loginsOf(broker) } as unknown as ServedOperations);
+  const operations = Promise.resolve({ broker, logins: loginsOf(broker) } as unknown as BrokerOperations);
   protocols = ({ name }) => [new KafkaProtocol({ listener: name, operations, log })];
   ({ ports, port } = await portWith({ log, protocols }));
 }

@@ -7,13 +7,20 @@ type Sessions = FetchSessions<SessionPosition>;
 
 const named = (name: string, partition = 0) => ({ name, topicId: '', partition });
 const withId = (topicId: string) => ({ name: '', topicId, partition: 0 });
-const told = { errorCode: 0, lastStableOffset: 0, highWatermark: 1, logStartOffset: 0, isNews: false };
+const told = { errorCode: 0, lastStableOffset: 0, highWatermark: 1, logStartOffset: 0, mustRespond: false };
 const fresh = (): Sessions => new FetchSessions(new ManualEnvironment());
 
 /** Sends a request. Every partition is in the same state, so only those that the client has not heard of are `reported`. */
 function ask(sessions: Sessions, request: Partial<SessionRequest<SessionPosition>>) {
-  const { tells, ...opened } = sessions.open({ sessionId: 0, sessionEpoch: 0, positions: [], forgotten: [], byId: false, ...request });
-  return { ...opened, reported: opened.positions.filter((position) => tells(position, told)) };
+  const { mustInclude, ...opened } = sessions.open({
+    sessionId: 0,
+    sessionEpoch: 0,
+    positions: [],
+    forgotten: [],
+    byId: false,
+    ...request,
+  });
+  return { ...opened, reported: opened.positions.filter((position) => mustInclude(position, told)) };
 }
 
 it.each([

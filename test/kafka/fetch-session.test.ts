@@ -5,7 +5,7 @@ import { ManualEnvironment } from '../broker/manual-environment.ts';
 const at = (partition: number, offset = 0) => ({ name: 'orders', topicId: '', partition, offset });
 type Position = ReturnType<typeof at>;
 
-const told = { errorCode: 0, lastStableOffset: 0, highWatermark: 1, logStartOffset: 0, isNews: false };
+const told = { errorCode: 0, lastStableOffset: 0, highWatermark: 1, logStartOffset: 0, mustRespond: false };
 
 function request(sessionId: number, sessionEpoch: number, positions: readonly Position[], forgotten: readonly SessionPosition[] = []) {
   return { sessionId, sessionEpoch, positions, forgotten, byId: false } satisfies SessionRequest<Position>;
@@ -25,18 +25,18 @@ it("remembers a client's partitions, and applies additions, changes and removals
 it('reports all partitions first and then only changes, and moves partitions with records to the end', () => {
   const sessions = open();
   const first = sessions.open(request(0, 0, [at(0), at(1)]));
-  expect([at(0), at(1)].map((position) => first.tells(position, told))).toEqual([true, true]);
+  expect([at(0), at(1)].map((position) => first.mustInclude(position, told))).toEqual([true, true]);
   const second = sessions.open(request(first.sessionId, 1, []));
-  expect(second.tells(at(0), { ...told, isNews: true })).toBe(true);
-  expect(second.tells(at(1), told)).toBe(false);
+  expect(second.mustInclude(at(0), { ...told, mustRespond: true })).toBe(true);
+  expect(second.mustInclude(at(1), told)).toBe(false);
   const third = sessions.open(request(first.sessionId, 2, []));
   expect(third.positions).toEqual([at(1), at(0)]);
-  expect(third.tells(at(1), { ...told, highWatermark: 2 })).toBe(true);
-  expect(third.tells(at(0), { ...told, errorCode: 6 })).toBe(true);
+  expect(third.mustInclude(at(1), { ...told, highWatermark: 2 })).toBe(true);
+  expect(third.mustInclude(at(0), { ...told, errorCode: 6 })).toBe(true);
   const fourth = sessions.open(request(first.sessionId, 3, []));
-  expect(fourth.tells(at(0), told)).toBe(true);
-  expect(fourth.tells(at(0), { ...told, logStartOffset: 1 })).toBe(true);
-  expect(fourth.tells(at(0), { ...told, logStartOffset: 1, lastStableOffset: 1 })).toBe(true);
+  expect(fourth.mustInclude(at(0), told)).toBe(true);
+  expect(fourth.mustInclude(at(0), { ...told, logStartOffset: 1 })).toBe(true);
+  expect(fourth.mustInclude(at(0), { ...told, logStartOffset: 1, lastStableOffset: 1 })).toBe(true);
 });
 
 it('refuses an unknown session, a wrong epoch, and a switch from topic names to ids', () => {

@@ -18,7 +18,7 @@ test('requests arrive complete and in order, however the bytes are split', () =>
       const bytes = Buffer.concat(sent.flatMap((request) => [lengthOf(request.length), request]));
       lendInPieces(bytes, sizes, (piece) => frames.add(piece, (frame) => received.push(frame) > 0));
       expect(received.map((frame) => frame.toString('hex'))).toEqual(sent.map((request) => Buffer.from(request).toString('hex')));
-      expect(frames.isHalf).toBe(false);
+      expect(frames.isPartial).toBe(false);
       // A retained batch holds only the memory of its own request.
       for (const frame of received) expect(frame.buffer.byteLength).toBe(4 + frame.length);
     }),
@@ -30,7 +30,7 @@ test.each([1, 8])('with pieces of %i bytes, the length, key and version are chec
   const add = (bytes: Buffer) => {
     const frames = new Frames(300, (head) => heads.push(head.toString()));
     lendInPieces(bytes, [size], (piece) => frames.add(piece, () => true));
-    return frames.isHalf;
+    return frames.isPartial;
   };
   expect(() => add(lengthOf(301))).toThrow('socket.request.max.bytes=300');
   expect(() => add(lengthOf(-1))).toThrow('-1 bytes');

@@ -164,7 +164,7 @@ export class HeartbeatMember {
     const surplus = [...this.held].filter((key) => !wanted.has(key));
     const done = () => {
       this.#lettingGo = undefined;
-      for (const key of surplus) this.#letGo(key);
+      for (const key of surplus) this.#release(key);
       for (const key of wanted) {
         if (this.held.has(key)) continue;
         this.held.add(key);
@@ -179,7 +179,7 @@ export class HeartbeatMember {
     else this.#lettingGo = this.link.environment.after(this.#options.lettingGoMs ?? 0, done);
   }
 
-  #letGo(key: string): void {
+  #release(key: string): void {
     this.held.delete(key);
     this.#options.ledger.release(key, this);
   }
@@ -191,7 +191,7 @@ export class HeartbeatMember {
     this.#lettingGo = undefined;
     this.#wanted = undefined;
     this.#told = new Set();
-    for (const key of [...this.held]) this.#letGo(key);
+    for (const key of [...this.held]) this.#release(key);
     this.epoch = 0;
   }
 

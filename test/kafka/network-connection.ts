@@ -1,5 +1,5 @@
 /** A Kafka connection over the simulated network. Requests and responses arrive late but in order, or are lost with the connection. */
-import type { ServedOperations } from '../../src/broker/operations/served.ts';
+import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import { saslAuthenticate } from '../../src/kafka/api/sasl-authenticate.ts';
 import { saslHandshake } from '../../src/kafka/api/sasl-handshake.ts';
@@ -54,10 +54,10 @@ export class NetworkConnection {
     const server = new ServerEnd(cluster, pipe, options.failed, (frame) => this.#hear(frame));
     this.#server = server;
     pipe.onBreak = () => {
-      pipe.tell('down', () => this.#end());
-      pipe.tell(
+      pipe.notifyBroken('down', () => this.#end());
+      pipe.notifyBroken(
         'up',
-        network.untold(pipe.serverEnvironment, () => server.close()),
+        network.deferBreak(pipe.serverEnvironment, () => server.close()),
       );
     };
   }
@@ -84,11 +84,11 @@ export class NetworkConnection {
     const { environment, failed } = this.#options;
     this.#renewAtMs = Number.POSITIVE_INFINITY;
     await this.#exchange(saslHandshake, 1, { mechanism: 'PLAIN' }, timeoutMs);
-    const askedMs = environment.monotonicMs();
+    const requestedMs = environment.monotonicMs();
     const answer = await this.#exchange(saslAuthenticate, 2, { authBytes: Buffer.from(`\0${username}\0${password}`) }, timeoutMs);
     if (answer === undefined) return;
     if (answer.errorCode !== 0) failed(new Error(`the login was refused: ${answer.errorMessage}`));
-    if (answer.sessionLifetimeMs > 0) this.#renewAtMs = askedMs + answer.sessionLifetimeMs * RENEW_SHARE;
+    if (answer.sessionLifetimeMs > 0) this.#renewAtMs = requestedMs + answer.sessionLifetimeMs * RENEW_SHARE;
   }
 
   async #exchange<Q extends AnyType, R extends AnyType>(
@@ -172,14 +172,14 @@ class ServerEnd {
     this.#session?.close();
   }
 
-  #serve(operations: ServedOperations): void {
+  #serve(operations: BrokerOperations): void {
     if (this.#isClosed) return;
     const pipe = this.#pipe;
     const session = new KafkaSession({
       operations,
       listener: pipe.served.listener,
       host: this.#host,
-      answer: (parts, sent) => {
+      sendResponse: (parts, sent) => {
         const frame = Buffer.concat(parts);
         sent();
         pipe.push('down', frame.length, () => this.#heard(frame));

@@ -9,7 +9,7 @@ const FETCH_SESSION_ID_NOT_FOUND = 70;
 const MAX_PARTITION_BYTES = 100_000;
 
 /** Where a consumer reads next. */
-export interface Place {
+export interface ReadPosition {
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
@@ -21,16 +21,16 @@ type Request = Pick<Written<typeof fetch.request>, 'sessionId' | 'sessionEpoch' 
 
 export class ReaderSession {
   /** The positions that the broker was told, by partition. */
-  #told = new Map<string, Place>();
+  #told = new Map<string, ReadPosition>();
   #id = 0;
   /** 0 means that the next request starts a session. */
   #epoch = 0;
 
   /** The first request names all partitions. Later requests name only the changes. */
-  next(wanted: ReadonlyMap<string, Place>): Request {
-    const before = this.#epoch === 0 ? new Map<string, Place>() : this.#told;
+  next(wanted: ReadonlyMap<string, ReadPosition>): Request {
+    const before = this.#epoch === 0 ? new Map<string, ReadPosition>() : this.#told;
     this.#told = new Map(wanted);
-    const isNews = ([key, { offset, leaderEpoch }]: [string, Place]) => {
+    const isNews = ([key, { offset, leaderEpoch }]: [string, ReadPosition]) => {
       const known = before.get(key);
       return known?.offset !== offset || known.leaderEpoch !== leaderEpoch;
     };
@@ -46,7 +46,7 @@ export class ReaderSession {
   }
 
   /** Returns the position at which the broker was asked to read a partition. */
-  asked(key: string): Place | undefined {
+  asked(key: string): ReadPosition | undefined {
     return this.#told.get(key);
   }
 

@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import { LOGIN_TIMEOUT_MS } from '../../src/broker/access/logins/logins.ts';
-import type { ServedOperations } from '../../src/broker/operations/served.ts';
+import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
 import { saslAuthenticate } from '../../src/kafka/api/sasl-authenticate.ts';
@@ -18,7 +18,7 @@ import { batch, openPartition } from '../broker/batches.ts';
 import { FakeReplica } from '../broker/fake-replica.ts';
 import { contextOf } from '../broker/handlers.ts';
 import { settled } from '../broker/manual-environment.ts';
-import { Caller } from '../port/speaking.ts';
+import { Caller } from '../port/echo-protocol.ts';
 import { frameOf } from './caller.ts';
 
 const REAUTH = 'connections.max.reauth.ms=60000';
@@ -36,7 +36,7 @@ async function brokerWith(settings: readonly string[], base?: string[]) {
   await rig.setUser('alice', 'secret');
   const replica = new FakeReplica();
   const broker = { ...contextOf([await openPartition(replica, rig.environment)], rig.environment), config: rig.config };
-  return { rig, replica, operations: { broker, logins: rig.logins } as unknown as ServedOperations };
+  return { rig, replica, operations: { broker, logins: rig.logins } as unknown as BrokerOperations };
 }
 
 async function connect(settings: readonly string[] = [], base?: string[]) {
@@ -47,7 +47,7 @@ async function connect(settings: readonly string[] = [], base?: string[]) {
     operations,
     listener: rig.config.listeners[0]!.name,
     host: `::ffff:${ORIGIN.host}`,
-    answer: (parts) => waiting[state.answers++]?.resolve(Buffer.concat(parts)),
+    sendResponse: (parts) => waiting[state.answers++]?.resolve(Buffer.concat(parts)),
     failed: (error) => {
       state.failure = error;
       for (const { resolve } of waiting) resolve(undefined);

@@ -62,7 +62,7 @@ function as(name: string, more: Partial<Caller> = {}) {
     const operations = await world.settle(world.cluster.machine(brokerId).operations!);
     const call = { caller, operations, version, timeoutMs: 0, forwarded: false } as KafkaCall;
     const message = through('request', request);
-    const answer = (async () => api.answer(message, call))().catch((error) =>
+    const answer = (async () => api.handle(message, call))().catch((error) =>
       api.refuse(kafkaError(operations.broker, error), message, call),
     );
     return through('response', await world.settle(answer)) as Read<R>;

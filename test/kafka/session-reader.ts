@@ -11,7 +11,7 @@ import { decodeBatch, readBatchHeader, splitBatches } from '../../src/record/bat
 import { CompressionTable } from '../../src/record/compression.ts';
 import type { Record } from '../../src/record/types.ts';
 import type { ClusterClient } from './cluster-client.ts';
-import { type Place, ReaderSession } from './reader-session.ts';
+import { ReaderSession, type ReadPosition } from './reader-session.ts';
 
 export interface SessionReaderOptions {
   /** The version of Fetch. Must be at least 7, the first with sessions. */
@@ -91,19 +91,19 @@ export class SessionReader {
     for (const [brokerId, places] of this.#byBroker()) {
       if (this.#asked.has(brokerId)) continue;
       this.#asked.add(brokerId);
-      void this.#fetch(brokerId, places).then((goesOn) => this.#goOn(brokerId, goesOn));
+      void this.#fetch(brokerId, places).then((continues) => this.#proceed(brokerId, continues));
     }
   }
 
-  async #goOn(brokerId: number, goesOn: boolean): Promise<void> {
-    if (!goesOn) await this.#client.refresh([...new Set(Array.from(this.#positions.values(), ({ topic }) => topic))]);
+  async #proceed(brokerId: number, continues: boolean): Promise<void> {
+    if (!continues) await this.#client.refresh([...new Set(Array.from(this.#positions.values(), ({ topic }) => topic))]);
     this.#asked.delete(brokerId);
     this.#pump();
   }
 
   /** Groups the partitions by broker. Those without a leader or a valid offset are listed under NOBODY. */
-  #byBroker(): Map<number, Map<string, Place>> {
-    const brokers = new Map<number, Map<string, Place>>();
+  #byBroker(): Map<number, Map<string, ReadPosition>> {
+    const brokers = new Map<number, Map<string, ReadPosition>>();
     const nowMs = this.#client.environment.monotonicMs();
     for (const [key, position] of this.#positions) {
       const { topic, partition, offset } = position;
@@ -111,7 +111,7 @@ export class SessionReader {
       if (position.replicaUntilMs <= nowMs) position.replica = -1;
       const known = position.replica === -1 ? (leader?.brokerId ?? NOBODY) : position.replica;
       const brokerId = position.isOutOfRange ? NOBODY : known;
-      const places = brokers.get(brokerId) ?? new Map<string, Place>();
+      const places = brokers.get(brokerId) ?? new Map<string, ReadPosition>();
       brokers.set(brokerId, places);
       places.set(key, { topic, partition, offset, topicId: leader?.topicId ?? '', leaderEpoch: leader?.epoch ?? -1 });
     }
@@ -119,7 +119,7 @@ export class SessionReader {
   }
 
   /** Returns false if the reader must look up the leaders again first. */
-  async #fetch(brokerId: number, places: ReadonlyMap<string, Place>): Promise<boolean> {
+  async #fetch(brokerId: number, places: ReadonlyMap<string, ReadPosition>): Promise<boolean> {
     if (brokerId === NOBODY) {
       await this.#findBeginnings();
       return false;
@@ -138,14 +138,14 @@ export class SessionReader {
       for (const position of this.#positions.values()) if (position.replica === brokerId) position.replica = -1;
       return answer !== undefined;
     }
-    let goesOn = true;
+    let continues = true;
     for (const [key, each] of asked) {
       const position = this.#positions.get(key);
       // The reader may have moved to another offset in the meantime.
       if (position === undefined || position.offset !== session.asked(key)?.offset) continue;
-      if (!this.#take(position, each, brokerId)) goesOn = false;
+      if (!this.#take(position, each, brokerId)) continues = false;
     }
-    return goesOn;
+    return continues;
   }
 
   #keyOf(topic: string, topicId: string, partition: number): string {

@@ -1,6 +1,6 @@
 /** One connection over time: its client id and its login change, and many requests pass through its limits. */
 import { expect, it } from 'vitest';
-import type { ServedOperations } from '../../src/broker/operations/served.ts';
+import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
 import { saslAuthenticate } from '../../src/kafka/api/sasl-authenticate.ts';
@@ -22,8 +22,8 @@ async function connect() {
   const failures: unknown[] = [];
   const session = new KafkaSession({
     ...ORIGIN,
-    operations: { broker, logins: rig.logins } as unknown as ServedOperations,
-    answer: (_parts, sent) => sent(),
+    operations: { broker, logins: rig.logins } as unknown as BrokerOperations,
+    sendResponse: (_parts, sent) => sent(),
     failed: (error) => failures.push(error),
   });
   const send = (api: Api, version: number, request: unknown, clientId = 'shop') =>

@@ -1,7 +1,7 @@
 /** Tests how much one connection may have in flight, with a broker whose log the test controls. */
 import { beforeEach, expect, it } from 'vitest';
+import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import type { BrokerContext } from '../../src/broker/operations/context.ts';
-import type { ServedOperations } from '../../src/broker/operations/served.ts';
 import { fetch } from '../../src/kafka/api/fetch.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
 import type { Api } from '../../src/kafka/api.ts';
@@ -36,8 +36,8 @@ function open(context: BrokerContext): void {
   answers = [];
   sent = 0;
   session = new KafkaSession({
-    ...{ operations: { broker: context, logins: loginsOf(broker) } as ServedOperations, listener: 'PLAINTEXT', host: 'test' },
-    answer: (parts, left) => {
+    ...{ operations: { broker: context, logins: loginsOf(broker) } as BrokerOperations, listener: 'PLAINTEXT', host: 'test' },
+    sendResponse: (parts, left) => {
       answers.push(Buffer.concat(parts));
       left();
     },

@@ -1,7 +1,7 @@
 /** Requests and responses with entries that differ in one part, and one client that asks on two listeners. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { BrokerId } from '../../src/base/ids.ts';
-import type { ServedOperations } from '../../src/broker/operations/served.ts';
+import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { NotLeaderError } from '../../src/broker/partition/not-leader.ts';
 import { alterClientQuotas } from '../../src/kafka/api/alter-client-quotas.ts';
 import { createAcls } from '../../src/kafka/api/create-acls.ts';
@@ -69,7 +69,7 @@ test('a quota entity is the same in any order of its parts, and another one if a
 });
 
 test('every response names a broker by its address on the listener of the request', async () => {
-  const served = (await world.cluster.machine(1).operations) as ServedOperations;
+  const served = (await world.cluster.machine(1).operations) as BrokerOperations;
   const { image } = served.broker.metadata;
   const listeners = new Map(Object.entries({ INSIDE: 'broker.local:9092', OUTSIDE: '[2001:db8::1]:443' }));
   const brokers = new Map(Array.from(image.brokers, ([id, known]) => [id, { ...known, listeners }]));
@@ -85,9 +85,9 @@ test('every response names a broker by its address on the listener of the reques
     const leaders = new NamedLeaders(call);
     leaders.of(kafkaError(served.broker, new NotLeaderError('it has moved', { brokerId, leaderEpoch: 1 })));
     return [
-      await metadata.answer({ ...metadata.request.empty, topics: [] }, call),
-      await describeCluster.answer(describeCluster.request.empty, call),
-      await findCoordinator.answer({ ...findCoordinator.request.empty, coordinatorKeys: ['g'] }, call),
+      await metadata.handle({ ...metadata.request.empty, topics: [] }, call),
+      await describeCluster.handle(describeCluster.request.empty, call),
+      await findCoordinator.handle({ ...findCoordinator.request.empty, coordinatorKeys: ['g'] }, call),
       leaders.endpoints,
     ];
   };

@@ -1,7 +1,7 @@
 /** Tests Kafka's transaction APIs, as clients of each generation use them. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type ErrorCode, ErrorCodes, FlotillaError } from '../../src/base/errors.ts';
-import type { ServedOperations } from '../../src/broker/operations/served.ts';
+import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import { describeTransactions } from '../../src/kafka/api/describe-transactions.ts';
 import { findCoordinator } from '../../src/kafka/api/find-coordinator.ts';
@@ -211,8 +211,8 @@ describe('temporary errors', () => {
 
 describe('the feature transaction.version', () => {
   /** Connects to a broker that sees the cluster at this feature level. */
-  async function atLevel(featureLevel: number, changed: Partial<ServedOperations> = {}): Promise<KafkaCaller> {
-    const { broker } = (await world.cluster.machine(1).operations) as ServedOperations;
+  async function atLevel(featureLevel: number, changed: Partial<BrokerOperations> = {}): Promise<KafkaCaller> {
+    const { broker } = (await world.cluster.machine(1).operations) as BrokerOperations;
     const metadata = { image: { ...broker.metadata.image, featureLevel } } as never;
     return KafkaCaller.open(world, 1, 'test', { broker: { ...broker, metadata }, ...changed });
   }

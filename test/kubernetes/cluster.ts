@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
-import { root } from '../../scripts/steps.ts';
+import { root } from '../../scripts/repository.ts';
 
 type Labels = Readonly<Record<string, string>>;
 

@@ -10,7 +10,7 @@ import { Service } from 'kubernetes-models/v1/Service';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { alerts, headline, renditions } from '../../scripts/kubernetes.ts';
-import { root } from '../../scripts/steps.ts';
+import { root } from '../../scripts/repository.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
 import { exposedListeners } from '../../src/broker/config/protection.ts';
 import { readSettings } from '../../src/broker/config/sources.ts';

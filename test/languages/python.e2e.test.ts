@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../scripts/steps.ts';
+import { root } from '../../scripts/repository.ts';
 import { TemporaryDirectory } from '../processes.ts';
 import { testTour } from './tour.ts';
 

@@ -9,7 +9,7 @@
 import './open-core.ts';
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import type { Beginning, Found } from './search.ts';
+import type { Found, SearchStart } from './search.ts';
 import type { Bounds, World } from './world.ts';
 
 const { replay, stateLine } = await import('./script.ts');
@@ -80,7 +80,7 @@ function report(name: string, world: World, { depth, states, complete, violation
 }
 
 /** Returns the world's initial state, or the state at the end of the --from script. */
-function beginning(world: World): Beginning {
+function beginning(world: World): SearchStart {
   if (values.from === undefined) return { start: world.start(), prefix: [] };
   const prefix = linesOf(values.from);
   const { state, violation } = replay(world, prefix, () => {});

@@ -3,7 +3,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { root } from '../../scripts/steps.ts';
+import { root } from '../../scripts/repository.ts';
 
 /** Runs in a separate process because of the load hook that exposes the core's private fields. */
 function model(...argv: string[]) {

@@ -13,7 +13,7 @@ export interface History {
 }
 
 /** Returns the history after a step of replica `moved`, or a description of the violation. */
-export function judge(views: readonly View[], moved: View, before: History, initial: Configuration): History | string {
+export function checkStep(views: readonly View[], moved: View, before: History, initial: Configuration): History | string {
   const after = extended(moved, before);
   if (typeof after === 'string') return after;
   return logMatching(views, moved) ?? leaderCompleteness(moved, after) ?? durability(views, after, initial) ?? after;

@@ -2,7 +2,7 @@
 import { lineOf } from './script.ts';
 import type { Action, State, World } from './world.ts';
 
-export interface Beginning {
+export interface SearchStart {
   readonly start: State;
   readonly prefix: readonly string[];
 }
@@ -30,7 +30,7 @@ export interface Found extends Progress {
 }
 
 /** Searches from `start`, the state that `prefix` leads to. */
-export function search(world: World, { start, prefix }: Beginning, limits: Limits, told: (progress: Progress) => void): Found {
+export function search(world: World, { start, prefix }: SearchStart, limits: Limits, told: (progress: Progress) => void): Found {
   const seen = new NumberSet();
   const ways = new Ways();
   let frontier: State[] = [start];

@@ -7,7 +7,7 @@
  */
 import type { Configuration } from '../../src/raft/core/types.ts';
 import { FIRST_ID } from './describe.ts';
-import { type History, judge } from './properties.ts';
+import { checkStep, type History } from './properties.ts';
 import { type Input, memberOf } from './replica.ts';
 import { Interned, renamingsOf, Shapes } from './shapes.ts';
 import { Transitions } from './transitions.ts';
@@ -128,7 +128,7 @@ export class World {
     after[slot] = next;
     for (const what of action.spends) (after[servers + 1 + SPENT.indexOf(what)] as number)--;
     const views = Array.from({ length: servers }, (_, each) => this.transitions.view(after[each] as number));
-    const judged = judge(views, this.transitions.view(next), this.#histories.at(state[servers] as number), this.#configuration);
+    const judged = checkStep(views, this.transitions.view(next), this.#histories.at(state[servers] as number), this.#configuration);
     if (typeof judged === 'string') return { violation: judged };
     after[servers] = this.#remember(judged);
     this.#addMessages(after, state, action, sent);

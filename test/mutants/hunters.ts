@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { root, tool } from '../../scripts/steps.ts';
+import { root, tool } from '../../scripts/repository.ts';
 
 /** `transactions` is the broker simulator with transactions in every run, and `broker` is the same without them. */
 export type Simulator = 'core' | 'broker' | 'transactions';

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { root } from '../../scripts/steps.ts';
+import { root } from '../../scripts/repository.ts';
 import { mutate, parseMutant, readMutants } from './mutant.ts';
 import { HAZARDS, WAITING } from './waiting.ts';
 

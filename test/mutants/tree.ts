@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { root } from '../../scripts/steps.ts';
+import { root } from '../../scripts/repository.ts';
 import { type Mutant, mutate } from './mutant.ts';
 
 const COPIED = ['src', 'test', 'examples', 'scripts', 'package.json', 'package-lock.json', 'vitest.config.ts', 'tsconfig.json'];

@@ -5,7 +5,7 @@ import { chmodSync, cpSync, readdirSync, readFileSync, symlinkSync, truncateSync
 import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { root } from '../../scripts/steps.ts';
+import { root } from '../../scripts/repository.ts';
 import { cacheDirectory, USER } from '../../src/cli/bundle/cache.ts';
 import { freePorts, TemporaryDirectory } from '../processes.ts';
 

@@ -78,12 +78,12 @@ describe('three controllers and a fourth broker, under load', () => {
       await Promise.all(sends);
     };
     const load = produce();
-    const goesOn = async () => {
+    const continues = async () => {
       const before = acknowledged.length;
       await until(() => acknowledged.length > before + 200 || errors.length > 0);
     };
     try {
-      await goesOn();
+      await continues();
 
       // Maintenance: broker 1 is drained, stopped and restarted. It leads nothing until it is undrained.
       expect(await done('broker', 'drain', '1', '--wait')).toBe('broker 1 is drained: it leads nothing\n');
@@ -91,9 +91,9 @@ describe('three controllers and a fourth broker, under load', () => {
       const refused = await flotilla('broker', 'drain', '2');
       expect(refused).toMatchObject({ code: 1, err: expect.stringMatching(/Refused: .*served-\d.*undrain broker 1[\s\S]*--force/) });
       await cluster.broker(1)?.stop(20_000);
-      await goesOn();
+      await continues();
       await cluster.broker(1)?.start();
-      await goesOn();
+      await continues();
       expect(await json('broker', 'describe', '1')).toMatchObject({ state: 'draining', leads: 0, alive: true });
       expect(await done('broker', 'undrain', '1')).toBe('broker 1 is active\n');
 
@@ -106,7 +106,7 @@ describe('three controllers and a fourth broker, under load', () => {
       expect(await done('broker', 'decommission', '4', '--wait')).toBe('broker 4 has left the cluster\n');
       expect(await fourth.ended).toMatchObject({ code: 0, err: expect.stringContaining('broker.removed') });
       expect((await json('broker', 'list')).map(({ id }: { id: number }) => id)).toEqual([1, 2, 3]);
-      await goesOn();
+      await continues();
       fourth = startFourth();
       expect(await fourth.ended).toMatchObject({ code: 1, err: expect.stringContaining('empty the directory and start it again') });
     } finally {

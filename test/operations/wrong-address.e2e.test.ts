@@ -1,7 +1,7 @@
 /** Tests what users see if a broker's advertised.listeners is unreachable. Real processes connect to the address that does answer. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WRONG_AFTER_MS } from '../../src/client/cluster/reach.ts';
+import { WRONG_AFTER_MS } from '../../src/client/cluster/reachability.ts';
 import { connect } from '../../src/client/index.ts';
 import { BrokerUnderTest, freePorts, run, TemporaryDirectory } from '../processes.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
-import { intoLog } from '../../src/broker/access/rights/audit.ts';
+import { intoLog } from '../../src/broker/access/authorization/audit.ts';
 import { AuditFile, openAuditFile } from '../../src/platform/audit-file.ts';
 import { openLogger } from '../../src/platform/logger.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
-import { Caller, Echo, portWith } from './speaking.ts';
+import { Caller, Echo, portWith } from './echo-protocol.ts';
 
 async function busyPort() {
   const protocols = [new Echo('a', 'A '), new Echo('b', 'B ')] as const;

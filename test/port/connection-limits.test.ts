@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
 import { ConnectionLimits, type ConnectionSettings, SAFE_MS } from '../../src/port/connection-limits.ts';
-import { Caller, Echo, portWith } from './speaking.ts';
+import { Caller, Echo, portWith } from './echo-protocol.ts';
 
 function limitsOf(given: Partial<ConnectionSettings>, ofListener = 100) {
   let settings: ConnectionSettings = { maxIdleMs: 0, max: 100, maxPerAddress: 100, maxByHost: new Map(), ...given };

@@ -2,7 +2,7 @@ import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
 import { type ConnectionSettings, SAFE_MS } from '../../src/port/connection-limits.ts';
 import { openPorts, type Ports } from '../../src/port/port.ts';
-import { Caller, Echo, Heard, portWith } from './speaking.ts';
+import { Caller, Echo, portWith, Received } from './echo-protocol.ts';
 
 let ports: Ports | undefined;
 afterEach(() => ports?.close(0));
@@ -38,7 +38,7 @@ test('all protocols together may use a quarter of the open file limit, and each 
 /** Two listeners for clients, and one without limits. The settings may be changed at any time. */
 async function limited(given: Partial<ConnectionSettings>) {
   const settings = { maxIdleMs: 600_000, max: 100, maxPerAddress: 100, maxByHost: new Map<string, number>(), ...given };
-  const log = new Heard();
+  const log = new Received();
   const listeners = ['ONE', 'TWO', 'BROKERS'].map((name) => ({ name, host: '127.0.0.1', port: 0 }));
   const protocols = () => [new Echo('a', 'A ')];
   const opened = await openPorts({ listeners, protocols, log, settings: () => settings, unlimited: new Set(['BROKERS']) });

@@ -3,18 +3,18 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { type Greeted, readFirstBytes } from '../../src/port/first-bytes.ts';
+import { type DetectionCallbacks, readFirstBytes } from '../../src/port/first-bytes.ts';
 import type { Ports } from '../../src/port/port.ts';
 import { beginsWith } from '../../src/port/protocol.ts';
-import { kindOf, Strangers } from '../../src/port/strangers.ts';
-import { Caller, Echo, Heard, portWith } from './speaking.ts';
+import { kindOf, UnknownProtocolLog } from '../../src/port/unknown-protocols.ts';
+import { Caller, Echo, portWith, Received } from './echo-protocol.ts';
 
 describe('the first bytes of a connection', () => {
   let ports: Ports;
   let port: number;
-  let log: Heard;
+  let log: Received;
   beforeEach(async () => {
-    log = new Heard();
+    log = new Received();
     // Two of the prefixes begin with the same bytes.
     ({ ports, port } = await portWith({ protocols: () => [new Echo('two', 'PRI '), new Echo('one', 'GET ', 'PROPFIND ')], log }));
   });
@@ -60,15 +60,15 @@ describe('a connection that does not identify its protocol', () => {
   afterEach(() => void vi.useRealTimers());
 
   const protocols = [new Echo('two', 'PRI ')];
-  function reading(patienceMs?: number) {
+  function reading(timeoutMs?: number) {
     const socket = new Duplex({ read() {}, write() {} });
     const outcomes: string[] = [];
-    const greeted: Greeted<Echo> = {
-      spoken: ({ name }) => void outcomes.push(name),
-      foreign: () => void outcomes.push('foreign'),
+    const greeted: DetectionCallbacks<Echo> = {
+      detected: ({ name }) => void outcomes.push(name),
+      unknown: () => void outcomes.push('foreign'),
       silent: () => void outcomes.push('silent'),
     };
-    readFirstBytes(socket as Socket, protocols, greeted, patienceMs);
+    readFirstBytes(socket as Socket, protocols, greeted, timeoutMs);
     return { socket, outcomes };
   }
 
@@ -112,16 +112,16 @@ describe('logging of unknown protocols', () => {
   afterEach(() => void vi.useRealTimers());
 
   it('writes one line per minute for each kind, with the number of suppressed lines', () => {
-    const log = new Heard();
-    const strangers = new Strangers(log, 'MIXED');
-    for (let at = 0; at < 1_000; at++) strangers.turnedAway(Buffer.from(`scan ${at}`), `10.0.0.1:${at}`);
-    strangers.turnedAway(Buffer.of(0x16, 3, 1), '10.0.0.2:1');
+    const log = new Received();
+    const unknownProtocols = new UnknownProtocolLog(log, 'MIXED');
+    for (let at = 0; at < 1_000; at++) unknownProtocols.rejected(Buffer.from(`scan ${at}`), `10.0.0.1:${at}`);
+    unknownProtocols.rejected(Buffer.of(0x16, 3, 1), '10.0.0.2:1');
     expect(log.lines.map(([, fields]) => [fields?.from, fields?.seems, fields?.unsaid])).toEqual([
       ['10.0.0.1:0', 'another protocol', undefined],
       ['10.0.0.2:1', 'TLS', undefined],
     ]);
     vi.advanceTimersByTime(60_000);
-    strangers.turnedAway(Buffer.from('scan'), '10.0.0.3:1');
+    unknownProtocols.rejected(Buffer.from('scan'), '10.0.0.3:1');
     expect(log.lines.at(-1)?.[1]).toMatchObject({ from: '10.0.0.3:1', unsaid: 999 });
   });
 

@@ -10,15 +10,15 @@ import type { PortsOptions } from '../../src/port/port.ts';
 import type { Protocol } from '../../src/port/protocol.ts';
 import { certificateSubjectOf } from '../../src/port/tls.ts';
 import { testCertificates } from '../security/certificates.ts';
+import { Caller, Echo, portWith, Received } from './echo-protocol.ts';
 import { brokerTls, settingsOf } from './secured.ts';
-import { Caller, Echo, Heard, portWith } from './speaking.ts';
 
 const { ca, broker, client, foreign, expired } = await testCertificates();
 const HELLO = '\x16\x03\x01\x02\x00\x01';
 const GET = 'GET /healthz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n';
 
 async function serve(settings: Partial<TlsSettings> = {}, more: Partial<PortsOptions> = {}) {
-  const log = new Heard();
+  const log = new Received();
   const tls = await brokerTls(settingsOf(broker, ca, settings));
   const taken: Socket[] = [];
   const who: Protocol = {

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import { root } from '../../scripts/steps.ts';
+import { root } from '../../scripts/repository.ts';
 import { silentLogger } from '../../src/base/environment.ts';
 import { type Client, connect } from '../../src/client/index.ts';
 import { startInProcess } from '../broker/access/secured-broker.ts';

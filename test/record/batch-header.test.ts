@@ -11,7 +11,7 @@ import {
   stampBatch,
   stampLogAppendTime,
   stampProducer,
-  statedCrc,
+  storedCrc,
   validateBatch,
 } from '../../src/record/batch.ts';
 import { crc32c } from '../../src/record/crc32c.ts';
@@ -49,7 +49,7 @@ describe('the header of a batch', () => {
         const bytes = new Uint8Array(at + 61).fill(0x7f);
         bytes.set(header, at);
         expect(readBatchHeader(bytes, at)).toEqual(fieldsOf(new DataView(header.buffer)));
-        expect(statedCrc(header)).toBe(new DataView(header.buffer).getUint32(17));
+        expect(storedCrc(header)).toBe(new DataView(header.buffer).getUint32(17));
       }),
       { numRuns: 50, seed: 1 },
     );
@@ -92,7 +92,7 @@ function changes(batch: Uint8Array, stamp: (copy: Uint8Array) => void): object {
   const before = Object.entries(readBatchHeader(batch));
   const after = readBatchHeader(copy) as unknown as Record<string, unknown>;
   expect(copy.subarray(61)).toEqual(batch.subarray(61));
-  expect(statedCrc(copy)).toBe(crc32c(copy.subarray(21)));
+  expect(storedCrc(copy)).toBe(crc32c(copy.subarray(21)));
   return Object.fromEntries(before.filter(([name, value]) => name !== 'crc' && after[name] !== value).map(([name]) => [name, after[name]]));
 }
 
@@ -172,7 +172,7 @@ describe('a batch from a producer', () => {
     expect(() => validate(Uint8Array.of(...batch, 0))).toThrow(
       refused('CORRUPT_MESSAGE', `the batch states ${size} bytes, but ${size + 1} were received`),
     );
-    const sum = statedCrc(batch);
+    const sum = storedCrc(batch);
     const damaged = batch.with(70, 0);
     const message = `The record batch is damaged: its CRC32C is ${crc32c(damaged.subarray(21))}, but its header states ${sum}.`;
     expect(() => validate(damaged)).toThrow(refused('CORRUPT_MESSAGE', message));

@@ -11,7 +11,7 @@ import {
   stampBatch,
   stampLogAppendTime,
   stampProducer,
-  statedCrc,
+  storedCrc,
   validateBatch,
 } from '../../src/record/batch.ts';
 import { BatchBuilder, recordSizeBound } from '../../src/record/builder.ts';
@@ -112,7 +112,7 @@ describe('a batch built and read', () => {
     ].join('');
     const hex = Buffer.from(batch).toString('hex');
     expect(`${hex.slice(0, 34)}cccccccc${hex.slice(42)}`).toBe(expected.replaceAll(' ', ''));
-    expect(statedCrc(batch)).toBe(nativeCrc32c(batch.subarray(21)));
+    expect(storedCrc(batch)).toBe(nativeCrc32c(batch.subarray(21)));
   });
 
   test('returns values as views if it is not compressed', () => {

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
 import { nativeCompressions } from '../../src/platform/compression/native.ts';
-import { decodeBatch, readBatchHeader, stampBatch, stampLogAppendTime, statedCrc } from '../../src/record/batch.ts';
+import { decodeBatch, readBatchHeader, stampBatch, stampLogAppendTime, storedCrc } from '../../src/record/batch.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
 import { cleanBatch } from '../../src/record/clean.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
@@ -43,7 +43,7 @@ describe('removing records from a batch', () => {
         expect(readBatchHeader(left)).toEqual({
           ...before,
           batchLength: left.length - 12,
-          crc: statedCrc(left),
+          crc: storedCrc(left),
           recordCount: kept.length,
           maxTimestamp: Math.max(...kept.map(({ timestamp }) => timestamp)),
         });

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { concat } from '../../src/base/bytes.ts';
 import { AbortedRanges, packAborted } from '../../src/record/aborted-ranges.ts';
 import { readBatchHeader, splitBatches } from '../../src/record/batch.ts';
-import { BatchCleaning } from '../../src/record/cleaning.ts';
+import { BatchCleaner } from '../../src/record/cleaning.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
 import { crc32c } from '../../src/record/crc32c.ts';
 import { anyStep, readCommitted, type Step, TransactionalLog } from './transactional-log.ts';
@@ -19,7 +19,7 @@ function endedLog(written: readonly Step[]): TransactionalLog {
 
 function cleaned({ batches, aborted }: TransactionalLog, markerFloor: number, tombstoneFloor = 0): Uint8Array[] {
   const transactions = { aborted: packAborted(aborted), markerFloor };
-  const cleaning = new BatchCleaning({ compression: new CompressionTable(), crc32c }, { mapBytes: 1_000, tombstoneFloor, transactions });
+  const cleaning = new BatchCleaner({ compression: new CompressionTable(), crc32c }, { mapBytes: 1_000, tombstoneFloor, transactions });
   cleaning.note(concat(batches));
   // Each batch is its own run, so a marker depends on batches in earlier runs.
   return batches.flatMap((batch) => splitBatches(cleaning.clean(batch)));

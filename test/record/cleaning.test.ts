@@ -6,7 +6,7 @@ import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
 import { nativeCompressions } from '../../src/platform/compression/native.ts';
 import { BatchAttribute, decodeBatch, readBatchHeader, splitBatches, stampBatch } from '../../src/record/batch.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
-import { BatchCleaning, inlineCompute } from '../../src/record/cleaning.ts';
+import { BatchCleaner, inlineCompute } from '../../src/record/cleaning.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
 import { crc32c } from '../../src/record/crc32c.ts';
 import type { Compression, Record } from '../../src/record/types.ts';
@@ -46,7 +46,7 @@ describe('cleaning', () => {
           offset += gap + writes.length;
           return batch;
         });
-        const cleaning = new BatchCleaning(codecs, { mapBytes: keysThatFit * 24, tombstoneFloor: floor });
+        const cleaning = new BatchCleaner(codecs, { mapBytes: keysThatFit * 24, tombstoneFloor: floor });
         const newest = new Map<string, number>();
         for (const batch of stored.slice(0, notedCount)) {
           const { full } = cleaning.note(batch);
@@ -74,13 +74,13 @@ describe('cleaning', () => {
   });
 
   it('removes a run entirely if all its records are superseded', () => {
-    const cleaning = new BatchCleaning(codecs, { mapBytes: 1_000, tombstoneFloor: 0 });
+    const cleaning = new BatchCleaner(codecs, { mapBytes: 1_000, tombstoneFloor: 0 });
     cleaning.note(batchOf([{ key: 'a', value: 'new' }], 10));
     expect(cleaning.clean(batchOf([{ key: 'a', value: 'old' }], 3)).length).toBe(0);
   });
 
   it('drops records without a key, because nothing could ever replace them', () => {
-    const cleaning = new BatchCleaning(codecs, { mapBytes: 1_000, tombstoneFloor: 0 });
+    const cleaning = new BatchCleaner(codecs, { mapBytes: 1_000, tombstoneFloor: 0 });
     const batch = batchOf(
       [
         { key: null, value: 'x' },
@@ -99,11 +99,11 @@ describe('cleaning', () => {
     const view = new DataView(batch.buffer, batch.byteOffset);
     view.setUint32(17, crc32c(batch.subarray(21)));
     expect(readBatchHeader(batch).isControl).toBe(true);
-    const cleaning = new BatchCleaning(codecs, { mapBytes: 1_000, tombstoneFloor: 100 });
+    const cleaning = new BatchCleaner(codecs, { mapBytes: 1_000, tombstoneFloor: 100 });
     cleaning.note(batch);
     // Its key does not count as a record key, so it does not replace an older record.
     const before = batchOf([{ key: 'a', value: 'old' }], 1);
-    const all = new BatchCleaning(codecs, { mapBytes: 1_000, tombstoneFloor: 0 });
+    const all = new BatchCleaner(codecs, { mapBytes: 1_000, tombstoneFloor: 0 });
     all.note(batch);
     expect(all.clean(before)).toBe(before);
     cleaning.note(batchOf([{ key: 'a', value: 'new' }], 10));
@@ -114,7 +114,7 @@ describe('cleaning', () => {
     const [codec] = nativeCompressions;
     const batch = batchOf([{ key: 'a', value: 'old' }], 3, codec);
     const poor = { compression: new CompressionTable(), crc32c };
-    const cleaning = new BatchCleaning(poor, { mapBytes: 1_000, tombstoneFloor: 0 });
+    const cleaning = new BatchCleaner(poor, { mapBytes: 1_000, tombstoneFloor: 0 });
     expect(cleaning.note(concat([batch, batchOf([{ key: 'a', value: 'new' }], 10)]))).toEqual({ full: false, unreadable: 1 });
     expect(cleaning.clean(batch)).toBe(batch);
   });
@@ -137,7 +137,7 @@ describe('cleaning', () => {
         throw new FlotillaError('MESSAGE_TOO_LARGE', 'too large');
       },
     };
-    const cleaning = new BatchCleaning({ compression: new CompressionTable([codec]), crc32c }, { mapBytes: 100, tombstoneFloor: 9 });
+    const cleaning = new BatchCleaner({ compression: new CompressionTable([codec]), crc32c }, { mapBytes: 100, tombstoneFloor: 9 });
     const batch = batchOf([{ key: 'a', value: null }], 3, codec);
     expect(cleaning.note(concat([batch, batch]))).toEqual({ full: false, unreadable: 2 });
     expect(cleaning.clean(batch)).toBe(batch);
@@ -146,7 +146,7 @@ describe('cleaning', () => {
 
   it('counts unreadable batches in a run that overflows the map, and still uses the keys noted so far', () => {
     const [codec] = nativeCompressions;
-    const cleaning = new BatchCleaning({ compression: new CompressionTable(), crc32c }, { mapBytes: 3 * 24, tombstoneFloor: 0 });
+    const cleaning = new BatchCleaner({ compression: new CompressionTable(), crc32c }, { mapBytes: 3 * 24, tombstoneFloor: 0 });
     const writes = ['a', 'b', 'c', 'a'].map((key) => ({ key, value: 'new' }));
     expect(cleaning.note(concat([batchOf(writes, 0, codec), batchOf(writes, 10)]))).toEqual({ full: true, unreadable: 1 });
     const old = batchOf(writes.slice(0, 3), 4);
@@ -169,7 +169,7 @@ describe('cleaning', () => {
       3,
       { ...failing, compress: (bytes) => bytes },
     );
-    const cleaning = new BatchCleaning({ compression: new CompressionTable([failing]), crc32c }, { mapBytes: 100, tombstoneFloor: 9 });
+    const cleaning = new BatchCleaner({ compression: new CompressionTable([failing]), crc32c }, { mapBytes: 100, tombstoneFloor: 9 });
     expect(() => cleaning.clean(batch)).toThrow('a fault');
   });
 });

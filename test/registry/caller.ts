@@ -4,14 +4,17 @@ import { silentLogger } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import { nodeEnvironment } from '../../src/platform/environment.ts';
 import { Registry, type RegistryOptions } from '../../src/registry/registry.ts';
-import type { IdLedger, RegistryAccess, SchemaLog, SubjectRight } from '../../src/registry/types.ts';
+import type { RegistryAccess, SchemaIdStore, SchemaLog, SubjectPermission } from '../../src/registry/types.ts';
 import { MemoryLog } from './memory-log.ts';
 
 export const md5 = (bytes: Uint8Array | string) => createHash('md5').update(bytes).digest();
 export const never = new AbortController().signal;
 
 /** `audited` collects the decisions. */
-export function accessOf(allows: (right: SubjectRight, subject: string | undefined) => boolean, audited: string[] = []): RegistryAccess {
+export function accessOf(
+  allows: (right: SubjectPermission, subject: string | undefined) => boolean,
+  audited: string[] = [],
+): RegistryAccess {
   return {
     allows,
     forbids: () => false,
@@ -23,7 +26,7 @@ export function accessOf(allows: (right: SubjectRight, subject: string | undefin
 }
 
 /** A mock that remembers no id, as below feature level 9. */
-const noLedger: IdLedger = { last: () => 0, keep: async () => {} };
+const noLedger: SchemaIdStore = { last: () => 0, keep: async () => {} };
 
 export class Caller {
   readonly registry: Registry;

@@ -12,7 +12,7 @@ import { MemoryLog } from './memory-log.ts';
 await loadFormat('AVRO');
 
 function world(seed = 1) {
-  const environment = VirtualEnvironment.alone(seed);
+  const environment = VirtualEnvironment.standalone(seed);
   const log = new MemoryLog();
   const sleep = (ms: number) => new Promise<void>((resolve) => environment.after(ms, resolve));
   const run = <T>(story: () => Promise<T>) => environment.time.settle(story(), 10_000_000);

@@ -1,8 +1,8 @@
 /** Tests a registry whose large schemas go to a real worker thread. */
 import { expect, onTestFinished, test } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
-import { MAX_WAITING_QUESTIONS, SchemaThread } from '../../src/platform/threads/schema-thread.ts';
-import type { SchemaWorker } from '../../src/schema/questions.ts';
+import { MAX_WAITING_REQUESTS, SchemaThread } from '../../src/platform/threads/schema-thread.ts';
+import type { SchemaWorker } from '../../src/schema/worker-requests.ts';
 import { Caller, order } from './caller.ts';
 
 const names = Array.from({ length: 1_500 }, (_, at) => `field_${at}`);
@@ -16,9 +16,9 @@ function threaded() {
   onTestFinished(() => thread.close());
   const state = { asked: [] as string[], failure: undefined as Error | undefined };
   const worker: SchemaWorker = {
-    ask(question) {
+    request(question) {
       state.asked.push(question.asks);
-      return state.failure === undefined ? thread.ask(question) : Promise.reject(state.failure);
+      return state.failure === undefined ? thread.request(question) : Promise.reject(state.failure);
     },
     close: () => thread.close(),
   };
@@ -53,6 +53,6 @@ test('a failure of the worker is not remembered as a fault of the schema', async
 test('questions beyond the limit are refused at once', async () => {
   const { thread } = threaded();
   const question = { asks: 'canonical', schema: { serial: 1, type: 'AVRO', source: { schema: '"int"', references: [] } } } as const;
-  const answers = await Promise.allSettled(Array.from({ length: MAX_WAITING_QUESTIONS + 1 }, () => thread.ask(question)));
+  const answers = await Promise.allSettled(Array.from({ length: MAX_WAITING_REQUESTS + 1 }, () => thread.request(question)));
   expect(answers.filter(({ status }) => status === 'rejected')).toMatchObject([{ reason: { code: 'THROTTLING_QUOTA_EXCEEDED' } }]);
 });

@@ -1,9 +1,9 @@
 /** Tests what a registry keeps of the schemas that it has parsed, on the event loop and in the worker thread. */
 import { expect, onTestFinished, test } from 'vitest';
-import { MAX_WAITING_QUESTIONS, SchemaThread } from '../../src/platform/threads/schema-thread.ts';
-import { MAX_LENGTH_ON_LOOP } from '../../src/registry/schemas/examined.ts';
+import { MAX_WAITING_REQUESTS, SchemaThread } from '../../src/platform/threads/schema-thread.ts';
 import { MAX_TOTAL_LENGTH } from '../../src/registry/schemas/references.ts';
-import type { SchemaWorker } from '../../src/schema/questions.ts';
+import { MAX_LENGTH_ON_LOOP } from '../../src/registry/schemas/validated.ts';
+import type { SchemaWorker } from '../../src/schema/worker-requests.ts';
 import { times } from '../schema/written.ts';
 import { Caller, holder, order } from './caller.ts';
 import { MemoryLog } from './memory-log.ts';
@@ -53,7 +53,7 @@ test('each format of a schema is what a fresh registry returns', async () => {
 test('the cache drops the oldest schemas, and has all its room after several times its size has passed through', async () => {
   let parsed = 0;
   // A mock that calls every schema valid.
-  const worker: SchemaWorker = { ask: async () => ({ text: `${++parsed}` }), close: async () => {} };
+  const worker: SchemaWorker = { request: async () => ({ text: `${++parsed}` }), close: async () => {} };
   const api = new Caller(undefined, { worker });
   const check = (at: number) => api.ok('POST /compatibility/subjects/a/versions', padded(order(`f${at}`), MAX_TOTAL_LENGTH / 4 - 100));
   for (let at = 0; at < 12; at++) await check(at);
@@ -76,14 +76,14 @@ test('the worker thread has all its room after answers, invalid schemas and refu
   const thread = startThread();
   let serial = 0;
   const ask = (schema: string) =>
-    thread.ask({ asks: 'canonical', schema: { serial: ++serial, type: 'AVRO', source: { schema, references: [] } } }).then(
+    thread.request({ asks: 'canonical', schema: { serial: ++serial, type: 'AVRO', source: { schema, references: [] } } }).then(
       ({ text }) => text,
       ({ code }) => code,
     );
   for (const schema of ['"int"', '{', '"long"', '"string"']) {
-    const answers = await Promise.all(times(MAX_WAITING_QUESTIONS + 1, () => ask(schema)));
+    const answers = await Promise.all(times(MAX_WAITING_REQUESTS + 1, () => ask(schema)));
     expect(answers).toEqual([
-      ...times(MAX_WAITING_QUESTIONS, () => (schema === '{' ? 'INVALID_SCHEMA' : schema)),
+      ...times(MAX_WAITING_REQUESTS, () => (schema === '{' ? 'INVALID_SCHEMA' : schema)),
       'THROTTLING_QUOTA_EXCEEDED',
     ]);
   }

@@ -1,4 +1,4 @@
-/** `grpc-first-word.ts` and `grpc-sessions.ts` use private parts of gRPC, which any release of it may change. */
+/** `grpc-first-bytes.ts` and `grpc-sessions.ts` use private parts of gRPC, which any release of it may change. */
 import { readFileSync } from 'node:fs';
 import { credentials, Server, ServerCredentials } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';

@@ -104,8 +104,8 @@ describe('a stream to a peer', () => {
     expect(Math.min(...waits.slice(-2))).toBeGreaterThanOrEqual(500);
     latest().receiver.closed(broken);
     const count = streams.length;
-    lane.hurry();
-    lane.hurry();
+    lane.reconnectNow();
+    lane.reconnectNow();
     expect(streams.length).toBe(count + 1);
     latest().accept();
     latest().receiver.closed(broken);
@@ -138,7 +138,7 @@ describe('a stream to a peer', () => {
       else {
         latest().receiver.closed(broken);
         expect(lane.pendingBytes).toBe(0);
-        lane.hurry();
+        lane.reconnectNow();
         // The previous stream drains, which must not send anything on the new one.
         streams.at(-2)?.receiver.drained();
         expect(latest().taken).toEqual([]);
@@ -157,7 +157,7 @@ describe('a stream to a peer', () => {
     first.accept(7);
     expect([lane.peerIncarnation, changes]).toEqual([6, [true, false, true]]);
     lane.close();
-    lane.hurry();
+    lane.reconnectNow();
     lane.open();
     latest().receiver.closed(undefined);
     await environment.run(10_000);

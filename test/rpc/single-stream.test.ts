@@ -286,7 +286,7 @@ test('a connection that a busy peer has not answered yet is reused by the next s
   expect([server.connections, late.contexts.length, first.closes.length]).toEqual([1, 1, 2]);
 });
 
-test.each(['its patience ends', 'the channel is closed', 'the answer comes for nobody'])(
+test.each(['it times out', 'the channel is closed', 'the answer comes for nobody'])(
   'an unanswered connection is closed when %s',
   async (when) => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] });
@@ -295,7 +295,7 @@ test.each(['its patience ends', 'the channel is closed', 'the answer comes for n
     onTestFinished(() => void vi.useRealTimers());
     const stream = channel.stream(Raft.method.exchange, got, {});
     const socket = (await taken.promise).resume();
-    if (when === 'its patience ends') vi.advanceTimersByTime(4_000);
+    if (when === 'it times out') vi.advanceTimersByTime(4_000);
     else if (when === 'the channel is closed') channel.close();
     else {
       stream.cancel();

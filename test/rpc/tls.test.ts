@@ -6,8 +6,8 @@ import { IdentifyRequestSchema, IdentifyResponseSchema, type PeerFrame, PeerFram
 import { brokerDials } from '../../src/rpc/broker-dials.ts';
 import { clientConnect } from '../../src/rpc/single-stream/channel.ts';
 import { type CallContext, type ClientTls, type RpcChannel, type RpcStream, streamHandler, unaryHandler } from '../../src/rpc/types.ts';
+import { Received } from '../port/echo-protocol.ts';
 import { brokerTls, settingsOf } from '../port/secured.ts';
-import { Heard } from '../port/speaking.ts';
 import { refusalOf } from '../refusal.ts';
 import { testCertificates } from '../security/certificates.ts';
 import { Collector, serveGrpc, serviceOf } from './loopback.ts';
@@ -32,7 +32,7 @@ async function serve(settings: TlsSettings | undefined, opened: (responder: RpcS
   });
   const tls = settings && (await brokerTls(settings));
   const listeners = [{ name: 'SSL', host: '127.0.0.1', port: 0 }];
-  const ports = await serveGrpc({ listeners, service: serviceOf([identify], [echo]), log: new Heard(), tls: () => tls?.serving('SSL') });
+  const ports = await serveGrpc({ listeners, service: serviceOf([identify], [echo]), log: new Received(), tls: () => tls?.serving('SSL') });
   onTestFinished(() => ports.close(0));
   return { address: ports.addresses.get('SSL') as string, contexts };
 }
@@ -55,7 +55,7 @@ async function exchange(channel: RpcChannel, sizes: readonly number[]): Promise<
 }
 
 async function dials(settings: TlsSettings | undefined) {
-  const log = new Heard();
+  const log = new Received();
   const tls = settings && (await brokerTls(settings));
   return { log, ...brokerDials((listener) => tls?.calling(listener), log) };
 }

@@ -71,7 +71,7 @@ export async function settled(): Promise<void> {
 export class MemoryStateStore implements StateStore {
   readonly map = new Map<string, Uint8Array>();
   writes = 0;
-  #underWay = 0;
+  #inFlight = 0;
   mostAtOnce = 0;
   failure: Error | undefined;
   /** Writes wait for this promise, which simulates a slow disk. */
@@ -84,9 +84,9 @@ export class MemoryStateStore implements StateStore {
     return [...this.map].filter(([key]) => key.startsWith(prefix)).sort();
   }
   async write(operations: readonly StateOperation[]): Promise<void> {
-    this.mostAtOnce = Math.max(this.mostAtOnce, ++this.#underWay);
+    this.mostAtOnce = Math.max(this.mostAtOnce, ++this.#inFlight);
     await this.gate;
-    this.#underWay--;
+    this.#inFlight--;
     if (this.failure !== undefined) throw this.failure;
     this.writes++;
     for (const { key, value } of operations) {

@@ -70,14 +70,14 @@ describe('parked responses', () => {
   test('are limited in number, and applying one makes room for another', () => {
     const pending = new PendingOperations(new ManualEnvironment());
     for (let index = 1; index <= MAX_PENDING_OPERATIONS; index++) {
-      pending.checkRoom();
+      pending.checkCapacity();
       void pending.park(index, TERM, index, new AbortController().signal);
     }
-    expect(() => pending.checkRoom()).toThrow(refused);
+    expect(() => pending.checkCapacity()).toThrow(refused);
     pending.complete(1, TERM);
-    pending.checkRoom();
+    pending.checkCapacity();
     void pending.park(MAX_PENDING_OPERATIONS + 1, TERM, 0, neverAborted);
-    expect(() => pending.checkRoom()).toThrow(refused);
+    expect(() => pending.checkCapacity()).toThrow(refused);
   });
 
   test('can pass through in any number, including aborted ones, and leave no timer or listener', async () => {
@@ -87,7 +87,7 @@ describe('parked responses', () => {
     const answers: Promise<unknown>[] = [];
     const last = MAX_PENDING_OPERATIONS + 1000;
     for (let index = 1; index <= last; index++) {
-      pending.checkRoom();
+      pending.checkCapacity();
       const abort = new AbortController();
       answers.push(pending.park(index, TERM, index, index % 10 === 0 ? abort.signal : connection.signal).catch(() => 'aborted'));
       if (index % 10 === 0) abort.abort();

@@ -1,7 +1,7 @@
 import { BlockList, isIP } from 'node:net';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type AccessQuestion, type Acl, aclKey, aclOperations } from '../../src/security/acl.ts';
+import { type AccessRequest, type Acl, aclKey, aclOperations } from '../../src/security/acl.ts';
 import { Authorizer, type AuthorizerSettings } from '../../src/security/authorizer.ts';
 import { PrefixTree } from '../../src/security/prefix-tree.ts';
 import { BROKER } from '../../src/security/principal.ts';
@@ -21,12 +21,12 @@ function hasHost(pattern: string, host: string): boolean {
   return hasHost(pattern, host);
 }
 
-function names({ resourceType, resourceName, patternType }: Acl, question: AccessQuestion): boolean {
+function names({ resourceType, resourceName, patternType }: Acl, question: AccessRequest): boolean {
   if (resourceType !== question.resourceType) return false;
   return patternType === 'prefixed' ? question.resourceName.startsWith(resourceName) : [question.resourceName, '*'].includes(resourceName);
 }
 
-function applies(acl: Acl, question: AccessQuestion): boolean {
+function applies(acl: Acl, question: AccessRequest): boolean {
   const { operation } = question;
   const implying = { describe: ['read', 'write', 'delete', 'alter'], 'describe-configs': ['alter-configs'] }[operation as string] ?? [];
   const operations = [operation, 'all', ...(acl.permission === 'allow' ? implying : [])];
@@ -35,7 +35,7 @@ function applies(acl: Acl, question: AccessQuestion): boolean {
 }
 
 /** A reference implementation that applies each rule in turn to all ACLs. */
-function simply(settings: AuthorizerSettings, acls: readonly Acl[], question: AccessQuestion) {
+function simply(settings: AuthorizerSettings, acls: readonly Acl[], question: AccessRequest) {
   if (question.principal === BROKER || settings.superUsers.has(question.principal)) return { allowed: true, reason: 'super-user' };
   const applying = acls.filter((acl) => applies(acl, question));
   if (applying.length > 0) return { allowed: applying.every(({ permission }) => permission === 'allow'), reason: 'acl' };
@@ -55,7 +55,7 @@ const anyAcl: fc.Arbitrary<Acl> = fc.record({
   host: fc.oneof(fc.constant('*'), oneOf(...addresses, ...ranges)),
   permission: oneOf('allow', 'allow', 'deny'),
 });
-const anyQuestion: fc.Arbitrary<AccessQuestion> = fc.record({
+const anyQuestion: fc.Arbitrary<AccessRequest> = fc.record({
   ...{ resourceType, resourceName: nameOf(0), operation, host: oneOf(...addresses) },
   principal: oneOf('User:ann', 'User:ann', 'User:ann', 'User:bob', 'User:root', 'User:*', BROKER),
 });

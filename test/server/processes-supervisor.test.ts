@@ -8,16 +8,16 @@ import type { BrokerEvent } from '../../src/server/processes/broker-process.ts';
 import { findProcesses } from '../../src/server/processes/directories.ts';
 import type { ChildMessage, ParentMessage } from '../../src/server/processes/parent.ts';
 import { planProcesses } from '../../src/server/processes/plan.ts';
-import { type Ending, Restarts, STEADY_MS } from '../../src/server/processes/restarts.ts';
+import { type ProcessExit, Restarts, STEADY_MS } from '../../src/server/processes/restarts.ts';
 import { Supervisor } from '../../src/server/processes/supervisor.ts';
 import { type Child, HUNG_SECONDS, SILENT_SECONDS } from '../../src/server/processes/watched.ts';
 import { TemporaryDirectory } from '../processes.ts';
 
 describe('restarts', () => {
-  const crash: Ending = { isClean: false, code: undefined, servedMs: 1000 };
-  const delays = (...endings: Partial<Ending>[]) => {
+  const crash: ProcessExit = { isClean: false, code: undefined, servedMs: 1000 };
+  const delays = (...exits: Partial<ProcessExit>[]) => {
     const restarts = new Restarts();
-    return endings.map((ending) => restarts.after({ ...crash, ...ending }));
+    return exits.map((ending) => restarts.after({ ...crash, ...ending }));
   };
 
   test('the delay doubles, and restarts end after six failures in a row', () => {

@@ -36,7 +36,7 @@ export interface SeedsOptions {
 }
 
 /** Runs seeds starting at `from`. Resolves when all started seeds have finished and were reported, without gaps. */
-export async function runSeeds({ from, count, jobs, order, goOn, report }: SeedsOptions): Promise<void> {
+export async function runSeeds({ from, count, jobs, order, goOn: proceed, report }: SeedsOptions): Promise<void> {
   let next = from;
   let reported = from;
   const waiting = new Map<number, SeedReport>();
@@ -49,7 +49,7 @@ export async function runSeeds({ from, count, jobs, order, goOn, report }: Seeds
   };
   const work = async () => {
     const worker = new Worker();
-    while (next < from + count && goOn()) finished(await worker.run({ ...order, seed: next++ }));
+    while (next < from + count && proceed()) finished(await worker.run({ ...order, seed: next++ }));
     worker.end();
   };
   await Promise.all(Array.from({ length: Math.max(1, Math.min(jobs, count)) }, work));

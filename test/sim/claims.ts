@@ -81,7 +81,7 @@ export class Claims {
     const links = [this.#cluster.network.link(host, asked), this.#cluster.network.link(asked, host)];
     return () => {
       if (environment === undefined || environment.killed || environment.stopping) return Number.NaN;
-      return links.reduce((sum, { hindered }) => sum + hindered, environment.deferred);
+      return links.reduce((sum, { disrupted }) => sum + disrupted, environment.deferred);
     };
   }
 }

@@ -20,7 +20,7 @@ const text = new TextDecoder();
 /** The records of these topics are not compressed. */
 const decoding = { compression: new CompressionTable(), maxBytes: 1 << 20 };
 
-export interface Place {
+export interface TopicPartition {
   readonly topic: string;
   readonly partition: number;
   /** Its number in the history. */
@@ -34,7 +34,7 @@ interface Read {
 
 /** A read of a partition from start to end that switched between replicas and finished within the tombstone retention time. */
 interface Walk {
-  readonly place: Place;
+  readonly place: TopicPartition;
   readonly start: number;
   readonly end: number;
   readonly newest: ReadonlyMap<string, Newest>;
@@ -59,14 +59,19 @@ export class CompactedReaders {
     return this.#walks.length;
   }
 
-  async walk(environment: VirtualEnvironment, places: readonly Place[], deleteRetentionMs: number, signal: AbortSignal): Promise<void> {
+  async walk(
+    environment: VirtualEnvironment,
+    places: readonly TopicPartition[],
+    deleteRetentionMs: number,
+    signal: AbortSignal,
+  ): Promise<void> {
     while (!signal.aborted) {
       await this.#walk(environment, this.#random.pick(places), deleteRetentionMs, signal);
       await sleep(environment, this.#random.between(0, 500));
     }
   }
 
-  async #walk(environment: VirtualEnvironment, place: Place, deleteRetentionMs: number, signal: AbortSignal): Promise<void> {
+  async #walk(environment: VirtualEnvironment, place: TopicPartition, deleteRetentionMs: number, signal: AbortSignal): Promise<void> {
     const since = environment.monotonicMs();
     const inTime = () => environment.monotonicMs() - since < deleteRetentionMs * IN_TIME;
     const newest = new Map<string, Newest>();
@@ -99,7 +104,7 @@ export class CompactedReaders {
    * Every replica must have the newest record of each key, or no record if the newest is an expired tombstone. If one replica has removed a
    * tombstone, no other may still have the record that it deleted.
    */
-  async compare(environment: VirtualEnvironment, places: readonly Place[], deleteRetentionMs: number): Promise<void> {
+  async compare(environment: VirtualEnvironment, places: readonly TopicPartition[], deleteRetentionMs: number): Promise<void> {
     this.gone = 0;
     for (const place of places) {
       const since = environment.monotonicMs();
@@ -112,7 +117,7 @@ export class CompactedReaders {
     }
   }
 
-  #compareKey(place: Place, key: string, newest: Newest, { replicas, inTime }: Compared): void {
+  #compareKey(place: TopicPartition, key: string, newest: Newest, { replicas, inTime }: Compared): void {
     const where = `${place.topic}-${place.partition}, key ${key}`;
     let lacksTombstone = false;
     let holdsValue: Newest | undefined;
@@ -198,7 +203,7 @@ export class CompactedReaders {
   }
 
   /** Returns the members of the newest configuration that any replica knows. No client reads from a removed replica. */
-  #replicasOf({ topic, partition }: Place): readonly Replica[] {
+  #replicasOf({ topic, partition }: TopicPartition): readonly Replica[] {
     const found: Replica[] = [];
     for (const { id, broker } of this.#cluster.machines) {
       if (broker === undefined || !this.#cluster.isUp(id)) continue;

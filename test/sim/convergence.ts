@@ -29,7 +29,7 @@ export function converged(cluster: SimCluster): boolean {
  * Whether every member in the newest configuration of each group that the controller knows is open and participating. `without` is a broker
  * that may be offline. `leastVoters` is the minimum per group (three voters tolerate one failure).
  */
-export function allWhole(
+export function allIntact(
   cluster: SimCluster,
   { without, leastVoters = 1 }: { readonly without?: number; readonly leastVoters?: number } = {},
 ): boolean {

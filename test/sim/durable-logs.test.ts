@@ -33,7 +33,7 @@ test('what a disk held before it was lost still counts for what commits; what it
   const storage = await fixture.open();
   await storage.openLog(A, settings, REPLICA);
   await storage.wal.append([write(chainOf(3))]);
-  logs.follow(4, new SimDisk(VirtualEnvironment.alone(), new SeededRandom(1)));
+  logs.follow(4, new SimDisk(VirtualEnvironment.standalone(), new SeededRandom(1)));
   const voter = { replicaId: REPLICA, brokerId: 4 as BrokerId, directoryId: '4'.repeat(32) as DirectoryId };
   const commits = (index: number) => logs.mustHold(A, index, 1, { voters: [voter], outgoing: [], learners: [] }, () => 'broker 1');
   commits(3);

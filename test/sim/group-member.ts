@@ -107,12 +107,12 @@ export class GroupMember {
     this.#heartbeat?.cancel();
     this.#lease?.cancel();
     this.#stream?.cancel();
-    for (const key of [...this.held]) this.#letGo(key);
+    for (const key of [...this.held]) this.#release(key);
   }
 
   leave(returning = false): void {
     this.hasLeft = true;
-    for (const key of [...this.held]) this.#letGo(key);
+    for (const key of [...this.held]) this.#release(key);
     this.#send({ leave: { returning } });
   }
 
@@ -263,7 +263,7 @@ export class GroupMember {
     const surplus = [...this.held].filter((key) => !wanted.has(key));
     const done = () => {
       if (this.isDead || this.hasLeft) return;
-      for (const key of surplus) if (!this.#isWanted(key)) this.#letGo(key);
+      for (const key of surplus) if (!this.#isWanted(key)) this.#release(key);
       this.#send({ held: { revision, partitions: this.#wire(this.held) } });
     };
     if (surplus.length > 0) this.environment.after(this.#options.lettingGoMs ?? 0, done);
@@ -274,13 +274,13 @@ export class GroupMember {
     return this.assignments.at(-1)?.includes(key) === true;
   }
 
-  #letGo(key: string): void {
+  #release(key: string): void {
     this.held.delete(key);
     this.#options.ledger.release(key, this);
   }
 
   #drop(): void {
-    for (const key of [...this.held]) this.#letGo(key);
+    for (const key of [...this.held]) this.#release(key);
     this.epoch = 0;
   }
 

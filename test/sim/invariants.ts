@@ -6,8 +6,8 @@ import type { Replica } from '../../src/raft/types.ts';
 import type { SimCluster } from '../../src/testing/world/cluster.ts';
 import { SimMachine } from '../../src/testing/world/machine.ts';
 import type { VirtualEnvironment } from '../../src/testing/world/virtual-environment.ts';
+import { watchDuplicateProcesses } from './duplicate-processes.ts';
 import { DurableLogs } from './durable-logs.ts';
-import { watchRivals } from './rivals.ts';
 
 /** A violation of the cluster's guarantees. */
 export class Violation extends Error {
@@ -45,7 +45,7 @@ export class Invariants {
     this.#cluster = cluster;
     this.#alsoLook = alsoLook;
     cluster.time.afterEvent = (owner) => this.#step(owner);
-    watchRivals(cluster, (message) => this.fail(new Violation(message)));
+    watchDuplicateProcesses(cluster, (message) => this.fail(new Violation(message)));
     for (const { id, disk } of cluster.machines) this.#logs.follow(id, disk);
     cluster.onDisk = ({ id, apart }, disk, original) => {
       if (!apart) this.#logs.follow(id, disk, original);

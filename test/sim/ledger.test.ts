@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, test } from 'vitest';
-import { type Campaign, codeHash, nextSeed, readLedger, totalOf, writeDown } from './ledger.ts';
+import { type Campaign, codeHash, nextSeed, readLedger, recordCampaign, totalOf } from './ledger.ts';
 import { failed, type SeedReport } from './seed-report.ts';
 import { add, EMPTY, percentile, summaryOf, table } from './summary.ts';
 
@@ -21,9 +21,9 @@ function report(seed: number, operations: number): SeedReport {
 }
 
 test('a campaign that goes on is one line, and the next begins where it ended', () => {
-  writeDown(campaign(1, [report(1, 600)]), path);
-  writeDown(campaign(1, [report(1, 600), report(2, 100)]), path);
-  writeDown(campaign(3, [report(3, 900), failed(4, 'seed 4: lost')]), path);
+  recordCampaign(campaign(1, [report(1, 600)]), path);
+  recordCampaign(campaign(1, [report(1, 600), report(2, 100)]), path);
+  recordCampaign(campaign(3, [report(3, 900), failed(4, 'seed 4: lost')]), path);
   const campaigns = readLedger(path);
   expect(campaigns.map(({ from, to }) => [from, to])).toEqual([
     [1, 2],

@@ -66,7 +66,7 @@ export function readLedger(path = LEDGER): Campaign[] {
 }
 
 /** Appends the campaign to the ledger, or replaces its earlier line. A campaign is saved repeatedly while it runs. */
-export function writeDown(campaign: Campaign, path = LEDGER): void {
+export function recordCampaign(campaign: Campaign, path = LEDGER): void {
   const same = ({ kind, code, from }: Campaign) => kind === campaign.kind && code === campaign.code && from === campaign.from;
   const campaigns = [...readLedger(path).filter((other) => !same(other)), campaign];
   writeFileSync(path, campaigns.map((each) => `${JSON.stringify(each)}\n`).join(''));

@@ -2,7 +2,7 @@
 import type { LogFields, Logger } from '../../src/base/environment.ts';
 import { runSeeds } from './campaign.ts';
 import { simulateCore } from './core/simulate.ts';
-import { type Campaign, codeHash, commitName, nextSeed, readLedger, totalOf, validCampaigns, writeDown } from './ledger.ts';
+import { type Campaign, codeHash, commitName, nextSeed, readLedger, recordCampaign, totalOf, validCampaigns } from './ledger.ts';
 import { type Options, parseOptions, replayCommand } from './options.ts';
 import { simulate } from './run.ts';
 import { shrink } from './shrink.ts';
@@ -70,7 +70,7 @@ async function many({ kind, overrides, steps, campaign, jobs, keepGoing, ...give
       minutes: Math.round((elapsedMs() / 60_000) * jobs * 10) / 10,
       summary,
     };
-    writeDown(entry);
+    recordCampaign(entry);
   };
   await runSeeds({
     from,

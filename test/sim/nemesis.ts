@@ -1,18 +1,18 @@
 import type { PeerIdentity } from '../../src/raft/types.ts';
 import type { SimCluster } from '../../src/testing/world/cluster.ts';
-import { isOfDisk } from '../../src/testing/world/cluster.ts';
+import { isDiskFault } from '../../src/testing/world/cluster.ts';
 import type { DiskContent, SimMachine } from '../../src/testing/world/machine.ts';
 import type { SeededRandom } from '../../src/testing/world/random.ts';
-import type { Breakage } from './breakage.ts';
-import { breakForGood } from './breakage.ts';
 import { Claims } from './claims.ts';
-import { allWhole } from './convergence.ts';
+import { allIntact } from './convergence.ts';
 import { canLose } from './faults/copies.ts';
 import type { Fault, Occurrence } from './faults/fault.ts';
 import { FAULTS } from './faults/faults.ts';
 import type { Steps } from './faults/steps.ts';
 import { isOutdated, Lineages } from './lineages.ts';
-import type { Weather } from './world.ts';
+import type { PermanentFaults } from './permanent-faults.ts';
+import { applyPermanentFaults } from './permanent-faults.ts';
+import type { FaultProfile } from './world.ts';
 
 /** The longest time until a supervisor restarts a process that exited by itself. */
 const SUPERVISOR_MS = 5_000;
@@ -26,7 +26,7 @@ interface Pending {
 
 export interface NemesisOptions {
   readonly cluster: SimCluster;
-  readonly weather: Weather;
+  readonly profile: FaultProfile;
   readonly random: SeededRandom;
   /** The names of the machines that clients run on now. */
   readonly clients: () => readonly string[];
@@ -45,7 +45,7 @@ export class Nemesis {
   /** Counts disks that were lost, or are older than what their brokers acknowledged. */
   losses = 0;
   readonly #cluster: SimCluster;
-  readonly #weather: Weather;
+  readonly #profile: FaultProfile;
   readonly #random: SeededRandom;
   readonly #clients: () => readonly string[];
   readonly #steps: Steps | undefined;
@@ -58,9 +58,9 @@ export class Nemesis {
   #occurrences = 0;
   #storming = false;
 
-  constructor({ cluster, weather, random, clients, steps, log, failed }: NemesisOptions) {
+  constructor({ cluster, profile, random, clients, steps, log, failed }: NemesisOptions) {
     this.#cluster = cluster;
-    this.#weather = weather;
+    this.#profile = profile;
     this.#random = random;
     this.#clients = clients;
     this.#steps = steps;
@@ -113,7 +113,7 @@ export class Nemesis {
   look(): void {
     this.#lineages.look();
     const { machines, copies } = this.#cluster;
-    if (!machines.some(({ wiped }) => wiped) || !allWhole(this.#cluster)) return;
+    if (!machines.some(({ wiped }) => wiped) || !allIntact(this.#cluster)) return;
     // The replicas of a cut-off original look whole, although an outdated copy is about to take its place.
     if ([...machines, ...copies].some(({ apart, disk }) => !apart && isOutdated(disk))) return;
     for (const machine of machines) machine.wiped = false;
@@ -141,11 +141,11 @@ export class Nemesis {
 
   start(): void {
     this.#storming = true;
-    if (this.#weather.faults.length > 0) this.#next();
+    if (this.#profile.faults.length > 0) this.#next();
   }
 
   /** Heals all faults. The machines and links that `broken` names stay broken instead. */
-  heal(broken?: Breakage): void {
+  heal(broken?: PermanentFaults): void {
     this.#storming = false;
     while (this.#pending.size > 0) {
       for (const pending of [...this.#pending]) {
@@ -162,11 +162,11 @@ export class Nemesis {
       this.#up(id);
     }
     if (broken !== undefined)
-      for (const end of breakForGood(this.#cluster, broken)) this.#pending.add({ atMs: Number.POSITIVE_INFINITY, end });
+      for (const end of applyPermanentFaults(this.#cluster, broken)) this.#pending.add({ atMs: Number.POSITIVE_INFINITY, end });
   }
 
   #next(): void {
-    this.#after(this.#random.between(0, 2 * this.#weather.everyMs), () => {
+    this.#after(this.#random.between(0, 2 * this.#profile.everyMs), () => {
       if (!this.#storming) return;
       this.#strike();
       this.#next();
@@ -174,12 +174,12 @@ export class Nemesis {
   }
 
   #strike(): void {
-    const name = this.#random.pick(this.#weather.faults);
-    const ms = this.#random.between(0, this.#weather.lastMs);
+    const name = this.#random.pick(this.#profile.faults);
+    const ms = this.#random.between(0, this.#profile.lastMs);
     // Each occurrence has its own random source, so that omitting one does not change the others.
     const random = this.#random.fork();
     const number = ++this.#occurrences;
-    if (this.#weather.muted.has(number) || this.#weather.without.has(name)) return;
+    if (this.#profile.muted.has(number) || this.#profile.without.has(name)) return;
     const fault = FAULTS.get(name);
     if (fault === undefined) throw new Error(`no fault ${name}`);
     this.#log(`fault ${number}: ${name} for ${ms.toFixed(0)} ms`);
@@ -256,7 +256,7 @@ export class Nemesis {
   #up(id: number): void {
     if (this.#cluster.isUp(id)) return;
     this.#cluster.start(id).catch((error: Error) => {
-      if (!isOfDisk(error)) {
+      if (!isDiskFault(error)) {
         this.#cluster.failures.push(error);
         return;
       }

@@ -7,7 +7,7 @@ import type { VirtualEnvironment } from '../../src/testing/world/virtual-environ
 
 /** The time limit for one client. It is below the limit of a phase, so that the violation names the client and its partitions. */
 const PROGRESS_MS = 50_000;
-const LOOK_MS = 100;
+const POLL_INTERVAL_MS = 100;
 
 export interface Partition {
   readonly topic: string;
@@ -23,7 +23,7 @@ export async function demandProgress<Place extends Partition>(
 ): Promise<void> {
   const left = new Set(places);
   const work = places.map(async (place) => {
-    while (!(await step(place))) await sleep(environment, LOOK_MS);
+    while (!(await step(place))) await sleep(environment, POLL_INTERVAL_MS);
     left.delete(place);
   });
   const late = () => {

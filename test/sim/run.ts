@@ -12,14 +12,14 @@ import { check } from '../jepsen-lite/checker.ts';
 import { TraceChecker } from '../spec/cluster.ts';
 import { recorded } from '../spec/recorder.ts';
 import type { TraceEvent } from '../spec/trace.ts';
-import { balanceBooks } from './books.ts';
-import { describeBreakage } from './breakage.ts';
-import { allInService, allWhole, checkRemoved, compareLogs, converged, describe, drainedLeadNothing } from './convergence.ts';
+import { allInService, allIntact, checkRemoved, compareLogs, converged, describe, drainedLeadNothing } from './convergence.ts';
 import { undrainAll } from './faults/membership.ts';
 import { Invariants, Violation } from './invariants.ts';
 import { Nemesis } from './nemesis.ts';
+import { describePermanentFaults } from './permanent-faults.ts';
+import { checkLeaks } from './resource-leaks.ts';
 import { untilScrubbed } from './scrubbing.ts';
-import { grantRights } from './security.ts';
+import { grantPermissions } from './security.ts';
 import { traceOf } from './trace.ts';
 import { TransactionLoad } from './transactions/load.ts';
 import { Workload } from './workload.ts';
@@ -124,7 +124,7 @@ class Simulation {
     cluster.network.shape = world.network;
     const ofDisks = cluster.random.fork();
     for (const { disk } of cluster.machines) {
-      disk.disorderly = world.disk.disorderly;
+      disk.reorders = world.disk.disorderly;
       if (world.disk.latencyMs > 0) disk.latencyMs = () => ofDisks.between(0, world.disk.latencyMs);
     }
     const say = (text: string) => options.narrate?.(`${cluster.time.nowMs.toFixed(3)} ${text}`);
@@ -137,7 +137,7 @@ class Simulation {
     this.#transactions = transactions;
     this.#nemesis = new Nemesis({
       cluster,
-      weather: world.weather,
+      profile: world.faultProfile,
       random: new SeededRandom(seeds.nemesis),
       clients: () => [...this.#workload.hosts, ...(transactions?.scene.hosts ?? [])],
       steps: transactions?.watch,
@@ -155,7 +155,7 @@ class Simulation {
       await this.#readEverything();
       this.#enter('balancing the books');
       const opened = [...this.#workload.opened, ...(this.#transactions?.scene.opened ?? [])];
-      await balanceBooks(this.cluster, { opened, stopReading: () => this.#workload.stopReading() });
+      await checkLeaks(this.cluster, { opened, stopReading: () => this.#workload.stopReading() });
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
       const { nowMs } = this.cluster.time;
@@ -172,7 +172,7 @@ class Simulation {
     const { signal } = new AbortController();
     await this.cluster.startAll();
     await this.#settle(Promise.all(this.cluster.machines.map(({ broker }) => broker?.ready(signal))), FORM_MS);
-    if (this.#world.secure) await this.#settle(grantRights(this.cluster, this.#transactions !== undefined), FORM_MS);
+    if (this.#world.secure) await this.#settle(grantPermissions(this.cluster, this.#transactions !== undefined), FORM_MS);
     this.#enter('creating topics');
     await this.#settle(this.#workload.start(), FORM_MS);
     await this.#transact('beginning transactions', (load) => load.start(this.#world.workload.replicas));
@@ -197,7 +197,7 @@ class Simulation {
   }
 
   async #liveness(): Promise<void> {
-    const { breakage } = this.#world;
+    const { permanentFaults } = this.#world;
     const { effects, losses, mayLose } = this.#nemesis;
     // Their small segments would otherwise come faster than a scrubber reads them.
     this.#transactions?.stop();
@@ -208,8 +208,8 @@ class Simulation {
       // Replicas that could not be repaired in place are being replaced. That must finish before another broker is lost.
       await this.#replaceLost();
     }
-    this.#enter(describeBreakage(breakage));
-    this.#nemesis.heal(breakage);
+    this.#enter(describePermanentFaults(permanentFaults));
+    this.#nemesis.heal(permanentFaults);
     await this.#settle(this.#workload.probe(MAJORITY_MS), MAJORITY_MS);
     await this.#transact(`a transaction, ${this.#phase}`, (load) => load.probe());
     this.#enter('healed');
@@ -256,7 +256,7 @@ class Simulation {
     this.#enter(phase);
     this.#nemesis.heal();
     const end = this.cluster.time.nowMs + HEALED_MS;
-    while (!allWhole(this.cluster)) {
+    while (!allIntact(this.cluster)) {
       if (this.cluster.time.nowMs >= end) throw new Violation('what was on lost disks is not replaced');
       await this.cluster.time.run(CHECK_EVERY_MS);
       this.#check();
@@ -273,7 +273,7 @@ class Simulation {
   }
 
   get #rots(): boolean {
-    return this.cluster.machines.some(({ rots }) => rots);
+    return this.cluster.machines.some(({ hasBitRot }) => hasBitRot);
   }
 
   async #repairRotten(): Promise<void> {
@@ -373,7 +373,7 @@ class Simulation {
 
   #report(): string {
     const { world, effects } = { world: this.#world, effects: Object.fromEntries(this.#nemesis.effects) };
-    return `${describe(this.cluster)}\n${JSON.stringify({ ...world, weather: { ...world.weather, without: [], muted: [] }, effects })}`;
+    return `${describe(this.cluster)}\n${JSON.stringify({ ...world, faultProfile: { ...world.faultProfile, without: [], muted: [] }, effects })}`;
   }
 
   #result(): SimulationResult {

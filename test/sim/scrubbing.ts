@@ -6,7 +6,7 @@ import { Violation } from './invariants.ts';
 /** The limit on passes until one finds nothing. One pass finds corruption, and the next confirms the repair but may find more. */
 const MAX_PASSES = 10;
 
-export interface Patience {
+export interface ScrubWaitOptions {
   readonly time: { readonly nowMs: number };
   /** The longest time in milliseconds without progress. */
   readonly withinMs: number;
@@ -19,19 +19,19 @@ export interface Patience {
  * ends, as a decommissioned broker does, the next process on the machine must complete the pass.
  * @throws Violation
  */
-export async function untilScrubbed(machine: SimMachine, patience: Patience): Promise<void> {
-  const { time, withinMs, step } = patience;
+export async function untilScrubbed(machine: SimMachine, options: ScrubWaitOptions): Promise<void> {
+  const { time, withinMs, step } = options;
   for (let endMs = time.nowMs + withinMs; time.nowMs < endMs; await step()) {
     const scrubber = scrubberOf(machine);
     if (scrubber === undefined) continue;
-    if (await findsNothing(machine, scrubber, patience)) return;
+    if (await findsNothing(machine, scrubber, options)) return;
     endMs = time.nowMs + withinMs;
   }
   throw new Violation(`broker ${machine.id} has no scrubber`);
 }
 
 /** Resolves with false if the scrubber's process ends first. */
-async function findsNothing(machine: SimMachine, scrubber: Scrubber, { time, withinMs, step }: Patience): Promise<boolean> {
+async function findsNothing(machine: SimMachine, scrubber: Scrubber, { time, withinMs, step }: ScrubWaitOptions): Promise<boolean> {
   const beganMs = time.nowMs;
   let first: number | undefined;
   let done = -1;

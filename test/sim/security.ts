@@ -16,7 +16,7 @@ const USERS = ['operator', 'app', 'kafka'] as const;
 export type User = (typeof USERS)[number];
 
 const CALL_MS = 5_000;
-const LOOK_MS = 20;
+const POLL_INTERVAL_MS = 20;
 
 const ACLS: readonly Acl[] = [
   ...allow('app', 'topic', 't', ['create', 'write', 'read', 'alter', 'delete', 'describe-configs']),
@@ -66,7 +66,7 @@ export function loggedIn(cluster: SimCluster, user: User, connect: Connect): Con
 }
 
 /** Creates the ACLs of a secure world, and resolves when every broker has them. */
-export async function grantRights(cluster: SimCluster, hasTransactions = false): Promise<void> {
+export async function grantPermissions(cluster: SimCluster, hasTransactions = false): Promise<void> {
   const acls = [...ACLS, ...(hasTransactions ? TRANSACTION_ACLS : [])];
   const { environment, connect } = cluster.client('operator');
   const channel = loggedIn(cluster, 'operator', connect)(cluster.machine(1).address);
@@ -75,7 +75,7 @@ export async function grantRights(cluster: SimCluster, hasTransactions = false):
     await channel.unary(Security.method.createAcls, request, { timeoutMs: CALL_MS }).catch((error: unknown) => {
       if (!(error instanceof FlotillaError && error.retriable)) throw error;
     });
-    await sleep(environment, LOOK_MS);
+    await sleep(environment, POLL_INTERVAL_MS);
   }
   channel.close();
 }

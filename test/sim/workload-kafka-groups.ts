@@ -18,7 +18,7 @@ const MAX_MEMBERS = 3;
 const CHANGE_MS = 12_000;
 const COMMIT_MS = 1_500;
 const LATE_MS = 4_000;
-const LOOK_MS = 250;
+const POLL_INTERVAL_MS = 250;
 /** The defaults of group.min.session.timeout.ms and group.consumer.session.timeout.ms. */
 const SESSION_MS = { classic: 6_000, consumer: 10_000 } as const;
 const CLASSIC_FETCH_VERSION = 11;
@@ -107,7 +107,7 @@ export class KafkaGroup {
   async finish(): Promise<void> {
     const { environment } = this.#options.cluster.client(this.name);
     const isShared = () => this.#workers.reduce((sum, { member }) => sum + member.held.size, 0) === this.#partitions.size;
-    while (!isShared()) await sleep(environment, LOOK_MS);
+    while (!isShared()) await sleep(environment, POLL_INTERVAL_MS);
     const { reader } = this.#workers[0] as Worker;
     const ends = new Map<string, number | undefined>();
     await demandProgress(environment, `the group ${this.name}`, [...this.#partitions.values()], async ({ key, topic, partition }) => {

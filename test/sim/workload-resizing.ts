@@ -6,7 +6,7 @@ import type { Host } from './workload.ts';
 
 /** The maximum number of partitions that a topic grows to. */
 const MAX_PARTITIONS = 6;
-const LOOK_MS = 100;
+const POLL_INTERVAL_MS = 100;
 const text = new TextDecoder();
 
 export interface ResizingOptions {
@@ -94,15 +94,15 @@ export class Resizing {
             break;
           } catch (error) {
             if (!(error instanceof FlotillaError) || error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
-            await sleep(host.environment, LOOK_MS);
+            await sleep(host.environment, POLL_INTERVAL_MS);
           }
         }
         sent.add(value);
       }
     }
     for (const { sent, read } of this.#topics.values())
-      while (![...sent].every((value) => read.has(value))) await sleep(host.environment, LOOK_MS);
-    while ((await admin.listReassignments()).length > 0) await sleep(host.environment, LOOK_MS);
+      while (![...sent].every((value) => read.has(value))) await sleep(host.environment, POLL_INTERVAL_MS);
+    while ((await admin.listReassignments()).length > 0) await sleep(host.environment, POLL_INTERVAL_MS);
     for (const name of [...this.#topics.keys()]) await this.deleted(name);
     await host.client.close();
   }

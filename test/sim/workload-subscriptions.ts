@@ -4,7 +4,7 @@ import { sleep } from '../../src/client/wait.ts';
 import type { Record } from '../../src/record/types.ts';
 import type { SimCluster } from '../../src/testing/world/cluster.ts';
 import type { SeededRandom } from '../../src/testing/world/random.ts';
-import type { Place } from './compacted-readers.ts';
+import type { TopicPartition } from './compacted-readers.ts';
 import { demandProgress } from './progress.ts';
 import type { Host } from './workload.ts';
 
@@ -17,7 +17,7 @@ export interface SubscriptionLoadOptions {
   readonly cluster: SimCluster;
   readonly random: SeededRandom;
   readonly signal: AbortSignal;
-  readonly places: readonly Place[];
+  readonly places: readonly TopicPartition[];
   open(): Promise<Host>;
   /** Returns the value that identifies a record in the history. */
   idOf(record: Record): string;
@@ -64,9 +64,9 @@ export class SubscriptionLoad {
   }
 
   /** After all faults are healed, waits until each partition has an owner that has read and committed it up to `endOf`. */
-  async finish(endOf: (place: Place) => number): Promise<void> {
+  async finish(endOf: (place: TopicPartition) => number): Promise<void> {
     const { cluster, places } = this.#options;
-    const isDone = (place: Place) =>
+    const isDone = (place: TopicPartition) =>
       this.#members.some(({ subscription }) =>
         subscription.partitions.some(
           ({ topic, partition, committed = -1 }) => topic === place.topic && partition === place.partition && committed >= endOf(place),

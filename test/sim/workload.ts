@@ -9,10 +9,10 @@ import type { VirtualEnvironment } from '../../src/testing/world/virtual-environ
 import type { Operation } from '../jepsen-lite/checker.ts';
 import type { ProducedRecord } from '../kafka/idempotent-producer.ts';
 import { KeyedRecords } from './compacted.ts';
-import { CompactedReaders, type Place } from './compacted-readers.ts';
+import { CompactedReaders, type TopicPartition } from './compacted-readers.ts';
+import { IdleTopics } from './idle-topics.ts';
 import { demandProgress } from './progress.ts';
 import { saslOf } from './security.ts';
-import { Tide } from './tide.ts';
 import { Administration } from './workload-administration.ts';
 import { GroupLoad } from './workload-groups.ts';
 import { KafkaLoad, type KafkaShape } from './workload-kafka.ts';
@@ -66,7 +66,7 @@ export class Workload {
   readonly #subscriptions: SubscriptionLoad | undefined;
   /** The current consumer of each client that reads. */
   readonly #following = new Map<Host, Consumer>();
-  readonly #tide: Tide;
+  readonly #idleTopics: IdleTopics;
   #acknowledged = 0;
   #clients = 0;
   #consumers = 0;
@@ -80,7 +80,7 @@ export class Workload {
       const records = new KeyedRecords(random.fork(), shape.compaction.keys);
       this.compacted = { records, readers: new CompactedReaders(cluster, records, random.fork()) };
     }
-    this.#tide = new Tide(cluster.time, random.fork(), shape.rests ? shape.topics : 0);
+    this.#idleTopics = new IdleTopics(cluster.time, random.fork(), shape.rests ? shape.topics : 0);
     this.#administration = new Administration({
       open: () => this.#open(),
       random: random.fork(),
@@ -122,7 +122,7 @@ export class Workload {
         const { record, slot } = this.#begin(producer, place);
         return { record: encoded(record), acknowledged: (offset) => this.#acknowledge(slot, offset) };
       },
-      rests: (topic) => this.#tide.rests(topic),
+      rests: (topic) => this.#idleTopics.rests(topic),
       newConsumer: () => ++this.#consumers,
       polled: (consumer, topic, partition, records) => this.#poll(consumer, { topic, partition, records }),
       failed: (error) => this.#fail(error),
@@ -197,7 +197,7 @@ export class Workload {
 
   /** A consumer with little credit may be minutes behind. It is enough that it advances and hears of the producers' last records. */
   #demandReading({ environment }: Host, consumer: Consumer): Promise<void> {
-    const seen = new Map<Place, number>();
+    const seen = new Map<TopicPartition, number>();
     return demandProgress(environment, `the consumer of ${environment.name}`, this.#places(), (place) => {
       const { topic, partition, number } = place;
       const end = this.#ends.get(number) ?? 0;
@@ -329,7 +329,7 @@ export class Workload {
         const place = isBurst && sweeps ? i % places : this.#random.below(places);
         // The second round follows within a round trip.
         if (sweeps && i === places) await sleep(environment, this.#random.between(0, this.#cluster.network.shape.maxDelayMs));
-        if (this.#tide.rests(Math.floor(place / partitions)) || unanswered >= MAX_UNANSWERED) continue;
+        if (this.#idleTopics.rests(Math.floor(place / partitions)) || unanswered >= MAX_UNANSWERED) continue;
         unanswered++;
         sends.push(this.#send(handle, producer, place, false).finally(answered));
       }
@@ -398,7 +398,7 @@ export class Workload {
     await this.compacted.readers.compare(environment, this.#places(), compaction.deleteRetentionMs);
   }
 
-  #places(): readonly Place[] {
+  #places(): readonly TopicPartition[] {
     const { topics, partitions } = this.shape;
     return Array.from({ length: topics * partitions }, (_, number) => ({
       topic: nameOf(Math.floor(number / partitions)),
@@ -423,7 +423,7 @@ export class Workload {
       const floor = this.#ends.get(place) ?? 0;
       const partition = { topic: nameOf(Math.floor(place / partitions)), partition: place % partitions };
       // A query would wake the group too.
-      if (this.#tide.rests(Math.floor(place / partitions))) continue;
+      if (this.#idleTopics.rests(Math.floor(place / partitions))) continue;
       try {
         const timeoutMs = this.#random.pick(OBSERVE_MS);
         const [end = -1] = await client.admin.listOffsets([{ ...partition, at: 'end' }], { timeoutMs });
@@ -532,7 +532,7 @@ function idOf({ value, headers }: Polled): string {
 }
 
 /** A consumer knows no partition until it has found its start offsets. */
-function hasStarted(consumer: Consumer, { topic, partition }: Place): boolean {
+function hasStarted(consumer: Consumer, { topic, partition }: TopicPartition): boolean {
   try {
     return consumer.position(topic, partition) !== undefined;
   } catch {

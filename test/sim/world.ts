@@ -2,17 +2,17 @@
 
 import type { NetworkShape } from '../../src/testing/world/network-link.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
-import { type Breakage, drawBreakage } from './breakage.ts';
 import { COMMON_FAULTS } from './faults/faults.ts';
 import { pauseTwice } from './faults/freezes.ts';
 import { stepFaults } from './faults/steps.ts';
+import { drawPermanentFaults, type PermanentFaults } from './permanent-faults.ts';
 import { drawSecurity } from './security.ts';
 import { drawTransactions, type TransactionShape } from './transactions/shape.ts';
 import { drawKafka } from './workload-kafka.ts';
 import { drawCompaction, drawWorkload, type WorkloadShape, widened } from './workload-shape.ts';
 
 /** The kinds and density of a seed's faults. Omitting some kinds lets the others reach deeper states (swarm testing). */
-export interface Weather {
+export interface FaultProfile {
   /** A fault that is listed twice occurs twice as often. */
   readonly faults: readonly string[];
   /** Faults that are drawn but not injected, so that all other draws stay the same. */
@@ -42,13 +42,13 @@ export interface World {
   readonly settings: Readonly<Record<string, string | number>>;
   readonly network: NetworkShape;
   readonly disk: DiskShape;
-  readonly weather: Weather;
+  readonly faultProfile: FaultProfile;
   readonly workload: WorkloadShape;
   /** Undefined if the world has no transactions. */
   readonly transactions: TransactionShape | undefined;
   /** The minimum simulated time under faults. */
   readonly safetyMs: number;
-  readonly breakage: Breakage;
+  readonly permanentFaults: PermanentFaults;
   /** Whether all machines lose power after healing and delivery, before the final read. */
   readonly lastPowerCut: boolean;
   /** The seeds for the random choices during the run. See run.ts. */
@@ -77,7 +77,8 @@ export const DEFAULT_SAFETY_MS = 60_000;
 export function drawWorld(seed: number, overrides: Overrides = {}): World {
   const random = new SeededRandom(seed);
   const parts = Array.from({ length: 11 }, () => random.fork()) as [Part, Part, Part, Part, Part, Part, Part, Part, Part, Part, Part];
-  const [ofCluster, ofSettings, ofNetwork, ofDisk, ofWeather, ofWorkload, ofBreakage, ofSeeds, ofCompaction, ofListeners, ofKafka] = parts;
+  const [ofCluster, ofSettings, ofNetwork, ofDisk, ofProfile, ofWorkload, ofPermanentFaults, ofSeeds, ofCompaction, ofListeners, ofKafka] =
+    parts;
   const ofSecurity = random.fork();
   const ofTransactions = random.fork();
   const ofClients = random.fork();
@@ -100,8 +101,8 @@ export function drawWorld(seed: number, overrides: Overrides = {}): World {
   const workload = { ...keepingUp(drawn, latencyMs), compaction, ...overrides.workload };
   const drawsTransactions = ofTransactions.chance(0.25);
   const transactions = (overrides.transactions ?? (swarm && drawsTransactions)) ? drawTransactions(ofTransactions) : undefined;
-  const common = drawWeather(ofWeather, swarm, { ...overrides, without: [...(overrides.without ?? []), ...tooMuchFor(workload)] });
-  const weather = freezes && overrides.faults === undefined ? withFreezes(common, isWide) : common;
+  const common = drawFaultProfile(ofProfile, swarm, { ...overrides, without: [...(overrides.without ?? []), ...tooMuchFor(workload)] });
+  const profile = freezes && overrides.faults === undefined ? withFreezes(common, isWide) : common;
   const aims = transactions !== undefined && overrides.faults === undefined;
   return {
     seed,
@@ -117,12 +118,12 @@ export function drawWorld(seed: number, overrides: Overrides = {}): World {
     },
     network: swarm ? drawNetwork(ofNetwork) : { minDelayMs: 0.05, maxDelayMs: 0.5, loss: 0 },
     disk: { latencyMs, disorderly: ofDisk.chance(0.5) },
-    weather: aims ? withStepFaults(weather, ofTransactions) : weather,
+    faultProfile: aims ? withStepFaults(profile, ofTransactions) : profile,
     workload,
     transactions,
     safetyMs: overrides.safetyMs ?? DEFAULT_SAFETY_MS,
-    breakage: drawBreakage(ofBreakage, brokers, Math.min(controllers, workload.replicas)),
-    lastPowerCut: ofBreakage.chance(0.3),
+    permanentFaults: drawPermanentFaults(ofPermanentFaults, brokers, Math.min(controllers, workload.replicas)),
+    lastPowerCut: ofPermanentFaults.chance(0.3),
     seeds: {
       cluster: ofSeeds.uint32(),
       workload: ofSeeds.uint32(),
@@ -192,14 +193,14 @@ function transactionSettings({ replicas, compaction }: WorkloadShape): Record<st
 }
 
 /** In a world with many partitions, about half of the occurrences are double pauses. */
-function withFreezes(weather: Weather, isWide: boolean): Weather {
-  return { ...weather, faults: [...weather.faults, ...Array<string>(isWide ? weather.faults.length : 1).fill(pauseTwice.name)] };
+function withFreezes(profile: FaultProfile, isWide: boolean): FaultProfile {
+  return { ...profile, faults: [...profile.faults, ...Array<string>(isWide ? profile.faults.length : 1).fill(pauseTwice.name)] };
 }
 
 /** Makes about half of the occurrences target the steps of transactions. */
-function withStepFaults(weather: Weather, random: SeededRandom): Weather {
-  const aimed = Array.from(weather.faults, () => random.pick(stepFaults).name);
-  return { ...weather, faults: [...weather.faults, ...aimed] };
+function withStepFaults(profile: FaultProfile, random: SeededRandom): FaultProfile {
+  const aimed = Array.from(profile.faults, () => random.pick(stepFaults).name);
+  return { ...profile, faults: [...profile.faults, ...aimed] };
 }
 
 function drawNetwork(random: SeededRandom): NetworkShape {
@@ -212,7 +213,7 @@ function drawNetwork(random: SeededRandom): NetworkShape {
   };
 }
 
-function drawWeather(random: SeededRandom, swarm: boolean, { faults, without = [], muted = [] }: Overrides): Weather {
+function drawFaultProfile(random: SeededRandom, swarm: boolean, { faults, without = [], muted = [] }: Overrides): FaultProfile {
   const drawn: string[] = [];
   while (drawn.length < 2) {
     for (const fault of COMMON_FAULTS)

@@ -2,9 +2,9 @@ import { Coverage } from './actions.ts';
 import { SpecLog } from './log.ts';
 import { must, Rejected } from './rejected.ts';
 import { SpecReplica } from './replica.ts';
-import { type Happening, lineOf, type TraceEntry, type TraceEvent } from './trace.ts';
+import { lineOf, type TraceEntry, type TraceEvent, type TraceStep } from './trace.ts';
 
-type Start = Extract<Happening, { type: 'start' }>;
+type Start = Extract<TraceStep, { type: 'start' }>;
 
 /**
  * The facts on which all replicas of a group must agree. They hold in any event order, so the traces of several processes need no common

@@ -1,6 +1,6 @@
 import type { SpecLog } from './log.ts';
 import { must } from './rejected.ts';
-import type { Happening } from './trace.ts';
+import type { TraceStep } from './trace.ts';
 
 interface Write {
   readonly token: number;
@@ -83,7 +83,7 @@ export class Disk {
 
   /** Checks that a write contains everything that was not yet handed to the disk, once and in order. */
   hand(
-    write: Extract<Happening, { type: 'write' }>,
+    write: Extract<TraceStep, { type: 'write' }>,
     { log, term, vote, commit }: { log: SpecLog; term: number; vote: number; commit: number },
   ): void {
     const { token, truncateTo, firstIndex, lastIndex, hardState } = write;

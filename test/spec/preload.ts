@@ -3,7 +3,7 @@ import { registerHooks } from 'node:module';
 
 registerHooks({
   resolve(specifier, context, next) {
-    const isHost = specifier === '../../raft/raft-host.ts' && context.parentURL?.endsWith('/src/broker/assembly/ground.ts') === true;
+    const isHost = specifier === '../../raft/raft-host.ts' && context.parentURL?.endsWith('/src/broker/assembly/context.ts') === true;
     return next(isHost ? new URL('traced-host.ts', import.meta.url).href : specifier, context);
   },
 });

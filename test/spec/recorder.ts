@@ -5,7 +5,7 @@ import type { Members } from '../../src/raft/core/membership.ts';
 import { RaftCore } from '../../src/raft/core/raft.ts';
 import type { Message, Proposal, RaftOptions, Ready, TermStart } from '../../src/raft/core/types.ts';
 import type { MakeCore } from '../../src/raft/types.ts';
-import type { Happening, Observed, TraceEntry, TraceEvent, TraceLog } from './trace.ts';
+import type { Observed, TraceEntry, TraceEvent, TraceLog, TraceStep } from './trace.ts';
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
@@ -117,7 +117,7 @@ export class RecordedCore extends RaftCore {
   }
 
   /** Records one event per step, even if the core calls its own methods. A call that the core rejects is not an event. */
-  #step<T>(what: Happening, run: () => T): T {
+  #step<T>(what: TraceStep, run: () => T): T {
     if (this.#inStep) return run();
     this.#inStep = true;
     let result: T;
@@ -130,7 +130,7 @@ export class RecordedCore extends RaftCore {
     return result;
   }
 
-  #tell(what: Happening): void {
+  #tell(what: TraceStep): void {
     const log = this.#logChange();
     const ticks = this.#ticks;
     this.#ticks = 0;

@@ -14,7 +14,7 @@ import { changeTo, checkLeftJoint, membersOf, votersOf } from './members.ts';
 import { checkSent, Promises } from './promises.ts';
 import { couldStillWin, holdsMajority, reachedByMajority } from './quorum.ts';
 import { must, Rejected } from './rejected.ts';
-import type { Happening, Observed, TraceEvent, TraceMessage } from './trace.ts';
+import type { Observed, TraceEvent, TraceMessage, TraceStep } from './trace.ts';
 
 type MessageOf<T extends TraceMessage['type']> = Extract<TraceMessage, { type: T }>;
 
@@ -86,8 +86,8 @@ export class SpecReplica {
 
   /** The process restarted with the contents of its disk. */
   restart(log: SpecLog, after: Observed, probation: number): void {
-    const goesOn = probation > 0 && probation === this.probation;
-    if (probation > 0 && !goesOn) this.#beginProbation(after);
+    const continues = probation > 0 && probation === this.probation;
+    if (probation > 0 && !continues) this.#beginProbation(after);
     else this.#restarts(log, after);
     this.probation = probation;
     must(after.role === 'follower' && after.leader === 0, 'came back with a role');
@@ -127,7 +127,7 @@ export class SpecReplica {
     }
   }
 
-  #happened(what: Happening, after: Observed): void {
+  #happened(what: TraceStep, after: Observed): void {
     switch (what.type) {
       case 'receive':
         this.#receive(what.message, after);

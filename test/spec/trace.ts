@@ -29,7 +29,7 @@ export interface TraceLog {
   readonly configurations: readonly { readonly index: number; readonly configuration: Configuration }[];
 }
 
-export type Happening =
+export type TraceStep =
   /** A core was created from the contents of its disk. */
   | {
       readonly type: 'start';
@@ -74,7 +74,7 @@ export interface TraceEvent {
   /** Undefined if there is only one group. */
   readonly group?: string;
   readonly replica: number;
-  readonly what: Happening;
+  readonly what: TraceStep;
   /** Ticks since the previous event. A tick without effect is not an event. */
   readonly ticks?: number;
   /** The step truncated the log above `truncatedTo`, and then appended these entries. */

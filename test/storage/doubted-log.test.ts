@@ -25,7 +25,7 @@ describe('a distrusted log', () => {
     const fixture = new Fixture();
     let storage = await filled(fixture);
     await storage.closeLog(A);
-    await storage.distrust(A);
+    await storage.markDamaged(A);
     for (let life = 0; life < 3; life++) {
       const { whole, gapless, hardState, log, tail } = await storage.openLog(A, settings, REPLICA);
       expect({ whole, gapless, hardState }).toEqual({ whole: false, gapless: true, hardState: vote });
@@ -34,7 +34,7 @@ describe('a distrusted log', () => {
       fixture.restart();
       storage = await fixture.open();
       // This also works before the log is opened.
-      if (life === 1) await storage.distrust(A);
+      if (life === 1) await storage.markDamaged(A);
     }
   });
 
@@ -44,7 +44,7 @@ describe('a distrusted log', () => {
     // The write-ahead log has all twelve entries, and the segments eight of them.
     fixture.revive();
     const storage = await fixture.open();
-    await storage.distrust(A);
+    await storage.markDamaged(A);
     const { whole, log, tail } = await storage.openLog(A, settings, REPLICA);
     expect([whole, bytesOf([...(await entriesFrom(log)), ...tail])]).toEqual([false, bytesOf(entries)]);
   });
@@ -114,7 +114,7 @@ describe('a distrusted log', () => {
     for (let at = 1; ; at++) {
       const fixture = new Fixture(at);
       const storage = await filled(fixture);
-      await storage.distrust(A);
+      await storage.markDamaged(A);
       if (!(await fixture.cutPower(at, () => storage.restartLog(A, settings, REPLICA)))) break;
       cuts++;
       fixture.restart();

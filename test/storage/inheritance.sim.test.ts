@@ -7,10 +7,10 @@ import type { BrokerStorage } from '../../src/storage/storage.ts';
 import { A, bytesOf, chainOf, entriesFrom, Fixture, last, nextEntry, REPLICA, write } from './fixture.ts';
 
 const settings = { segmentBytes: 4_000 };
-const HEIR = encodeGroupKey({ ...decodeGroupKey(A), groupGeneration: 1 });
+const SUCCESSOR = encodeGroupKey({ ...decodeGroupKey(A), groupGeneration: 1 });
 const alone = { replicaId: REPLICA, brokerId: 1 as BrokerId, directoryId: 'd'.repeat(32) as DirectoryId };
-const heir = {
-  group: HEIR,
+const successor = {
+  group: SUCCESSOR,
   replicaId: REPLICA,
   settings,
   term: 1005,
@@ -32,13 +32,13 @@ async function formerLog(fixture: Fixture): Promise<BrokerStorage> {
 
 /** Checks that all entries are present, committed or not, followed by the configuration, and that nothing of the former group remains. */
 async function expectInherited(storage: BrokerStorage, term = 1005): Promise<void> {
-  const { log, tail, hardState, whole } = await storage.openLog(HEIR, settings, REPLICA);
+  const { log, tail, hardState, whole } = await storage.openLog(SUCCESSOR, settings, REPLICA);
   expect({ whole, tail, hardState }).toEqual({ whole: true, tail: [], hardState: { term, vote: 0, commit: 17 } });
   const inherited = await entriesFrom(log);
   expect(bytesOf(inherited.slice(0, 16))).toEqual(bytesOf(entries));
   expect(last(inherited)).toMatchObject({ index: 17, kind: EntryKind.config, term, nextOffset: 16 });
-  expect(log.configuration).toEqual({ index: 17, configuration: heir.configuration, payload: last(inherited).payload });
-  expect(storage.groups()).toEqual([HEIR]);
+  expect(log.configuration).toEqual({ index: 17, configuration: successor.configuration, payload: last(inherited).payload });
+  expect(storage.groups()).toEqual([SUCCESSOR]);
   expect(storage.recovered.has(A)).toBe(false);
 }
 
@@ -46,7 +46,7 @@ describe('a log that another group inherits', () => {
   it('keeps all its entries, also after a restart', async () => {
     const fixture = new Fixture();
     const storage = await formerLog(fixture);
-    await storage.inheritLog(A, heir);
+    await storage.inheritLog(A, successor);
     await expectInherited(storage);
     await storage.close();
     await expectInherited(await fixture.open());
@@ -63,9 +63,9 @@ describe('a log that another group inherits', () => {
     await log.flush();
     log.append([noop]);
     await storage.closeLog(A);
-    await storage.inheritLog(A, heir);
+    await storage.inheritLog(A, successor);
     for (const life of ['now', 'after a restart']) {
-      const inherited = await storage.openLog(HEIR, settings, REPLICA);
+      const inherited = await storage.openLog(SUCCESSOR, settings, REPLICA);
       expect(inherited.whole, life).toBe(true);
       expect(bytesOf((await entriesFrom(inherited.log)).slice(0, -1)), life).toEqual(bytesOf(own));
       await storage.close();
@@ -79,7 +79,7 @@ describe('a log that another group inherits', () => {
     for (let at = 1, working = true; working; at++) {
       const fixture = new Fixture(at);
       const storage = await formerLog(fixture);
-      working = await fixture.cutPower(at, () => storage.inheritLog(A, heir));
+      working = await fixture.cutPower(at, () => storage.inheritLog(A, successor));
       if (working) cuts++;
       fixture.restart();
       const again = await fixture.open();
@@ -91,7 +91,7 @@ describe('a log that another group inherits', () => {
         expect(bytesOf([...(await entriesFrom(log)), ...tail])).toEqual(bytesOf(entries));
         await again.closeLog(A);
       }
-      await again.inheritLog(A, heir);
+      await again.inheritLog(A, successor);
       await expectInherited(again);
     }
     expect(cuts).toBeGreaterThan(10);
@@ -102,7 +102,7 @@ describe('a log that another group inherits', () => {
     for (let at = 1; ; at++) {
       const fixture = new Fixture();
       const storage = await formerLog(fixture);
-      const outcome = await fixture.repeat(at, () => storage.inheritLog(A, heir));
+      const outcome = await fixture.repeat(at, () => storage.inheritLog(A, successor));
       if (outcome === false) break;
       if (outcome === 'fatal') continue;
       repeated++;
@@ -113,27 +113,29 @@ describe('a log that another group inherits', () => {
     expect(repeated).toBeGreaterThan(10);
   });
 
-  it('may be incomplete, and the heir accepts the loss', async () => {
+  it('may be incomplete, and the successor accepts the loss', async () => {
     const fixture = new Fixture();
     const storage = await formerLog(fixture);
     await storage.wal.markDamaged(A);
-    await storage.inheritLog(A, heir);
+    await storage.inheritLog(A, successor);
     await expectInherited(storage);
   });
 
   it('gets a term above every term that this replica knew', async () => {
     const storage = await formerLog(new Fixture());
-    await storage.inheritLog(A, { ...heir, term: 2 });
+    await storage.inheritLog(A, { ...successor, term: 2 });
     await expectInherited(storage, 7);
   });
 
   it('must exist and belong to the same replica', async () => {
     const storage = await formerLog(new Fixture());
-    const other = { ...heir, replicaId: 8 as ReplicaId };
+    const other = { ...successor, replicaId: 8 as ReplicaId };
     await expect(storage.inheritLog(A, other)).rejects.toMatchObject({ code: 'DATA_DIRECTORY' });
-    await expect(storage.inheritLog(HEIR, { ...heir, group: A, replicaId: REPLICA }).then(() => storage.groups())).resolves.toEqual([A]);
+    await expect(
+      storage.inheritLog(SUCCESSOR, { ...successor, group: A, replicaId: REPLICA }).then(() => storage.groups()),
+    ).resolves.toEqual([A]);
     await storage.deleteLog(A);
-    await expect(storage.inheritLog(A, heir)).rejects.toMatchObject({ code: 'DATA_DIRECTORY' });
+    await expect(storage.inheritLog(A, successor)).rejects.toMatchObject({ code: 'DATA_DIRECTORY' });
     expect(storage.groups()).toEqual([]);
   });
 });

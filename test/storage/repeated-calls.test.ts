@@ -117,13 +117,13 @@ describe('a restarted log', () => {
 });
 
 describe('an inherited log', () => {
-  it('passes to the heir with all its entries, even if the disk fails once', async () => {
+  it('passes to the successor with all its entries, even if the disk fails once', async () => {
     const group = encodeGroupKey({ ...decodeGroupKey(A), groupGeneration: 1 });
     const alone = { replicaId: REPLICA, brokerId: 1 as BrokerId, directoryId: 'd'.repeat(32) as DirectoryId };
     const configuration = { voters: [alone], outgoing: [], learners: [] };
-    const heir = { group, replicaId: REPLICA, settings, term: 9, configuration };
+    const successor = { group, replicaId: REPLICA, settings, term: 9, configuration };
     await repeated(
-      (storage) => storage.closeLog(A).then(() => storage.inheritLog(A, heir)),
+      (storage) => storage.closeLog(A).then(() => storage.inheritLog(A, successor)),
       async (storage, fixture, context) => {
         const { disk } = fixture;
         expect([storage.groups(), (await disk.list('data/groups')).length], context).toEqual([[group], 1]);

@@ -157,12 +157,12 @@ describe('storage', () => {
     const { wal } = await fixture.open();
     fixture.environment.now += 30_000;
     expect(wal.stalledMs()).toBe(0);
-    const goOn = fixture.disk.stall();
+    const proceed = fixture.disk.stall();
     const written = wal.append([write(chainOf(1))]);
     await new Promise((resolve) => setImmediate(resolve));
     fixture.environment.now += 700;
     expect(wal.stalledMs()).toBe(700);
-    goOn();
+    proceed();
     await written;
     fixture.environment.now += 30_000;
     expect(wal.stalledMs()).toBe(0);

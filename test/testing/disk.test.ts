@@ -4,7 +4,7 @@ import { SeededRandom } from '../../src/testing/world/random.ts';
 import { VirtualEnvironment } from '../../src/testing/world/virtual-environment.ts';
 
 function world(seed = 1) {
-  const environment = VirtualEnvironment.alone(seed);
+  const environment = VirtualEnvironment.standalone(seed);
   const disk = new SimDisk(environment, new SeededRandom(seed));
   const settle = <T>(promise: Promise<T>) => environment.time.settle(promise, 1_000);
   const opened = async (path: string) => {

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import type { Client } from 'flotilla/client';
 import { TestCluster } from 'flotilla/testing';
 import { describe, expect, test } from 'vitest';
-import { leftOver } from '../sim/books.ts';
+import { leftOver } from '../sim/resource-leaks.ts';
 
 test('a closed cluster leaves no timer or handle', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, [join(import.meta.dirname, 'leaves-nothing.ts')]);

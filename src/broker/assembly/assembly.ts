@@ -1,71 +1,71 @@
-/** Assembles a broker's modules (its `Rooms`) once its cluster is known. Each module depends only on earlier ones. */
+/** Assembles a broker's modules (its `BrokerComponents`) once its cluster is known. Each module depends only on earlier ones. */
 
 import { CallerChannels } from '../access/brokers/on-behalf.ts';
 import type { Logins } from '../access/logins/logins.ts';
 import type { Readiness } from '../membership/readiness.ts';
-import type { ObservedRooms } from '../metrics/observation.ts';
-import type { ServedOperations } from '../operations/served.ts';
-import { type AssemblyOptions, openGround } from './ground.ts';
-import { takePart } from './membership.ts';
-import { holdPartitions } from './partitions.ts';
+import type { ObservedComponents } from '../metrics/observation.ts';
+import type { BrokerOperations } from '../operations/broker-operations.ts';
+import { type AssemblyOptions, openAssemblyContext } from './context.ts';
+import { assembleMembership } from './membership.ts';
+import { assemblePartitions } from './partitions.ts';
 import { joinQuorum } from './quorum.ts';
-import { keepSchemas } from './schemas.ts';
-import { keepSecurity } from './security.ts';
-import { observeRooms, type Rooms, readinessOfRooms, serveClients, serveHealth } from './services.ts';
-import { keepUp } from './upkeep.ts';
+import { assembleSchemas } from './schemas.ts';
+import { assembleSecurity } from './security.ts';
+import { type BrokerComponents, observeComponents, readinessOfComponents, serveClients, serveHealth } from './services.ts';
+import { assembleUpkeep } from './upkeep.ts';
 
 /** The running modules of a broker. */
-export interface Assembly extends Rooms {
+export interface Assembly extends BrokerComponents {
   readonly readiness: () => Readiness;
-  readonly observe: () => Promise<ObservedRooms>;
+  readonly observe: () => Promise<ObservedComponents>;
   /** Starts serving clients over gRPC, and returns the operations that the other protocols use. */
-  serveClients(logins: Logins, stopping: AbortSignal): ServedOperations;
+  serveClients(logins: Logins, stopping: AbortSignal): BrokerOperations;
 }
 
 export async function assemble(options: AssemblyOptions): Promise<Assembly> {
-  const ground = await openGround(options);
-  const { parts } = ground;
-  const held = holdPartitions(ground);
-  const quorum = joinQuorum(ground, held);
-  parts.add('channels to brokers', { stop: () => held.others.close() });
+  const assemblyContext = await openAssemblyContext(options);
+  const { parts } = assemblyContext;
+  const hosted = assemblePartitions(assemblyContext);
+  const quorum = joinQuorum(assemblyContext, hosted);
+  parts.add('channels to brokers', { stop: () => hosted.others.close() });
   parts.add('channel to the controller', { stop: () => quorum.controller.close() });
   parts.add('controller', quorum.quorum);
   await parts.start();
 
-  const membership = takePart(ground, held, quorum);
-  const upkeep = keepUp(ground, held);
-  const security = keepSecurity(ground, held, quorum);
-  const schemas = keepSchemas(ground, held, quorum);
-  const callerChannels = new CallerChannels({ ...ground.options, metadata: ground.metadata });
-  const rooms = { ground, held, quorum, membership, upkeep, security, schemas, callerChannels };
-  const readiness = readinessOfRooms(rooms);
-  serveHealth(rooms, readiness);
-  followSettings(rooms);
-  addParts(rooms);
+  const membership = assembleMembership(assemblyContext, hosted, quorum);
+  const upkeep = assembleUpkeep(assemblyContext, hosted);
+  const security = assembleSecurity(assemblyContext, hosted, quorum);
+  const schemas = assembleSchemas(assemblyContext, hosted, quorum);
+  const callerChannels = new CallerChannels({ ...assemblyContext.options, metadata: assemblyContext.metadata });
+  const components = { assemblyContext, hosted, quorum, membership, upkeep, security, schemas, callerChannels };
+  const readiness = readinessOfComponents(components);
+  serveHealth(components, readiness);
+  followSettings(components);
+  addParts(components);
   await parts.start();
   return {
-    ...rooms,
+    ...components,
     readiness,
-    observe: () => observeRooms(rooms),
-    serveClients: (logins, stopping) => serveClients(rooms, logins, stopping),
+    observe: () => observeComponents(components),
+    serveClients: (logins, stopping) => serveClients(components, logins, stopping),
   };
 }
 
 /** The parts start in this order and stop in reverse order. */
-function addParts({ ground, held, membership, upkeep, security, schemas, callerChannels }: Rooms): void {
-  const { parts, options } = ground;
-  parts.add('partitions', held.broker.assignedReplicas);
-  parts.add('disk room', held.diskRoom);
+function addParts({ assemblyContext, hosted, membership, upkeep, security, schemas, callerChannels }: BrokerComponents): void {
+  const { parts, options } = assemblyContext;
+  parts.add('partitions', hosted.broker.assignedReplicas);
+  parts.add('disk room', hosted.diskMonitor);
   parts.add('tombstone floors', upkeep.tombstoneFloors);
   parts.add('compute', { stop: () => options.compute.close() });
   parts.add('cleaner', upkeep.cleaner);
   parts.add('scrubber', upkeep.scrubber);
-  parts.add('groups', held.coordinators);
+  parts.add('groups', hosted.coordinators);
   parts.add("the groups' topic", membership.offsetsTopic);
-  parts.add('transaction coordinators', held.transactionCoordinators);
+  parts.add('transaction coordinators', hosted.transactionCoordinators);
   parts.add("the transactions' topic", membership.transactionsTopic);
-  parts.add('orphaned transactions', held.orphans);
-  parts.add('calls to transaction coordinators', held.router);
+  parts.add('orphaned transactions', hosted.orphans);
+  parts.add('calls to transaction coordinators', hosted.router);
   parts.add("the schemas' topic", schemas);
   parts.add('retention', upkeep.retention);
   parts.add('expired producers', upkeep.producerExpiry);
@@ -81,11 +81,11 @@ function addParts({ ground, held, membership, upkeep, security, schemas, callerC
 }
 
 /** Notifies the parts that cache a setting or wait on a timer. The other parts read settings at each use. */
-function followSettings({ ground, held }: Rooms): void {
-  const { dynamic, options, parts } = ground;
+function followSettings({ assemblyContext, hosted }: BrokerComponents): void {
+  const { dynamic, options, parts } = assemblyContext;
   dynamic.watch(() => {
     options.setLogLevel?.(dynamic.now.logLevel);
-    held.broker.assignedReplicas.reconfigure();
-    parts.retime();
+    hosted.broker.assignedReplicas.reconfigure();
+    parts.reschedule();
   });
 }

@@ -3,19 +3,19 @@ import { onOneMachine } from '../../base/failure-domains.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { CoordinatorTopic } from '../coordinators/topic.ts';
 import { OffsetsTopic } from '../groups/offsets-topic.ts';
-import { Drain, takesLeaderships } from '../membership/drain.ts';
-import { type HandOverOptions, handOverAll } from '../membership/hand-over.ts';
+import { acceptsLeaderships, Drain } from '../membership/drain.ts';
 import { LagReports } from '../membership/lag-reports.ts';
+import { type LeaderTransferOptions, transferAllLeaderships } from '../membership/leader-transfer.ts';
 import { Reassignments } from '../membership/reassignments.ts';
 import { Registration } from '../membership/registration.ts';
 import { topicOfTransactions } from '../transactions/coordinators.ts';
-import type { Ground } from './ground.ts';
-import type { Held } from './partitions.ts';
+import type { AssemblyContext } from './context.ts';
+import type { HostedPartitions } from './partitions.ts';
 import type { Part } from './parts.ts';
 import type { Quorum } from './quorum.ts';
 
 /** The share of the shutdown deadline that leadership transfers may use. */
-const HAND_OVER_SHARE = 0.5;
+const LEADER_TRANSFER_SHARE = 0.5;
 
 export interface Membership {
   readonly registration: Registration;
@@ -28,11 +28,15 @@ export interface Membership {
   readonly drain: Drain;
 }
 
-export function takePart(ground: Ground, { broker, coordinators, transactionCoordinators }: Held, { controller }: Quorum): Membership {
-  const { options, storage, metadata, dynamic, news } = ground;
+export function assembleMembership(
+  assemblyContext: AssemblyContext,
+  { broker, coordinators, transactionCoordinators }: HostedPartitions,
+  { controller }: Quorum,
+): Membership {
+  const { options, storage, metadata, dynamic, moduleListeners } = assemblyContext;
   const { config, environment, log } = options;
   const { partitions, assignedReplicas } = broker;
-  const registration = register(ground, broker.partitions, controller);
+  const registration = register(assemblyContext, broker.partitions, controller);
   const reassignments = new Reassignments({
     brokerId: config.nodeId,
     incarnation: storage.incarnation,
@@ -46,24 +50,34 @@ export function takePart(ground: Ground, { broker, coordinators, transactionCoor
       return dynamic.now.requestTimeoutMs;
     },
   });
-  news.leadershipChanged = (partition) => {
+  moduleListeners.leadershipChanged = (partition) => {
     registration.leadershipChanged(partition);
     reassignments.changed();
   };
-  news.failedChanged = () => reassignments.changed();
+  moduleListeners.failedChanged = () => reassignments.changed();
   const voters = config.voters.map((voter) => voter.brokerId);
-  const rooms = { controller, metadata, environment, log, voters, requestTimeoutMs: () => dynamic.now.requestTimeoutMs };
-  const lagReports = new LagReports({ ...rooms, brokerId: config.nodeId, incarnation: storage.incarnation, host: ground.host, partitions });
-  const offsetsTopic = new OffsetsTopic({ ...rooms, config: () => dynamic.now.groups, isKeeper: () => coordinators.leads(0) });
-  const transactionsTopic = topicOfTransactions(() => dynamic.now.transactions, {
-    ...rooms,
-    isKeeper: () => transactionCoordinators.leads(0),
+  const topicContext = { controller, metadata, environment, log, voters, requestTimeoutMs: () => dynamic.now.requestTimeoutMs };
+  const lagReports = new LagReports({
+    ...topicContext,
+    brokerId: config.nodeId,
+    incarnation: storage.incarnation,
+    host: assemblyContext.host,
+    partitions,
   });
-  const handOver = handOverOptions(ground);
+  const offsetsTopic = new OffsetsTopic({
+    ...topicContext,
+    config: () => dynamic.now.groups,
+    leadsFirstPartition: () => coordinators.leads(0),
+  });
+  const transactionsTopic = topicOfTransactions(() => dynamic.now.transactions, {
+    ...topicContext,
+    leadsFirstPartition: () => transactionCoordinators.leads(0),
+  });
+  const handOver = leaderTransferOptions(assemblyContext);
   const leaderships = {
     stop: async (leftMs: number) => {
       registration.announceStop();
-      log.info('broker.handed-over', { left: await handOverAll(handOver, leftMs * HAND_OVER_SHARE) });
+      log.info('broker.handed-over', { left: await transferAllLeaderships(handOver, leftMs * LEADER_TRANSFER_SHARE) });
     },
   };
   return {
@@ -77,25 +91,29 @@ export function takePart(ground: Ground, { broker, coordinators, transactionCoor
   };
 }
 
-export function handOverOptions({ options, host, metadata }: Ground): HandOverOptions {
+export function leaderTransferOptions({ options, host, metadata }: AssemblyContext): LeaderTransferOptions {
   const { config, environment, log } = options;
   const own = { brokerId: config.nodeId, machine: config.machine };
   const sharesMachine = (brokerId: BrokerId) => onOneMachine(own, metadata.image.brokers.get(brokerId));
-  return { host, brokerId: config.nodeId, environment, log, takes: takesLeaderships(metadata), sharesMachine };
+  return { host, brokerId: config.nodeId, environment, log, takes: acceptsLeaderships(metadata), sharesMachine };
 }
 
-function register(ground: Ground, partitions: Held['broker']['partitions'], controller: Quorum['controller']): Registration {
-  const { options, home, advertised, storage, here, metadata, dynamic, refused } = ground;
+function register(
+  assemblyContext: AssemblyContext,
+  partitions: HostedPartitions['broker']['partitions'],
+  controller: Quorum['controller'],
+): Registration {
+  const { options, dataDirectory, advertised, storage, localBroker, metadata, dynamic, refused } = assemblyContext;
   const { config, environment, log } = options;
   return new Registration({
     registration: {
       brokerId: config.nodeId,
-      directoryId: home.directoryId,
+      directoryId: dataDirectory.directoryId,
       incarnation: storage.incarnation,
       rack: config.rack,
       machine: config.machine,
       listeners: advertised,
-      peerAddress: here.peerAddress,
+      peerAddress: localBroker.peerAddress,
       roles: config.roles,
     },
     controller,

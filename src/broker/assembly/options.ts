@@ -8,12 +8,12 @@ import type { MakeCore, PeerIdentity, PeerTransport } from '../../raft/types.ts'
 import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
 import type { Connect, Dial, RpcService, StreamHandler } from '../../rpc/types.ts';
-import type { SchemaWorker } from '../../schema/questions.ts';
+import type { SchemaWorker } from '../../schema/worker-requests.ts';
 import type { CertificateInUse } from '../access/certificate.ts';
 import type { Logins } from '../access/logins/logins.ts';
 import type { Quotas } from '../access/quotas/quotas.ts';
 import type { BrokerConfig } from '../config/config.ts';
-import type { ServedOperations } from '../operations/served.ts';
+import type { BrokerOperations } from '../operations/broker-operations.ts';
 
 /** A transport between brokers, with the handlers that this broker serves for it. */
 export interface ServedTransport extends PeerTransport {
@@ -73,11 +73,11 @@ export type Serve = (options: {
   readonly logins: Logins;
   readonly quotas: Pick<Quotas, 'admit'>;
   /** For protocols that are not gRPC. Resolves once this broker serves clients. */
-  readonly operations: Promise<ServedOperations>;
+  readonly operations: Promise<BrokerOperations>;
   readonly log: Logger;
-}) => Promise<Served> | Served;
+}) => Promise<BoundListeners> | BoundListeners;
 
-export interface Served {
+export interface BoundListeners {
   /** `host:port` in effect, by listener name. */
   readonly addresses: ReadonlyMap<string, string>;
   /** The number of open connections across all listeners. */

@@ -1,34 +1,34 @@
 /** Assembles the partitions that this broker holds, and the context that operations on them share. */
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
-import { Rights } from '../access/rights/rights.ts';
+import { BrokerAuthorizer } from '../access/authorization/broker-authorizer.ts';
 import { GroupCoordinators } from '../groups/coordinators.ts';
 import { addressOf } from '../membership/controllers.ts';
 import { BatchValidator } from '../operations/batch-validator.ts';
+import { ProduceLoad } from '../operations/catch-up-reads.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { FetchLoad } from '../operations/fetch-load.ts';
-import { ProduceLoad } from '../operations/old-reads.ts';
 import type { ClusterContext } from '../operations/other-brokers.ts';
 import { AssignedReplicas } from '../partition/assigned-replicas.ts';
 import { HotKeys } from '../partition/hot-keys.ts';
 import { Partitions } from '../partition/partitions.ts';
 import { BrokerChannels } from '../rpc/other-brokers.ts';
 import { TrustedClock } from '../time/trusted-clock.ts';
-import { DiskRoom } from '../upkeep/disk-room.ts';
-import type { Ground } from './ground.ts';
-import { hostTransactions, type TransactionRooms } from './transactions.ts';
+import { DiskMonitor } from '../upkeep/disk-monitor.ts';
+import type { AssemblyContext } from './context.ts';
+import { assembleTransactions, type TransactionComponents } from './transactions.ts';
 
-export interface Held extends ClusterContext, TransactionRooms {
+export interface HostedPartitions extends ClusterContext, TransactionComponents {
   readonly others: BrokerChannels;
   readonly clock: TrustedClock;
   readonly coordinators: GroupCoordinators;
-  readonly diskRoom: DiskRoom;
+  readonly diskMonitor: DiskMonitor;
 }
 
-export function holdPartitions(ground: Ground): Held {
-  const { options, metadata, dynamic, news, here, switchboard, audit, fatal } = ground;
+export function assemblePartitions(assemblyContext: AssemblyContext): HostedPartitions {
+  const { options, metadata, dynamic, moduleListeners, localBroker, dispatcher, audit, fatal } = assemblyContext;
   const { config, environment, connect, compression, crc32, crc32c, log } = options;
   const { nodeId: brokerId } = config;
-  const diskRoom = watchDisk(ground);
+  const diskMonitor = watchDisk(assemblyContext);
   const hotKeys = new HotKeys({
     environment,
     compression,
@@ -44,9 +44,9 @@ export function holdPartitions(ground: Ground): Held {
     hidesTopics: config.security.hasAuthorizer,
   });
   const partitions = new Partitions(brokerId, metadata);
-  const others = new BrokerChannels({ brokerId, connect, environment, addressOf: (id) => addressOf(metadata.image, here, id) });
-  const transactions = hostTransactions(ground, { partitions, groups: coordinators, others, clock });
-  const assignedReplicas = assignReplicas(ground, { partitions, hotKeys, coordinators, diskRoom, ...transactions });
+  const others = new BrokerChannels({ brokerId, connect, environment, addressOf: (id) => addressOf(metadata.image, localBroker, id) });
+  const transactions = assembleTransactions(assemblyContext, { partitions, groups: coordinators, others, clock });
+  const assignedReplicas = assignReplicas(assemblyContext, { partitions, hotKeys, coordinators, diskMonitor, ...transactions });
   const broker: BrokerContext = {
     get config() {
       return dynamic.now;
@@ -56,14 +56,14 @@ export function holdPartitions(ground: Ground): Held {
     transactions: transactions.router,
     validator: new BatchValidator(options),
     metadata,
-    rights: new Rights({ security: config.security, metadata, environment, audit }),
+    authorizer: new BrokerAuthorizer({ security: config.security, metadata, environment, audit }),
     audit,
-    quotas: ground.quotas,
+    quotas: assemblyContext.quotas,
     environment,
     produceLoad: new ProduceLoad(),
     fetchLoad: new FetchLoad(),
     hotKeys,
-    requests: switchboard.requests,
+    requests: dispatcher.requests,
     autoCreated: new Map(),
     compression,
     crc32: checksum,
@@ -72,13 +72,13 @@ export function holdPartitions(ground: Ground): Held {
     fatal,
   };
   audit.follow(() => dynamic.now);
-  news.quarantined = (group, replicaId) => assignedReplicas.quarantined(group, replicaId);
-  return { broker, others, clock, coordinators, diskRoom, ...transactions };
+  moduleListeners.quarantined = (group, replicaId) => assignedReplicas.quarantined(group, replicaId);
+  return { broker, others, clock, coordinators, diskMonitor, ...transactions };
 }
 
-function watchDisk({ options, dynamic, storage, host, news }: Ground): DiskRoom {
+function watchDisk({ options, dynamic, storage, host, moduleListeners }: AssemblyContext): DiskMonitor {
   const { config, environment, disk, log } = options;
-  const diskRoom = new DiskRoom({
+  const diskMonitor = new DiskMonitor({
     disk,
     directory: config.dataDirectory,
     environment,
@@ -90,27 +90,27 @@ function watchDisk({ options, dynamic, storage, host, news }: Ground): DiskRoom 
       return dynamic.now.diskMinFreePercent;
     },
     prepareReserve: (atMostBytes) => storage.prepareReserve(atMostBytes),
-    changed: (room) => host.setRoom(room),
+    changed: (room) => host.setDiskSpace(room),
   });
-  news.reserveReleased = () => diskRoom.reserveReleased();
-  return diskRoom;
+  moduleListeners.reserveReleased = () => diskMonitor.reserveReleased();
+  return diskMonitor;
 }
 
 function assignReplicas(
-  { options, home, metadata, dynamic, storage, outdated, host, news }: Ground,
-  rooms: Pick<TransactionRooms, 'transactionCoordinators'> & {
+  { options, dataDirectory, metadata, dynamic, storage, outdated, host, moduleListeners }: AssemblyContext,
+  components: Pick<TransactionComponents, 'transactionCoordinators'> & {
     readonly partitions: Partitions;
     readonly hotKeys: HotKeys;
     readonly coordinators: GroupCoordinators;
-    readonly diskRoom: DiskRoom;
+    readonly diskMonitor: DiskMonitor;
   },
 ): AssignedReplicas {
-  const { partitions, hotKeys, coordinators, transactionCoordinators, diskRoom } = rooms;
+  const { partitions, hotKeys, coordinators, transactionCoordinators, diskMonitor } = components;
   const { config, environment, compression, crc32c, log } = options;
   return new AssignedReplicas({
     partitions,
     brokerId: config.nodeId,
-    directoryId: home.directoryId,
+    directoryId: dataDirectory.directoryId,
     incarnation: storage.incarnation,
     held: new Set(storage.groups()),
     replicaOf: (group) => storage.replicaOf(group),
@@ -122,12 +122,12 @@ function assignReplicas(
     environment,
     crc32c,
     compression,
-    checkRoom: () => diskRoom.checkRecords(),
+    checkRoom: () => diskMonitor.checkRecords(),
     hotKeys,
     outdated,
     log,
     machineOf: (topic, partition) => (topic === TRANSACTIONS_TOPIC ? transactionCoordinators : coordinators).machineOf(topic, partition),
-    leadershipChanged: (partition) => news.leadershipChanged(partition),
-    failedChanged: () => news.failedChanged(),
+    leadershipChanged: (partition) => moduleListeners.leadershipChanged(partition),
+    failedChanged: () => moduleListeners.failedChanged(),
   });
 }

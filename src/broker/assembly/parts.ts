@@ -10,7 +10,7 @@ export interface Part {
    */
   stop?(leftMs: number): unknown;
   /** Called when settings that the part's timers may depend on have changed. */
-  retime?(): void;
+  reschedule?(): void;
 }
 
 export class Parts {
@@ -38,8 +38,8 @@ export class Parts {
     }
   }
 
-  retime(): void {
-    for (const { part } of this.#parts) part.retime?.();
+  reschedule(): void {
+    for (const { part } of this.#parts) part.reschedule?.();
   }
 
   /**

@@ -14,40 +14,40 @@ import type { ControllerContext } from '../operations/decisions.ts';
 import type { ClusterContext } from '../operations/other-brokers.ts';
 import { transferLeadershipOf } from '../operations/transfer-leadership.ts';
 import { checkSchemasLevel } from '../schemas/level.ts';
-import type { Ground } from './ground.ts';
+import type { AssemblyContext } from './context.ts';
 
 export interface Quorum extends ControllerContext {
   readonly controller: ControllerRouter;
   readonly quorum: MetadataQuorum;
 }
 
-export function joinQuorum(ground: Ground, cluster: ClusterContext): Quorum {
-  const { options, home, here, metadata, host, storage, store, outdated, switchboard, fatal } = ground;
+export function joinQuorum(assemblyContext: AssemblyContext, cluster: ClusterContext): Quorum {
+  const { options, dataDirectory, localBroker, metadata, host, storage, store, outdated, dispatcher, fatal } = assemblyContext;
   const { config, environment, connect, log } = options;
-  const { clusterId } = ground.cluster;
-  const hint = () => controllerHint(quorum.replica, metadata.image, here, controller.address);
+  const { clusterId } = assemblyContext.cluster;
+  const hint = () => controllerHint(quorum.replica, metadata.image, localBroker, controller.address);
   const controller = routeController({
     local: () => (quorum.controller?.active ? quorum.controller : undefined),
     leaderAddress: () => (hint()?.brokerId === config.nodeId ? undefined : hint()?.address),
     // Metadata that is not being updated may list the controllers at addresses that they have left.
-    addresses: () => (quorum.awaitsRegistration ? allAddresses : controllerAddresses)(metadata.image, here),
+    addresses: () => (quorum.awaitsRegistration ? allAddresses : controllerAddresses)(metadata.image, localBroker),
     clusterId,
     connect,
     environment,
   });
   const quorum = new MetadataQuorum({
     config,
-    here,
-    cluster: ground.cluster,
-    access: home.access,
-    directoryId: home.directoryId,
+    localBroker,
+    cluster: assemblyContext.cluster,
+    access: dataDirectory.access,
+    directoryId: dataDirectory.directoryId,
     incarnation: storage.incarnation,
     hasLog: storage.groups().includes(METADATA_GROUP),
     host,
-    outdated: outdated?.doubtsMetadata ? outdated : undefined,
+    outdated: outdated?.isMetadataUnchecked ? outdated : undefined,
     store,
     metadata,
-    openController: () => openController(ground, cluster, () => controller.leaderChanged()),
+    openController: () => openController(assemblyContext, cluster, () => controller.leaderChanged()),
     connect,
     environment,
     log,
@@ -57,11 +57,11 @@ export function joinQuorum(ground: Ground, cluster: ClusterContext): Quorum {
     if (quorum.controller !== undefined) return quorum.controller;
     throw new FlotillaError('NOT_CONTROLLER', 'This broker is not a member of the metadata quorum.');
   };
-  const asked = { clusterId, leader: hint, metadata, environment, logger: log };
-  const service = controllerService({ ...asked, controller: local, replica: () => quorum.replica });
-  switchboard.addUnary(...service.unary);
-  switchboard.addStreams(...service.streams);
-  switchboard.answerElsewhere(controllerService({ ...asked, controller: onListenerForClients, replica: () => undefined }));
+  const clientOptions = { clusterId, leader: hint, metadata, environment, logger: log };
+  const service = controllerService({ ...clientOptions, controller: local, replica: () => quorum.replica });
+  dispatcher.addUnary(...service.unary);
+  dispatcher.addStreams(...service.streams);
+  dispatcher.addClientListenerHandlers(controllerService({ ...clientOptions, controller: onListenerForClients, replica: () => undefined }));
   return { broker: cluster.broker, controller, quorum, local, hint };
 }
 
@@ -75,8 +75,8 @@ function onListenerForClients(): never {
 }
 
 /** Opens the controller, with the inputs that it needs in addition to the metadata. */
-function openController(ground: Ground, cluster: ClusterContext, leaderChanged: () => void): Promise<QuorumController> {
-  const { options, metadata, store, host, here, identifyAt } = ground;
+function openController(assemblyContext: AssemblyContext, cluster: ClusterContext, leaderChanged: () => void): Promise<QuorumController> {
+  const { options, metadata, store, host, localBroker, identifyAt } = assemblyContext;
   const { config, environment, crc32, log } = options;
   const { broker } = cluster;
   return QuorumController.open({
@@ -85,7 +85,7 @@ function openController(ground: Ground, cluster: ClusterContext, leaderChanged: 
     store,
     metadata,
     settings: controllerSettings(broker),
-    cluster: ground.cluster,
+    cluster: assemblyContext.cluster,
     checksum: (payload) => crc32(payload),
     validateTopicConfig: (configs, before) => {
       validateTopicConfig(withoutUnknown(configs, before), broker.config.topicDefaults);
@@ -98,7 +98,7 @@ function openController(ground: Ground, cluster: ClusterContext, leaderChanged: 
     transfer: (topicId: TopicId, partition: number, to: BrokerId, timeoutMs: number) =>
       transferLeadershipOf(cluster, topicId, { timeoutMs, forwarded: false, signal: undefined }, { partition, to }),
     isAlive: (id) => host.isAlive(id),
-    here: { brokerId: config.nodeId, peerAddress: here.peerAddress, addresses: [...ground.advertised.values()] },
+    here: { brokerId: config.nodeId, peerAddress: localBroker.peerAddress, addresses: [...assemblyContext.advertised.values()] },
     identify: identifyAt,
     leaderChanged,
     failed: broker.fatal,

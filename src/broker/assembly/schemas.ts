@@ -10,26 +10,26 @@ import { checkSchemasLevel } from '../schemas/level.ts';
 import { TopicLog } from '../schemas/log.ts';
 import { RecordChecks } from '../schemas/record-checks.ts';
 import { TopicSubjects } from '../schemas/topic-subjects.ts';
-import type { Ground } from './ground.ts';
-import type { Held } from './partitions.ts';
+import type { AssemblyContext } from './context.ts';
+import type { HostedPartitions } from './partitions.ts';
 import type { Part } from './parts.ts';
 import type { Quorum } from './quorum.ts';
 
 const REPLICAS = 3;
 
-export interface SchemaRoom extends Part {
+export interface SchemaComponents extends Part {
   readonly registry: () => Promise<SchemaRegistry>;
   readonly leader: SchemasLeader;
   readonly checks: RecordChecks;
 }
 
-export function keepSchemas(ground: Ground, held: Held, quorum: Quorum): SchemaRoom {
-  const { options, metadata, cluster } = ground;
+export function assembleSchemas(assemblyContext: AssemblyContext, hosted: HostedPartitions, quorum: Quorum): SchemaComponents {
+  const { options, metadata, cluster } = assemblyContext;
   const { config, environment, compression, crc32c, cryptography, log: logger } = options;
-  const { partitions } = held.broker;
-  const topic = topicOfSchemas(ground, held, quorum);
+  const { partitions } = hosted.broker;
+  const topic = topicOfSchemas(assemblyContext, hosted, quorum);
   const leader = new LocalLeader(partitions, environment);
-  const leaderAt = (broker: BrokerId) => (broker === config.nodeId ? leader : held.others.schemasLeader(broker));
+  const leaderAt = (broker: BrokerId) => (broker === config.nodeId ? leader : hosted.others.schemasLeader(broker));
   const md5 = (bytes: Uint8Array) => cryptography.hash('md5', bytes);
   const open = async (ignoresOtherPartitions: boolean): Promise<SchemaRegistry> => {
     const { Registry } = await import('../../registry/registry.ts');
@@ -40,7 +40,7 @@ export function keepSchemas(ground: Ground, held: Held, quorum: Quorum): SchemaR
   let loaded: SchemaRegistry | undefined;
   const { controller } = quorum;
   const ids = new SchemaIds({ controller, metadata, environment, log: logger, openReader: () => open(true), loaded: () => loaded });
-  held.broker.schemaIds = ids;
+  hosted.broker.schemaIds = ids;
   const registry = async () => {
     if (!config.http.hasRegistry)
       throw new FlotillaError('UNSUPPORTED_VERSION', 'The schema registry is off on this broker. Set flotilla.schema.registry=on.');
@@ -54,9 +54,13 @@ export function keepSchemas(ground: Ground, held: Held, quorum: Quorum): SchemaR
   return { registry, leader, checks, start: () => topic.start(), stop };
 }
 
-function topicOfSchemas({ options, metadata, dynamic }: Ground, { broker }: Held, { controller }: Quorum): CoordinatorTopic {
+function topicOfSchemas(
+  { options, metadata, dynamic }: AssemblyContext,
+  { broker }: HostedPartitions,
+  { controller }: Quorum,
+): CoordinatorTopic {
   const { config, environment, log } = options;
-  const isKeeper = () => {
+  const leadsFirstPartition = () => {
     const topicId = imageOfTopic(metadata.image, SCHEMAS_TOPIC)?.topicId;
     return config.http.hasRegistry && topicId !== undefined && broker.partitions.get(topicId, 0)?.isLeader === true;
   };
@@ -77,7 +81,7 @@ function topicOfSchemas({ options, metadata, dynamic }: Ground, { broker }: Held
       metadata,
       environment,
       log,
-      isKeeper,
+      leadsFirstPartition,
       voters: config.voters.map(({ brokerId }) => brokerId),
       requestTimeoutMs: () => dynamic.now.requestTimeoutMs,
     },

@@ -3,18 +3,22 @@ import { AclWarnings } from '../operations/security/acl-warnings.ts';
 import type { SecurityContext } from '../operations/security/change.ts';
 import { InitialUsers } from '../operations/security/initial-users.ts';
 import { TokenSweeper } from '../operations/security/token-sweeper.ts';
-import type { Ground } from './ground.ts';
-import type { Held } from './partitions.ts';
+import type { AssemblyContext } from './context.ts';
+import type { HostedPartitions } from './partitions.ts';
 import type { Quorum } from './quorum.ts';
 
-export interface SecurityRoom {
+export interface SecurityComponents {
   readonly context: SecurityContext;
   readonly initialUsers: InitialUsers;
   readonly tokenSweeper: TokenSweeper;
   readonly aclWarnings: AclWarnings;
 }
 
-export function keepSecurity({ options }: Ground, { broker, clock }: Held, { controller, local, hint }: Quorum): SecurityRoom {
+export function assembleSecurity(
+  { options }: AssemblyContext,
+  { broker, clock }: HostedPartitions,
+  { controller, local, hint }: Quorum,
+): SecurityComponents {
   const context = { broker, controller, local, hint, cryptography: options.cryptography };
   return {
     context,

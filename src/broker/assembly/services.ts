@@ -5,8 +5,9 @@ import type { Logins } from '../access/logins/logins.ts';
 import { controllerIds } from '../membership/controllers.ts';
 import { machineTooEarly } from '../membership/machine-level.ts';
 import { LEADERS_WITHIN_MS, type Readiness, readinessOf } from '../membership/readiness.ts';
-import { type ObservedRooms, observe } from '../metrics/observation.ts';
+import { type ObservedComponents, observe } from '../metrics/observation.ts';
 import { replicationOf } from '../metrics/replication.ts';
+import type { BrokerOperations } from '../operations/broker-operations.ts';
 import { ClassicGroupOperations } from '../operations/classic-groups.ts';
 import { GroupOperations } from '../operations/groups.ts';
 import { HeartbeatMembers } from '../operations/heartbeat-members.ts';
@@ -14,7 +15,6 @@ import { ProducerIds } from '../operations/producer-ids.ts';
 import { SchemaOperations } from '../operations/schemas.ts';
 import { DelegationTokens } from '../operations/security/delegation-tokens.ts';
 import { awaitsInitialUsers } from '../operations/security/initial-users.ts';
-import type { ServedOperations } from '../operations/served.ts';
 import { TransactionOperations } from '../operations/transactions.ts';
 import { adminHandlers } from '../rpc/admin.ts';
 import { describeConfigsHandler } from '../rpc/describe-configs.ts';
@@ -29,34 +29,34 @@ import { securityHandlers } from '../rpc/security.ts';
 import { surveyHandlers } from '../rpc/survey.ts';
 import { transactionPeersHandler } from '../rpc/transaction-peers.ts';
 import { transactionHandlers } from '../rpc/transactions.ts';
-import type { Ground } from './ground.ts';
+import type { AssemblyContext } from './context.ts';
 import type { Membership } from './membership.ts';
-import type { Held } from './partitions.ts';
+import type { HostedPartitions } from './partitions.ts';
 import type { Quorum } from './quorum.ts';
-import type { SchemaRoom } from './schemas.ts';
-import type { SecurityRoom } from './security.ts';
+import type { SchemaComponents } from './schemas.ts';
+import type { SecurityComponents } from './security.ts';
 import type { Upkeep } from './upkeep.ts';
 
-export interface Rooms {
-  readonly ground: Ground;
-  readonly held: Held;
+export interface BrokerComponents {
+  readonly assemblyContext: AssemblyContext;
+  readonly hosted: HostedPartitions;
   readonly quorum: Quorum;
   readonly membership: Membership;
   readonly upkeep: Upkeep;
-  readonly security: SecurityRoom;
-  readonly schemas: SchemaRoom;
+  readonly security: SecurityComponents;
+  readonly schemas: SchemaComponents;
   readonly callerChannels: CallerChannels;
 }
 
 /** Health is served from the start, so that operators can ask a broker why it does not come up. */
-export function serveHealth({ ground, held, quorum, upkeep }: Rooms, readiness: () => Readiness): void {
-  const { host, storage, switchboard } = ground;
-  const { broker: context, clock, diskRoom: disk } = held;
+export function serveHealth({ assemblyContext, hosted, quorum, upkeep }: BrokerComponents, readiness: () => Readiness): void {
+  const { host, storage, dispatcher } = assemblyContext;
+  const { broker: context, clock, diskMonitor: disk } = hosted;
   const { incarnation } = storage;
   const { scrubber } = upkeep;
-  const { certificates, exposedListeners } = ground.options;
+  const { certificates, exposedListeners } = assemblyContext.options;
   const controllerId = () => controllerIdOf(quorum);
-  switchboard.addUnary(
+  dispatcher.addUnary(
     healthHandler({
       context,
       clock,
@@ -73,34 +73,34 @@ export function serveHealth({ ground, held, quorum, upkeep }: Rooms, readiness: 
 }
 
 /** Called once the broker has joined its cluster. A broker that has not caught up would tell clients that their topics do not exist. */
-export function serveClients(all: Rooms, logins: Logins, stopping: AbortSignal): ServedOperations {
-  const { ground, held, quorum, membership, upkeep, security, callerChannels } = all;
-  const { switchboard, host, dynamic } = ground;
-  logins.follow(ground.metadata);
-  const { broker: context, coordinators } = held;
-  const rooms = { context, coordinators, topic: membership.offsetsTopic };
-  const groups = new GroupOperations(rooms);
+export function serveClients(all: BrokerComponents, logins: Logins, stopping: AbortSignal): BrokerOperations {
+  const { assemblyContext, hosted, quorum, membership, upkeep, security, callerChannels } = all;
+  const { dispatcher, host, dynamic } = assemblyContext;
+  logins.follow(assemblyContext.metadata);
+  const { broker: context, coordinators } = hosted;
+  const groupOptions = { context, coordinators, topic: membership.offsetsTopic };
+  const groups = new GroupOperations(groupOptions);
   const ofGroups = groupHandlers(context, groups);
   const { controller, local, hint } = quorum;
   const producerIds = new ProducerIds({ broker: context, controller, local, hint });
   const transactions = new TransactionOperations({
-    ...{ context, coordinators: held.transactionCoordinators, producerIds, orphans: held.orphans },
+    ...{ context, coordinators: hosted.transactionCoordinators, producerIds, orphans: hosted.orphans },
     ...{ topic: membership.transactionsTopic, offsetsTopic: membership.offsetsTopic },
   });
   const schemas = new SchemaOperations(context, all.schemas.registry);
   context.validator.schemas = all.schemas.checks;
-  switchboard.addStreams(
+  dispatcher.addStreams(
     produceHandler(context),
     fetchHandler(context),
-    transactionPeersHandler(context, held.peerAt),
+    transactionPeersHandler(context, hosted.peerAt),
     ...ofGroups.streams,
   );
-  switchboard.addUnary(
+  dispatcher.addUnary(
     listOffsetsHandler(context),
     ...surveyHandlers(context),
     scrubHandler(context, upkeep.scrubber, host),
-    describeConfigsHandler(held, dynamic),
-    ...adminHandlers({ ...held, ...quorum, host }),
+    describeConfigsHandler(hosted, dynamic),
+    ...adminHandlers({ ...hosted, ...quorum, host }),
     ...securityHandlers(security.context),
     ...ofGroups.unary,
     ...transactionHandlers(context, transactions),
@@ -108,18 +108,18 @@ export function serveClients(all: Rooms, logins: Logins, stopping: AbortSignal):
   );
   return {
     broker: context,
-    others: held.others,
+    others: hosted.others,
     controller,
     local,
     hint,
     dynamic,
     logins,
     groups,
-    classicGroups: new ClassicGroupOperations(rooms),
-    heartbeatMembers: new HeartbeatMembers(rooms),
-    disk: held.diskRoom,
-    cryptography: ground.options.cryptography,
-    delegationTokens: new DelegationTokens(security.context, held.clock),
+    classicGroups: new ClassicGroupOperations(groupOptions),
+    heartbeatMembers: new HeartbeatMembers(groupOptions),
+    disk: hosted.diskMonitor,
+    cryptography: assemblyContext.options.cryptography,
+    delegationTokens: new DelegationTokens(security.context, hosted.clock),
     producerIds,
     transactions,
     schemas,
@@ -128,10 +128,10 @@ export function serveClients(all: Rooms, logins: Logins, stopping: AbortSignal):
   };
 }
 
-export function readinessOfRooms({ ground, held, quorum }: Rooms): () => Readiness {
-  const { options, metadata, host, storage, stopping } = ground;
+export function readinessOfComponents({ assemblyContext, hosted, quorum }: BrokerComponents): () => Readiness {
+  const { options, metadata, host, storage, stopping } = assemblyContext;
   const { environment, config } = options;
-  const { assignedReplicas } = held.broker;
+  const { assignedReplicas } = hosted.broker;
   const startedMs = environment.monotonicMs();
   let wasReady = false;
   return () => {
@@ -154,9 +154,9 @@ export function readinessOfRooms({ ground, held, quorum }: Rooms): () => Readine
   };
 }
 
-export function observeRooms({ ground, held, quorum, upkeep }: Rooms): Promise<ObservedRooms> {
-  const { host, transport, storage, metadata, options } = ground;
-  const { broker: context, others, diskRoom: disk, coordinators, transactionCoordinators, orphans } = held;
+export function observeComponents({ assemblyContext, hosted, quorum, upkeep }: BrokerComponents): Promise<ObservedComponents> {
+  const { host, transport, storage, metadata, options } = assemblyContext;
+  const { broker: context, others, diskMonitor: disk, coordinators, transactionCoordinators, orphans } = hosted;
   const { retention, cleaner } = upkeep;
   return observe({
     ...{ context, others, host, transport, disk, retention, cleaner, coordinators, transactionCoordinators, orphans },

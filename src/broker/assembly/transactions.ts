@@ -9,9 +9,9 @@ import { Orphans } from '../transactions/orphans.ts';
 import { LocalPeer, type TransactionPeer } from '../transactions/peer.ts';
 import { TransactionRouter } from '../transactions/router.ts';
 import { Routes } from '../transactions/routes.ts';
-import type { Ground } from './ground.ts';
+import type { AssemblyContext } from './context.ts';
 
-export interface TransactionRooms {
+export interface TransactionComponents {
   readonly transactionCoordinators: TransactionCoordinators;
   /** The direct way to a broker, which may be this one. */
   readonly peerAt: (broker: BrokerId) => TransactionPeer;
@@ -19,16 +19,16 @@ export interface TransactionRooms {
   readonly orphans: Orphans;
 }
 
-export function hostTransactions(
-  { options, metadata, dynamic, fatal }: Ground,
-  rooms: {
+export function assembleTransactions(
+  { options, metadata, dynamic, fatal }: AssemblyContext,
+  components: {
     readonly partitions: Partitions;
     readonly groups: GroupCoordinators;
     readonly others: BrokerChannels;
     readonly clock: TrustedClock;
   },
-): TransactionRooms {
-  const { partitions, groups, others, clock } = rooms;
+): TransactionComponents {
+  const { partitions, groups, others, clock } = components;
   const { config, environment, crc32, log } = options;
   const peerAt = (broker: BrokerId, via = broker) => (broker === config.nodeId ? localPeer : others.transactionPeer(broker, via));
   const routes = new Routes({ self: config.nodeId, metadata, clock: environment, peerAt });

@@ -1,30 +1,30 @@
 /** Assembles the background work on logs: retention, compaction, scrubbing and the expiry of producers. */
 import { segmentsOfTopic } from '../operations/describe-topic.ts';
-import type { Rounds } from '../time/rounds.ts';
+import type { PeriodicTask } from '../time/periodic-task.ts';
 import { Cleaner } from '../upkeep/cleaner.ts';
 import { producerExpiry } from '../upkeep/producer-expiry.ts';
 import { Retention } from '../upkeep/retention.ts';
 import { Scrubber } from '../upkeep/scrubber.ts';
 import { TombstoneFloors } from '../upkeep/tombstone-floors.ts';
-import type { Ground } from './ground.ts';
-import type { Held } from './partitions.ts';
+import type { AssemblyContext } from './context.ts';
+import type { HostedPartitions } from './partitions.ts';
 
 export interface Upkeep {
   readonly retention: Retention;
   readonly tombstoneFloors: TombstoneFloors;
   readonly cleaner: Cleaner;
   readonly scrubber: Scrubber;
-  readonly producerExpiry: Rounds;
+  readonly producerExpiry: PeriodicTask;
 }
 
-export function keepUp(ground: Ground, held: Held): Upkeep {
-  const { dynamic, host, storage, options } = ground;
+export function assembleUpkeep(assemblyContext: AssemblyContext, hosted: HostedPartitions): Upkeep {
+  const { dynamic, host, storage, options } = assemblyContext;
   const { environment, log, compute } = options;
-  const { broker, others, clock } = held;
+  const { broker, others, clock } = hosted;
   const { partitions } = broker;
   const retention = new Retention({
     partitions,
-    segmentsOf: (topic, signal) => segmentsOfTopic(held, topic, signal),
+    segmentsOf: (topic, signal) => segmentsOfTopic(hosted, topic, signal),
     environment,
     clock,
     log,
@@ -60,10 +60,10 @@ export function keepUp(ground: Ground, held: Held): Upkeep {
     writtenBytes: () => storage.wal.statistics.bytes,
   });
   const expiry = producerExpiry({ partitions, environment, clock, config: () => dynamic.now.transactions });
-  return { retention, tombstoneFloors, cleaner, scrubber: scrubberOf(ground, held), producerExpiry: expiry };
+  return { retention, tombstoneFloors, cleaner, scrubber: scrubberOf(assemblyContext, hosted), producerExpiry: expiry };
 }
 
-function scrubberOf({ dynamic, raft, host, storage, options }: Ground, { diskRoom }: Held): Scrubber {
+function scrubberOf({ dynamic, raft, host, storage, options }: AssemblyContext, { diskMonitor }: HostedPartitions): Scrubber {
   const { environment, log } = options;
   return new Scrubber({
     host,
@@ -76,6 +76,6 @@ function scrubberOf({ dynamic, raft, host, storage, options }: Ground, { diskRoo
     get intervalMs() {
       return dynamic.now.scrubIntervalMs;
     },
-    mayRead: () => diskRoom.room === 'ample' && storage.wal.stalledMs() < raft.diskFreshMs,
+    mayRead: () => diskMonitor.level === 'ample' && storage.wal.stalledMs() < raft.diskFreshMs,
   });
 }

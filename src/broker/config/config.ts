@@ -12,7 +12,6 @@ import type { LogSettings } from '../../storage/types.ts';
 import { type ConnectionConfig, connectionConfig } from './connections.ts';
 import { type GroupConfig, groupConfig } from './groups.ts';
 import { type HttpConfig, httpConfig } from './http.ts';
-import { checkIdleSetting, idleTopicKey } from './idle-topic-keys.ts';
 import { type BrokerKey, brokerKeys } from './keys.ts';
 import {
   type Endpoint,
@@ -26,6 +25,7 @@ import {
 } from './listeners.ts';
 import { machineOf } from './machine.ts';
 import { allOf, unknownTopicKeys } from './names.ts';
+import { checkNoEffectSetting, noEffectTopicKey } from './no-effect-topic-keys.ts';
 import { processesOf } from './processes.ts';
 import { checkProtection, listenerOfProtocol } from './protection.ts';
 import { type SecurityConfig, type SecurityValues, securityConfig } from './security.ts';
@@ -181,8 +181,8 @@ export function validateTopicConfig(configs: ReadonlyMap<string, string>, defaul
   };
   const unknown: string[] = [];
   for (const [key, text] of configs) {
-    const idle = idleTopicKey(key);
-    if (idle !== undefined) checkIdleSetting(idle, text);
+    const idle = noEffectTopicKey(key);
+    if (idle !== undefined) checkNoEffectSetting(idle, text);
     else if (!isTopicKey(key)) unknown.push(key);
   }
   if (unknown.length > 0) throw unknownTopicKeys(unknown);
@@ -218,7 +218,7 @@ export function withoutUnknown(
   configs: ReadonlyMap<string, string>,
   before: ReadonlyMap<string, string> = new Map(),
 ): ReadonlyMap<string, string> {
-  const isKnown = (key: string) => isTopicKey(key) || idleTopicKey(key) !== undefined;
+  const isKnown = (key: string) => isTopicKey(key) || noEffectTopicKey(key) !== undefined;
   return new Map(Array.from(configs).filter(([key, value]) => isKnown(key) || before.get(key) !== value));
 }
 

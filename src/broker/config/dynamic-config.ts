@@ -59,7 +59,7 @@ export function validateDynamicConfig(
   const present = [...after.keys()].filter((brokerId) => brokerId !== undefined && brokers.has(brokerId));
   for (const brokerId of [undefined, ...present]) {
     const { topicDefaults } = overlaid(config, layersOf(after, brokerId));
-    const earlier = obeyed(config, brokerConfigs, brokerId).config.topicDefaults;
+    const earlier = effectiveConfig(config, brokerConfigs, brokerId).config.topicDefaults;
     for (const { name, configs } of configured) {
       const problem = problemOf(configs, topicDefaults);
       // A topic that was already invalid must not block a change that may repair it.
@@ -89,7 +89,7 @@ export interface Ignored {
  * Returns a broker's configuration with its dynamic settings applied. Keys that conflict with the broker's own file are skipped one by one.
  * The controller validated them against a different file, and they must not crash the broker.
  */
-export function obeyed(
+export function effectiveConfig(
   config: BrokerConfig,
   brokerConfigs: BrokerConfigs,
   brokerId: BrokerId | undefined = config.nodeId,
@@ -111,11 +111,11 @@ export function obeyed(
   try {
     return { config: overlaid(config, layers), ignored };
   } catch {
-    return oneByOne(config, layers, ignored);
+    return applyEach(config, layers, ignored);
   }
 }
 
-function oneByOne(config: BrokerConfig, layers: readonly ConfigLayer[], ignored: Ignored[]) {
+function applyEach(config: BrokerConfig, layers: readonly ConfigLayer[], ignored: Ignored[]) {
   let sofar = config;
   for (const [source, given] of layers.toReversed()) {
     for (const [key, value] of given) {
@@ -129,8 +129,8 @@ function oneByOne(config: BrokerConfig, layers: readonly ConfigLayer[], ignored:
   return { config: sofar, ignored };
 }
 
-/** Applies a topic's settings to a broker's defaults. Like {@link obeyed}, it skips invalid settings and applies the rest. */
-export function obeyedTopic(
+/** Applies a topic's settings to a broker's defaults. Like {@link effectiveConfig}, it skips invalid settings and applies the rest. */
+export function effectiveTopicConfig(
   configs: TopicImage['configs'],
   defaults: TopicConfig,
 ): { readonly config: TopicConfig; readonly ignored: readonly Ignored[] } {
@@ -193,7 +193,7 @@ export class DynamicConfig {
 
   #follow(brokerConfigs: BrokerConfigs): void {
     const before = this.#now;
-    const { config, ignored } = obeyed(this.#file, brokerConfigs);
+    const { config, ignored } = effectiveConfig(this.#file, brokerConfigs);
     this.#ignored = ignored;
     for (const { key, value, reason } of ignored) this.#log.warn('config.not-obeyed', { key, value, reason });
     const changed = config.settings.filter(({ value, source }, at) => {

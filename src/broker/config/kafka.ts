@@ -8,7 +8,7 @@ import type { BrokerKey } from './keys.ts';
 /** How Flotilla treats a Kafka setting. */
 export interface KafkaKey {
   /** What replaces the setting, or why it is not needed. A clause without a capital or a full stop. */
-  readonly says: string;
+  readonly explanation: string;
   /** True if the setting asks for an unsupported feature. The broker then refuses to start, so that the operator finds out. */
   readonly isRefused: boolean;
 }
@@ -16,7 +16,7 @@ export interface KafkaKey {
 interface Row {
   /** Space-separated names, or prefixes that end with `*`. */
   readonly keys: string;
-  readonly says: string;
+  readonly explanation: string;
   /** If set, any value other than these harmless ones is rejected. Empty values are never rejected. */
   readonly refusedUnless?: readonly string[];
 }
@@ -28,110 +28,110 @@ const KAFKA_SECURITY = 'org.apache.kafka.common.security';
 const rows: readonly Row[] = [
   {
     keys: 'ssl.protocol ssl.provider ssl.keymanager.algorithm ssl.trustmanager.algorithm ssl.secure.random.implementation ssl.truststore.password',
-    says: "not needed, because Flotilla uses Node's TLS and PEM truststores",
+    explanation: "not needed, because Flotilla uses Node's TLS and PEM truststores",
   },
-  { keys: 'ssl.allow.dn.changes ssl.allow.san.changes', says: 'a new certificate is always loaded, even if its names have changed' },
+  { keys: 'ssl.allow.dn.changes ssl.allow.san.changes', explanation: 'a new certificate is always loaded, even if its names have changed' },
   {
     keys: 'sasl.mechanism.inter.broker.protocol sasl.mechanism.controller.protocol sasl.login.* sasl.client.callback.handler.class sasl.oauthbearer.token.endpoint.url sasl.oauthbearer.assertion.* sasl.oauthbearer.client.credentials.* sasl.oauthbearer.jwt.retriever.class sasl.oauthbearer.scope',
-    says: 'brokers authenticate each other with flotilla.cluster.secret or their certificates',
+    explanation: 'brokers authenticate each other with flotilla.cluster.secret or their certificates',
   },
   {
     keys: 'sasl.oauthbearer.jwks.endpoint.retry.* sasl.oauthbearer.scope.claim.name delegation.token.expiry.check.interval.ms',
-    says: NOT_NEEDED,
+    explanation: NOT_NEEDED,
   },
-  { keys: 'sasl.kerberos.*', says: 'Flotilla does not support Kerberos' },
-  { keys: 'delegation.token.master.key', says: 'set delegation.token.secret.key instead', refusedUnless: [] },
+  { keys: 'sasl.kerberos.*', explanation: 'Flotilla does not support Kerberos' },
+  { keys: 'delegation.token.master.key', explanation: 'set delegation.token.secret.key instead', refusedUnless: [] },
   {
     keys: 'sasl.server.callback.handler.class',
-    says: 'Flotilla loads no classes, and checks passwords and tokens itself',
+    explanation: 'Flotilla loads no classes, and checks passwords and tokens itself',
     refusedUnless: [`${KAFKA_SECURITY}.oauthbearer.OAuthBearerValidatorCallbackHandler`],
   },
   {
     keys: 'principal.builder.class',
-    says: 'Flotilla loads no classes, so set ssl.principal.mapping.rules instead',
+    explanation: 'Flotilla loads no classes, so set ssl.principal.mapping.rules instead',
     refusedUnless: [`${KAFKA_SECURITY}.authenticator.DefaultKafkaPrincipalBuilder`],
   },
   {
     keys: 'ssl.engine.factory.class security.providers sasl.oauthbearer.jwt.validator.class client.quota.callback.class',
-    says: 'Flotilla loads no classes, so remove the setting if the built-in behaviour is enough',
+    explanation: 'Flotilla loads no classes, so remove the setting if the built-in behaviour is enough',
     refusedUnless: [],
   },
   {
     keys: 'alter.config.policy.class.name create.topic.policy.class.name',
-    says: 'Flotilla has no policies and accepts every valid topic and setting, so remove the setting if that is acceptable',
+    explanation: 'Flotilla has no policies and accepts every valid topic and setting, so remove the setting if that is acceptable',
     refusedUnless: [],
   },
   {
     keys: 'config.providers',
-    says: 'Flotilla loads no config providers, so set those values in the environment instead',
+    explanation: 'Flotilla loads no config providers, so set those values in the environment instead',
     refusedUnless: [],
   },
-  { keys: 'config.providers.*', says: NOT_NEEDED },
+  { keys: 'config.providers.*', explanation: NOT_NEEDED },
   {
     keys: 'cordoned.log.dirs',
-    says: 'run flotilla broker drain to keep new replicas off a broker',
+    explanation: 'run flotilla broker drain to keep new replicas off a broker',
     refusedUnless: [],
   },
   {
     keys: 'quota.consumer.default quota.producer.default',
-    says: 'set defaults with flotilla quota add --default-client instead',
+    explanation: 'set defaults with flotilla quota add --default-client instead',
     refusedUnless: [],
   },
   {
     keys: 'delete.topic.enable',
-    says: 'topics can always be deleted, so use an ACL to deny deletion instead',
+    explanation: 'topics can always be deleted, so use an ACL to deny deletion instead',
     refusedUnless: ['true'],
   },
   {
     keys: 'log.cleaner.enable',
-    says: 'compacted topics are always cleaned, so use log.cleanup.policy=delete with unlimited retention to keep every record',
+    explanation: 'compacted topics are always cleaned, so use log.cleanup.policy=delete with unlimited retention to keep every record',
     refusedUnless: ['true'],
   },
   {
     keys: 'remote.log.storage.system.enable',
-    says: 'Flotilla has no tiered storage and keeps all records in log.dirs, so remove the setting if that is acceptable',
+    explanation: 'Flotilla has no tiered storage and keeps all records in log.dirs, so remove the setting if that is acceptable',
     refusedUnless: ['false'],
   },
   {
     keys: 'zookeeper.connect',
-    says: 'Flotilla does not use ZooKeeper, so list the brokers that form the cluster in controller.quorum.voters instead',
+    explanation: 'Flotilla does not use ZooKeeper, so list the brokers that form the cluster in controller.quorum.voters instead',
     refusedUnless: [],
   },
-  { keys: 'broker.id', says: 'read as node.id' },
-  { keys: 'host.name port', says: 'set listeners' },
-  { keys: 'advertised.host.name advertised.port', says: 'set advertised.listeners' },
+  { keys: 'broker.id', explanation: 'read as node.id' },
+  { keys: 'host.name port', explanation: 'set listeners' },
+  { keys: 'advertised.host.name advertised.port', explanation: 'set advertised.listeners' },
   {
     keys: 'control.plane.listener.name',
-    says: 'not needed, because the listener in inter.broker.listener.name also serves controllers',
+    explanation: 'not needed, because the listener in inter.broker.listener.name also serves controllers',
   },
-  { keys: 'metadata.log.dir', says: 'not needed, because the metadata is stored in log.dirs' },
+  { keys: 'metadata.log.dir', explanation: 'not needed, because the metadata is stored in log.dirs' },
   {
     keys: 'unclean.leader.election.enable',
-    says: 'a partition that has lost its majority resumes only after flotilla partition recover',
+    explanation: 'a partition that has lost its majority resumes only after flotilla partition recover',
   },
-  { keys: 'compression.*', says: 'brokers store batches as they arrive, so set compression in producers' },
+  { keys: 'compression.*', explanation: 'brokers store batches as they arrive, so set compression in producers' },
   {
     keys: 'log.message.timestamp.difference.max.ms',
-    says: 'set log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms',
+    explanation: 'set log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms',
   },
-  { keys: 'controller.quorum.election.timeout.ms', says: 'set flotilla.raft.election.timeout.ms' },
-  { keys: 'follower.replication.throttled.rate', says: 'set leader.replication.throttled.rate' },
+  { keys: 'controller.quorum.election.timeout.ms', explanation: 'set flotilla.raft.election.timeout.ms' },
+  { keys: 'follower.replication.throttled.rate', explanation: 'set leader.replication.throttled.rate' },
   {
     keys: 'auto.include.jmx.reporter kafka.metrics.* metric.reporters metrics.* telemetry.*',
-    says: 'not needed, because every listener serves /metrics',
+    explanation: 'not needed, because every listener serves /metrics',
   },
-  { keys: 'max.connection.creation.rate', says: 'set a quota with flotilla quota add --default-ip' },
-  { keys: 'max.connection.* max.connections*', says: 'not set for one listener, so use max.connections for the whole broker' },
-  { keys: 'inter.broker.protocol.version log.message.format.version', says: 'use flotilla feature upgrade instead' },
-  { keys: 'add.partitions.to.txn.*', says: 'a write waits for the previous transaction without polling' },
-  { keys: 'transaction.abort.timed.out.transaction.cleanup.interval.ms', says: 'each transaction has its own timer' },
-  { keys: 'transaction.partition.verification.enable', says: 'partitions always verify transactions' },
-  { keys: 'transaction.state.log.*', says: 'every transaction change is always synced to disk on a majority of replicas' },
-  { keys: 'transaction.two.phase.commit.enable', says: 'Flotilla has no two-phase commit with other systems' },
-  { keys: 'group.share.* share.*', says: 'Flotilla has no share groups' },
-  { keys: 'group.streams.*', says: 'Flotilla has no streams groups' },
-  { keys: 'log.local.retention.* remote.* follower.fetch.last.tiered.offset.enable', says: 'Flotilla has no tiered storage' },
-  { keys: 'zookeeper.*', says: 'Flotilla does not use ZooKeeper' },
+  { keys: 'max.connection.creation.rate', explanation: 'set a quota with flotilla quota add --default-ip' },
+  { keys: 'max.connection.* max.connections*', explanation: 'not set for one listener, so use max.connections for the whole broker' },
+  { keys: 'inter.broker.protocol.version log.message.format.version', explanation: 'use flotilla feature upgrade instead' },
+  { keys: 'add.partitions.to.txn.*', explanation: 'a write waits for the previous transaction without polling' },
+  { keys: 'transaction.abort.timed.out.transaction.cleanup.interval.ms', explanation: 'each transaction has its own timer' },
+  { keys: 'transaction.partition.verification.enable', explanation: 'partitions always verify transactions' },
+  { keys: 'transaction.state.log.*', explanation: 'every transaction change is always synced to disk on a majority of replicas' },
+  { keys: 'transaction.two.phase.commit.enable', explanation: 'Flotilla has no two-phase commit with other systems' },
+  { keys: 'group.share.* share.*', explanation: 'Flotilla has no share groups' },
+  { keys: 'group.streams.*', explanation: 'Flotilla has no streams groups' },
+  { keys: 'log.local.retention.* remote.* follower.fetch.last.tiered.offset.enable', explanation: 'Flotilla has no tiered storage' },
+  { keys: 'zookeeper.*', explanation: 'Flotilla does not use ZooKeeper' },
   {
     keys: [
       'background.threads num.io.threads num.network.threads num.recovery.threads.per.data.dir num.replica.alter.log.dirs.threads num.replica.fetchers',
@@ -162,7 +162,7 @@ const rows: readonly Row[] = [
       'unclean.leader.election.interval.ms unstable.api.versions.enable unstable.feature.versions.enable',
       'broker.id.generation.enable reserved.broker.max.id password.encoder.*',
     ].join(' '),
-    says: NOT_NEEDED,
+    explanation: NOT_NEEDED,
   },
 ];
 
@@ -179,9 +179,9 @@ export function kafkaKeyOf(key: string, value: string): KafkaKey | undefined {
   const name = ofListener ?? key;
   const row = kafkaSettings.find(({ names }) => names.some((pattern) => isNamed(name, pattern)));
   if (row === undefined) return undefined;
-  const { says, refusedUnless } = row;
+  const { explanation, refusedUnless } = row;
   const promisesNothing = ['', ...(refusedUnless ?? [])].some((harmless) => harmless.toLowerCase() === value.trim().toLowerCase());
-  return { says, isRefused: refusedUnless !== undefined && !promisesNothing };
+  return { explanation, isRefused: refusedUnless !== undefined && !promisesNothing };
 }
 
 /**

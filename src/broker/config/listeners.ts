@@ -79,11 +79,11 @@ type TextOf = (key: string) => string | undefined;
 export function loopbackWarning(textOf: TextOf): string | undefined {
   const hostless = (key: string) => items(textOf(key)).filter((item) => ENDPOINT.exec(item)?.[2] === '');
   const bound = hostless('listeners');
-  const told = hostless('advertised.listeners');
+  const advertised = hostless('advertised.listeners');
   const every = bound.map((item) => item.replace('://', '://0.0.0.0')).join(',');
   const ofBound = `listeners=${bound.join(',')} is reachable only from this machine, at ${LOOPBACK}. In Kafka it means all interfaces. To listen on all interfaces of a trusted network, write ${every}, and set advertised.listeners to the host at which others reach this broker.`;
-  const ofTold = `advertised.listeners=${told.join(',')} sends clients and brokers to ${LOOPBACK}. Add the host at which they reach this broker.`;
-  const parts = [...(bound.length > 0 ? [ofBound] : []), ...(told.length > 0 ? [ofTold] : [])];
+  const ofAdvertised = `advertised.listeners=${advertised.join(',')} sends clients and brokers to ${LOOPBACK}. Add the host at which they reach this broker.`;
+  const parts = [...(bound.length > 0 ? [ofBound] : []), ...(advertised.length > 0 ? [ofAdvertised] : [])];
   return parts.length === 0 ? undefined : parts.join(' ');
 }
 

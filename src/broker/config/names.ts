@@ -1,9 +1,9 @@
 /** Messages for unknown settings, with the name that was probably meant or the replacement for a Kafka setting. */
 import { FlotillaError } from '../../base/errors.ts';
 import { nearest } from '../../base/nearest.ts';
-import { idleTopicKeys } from './idle-topic-keys.ts';
 import { formerTopicKey, kafkaKeys } from './kafka.ts';
 import { brokerKeys } from './keys.ts';
+import { noEffectTopicKeys } from './no-effect-topic-keys.ts';
 import { topicKeys } from './topic-keys.ts';
 
 /** The share of a name's letters that may differ for it to count as a misspelling of another name. */
@@ -12,7 +12,7 @@ const WRONG_SHARE = 0.25;
 const SHORTEST_PART = 4;
 
 const ownKeys: readonly string[] = brokerKeys.map(({ key }) => key);
-const ownTopicKeys: readonly string[] = [...topicKeys, ...idleTopicKeys].map(({ key }) => key);
+const ownTopicKeys: readonly string[] = [...topicKeys, ...noEffectTopicKeys].map(({ key }) => key);
 
 /** `There is no setting node.idd (in the file). Did you mean node.id?` */
 export function unknownBrokerKey(key: string, where: string): string {
@@ -24,13 +24,13 @@ export function unknownBrokerKey(key: string, where: string): string {
 
 /** Returns an INVALID_CONFIG error that lists all the keys. */
 export function unknownTopicKeys(keys: readonly string[]): FlotillaError {
-  const told = keys.map((key) => {
+  const messages = keys.map((key) => {
     const former = formerTopicKey(key);
     const ofBrokers = topicKeys.find((row) => row.broker === key)?.key;
     if (former !== undefined) return `There is no setting ${key} (of a topic). Kafka removed it in 4.0. ${former}`;
     return `There is no setting ${key} (of a topic).${hint(ofBrokers ?? probableName(key, ownTopicKeys))}`;
   });
-  return new FlotillaError('INVALID_CONFIG', allOf(told));
+  return new FlotillaError('INVALID_CONFIG', allOf(messages));
 }
 
 function hint(guess: string | undefined): string {

@@ -5,7 +5,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { KAFKA_PARITY_LEVEL } from '../../metadata/records.ts';
 import { topicRows } from './config.ts';
-import { idleTopicKey } from './idle-topic-keys.ts';
+import { noEffectTopicKey } from './no-effect-topic-keys.ts';
 import { rowOf } from './sources.ts';
 import { type ConfigKey, parseOwnValue } from './value.ts';
 
@@ -22,7 +22,7 @@ const formerRanges: Readonly<Record<string, Pick<ConfigKey, 'min' | 'max'>>> = {
 export function checkValuesLevel(featureLevel: number, settings: Iterable<readonly [key: string, value: string]>): void {
   if (featureLevel >= KAFKA_PARITY_LEVEL) return;
   for (const [key, value] of settings) {
-    const row = topicRows.find((each) => each.key === key) ?? idleTopicKey(key) ?? rowOf(key);
+    const row = topicRows.find((each) => each.key === key) ?? noEffectTopicKey(key) ?? rowOf(key);
     try {
       if (row !== undefined) parseOwnValue({ ...row, ...formerRanges[key] }, value);
     } catch {

@@ -6,7 +6,7 @@ import { OFFSETS_TOPIC, SCHEMAS_TOPIC, TRANSACTIONS_TOPIC } from '../../base/int
 import type { MetadataImage, TopicImage } from '../../metadata/image.ts';
 import { SCHEMAS_LEVEL, TRANSACTIONS_LEVEL } from '../../metadata/records.ts';
 import type { BrokerConfig, TopicConfig } from './config.ts';
-import { obeyedTopic } from './dynamic-config.ts';
+import { effectiveTopicConfig } from './dynamic-config.ts';
 import type { TopicKey } from './topic-keys.ts';
 
 export interface NeededSetting {
@@ -113,14 +113,14 @@ export function isUnprotected({ name, canBeUnprotected }: ProtectedTopic, { unpr
 export function withNeededSettings({ name, configs }: Pick<TopicImage, 'name' | 'configs'>, defaults: TopicConfig): TopicImage['configs'] {
   const row = byName.get(name);
   if (row === undefined) return configs;
-  const { config } = obeyedTopic(configs, defaults);
+  const { config } = effectiveTopicConfig(configs, defaults);
   const added = row.settings.filter(({ key, isMet, mustBeSet }) => !mustBeSet && !configs.has(key) && !isMet(config));
   return new Map([...configs, ...added.map(({ key, value }) => [key, value] as const)]);
 }
 
 /** The needs that a topic with these settings of its own does not meet. */
 export function unmetNeeds(row: ProtectedTopic, configs: TopicImage['configs'], defaults: TopicConfig): readonly NeededSetting[] {
-  const { config } = obeyedTopic(withNeededSettings({ name: row.name, configs }, defaults), defaults);
+  const { config } = effectiveTopicConfig(withNeededSettings({ name: row.name, configs }, defaults), defaults);
   return row.settings.filter(({ isMet }) => !isMet(config));
 }
 

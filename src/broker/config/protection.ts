@@ -29,7 +29,7 @@ export function listenerOfProtocol(
 
 /** Throws INVALID_CONFIG. */
 export function checkProtection(config: Protection): void {
-  checkPromises(config);
+  rejectIneffectiveSettings(config);
   const { listeners, hasAuthorizer, superUsers, clusterSecret } = config.security;
   for (const name of listenersForBrokers(config)) {
     const listener = listeners.get(name);
@@ -49,7 +49,7 @@ export function checkProtection(config: Protection): void {
 }
 
 /** Rejects security settings that have no effect, because the operator would assume that they protect something. */
-function checkPromises({ security, settings, listeners, advertisedListeners }: Protection): void {
+function rejectIneffectiveSettings({ security, settings, listeners, advertisedListeners }: Protection): void {
   const all = [...security.listeners.values()];
   const isSet = (key: string) => settings.some((setting) => setting.key === key && setting.source !== 'default' && Boolean(setting.value));
   const advice = 'Name a listener SASL_SSL, or give it that protocol in listener.security.protocol.map.';

@@ -3,9 +3,9 @@
  * is FLOTILLA_BROKER_RACK) and `--set key=value`. All problems are collected, so that the operator can fix them in one attempt.
  */
 import { FlotillaError } from '../../base/errors.ts';
+import { unquoted } from '../../base/format-value.ts';
 import { nearest } from '../../base/nearest.ts';
 import { HIDDEN, Secret } from '../../base/secret.ts';
-import { unquoted } from '../../base/shown.ts';
 import { kafkaKeyOf } from './kafka.ts';
 import { brokerKeys } from './keys.ts';
 import { loopbackWarning } from './listeners.ts';
@@ -87,13 +87,15 @@ export function readSettings(sources: ConfigSources): ReadSettings {
 }
 
 function nearestValues(settings: readonly EffectiveSetting[]): ConfigWarning[] {
-  const told = settings.flatMap(({ key, value }) => {
+  const messages = settings.flatMap(({ key, value }) => {
     const row = rowOf(key);
     const used = row && value !== undefined ? beyondRange(row, value)?.used : undefined;
     // The largest safe integer already means "no limit".
     return used === undefined || used === Number.MAX_SAFE_INTEGER ? [] : [`${key}=${value} counts as ${used}`];
   });
-  return told.length === 0 ? [] : [{ event: 'config.nearest-values', reason: `These values are out of range: ${told.join('; ')}.` }];
+  return messages.length === 0
+    ? []
+    : [{ event: 'config.nearest-values', reason: `These values are out of range: ${messages.join('; ')}.` }];
 }
 
 const rowsByKey = new Map<string, ConfigKey>(brokerKeys.map((row) => [row.key, row]));
@@ -150,19 +152,19 @@ function readOthers(layers: readonly ConfigLayer[]): Pick<ReadSettings, 'problem
       if (rowOf(key) !== undefined || (key.startsWith('listener.name.') && value.trim() === '')) continue;
       const kafkas = kafkaKeyOf(key, value);
       if (kafkas === undefined) unknown.push(unknownBrokerKey(key, source === 'file' ? 'in the file' : 'in --set'));
-      else append(kafkas.isRefused ? refused : idle, kafkas.says, key);
+      else append(kafkas.isRefused ? refused : idle, kafkas.explanation, key);
     }
   }
-  const reason = `These Kafka settings have no effect: ${Array.from(idle, ([says, names]) => `${names.join(', ')} (${says})`).join('; ')}.`;
+  const reason = `These Kafka settings have no effect: ${Array.from(idle, ([explanation, names]) => `${names.join(', ')} (${explanation})`).join('; ')}.`;
   return {
-    problems: [...unknown, ...Array.from(refused, ([says, names]) => `${names.join(', ')} cannot be used: ${says}.`)],
+    problems: [...unknown, ...Array.from(refused, ([explanation, names]) => `${names.join(', ')} cannot be used: ${explanation}.`)],
     warnings: idle.size === 0 ? [] : [{ event: 'config.kafka-settings', reason }],
   };
 }
 
-function append(groups: Map<string, string[]>, says: string, name: string): void {
-  const names = groups.get(says) ?? [];
-  groups.set(says, names);
+function append(groups: Map<string, string[]>, explanation: string, name: string): void {
+  const names = groups.get(explanation) ?? [];
+  groups.set(explanation, names);
   if (!names.includes(name)) names.push(name);
 }
 
@@ -250,7 +252,7 @@ function whatOf(name: string, value: string): string {
   const own = ownVariables.get(environmentName(key)) ?? topicKeys.find((row) => row.key === key)?.broker;
   if (own !== undefined) return `write ${environmentName(own)}`;
   const kafkas = kafkaKeyOf(key, value);
-  if (kafkas !== undefined) return `a Kafka setting: ${kafkas.says}`;
+  if (kafkas !== undefined) return `a Kafka setting: ${kafkas.explanation}`;
   const guess = probableName(key, [...ownVariables.values()]);
   return guess === undefined ? 'unknown' : `did you mean ${environmentName(guess)}?`;
 }

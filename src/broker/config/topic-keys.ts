@@ -1,4 +1,4 @@
-/** The table of topic settings that have an effect. idle-topic-keys.ts has Kafka's other ones. */
+/** The table of topic settings that have an effect. no-effect-topic-keys.ts has Kafka's other ones. */
 import { schemaValidations } from './http.ts';
 import { type BrokerKey, INT32_MAX, MAX_RECORD_BYTES, MAX_REPLICAS, MIB } from './keys.ts';
 import type { ConfigKey } from './value.ts';

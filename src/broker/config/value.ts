@@ -79,13 +79,13 @@ export function parseOwnValue(row: ConfigKey, text: string): ConfigValue {
     case 'list':
       return parseList(row, trimmed);
     case 'int':
-      return whole(row, trimmed, parseNumber(row, trimmed, { '': 1 }));
+      return checkedInteger(row, trimmed, parseNumber(row, trimmed, { '': 1 }));
     case 'number':
       return parseNumber(row, trimmed, { '': 1 });
     case 'bytes':
-      return whole(row, trimmed, parseNumber(row, trimmed, byteUnits));
+      return checkedInteger(row, trimmed, parseNumber(row, trimmed, byteUnits));
     case 'duration':
-      return whole(row, trimmed, parseNumber(row, trimmed, durationUnits));
+      return checkedInteger(row, trimmed, parseNumber(row, trimmed, durationUnits));
   }
 }
 
@@ -126,7 +126,7 @@ function isNoBound(value: number, largest: number): boolean {
   return value >= INT64_END || (value === INT32_MAX && value > largest);
 }
 
-function whole(row: ConfigKey, text: string, value: number): number {
+function checkedInteger(row: ConfigKey, text: string, value: number): number {
   if (!Number.isSafeInteger(value)) throw invalid(row, text);
   return value;
 }

@@ -1,7 +1,7 @@
 /** A host whose coordinators periodically delete state that has expired. */
 import type { Environment } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
-import { Rounds } from '../time/rounds.ts';
+import { PeriodicTask } from '../time/periodic-task.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 import { type Coordinator, CoordinatorHost, type CoordinatorHostOptions } from './host.ts';
 
@@ -17,11 +17,11 @@ export interface ExpiryOptions<C> {
 }
 
 export class ExpiringHost<C extends Coordinator> extends CoordinatorHost<C> {
-  readonly #expiry: Rounds;
+  readonly #expiry: PeriodicTask;
 
   constructor(options: CoordinatorHostOptions<C>, expiry: ExpiryOptions<C>) {
     super(options);
-    this.#expiry = new Rounds(expiry.environment, expiry.intervalMs, () => this.#expire(expiry));
+    this.#expiry = new PeriodicTask(expiry.environment, expiry.intervalMs, () => this.#expire(expiry));
   }
 
   override start(): void {
@@ -30,8 +30,8 @@ export class ExpiringHost<C extends Coordinator> extends CoordinatorHost<C> {
   }
 
   /** Call this when the interval between expiry rounds may have changed. */
-  retime(): void {
-    this.#expiry.retime();
+  reschedule(): void {
+    this.#expiry.reschedule();
   }
 
   override async stop(): Promise<void> {

@@ -90,11 +90,14 @@ export class CoordinatorHost<C extends Coordinator> {
     if (!led.every(([, { coordinator }]) => coordinator.active))
       throw new FlotillaError('COORDINATOR_LOAD_IN_PROGRESS', 'This broker is still loading coordinator state. Try again.');
     const reads = led.map(([partition, { coordinator }]) =>
-      read(coordinator, partition).then((answer) => [{ partition, answer }], deposed),
+      read(coordinator, partition).then((response) => [{ partition, answer: response }], emptyIfNotCoordinator),
     );
     const done = (await Promise.all(reads)).flat();
     const partitionCount = imageOfTopic(this.#options.metadata.image, this.#options.topic)?.partitions.length ?? 0;
-    return { answers: done.map(({ answer }) => answer), coverage: { partitionCount, partitions: done.map(({ partition }) => partition) } };
+    return {
+      answers: done.map(({ answer: response }) => response),
+      coverage: { partitionCount, partitions: done.map(({ partition }) => partition) },
+    };
   }
 
   /** Reports whether this broker leads the partition. */
@@ -132,7 +135,7 @@ export class CoordinatorHost<C extends Coordinator> {
    */
   found(key: string, listener: string): KnownLeader & { readonly address: string } {
     const { coordinated, metadata } = this.#options;
-    const coordinator = this.whoCoordinates(key);
+    const coordinator = this.coordinatorOf(key);
     if (coordinator === undefined)
       throw new FlotillaError('COORDINATOR_NOT_AVAILABLE', `No broker coordinates ${coordinated} ${key} at the moment. Try again.`);
     return { ...coordinator, address: metadata.image.brokers.get(coordinator.brokerId)?.listeners.get(listener) ?? '' };
@@ -142,7 +145,7 @@ export class CoordinatorHost<C extends Coordinator> {
    * Returns the broker that coordinates a key, as far as this broker knows. Undefined if the partition has no leader or the topic does not
    * exist yet.
    */
-  whoCoordinates(key: string): KnownLeader | undefined {
+  coordinatorOf(key: string): KnownLeader | undefined {
     const topic = imageOfTopic(this.#options.metadata.image, this.#options.topic);
     if (topic === undefined) return undefined;
     const partition = coordinatingPartition(key, topic.partitions.length);
@@ -157,11 +160,11 @@ export class CoordinatorHost<C extends Coordinator> {
   /** Adds the current coordinator of the key to a NOT_COORDINATOR error, wherever it was thrown. Returns other errors unchanged. */
   redirected(key: string, error: unknown): unknown {
     if (!(error instanceof FlotillaError) || error.code !== 'NOT_COORDINATOR') return error;
-    return new NotLeaderError(error.message, this.whoCoordinates(key), error.code);
+    return new NotLeaderError(error.message, this.coordinatorOf(key), error.code);
   }
 }
 
-function deposed(error: unknown): never[] {
+function emptyIfNotCoordinator(error: unknown): never[] {
   if (error instanceof FlotillaError && error.code === 'NOT_COORDINATOR') return [];
   throw error;
 }

@@ -8,13 +8,13 @@ import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
 import { byMachine } from '../../base/failure-domains.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { Controller } from '../../controller/types.ts';
-import { type MetadataImage, type MetadataView, type TopicImage, takesReplicas } from '../../metadata/image.ts';
+import { acceptsReplicas, type MetadataImage, type MetadataView, type TopicImage } from '../../metadata/image.ts';
 import { within } from '../time/deadline.ts';
 import { until } from '../time/image-wait.ts';
-import { Rounds } from '../time/rounds.ts';
+import { PeriodicTask } from '../time/periodic-task.ts';
 
 /** How often to check whether the topic can have more replicas. */
-const WIDEN_INTERVAL_MS = 10_000;
+const ADD_REPLICAS_INTERVAL_MS = 10_000;
 
 /** Entries of a coordinator's log are deleted once a checkpoint covers them, not by age. */
 const TOPIC_CONFIGS = new Map([
@@ -37,7 +37,7 @@ export interface CoordinatorTopicSettings {
 }
 
 /** The broker services that every coordinator topic needs. */
-export interface CoordinatorTopicRooms {
+export interface CoordinatorTopicContext {
   readonly controller: Controller;
   readonly metadata: MetadataView;
   readonly environment: Environment;
@@ -47,31 +47,31 @@ export interface CoordinatorTopicRooms {
   /** Read on each use. */
   readonly requestTimeoutMs: () => number;
   /** Reports whether this broker leads the topic's first partition. */
-  readonly isKeeper: () => boolean;
+  readonly leadsFirstPartition: () => boolean;
 }
 
 export class CoordinatorTopic {
   readonly #settings: CoordinatorTopicSettings;
-  readonly #rooms: CoordinatorTopicRooms;
-  readonly #widening: Rounds;
+  readonly #context: CoordinatorTopicContext;
+  readonly #addingReplicas: PeriodicTask;
   #creating: Promise<void> | undefined;
 
-  constructor(settings: CoordinatorTopicSettings, rooms: CoordinatorTopicRooms) {
+  constructor(settings: CoordinatorTopicSettings, context: CoordinatorTopicContext) {
     this.#settings = settings;
-    this.#rooms = rooms;
-    this.#widening = new Rounds(
-      rooms.environment,
-      () => WIDEN_INTERVAL_MS,
-      () => this.#widen(),
+    this.#context = context;
+    this.#addingReplicas = new PeriodicTask(
+      context.environment,
+      () => ADD_REPLICAS_INTERVAL_MS,
+      () => this.#addReplicas(),
     );
   }
 
   start(): void {
-    this.#widening.start();
+    this.#addingReplicas.start();
   }
 
   stop(): Promise<void> {
-    return this.#widening.stop();
+    return this.#addingReplicas.stop();
   }
 
   /** Returns the topic, creating it if necessary. Errors: COORDINATOR_NOT_AVAILABLE, UNSUPPORTED_VERSION. */
@@ -91,25 +91,25 @@ export class CoordinatorTopic {
   async isMissing(signal: AbortSignal): Promise<boolean> {
     const request = { name: this.#settings.name, partitions: 1, replicas: 1, configs: new Map(), validateOnly: true };
     try {
-      await this.#rooms.controller.createTopic(request, signal);
+      await this.#context.controller.createTopic(request, signal);
       return true;
     } catch (error) {
-      isThere(error);
+      exists(error);
       return false;
     }
   }
 
   get #topic(): TopicImage | undefined {
-    return imageOfTopic(this.#rooms.metadata.image, this.#settings.name);
+    return imageOfTopic(this.#context.metadata.image, this.#settings.name);
   }
 
   async #create(): Promise<void> {
-    const { controller, metadata, environment, requestTimeoutMs, log } = this.#rooms;
+    const { controller, metadata, environment, requestTimeoutMs, log } = this.#context;
     const { name, size, checkLevel, configs = TOPIC_CONFIGS } = this.#settings;
     const { image } = metadata;
     checkLevel(image.featureLevel);
     const live = liveMachines(image);
-    const expected = this.#rooms.voters.filter((brokerId) => !image.brokers.has(brokerId));
+    const expected = this.#context.voters.filter((brokerId) => !image.brokers.has(brokerId));
     const registered = [...image.brokers.values()].filter(({ roles }) => roles.broker);
     const known = byMachine(registered).length + expected.length;
     const what = registered.some(({ machine }) => machine !== undefined) ? 'machines' : 'brokers';
@@ -118,8 +118,8 @@ export class CoordinatorTopic {
     const replicas = Math.min(wanted, live);
     log.info('coordinator-topic.creating', { topic: name, partitions, replicas });
     try {
-      await within(environment, requestTimeoutMs(), this.#widening.signal, `creating ${name}`, async (signal) => {
-        await controller.createTopic({ name, partitions, replicas, configs, validateOnly: false }, signal).catch(isThere);
+      await within(environment, requestTimeoutMs(), this.#addingReplicas.signal, `creating ${name}`, async (signal) => {
+        await controller.createTopic({ name, partitions, replicas, configs, validateOnly: false }, signal).catch(exists);
         await until(
           metadata,
           (newest) => imageOfTopic(newest, name)?.partitions.every(({ leader }) => leader !== undefined) === true,
@@ -132,17 +132,17 @@ export class CoordinatorTopic {
   }
 
   /** Level-triggered: a cluster that started with one machine gets three replicas of the topic once it has three machines. */
-  async #widen(): Promise<void> {
-    const { controller, metadata, environment, requestTimeoutMs, log, isKeeper } = this.#rooms;
+  async #addReplicas(): Promise<void> {
+    const { controller, metadata, environment, requestTimeoutMs, log, leadsFirstPartition } = this.#context;
     const { name, size } = this.#settings;
     const topic = this.#topic;
-    if (topic === undefined || !isKeeper()) return;
+    if (topic === undefined || !leadsFirstPartition()) return;
     const replicas = Math.min(size().replicas, liveMachines(metadata.image));
     const isNarrow = topic.partitions.some(({ replicas: present, target }) => (target?.replicas ?? present).length < replicas);
     if (!isNarrow || topic.partitions.some(({ target }) => target !== undefined)) return;
     log.info('coordinator-topic.widening', { topic: name, replicas });
     try {
-      await within(environment, requestTimeoutMs(), this.#widening.signal, `adding replicas to ${name}`, (signal) =>
+      await within(environment, requestTimeoutMs(), this.#addingReplicas.signal, `adding replicas to ${name}`, (signal) =>
         controller.operate({ type: 'setReplicationFactor', topic: name, replicas }, { validateOnly: false }, signal),
       );
     } catch (error) {
@@ -164,9 +164,9 @@ export function imageOfTopic({ topicIds, topics }: MetadataImage, name: string):
 }
 
 function liveMachines({ brokers }: MetadataImage): number {
-  return byMachine([...brokers.values()].filter(takesReplicas)).length;
+  return byMachine([...brokers.values()].filter(acceptsReplicas)).length;
 }
 
-function isThere(error: unknown): void {
+function exists(error: unknown): void {
   if (!(error instanceof FlotillaError) || error.code !== 'TOPIC_ALREADY_EXISTS') throw error;
 }

@@ -3,17 +3,17 @@ import { FlotillaError } from '../../base/errors.ts';
 import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
 import { OPERATIONS_LEVEL } from '../../metadata/records.ts';
 import type { GroupConfig } from '../config/groups.ts';
-import { CoordinatorTopic, type CoordinatorTopicRooms } from '../coordinators/topic.ts';
+import { CoordinatorTopic, type CoordinatorTopicContext } from '../coordinators/topic.ts';
 
-export interface OffsetsTopicOptions extends CoordinatorTopicRooms {
+export interface OffsetsTopicOptions extends CoordinatorTopicContext {
   /** Read on each use. */
   readonly config: () => GroupConfig;
 }
 
 export class OffsetsTopic extends CoordinatorTopic {
-  constructor({ config, ...rooms }: OffsetsTopicOptions) {
+  constructor({ config, ...context }: OffsetsTopicOptions) {
     const size = () => ({ partitions: config().topicPartitions, replicas: config().topicReplicas });
-    super({ name: OFFSETS_TOPIC, coordinated: 'groups', size, checkLevel }, rooms);
+    super({ name: OFFSETS_TOPIC, coordinated: 'groups', size, checkLevel }, context);
   }
 }
 

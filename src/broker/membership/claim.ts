@@ -6,16 +6,22 @@
 import type { Logger, Random } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { ClusterId } from '../../base/ids.ts';
-import type { DirectoryIdentity as Answer, RegisteredProcess } from '../../controller/forming.ts';
-import { type Access, type DirectoryIdentity, descendsFrom, nextIncarnation, succeedNewerCopy } from '../../storage/directory/identity.ts';
+import type { DirectoryIdentity as Answer, RegisteredProcess } from '../../controller/formation.ts';
+import {
+  type DirectoryContext,
+  type DirectoryIdentity,
+  descendsFrom,
+  nextIncarnation,
+  succeedNewerCopy,
+} from '../../storage/directory/identity.ts';
 
 /** How long startup waits for a response. A running broker responds within milliseconds. */
 export const CLAIM_TIMEOUT_MS = 500;
 /** How many times unresponsive addresses are asked while the result is open. On a busy machine a response may come too late. */
-const ROUNDS = 3;
+const MAX_ATTEMPTS = 3;
 
 export interface ClaimOptions {
-  readonly access: Access;
+  readonly access: DirectoryContext;
   readonly random: Random;
   readonly log: Logger;
   /** This broker's advertised address. Another process may respond there, if a copy advertises the original's address. */
@@ -35,10 +41,10 @@ export async function claimBroker(options: ClaimOptions): Promise<DirectoryIdent
   const { access, random, log } = options;
   const identity = await nextIncarnation(access, random);
   const { clusterId } = identity;
-  const answers = await ask(options, clusterId);
-  const other = [...answers].find(([, answer]) => isOtherProcess(answer, identity));
+  const responses = await identifyBrokers(options, clusterId);
+  const other = [...responses].find(([, response]) => isOtherProcess(response, identity));
   if (other !== undefined) throw duplicate(identity, other[0], access.path);
-  const newer = registeredIn(answers, clusterId)
+  const newer = registeredIn(responses, clusterId)
     .map(({ incarnation }) => incarnation)
     .filter((incarnation) => !descendsFrom(identity, incarnation));
   if (newer.length === 0) return identity;
@@ -49,35 +55,36 @@ export async function claimBroker(options: ClaimOptions): Promise<DirectoryIdent
 }
 
 /** Asks all configured addresses, and then the address at which this broker is registered. Returns the responses by address. */
-async function ask(
+async function identifyBrokers(
   { ownAddress, addresses, identify }: ClaimOptions,
   clusterId: ClusterId | undefined,
 ): Promise<ReadonlyMap<string, Answer>> {
   const configured = [ownAddress, ...addresses];
-  const answers = new Map<string, Answer>();
+  const responses = new Map<string, Answer>();
   let next = new Set(configured);
-  for (let round = 0; round < ROUNDS && next.size > 0; round++) {
-    const asked = [...next].map(async (address) => [address, await identify(address)] as const);
-    for (const [address, answer] of await Promise.all(asked)) if (answer !== undefined) answers.set(address, answer);
-    const registered = registeredIn(answers, clusterId);
+  for (let round = 0; round < MAX_ATTEMPTS && next.size > 0; round++) {
+    const requests = [...next].map(async (address) => [address, await identify(address)] as const);
+    for (const [address, response] of await Promise.all(requests)) if (response !== undefined) responses.set(address, response);
+    const registered = registeredIn(responses, clusterId);
     const wanted = registered.length === 0 ? configured : registered.map(({ peerAddress }) => peerAddress);
-    next = new Set(wanted.filter((address) => address !== '' && !answers.has(address)));
+    next = new Set(wanted.filter((address) => address !== '' && !responses.has(address)));
   }
-  return answers;
+  return responses;
 }
 
 /** Ignores responses from another cluster, such as a copy that got its own cluster id, or the original of such a copy. */
-function registeredIn(answers: ReadonlyMap<string, Answer>, clusterId: ClusterId | undefined): readonly RegisteredProcess[] {
-  return [...answers.values()].flatMap(({ cluster, registered }) => (cluster?.clusterId === clusterId ? (registered ?? []) : []));
+function registeredIn(responses: ReadonlyMap<string, Answer>, clusterId: ClusterId | undefined): readonly RegisteredProcess[] {
+  return [...responses.values()].flatMap(({ cluster, registered }) => (cluster?.clusterId === clusterId ? (registered ?? []) : []));
 }
 
 /**
  * Whether another process reports the same directory. A process of an older release reports no incarnation, so it always counts as another
  * process.
  */
-function isOtherProcess(answer: Answer, { brokerId, directoryId, clusterId, incarnation }: DirectoryIdentity): boolean {
-  const isSameDirectory = answer.brokerId === brokerId && answer.directoryId === directoryId && answer.cluster?.clusterId === clusterId;
-  return isSameDirectory && answer.incarnation !== incarnation;
+function isOtherProcess(response: Answer, { brokerId, directoryId, clusterId, incarnation }: DirectoryIdentity): boolean {
+  const isSameDirectory =
+    response.brokerId === brokerId && response.directoryId === directoryId && response.cluster?.clusterId === clusterId;
+  return isSameDirectory && response.incarnation !== incarnation;
 }
 
 function duplicate({ brokerId, directoryId }: DirectoryIdentity, address: string, path: string): FlotillaError {

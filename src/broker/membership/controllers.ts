@@ -4,16 +4,16 @@
  * listed addresses, or all brokers may have moved. Any broker can report what it knows about the controllers.
  */
 import type { BrokerId } from '../../base/ids.ts';
-import type { FormedCluster } from '../../controller/forming.ts';
-import { isStillAt, type Place } from '../../controller/registrations.ts';
+import type { FormedCluster } from '../../controller/formation.ts';
+import { type BrokerAddresses, isStillAt } from '../../controller/registrations.ts';
 import type { ControllerHint } from '../../controller/types.ts';
 import { type BrokerRegistration, type MetadataImage, type MetadataView, namedControllers } from '../../metadata/image.ts';
 import type { Peer, RaftHost, Replica } from '../../raft/types.ts';
 import type { BrokerConfig } from '../config/config.ts';
 
 /** This broker's configuration and its own addresses. */
-export type Here = Pick<BrokerConfig, 'nodeId' | 'voters' | 'bootstrapServers'> &
-  Place & {
+export type LocalBroker = Pick<BrokerConfig, 'nodeId' | 'voters' | 'bootstrapServers'> &
+  BrokerAddresses & {
     /** Returns the address that a broker with an open stream to this one reports. */
     readonly callerAddress?: (brokerId: BrokerId) => string | undefined;
   };
@@ -24,52 +24,57 @@ const NOBODY: ReadonlyMap<BrokerId, BrokerRegistration> = new Map();
  * Returns the registrations whose addresses this broker trusts. A copy that replays the metadata log sees other brokers' registrations
  * before its own.
  */
-function believed({ brokers }: MetadataImage, here: Here): ReadonlyMap<BrokerId, BrokerRegistration> {
-  const own = brokers.get(here.nodeId);
-  return own !== undefined && isStillAt(own, here) ? brokers : NOBODY;
+function trustedRegistrations({ brokers }: MetadataImage, localBroker: LocalBroker): ReadonlyMap<BrokerId, BrokerRegistration> {
+  const own = brokers.get(localBroker.nodeId);
+  return own !== undefined && isStillAt(own, localBroker) ? brokers : NOBODY;
 }
 
 /** Returns the peer address of a broker, or undefined if it is unknown. */
-export function addressOf(image: MetadataImage, here: Here, brokerId: BrokerId): string | undefined {
-  const registered = believed(image, here).get(brokerId)?.peerAddress;
+export function addressOf(image: MetadataImage, localBroker: LocalBroker, brokerId: BrokerId): string | undefined {
+  const registered = trustedRegistrations(image, localBroker).get(brokerId)?.peerAddress;
   // A quorum that has moved has cleared the other brokers' addresses (controller/registrations.ts).
-  return registered || here.callerAddress?.(brokerId) || here.voters.find((voter) => voter.brokerId === brokerId)?.address;
+  return registered || localBroker.callerAddress?.(brokerId) || localBroker.voters.find((voter) => voter.brokerId === brokerId)?.address;
 }
 
 /** Returns the broker ids of the metadata voters. */
-export function controllerIds({ controllers }: MetadataImage, { voters }: Pick<Here, 'voters'>): readonly BrokerId[] {
+export function controllerIds({ controllers }: MetadataImage, { voters }: Pick<LocalBroker, 'voters'>): readonly BrokerId[] {
   return (controllers?.voters ?? voters).map(({ brokerId }) => brokerId);
 }
 
 /** Returns the addresses of the other controllers. */
-export function controllerAddresses(image: MetadataImage, here: Here): readonly string[] {
-  if (image.controllers === undefined || believed(image, here) === NOBODY) return configuredAddresses(here);
-  const others = namedControllers(image.controllers).filter(({ brokerId }) => brokerId !== here.nodeId);
-  const known = others.flatMap(({ brokerId }) => addressOf(image, here, brokerId) ?? []);
-  return known.length > 0 ? known : configuredAddresses(here);
+export function controllerAddresses(image: MetadataImage, localBroker: LocalBroker): readonly string[] {
+  if (image.controllers === undefined || trustedRegistrations(image, localBroker) === NOBODY) return configuredAddresses(localBroker);
+  const others = namedControllers(image.controllers).filter(({ brokerId }) => brokerId !== localBroker.nodeId);
+  const known = others.flatMap(({ brokerId }) => addressOf(image, localBroker, brokerId) ?? []);
+  return known.length > 0 ? known : configuredAddresses(localBroker);
 }
 
 /** Returns the addresses of all brokers that may know the controllers. */
-export function allAddresses(image: MetadataImage, here: Here): readonly string[] {
-  const others = [...image.brokers.keys()].filter((brokerId) => brokerId !== here.nodeId);
-  const known = others.flatMap((brokerId) => addressOf(image, here, brokerId) ?? []);
-  return [...new Set([...controllerAddresses(image, here), ...configuredAddresses(here), ...known])];
+export function allAddresses(image: MetadataImage, localBroker: LocalBroker): readonly string[] {
+  const others = [...image.brokers.keys()].filter((brokerId) => brokerId !== localBroker.nodeId);
+  const known = others.flatMap((brokerId) => addressOf(image, localBroker, brokerId) ?? []);
+  return [...new Set([...controllerAddresses(image, localBroker), ...configuredAddresses(localBroker), ...known])];
 }
 
 /** Returns the addresses of the other brokers in the configuration. */
-export function configuredAddresses({ nodeId, voters, bootstrapServers }: Omit<Here, 'peerAddress'>): readonly string[] {
+export function configuredAddresses({ nodeId, voters, bootstrapServers }: Omit<LocalBroker, 'peerAddress'>): readonly string[] {
   return [...voters.filter(({ brokerId }) => brokerId !== nodeId).map(({ address }) => address), ...bootstrapServers];
 }
 
 /** Keeps the host's peers up to date with all known broker addresses. The configured voters are used until their addresses are known. */
-export function followPeers(host: Pick<RaftHost, 'setPeers'>, metadata: MetadataView, here: Here, cluster: FormedCluster): void {
+export function followPeers(
+  host: Pick<RaftHost, 'setPeers'>,
+  metadata: MetadataView,
+  localBroker: LocalBroker,
+  cluster: FormedCluster,
+): void {
   metadata.subscribe(({ image, changedBrokers, removedBrokers, changedControllers }) => {
     if (changedBrokers.length + removedBrokers.length === 0 && !changedControllers && image.index > 0) return;
-    const ids = new Set(controllerIds(image, here));
-    const voters = here.voters.map(({ brokerId }) => brokerId).filter((brokerId) => ids.has(brokerId));
+    const ids = new Set(controllerIds(image, localBroker));
+    const voters = localBroker.voters.map(({ brokerId }) => brokerId).filter((brokerId) => ids.has(brokerId));
     const peers = new Map<BrokerId, Peer>();
     for (const brokerId of [...voters, ...image.brokers.keys()]) {
-      const address = brokerId === here.nodeId ? undefined : addressOf(image, here, brokerId);
+      const address = brokerId === localBroker.nodeId ? undefined : addressOf(image, localBroker, brokerId);
       if (address === undefined) continue;
       const founder = cluster.voters.find((voter) => voter.brokerId === brokerId);
       peers.set(brokerId, { brokerId, address, directoryId: image.brokers.get(brokerId)?.directoryId ?? founder?.directoryId });
@@ -85,16 +90,16 @@ export function followPeers(host: Pick<RaftHost, 'setPeers'>, metadata: Metadata
 export function controllerHint(
   replica: Replica | undefined,
   image: MetadataImage,
-  here: Here,
+  localBroker: LocalBroker,
   answered: string | undefined,
 ): ControllerHint | undefined {
   if (replica === undefined) {
-    const controller = [...believed(image, here).values()].find(({ peerAddress }) => peerAddress === answered);
+    const controller = [...trustedRegistrations(image, localBroker).values()].find(({ peerAddress }) => peerAddress === answered);
     return controller && { brokerId: controller.brokerId, address: controller.peerAddress, leaderEpoch: 0 };
   }
   const { leadership } = replica;
   const brokerId = leadership.leader?.brokerId;
   if (brokerId === undefined) return undefined;
-  const address = brokerId === here.nodeId ? here.peerAddress : addressOf(image, here, brokerId);
+  const address = brokerId === localBroker.nodeId ? localBroker.peerAddress : addressOf(image, localBroker, brokerId);
   return { brokerId, address: address ?? '', leaderEpoch: leadership.term };
 }

@@ -4,21 +4,21 @@
  */
 import type { BrokerId } from '../../base/ids.ts';
 import type { BrokerState, MetadataImage, MetadataView } from '../../metadata/image.ts';
-import { Rounds } from '../time/rounds.ts';
-import { type HandOverOptions, handOver } from './hand-over.ts';
+import { PeriodicTask } from '../time/periodic-task.ts';
+import { type LeaderTransferOptions, transferLeaderships } from './leader-transfer.ts';
 
 /** The interval between checks for leaderships to transfer. */
 export const DRAIN_INTERVAL_MS = 500;
 /** The time limit of a round. Unfinished transfers are left to the next round. */
 const ROUND_MS = 10_000;
 
-export interface DrainOptions extends HandOverOptions {
+export interface DrainOptions extends LeaderTransferOptions {
   readonly metadata: MetadataView;
 }
 
 export class Drain {
   readonly #options: DrainOptions;
-  readonly #rounds: Rounds;
+  readonly #task: PeriodicTask;
   #unsubscribe: (() => void) | undefined;
   #state: BrokerState = 'active';
   #left: number | undefined;
@@ -27,7 +27,7 @@ export class Drain {
 
   constructor(options: DrainOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(
+    this.#task = new PeriodicTask(
       options.environment,
       () => DRAIN_INTERVAL_MS,
       () => this.#round(),
@@ -35,13 +35,13 @@ export class Drain {
   }
 
   start(): void {
-    this.#rounds.start();
+    this.#task.start();
     this.#unsubscribe = this.#options.metadata.subscribe(({ image }) => this.#follow(image));
   }
 
   async stop(): Promise<void> {
     this.#unsubscribe?.();
-    await this.#rounds.stop();
+    await this.#task.stop();
   }
 
   #follow({ brokers }: MetadataImage): void {
@@ -54,13 +54,13 @@ export class Drain {
     if (state === 'active') {
       this.#undrained.abort();
       this.#undrained = new AbortController();
-    } else this.#rounds.begin();
+    } else this.#task.runNow();
   }
 
   async #round(): Promise<void> {
     if (this.#state === 'active') return;
     const { signal } = this.#undrained;
-    const left = await handOver(this.#options, ROUND_MS, { signal: AbortSignal.any([this.#rounds.signal, signal]) });
+    const left = await transferLeaderships(this.#options, ROUND_MS, { signal: AbortSignal.any([this.#task.signal, signal]) });
     if (signal.aborted) return;
     if (left !== this.#left) this.#options.log.info('broker.drained', { brokerId: this.#options.brokerId, left });
     this.#left = left;
@@ -68,6 +68,6 @@ export class Drain {
 }
 
 /** A broker accepts leaderships unless it is about to give up its own. */
-export function takesLeaderships(metadata: MetadataView): (brokerId: BrokerId) => boolean {
+export function acceptsLeaderships(metadata: MetadataView): (brokerId: BrokerId) => boolean {
   return (brokerId) => (metadata.image.brokers.get(brokerId)?.state ?? 'active') === 'active';
 }

@@ -13,7 +13,7 @@ import { KAFKA_PARITY_LEVEL } from '../../metadata/records.ts';
 import type { RaftHost, Replica } from '../../raft/types.ts';
 import type { Partitions } from '../partition/partitions.ts';
 import { within } from '../time/deadline.ts';
-import { Rounds } from '../time/rounds.ts';
+import { PeriodicTask } from '../time/periodic-task.ts';
 
 const ROUND_INTERVAL_MS = 1_000;
 /** The rest follow in the next round. */
@@ -40,7 +40,7 @@ interface Seen {
 
 export class LagReports {
   readonly #options: LagReportsOptions;
-  readonly #rounds: Rounds;
+  readonly #task: PeriodicTask;
   /** The partitions that have a replica here and lag in the metadata. */
   readonly #listed = new Map<TopicId, readonly number[]>();
   #lastRound = new Map<Replica, Seen>();
@@ -49,7 +49,7 @@ export class LagReports {
 
   constructor(options: LagReportsOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(
+    this.#task = new PeriodicTask(
       options.environment,
       () => ROUND_INTERVAL_MS,
       () => this.#round(),
@@ -58,12 +58,12 @@ export class LagReports {
 
   start(): void {
     this.#unsubscribe = this.#options.metadata.subscribe((delta) => this.#follow(delta));
-    this.#rounds.start();
+    this.#task.start();
   }
 
   stop(): Promise<void> {
     this.#unsubscribe?.();
-    return this.#rounds.stop();
+    return this.#task.stop();
   }
 
   #follow({ createdTopics, changedLagging, changedReplicas, deletedTopics }: MetadataDelta): void {
@@ -83,12 +83,12 @@ export class LagReports {
     const lagging = this.#differences().slice(0, MAX_REPORTED_PARTITIONS);
     if (lagging.length === 0) return;
     try {
-      await within(environment, requestTimeoutMs(), this.#rounds.signal, 'reporting replicas to the controller', async (signal) => {
+      await within(environment, requestTimeoutMs(), this.#task.signal, 'reporting replicas to the controller', async (signal) => {
         const { index } = await controller.reportReplicas({ brokerId, incarnation, committed: [], failed: [], lagging }, signal);
         await metadata.reached(index, signal);
       });
     } catch (error) {
-      if (!this.#rounds.signal.aborted) log.debug('replicas.report-failed', { error: messageOf(error) });
+      if (!this.#task.signal.aborted) log.debug('replicas.report-failed', { error: messageOf(error) });
     }
     // A slow report leaves the commit indexes too old to show that a replica has caught up.
     if (environment.monotonicMs() - this.#lastRoundMs > ROUND_INTERVAL_MS) this.#lastRound.clear();
@@ -101,7 +101,7 @@ export class LagReports {
     const isFenced = (id: BrokerId) => brokers.get(id)?.fenced === true;
     const round = new Map<Replica, Seen>();
     const reports: LaggingReport[] = [];
-    const look = (topicId: TopicId, image: PartitionImage | undefined) => {
+    const check = (topicId: TopicId, image: PartitionImage | undefined) => {
       if (image?.leader !== brokerId) return;
       const { partition, leaderEpoch } = image;
       const replica = partitions.get(topicId, partition)?.replica;
@@ -113,11 +113,11 @@ export class LagReports {
     };
     for (const { group } of host.degraded(isFenced)) {
       const { topicId, partition } = decodeGroupKey(group);
-      look(topicId, topics.get(topicId)?.partitions[partition]);
+      check(topicId, topics.get(topicId)?.partitions[partition]);
     }
     for (const [topicId, listed] of this.#listed) {
       const images = topics.get(topicId)?.partitions ?? [];
-      for (const partition of listed) if (images[partition]?.lagging?.every(isFenced) === false) look(topicId, images[partition]);
+      for (const partition of listed) if (images[partition]?.lagging?.every(isFenced) === false) check(topicId, images[partition]);
     }
     this.#lastRound = round;
     this.#lastRoundMs = environment.monotonicMs();

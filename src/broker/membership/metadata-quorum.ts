@@ -12,15 +12,15 @@ import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { type DirectoryId, METADATA_GROUP, type ReplicaId } from '../../base/ids.ts';
 import { METADATA_STATE, type QuorumController } from '../../controller/controller.ts';
 import { MetadataFollower } from '../../controller/follow.ts';
-import type { FormedCluster } from '../../controller/forming.ts';
+import type { FormedCluster } from '../../controller/formation.ts';
 import { type ControllersImage, type MetadataImage, namedControllers } from '../../metadata/image.ts';
 import { MetadataStore } from '../../metadata/view.ts';
 import type { RaftHost, Replica } from '../../raft/types.ts';
 import type { Connect } from '../../rpc/types.ts';
 import { forgetCheckpoint } from '../../rsm/runtime.ts';
 import {
-  type Access,
   bindMetadataReplica,
+  type DirectoryContext,
   type MetadataReplicaBinding,
   metadataReplicaOf,
   readDirectory,
@@ -30,8 +30,8 @@ import type { BrokerConfig } from '../config/config.ts';
 import type { OutdatedCopy } from '../partition/outdated-copy.ts';
 import { within } from '../time/deadline.ts';
 import { until } from '../time/image-wait.ts';
-import { allAddresses, configuredAddresses, controllerAddresses, type Here } from './controllers.ts';
-import { identify } from './home.ts';
+import { allAddresses, configuredAddresses, controllerAddresses, type LocalBroker } from './controllers.ts';
+import { identify } from './data-directory.ts';
 import type { MetadataReplicaState } from './readiness.ts';
 
 /**
@@ -49,14 +49,14 @@ export const FOLLOW_AFTER_MS = 5_000;
  * The interval between checks of whether the quorum was re-formed without this broker. The timeout is short because startup waits for the
  * check.
  */
-const ASK_INTERVAL_MS = 30_000;
-const ASK_TIMEOUT_MS = 500;
+const GENERATION_CHECK_INTERVAL_MS = 30_000;
+const GENERATION_CHECK_TIMEOUT_MS = 500;
 /**
  * The interval between attempts to reopen a quarantined replica, and the limit per process. A disk that keeps losing entries needs an
  * operator.
  */
-export const RETURN_INTERVAL_MS = 60_000;
-export const MAX_RETURNS = 10;
+export const REOPEN_INTERVAL_MS = 60_000;
+export const MAX_REOPENS = 10;
 /** How long a broker waits for the other brokers' metadata after its own has diverged. */
 const LEARN_TIMEOUT_MS = 15_000;
 /** After this many failures all brokers are asked, because all the known controllers may have been replaced. */
@@ -69,9 +69,9 @@ const RETURNING_KEY = 'metadata/returning';
 
 export interface MetadataQuorumOptions {
   readonly config: BrokerConfig;
-  readonly here: Here;
+  readonly localBroker: LocalBroker;
   readonly cluster: FormedCluster;
-  readonly access: Access;
+  readonly access: DirectoryContext;
   readonly directoryId: DirectoryId;
   readonly incarnation: number;
   /** True if the directory held data of the metadata log when the process started. */
@@ -100,21 +100,21 @@ export class MetadataQuorum {
   readonly #options: MetadataQuorumOptions;
   #binding: MetadataReplicaBinding = { replicaId: 0, held: false, generation: 0 };
   /** The time of the last check of whether the quorum was re-formed. */
-  #askedMs = 0;
+  #generationCheckedMs = 0;
   #member: Member | undefined;
   #follower: MetadataFollower | undefined;
   #unsubscribe: (() => void) | undefined;
   #timer: Timer | undefined;
-  #returns = 0;
+  #reopens = 0;
   /** The earliest time at which a quarantined replica may be reopened. */
-  #returnMs = 0;
+  #reopenAtMs = 0;
   /** The time since which the local replica has had no leader or has lacked this process's registration. Undefined if it is up to date. */
-  #hungrySince: number | undefined;
+  #staleSinceMs: number | undefined;
   #awaitsRegistration = false;
   /** The last replica that was checked for being on an outdated directory. */
   #checked: ReplicaId | undefined;
   #changing: Promise<void> | undefined;
-  #forgetting: Promise<void> | undefined;
+  #trimming: Promise<void> | undefined;
   readonly #stopping = new AbortController();
   #stopped = false;
 
@@ -140,7 +140,7 @@ export class MetadataQuorum {
   get hasCheckedReplica(): boolean {
     const { controllers } = this.#options.metadata.image;
     const { replicaId, held } = this.#binding;
-    const named = controllers && this.#named(controllers);
+    const named = controllers && this.#assignedReplicaId(controllers);
     return (named ?? 0) <= replicaId && (!held || this.#checked === replicaId);
   }
 
@@ -149,7 +149,7 @@ export class MetadataQuorum {
     const replica = this.#member?.replica;
     if (!this.#binding.held) return undefined;
     if (replica === undefined) return 'opening';
-    if (replica.quarantined !== undefined || this.#reasonToReturn !== undefined) return 'quarantined';
+    if (replica.quarantined !== undefined || this.#reasonToReopen !== undefined) return 'quarantined';
     if (replica.onProbation) return 'probation';
     return replica.leadership.leader === undefined ? 'leaderless' : 'working';
   }
@@ -161,7 +161,7 @@ export class MetadataQuorum {
     this.#binding = metadataReplicaOf(identity);
     // A crash may have left the data of a removed replica behind.
     if (!this.#binding.held && hasLog) await host.remove(METADATA_GROUP);
-    else if (this.#binding.held) await this.#giveWay(configuredAddresses(config));
+    else if (this.#binding.held) await this.#removeIfSuperseded(configuredAddresses(config));
     const { replicaId, held } = this.#binding;
     if (held) {
       const advice = `This broker stays a controller until you run flotilla controller remove ${config.nodeId}.`;
@@ -169,7 +169,7 @@ export class MetadataQuorum {
       await this.#open(replicaId as ReplicaId);
     }
     this.#unsubscribe = metadata.subscribe(({ changedControllers }) => {
-      if (changedControllers) environment.soon(() => this.#look());
+      if (changedControllers) environment.soon(() => this.#reconcile());
     });
     this.#watch();
   }
@@ -180,19 +180,19 @@ export class MetadataQuorum {
     this.#unsubscribe?.();
     this.#timer?.cancel();
     this.#follower?.stop();
-    await Promise.all([this.#changing, this.#forgetting]);
+    await Promise.all([this.#changing, this.#trimming]);
     await this.#member?.controller.close();
   }
 
   #watch(): void {
-    this.#look();
-    this.#forgetting ??= this.#forget().finally(() => {
-      this.#forgetting = undefined;
+    this.#reconcile();
+    this.#trimming ??= this.#trimLog().finally(() => {
+      this.#trimming = undefined;
     });
     this.#timer = this.#options.environment.after(WATCH_MS, () => this.#watch());
   }
 
-  #look(): void {
+  #reconcile(): void {
     if (this.#stopped) return;
     this.#follow();
     this.#changing ??= this.#change()
@@ -206,7 +206,7 @@ export class MetadataQuorum {
   }
 
   /** Drops the start of the local log, as far as checkpoints cover it. Each replica does this independently. */
-  async #forget(): Promise<void> {
+  async #trimLog(): Promise<void> {
     const { log } = this.#member?.replica ?? {};
     const first = log?.segments().at(-KEPT_SEGMENTS)?.base.index ?? 0;
     const before = log?.firstReplicableIndex ?? 0;
@@ -222,19 +222,21 @@ export class MetadataQuorum {
 
   /** Takes one step towards the state that the metadata describes. */
   async #change(): Promise<void> {
-    const { metadata, here, environment } = this.#options;
+    const { metadata, localBroker, environment } = this.#options;
     const { controllers, nextReplicaId, recovery } = metadata.image;
     const { replicaId: last, held, generation } = this.#binding;
-    if (held && environment.monotonicMs() - this.#askedMs >= ASK_INTERVAL_MS) {
-      await this.#giveWay([...new Set([...controllerAddresses(metadata.image, here), ...configuredAddresses(here)])]);
+    if (held && environment.monotonicMs() - this.#generationCheckedMs >= GENERATION_CHECK_INTERVAL_MS) {
+      await this.#removeIfSuperseded([
+        ...new Set([...controllerAddresses(metadata.image, localBroker), ...configuredAddresses(localBroker)]),
+      ]);
     } else if (recovery !== undefined && recovery.generation > generation) await this.#bind({ generation: recovery.generation });
-    else if (this.#reasonToReturn !== undefined && environment.monotonicMs() >= this.#returnMs) await this.#return();
+    else if (this.#reasonToReopen !== undefined && environment.monotonicMs() >= this.#reopenAtMs) await this.#reopen();
     else if (this.#awaitsRegistration) await this.#catchUp();
     else {
-      const named = controllers && this.#named(controllers);
-      if (held && controllers !== undefined && named === undefined && last < nextReplicaId) await this.#letGo();
+      const named = controllers && this.#assignedReplicaId(controllers);
+      if (held && controllers !== undefined && named === undefined && last < nextReplicaId) await this.#removeReplica();
       else if (named !== undefined && named > last) {
-        if (held) await this.#letGo();
+        if (held) await this.#removeReplica();
         await this.#bind({ replicaId: named, held: true });
         await this.#open(named);
       } else if (held && this.#member === undefined) await this.#open(last as ReplicaId);
@@ -246,23 +248,23 @@ export class MetadataQuorum {
   }
 
   /** Why the local replica is to be restored from the others. Undefined if it is sound, or if it may not return. */
-  get #reasonToReturn(): string | undefined {
-    if (this.#member?.mayReturn !== true || this.#returns >= MAX_RETURNS) return undefined;
+  get #reasonToReopen(): string | undefined {
+    if (this.#member?.mayReturn !== true || this.#reopens >= MAX_REOPENS) return undefined;
     const { quarantined, irreparable } = this.#member.replica;
     return quarantined ?? irreparable;
   }
 
   /** Closes and reopens the replica. It returns with an empty log and on probation, as after a process restart. */
-  async #return(): Promise<void> {
+  async #reopen(): Promise<void> {
     const { controller, replica } = must(this.#member, 'a returning replica is open');
     const { environment, host, log } = this.#options;
-    const reason = this.#reasonToReturn;
-    this.#returns++;
-    this.#returnMs = environment.monotonicMs() + RETURN_INTERVAL_MS;
-    log.warn('controller.returns', { replicaId: replica.replicaId, reason, left: MAX_RETURNS - this.#returns });
+    const reason = this.#reasonToReopen;
+    this.#reopens++;
+    this.#reopenAtMs = environment.monotonicMs() + REOPEN_INTERVAL_MS;
+    log.warn('controller.returns', { replicaId: replica.replicaId, reason, left: MAX_REOPENS - this.#reopens });
     await this.#discardState(controller);
     await host.close(METADATA_GROUP);
-    if (replica.hasDiverged) await this.#learnAnew();
+    if (replica.hasDiverged) await this.#replaceDivergedMetadata();
     await this.#open(replica.replicaId);
   }
 
@@ -275,7 +277,7 @@ export class MetadataQuorum {
   }
 
   /** Replaces this broker's metadata, which came from a diverged log, with the metadata of the other brokers. */
-  async #learnAnew(): Promise<void> {
+  async #replaceDivergedMetadata(): Promise<void> {
     try {
       await this.#reload();
     } catch (error) {
@@ -290,7 +292,7 @@ export class MetadataQuorum {
   async #catchUp(): Promise<void> {
     await this.#reload();
     this.#awaitsRegistration = false;
-    this.#options.environment.after(0, () => this.#look());
+    this.#options.environment.after(0, () => this.#reconcile());
   }
 
   /** Loads the other brokers' metadata from its beginning, and replaces this broker's once it includes this process. */
@@ -314,24 +316,24 @@ export class MetadataQuorum {
    * Removes the local replica if its quorum was declared lost and a new quorum was formed without it. The replica must not take part again,
    * even if other members of the old quorum return.
    */
-  async #giveWay(addresses: readonly string[]): Promise<void> {
+  async #removeIfSuperseded(addresses: readonly string[]): Promise<void> {
     const { config, cluster, directoryId, connect, environment, log } = this.#options;
-    this.#askedMs = environment.monotonicMs();
-    const asker = { brokerId: config.nodeId, directoryId };
-    const ask = async (address: string) => {
-      const answer = await identify(connect, address, asker, ASK_TIMEOUT_MS).catch(() => undefined);
+    this.#generationCheckedMs = environment.monotonicMs();
+    const requester = { brokerId: config.nodeId, directoryId };
+    const fetchGeneration = async (address: string) => {
+      const response = await identify(connect, address, requester, GENERATION_CHECK_TIMEOUT_MS).catch(() => undefined);
       // A copy that became a separate cluster has its own generations.
-      return answer?.cluster?.clusterId === cluster.clusterId ? (answer.quorumGeneration ?? 0) : 0;
+      return response?.cluster?.clusterId === cluster.clusterId ? (response.quorumGeneration ?? 0) : 0;
     };
-    const generation = Math.max(0, ...(await Promise.all(addresses.map(ask))));
+    const generation = Math.max(0, ...(await Promise.all(addresses.map(fetchGeneration))));
     if (generation <= this.#binding.generation) return;
     log.warn('controller.left-behind', { reason: 'The metadata quorum was re-formed without this replica.' });
-    await this.#letGo();
+    await this.#removeReplica();
     await this.#bind({ generation });
   }
 
   /** Returns the newest replica that is assigned to this directory. */
-  #named(controllers: ControllersImage): ReplicaId | undefined {
+  #assignedReplicaId(controllers: ControllersImage): ReplicaId | undefined {
     const { config, directoryId } = this.#options;
     const own = namedControllers(controllers).filter(
       (replica) => replica.brokerId === config.nodeId && replica.directoryId === directoryId,
@@ -380,7 +382,7 @@ export class MetadataQuorum {
    * Removes a replica that the metadata no longer lists. The directory is updated first, so that the replica cannot come back after a
    * crash.
    */
-  async #letGo(): Promise<void> {
+  async #removeReplica(): Promise<void> {
     const { host, store, log } = this.#options;
     const controller = this.#member?.controller;
     this.#member = undefined;
@@ -400,14 +402,14 @@ export class MetadataQuorum {
   /** Handles metadata that cannot be followed any further. A replica of an invalidated history must be gone before the next start. */
   async #unreadable(error: Error): Promise<void> {
     await this.#changing;
-    if (this.#binding.held && error instanceof FlotillaError && error.code === 'INCONSISTENT_CLUSTER_ID') await this.#letGo();
+    if (this.#binding.held && error instanceof FlotillaError && error.code === 'INCONSISTENT_CLUSTER_ID') await this.#removeReplica();
     this.#options.failed(error);
   }
 
   /** Follows the log from other brokers, unless the local replica is a voter that is in contact with a leader. */
   #follow(): void {
     // The other brokers' log does not continue a diverged history.
-    if (this.#isFed() || this.#awaitsRegistration || this.#member?.replica.hasDiverged === true) {
+    if (this.#isFedByReplica() || this.#awaitsRegistration || this.#member?.replica.hasDiverged === true) {
       this.#follower?.stop();
       this.#follower = undefined;
       return;
@@ -418,11 +420,11 @@ export class MetadataQuorum {
   }
 
   #followerInto(store: MetadataStore): MetadataFollower {
-    const { config, cluster, here, connect, environment, metadata, log } = this.#options;
+    const { config, cluster, localBroker, connect, environment, metadata, log } = this.#options;
     return new MetadataFollower({
       brokerId: config.nodeId,
       clusterId: cluster.clusterId,
-      addresses: (failures) => (failures < TRIES_OF_KNOWN ? controllerAddresses : allAddresses)(metadata.image, here),
+      addresses: (failures) => (failures < TRIES_OF_KNOWN ? controllerAddresses : allAddresses)(metadata.image, localBroker),
       connect,
       metadata: store,
       environment,
@@ -431,7 +433,7 @@ export class MetadataQuorum {
     });
   }
 
-  #isFed(): boolean {
+  #isFedByReplica(): boolean {
     const replica = this.#member?.replica;
     if (replica === undefined) return false;
     const { metadata, environment, cluster } = this.#options;
@@ -442,9 +444,9 @@ export class MetadataQuorum {
     if (!isVoter) return false;
     // Stale metadata may lack the current controllers' addresses. This replica then hears from them but cannot respond.
     const isUpToDate = replica.leadership.leader !== undefined && this.#isRegisteredIn(metadata.image);
-    if (isUpToDate) this.#hungrySince = undefined;
-    else this.#hungrySince ??= environment.monotonicMs();
-    return this.#hungrySince === undefined || environment.monotonicMs() - this.#hungrySince < FOLLOW_AFTER_MS;
+    if (isUpToDate) this.#staleSinceMs = undefined;
+    else this.#staleSinceMs ??= environment.monotonicMs();
+    return this.#staleSinceMs === undefined || environment.monotonicMs() - this.#staleSinceMs < FOLLOW_AFTER_MS;
   }
 }
 

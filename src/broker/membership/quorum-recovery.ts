@@ -23,8 +23,8 @@ import { decodeCheckpoint } from '../../rsm/checkpoint.ts';
 import { encodeRecords } from '../../rsm/codec.ts';
 import { entryRecords } from '../../rsm/runtime.ts';
 import {
-  type Access,
   bindMetadataReplica,
+  type DirectoryContext,
   type DirectoryIdentity,
   metadataReplicaOf,
   readDirectory,
@@ -45,7 +45,7 @@ export interface RecoveryOptions {
   readonly disk: Disk;
   readonly environment: Environment;
   readonly log: Logger;
-  readonly crc32: Access['crc32'];
+  readonly crc32: DirectoryContext['crc32'];
   readonly crc32c: Crc32c;
 }
 
@@ -169,7 +169,7 @@ export class StoppedController {
     const hardState = { term, vote: replicaId, commit: decision.index };
     const entries: readonly Entry[] = [configuration, decision];
     await this.#storage.wal.append([{ group: METADATA_GROUP, hardState, truncateTo: undefined, entries }]);
-    if (!this.#opened.whole) await this.#storage.wal.markWhole(METADATA_GROUP);
+    if (!this.#opened.whole) await this.#storage.wal.markIntact(METADATA_GROUP);
     // The state store can be rebuilt from the log.
     await disk.removeTree(`${config.dataDirectory}/state`);
   }
@@ -185,7 +185,7 @@ export class StoppedController {
   }
 }
 
-function accessOf({ config, disk, crc32 }: RecoveryOptions): Access {
+function accessOf({ config, disk, crc32 }: RecoveryOptions): DirectoryContext {
   return { disk, path: config.dataDirectory, crc32 };
 }
 

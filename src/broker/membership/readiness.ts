@@ -56,7 +56,7 @@ export function readinessOf(input: ReadinessInput): Readiness {
   if (stopping) reasons.push('it is stopping');
   if (image === undefined) reasons.push('it has not joined its cluster (a new cluster forms when all its controllers respond)');
   else if (heldBack !== undefined) reasons.push(heldBack);
-  else reasons.push(...standing(image.brokers.get(brokerId), incarnation));
+  else reasons.push(...registrationProblems(image.brokers.get(brokerId), incarnation));
   if (awaitsUsers === true) reasons.push('the cluster has not created its flotilla.initial.users yet');
   if (metadataReplica !== 'working') reasons.push(`its replica of the metadata log ${METADATA_REASONS[metadataReplica]}`);
   if (opening > 0) reasons.push(`${opening} of its replicas ${opening === 1 ? 'is' : 'are'} being opened`);
@@ -64,7 +64,7 @@ export function readinessOf(input: ReadinessInput): Readiness {
   return { ready: reasons.length === 0, reasons };
 }
 
-function standing(own: BrokerRegistration | undefined, incarnation: number): string[] {
+function registrationProblems(own: BrokerRegistration | undefined, incarnation: number): string[] {
   if (own?.incarnation !== incarnation) return ['it is not registered yet (no controller has responded, or its metadata is behind)'];
   const reasons: string[] = [];
   if (own.fenced) reasons.push('the controller receives no heartbeats from it');

@@ -92,19 +92,19 @@ export class Reassignments {
     this.#timer?.cancel();
     this.#timer = undefined;
     const { brokerId, incarnation, metadata } = this.#options;
-    let underWay = false;
+    let inProgress = false;
     const committed: CommittedConfiguration[] = [];
     for (const { topicId, partition } of this.#moving.values()) {
       const image = metadata.image.topics.get(topicId)?.partitions[partition];
       const replica = this.#options.partitions.get(topicId, partition)?.replica;
       if (image === undefined || replica === undefined || !this.#leads(replica, image)) continue;
-      underWay = true;
+      inProgress = true;
       const report = this.#step(topicId, image, replica);
       if (report !== undefined && committed.length < MAX_REPORTED_PARTITIONS) committed.push(report);
     }
     const failed = this.#failed();
     if (committed.length > 0 || failed.length > 0) this.#reporting ??= this.#report({ brokerId, incarnation, committed, failed });
-    if (underWay || failed.length > 0) this.#timer = this.#options.environment.after(STEP_INTERVAL_MS, () => this.#pass());
+    if (inProgress || failed.length > 0) this.#timer = this.#options.environment.after(STEP_INTERVAL_MS, () => this.#pass());
   }
 
   /**
@@ -148,11 +148,11 @@ export class Reassignments {
   /** Returns the failed local replicas that the metadata does not show as failed yet. */
   #failed(): ReplicaReport['failed'] {
     const { metadata, failed } = this.#options;
-    const news = [...failed()].filter(({ topicId, partition, replicaId }) => {
+    const newFailures = [...failed()].filter(({ topicId, partition, replicaId }) => {
       const image = metadata.image.topics.get(topicId)?.partitions[partition];
       return image !== undefined && !image.failed.includes(replicaId);
     });
-    return news.slice(0, MAX_REPORTED_PARTITIONS);
+    return newFailures.slice(0, MAX_REPORTED_PARTITIONS);
   }
 
   async #report(report: ReplicaReport): Promise<void> {

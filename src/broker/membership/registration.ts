@@ -25,7 +25,7 @@ export const LOAD_INTERVAL_MS = 10_000;
 const FIRST_RETRY_MS = 50;
 const MAX_RETRY_MS = 2000;
 /** A broker that reads the metadata log from its start passes through older feature levels. */
-const LEVEL_PATIENCE_MS = 3000;
+const FEATURE_LEVEL_WAIT_MS = 3000;
 
 /** Log events for refusals that need an operator, by error code. Each is logged once as an error, and the request is retried. */
 const REFUSALS: ReadonlyMap<string, string> = new Map([
@@ -58,7 +58,7 @@ export class Registration {
   readonly #unreported = new Set<Partition>();
   #registered = false;
   /** The event from {@link REFUSALS} that was logged last. */
-  #told: string | undefined;
+  #lastLoggedRefusal: string | undefined;
   #stopping = false;
   /** True if something has changed since the last heartbeat was built. */
   #changed = false;
@@ -91,7 +91,7 @@ export class Registration {
   }
 
   /** Called when the heartbeat interval may have changed. */
-  retime(): void {
+  reschedule(): void {
     this.#reportSoon();
   }
 
@@ -116,14 +116,14 @@ export class Registration {
       try {
         await this.#report();
         retryMs = FIRST_RETRY_MS;
-        this.#told = undefined;
+        this.#lastLoggedRefusal = undefined;
       } catch (error) {
         if (error instanceof FlotillaError && error.code === 'BROKER_ID_NOT_REGISTERED') this.#registered = false;
         if (error instanceof FlotillaError && this.#isFinal(error)) {
           this.#options.refused(error);
           return;
         }
-        this.#tellRefusal(error);
+        this.#logRefusal(error);
         if (!this.#stop.signal.aborted) log.debug('heartbeat.failed', { error: messageOf(error), retryMs });
         pauseMs = retryMs;
         retryMs = Math.min(MAX_RETRY_MS, heartbeatIntervalMs, retryMs * 2);
@@ -146,10 +146,10 @@ export class Registration {
     return code === 'DATA_DIRECTORY' || (code === 'DUPLICATE_BROKER_REGISTRATION' && isCopy);
   }
 
-  #tellRefusal(error: unknown): void {
+  #logRefusal(error: unknown): void {
     const event = error instanceof FlotillaError ? REFUSALS.get(error.code) : undefined;
-    if (event !== undefined && event !== this.#told) this.#options.log.error(event, { reason: messageOf(error) });
-    this.#told = event;
+    if (event !== undefined && event !== this.#lastLoggedRefusal) this.#options.log.error(event, { reason: messageOf(error) });
+    this.#lastLoggedRefusal = event;
   }
 
   async #report(): Promise<void> {
@@ -179,7 +179,7 @@ export class Registration {
     const { metadata, environment } = this.#options;
     const wait = (signal: AbortSignal) => until(metadata, ({ featureLevel }) => featureLevel >= MACHINES_LEVEL, signal);
     try {
-      await within(environment, LEVEL_PATIENCE_MS, this.#stop.signal, 'waiting for the feature level', wait);
+      await within(environment, FEATURE_LEVEL_WAIT_MS, this.#stop.signal, 'waiting for the feature level', wait);
     } catch (error) {
       const reason = machineTooEarly(machine, metadata.image.featureLevel);
       throw reason === undefined ? error : new FlotillaError('UNSUPPORTED_VERSION', `${reason}.`);

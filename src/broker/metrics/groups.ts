@@ -22,12 +22,12 @@ export interface PartitionEnds {
 }
 
 export async function progressOfGroups(groups: Iterable<Group>, ends: PartitionEnds): Promise<readonly GroupProgress[]> {
-  const told = [...groups].sort((a, b) => (a.groupId < b.groupId ? -1 : 1)).slice(0, MAX_GROUPS);
+  const reported = [...groups].sort((a, b) => (a.groupId < b.groupId ? -1 : 1)).slice(0, MAX_GROUPS);
   const absent = new Set<TopicId>();
-  for (const { offsets } of told)
+  for (const { offsets } of reported)
     for (const key of offsets.keys()) if (ends.here(topicOf(key), numberOf(key)) === undefined) absent.add(topicOf(key));
   const elsewhere = new Map(await Promise.all([...absent].map(async (topicId) => [topicId, await ends.elsewhere(topicId)] as const)));
-  return told.map((group) => {
+  return reported.map((group) => {
     const { groupId, offsets } = group;
     let lag = 0;
     for (const [key, committed] of offsets) {

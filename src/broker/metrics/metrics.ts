@@ -3,15 +3,15 @@
  * docs/reference/metrics.md is generated from the table, and src/http/metrics.ts serves it.
  */
 import { FlotillaError } from '../../base/errors.ts';
-import type { Latencies } from '../../base/latencies.ts';
+import type { LatencyHistogram } from '../../base/latency-histogram.ts';
 import { RELEASE } from '../../base/release.ts';
 import { MAX_TOPICS, OTHER_TOPICS, type TopicTotals } from '../partition/topic-totals.ts';
 import { MAX_GROUPS } from './groups.ts';
-import type { Observation, ObservedRooms } from './observation.ts';
+import type { Observation, ObservedComponents } from './observation.ts';
 
 export interface Sample {
   readonly labels: Readonly<Record<string, string>>;
-  readonly value: number | Latencies;
+  readonly value: number | LatencyHistogram;
 }
 
 export interface Metric {
@@ -24,20 +24,20 @@ export interface Metric {
 
 type Read = (now: Observation) => readonly Sample[];
 
-const one = (value: number | Latencies | undefined): readonly Sample[] => (value === undefined ? [] : [{ labels: {}, value }]);
+const one = (value: number | LatencyHistogram | undefined): readonly Sample[] => (value === undefined ? [] : [{ labels: {}, value }]);
 /** Reads a metric that exists only after the broker has joined its cluster. */
-const room =
-  (read: (rooms: ObservedRooms) => number | Latencies | undefined): Read =>
-  ({ rooms }) =>
-    one(rooms && read(rooms));
+const whenJoined =
+  (read: (components: ObservedComponents) => number | LatencyHistogram | undefined): Read =>
+  ({ components }) =>
+    one(components && read(components));
 const byTopic =
   (read: (totals: TopicTotals) => number): Read =>
-  ({ rooms }) =>
-    (rooms?.context.assignedReplicas.totals.all() ?? []).map((totals) => ({ labels: { topic: totals.topic }, value: read(totals) }));
+  ({ components }) =>
+    (components?.context.assignedReplicas.totals.all() ?? []).map((totals) => ({ labels: { topic: totals.topic }, value: read(totals) }));
 const byGroup =
-  (read: (group: ObservedRooms['groups'][number]) => number): Read =>
-  ({ rooms }) =>
-    (rooms?.groups ?? []).map((group) => ({ labels: { group: group.group }, value: read(group) }));
+  (read: (group: ObservedComponents['groups'][number]) => number): Read =>
+  ({ components }) =>
+    (components?.groups ?? []).map((group) => ({ labels: { group: group.group }, value: read(group) }));
 
 const outcomeOf = (code: number) => FlotillaError.fromNumber(code, '').code;
 
@@ -78,14 +78,15 @@ export const metrics: readonly Metric[] = [
     type: 'counter',
     help: 'Requests denied for lack of permission, by action (see docs/security/rights.md). Items filtered out of a list are not counted.',
     labels: ['action'],
-    read: ({ rooms }) => Array.from(rooms?.context.rights.denials ?? [], ([action, value]) => ({ labels: { action }, value })),
+    read: ({ components }) =>
+      Array.from(components?.context.authorizer.denials ?? [], ([action, value]) => ({ labels: { action }, value })),
   },
   {
     name: 'flotilla_throttled_total',
     type: 'counter',
     help: 'Times that a client exceeded a quota and was delayed or rejected.',
     labels: ['quota'],
-    read: ({ rooms }) => Array.from(rooms?.context.quotas.throttled ?? [], ([quota, value]) => ({ labels: { quota }, value })),
+    read: ({ components }) => Array.from(components?.context.quotas.throttled ?? [], ([quota, value]) => ({ labels: { quota }, value })),
   },
   {
     name: 'flotilla_certificate_expiry_timestamp_seconds',
@@ -102,7 +103,7 @@ export const metrics: readonly Metric[] = [
     type: 'counter',
     help: 'Audit events that were dropped because of the rate limit or because the audit log file could not be written.',
     labels: [],
-    read: room(({ context }) => context.audit.leftOut),
+    read: whenJoined(({ context }) => context.audit.dropped),
   },
 
   {
@@ -131,11 +132,11 @@ export const metrics: readonly Metric[] = [
     type: 'gauge',
     help: 'Requests that are waiting for a response, by method. Data/Produce counts batches, and Data/Fetch counts reads.',
     labels: ['method'],
-    read: ({ requests, rooms }) => {
+    read: ({ requests, components }) => {
       const inFlight = new Map(Array.from(requests.methods, ([method, counts]) => [method, counts.inFlight]));
-      if (rooms !== undefined) {
-        inFlight.set('Data/Produce', rooms.context.produceLoad.batches);
-        inFlight.set('Data/Fetch', rooms.context.fetchLoad.reads);
+      if (components !== undefined) {
+        inFlight.set('Data/Produce', components.context.produceLoad.batches);
+        inFlight.set('Data/Fetch', components.context.fetchLoad.reads);
       }
       return Array.from(inFlight, ([method, value]) => ({ labels: { method }, value }));
     },
@@ -145,21 +146,21 @@ export const metrics: readonly Metric[] = [
     type: 'gauge',
     help: 'Bytes of produced batches that are waiting for a response.',
     labels: [],
-    read: room(({ context }) => context.produceLoad.pendingBytes),
+    read: whenJoined(({ context }) => context.produceLoad.pendingBytes),
   },
   {
     name: 'flotilla_fetch_pending_bytes',
     type: 'gauge',
     help: 'Bytes that are being read for consumers or are waiting to be sent to them.',
     labels: [],
-    read: room(({ context }) => context.fetchLoad.pendingBytes),
+    read: whenJoined(({ context }) => context.fetchLoad.pendingBytes),
   },
   {
     name: 'flotilla_fetch_partitions',
     type: 'gauge',
     help: 'Partitions that consumers are reading or waiting on at this broker. A partition counts once for each consumer.',
     labels: [],
-    read: room(({ fetchedPartitions }) => fetchedPartitions),
+    read: whenJoined(({ fetchedPartitions }) => fetchedPartitions),
   },
   {
     name: 'flotilla_produce_commit_duration_seconds',
@@ -202,7 +203,7 @@ export const metrics: readonly Metric[] = [
     type: 'gauge',
     help: "Bytes of record batches stored in this broker's replicas.",
     labels: ['topic'],
-    read: ({ rooms }) => Array.from(rooms?.logBytes ?? [], ([topic, value]) => ({ labels: { topic }, value })),
+    read: ({ components }) => Array.from(components?.logBytes ?? [], ([topic, value]) => ({ labels: { topic }, value })),
   },
 
   {
@@ -210,65 +211,65 @@ export const metrics: readonly Metric[] = [
     type: 'gauge',
     help: 'Active replicas on this broker, including its replica of the metadata log.',
     labels: [],
-    read: room(({ replication }) => replication.replicas),
+    read: whenJoined(({ replication }) => replication.replicas),
   },
   {
     name: 'flotilla_replicas_failed',
     type: 'gauge',
     help: 'Replicas that are assigned to this broker but are inactive, because they cannot be opened or their log is incomplete.',
     labels: [],
-    read: room(({ replication }) => replication.failed),
+    read: whenJoined(({ replication }) => replication.failed),
   },
   {
     name: 'flotilla_replicas_leaderless',
     type: 'gauge',
     help: 'Replicas on this broker that do not know the leader of their partition.',
     labels: [],
-    read: room(({ replication }) => replication.leaderless),
+    read: whenJoined(({ replication }) => replication.leaderless),
   },
   {
     name: 'flotilla_partitions_led',
     type: 'gauge',
     help: 'Partitions that this broker leads, including the metadata log.',
     labels: [],
-    read: room(({ replication }) => replication.led),
+    read: whenJoined(({ replication }) => replication.led),
   },
   {
     name: 'flotilla_partitions_under_replicated',
     type: 'gauge',
     help: 'Partitions that this broker leads and that have an out-of-sync voter.',
     labels: [],
-    read: room(({ replication }) => replication.underReplicated),
+    read: whenJoined(({ replication }) => replication.underReplicated),
   },
   {
     name: 'flotilla_partitions_below_min_insync',
     type: 'gauge',
     help: 'Partitions that this broker leads and that have fewer in-sync voters than min.insync.replicas. These partitions reject records.',
     labels: [],
-    read: room(({ replication }) => replication.belowMinInsync),
+    read: whenJoined(({ replication }) => replication.belowMinInsync),
   },
   {
     name: 'flotilla_replication_lag_entries',
     type: 'gauge',
     help: 'Largest replication lag among the partitions that this broker leads, in batches that the slowest voter does not have on disk yet.',
     labels: [],
-    read: room(({ replication }) => replication.maxLag),
+    read: whenJoined(({ replication }) => replication.maxLag),
   },
   {
     name: 'flotilla_replication_pending_bytes',
     type: 'gauge',
     help: 'Bytes waiting to be sent to other brokers.',
     labels: [],
-    read: room(({ transport }) => transport.pendingBytes),
+    read: whenJoined(({ transport }) => transport.pendingBytes),
   },
   {
     name: 'flotilla_replication_transfers',
     type: 'gauge',
     help: "Catch-up transfers in progress, by kind: `entries` (followers that are served from this broker's segments), `out` (snapshots being sent) or `in` (snapshots being received).",
     labels: ['kind'],
-    read: ({ rooms }) => {
-      if (rooms === undefined) return [];
-      const { entries, snapshotsOut, snapshotsIn } = rooms.host.transfers;
+    read: ({ components }) => {
+      if (components === undefined) return [];
+      const { entries, snapshotsOut, snapshotsIn } = components.host.transfers;
       return Object.entries({ entries, out: snapshotsOut, in: snapshotsIn }).map(([kind, value]) => ({ labels: { kind }, value }));
     },
   },
@@ -277,35 +278,35 @@ export const metrics: readonly Metric[] = [
     type: 'counter',
     help: 'Times that a replica on this broker became the leader of its partition.',
     labels: [],
-    read: room(({ context }) => context.assignedReplicas.electionsWon),
+    read: whenJoined(({ context }) => context.assignedReplicas.electionsWon),
   },
   {
     name: 'flotilla_snapshots_installed_total',
     type: 'counter',
     help: 'Snapshots from a leader that replaced the log of a replica on this broker.',
     labels: [],
-    read: room(({ host }) => host.snapshotsInstalled),
+    read: whenJoined(({ host }) => host.snapshotsInstalled),
   },
   {
     name: 'flotilla_entries_damaged_total',
     type: 'counter',
     help: 'Log entries that were found to be corrupt when read from disk.',
     labels: [],
-    read: room(({ host }) => host.repairs.found),
+    read: whenJoined(({ host }) => host.repairs.found),
   },
   {
     name: 'flotilla_entries_repaired_total',
     type: 'counter',
     help: 'Corrupt log entries that were repaired from other replicas.',
     labels: [],
-    read: room(({ host }) => host.repairs.repaired),
+    read: whenJoined(({ host }) => host.repairs.repaired),
   },
   {
     name: 'flotilla_segments_damaged',
     type: 'gauge',
     help: 'Segments that are currently known to be damaged.',
     labels: [],
-    read: room(({ host }) => host.repairs.damaged),
+    read: whenJoined(({ host }) => host.repairs.damaged),
   },
 
   {
@@ -313,63 +314,63 @@ export const metrics: readonly Metric[] = [
     type: 'histogram',
     help: 'Time to write and sync one frame of the write-ahead log.',
     labels: [],
-    read: room(({ wal }) => wal.statistics.latencies),
+    read: whenJoined(({ wal }) => wal.statistics.latencies),
   },
   {
     name: 'flotilla_wal_written_bytes_total',
     type: 'counter',
     help: 'Bytes written to the write-ahead log.',
     labels: [],
-    read: room(({ wal }) => wal.statistics.bytes),
+    read: whenJoined(({ wal }) => wal.statistics.bytes),
   },
   {
     name: 'flotilla_wal_pending_bytes',
     type: 'gauge',
     help: 'Bytes waiting to be synced to the write-ahead log.',
     labels: [],
-    read: room(({ wal }) => wal.pendingBytes),
+    read: whenJoined(({ wal }) => wal.pendingBytes),
   },
   {
     name: 'flotilla_disk_pending_bytes',
     type: 'gauge',
     help: 'Bytes waiting for the disk: unsynced write-ahead log bytes, plus committed bytes that are not in a segment yet. Above 64 MiB, the broker rejects records.',
     labels: [],
-    read: room(({ host }) => host.pendingDiskBytes),
+    read: whenJoined(({ host }) => host.pendingDiskBytes),
   },
   {
     name: 'flotilla_wal_stalled_seconds',
     type: 'gauge',
     help: 'How long the current write-ahead log frame has been waiting for the disk.',
     labels: [],
-    read: room(({ wal }) => wal.stalledMs() / 1000),
+    read: whenJoined(({ wal }) => wal.stalledMs() / 1000),
   },
   {
     name: 'flotilla_disk_free_bytes',
     type: 'gauge',
     help: 'Free space on the file system of log.dirs.',
     labels: [],
-    read: room(({ disk }) => disk.space?.freeBytes),
+    read: whenJoined(({ disk }) => disk.space?.freeBytes),
   },
   {
     name: 'flotilla_disk_size_bytes',
     type: 'gauge',
     help: 'Total size of the file system of log.dirs.',
     labels: [],
-    read: room(({ disk }) => disk.space?.totalBytes),
+    read: whenJoined(({ disk }) => disk.space?.totalBytes),
   },
   {
     name: 'flotilla_disk_watermark_bytes',
     type: 'gauge',
     help: 'Free space below which the broker rejects records. Set by flotilla.disk.free.min.bytes and flotilla.disk.free.min.percent.',
     labels: [],
-    read: room(({ disk }) => disk.space?.watermarkBytes),
+    read: whenJoined(({ disk }) => disk.space?.watermarkBytes),
   },
   {
     name: 'flotilla_disk_has_room',
     type: 'gauge',
     help: '1 if there is enough free disk space, and 0 if the broker rejects records for lack of space.',
     labels: [],
-    read: room(({ disk }) => Number(disk.room === 'ample')),
+    read: whenJoined(({ disk }) => Number(disk.level === 'ample')),
   },
 
   {
@@ -377,28 +378,28 @@ export const metrics: readonly Metric[] = [
     type: 'counter',
     help: 'Records that retention deleted from partitions that this broker leads.',
     labels: [],
-    read: room(({ retention }) => retention.droppedRecords),
+    read: whenJoined(({ retention }) => retention.droppedRecords),
   },
   {
     name: 'flotilla_compaction_cleaned_bytes_total',
     type: 'counter',
     help: 'Bytes of record batches that compaction rewrote, measured before compaction.',
     labels: [],
-    read: room(({ cleaner }) => cleaner.statistics.cleanedBytes),
+    read: whenJoined(({ cleaner }) => cleaner.statistics.cleanedBytes),
   },
   {
     name: 'flotilla_compaction_freed_bytes_total',
     type: 'counter',
     help: 'Bytes freed by compaction.',
     labels: [],
-    read: room(({ cleaner }) => cleaner.statistics.freedBytes),
+    read: whenJoined(({ cleaner }) => cleaner.statistics.freedBytes),
   },
   {
     name: 'flotilla_compaction_failures_total',
     type: 'counter',
     help: "Failed attempts to compact a log. The broker's log has the cause.",
     labels: [],
-    read: room(({ cleaner }) => cleaner.statistics.failures),
+    read: whenJoined(({ cleaner }) => cleaner.statistics.failures),
   },
 
   {
@@ -406,7 +407,7 @@ export const metrics: readonly Metric[] = [
     type: 'gauge',
     help: 'Consumer groups that this broker coordinates.',
     labels: [],
-    read: room(({ groupCount }) => groupCount),
+    read: whenJoined(({ groupCount }) => groupCount),
   },
   {
     name: 'flotilla_group_members',
@@ -428,30 +429,30 @@ export const metrics: readonly Metric[] = [
     type: 'gauge',
     help: 'Transactional ids that this broker coordinates.',
     labels: [],
-    read: room(({ transactions }) => transactions.ids),
+    read: whenJoined(({ transactions }) => transactions.ids),
   },
   {
     name: 'flotilla_transactions_open',
     type: 'gauge',
     help: 'Transactions that this broker coordinates and that are ongoing, committing or aborting.',
     labels: [],
-    read: room(({ transactions }) => transactions.open),
+    read: whenJoined(({ transactions }) => transactions.open),
   },
   {
     name: 'flotilla_transactions_committed_total',
     type: 'counter',
     help: 'Transactions that this broker committed as their coordinator.',
     labels: [],
-    read: room(({ transactions }) => transactions.committed),
+    read: whenJoined(({ transactions }) => transactions.committed),
   },
   {
     name: 'flotilla_transactions_aborted_total',
     type: 'counter',
     help: 'Transactions that this broker aborted, by cause: `producer`, `timeout`, `fenced` (a new producer took over the id), `operator` or `orphan` (unknown to any coordinator, counted once per partition).',
     labels: ['cause'],
-    read: ({ rooms }) => {
-      if (rooms === undefined) return [];
-      const aborted = { ...rooms.transactions.aborted, orphan: rooms.orphans.aborted };
+    read: ({ components }) => {
+      if (components === undefined) return [];
+      const aborted = { ...components.transactions.aborted, orphan: components.orphans.aborted };
       return Object.entries(aborted).map(([cause, value]) => ({ labels: { cause }, value }));
     },
   },
@@ -460,14 +461,14 @@ export const metrics: readonly Metric[] = [
     type: 'gauge',
     help: 'Age of the oldest open transaction in the partitions that this broker leads, measured from when the replica first saw it. 0 if none is open.',
     labels: [],
-    read: room(({ held }) => (held[0]?.ageMs ?? 0) / 1000),
+    read: whenJoined(({ held }) => (held[0]?.ageMs ?? 0) / 1000),
   },
   {
     name: 'flotilla_last_stable_offset_lag_records',
     type: 'gauge',
     help: 'Largest number of offsets that open transactions hide from read_committed consumers, among the partitions that this broker leads.',
     labels: [],
-    read: room(({ held }) => held.reduce((most, { recordsBehind }) => Math.max(most, recordsBehind), 0)),
+    read: whenJoined(({ held }) => held.reduce((most, { recordsBehind }) => Math.max(most, recordsBehind), 0)),
   },
 
   {
@@ -475,44 +476,46 @@ export const metrics: readonly Metric[] = [
     type: 'gauge',
     help: 'Index of the last metadata log entry that this broker has applied.',
     labels: [],
-    read: room(({ context }) => context.metadata.image.index),
+    read: whenJoined(({ context }) => context.metadata.image.index),
   },
   {
     name: 'flotilla_feature_level',
     type: 'gauge',
     help: 'The feature level of the cluster.',
     labels: [],
-    read: room(({ context }) => context.metadata.image.featureLevel),
+    read: whenJoined(({ context }) => context.metadata.image.featureLevel),
   },
   {
     name: 'flotilla_partitions',
     type: 'gauge',
     help: 'Partitions in the cluster, including the metadata log. If the sum of flotilla_partitions_led over all brokers is lower, some partitions have no leader.',
     labels: [],
-    read: room(({ context }) => [...context.metadata.image.topics.values()].reduce((sum, { partitions }) => sum + partitions.length, 1)),
+    read: whenJoined(({ context }) =>
+      [...context.metadata.image.topics.values()].reduce((sum, { partitions }) => sum + partitions.length, 1),
+    ),
   },
   {
     name: 'flotilla_controllers',
     type: 'gauge',
     help: 'Members of the metadata quorum.',
     labels: [],
-    read: room(({ controllerIds }) => controllerIds().length),
+    read: whenJoined(({ controllerIds }) => controllerIds().length),
   },
   {
     name: 'flotilla_controller_active',
     type: 'gauge',
     help: '1 if this broker leads the metadata quorum, otherwise 0.',
     labels: [],
-    read: room(({ controllerId, context }) => Number(controllerId() === context.config.nodeId)),
+    read: whenJoined(({ controllerId, context }) => Number(controllerId() === context.config.nodeId)),
   },
   {
     name: 'flotilla_brokers',
     type: 'gauge',
     help: 'Brokers in the cluster, by their state according to the controller: `alive` or `fenced`.',
     labels: ['state'],
-    read: ({ rooms }) => {
-      if (rooms === undefined) return [];
-      const brokers = [...rooms.context.metadata.image.brokers.values()];
+    read: ({ components }) => {
+      if (components === undefined) return [];
+      const brokers = [...components.context.metadata.image.brokers.values()];
       const fenced = brokers.filter((broker) => broker.fenced).length;
       return [
         { labels: { state: 'alive' }, value: brokers.length - fenced },

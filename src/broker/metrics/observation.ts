@@ -14,7 +14,7 @@ import { within } from '../time/deadline.ts';
 import type { TransactionCoordinators, TransactionCounts } from '../transactions/coordinators.ts';
 import type { Orphans } from '../transactions/orphans.ts';
 import type { Cleaner } from '../upkeep/cleaner.ts';
-import type { DiskRoom } from '../upkeep/disk-room.ts';
+import type { DiskMonitor } from '../upkeep/disk-monitor.ts';
 import type { Retention } from '../upkeep/retention.ts';
 import { type GroupProgress, progressOfGroups } from './groups.ts';
 import { type Replication, replicationOf } from './replication.ts';
@@ -29,16 +29,16 @@ export interface Observation {
   readonly certificates: readonly CertificateInUse[];
   readonly logins: Logins['counts'];
   /** Undefined until the broker has joined its cluster. */
-  readonly rooms: ObservedRooms | undefined;
+  readonly components: ObservedComponents | undefined;
 }
 
-export interface Rooms {
+export interface MetricSources {
   readonly context: BrokerContext;
   readonly others: OtherBrokers;
   readonly host: RaftHost;
   readonly transport: { readonly pendingBytes: number };
   readonly wal: WriteAheadLog;
-  readonly disk: DiskRoom;
+  readonly disk: DiskMonitor;
   readonly retention: Retention;
   readonly cleaner: Cleaner;
   readonly coordinators: GroupCoordinators;
@@ -49,7 +49,7 @@ export interface Rooms {
   readonly controllerId: () => number;
 }
 
-export interface ObservedRooms extends Rooms {
+export interface ObservedComponents extends MetricSources {
   readonly replication: Replication;
   /** Bytes of record batches stored on this broker, by the topic name in {@link TopicTotals}. */
   readonly logBytes: ReadonlyMap<string, number>;
@@ -64,13 +64,13 @@ export interface ObservedRooms extends Rooms {
   readonly held: readonly HeldPartition[];
 }
 
-export async function observe(rooms: Rooms): Promise<ObservedRooms> {
-  const { context, host, coordinators } = rooms;
+export async function observe(sources: MetricSources): Promise<ObservedComponents> {
+  const { context, host, coordinators } = sources;
   const { partitions } = context;
   const groups = [...coordinators.active()].flatMap((coordinator) => [...coordinator.groups]);
   const progress = await progressOfGroups(groups, {
     here: (topicId, partition) => partitions.get(topicId, partition)?.highWatermark,
-    elsewhere: (topicId) => endsElsewhere(rooms, topicId),
+    elsewhere: (topicId) => endsElsewhere(sources, topicId),
   });
   const logBytes = new Map<string, number>();
   let fetchedPartitions = 0;
@@ -80,14 +80,14 @@ export async function observe(rooms: Rooms): Promise<ObservedRooms> {
     logBytes.set(topic, (logBytes.get(topic) ?? 0) + replica.log.sizeBytes);
   }
   const replication = replicationOf(context.assignedReplicas, host);
-  const transactions = rooms.transactionCoordinators.counts();
+  const transactions = sources.transactionCoordinators.counts();
   const held = heldPartitions(partitions.all());
-  return { ...rooms, replication, logBytes, groupCount: groups.length, groups: progress, fetchedPartitions, transactions, held };
+  return { ...sources, replication, logBytes, groupCount: groups.length, groups: progress, fetchedPartitions, transactions, held };
 }
 
-async function endsElsewhere({ context, others }: Rooms, topicId: TopicId): Promise<ReadonlyMap<number, number>> {
+async function endsElsewhere({ context, others }: MetricSources, topicId: TopicId): Promise<ReadonlyMap<number, number>> {
   const topic = context.metadata.image.topics.get(topicId)?.name;
   if (topic === undefined) return new Map();
-  const ask = (signal: AbortSignal) => highWatermarks({ broker: context, others }, topic, { timeoutMs: ENDS_TIMEOUT_MS, signal });
-  return within(context.environment, ENDS_TIMEOUT_MS, undefined, `the end offsets of ${topic}`, ask).catch(() => new Map());
+  const request = (signal: AbortSignal) => highWatermarks({ broker: context, others }, topic, { timeoutMs: ENDS_TIMEOUT_MS, signal });
+  return within(context.environment, ENDS_TIMEOUT_MS, undefined, `the end offsets of ${topic}`, request).catch(() => new Map());
 }

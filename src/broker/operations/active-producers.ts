@@ -28,7 +28,7 @@ export function activeProducers(
   partitions: readonly PartitionName[],
 ): Promise<readonly Outcome<PartitionName, { readonly producers: Iterable<ActiveProducer> }>[]> {
   return each(broker, partitions, partitionName, ({ topic, partition }) => {
-    broker.rights.require(caller, 'describe-producers', topic);
+    broker.authorizer.require(caller, 'describe-producers', topic);
     const { state } = broker.partitions.find(broker.partitions.topicIdOf(topic), partition);
     return { producers: state.producers === undefined ? [] : describe(state.producers) };
   });

@@ -4,12 +4,12 @@ import { release, retain } from '../../base/counted-buffers.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { partitionKey } from '../../coordinator/group/state/partition-key.ts';
+import { topicTarget } from '../access/authorization/broker-authorizer.ts';
 import type { Caller } from '../access/caller.ts';
 import { Throttle } from '../access/quotas/throttle.ts';
-import { topicTarget } from '../access/rights/rights.ts';
-import type { Enlist } from '../partition/held-batches.ts';
 import type { Acks } from '../partition/partition.ts';
 import type { ProduceResult } from '../partition/partition-state.ts';
+import type { Enlist } from '../partition/pending-batches.ts';
 import { timeoutOf } from './call.ts';
 import type { BrokerContext } from './context.ts';
 import { PlainBatches, type PlainRecord } from './plain-records.ts';
@@ -97,10 +97,10 @@ export class Appends {
     this.#bytes += bytes.length;
     this.#context.produceLoad.began(bytes.length);
     try {
-      const { rights } = this.#context;
+      const { authorizer } = this.#context;
       if (request.transactionalId !== '') this.#checkTransactional(request);
-      if (rights.isEnforced) rights.require(this.caller, 'produce', topicTarget(request.topic));
-      this.#checkRoom();
+      if (authorizer.isEnforced) authorizer.require(this.caller, 'produce', topicTarget(request.topic));
+      this.#checkQueueLimit();
       const topicId = this.#topicIdOf(request);
       const opening = this.#context.assignedReplicas.opening(topicId, request.partition);
       if (opening === undefined) return this.#propose(request, topicId, bytes);
@@ -137,7 +137,7 @@ export class Appends {
     produced.then(
       () => {
         this.#ended(bytes);
-        if (acks === 'quorum') requests.commits.took(environment.monotonicMs() - sinceMs);
+        if (acks === 'quorum') requests.commits.record(environment.monotonicMs() - sinceMs);
       },
       () => this.#ended(bytes),
     );
@@ -156,7 +156,7 @@ export class Appends {
     release(bytes);
   }
 
-  #checkRoom(): void {
+  #checkQueueLimit(): void {
     const { queuedMaxRequestBytes } = this.#context.config;
     const batches = this.#batches + this.#unread();
     // A batch that exceeds the limit by itself would be sent again for ever. The partition decides whether it is too large.
@@ -169,7 +169,7 @@ export class Appends {
   }
 
   #checkTransactional({ transactionalId, records }: AppendRequest): void {
-    this.#context.rights.require(this.caller, 'transact', transactionalId);
+    this.#context.authorizer.require(this.caller, 'transact', transactionalId);
     if (records instanceof Uint8Array) return;
     throw new FlotillaError(
       'INVALID_REQUEST',

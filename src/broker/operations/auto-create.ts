@@ -2,14 +2,14 @@
 
 import { FlotillaError } from '../../base/errors.ts';
 import { isInternal } from '../../base/internal-topics.ts';
-import { type Call, inTime, timeoutOf } from './call.ts';
+import { type Call, timeoutOf, withCallTimeout } from './call.ts';
 import type { ControllerContext } from './decisions.ts';
 import { failureOf } from './failures.ts';
 import { visibleTopic } from './topic-names.ts';
 import { createTopic, type NamedTopic, topicNamed } from './topics.ts';
 
 /** How long a client waits for its topic. After that it asks again on its own, as all Kafka clients do. */
-const PATIENCE_MS = 1_000;
+const CREATE_WAIT_MS = 1_000;
 
 /**
  * Returns the named topics, in order. A missing topic is first created with the broker defaults, if auto.create.topics.enable is set and
@@ -20,17 +20,17 @@ const PATIENCE_MS = 1_000;
  * INVALID_REPLICATION_FACTOR if fewer brokers are live than default.replication.factor.
  */
 export function autoCreateTopics(context: ControllerContext, call: Call, names: readonly string[]): Promise<readonly NamedTopic[]> {
-  return Promise.all(names.map((name) => knownOrMade(context, call, name)));
+  return Promise.all(names.map((name) => getOrCreate(context, call, name)));
 }
 
-async function knownOrMade(context: ControllerContext, call: Call, name: string): Promise<NamedTopic> {
+async function getOrCreate(context: ControllerContext, call: Call, name: string): Promise<NamedTopic> {
   const { broker } = context;
   const known = visibleTopic(broker, call.caller, name);
   if (known.error?.code !== 'UNKNOWN_TOPIC_OR_PARTITION' || !broker.config.autoCreateTopics || isInternal(name)) return known;
   try {
-    broker.rights.check(call.caller, 'create-topic', name);
-    const timeoutMs = Math.min(PATIENCE_MS, timeoutOf(broker, call));
-    await inTime(broker, { signal: call.signal, timeoutMs }, `creating topic ${name}`, () => making(context, call, name));
+    broker.authorizer.check(call.caller, 'create-topic', name);
+    const timeoutMs = Math.min(CREATE_WAIT_MS, timeoutOf(broker, call));
+    await withCallTimeout(broker, { signal: call.signal, timeoutMs }, `creating topic ${name}`, () => sharedCreation(context, call, name));
   } catch (thrown) {
     const error = failureOf(broker, thrown);
     if (!error.retriable && error.code !== 'TOPIC_ALREADY_EXISTS') return { name, topic: undefined, error };
@@ -41,10 +41,10 @@ async function knownOrMade(context: ControllerContext, call: Call, name: string)
 }
 
 /** All concurrent callers share one creation, so it uses no caller's signal. */
-function making(context: ControllerContext, { caller }: Call, name: string): Promise<unknown> {
+function sharedCreation(context: ControllerContext, { caller }: Call, name: string): Promise<unknown> {
   const { autoCreated, log } = context.broker;
-  const underWay = autoCreated.get(name);
-  if (underWay !== undefined) return underWay;
+  const inProgress = autoCreated.get(name);
+  if (inProgress !== undefined) return inProgress;
   const call: Call = { caller, signal: undefined, timeoutMs: 0, forwarded: false };
   const topic = { name, partitions: 0, replicas: 0, configs: new Map<string, string>(), validateOnly: false, refuseColliding: true };
   const made = createTopic(context, call, topic)

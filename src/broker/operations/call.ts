@@ -5,7 +5,7 @@ import { within } from '../time/deadline.ts';
 import type { BrokerContext } from './context.ts';
 
 /** The limits of an operation, independent of its caller. */
-export interface Terms {
+export interface CallOptions {
   /** Aborts when the caller stops waiting. */
   readonly signal: AbortSignal | undefined;
   /** 0 means request.timeout.ms. */
@@ -14,7 +14,7 @@ export interface Terms {
   readonly forwarded: boolean;
 }
 
-export interface Call extends Terms {
+export interface Call extends CallOptions {
   readonly caller: Caller;
   /**
    * The client is too old for THROTTLING_QUOTA_EXCEEDED. Topic changes are accepted even above the quota, and the connection is throttled
@@ -24,24 +24,24 @@ export interface Call extends Terms {
 }
 
 /** The signal and timeout to pass on to nested calls. */
-export interface Allowance {
+export interface CallLimits {
   readonly signal: AbortSignal;
   /** Milliseconds. */
   readonly timeoutMs: number;
 }
 
 /** How long the call may take, in milliseconds. */
-export function timeoutOf({ config }: Pick<BrokerContext, 'config'>, { timeoutMs }: Pick<Terms, 'timeoutMs'>): number {
+export function timeoutOf({ config }: Pick<BrokerContext, 'config'>, { timeoutMs }: Pick<CallOptions, 'timeoutMs'>): number {
   return timeoutMs === 0 ? config.requestTimeoutMs : timeoutMs;
 }
 
 /** Runs the work within the call's timeout. `what` describes the work in errors. Errors: those of the work, REQUEST_TIMED_OUT, ABORTED. */
-export function inTime<T>(
+export function withCallTimeout<T>(
   broker: Pick<BrokerContext, 'config' | 'environment'>,
-  terms: Pick<Terms, 'signal' | 'timeoutMs'>,
+  callOptions: Pick<CallOptions, 'signal' | 'timeoutMs'>,
   what: string,
-  work: (allowance: Allowance) => Promise<T>,
+  work: (limits: CallLimits) => Promise<T>,
 ): Promise<T> {
-  const timeoutMs = timeoutOf(broker, terms);
-  return within(broker.environment, timeoutMs, terms.signal, what, (signal) => work({ signal, timeoutMs }));
+  const timeoutMs = timeoutOf(broker, callOptions);
+  return within(broker.environment, timeoutMs, callOptions.signal, what, (signal) => work({ signal, timeoutMs }));
 }

@@ -5,38 +5,38 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { ClassicGroups } from '../../coordinator/group/classic/groups.ts';
 import type {
-  ClassicDeparture,
   ClassicHeartbeat,
   ClassicIdentity,
-  ClassicJoin,
-  ClassicJoined,
-  ClassicSync,
-  ClassicSynced,
+  JoinGroupRequest,
+  JoinGroupResult,
+  LeaveGroupResult,
+  SyncGroupRequest,
+  SyncGroupResult,
 } from '../../coordinator/group/classic/requests.ts';
 import type { CommitOutcome } from '../../coordinator/group/offsets/offsets.ts';
 import { KAFKA_CLIENTS_LEVEL, KAFKA_PARITY_LEVEL } from '../../metadata/records.ts';
-import { type Call, inTime } from './call.ts';
+import { type Call, withCallTimeout } from './call.ts';
 import { checkedAssignments, checkedJoin } from './classic-input.ts';
-import { checkNamedGroup, type GivenOffset } from './group-input.ts';
-import { type GivenCommit, GroupOperations, type GroupOperationsOptions } from './groups.ts';
+import { checkNamedGroup, type OffsetInput } from './group-input.ts';
+import { type CommitInput, GroupOperations, type GroupOperationsOptions } from './groups.ts';
 
 export { MemberIdRequiredError } from '../../coordinator/group/classic/requests.ts';
 
 /** An id that was not given is empty. */
-export interface GivenClassicJoin extends Omit<ClassicJoin, 'clientId' | 'host'> {
+export interface ClassicJoinInput extends Omit<JoinGroupRequest, 'clientId' | 'host'> {
   readonly groupId: string;
   /** If negative, the session timeout is used, as in JoinGroup version 0. */
   readonly rebalanceTimeoutMs: number;
 }
 
-export interface GivenClassicCommit extends ClassicHeartbeat {
+export interface ClassicCommitInput extends ClassicHeartbeat {
   readonly groupId: string;
   /** A negative generation without a member id means that the consumer is not a member. */
   readonly generation: number;
-  readonly offsets: Iterable<GivenOffset>;
+  readonly offsets: Iterable<OffsetInput>;
   /** How long to keep these offsets, in milliseconds. Negative for offsets.retention.minutes, which is also the default. */
   readonly retentionMs?: number | undefined;
-  readonly transaction?: GivenCommit['transaction'];
+  readonly transaction?: CommitInput['transaction'];
 }
 
 /**
@@ -59,12 +59,12 @@ export class ClassicGroupOperations {
    * Errors: MEMBER_ID_REQUIRED (a MemberIdRequiredError, which has the id), UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID,
    * INCONSISTENT_GROUP_PROTOCOL, INVALID_SESSION_TIMEOUT, GROUP_MAX_SIZE_REACHED, REBALANCE_IN_PROGRESS, MESSAGE_TOO_LARGE.
    */
-  async joinGroup({ groupId, ...given }: GivenClassicJoin, call: Call): Promise<ClassicJoined> {
+  async joinGroup({ groupId, ...given }: ClassicJoinInput, call: Call): Promise<JoinGroupResult> {
     this.#admit(groupId, call);
     this.#checkLevel();
     const { clientId, host } = call.caller;
     const join = checkedJoin({ ...given, clientId, host }, this.#options.context.config.groups.classic);
-    return this.#asked(groupId, (groups) => groups.join(groupId, join, signalOf(call)));
+    return this.#atCoordinator(groupId, (groups) => groups.join(groupId, join, signalOf(call)));
   }
 
   /**
@@ -72,11 +72,11 @@ export class ClassicGroupOperations {
    * Errors: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, INCONSISTENT_GROUP_PROTOCOL, REBALANCE_IN_PROGRESS (also in place of
    * COORDINATOR_LOAD_IN_PROGRESS), MESSAGE_TOO_LARGE.
    */
-  async syncGroup({ groupId, ...given }: ClassicSync & { readonly groupId: string }, call: Call): Promise<ClassicSynced> {
+  async syncGroup({ groupId, ...given }: SyncGroupRequest & { readonly groupId: string }, call: Call): Promise<SyncGroupResult> {
     this.#admit(groupId, call);
     const sync = { ...given, assignments: checkedAssignments(given.assignments) };
     try {
-      return await this.#asked(groupId, (groups) => groups.sync(groupId, sync, signalOf(call)));
+      return await this.#atCoordinator(groupId, (groups) => groups.sync(groupId, sync, signalOf(call)));
     } catch (error) {
       if (!isLoading(error)) throw error;
       throw new FlotillaError('REBALANCE_IN_PROGRESS', `The coordinator of group ${groupId} has just changed. Join again.`);
@@ -90,7 +90,7 @@ export class ClassicGroupOperations {
   async heartbeat({ groupId, ...heartbeat }: ClassicHeartbeat & { readonly groupId: string }, call: Call): Promise<void> {
     this.#admit(groupId, call);
     try {
-      await this.#inTime(groupId, call, 'a heartbeat', (groups) => groups.heartbeat(groupId, heartbeat));
+      await this.#withTimeout(groupId, call, 'a heartbeat', (groups) => groups.heartbeat(groupId, heartbeat));
     } catch (error) {
       if (!isLoading(error)) throw error;
     }
@@ -103,9 +103,9 @@ export class ClassicGroupOperations {
   async leaveGroup(
     { groupId, members }: { readonly groupId: string; readonly members: readonly ClassicIdentity[] },
     call: Call,
-  ): Promise<readonly ClassicDeparture[]> {
+  ): Promise<readonly LeaveGroupResult[]> {
     this.#admit(groupId, call);
-    return this.#inTime(groupId, call, 'leaving', (groups) => groups.leave(groupId, members));
+    return this.#withTimeout(groupId, call, 'leaving', (groups) => groups.leave(groupId, members));
   }
 
   /**
@@ -114,7 +114,7 @@ export class ClassicGroupOperations {
    * INVALID_REQUEST, and GROUP_ID_NOT_FOUND, which OffsetCommit below version 9 reports as ILLEGAL_GENERATION.
    */
   async commitOffsets(
-    { groupId, memberId, instanceId, generation, offsets: given, retentionMs = -1, transaction }: GivenClassicCommit,
+    { groupId, memberId, instanceId, generation, offsets: given, retentionMs = -1, transaction }: ClassicCommitInput,
     call: Call,
   ): Promise<readonly CommitOutcome[]> {
     // A broker of an earlier release would drop the retention time from its state.
@@ -126,18 +126,20 @@ export class ClassicGroupOperations {
   }
 
   #admit(groupId: string, { caller }: Call): void {
-    this.#options.context.rights.require(caller, 'be-member', groupId);
+    this.#options.context.authorizer.require(caller, 'be-member', groupId);
     checkNamedGroup(groupId);
   }
 
-  #inTime<T>(groupId: string, call: Call, what: string, ask: (groups: ClassicGroups) => Promise<T>): Promise<T> {
-    return this.#asked(groupId, (groups) => inTime(this.#options.context, call, `${what} in group ${groupId}`, () => ask(groups)));
+  #withTimeout<T>(groupId: string, call: Call, what: string, operation: (groups: ClassicGroups) => Promise<T>): Promise<T> {
+    return this.#atCoordinator(groupId, (groups) =>
+      withCallTimeout(this.#options.context, call, `${what} in group ${groupId}`, () => operation(groups)),
+    );
   }
 
-  async #asked<T>(groupId: string, ask: (groups: ClassicGroups) => Promise<T>): Promise<T> {
+  async #atCoordinator<T>(groupId: string, operation: (groups: ClassicGroups) => Promise<T>): Promise<T> {
     const { coordinators } = this.#options;
     try {
-      return await ask(coordinators.of(groupId).classic);
+      return await operation(coordinators.of(groupId).classic);
     } catch (error) {
       return expected(coordinators.redirected(groupId, error));
     }

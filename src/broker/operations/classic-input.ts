@@ -2,7 +2,7 @@
 import { copyOf } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { bytesOf } from '../../coordinator/group/classic/member.ts';
-import type { ClassicJoin, ClassicSync } from '../../coordinator/group/classic/requests.ts';
+import type { JoinGroupRequest, SyncGroupRequest } from '../../coordinator/group/classic/requests.ts';
 import { MAX_GROUP_BYTES } from '../../coordinator/group/classic/roster.ts';
 import type { ClassicGroupConfig } from '../config/groups.ts';
 import { MAX_NAME_LENGTH } from './group-input.ts';
@@ -17,7 +17,7 @@ const MAX_PROTOCOLS = 100;
  * Returns a validated copy that shares no bytes with the request, so it is safe to keep. Errors: INVALID_SESSION_TIMEOUT,
  * INCONSISTENT_GROUP_PROTOCOL, INVALID_REQUEST, MESSAGE_TOO_LARGE.
  */
-export function checkedJoin(join: ClassicJoin, { minSessionTimeoutMs, maxSessionTimeoutMs }: ClassicGroupConfig): ClassicJoin {
+export function checkedJoin(join: JoinGroupRequest, { minSessionTimeoutMs, maxSessionTimeoutMs }: ClassicGroupConfig): JoinGroupRequest {
   const { sessionTimeoutMs, rebalanceTimeoutMs, protocolType, protocols } = join;
   if (sessionTimeoutMs < minSessionTimeoutMs || sessionTimeoutMs > maxSessionTimeoutMs) {
     throw new FlotillaError(
@@ -50,7 +50,7 @@ export function checkedJoin(join: ClassicJoin, { minSessionTimeoutMs, maxSession
 }
 
 /** Returns validated copies that are safe to keep. Errors: MESSAGE_TOO_LARGE. */
-export function checkedAssignments(assignments: ClassicSync['assignments']): ClassicSync['assignments'] {
+export function checkedAssignments(assignments: SyncGroupRequest['assignments']): SyncGroupRequest['assignments'] {
   let bytes = 0;
   for (const [memberId, assignment] of assignments) {
     bytes += memberId.length + assignment.length;

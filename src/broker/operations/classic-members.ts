@@ -26,12 +26,12 @@ function keysOf(assignment: Uint8Array, { topicIds }: MetadataImage): PartitionK
 
 function memberOf(
   { generation, protocol }: ClassicDescription,
-  { metadata: _metadata, assignment: _assignment, ...said }: DescribedClassicMember,
+  { metadata: _metadata, assignment: _assignment, ...reported }: DescribedClassicMember,
   topics: readonly string[],
   assigned: readonly PartitionKey[],
 ): Member {
   return {
-    ...{ ...said, rack: '', epoch: generation, target: new Set(assigned) },
+    ...{ ...reported, rack: '', epoch: generation, target: new Set(assigned) },
     subscription: { topics: [...topics].sort(), pattern: '', assignor: protocol, userData: new Uint8Array() },
     held: new Map(assigned.map((key) => [key, generation])),
   };

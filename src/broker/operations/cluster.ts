@@ -3,11 +3,11 @@
 import type { BrokerId, ClusterId, TopicId } from '../../base/ids.ts';
 import type { ControllerHint, Operation, Reassignment } from '../../controller/types.ts';
 import type { BrokerRegistration, MetadataImage, QuorumRecovery } from '../../metadata/image.ts';
+import type { Action } from '../access/authorization/actions.ts';
+import type { Target } from '../access/authorization/broker-authorizer.ts';
 import type { Caller } from '../access/caller.ts';
-import type { Action } from '../access/rights/actions.ts';
-import type { Target } from '../access/rights/rights.ts';
 import { controllerIds } from '../membership/controllers.ts';
-import { type Call, inTime } from './call.ts';
+import { type Call, withCallTimeout } from './call.ts';
 import type { BrokerContext } from './context.ts';
 import { type ControllerContext, controllerFor, decide } from './decisions.ts';
 import { checkGroupConfigs } from './group-configs.ts';
@@ -75,10 +75,10 @@ export async function reassignPartitions(
   changes: readonly Reassignment[],
   options: { readonly validateOnly: boolean },
 ): Promise<{ readonly index: number }> {
-  context.broker.rights.require(call.caller, 'move-replicas');
+  context.broker.authorizer.require(call.caller, 'move-replicas');
   return decide(context, call, {
     what: 'reassigning partitions',
-    ask: (controller, signal) => controller.reassign(changes, options, signal),
+    send: (controller, signal) => controller.reassign(changes, options, signal),
   });
 }
 
@@ -96,15 +96,15 @@ export interface OngoingReassignment {
  * `topics` are topic names, or undefined for all topics. Omits topics that the caller may not describe. Errors: UNKNOWN_TOPIC_OR_PARTITION.
  */
 export function listReassignments(
-  { metadata, partitions, rights }: BrokerContext,
+  { metadata, partitions, authorizer }: BrokerContext,
   caller: Caller,
   topics?: readonly string[],
 ): readonly OngoingReassignment[] {
-  rights.require(caller, 'list-reassignments');
+  authorizer.require(caller, 'list-reassignments');
   const { image } = metadata;
-  const isVisible = (name: string) => rights.allows(caller, 'describe-topic', name);
-  const asked = topics?.filter(isVisible).map((name) => partitions.topicIdOf(name)) ?? [...image.topics.keys()];
-  return asked.flatMap((topicId) => ongoing(image, topicId)).filter(({ topic }) => isVisible(topic));
+  const isVisible = (name: string) => authorizer.allows(caller, 'describe-topic', name);
+  const requested = topics?.filter(isVisible).map((name) => partitions.topicIdOf(name)) ?? [...image.topics.keys()];
+  return requested.flatMap((topicId) => ongoing(image, topicId)).filter(({ topic }) => isVisible(topic));
 }
 
 function ongoing(image: MetadataImage, topicId: TopicId): readonly OngoingReassignment[] {
@@ -127,7 +127,7 @@ export async function operate(
   operation: Operation,
   options: { readonly validateOnly: boolean },
 ): Promise<{ readonly index: number }> {
-  context.broker.rights.require(call.caller, actionOf[operation.type], resourceOf(operation));
+  context.broker.authorizer.require(call.caller, actionOf[operation.type], resourceOf(operation));
   if (operation.type === 'setGroupConfigs') checkGroupConfigs(context.broker, operation);
   if (operation.type === 'placeTopic') {
     const { name, partitions, configs } = operation;
@@ -140,8 +140,8 @@ export async function operate(
     what: `deciding ${operation.type}`,
     validateOnly: options.validateOnly,
     partitions: addedPartitions(context.broker, operation),
-    ask: (controller, signal) => controller.operate(operation, options, signal),
-    carriedOut: (image) => {
+    send: (controller, signal) => controller.operate(operation, options, signal),
+    isApplied: (image) => {
       if (operation.type === 'placeTopic') return hasLeaders(image, operation.topicId);
       if (operation.type !== 'growTopic' && operation.type !== 'placePartitions' && operation.type !== 'recoverPartition') return true;
       const topicId = image.topicIds.get(operation.topic);
@@ -193,9 +193,9 @@ export async function allocateProducerIds(
   call: Call,
   wanted: number,
 ): Promise<{ readonly first: number; readonly count: number }> {
-  context.broker.rights.require(call.caller, 'get-producer-id');
+  context.broker.authorizer.require(call.caller, 'get-producer-id');
   const count = Math.min(Math.max(wanted, 1), MAX_PRODUCER_IDS);
-  return inTime(context.broker, call, 'allocating producer ids', ({ signal }) =>
+  return withCallTimeout(context.broker, call, 'allocating producer ids', ({ signal }) =>
     controllerFor(context, call).allocateProducerIds(count, signal),
   );
 }

@@ -1,10 +1,10 @@
 /** Topic, group, broker and cluster settings as Kafka's tools use them: many resources per call, each with its own result. */
 import { FlotillaError } from '../../base/errors.ts';
+import { quoted } from '../../base/format-value.ts';
 import type { BrokerId } from '../../base/ids.ts';
-import { quoted } from '../../base/shown.ts';
 import { checkTopicName } from '../../controller/policy.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
-import { type Call, inTime } from './call.ts';
+import { type Call, withCallTimeout } from './call.ts';
 import { operate } from './cluster.ts';
 import { type ConfigOwner, clusterConfigs, describeConfigs, groupConfigs, type SettingsContext, topicConfigs } from './describe-configs.ts';
 import { checkConfiguredGroup } from './group-configs.ts';
@@ -35,7 +35,7 @@ export function describeResources(
 ): Promise<readonly Outcome<ConfigResource, { readonly configs: readonly DescribedSetting[] }>[]> {
   return each(context.broker, resources, identityOf, async (resource) => {
     const { keys } = resource;
-    checkRight(context, call, 'describe', resource);
+    authorize(context, call, 'describe', resource);
     const owner = ownerOf(resource);
     const all = await describeConfigs(context, context.dynamic, call, owner);
     const shown = owner.type === 'cluster' ? all.filter(({ source }) => source === 'cluster') : all;
@@ -113,10 +113,10 @@ function alterEach<R extends ConfigResource>(
   return each(context.broker, resources, identityOf, async (resource) => {
     const title = titleOf(resource);
     checkOnce(title);
-    checkRight(context, call, 'alter', resource);
+    authorize(context, call, 'alter', resource);
     const owner = ownerOf(resource);
     const plan = planOf(resource);
-    await inTime(context.broker, call, `changing settings of ${title}`, ({ signal }) =>
+    await withCallTimeout(context.broker, call, `changing settings of ${title}`, ({ signal }) =>
       alter(context, { ...call, signal }, { owner, plan, validateOnly }),
     );
     return {};
@@ -124,8 +124,8 @@ function alterEach<R extends ConfigResource>(
 }
 
 /** Errors: TOPIC_, GROUP_ or CLUSTER_AUTHORIZATION_FAILED. */
-function checkRight({ broker }: SettingsContext, { caller }: Call, verb: 'describe' | 'alter', { type, name }: ConfigResource): void {
-  broker.rights.check(caller, `${verb}-${type}-configs`, type === 'broker' ? undefined : name);
+function authorize({ broker }: SettingsContext, { caller }: Call, verb: 'describe' | 'alter', { type, name }: ConfigResource): void {
+  broker.authorizer.check(caller, `${verb}-${type}-configs`, type === 'broker' ? undefined : name);
 }
 
 interface Alteration {
@@ -199,7 +199,10 @@ function itemsOf(list: string | null | undefined): readonly string[] {
  * Broker settings that kafka-reassign-partitions --throttle sets in addition to leader.replication.throttled.rate. In Flotilla, that rate
  * covers all replicas that are catching up. These keys are accepted so that the tool continues, but are not stored.
  */
-const beside: ReadonlySet<string> = new Set(['follower.replication.throttled.rate', 'replica.alter.log.dirs.io.max.bytes.per.second']);
+const companionThrottleKeys: ReadonlySet<string> = new Set([
+  'follower.replication.throttled.rate',
+  'replica.alter.log.dirs.io.max.bytes.per.second',
+]);
 
 async function decideOn(
   context: SettingsContext,
@@ -219,7 +222,7 @@ async function decideOn(
   }
   const brokerId = owner.type === 'broker' ? owner.brokerId : undefined;
   const expected = before && Object.fromEntries(before);
-  const kept = Object.fromEntries([...set].filter(([key]) => !beside.has(key)));
+  const kept = Object.fromEntries([...set].filter(([key]) => !companionThrottleKeys.has(key)));
   const operation = { type: 'alterBrokerConfigs', brokerId, set: kept, remove, before: expected } as const;
   try {
     await operate(context, call, operation, { validateOnly });

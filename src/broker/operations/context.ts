@@ -4,9 +4,9 @@ import type { Environment, Logger } from '../../base/environment.ts';
 import type { MetadataView } from '../../metadata/image.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
+import type { Audit } from '../access/authorization/audit.ts';
+import type { BrokerAuthorizer } from '../access/authorization/broker-authorizer.ts';
 import type { Quotas } from '../access/quotas/quotas.ts';
-import type { Audit } from '../access/rights/audit.ts';
-import type { Rights } from '../access/rights/rights.ts';
 import type { BrokerConfig } from '../config/config.ts';
 import type { AssignedReplicas } from '../partition/assigned-replicas.ts';
 import type { HotKeys } from '../partition/hot-keys.ts';
@@ -14,8 +14,8 @@ import type { Partitions } from '../partition/partitions.ts';
 import type { SchemaIds } from '../schemas/ids.ts';
 import type { TransactionRouter } from '../transactions/router.ts';
 import type { BatchValidator } from './batch-validator.ts';
+import type { ProduceLoad } from './catch-up-reads.ts';
 import type { FetchLoad } from './fetch-load.ts';
-import type { ProduceLoad } from './old-reads.ts';
 import type { RequestCounts } from './request-counts.ts';
 
 export interface BrokerContext {
@@ -30,7 +30,7 @@ export interface BrokerContext {
   schemaIds?: Pick<SchemaIds, 'keepAll' | 'ambiguous'>;
   readonly metadata: MetadataView;
   /** Every operation checks these before it changes or returns anything. */
-  readonly rights: Rights;
+  readonly authorizer: BrokerAuthorizer;
   readonly audit: Audit;
   readonly quotas: Quotas;
   readonly environment: Environment;

@@ -1,7 +1,7 @@
 /** Kafka's CreateTopics and CreatePartitions: many topics per call, each with its own result. */
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { type BrokerId, mintUuid, type TopicId } from '../../base/ids.ts';
+import { type BrokerId, randomUuid, type TopicId } from '../../base/ids.ts';
 import { isInternal } from '../../base/internal-topics.ts';
 import type { PlacePartitions } from '../../controller/types.ts';
 import type { TopicImage } from '../../metadata/image.ts';
@@ -21,12 +21,12 @@ export interface TopicToCreate {
   /** -1 means default.replication.factor. Must be -1 if {@link assignments} are given. */
   readonly replicas: number;
   /** The replica placement. If empty, the cluster chooses it. */
-  readonly assignments: readonly ReplicaPlaces[];
+  readonly assignments: readonly ReplicaAssignment[];
   readonly configs: readonly { readonly key: string; readonly value: string | null }[];
 }
 
 /** The brokers of one partition, the preferred leader first. */
-export interface ReplicaPlaces {
+export interface ReplicaAssignment {
   readonly partition: number;
   readonly brokers: readonly number[];
 }
@@ -62,7 +62,7 @@ export function createTopics(
 
 async function createOne(context: SettingsContext, call: Call, topic: TopicToCreate, validateOnly: boolean): Promise<TopicCreated> {
   const { broker, dynamic } = context;
-  broker.rights.check(call.caller, 'create-topic', topic.name);
+  broker.authorizer.check(call.caller, 'create-topic', topic.name);
   if (isInternal(topic.name)) {
     throw new FlotillaError('INVALID_TOPIC_EXCEPTION', `The name ${topic.name} is reserved for an internal topic. Choose another.`);
   }
@@ -72,7 +72,7 @@ async function createOne(context: SettingsContext, call: Call, topic: TopicToCre
     : placedByCluster(context, call, topic, configs, validateOnly));
   const { numPartitions, defaultReplicationFactor } = broker.config;
   const [first] = topic.assignments;
-  const seesConfigs = broker.rights.allows(call.caller, 'describe-topic-configs', topic.name);
+  const seesConfigs = broker.authorizer.allows(call.caller, 'describe-topic-configs', topic.name);
   return {
     topicId,
     partitions: image?.partitions.length ?? (topic.assignments.length || orDefault(topic.partitions, numPartitions)),
@@ -81,7 +81,7 @@ async function createOne(context: SettingsContext, call: Call, topic: TopicToCre
   };
 }
 
-interface Made {
+interface Creation {
   readonly topicId: TopicId;
   /** Undefined if the topic was only validated, or has already been deleted. */
   readonly image: TopicImage | undefined;
@@ -93,7 +93,7 @@ async function placedByCluster(
   { name, partitions, replicas }: TopicToCreate,
   configs: ReadonlyMap<string, string>,
   validateOnly: boolean,
-): Promise<Made> {
+): Promise<Creation> {
   if (replicas < -1 || replicas === 0) {
     throw new FlotillaError(
       'INVALID_REPLICATION_FACTOR',
@@ -124,7 +124,7 @@ async function placeTopic(
   { name, partitions, replicas, assignments }: TopicToCreate,
   configs: ReadonlyMap<string, string>,
   validateOnly: boolean,
-): Promise<Made> {
+): Promise<Creation> {
   const { broker } = context;
   if (partitions !== -1 || replicas !== -1) {
     throw new FlotillaError(
@@ -133,7 +133,7 @@ async function placeTopic(
     );
   }
   validateTopicConfig(configs, broker.config.topicDefaults);
-  const topicId = mintUuid(() => broker.environment.uint32()) as TopicId;
+  const topicId = randomUuid(() => broker.environment.uint32()) as TopicId;
   const settings = Object.fromEntries(configs);
   const operation = { type: 'placeTopic', topicId, name, configs: settings, partitions: inOrder(name, assignments) } as const;
   await operate(context, call, operation, { validateOnly });
@@ -151,7 +151,7 @@ function settingsOf({ name, configs }: TopicToCreate): ReadonlyMap<string, strin
 }
 
 /** Requires each partition exactly once, starting at 0. Errors: INVALID_REPLICA_ASSIGNMENT. */
-function inOrder(name: string, assignments: readonly ReplicaPlaces[]): readonly (readonly BrokerId[])[] {
+function inOrder(name: string, assignments: readonly ReplicaAssignment[]): readonly (readonly BrokerId[])[] {
   const byNumber = new Map(assignments.map(({ partition, brokers }) => [partition, brokers]));
   return assignments.map((_, partition) => {
     const brokers = byNumber.get(partition);
@@ -207,19 +207,19 @@ export function createPartitions(
   const checkOnce = refuseTwice(topics.map(({ name }) => name));
   return each(context.broker, byName(topics), nameOf, async (topic) => {
     checkOnce(topic.name);
-    await growOne(context, call, topic, options);
+    await createPartitionsOf(context, call, topic, options);
     return {};
   });
 }
 
-async function growOne(
+async function createPartitionsOf(
   context: ControllerContext,
   call: Call,
   { name, count, assignments }: PartitionsToCreate,
   options: { readonly validateOnly: boolean },
 ): Promise<void> {
-  const { partitions, metadata, rights } = context.broker;
-  rights.check(call.caller, 'add-partitions', name);
+  const { partitions, metadata, authorizer } = context.broker;
+  authorizer.check(call.caller, 'add-partitions', name);
   const topicId = partitions.topicIdOf(name);
   const present = must(metadata.image.topics.get(topicId), 'a topic that has an id').partitions.length;
   if (count <= present) {

@@ -3,7 +3,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { Controller, ControllerHint } from '../../controller/types.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { until } from '../time/image-wait.ts';
-import { type Allowance, type Call, inTime, type Terms } from './call.ts';
+import { type Call, type CallLimits, type CallOptions, withCallTimeout } from './call.ts';
 import type { BrokerContext } from './context.ts';
 
 /** The context of operations that need the controller. */
@@ -31,44 +31,44 @@ interface Decision {
   readonly index: number;
 }
 
-export interface Deciding<D extends Decision> {
+export interface DecisionRequest<D extends Decision> {
   /** For errors: `creating topic orders`. */
   readonly what: string;
-  readonly ask: (controller: Controller, signal: AbortSignal) => Promise<D>;
+  readonly send: (controller: Controller, signal: AbortSignal) => Promise<D>;
   /** Nothing changes, so there is nothing to wait for. */
   readonly validateOnly?: boolean;
   /** How many partitions it creates or deletes, for the caller's `controller_mutation_rate`. */
   readonly partitions?: number | undefined;
   /** Reports whether the decision has taken effect on this broker. Default: as soon as this broker knows of it. */
-  readonly carriedOut?: ((image: MetadataImage, decision: D) => boolean) | undefined;
+  readonly isApplied?: ((image: MetadataImage, decision: D) => boolean) | undefined;
 }
 
 /** Errors: those of the controller; THROTTLING_QUOTA_EXCEEDED; {@link UnseenDecisionError}. */
-export async function decide<D extends Decision>(context: ControllerContext, call: Call, deciding: Deciding<D>): Promise<D> {
+export async function decide<D extends Decision>(context: ControllerContext, call: Call, request: DecisionRequest<D>): Promise<D> {
   const { metadata, quotas } = context.broker;
-  const { what, ask, validateOnly = false, partitions, carriedOut } = deciding;
+  const { what, send, validateOnly = false, partitions, isApplied } = request;
   // A forwarded call was already counted on the broker that the client called.
   const counts = partitions !== undefined && !validateOnly && !call.forwarded;
-  const giveBack = counts ? quotas.changeTopics(call.caller, partitions, call.isLenient ?? false) : undefined;
+  const release = counts ? quotas.changeTopics(call.caller, partitions, call.isLenient ?? false) : undefined;
   const decided: D[] = [];
   try {
-    return await inTime(context.broker, call, what, async ({ signal }) => {
-      const decision = await ask(controllerFor(context, call), signal);
+    return await withCallTimeout(context.broker, call, what, async ({ signal }) => {
+      const decision = await send(controllerFor(context, call), signal);
       decided.push(decision);
       // The broker that forwarded the call does the waiting.
       if (call.forwarded || validateOnly) return decision;
       await metadata.reached(decision.index, signal);
-      if (carriedOut !== undefined) await until(metadata, (image) => carriedOut(image, decision), signal);
+      if (isApplied !== undefined) await until(metadata, (image) => isApplied(image, decision), signal);
       return decision;
     });
   } catch (error) {
-    if (decided.length === 0) giveBack?.();
+    if (decided.length === 0) release?.();
     throw decided.length > 0 && error instanceof FlotillaError ? new UnseenDecisionError(error, decided[0]) : error;
   }
 }
 
 /** A call is never forwarded twice. If the quorum's leader has changed meanwhile, the sender retries. */
-export function controllerFor({ local, controller }: ControllerContext, { forwarded }: Pick<Terms, 'forwarded'>): Controller {
+export function controllerFor({ local, controller }: ControllerContext, { forwarded }: Pick<CallOptions, 'forwarded'>): Controller {
   return forwarded ? local() : controller;
 }
 
@@ -78,11 +78,11 @@ const METADATA_TIMEOUT_MS = 2_000;
 /**
  * Resolves once this broker has the metadata up to an index that the caller got from another broker. Errors: REQUEST_TIMED_OUT, ABORTED.
  */
-export async function awaitMetadata(broker: BrokerContext, index: number, signal: Allowance['signal']): Promise<void> {
+export async function awaitMetadata(broker: BrokerContext, index: number, signal: CallLimits['signal']): Promise<void> {
   const { metadata } = broker;
   const isAhead = index > metadata.image.index;
   if (!isAhead) return;
-  await inTime(broker, { signal, timeoutMs: METADATA_TIMEOUT_MS }, `waiting for metadata of index ${index}`, (allowance) =>
-    metadata.reached(index, allowance.signal),
+  await withCallTimeout(broker, { signal, timeoutMs: METADATA_TIMEOUT_MS }, `waiting for metadata of index ${index}`, (limits) =>
+    metadata.reached(index, limits.signal),
   );
 }

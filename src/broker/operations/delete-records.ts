@@ -1,5 +1,5 @@
 /** Advances the start offset of a partition's log, through its leader. */
-import { type Call, inTime, timeoutOf } from './call.ts';
+import { type Call, timeoutOf, withCallTimeout } from './call.ts';
 import { findLeader } from './leaders.ts';
 import type { ClusterContext } from './other-brokers.ts';
 import { guardDeletion } from './topic-guard.ts';
@@ -16,11 +16,13 @@ export interface RecordsToDelete {
  * REQUEST_TIMED_OUT, those of guardDeletion, of Partition.startAt and of OtherBrokers.
  */
 export async function deleteRecords({ broker, others }: ClusterContext, call: Call, records: RecordsToDelete): Promise<number> {
-  const { environment, partitions, rights } = broker;
-  rights.require(call.caller, 'delete-records', records.topic);
+  const { environment, partitions, authorizer } = broker;
+  authorizer.require(call.caller, 'delete-records', records.topic);
   await guardDeletion(broker, call, records.topic, 'records');
   const { partition, beforeOffset } = records;
   const { topic, here, there } = findLeader(broker, { topicId: partitions.topicIdOf(records.topic), partition }, call);
   if (here !== undefined) return here.startAt(beforeOffset, environment.monotonicMs() + timeoutOf(broker, call));
-  return inTime(broker, call, `deleting records of ${topic}-${partition}`, (allowance) => others.deleteRecords(there, records, allowance));
+  return withCallTimeout(broker, call, `deleting records of ${topic}-${partition}`, (limits) =>
+    others.deleteRecords(there, records, limits),
+  );
 }

@@ -7,16 +7,16 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { MetadataImage, TopicImage } from '../../metadata/image.ts';
 import { type BrokerConfig, topicRows } from '../config/config.ts';
-import { type DynamicConfig, type Ignored, obeyedTopic } from '../config/dynamic-config.ts';
+import { type DynamicConfig, effectiveTopicConfig, type Ignored } from '../config/dynamic-config.ts';
 import { groupSettingKeys } from '../config/group-settings.ts';
-import { idleTopicKeys } from '../config/idle-topic-keys.ts';
 import { type BrokerKey, brokerKeys } from '../config/keys.ts';
+import { noEffectTopicKeys } from '../config/no-effect-topic-keys.ts';
 import { withNeededSettings } from '../config/protected-topics.ts';
 import { plainValue, settingType } from '../config/setting-type.ts';
 import { type EffectiveSetting, rowOf } from '../config/sources.ts';
 import { topicKeys } from '../config/topic-keys.ts';
 import type { ConfigKey } from '../config/value.ts';
-import { type Call, inTime } from './call.ts';
+import { type Call, withCallTimeout } from './call.ts';
 import type { ControllerContext } from './decisions.ts';
 import type { ClusterContext, DescribedSetting, SettingSynonym } from './other-brokers.ts';
 
@@ -42,10 +42,10 @@ export async function describeConfigs(
   call: Call,
   of: ConfigOwner,
 ): Promise<readonly DescribedSetting[]> {
-  const { config, metadata, partitions, rights } = cluster.broker;
-  if (of.type === 'topic') rights.require(call.caller, 'describe-topic-configs', of.topic);
-  else if (of.type === 'group') rights.require(call.caller, 'describe-group-configs', of.groupId);
-  else rights.require(call.caller, 'describe-broker-configs');
+  const { config, metadata, partitions, authorizer } = cluster.broker;
+  if (of.type === 'topic') authorizer.require(call.caller, 'describe-topic-configs', of.topic);
+  else if (of.type === 'group') authorizer.require(call.caller, 'describe-group-configs', of.groupId);
+  else authorizer.require(call.caller, 'describe-broker-configs');
   const { topics, brokerConfigs: set } = metadata.image;
   switch (of.type) {
     case 'topic': {
@@ -73,7 +73,7 @@ async function describeElsewhere({ broker, others }: ClusterContext, call: Call,
     throw new FlotillaError('INVALID_REQUEST', `Broker ${brokerId} is down, and no other broker knows its configuration file. ${advice}`);
   }
   if (call.forwarded) throw new FlotillaError('BROKER_NOT_AVAILABLE', `Broker ${brokerId} is not at its address.`);
-  return inTime(broker, call, `asking broker ${brokerId} for its settings`, (allowance) => others.describeConfigs(brokerId, allowance));
+  return withCallTimeout(broker, call, `asking broker ${brokerId} for its settings`, (limits) => others.describeConfigs(brokerId, limits));
 }
 
 function brokerConfigs(dynamic: DynamicConfig, set: MetadataImage['brokerConfigs']): readonly DescribedSetting[] {
@@ -124,7 +124,7 @@ export function groupConfigs(
   });
 }
 
-const topicTable: readonly ConfigKey[] = [...topicRows, ...idleTopicKeys];
+const topicTable: readonly ConfigKey[] = [...topicRows, ...noEffectTopicKeys];
 
 /** The effective settings of a topic that has these overrides. `set` holds the dynamic broker settings. */
 export function topicConfigs(
@@ -134,7 +134,7 @@ export function topicConfigs(
 ): readonly DescribedSetting[] {
   const inherited = inheritedSettings(dynamic, set);
   if (configs.size === 0) return inherited;
-  const problems = problemsOf(obeyedTopic(configs, dynamic.now.topicDefaults).ignored);
+  const problems = problemsOf(effectiveTopicConfig(configs, dynamic.now.topicDefaults).ignored);
   return inherited.map((setting, at) => {
     const { key } = setting;
     const value = configs.get(key);
@@ -158,7 +158,7 @@ function inheritedSettings(dynamic: DynamicConfig, set: MetadataImage['brokerCon
     const synonyms = synonymsOf(inUnits(broker), dynamic, set);
     return withFacts(row, { key, value, source, sourceKey, dynamic: true, doc, problem: undefined, synonyms });
   });
-  const idle = idleTopicKeys.map((row) => {
+  const idle = noEffectTopicKeys.map((row) => {
     const { key, doc, noEffect, default: value } = row;
     const described = {
       key,
@@ -178,12 +178,12 @@ function inheritedSettings(dynamic: DynamicConfig, set: MetadataImage['brokerCon
 }
 
 /** Completes a setting that another broker reported with the facts from the local table of keys. */
-export function describedElsewhere(told: Omit<DescribedSetting, 'type' | 'plainValue' | 'sensitive' | 'synonyms'>): DescribedSetting {
-  const { key, value, source } = told;
+export function describedElsewhere(reported: Omit<DescribedSetting, 'type' | 'plainValue' | 'sensitive' | 'synonyms'>): DescribedSetting {
+  const { key, value, source } = reported;
   const row = rowOf(key);
-  if (row === undefined) return { ...told, type: 'string', plainValue: value, sensitive: false, synonyms: [] };
+  if (row === undefined) return { ...reported, type: 'string', plainValue: value, sensitive: false, synonyms: [] };
   const synonyms = source === undefined ? [] : [{ key, plainValue: plainValue(row, value), source }];
-  return { ...withFacts(row, { ...told, synonyms }), noEffect: told.noEffect };
+  return { ...withFacts(row, { ...reported, synonyms }), noEffect: reported.noEffect };
 }
 
 function withFacts(row: ConfigKey, setting: Omit<DescribedSetting, 'noEffect' | 'type' | 'plainValue' | 'sensitive'>): DescribedSetting {
@@ -203,14 +203,14 @@ function synonymsOf(
   const layer = (source: SettingSynonym['source'], textOf: (key: string) => string | undefined): readonly SettingSynonym[] =>
     rows.flatMap((row) => {
       const value = textOf(row.key);
-      const isObeyed = value !== undefined && !ignored.some((each) => each.key === row.key && each.value === value);
-      return isObeyed ? [{ key: row.key, plainValue: plainValue(row, value), source }] : [];
+      const isApplied = value !== undefined && !ignored.some((each) => each.key === row.key && each.value === value);
+      return isApplied ? [{ key: row.key, plainValue: plainValue(row, value), source }] : [];
     });
   const stated = file.settings.filter(({ source }) => source !== 'default');
   return [
     ...layer('broker', (key) => set.get(file.nodeId)?.get(key)),
     ...layer('cluster', (key) => set.get(undefined)?.get(key)),
-    ...stated.flatMap(({ key, value, source }) => layer(source, (asked) => (asked === key ? value : undefined))),
+    ...stated.flatMap(({ key, value, source }) => layer(source, (requested) => (requested === key ? value : undefined))),
     ...layer('default', (key) => rows.find((row) => row.key === key)?.default),
   ];
 }

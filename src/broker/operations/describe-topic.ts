@@ -4,10 +4,10 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { PartitionImage, TopicImage } from '../../metadata/image.ts';
 import { measuredSegments, type SegmentSize } from '../upkeep/topic-retention.ts';
-import { type Allowance, type Call, inTime, type Terms } from './call.ts';
-import { loadOf } from './carried-load.ts';
+import { type Call, type CallLimits, type CallOptions, withCallTimeout } from './call.ts';
 import type { BrokerContext } from './context.ts';
 import { failureOf } from './failures.ts';
+import { loadOf } from './led-load.ts';
 import type { ClusterContext, LedLog, PartitionDescription } from './other-brokers.ts';
 import { withVisibleSettings } from './topic-names.ts';
 
@@ -32,9 +32,9 @@ interface Wanted {
  */
 export async function describeTopic(cluster: ClusterContext, call: Call, wanted: Wanted): Promise<TopicDescription> {
   const { broker } = cluster;
-  broker.rights.require(call.caller, 'describe-topic', wanted.name);
-  const { topic, partitions } = await askLeaders(cluster, call, wanted);
-  const seesKeys = broker.rights.allows(call.caller, 'see-hot-keys', topic.name);
+  broker.authorizer.require(call.caller, 'describe-topic', wanted.name);
+  const { topic, partitions } = await describeAtLeaders(cluster, call, wanted);
+  const seesKeys = broker.authorizer.allows(call.caller, 'see-hot-keys', topic.name);
   return { topic: withVisibleSettings(broker, call.caller, topic), partitions: seesKeys ? partitions : partitions.map(withoutKeys) };
 }
 
@@ -43,23 +43,23 @@ function withoutKeys(partition: PartitionDescription): PartitionDescription {
   return log?.load === undefined ? partition : { ...partition, log: { ...log, load: { ...log.load, hotKeys: [] } } };
 }
 
-async function askLeaders(cluster: ClusterContext, terms: Terms, wanted: Wanted): Promise<TopicDescription> {
+async function describeAtLeaders(cluster: ClusterContext, callOptions: CallOptions, wanted: Wanted): Promise<TopicDescription> {
   const { broker } = cluster;
   const { nodeId } = broker.config;
   const topic = broker.metadata.image.topics.get(broker.partitions.topicIdOf(wanted.name));
   if (topic === undefined) throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no topic ${wanted.name}.`);
   const partitions: PartitionDescription[] = [];
-  for (const image of topic.partitions) partitions.push(await describeHere(broker, topic, image, wanted));
-  if (terms.forwarded) return { topic, partitions };
+  for (const image of topic.partitions) partitions.push(await describeLocal(broker, topic, image, wanted));
+  if (callOptions.forwarded) return { topic, partitions };
 
   const elsewhere = new Set<BrokerId>();
   for (const { error, leader } of partitions) if (error !== undefined && leader !== undefined && leader !== nodeId) elsewhere.add(leader);
   await Promise.all(
     [...elsewhere].map(async (leader) => {
-      const answers = await describeThere(cluster, terms, leader, wanted);
+      const responses = await describeRemote(cluster, callOptions, leader, wanted);
       partitions.forEach((known, at) => {
-        const answer = answers[at];
-        if (known.leader === leader && answer !== undefined) partitions[at] = answer;
+        const response = responses[at];
+        if (known.leader === leader && response !== undefined) partitions[at] = response;
       });
     }),
   );
@@ -67,7 +67,7 @@ async function askLeaders(cluster: ClusterContext, terms: Terms, wanted: Wanted)
 }
 
 /** The full description if this broker leads the partition. Otherwise, the metadata and an error. */
-async function describeHere(
+async function describeLocal(
   broker: BrokerContext,
   topic: TopicImage,
   image: PartitionImage,
@@ -99,22 +99,24 @@ async function describeHere(
 }
 
 /** The other broker's descriptions, by partition. Empty if it cannot be reached, so the local descriptions and their errors remain. */
-async function describeThere(
+async function describeRemote(
   { broker, others }: ClusterContext,
-  terms: Terms,
+  callOptions: CallOptions,
   leader: BrokerId,
   wanted: Wanted,
 ): Promise<readonly PartitionDescription[]> {
   try {
-    return await inTime(broker, terms, `describing ${wanted.name}`, (allowance) => others.describeTopic(leader, wanted, allowance));
+    return await withCallTimeout(broker, callOptions, `describing ${wanted.name}`, (limits) =>
+      others.describeTopic(leader, wanted, limits),
+    );
   } catch {
     return [];
   }
 }
 
 /** The high watermarks of a topic by partition, from the leaders that can be reached. Errors: UNKNOWN_TOPIC_OR_PARTITION. */
-export async function highWatermarks(cluster: ClusterContext, name: string, allowance: Allowance): Promise<ReadonlyMap<number, number>> {
-  const { partitions } = await askLeaders(cluster, { ...allowance, forwarded: false }, { name, includeSegments: false });
+export async function highWatermarks(cluster: ClusterContext, name: string, limits: CallLimits): Promise<ReadonlyMap<number, number>> {
+  const { partitions } = await describeAtLeaders(cluster, { ...limits, forwarded: false }, { name, includeSegments: false });
   return new Map(partitions.flatMap(({ partition, log }) => (log === undefined ? [] : [[partition, log.highWatermark]])));
 }
 
@@ -124,7 +126,7 @@ export async function segmentsOfTopic(
   name: string,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<number, readonly SegmentSize[]>> {
-  const terms = { signal, timeoutMs: 0, forwarded: false };
-  const { partitions } = await askLeaders(cluster, terms, { name, includeSegments: true });
+  const callOptions = { signal, timeoutMs: 0, forwarded: false };
+  const { partitions } = await describeAtLeaders(cluster, callOptions, { name, includeSegments: true });
   return new Map(partitions.map(({ partition, log }) => [partition, log?.segments ?? []]));
 }

@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { PartitionImage, TopicImage } from '../../metadata/image.ts';
 import { until } from '../time/image-wait.ts';
-import { type Call, inTime } from './call.ts';
+import { type Call, withCallTimeout } from './call.ts';
 import type { ClusterContext } from './other-brokers.ts';
 import { each, type Outcome, type PartitionName, partitionName } from './outcomes.ts';
 import { allTopics, topicNamed } from './topics.ts';
@@ -25,10 +25,10 @@ export async function electLeaders(
   partitions?: readonly PartitionName[],
 ): Promise<readonly Outcome<PartitionName>[]> {
   const { broker } = cluster;
-  broker.rights.require(call.caller, 'move-leaders');
-  const asked =
+  broker.authorizer.require(call.caller, 'move-leaders');
+  const requested =
     partitions ?? allTopics(broker).flatMap(({ name: topic, partitions: all }) => all.map(({ partition }) => ({ topic, partition })));
-  const outcomes = await each(broker, asked, partitionName, async (name) => {
+  const outcomes = await each(broker, requested, partitionName, async (name) => {
     const { topic, image } = findPartition(cluster, name);
     if (election === 'unclean') refuseUnclean(name, image);
     await elect(cluster, call, topic, image);
@@ -65,7 +65,7 @@ async function elect(cluster: ClusterContext, call: Call, { name, topicId }: Top
     const why = registered?.fenced === false ? registered.state : 'down';
     throw new FlotillaError('PREFERRED_LEADER_NOT_AVAILABLE', `Broker ${preferred}, the preferred leader of ${what}, is ${why}.`);
   }
-  await inTime(broker, call, `electing broker ${preferred} for ${what}`, async ({ signal, timeoutMs }) => {
+  await withCallTimeout(broker, call, `electing broker ${preferred} for ${what}`, async ({ signal, timeoutMs }) => {
     await transferLeadershipOf(cluster, topicId, { signal, timeoutMs, forwarded: call.forwarded }, { partition, to: preferred });
     await until(broker.metadata, ({ topics }) => (topics.get(topicId)?.partitions[partition]?.leader ?? preferred) === preferred, signal);
   });

@@ -1,7 +1,7 @@
 /** The current fetch load on this broker. It is summed on demand, so the read path counts nothing. */
 
 /** The current state of a fetch stream. */
-export interface FetchesInHand {
+export interface InFlightFetches {
   /** Reads in flight. */
   readonly reads: number;
   /** The part of the client's credit that is being read, or that its connection has not accepted yet. */
@@ -10,7 +10,7 @@ export interface FetchesInHand {
 
 export class FetchLoad {
   /** The open streams. */
-  readonly streams = new Set<FetchesInHand>();
+  readonly streams = new Set<InFlightFetches>();
 
   get reads(): number {
     let reads = 0;

@@ -5,17 +5,17 @@
 
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId, TopicId } from '../../base/ids.ts';
+import { topicTarget } from '../access/authorization/broker-authorizer.ts';
 import type { Caller } from '../access/caller.ts';
 import { readableBytes, Throttle } from '../access/quotas/throttle.ts';
-import { topicTarget } from '../access/rights/rights.ts';
 import type { AbortedTransaction } from '../partition/aborted-index.ts';
 import type { Isolation, Partition } from '../partition/partition.ts';
 import { abortedInBoth, type TransactionalRun } from '../partition/transactional-run.ts';
+import { bytesBehind, CatchUpReads, OLD_DATA_BYTES } from './catch-up-reads.ts';
 import type { BrokerContext } from './context.ts';
-import type { FetchesInHand } from './fetch-load.ts';
+import type { InFlightFetches } from './fetch-load.ts';
 import { checkLosses } from './losses.ts';
-import { replicaNear } from './nearest-replica.ts';
-import { bytesBehind, OLD_DATA_BYTES, OldReads } from './old-reads.ts';
+import { selectReadReplica } from './nearest-replica.ts';
 import { MAX_PARTITION_BYTES } from './read.ts';
 
 /** The maximum size of a response, unless its first batch is larger. */
@@ -34,7 +34,7 @@ export interface FetchPosition {
   readonly lastFetchedEpoch: number;
 }
 
-export interface FetchTerms {
+export interface FetchParams {
   readonly caller: Caller;
   readonly maxWaitMs: number;
   /** The number of bytes that the caller waits for. */
@@ -102,13 +102,13 @@ class Fetching<P extends FetchPosition> implements Fetched<P> {
 export class Fetches {
   readonly #context: BrokerContext;
   readonly #throttle: Throttle;
-  readonly #oldReads: OldReads<() => void>;
+  readonly #catchUpReads: CatchUpReads<() => void>;
 
   /** `throttle` counts the bytes read. The connection must not fetch more while it is throttled. */
   constructor(context: BrokerContext, throttle = new Throttle(context)) {
     this.#context = context;
     this.#throttle = throttle;
-    this.#oldReads = new OldReads(context.environment, context.produceLoad, (wakes) => {
+    this.#catchUpReads = new CatchUpReads(context.environment, context.produceLoad, (wakes) => {
       for (const wake of wakes) wake();
     });
   }
@@ -119,34 +119,34 @@ export class Fetches {
    */
   async fetch<P extends FetchPosition>(
     positions: readonly P[],
-    terms: FetchTerms,
+    params: FetchParams,
   ): Promise<{ readonly partitions: readonly Fetched<P>[]; readonly release: () => void }> {
     const { environment } = this.#context;
-    const deadlineMs = environment.monotonicMs() + terms.maxWaitMs;
-    const pull = new Pull(this.#context, this.#oldReads, positions, terms);
+    const deadlineMs = environment.monotonicMs() + params.maxWaitMs;
+    const delayed = new DelayedFetch(this.#context, this.#catchUpReads, positions, params);
     try {
       for (;;) {
-        await pull.read();
+        await delayed.read();
         const leftMs = deadlineMs - environment.monotonicMs();
-        if (leftMs <= 0) pull.checkLeaders();
-        if (pull.isDone || leftMs <= 0 || terms.signal.aborted) break;
-        await pull.untilMore(leftMs);
+        if (leftMs <= 0) delayed.checkLeaders();
+        if (delayed.isDone || leftMs <= 0 || params.signal.aborted) break;
+        await delayed.untilMore(leftMs);
       }
     } catch (error) {
-      pull.release();
+      delayed.release();
       throw error;
     }
-    this.#throttle.take(terms.caller, 'consumer_byte_rate', pull.pendingBytes);
-    return { partitions: pull.partitions, release: () => pull.release() };
+    this.#throttle.take(params.caller, 'consumer_byte_rate', delayed.pendingBytes);
+    return { partitions: delayed.partitions, release: () => delayed.release() };
   }
 }
 
 /** One fetch request. */
-class Pull<P extends FetchPosition> implements FetchesInHand {
+class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
   readonly partitions: readonly Fetching<P>[];
   readonly #context: BrokerContext;
-  readonly #oldReads: OldReads<() => void>;
-  readonly #terms: FetchTerms;
+  readonly #catchUpReads: CatchUpReads<() => void>;
+  readonly #params: FetchParams;
   readonly #maxBytes: number;
   readonly #releases: (() => void)[] = [];
   readonly #unwatch: (() => void) | undefined;
@@ -156,19 +156,19 @@ class Pull<P extends FetchPosition> implements FetchesInHand {
   reads = 0;
   pendingBytes = 0;
 
-  constructor(context: BrokerContext, oldReads: OldReads<() => void>, positions: readonly P[], terms: FetchTerms) {
+  constructor(context: BrokerContext, catchUpReads: CatchUpReads<() => void>, positions: readonly P[], params: FetchParams) {
     this.#context = context;
-    this.#oldReads = oldReads;
-    this.#terms = terms;
-    this.#maxBytes = Math.max(1, readableBytes(context.quotas, terms.caller, Math.min(terms.maxBytes, MAX_FETCH_BYTES)));
+    this.#catchUpReads = catchUpReads;
+    this.#params = params;
+    this.#maxBytes = Math.max(1, readableBytes(context.quotas, params.caller, Math.min(params.maxBytes, MAX_FETCH_BYTES)));
     this.partitions = positions.map((position) => this.#open(position));
     context.fetchLoad.streams.add(this);
-    this.#unwatch = context.rights.isEnforced ? context.rights.watch(() => this.#checkRights()) : undefined;
+    this.#unwatch = context.authorizer.isEnforced ? context.authorizer.watch(() => this.#authorize()) : undefined;
   }
 
   /** There is nothing to wait for. */
   get isDone(): boolean {
-    const { minBytes } = this.#terms;
+    const { minBytes } = this.#params;
     if (this.pendingBytes >= Math.min(minBytes, this.#maxBytes)) return true;
     if (this.partitions.some(({ error, readElsewhere }) => error !== undefined || readElsewhere !== undefined)) return true;
     // An empty result can still advance the caller's offset, if compaction removed the records.
@@ -204,7 +204,7 @@ class Pull<P extends FetchPosition> implements FetchesInHand {
   async untilMore(forMs: number): Promise<void> {
     if (!this.#isHeldBack && this.partitions.some((one) => this.#hasMore(one))) return;
     const { promise, resolve } = Promise.withResolvers<void>();
-    const { signal } = this.#terms;
+    const { signal } = this.#params;
     const wake = () => resolve();
     const timer = this.#context.environment.after(forMs, wake);
     const unsubscribes: (() => void)[] = [];
@@ -231,7 +231,7 @@ class Pull<P extends FetchPosition> implements FetchesInHand {
     } finally {
       timer.cancel();
       signal.removeEventListener('abort', wake);
-      this.#oldReads.remove(this.#resumed);
+      this.#catchUpReads.remove(this.#resumed);
       for (const unsubscribe of unsubscribes) unsubscribe();
     }
   }
@@ -249,16 +249,16 @@ class Pull<P extends FetchPosition> implements FetchesInHand {
 
   #open(position: P): Fetching<P> {
     const one = new Fetching(position);
-    const { partitions, metadata, rights } = this.#context;
-    const { caller, rack } = this.#terms;
+    const { partitions, metadata, authorizer } = this.#context;
+    const { caller, rack } = this.#params;
     try {
-      if (rights.isEnforced) rights.require(caller, 'fetch', topicTarget(position.topic));
+      if (authorizer.isEnforced) authorizer.require(caller, 'fetch', topicTarget(position.topic));
       const topicId = typeof position.topic === 'string' ? position.topic : partitions.topicIdOf(position.topic.name);
       one.partition = partitions.find(topicId, position.partition);
       checkLosses(metadata.image, { ...position, topicId });
       this.#check(one);
       if (rack !== '' && one.error === undefined)
-        one.readElsewhere = replicaNear(one.partition, { rack, listener: caller.listener }, this.#context);
+        one.readElsewhere = selectReadReplica(one.partition, { rack, listener: caller.listener }, this.#context);
     } catch (error) {
       one.error = error;
     }
@@ -266,10 +266,10 @@ class Pull<P extends FetchPosition> implements FetchesInHand {
   }
 
   /** Rechecks authorization. A partition with an error returns no records, not even those that were already read. */
-  #checkRights(): void {
+  #authorize(): void {
     for (const one of this.partitions) {
       try {
-        if (one.error === undefined) this.#context.rights.check(this.#terms.caller, 'fetch', topicTarget(one.position.topic));
+        if (one.error === undefined) this.#context.authorizer.check(this.#params.caller, 'fetch', topicTarget(one.position.topic));
       } catch (error) {
         one.error = error;
         this.#wake();
@@ -285,7 +285,7 @@ class Pull<P extends FetchPosition> implements FetchesInHand {
     const { partition, position, nextOffset, bytes } = one;
     if (partition === undefined || bytes > 0) return;
     try {
-      partition.checkReader(position.leaderEpoch, this.#terms.leaderOnly);
+      partition.checkReader(position.leaderEpoch, this.#params.leaderOnly);
       partition.checkReadable(nextOffset);
     } catch (error) {
       one.error = error;
@@ -294,7 +294,7 @@ class Pull<P extends FetchPosition> implements FetchesInHand {
 
   #hasMore({ partition, left, nextOffset, error, readElsewhere }: Fetching<P>): boolean {
     if (partition === undefined || left <= 0 || error !== undefined || readElsewhere !== undefined) return false;
-    return nextOffset < partition.readableTo(this.#terms.isolation);
+    return nextOffset < partition.readableTo(this.#params.isolation);
   }
 
   /**
@@ -315,15 +315,15 @@ class Pull<P extends FetchPosition> implements FetchesInHand {
     const partition = one.partition as Partition;
     const bytes = Math.max(1, Math.min(one.left, this.#maxBytes - this.pendingBytes));
     const isOld = bytesBehind(partition.replica.log, one.nextOffset) > OLD_DATA_BYTES;
-    if (isOld && !this.#oldReads.begin(this.#resumed, bytes)) {
+    if (isOld && !this.#catchUpReads.begin(this.#resumed, bytes)) {
       this.#isHeldBack = true;
       return;
     }
     this.reads++;
     try {
-      const run = await partition.read(one.nextOffset, bytes, this.#terms.isolation);
+      const run = await partition.read(one.nextOffset, bytes, this.#params.isolation);
       const fits = this.#fits(one, run.bytes);
-      if (isOld) this.#oldReads.giveBack(bytes - (fits ? run.bytes : 0));
+      if (isOld) this.#catchUpReads.refund(bytes - (fits ? run.bytes : 0));
       if (fits) this.#take(one, run);
       else {
         one.isFull = true;

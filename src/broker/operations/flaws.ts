@@ -16,8 +16,10 @@ const MAX_OF_A_KIND = 1_000;
 
 /** The caller needs the right to describe the cluster, which also shows it the ACLs. */
 export function flawsOf(broker: BrokerContext, caller: Caller): Flaw[] {
-  const { config, metadata, rights } = broker;
-  const rows = protectedTopics.filter((row) => row.isInUse(config, metadata.image) && rights.allows(caller, 'describe-topic', row.name));
+  const { config, metadata, authorizer } = broker;
+  const rows = protectedTopics.filter(
+    (row) => row.isInUse(config, metadata.image) && authorizer.allows(caller, 'describe-topic', row.name),
+  );
   const ofKind = (kind: Flaw['kind'], details: readonly string[]) => details.slice(0, MAX_OF_A_KIND).map((detail) => ({ kind, detail }));
   const ofTopics = rows.flatMap((row) => {
     const topic = imageOfTopic(metadata.image, row.name);
@@ -27,7 +29,7 @@ export function flawsOf(broker: BrokerContext, caller: Caller): Flaw[] {
       ...ofKind('schemas-lost', topic?.name === SCHEMAS_TOPIC ? lostSchemas(broker, topic) : []),
     ];
   });
-  const acls = Array.from(rights.problems().values(), ({ acl, problem }) => `${aclText(acl)}: ${problem}`);
+  const acls = Array.from(authorizer.problems().values(), ({ acl, problem }) => `${aclText(acl)}: ${problem}`);
   return [...ofTopics, ...ofKind('acl-matches-nobody', acls)];
 }
 

@@ -18,7 +18,7 @@ const MAX_USER_DATA_BYTES = 64 * 1024;
 const DEFAULT_REBALANCE_TIMEOUT_MS = 60_000;
 const MAX_REBALANCE_TIMEOUT_MS = 86_400_000;
 
-export interface GivenMember extends Omit<MemberDetails, 'subscription'> {
+export interface MemberInput extends Omit<MemberDetails, 'subscription'> {
   /** 0 means 60000. */
   readonly rebalanceTimeoutMs: number;
   /** 0 means group.consumer.session.timeout.ms. */
@@ -28,7 +28,7 @@ export interface GivenMember extends Omit<MemberDetails, 'subscription'> {
 }
 
 /** Offsets are int64, as in every protocol. */
-export interface GivenOffset {
+export interface OffsetInput {
   readonly key: PartitionKey;
   /** The next record to read. */
   readonly offset: bigint;
@@ -60,7 +60,7 @@ export function checkNamedGroup(groupId: string): void {
 }
 
 /** Errors: INVALID_REQUEST, INVALID_SESSION_TIMEOUT, INVALID_REGULAR_EXPRESSION, UNSUPPORTED_ASSIGNOR. */
-export function checkedMember(given: GivenMember, config: GroupConfig): MemberDetails {
+export function checkedMember(given: MemberInput, config: GroupConfig): MemberDetails {
   const { memberId, instanceId, clientId, host, rack, subscription } = given;
   if (memberId === '') throw invalid('member_id is empty. A member must generate its own id, such as a UUID');
   for (const text of [memberId, instanceId, clientId, rack])
@@ -100,7 +100,7 @@ export function checkedSubscription({ topics, pattern, assignor, userData }: Sub
 }
 
 /** Keeps the order of the offsets. Errors: INVALID_REQUEST, OFFSET_METADATA_TOO_LARGE. */
-export function checkedOffsets(offsets: Iterable<GivenOffset>, config: GroupConfig): (readonly [PartitionKey, OffsetToCommit])[] {
+export function checkedOffsets(offsets: Iterable<OffsetInput>, config: GroupConfig): (readonly [PartitionKey, OffsetToCommit])[] {
   return Array.from(offsets, (given) => [given.key, checkedOffset(given, config)] as const);
 }
 
@@ -114,7 +114,7 @@ export function metadataRefusal({ length }: string, { maxMetadataBytes }: GroupC
 }
 
 function checkedOffset(
-  { metadata, leaderEpoch, rewind, forgets, retentionMs, ...given }: GivenOffset,
+  { metadata, leaderEpoch, rewind, forgets, retentionMs, ...given }: OffsetInput,
   config: GroupConfig,
 ): OffsetToCommit {
   const offset = position(given.offset);

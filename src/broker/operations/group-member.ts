@@ -11,17 +11,17 @@ import type { GroupCoordinator } from '../../coordinator/group/coordinator.ts';
 import type { MemberConnection } from '../../coordinator/group/members/session.ts';
 import type { Subscription } from '../../coordinator/group/state/image.ts';
 import { type PartitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
+import type { BrokerAuthorizer } from '../access/authorization/broker-authorizer.ts';
 import type { Caller } from '../access/caller.ts';
-import type { Rights } from '../access/rights/rights.ts';
 import type { GroupConfig } from '../config/groups.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
-import { checkedMember, checkedSubscription, checkNamedGroup, type GivenMember } from './group-input.ts';
+import { checkedMember, checkedSubscription, checkNamedGroup, type MemberInput } from './group-input.ts';
 
 export interface GroupMemberOptions {
   readonly coordinators: Pick<GroupCoordinators, 'of' | 'redirected'>;
   /** Read on each use. */
   readonly config: (groupId: string) => GroupConfig;
-  readonly rights: Rights;
+  readonly authorizer: BrokerAuthorizer;
   readonly caller: Caller;
   /** The host that the member connects from, for display. */
   readonly host: string;
@@ -32,7 +32,7 @@ export interface MemberMessage {
   /** Numbers the member's messages, starting at 1. */
   readonly sequence: number;
   /** Set only in the first message. */
-  readonly join?: GivenJoin | undefined;
+  readonly join?: JoinInput | undefined;
   /** Replaces the previous subscription. */
   readonly subscription?: Subscription | undefined;
   /** All partitions that the member holds after it has applied all or part of an assignment. */
@@ -45,9 +45,9 @@ export interface MemberMessage {
   readonly leave?: { readonly returning: boolean } | undefined;
 }
 
-export interface GivenJoin {
+export interface JoinInput {
   readonly groupId: string;
-  readonly member: Omit<GivenMember, 'host'>;
+  readonly member: Omit<MemberInput, 'host'>;
   /** 0 for a new member. A returning member gives the last epoch that it received. */
   readonly epoch: number;
   /** All partitions that the member holds. */
@@ -57,11 +57,11 @@ export interface GivenJoin {
 /** Sends responses to the member in its protocol. The {@link GroupMember} provides the fields that every response has. */
 export interface MemberProtocol {
   /** Acknowledges the member's newest message, with no other content. */
-  answered(): void;
+  acknowledge(): void;
   /** The member's epoch changed. `assignment` is undefined if its assignment stayed the same. */
   assigned(assignment: { readonly revision: number; readonly partitions: ReadonlySet<PartitionKey> } | undefined): void;
   /** Asks the member to assign the group's partitions. */
-  asked(task: AssignmentTask): void;
+  requestAssignment(task: AssignmentTask): void;
   /** The member has left. This is the last call. */
   left(): void;
   /** This is the last call. The member is still in the group, unless the error says otherwise. */
@@ -82,13 +82,13 @@ export class GroupMember implements MemberConnection {
   #joined: Joined | undefined;
   #groupId = '';
   #sessionTimeoutMs = 0;
-  #answered = 0;
+  #acknowledgedSequence = 0;
   /** The sequence of the `join` message, which has committed by the time the first assignment is sent. */
   #joinedWith = 0;
   /** The messages that arrived before the join completed, merged into one. */
   #early: MemberMessage | undefined;
   #epoch = 0;
-  #isOver = false;
+  #isClosed = false;
   /** The topics that the member subscribes to by name. */
   #topics: readonly string[] = [];
   #unwatch: (() => void) | undefined;
@@ -100,8 +100,8 @@ export class GroupMember implements MemberConnection {
   }
 
   /** The sequence of the newest answered message. */
-  get answered(): number {
-    return this.#answered;
+  get acknowledgedSequence(): number {
+    return this.#acknowledgedSequence;
   }
 
   /** 0 until the member has received an assignment. */
@@ -125,17 +125,17 @@ export class GroupMember implements MemberConnection {
   }
 
   /** True once the member gets no more responses. */
-  get isOver(): boolean {
-    return this.#isOver;
+  get isClosed(): boolean {
+    return this.#isClosed;
   }
 
   /** Handles a message from the member. */
-  hear(message: MemberMessage): void {
-    if (this.#isOver) return;
+  receive(message: MemberMessage): void {
+    if (this.#isClosed) return;
     if (message.join !== undefined) this.#try(this.#join(message.join, message.sequence));
     else if (this.#groupId === '') this.end(new FlotillaError('INVALID_REQUEST', 'The first message of a member must be `join`.'));
     else if (this.#joined !== undefined) this.#handle(this.#joined, message);
-    else this.#keep(message);
+    else this.#buffer(message);
   }
 
   /** Call this when the connection closes. Starts the session timeout. */
@@ -150,63 +150,63 @@ export class GroupMember implements MemberConnection {
   }
 
   maySee(topicId: TopicId): boolean {
-    return this.#options.rights.allows(this.caller, 'subscribe', { topicId });
+    return this.#options.authorizer.allows(this.caller, 'subscribe', { topicId });
   }
 
-  tell({ epoch, revision, assigned }: Parameters<MemberConnection['tell']>[0]): void {
-    if (this.#isOver) return;
+  sendUpdate({ epoch, revision, assigned }: Parameters<MemberConnection['sendUpdate']>[0]): void {
+    if (this.#isClosed) return;
     this.#epoch = epoch;
-    this.#answered = Math.max(this.#answered, this.#joinedWith);
+    this.#acknowledgedSequence = Math.max(this.#acknowledgedSequence, this.#joinedWith);
     // The member may have replaced a member with different rights.
     const partitions =
-      assigned && this.#options.rights.isEnforced ? new Set([...assigned].filter((key) => this.maySee(topicOf(key)))) : assigned;
+      assigned && this.#options.authorizer.isEnforced ? new Set([...assigned].filter((key) => this.maySee(topicOf(key)))) : assigned;
     this.#protocol.assigned(partitions && { revision, partitions });
   }
 
   /** Does not ask a member that may not see all of the group's topics. An empty result makes the coordinator assign instead. */
-  ask(task: AssignmentTask): void {
-    if (this.#isOver) return;
-    if ([...task.topics.partitions.keys()].every((topicId) => this.maySee(topicId))) this.#protocol.asked(task);
+  requestAssignment(task: AssignmentTask): void {
+    if (this.#isClosed) return;
+    if ([...task.topics.partitions.keys()].every((topicId) => this.maySee(topicId))) this.#protocol.requestAssignment(task);
     else this.#joined?.coordinator.computed(this.#groupId, this.#joined.memberId, task.groupEpoch, new Map());
   }
 
   end(reason: unknown): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     this.#finish();
     this.#protocol.failed(this.#options.coordinators.redirected(this.#groupId, reason));
   }
 
   #finish(): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     this.#unwatch?.();
   }
 
   /** Errors: TOPIC_AUTHORIZATION_FAILED. */
   #requireTopics(topics: readonly string[]): void {
-    for (const topic of topics) this.#options.rights.require(this.caller, 'subscribe', topic);
+    for (const topic of topics) this.#options.authorizer.require(this.caller, 'subscribe', topic);
     this.#topics = topics;
   }
 
-  #checkRights(): void {
-    const { rights } = this.#options;
+  #authorize(): void {
+    const { authorizer } = this.#options;
     try {
-      rights.check(this.caller, 'be-member', this.#groupId);
-      for (const topic of this.#topics) rights.check(this.caller, 'subscribe', topic);
+      authorizer.check(this.caller, 'be-member', this.#groupId);
+      for (const topic of this.#topics) authorizer.check(this.caller, 'subscribe', topic);
     } catch (error) {
       this.end(error);
     }
   }
 
-  async #join({ groupId, member: given, epoch, held }: GivenJoin, sequence: number): Promise<void> {
+  async #join({ groupId, member: given, epoch, held }: JoinInput, sequence: number): Promise<void> {
     if (this.#groupId !== '') throw new FlotillaError('INVALID_REQUEST', 'A stream belongs to one member, which can join only once.');
-    const { coordinators, config, rights, host } = this.#options;
-    rights.require(this.caller, 'be-member', groupId);
+    const { coordinators, config, authorizer, host } = this.#options;
+    authorizer.require(this.caller, 'be-member', groupId);
     checkNamedGroup(groupId);
     this.#groupId = groupId;
     this.#joinedWith = sequence;
     const member = checkedMember({ ...given, host }, config(groupId));
     this.#requireTopics(member.subscription.topics);
-    this.#unwatch = rights.watch(() => this.#checkRights());
+    this.#unwatch = authorizer.watch(() => this.#authorize());
     const coordinator = coordinators.of(groupId);
     this.#sessionTimeoutMs = member.sessionTimeoutMs;
     await coordinator.join({ groupId, member, epoch, held: new Set(held) }, this);
@@ -214,21 +214,21 @@ export class GroupMember implements MemberConnection {
     const early = this.#early;
     // A member that disconnected during the join is only marked as disconnected. But if it also left, handle that below, so that it holds
     // no partitions until its session ends.
-    if (this.#isOver && early?.leave === undefined) return this.disconnected();
-    this.#answer(sequence);
+    if (this.#isClosed && early?.leave === undefined) return this.disconnected();
+    this.#acknowledge(sequence);
     if (early !== undefined) this.#handle(this.#joined, early);
   }
 
   /**
    * Buffers a message until the join completes. Only a changed subscription and a leave matter before then, and the latest of each wins.
    */
-  #keep({ sequence, subscription = this.#early?.subscription, leave = this.#early?.leave }: MemberMessage): void {
+  #buffer({ sequence, subscription = this.#early?.subscription, leave = this.#early?.leave }: MemberMessage): void {
     this.#early = { sequence, subscription, leave };
   }
 
   #handle(joined: Joined, { sequence, subscription, held, leave, computed }: MemberMessage): void {
     const { coordinator, groupId, memberId } = joined;
-    coordinator.heard(groupId, memberId);
+    coordinator.recordHeartbeat(groupId, memberId);
     if (subscription !== undefined) this.#try(this.#subscribe(joined, subscription));
     if (held !== undefined) this.#try(coordinator.holds(groupId, memberId, held.revision, new Set(held.partitions)));
     if (computed !== undefined) {
@@ -236,13 +236,13 @@ export class GroupMember implements MemberConnection {
       coordinator.computed(groupId, memberId, computed.groupEpoch, assignment);
     }
     if (leave !== undefined) this.#try(this.#leave(joined, leave.returning));
-    else this.#try(coordinator.confirmed().then(() => this.#answer(sequence)));
+    else this.#try(coordinator.confirmed().then(() => this.#acknowledge(sequence)));
   }
 
-  #answer(sequence: number): void {
-    if (this.#isOver) return;
-    this.#answered = Math.max(this.#answered, sequence);
-    this.#protocol.answered();
+  #acknowledge(sequence: number): void {
+    if (this.#isClosed) return;
+    this.#acknowledgedSequence = Math.max(this.#acknowledgedSequence, sequence);
+    this.#protocol.acknowledge();
   }
 
   async #subscribe({ coordinator, groupId, memberId }: Joined, subscription: Subscription): Promise<void> {
@@ -255,7 +255,7 @@ export class GroupMember implements MemberConnection {
   async #leave({ coordinator, groupId, memberId }: Joined, returning: boolean): Promise<void> {
     coordinator.disconnected(groupId, memberId, this);
     if (!returning) await coordinator.leave(groupId, memberId);
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     this.#finish();
     this.#protocol.left();
   }

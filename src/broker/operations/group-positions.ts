@@ -16,11 +16,11 @@ export interface TopicPositions {
 
 /** Returns one entry per group, in order. An entry is undefined if the caller may not see the group's offsets or the response is full. */
 export function positionsOf(context: BrokerContext, caller: Caller, groups: readonly Group[]): (TopicPositions[] | undefined)[] {
-  const { rights, metadata } = context;
-  let room = MAX_POSITIONS;
+  const { authorizer, metadata } = context;
+  let remaining = MAX_POSITIONS;
   return groups.map(({ groupId, offsets }) => {
-    if (offsets.size > room || !rights.allows(caller, 'fetch-offsets', groupId)) return undefined;
-    room -= offsets.size;
+    if (offsets.size > remaining || !authorizer.allows(caller, 'fetch-offsets', groupId)) return undefined;
+    remaining -= offsets.size;
     const topics = new Map<string, TopicPositions>();
     for (const [key, committed] of offsets) {
       const topic = metadata.image.topics.get(topicOf(key))?.name;
@@ -31,7 +31,7 @@ export function positionsOf(context: BrokerContext, caller: Caller, groups: read
       positions.offsets.push(committed.offset);
       positions.doneBeyond.push(doneBeyond(committed));
     }
-    return [...topics.values()].filter(({ topic }) => rights.allows(caller, 'see-topic-offsets', topic));
+    return [...topics.values()].filter(({ topic }) => authorizer.allows(caller, 'see-topic-offsets', topic));
   });
 }
 

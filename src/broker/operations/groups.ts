@@ -23,23 +23,23 @@ import {
   type GroupsImage,
   type Member,
   revokedOf,
-  speaksClassic,
+  usesClassicProtocol,
 } from '../../coordinator/group/state/image.ts';
 import { type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import type { GroupRecord } from '../../coordinator/group/state/records.ts';
 import type { TransactionalProducer } from '../../coordinator/transaction/participant.ts';
 import type { TransactionIdentity } from '../../record/marker.ts';
+import type { Action } from '../access/authorization/actions.ts';
 import type { Caller } from '../access/caller.ts';
-import type { Action } from '../access/rights/actions.ts';
 import type { Coverage } from '../coordinators/host.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
 import type { OffsetsTopic } from '../groups/offsets-topic.ts';
 import type { KnownLeader } from '../partition/not-leader.ts';
-import { type Call, inTime, timeoutOf } from './call.ts';
+import { type Call, timeoutOf, withCallTimeout } from './call.ts';
 import { describedClassicMembers } from './classic-members.ts';
 import type { BrokerContext } from './context.ts';
 import { configOfGroup } from './group-configs.ts';
-import { checkedOffsets, checkGroupId, checkNamedGroup, type GivenOffset } from './group-input.ts';
+import { checkedOffsets, checkGroupId, checkNamedGroup, type OffsetInput } from './group-input.ts';
 import { GroupMember, type MemberProtocol } from './group-member.ts';
 import { type VisibleGroup, visibleGroup } from './visible-group.ts';
 
@@ -68,9 +68,9 @@ export interface ListedGroup {
 
 export interface DescribedGroup extends ListedGroup, VisibleGroup {}
 
-export interface GivenCommit extends Omit<Commit, 'offsets' | 'transaction'> {
-  readonly offsets: Iterable<GivenOffset>;
-  /** The offsets count once this producer's transaction commits. `adds`: see `Enlistment`. */
+export interface CommitInput extends Omit<Commit, 'offsets' | 'transaction'> {
+  readonly offsets: Iterable<OffsetInput>;
+  /** The offsets count once this producer's transaction commits. `adds`: see `AddOrVerifyPartition`. */
   readonly transaction?: (TransactionalProducer & { readonly adds: boolean }) | undefined;
 }
 
@@ -103,7 +103,7 @@ export class GroupOperations {
    * UNSUPPORTED_VERSION.
    */
   async findCoordinator(groupId: string, { caller }: Call): Promise<FoundCoordinator> {
-    this.#context.rights.require(caller, 'find-coordinator', groupId);
+    this.#context.authorizer.require(caller, 'find-coordinator', groupId);
     checkGroupId(groupId);
     await this.#topic.ready();
     return this.#coordinators.found(groupId, caller.listener);
@@ -112,7 +112,7 @@ export class GroupOperations {
   /** Creates a member that is about to join. `host` is the host that it connects from, for display. */
   member(caller: Caller, host: string, protocol: MemberProtocol): GroupMember {
     const config = (groupId: string) => configOfGroup(this.#context, groupId);
-    return new GroupMember({ coordinators: this.#coordinators, config, rights: this.#context.rights, caller, host }, protocol);
+    return new GroupMember({ coordinators: this.#coordinators, config, authorizer: this.#context.authorizer, caller, host }, protocol);
   }
 
   /**
@@ -122,15 +122,15 @@ export class GroupOperations {
    * also TRANSACTIONAL_ID_AUTHORIZATION_FAILED, those of `enlist`, and INVALID_PRODUCER_EPOCH or INVALID_TXN_STATE if the transaction ended
    * meanwhile.
    */
-  async commitOffsets({ transaction: producer, ...commit }: GivenCommit, call: Call): Promise<readonly CommitOutcome[]> {
+  async commitOffsets({ transaction: producer, ...commit }: CommitInput, call: Call): Promise<readonly CommitOutcome[]> {
     const { groupId } = commit;
-    const { rights, config } = this.#context;
-    if (producer !== undefined) rights.require(call.caller, 'transact', producer.transactionalId);
-    rights.require(call.caller, 'commit-offsets', groupId);
+    const { authorizer, config } = this.#context;
+    if (producer !== undefined) authorizer.require(call.caller, 'transact', producer.transactionalId);
+    authorizer.require(call.caller, 'commit-offsets', groupId);
     if (producer === undefined) checkGroupId(groupId);
     else checkNamedGroup(groupId);
     const offsets = checkedOffsets(commit.offsets, config.groups);
-    const refusals = offsets.map(([key]) => rights.refusal(call.caller, 'change-topic-offsets', { topicId: topicOf(key) }));
+    const refusals = offsets.map(([key]) => authorizer.refusal(call.caller, 'change-topic-offsets', { topicId: topicOf(key) }));
     const allowed = new Map(offsets.filter((_, at) => refusals[at] === undefined));
     const outcomes =
       allowed.size === 0 && offsets.length > 0
@@ -181,7 +181,7 @@ export class GroupOperations {
   /** The transaction that a write of this producer belongs to. Only its first write to this log asks the transaction's coordinator. */
   async #enlisted(
     coordinator: GroupCoordinator,
-    producer: NonNullable<GivenCommit['transaction']>,
+    producer: NonNullable<CommitInput['transaction']>,
     signal: AbortSignal,
   ): Promise<TransactionIdentity> {
     const { metadata, transactions } = this.#context;
@@ -197,13 +197,13 @@ export class GroupOperations {
 
   /** Checks the rights, and returns a function that picks the wanted offsets from an image. */
   #offsetsQuery(groupId: string, partitions: Iterable<PartitionKey>, call: Call): (image: GroupsImage) => FetchedOffsets {
-    const { rights } = this.#context;
-    rights.require(call.caller, 'fetch-offsets', groupId);
+    const { authorizer } = this.#context;
+    authorizer.require(call.caller, 'fetch-offsets', groupId);
     checkGroupId(groupId);
     const wanted = new Set(partitions);
     this.#requireOfKnownTopics(call, 'see-topic-offsets', wanted);
     const isWanted = (key: PartitionKey) =>
-      wanted.size === 0 ? rights.allows(call.caller, 'see-topic-offsets', { topicId: topicOf(key) }) : wanted.has(key);
+      wanted.size === 0 ? authorizer.allows(call.caller, 'see-topic-offsets', { topicId: topicOf(key) }) : wanted.has(key);
     return ({ groups }) => {
       const group = groups.get(groupId);
       return {
@@ -225,16 +225,18 @@ export class GroupOperations {
   async listGroupsWithCoverage(call: Call): Promise<{ readonly groups: readonly ListedGroup[]; readonly coverage: Coverage }> {
     const read = (coordinator: GroupCoordinator) =>
       coordinator.read(({ groups }) => [...groups.values()].map((group) => listed(group, coordinator)));
-    const { answers, coverage } = await inTime(this.#context, call, 'listing groups', () => this.#coordinators.readLed(read));
+    const { answers: responses, coverage } = await withCallTimeout(this.#context, call, 'listing groups', () =>
+      this.#coordinators.readLed(read),
+    );
     return {
-      groups: answers.flat().filter(({ group }) => this.#context.rights.allows(call.caller, 'list-groups', group.groupId)),
+      groups: responses.flat().filter(({ group }) => this.#context.authorizer.allows(call.caller, 'list-groups', group.groupId)),
       coverage,
     };
   }
 
   /** Errors: GROUP_ID_NOT_FOUND. */
   async describeGroup(groupId: string, call: Call): Promise<DescribedGroup> {
-    this.#context.rights.require(call.caller, 'describe-group', groupId);
+    this.#context.authorizer.require(call.caller, 'describe-group', groupId);
     checkGroupId(groupId);
     const whole = await this.#atCoordinator(groupId, call, `describing group ${groupId}`, async (coordinator) => {
       const described = await coordinator.read((image) => listed(findGroup(image, groupId), coordinator));
@@ -242,7 +244,7 @@ export class GroupOperations {
         return { ...described, members: describedClassicMembers(described.classic, this.#context.metadata.image) };
       const members = [...described.group.members.values()].map((member) => ({
         member,
-        isClassic: speaksClassic(described.group, member.memberId),
+        isClassic: usesClassicProtocol(described.group, member.memberId),
         connected: coordinator.isConnected(groupId, member.memberId),
         assigned: assignedOf(member),
         revoked: revokedOf(member),
@@ -257,20 +259,20 @@ export class GroupOperations {
    * Errors: TOPIC_AUTHORIZATION_FAILED, INVALID_REQUEST, OFFSET_METADATA_TOO_LARGE, NON_EMPTY_GROUP.
    */
   async resetOffsets(
-    { groupId, offsets, evict }: { readonly groupId: string; readonly offsets: Iterable<GivenOffset>; readonly evict: boolean },
+    { groupId, offsets, evict }: { readonly groupId: string; readonly offsets: Iterable<OffsetInput>; readonly evict: boolean },
     call: Call,
   ): Promise<void> {
-    const { rights } = this.#context;
-    rights.require(call.caller, 'reset-offsets', groupId);
+    const { authorizer } = this.#context;
+    authorizer.require(call.caller, 'reset-offsets', groupId);
     const nowMs = this.#coordinators.stampMs();
     const reset = { groupId, offsets: new Map(checkedOffsets(offsets, this.#context.config.groups)), evict };
-    for (const key of reset.offsets.keys()) rights.require(call.caller, 'change-topic-offsets', { topicId: topicOf(key) });
+    for (const key of reset.offsets.keys()) authorizer.require(call.caller, 'change-topic-offsets', { topicId: topicOf(key) });
     await this.#change(groupId, call, (image, { classic }) => resetOffsets(image, reset, nowMs, classic), evict);
   }
 
   /** Errors: TOPIC_AUTHORIZATION_FAILED, GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC. */
   async deleteOffsets(groupId: string, partitions: Iterable<PartitionKey>, call: Call): Promise<void> {
-    this.#context.rights.require(call.caller, 'delete-offsets', groupId);
+    this.#context.authorizer.require(call.caller, 'delete-offsets', groupId);
     checkNamedGroup(groupId);
     const keys = new Set(partitions);
     this.#requireOfKnownTopics(call, 'change-topic-offsets', keys);
@@ -280,15 +282,15 @@ export class GroupOperations {
 
   /** Deletes the group and all its offsets. Errors: GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP. */
   async deleteGroup(groupId: string, call: Call): Promise<void> {
-    this.#context.rights.require(call.caller, 'delete-group', groupId);
+    this.#context.authorizer.require(call.caller, 'delete-group', groupId);
     await this.#change(groupId, call, (image, { classic }) => deleteGroup(image, groupId, classic));
   }
 
   /** A deleted topic has no name that an ACL could apply to, and must not fail the call for the others. */
   #requireOfKnownTopics({ caller }: Call, action: Action, partitions: ReadonlySet<PartitionKey>): void {
-    const { rights, metadata } = this.#context;
+    const { authorizer, metadata } = this.#context;
     for (const topicId of new Set(Array.from(partitions, topicOf)))
-      if (metadata.image.topics.has(topicId)) rights.require(caller, action, { topicId });
+      if (metadata.image.topics.has(topicId)) authorizer.require(caller, action, { topicId });
   }
 
   async #change(
@@ -311,7 +313,7 @@ export class GroupOperations {
     work: (coordinator: GroupCoordinator, signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     try {
-      return await inTime(this.#context, call, what, ({ signal }) => work(this.#coordinators.of(groupId), signal));
+      return await withCallTimeout(this.#context, call, what, ({ signal }) => work(this.#coordinators.of(groupId), signal));
     } catch (error) {
       throw this.#coordinators.redirected(groupId, error);
     }
@@ -329,6 +331,6 @@ const classicStates = { empty: 'empty', preparing: 'reconciling', completing: 'a
 function stateOf({ members, epoch, assignmentEpoch }: Group): GroupState {
   if (members.size === 0) return 'empty';
   if (assignmentEpoch < epoch) return 'assigning';
-  const isThere = ({ epoch: at, target, held }: Member) => at === assignmentEpoch && target.size === held.size;
-  return [...members.values()].every(isThere) ? 'stable' : 'reconciling';
+  const exists = ({ epoch: at, target, held }: Member) => at === assignmentEpoch && target.size === held.size;
+  return [...members.values()].every(exists) ? 'stable' : 'reconciling';
 }

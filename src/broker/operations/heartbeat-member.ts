@@ -8,18 +8,18 @@
 
 import type { PartitionKey } from '../../coordinator/group/state/partition-key.ts';
 import type { Caller } from '../access/caller.ts';
-import type { GivenJoin, GroupMember, MemberMessage, MemberProtocol } from './group-member.ts';
+import type { GroupMember, JoinInput, MemberMessage, MemberProtocol } from './group-member.ts';
 
 export interface HeartbeatMemberOptions {
   readonly open: (protocol: MemberProtocol) => GroupMember;
   /** Reports that the member can hold no partitions other than these. */
   readonly holds: (revision: number, held: ReadonlySet<PartitionKey>) => void;
   /** The coordinator has dropped this member's connection. The member must return or join again. */
-  readonly over: (member: HeartbeatMember) => void;
+  readonly closed: (member: HeartbeatMember) => void;
 }
 
 /** The content of a heartbeat response. */
-export interface HeartbeatNews {
+export interface HeartbeatResult {
   readonly epoch: number;
   /** The time until the next heartbeat. */
   readonly heartbeatIntervalMs: number;
@@ -47,8 +47,8 @@ export class HeartbeatMember implements MemberProtocol {
   #sequence = 0;
   #newest = NOTHING;
   /** The most recent assignment that a response contained. */
-  #told = NOTHING;
-  #toldEpoch = 0;
+  #sentAssignment = NOTHING;
+  #sentEpoch = 0;
   /** The partitions that the member may be holding, judging by its reports and the responses that it got. */
   #known: ReadonlySet<PartitionKey> = new Set();
 
@@ -62,14 +62,14 @@ export class HeartbeatMember implements MemberProtocol {
   }
 
   /** The epoch in the last response. */
-  get toldEpoch(): number {
-    return this.#toldEpoch;
+  get sentEpoch(): number {
+    return this.#sentEpoch;
   }
 
-  /** Joins or returns. Call it once, before anything else. Resolves and fails like {@link say}. */
-  join(join: GivenJoin): Promise<HeartbeatNews> {
+  /** Joins or returns. Call it once, before anything else. Resolves and fails like {@link heartbeat}. */
+  join(join: JoinInput): Promise<HeartbeatResult> {
     this.#known = new Set(join.held);
-    return this.#hear({ join });
+    return this.#submit({ join });
   }
 
   /**
@@ -77,16 +77,16 @@ export class HeartbeatMember implements MemberProtocol {
    * accepted, a majority has confirmed that this broker is still the coordinator, and the member has an epoch. Errors: those of a
    * GroupMember.
    */
-  say({
+  heartbeat({
     subscription,
     held,
   }: {
     readonly subscription: MemberMessage['subscription'];
     readonly held: ReadonlySet<PartitionKey> | undefined;
   }) {
-    if (held === undefined) return this.#hear({ subscription });
-    this.#known = new Set([...held, ...this.#told.partitions]);
-    return this.#hear({ subscription, held: { revision: this.#told.revision, partitions: held } });
+    if (held === undefined) return this.#submit({ subscription });
+    this.#known = new Set([...held, ...this.#sentAssignment.partitions]);
+    return this.#submit({ subscription, held: { revision: this.#sentAssignment.revision, partitions: held } });
   }
 
   disconnected(): void {
@@ -103,11 +103,11 @@ export class HeartbeatMember implements MemberProtocol {
     return caller.principal === principal && caller.host === host;
   }
 
-  answered(): void {
-    const { answered, epoch } = this.#member;
+  acknowledge(): void {
+    const { acknowledgedSequence, epoch } = this.#member;
     if (epoch === 0) return;
-    const done = this.#waiting.filter(({ sequence }) => sequence <= answered);
-    this.#waiting = this.#waiting.filter(({ sequence }) => sequence > answered);
+    const done = this.#waiting.filter(({ sequence }) => sequence <= acknowledgedSequence);
+    this.#waiting = this.#waiting.filter(({ sequence }) => sequence > acknowledgedSequence);
     for (const { resolve } of done) resolve();
   }
 
@@ -116,37 +116,37 @@ export class HeartbeatMember implements MemberProtocol {
       this.#newest = assignment;
       this.#options.holds(assignment.revision, new Set([...this.#known, ...assignment.partitions]));
     }
-    this.answered();
+    this.acknowledge();
   }
 
   /** Only members that have their own assignor are asked. */
-  asked(): void {}
+  requestAssignment(): void {}
 
   /** Such a member leaves through another operation. */
   left(): void {}
 
   failed(error: unknown): void {
     this.#member.disconnected();
-    this.#options.over(this);
+    this.#options.closed(this);
     for (const { reject } of this.#waiting) reject(error);
     this.#waiting = [];
   }
 
-  async #hear(message: Omit<MemberMessage, 'sequence'>): Promise<HeartbeatNews> {
+  async #submit(message: Omit<MemberMessage, 'sequence'>): Promise<HeartbeatResult> {
     const sequence = ++this.#sequence;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.#waiting.push({ sequence, resolve, reject });
-    this.#member.hear({ ...message, sequence });
+    this.#member.receive({ ...message, sequence });
     await promise;
-    return this.#tell();
+    return this.#buildResult();
   }
 
-  #tell(): HeartbeatNews {
+  #buildResult(): HeartbeatResult {
     const { epoch, heartbeatIntervalMs } = this.#member;
-    this.#toldEpoch = epoch;
-    if (this.#newest.revision === this.#told.revision) return { epoch, heartbeatIntervalMs, assigned: undefined };
-    this.#told = this.#newest;
-    this.#known = new Set([...this.#known, ...this.#told.partitions]);
-    return { epoch, heartbeatIntervalMs, assigned: this.#told.partitions };
+    this.#sentEpoch = epoch;
+    if (this.#newest.revision === this.#sentAssignment.revision) return { epoch, heartbeatIntervalMs, assigned: undefined };
+    this.#sentAssignment = this.#newest;
+    this.#known = new Set([...this.#known, ...this.#sentAssignment.partitions]);
+    return { epoch, heartbeatIntervalMs, assigned: this.#sentAssignment.partitions };
   }
 }

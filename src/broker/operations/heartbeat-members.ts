@@ -4,15 +4,15 @@
  * with its state from the group's log.
  */
 import { FlotillaError } from '../../base/errors.ts';
-import { mintUuid } from '../../base/ids.ts';
+import { randomUuid } from '../../base/ids.ts';
 import { findReturning, newGroup } from '../../coordinator/group/members/membership.ts';
 import type { Member, Subscription } from '../../coordinator/group/state/image.ts';
 import type { PartitionKey } from '../../coordinator/group/state/partition-key.ts';
-import { type Call, inTime } from './call.ts';
+import { type Call, withCallTimeout } from './call.ts';
 import { checkGroupId } from './group-input.ts';
-import type { GivenJoin } from './group-member.ts';
+import type { JoinInput } from './group-member.ts';
 import { GroupOperations, type GroupOperationsOptions } from './groups.ts';
-import { HeartbeatMember, type HeartbeatNews } from './heartbeat-member.ts';
+import { HeartbeatMember, type HeartbeatResult } from './heartbeat-member.ts';
 
 /** A special epoch: the member leaves. */
 export const LEAVES = -1;
@@ -20,7 +20,7 @@ export const LEAVES = -1;
 export const LEAVES_TO_RETURN = -2;
 
 /** An undefined field is unchanged. */
-export interface GivenHeartbeat {
+export interface HeartbeatInput {
   readonly groupId: string;
   readonly memberId: string;
   /** 0 to join. Otherwise the last epoch that the member received, {@link LEAVES} or {@link LEAVES_TO_RETURN}. */
@@ -53,7 +53,7 @@ export class HeartbeatMembers {
   /** Generates an id for a member that has none, as in the first version of the request. */
   mintMemberId(): string {
     const { environment } = this.#options.context;
-    return mintUuid(() => environment.uint32());
+    return randomUuid(() => environment.uint32());
   }
 
   /**
@@ -62,35 +62,35 @@ export class HeartbeatMembers {
    * UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, FENCED_INSTANCE_ID, UNRELEASED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED, GROUP_ID_NOT_FOUND,
    * NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, REQUEST_TIMED_OUT, ABORTED.
    */
-  async heartbeat(given: GivenHeartbeat, call: Call): Promise<HeartbeatNews | undefined> {
+  async heartbeat(given: HeartbeatInput, call: Call): Promise<HeartbeatResult | undefined> {
     const { groupId, memberId, epoch } = given;
     const { context, coordinators } = this.#options;
-    context.rights.require(call.caller, 'be-member', groupId);
-    for (const topic of given.topics ?? []) context.rights.check(call.caller, 'subscribe', topic);
+    context.authorizer.require(call.caller, 'be-member', groupId);
+    for (const topic of given.topics ?? []) context.authorizer.check(call.caller, 'subscribe', topic);
     checkGroupId(groupId);
     checkHeartbeat(given);
     try {
-      return await inTime(context, call, `a heartbeat of member ${memberId} in group ${groupId}`, () => {
+      return await withCallTimeout(context, call, `a heartbeat of member ${memberId} in group ${groupId}`, () => {
         if (epoch < 0) return this.#leave(given);
-        return epoch === 0 ? this.#join(joinOf(given), call) : this.#goOn(given, call);
+        return epoch === 0 ? this.#join(joinOf(given), call) : this.#continue(given, call);
       });
     } catch (error) {
       throw coordinators.redirected(groupId, error);
     }
   }
 
-  async #goOn(given: GivenHeartbeat, call: Call): Promise<HeartbeatNews> {
+  async #continue(given: HeartbeatInput, call: Call): Promise<HeartbeatResult> {
     const { groupId, epoch, topics, pattern, assignor, held } = given;
     const member = this.#members.get(keyOf(given));
     // A member that missed a response sends a full heartbeat, and gets a full response.
     const isWhole = given.rebalanceTimeoutMs !== undefined && (topics ?? pattern) !== undefined && held !== undefined;
     // Another caller that uses the member's id must not inherit its rights.
-    const isOwn = !this.#options.context.rights.isEnforced || member?.isOf(call.caller);
+    const isOwn = !this.#options.context.authorizer.isEnforced || member?.isOf(call.caller);
     // A member gets a changed session timeout by returning. It waits while its epoch is behind, because it could be fenced.
-    const isRetimed = member?.hasOtherSessionTimeout === true && (await this.#find(given)).epoch === epoch;
-    if (member !== undefined && isOwn && !isWhole && !isRetimed && epoch === member.toldEpoch) {
+    const hasNewTimeout = member?.hasOtherSessionTimeout === true && (await this.#find(given)).epoch === epoch;
+    if (member !== undefined && isOwn && !isWhole && !hasNewTimeout && epoch === member.sentEpoch) {
       const isSame = topics === undefined && pattern === undefined && assignor === undefined;
-      return member.say({ subscription: isSame ? undefined : subscriptionOf(given, (await this.#find(given)).subscription), held });
+      return member.heartbeat({ subscription: isSame ? undefined : subscriptionOf(given, (await this.#find(given)).subscription), held });
     }
     const known = await this.#find(given);
     if (epoch < known.epoch && member !== undefined && held === undefined) {
@@ -102,13 +102,13 @@ export class HeartbeatMembers {
     return this.#join({ groupId, epoch, member: returning(given, known), held: held ?? new Set(known.held.keys()) }, call);
   }
 
-  #join({ groupId, member, ...join }: GivenJoin, { caller }: Call): Promise<HeartbeatNews> {
+  #join({ groupId, member, ...join }: JoinInput, { caller }: Call): Promise<HeartbeatResult> {
     const { memberId } = member;
     const key = keyOf({ groupId, memberId });
     const opened = new HeartbeatMember({
       open: (protocol) => this.#groups.member(caller, caller.host, protocol),
       holds: (revision, held) => this.#holds({ groupId, memberId }, revision, held),
-      over: (ended) => {
+      closed: (ended) => {
         if (this.#members.get(key) === ended) this.#members.delete(key);
       },
     });
@@ -121,13 +121,13 @@ export class HeartbeatMembers {
    * Deferred until after the log entry that caused it. If it fails, the partitions are released when the member's rebalance timeout
    * expires.
    */
-  #holds({ groupId, memberId }: Pick<GivenHeartbeat, 'groupId' | 'memberId'>, revision: number, held: ReadonlySet<PartitionKey>): void {
+  #holds({ groupId, memberId }: Pick<HeartbeatInput, 'groupId' | 'memberId'>, revision: number, held: ReadonlySet<PartitionKey>): void {
     const { context, coordinators } = this.#options;
-    const tell = async () => coordinators.of(groupId).holds(groupId, memberId, revision, held);
-    context.environment.soon(() => void tell().catch(() => undefined));
+    const report = async () => coordinators.of(groupId).holds(groupId, memberId, revision, held);
+    context.environment.soon(() => void report().catch(() => undefined));
   }
 
-  async #leave(given: GivenHeartbeat): Promise<undefined> {
+  async #leave(given: HeartbeatInput): Promise<undefined> {
     const { groupId, memberId, epoch } = given;
     await this.#find(given);
     const member = this.#members.get(keyOf(given));
@@ -137,7 +137,7 @@ export class HeartbeatMembers {
   }
 
   /** Reads the member's state from the group's log. */
-  #find({ groupId, memberId, instanceId }: GivenHeartbeat): Promise<Member> {
+  #find({ groupId, memberId, instanceId }: HeartbeatInput): Promise<Member> {
     return this.#options.coordinators
       .of(groupId)
       .read((image) => findReturning(image.groups.get(groupId) ?? newGroup(groupId), { memberId, instanceId }));
@@ -145,7 +145,7 @@ export class HeartbeatMembers {
 }
 
 /** Errors: INVALID_REQUEST, UNSUPPORTED_ASSIGNOR. */
-function checkHeartbeat(given: GivenHeartbeat): void {
+function checkHeartbeat(given: HeartbeatInput): void {
   const { groupId, memberId, epoch, instanceId, rebalanceTimeoutMs, topics, pattern, assignor, held } = given;
   if (groupId === '') throw invalid('group_id is empty. A member must name its group');
   if (memberId === '') throw invalid('member_id is empty. A member must generate its own id, such as a UUID');
@@ -160,26 +160,26 @@ function checkHeartbeat(given: GivenHeartbeat): void {
   if (held === undefined || held.size > 0) throw invalid('A joining member must send an empty topic_partitions list');
 }
 
-function joinOf({ groupId, held, ...given }: GivenHeartbeat): GivenJoin {
+function joinOf({ groupId, held, ...given }: HeartbeatInput): JoinInput {
   const { memberId, instanceId, rack = '', rebalanceTimeoutMs = 0 } = given;
   const subscription = subscriptionOf(given, { topics: [], pattern: '', assignor: '', userData: NO_DATA });
   const member = { ...{ memberId, instanceId, rack, rebalanceTimeoutMs, subscription }, ...{ sessionTimeoutMs: 0, clientId: '' } };
   return { groupId, epoch: 0, member, held: held ?? [] };
 }
 
-function returning(given: GivenHeartbeat, known: Member): GivenJoin['member'] {
+function returning(given: HeartbeatInput, known: Member): JoinInput['member'] {
   const { memberId } = known;
   const { instanceId, rack = known.rack, rebalanceTimeoutMs = known.rebalanceTimeoutMs } = given;
   const subscription = subscriptionOf(given, known.subscription);
   return { ...{ memberId, instanceId, rack, rebalanceTimeoutMs, subscription }, ...{ sessionTimeoutMs: 0, clientId: '' } };
 }
 
-function subscriptionOf(given: Pick<GivenHeartbeat, 'topics' | 'pattern' | 'assignor'>, known: Subscription): Subscription {
+function subscriptionOf(given: Pick<HeartbeatInput, 'topics' | 'pattern' | 'assignor'>, known: Subscription): Subscription {
   const { topics = known.topics, pattern = known.pattern, assignor = known.assignor } = given;
   return { topics, pattern, assignor, userData: NO_DATA };
 }
 
-function keyOf({ groupId, memberId }: Pick<GivenHeartbeat, 'groupId' | 'memberId'>): string {
+function keyOf({ groupId, memberId }: Pick<HeartbeatInput, 'groupId' | 'memberId'>): string {
   // The length keeps the two apart, because both may contain any character.
   return `${memberId.length}/${memberId}/${groupId}`;
 }

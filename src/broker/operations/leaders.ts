@@ -24,7 +24,7 @@ export function findLeader(
   if (topic === undefined || image === undefined) {
     throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `Topic ${topic?.name ?? topicId} has no partition ${partition}.`);
   }
-  const local = openHere(context, topicId, partition);
+  const local = openLocally(context, topicId, partition);
   if (local?.isLeader) return { topic: topic.name, here: local, there: undefined };
   const leader = local?.replica.leadership.leader?.brokerId ?? image.leader;
   if (leader === undefined || leader === context.config.nodeId || forwarded) {
@@ -33,7 +33,7 @@ export function findLeader(
   return { topic: topic.name, here: undefined, there: leader };
 }
 
-function openHere(context: BrokerContext, topicId: TopicId, partition: number): Partition | undefined {
+function openLocally(context: BrokerContext, topicId: TopicId, partition: number): Partition | undefined {
   try {
     return context.partitions.find(topicId, partition);
   } catch {

@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import type { Isolation } from '../partition/partition.ts';
-import { type Call, inTime } from './call.ts';
+import { type Call, withCallTimeout } from './call.ts';
 import type { BrokerContext } from './context.ts';
 
 /** The maximum number of partitions per call. */
@@ -43,9 +43,9 @@ export async function listOffset(
   { topicId, partition: number, timestamp, isolation }: OffsetQuery,
   call: Pick<Call, 'caller' | 'signal' | 'timeoutMs'>,
 ): Promise<ListedOffset> {
-  broker.rights.require(call.caller, 'list-offsets', { topicId });
+  broker.authorizer.require(call.caller, 'list-offsets', { topicId });
   const partition = broker.partitions.find(topicId, number);
-  return inTime(broker, call, `the offsets of ${partition.topic}-${partition.partition}`, ({ signal, timeoutMs }) =>
+  return withCallTimeout(broker, call, `the offsets of ${partition.topic}-${partition.partition}`, ({ signal, timeoutMs }) =>
     partition.listOffsets(timestamp, broker.environment.monotonicMs() + timeoutMs, signal, isolation),
   );
 }

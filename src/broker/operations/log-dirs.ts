@@ -25,11 +25,11 @@ export interface LogDir {
  * CLUSTER_AUTHORIZATION_FAILED.
  */
 export function describeLogDir({ broker, disk }: LogDirsContext, caller: Caller, partitions: readonly PartitionName[] | null): LogDir {
-  const { rights } = broker;
-  rights.require(caller, 'describe-log-dirs');
-  const asked = partitions && new Set(partitions.map(({ topic, partition }) => `${topic}/${partition}`));
+  const { authorizer } = broker;
+  authorizer.require(caller, 'describe-log-dirs');
+  const requested = partitions && new Set(partitions.map(({ topic, partition }) => `${topic}/${partition}`));
   const here = [...broker.partitions.all()].filter(
-    ({ topic, partition }) => asked?.has(`${topic}/${partition}`) !== false && rights.allows(caller, 'describe-topic', topic),
+    ({ topic, partition }) => requested?.has(`${topic}/${partition}`) !== false && authorizer.allows(caller, 'describe-topic', topic),
   );
   return {
     path: broker.config.dataDirectory,

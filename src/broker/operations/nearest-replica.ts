@@ -10,27 +10,27 @@ import type { Partition } from '../partition/partition.ts';
 import type { BrokerContext } from './context.ts';
 
 /** How often the leader checks the replicas that it has named. */
-export const GUIDE_INTERVAL_MS = 1_000;
+export const RECHECK_INTERVAL_MS = 1_000;
 /** The number of readers checked per pass. If there are more, they take turns. */
-const MAX_GUIDED_AT_A_TIME = 1_000;
+const MAX_READERS_PER_PASS = 1_000;
 /** A reader that came back is not redirected for this long. Switching to a replica that keeps falling out of sync is not worth the cost. */
 export const STAY_MS = 10_000;
 
-export interface GuidedReader {
+export interface RedirectableReader {
   readonly handle: number;
   readonly partition: Partition;
   /** A read for this reader is in flight here, and its result must be sent first. */
   readonly busy: boolean;
 }
 
-export interface ReaderGuide<R> {
+export interface ReaderRedirector<R> {
   /** Redirects the reader to that broker. It gets nothing from this broker until it is set again. */
   send(reader: R, to: BrokerId): void;
   /** This broker no longer leads the partition. */
   leave(reader: R): void;
 }
 
-interface Guided<R> {
+interface TrackedReader<R> {
   readonly reader: R;
   /** The broker that the reader was redirected to. Undefined if it reads here. */
   at: BrokerId | undefined;
@@ -38,18 +38,18 @@ interface Guided<R> {
 }
 
 /** The readers of one stream. */
-export class NearestReplicas<R extends GuidedReader> {
+export class NearestReplicas<R extends RedirectableReader> {
   readonly #context: BrokerContext;
   readonly #rack: string;
-  readonly #guide: ReaderGuide<R>;
+  readonly #redirector: ReaderRedirector<R>;
   /** By handle, the most recently checked last. */
-  readonly #guided = new Map<number, Guided<R>>();
+  readonly #tracked = new Map<number, TrackedReader<R>>();
   #timer: Timer | undefined;
 
-  constructor(context: BrokerContext, rack: string, guide: ReaderGuide<R>) {
+  constructor(context: BrokerContext, rack: string, redirector: ReaderRedirector<R>) {
     this.#context = context;
     this.#rack = rack;
-    this.#guide = guide;
+    this.#redirector = redirector;
   }
 
   /**
@@ -57,51 +57,51 @@ export class NearestReplicas<R extends GuidedReader> {
    * follower is never redirected.
    */
   add(reader: R): void {
-    const declines = this.#guided.get(reader.handle)?.at !== undefined;
-    this.#guided.delete(reader.handle);
+    const declines = this.#tracked.get(reader.handle)?.at !== undefined;
+    this.#tracked.delete(reader.handle);
     if (!reader.partition.isLeader) return;
     const nowMs = this.#context.environment.monotonicMs();
-    const guided = { reader, at: undefined, staysUntilMs: declines ? nowMs + STAY_MS : nowMs };
-    this.#guided.set(reader.handle, guided);
-    this.#lookAfter(guided, nowMs);
-    this.#timer ??= this.#context.environment.after(GUIDE_INTERVAL_MS, () => this.#pass());
+    const tracked = { reader, at: undefined, staysUntilMs: declines ? nowMs + STAY_MS : nowMs };
+    this.#tracked.set(reader.handle, tracked);
+    this.#recheck(tracked, nowMs);
+    this.#timer ??= this.#context.environment.after(RECHECK_INTERVAL_MS, () => this.#pass());
   }
 
   remove(handle: number): void {
-    this.#guided.delete(handle);
+    this.#tracked.delete(handle);
   }
 
   close(): void {
     this.#timer?.cancel();
-    this.#guided.clear();
+    this.#tracked.clear();
   }
 
   #pass(): void {
     this.#timer = undefined;
     const nowMs = this.#context.environment.monotonicMs();
-    for (const guided of [...this.#guided.values()].slice(0, MAX_GUIDED_AT_A_TIME)) {
-      this.#guided.delete(guided.reader.handle);
-      this.#guided.set(guided.reader.handle, guided);
-      this.#lookAfter(guided, nowMs);
+    for (const tracked of [...this.#tracked.values()].slice(0, MAX_READERS_PER_PASS)) {
+      this.#tracked.delete(tracked.reader.handle);
+      this.#tracked.set(tracked.reader.handle, tracked);
+      this.#recheck(tracked, nowMs);
     }
-    if (this.#guided.size > 0) this.#timer = this.#context.environment.after(GUIDE_INTERVAL_MS, () => this.#pass());
+    if (this.#tracked.size > 0) this.#timer = this.#context.environment.after(RECHECK_INTERVAL_MS, () => this.#pass());
   }
 
-  #lookAfter(guided: Guided<R>, nowMs: number): void {
-    const { reader, at, staysUntilMs } = guided;
+  #recheck(tracked: TrackedReader<R>, nowMs: number): void {
+    const { reader, at, staysUntilMs } = tracked;
     const { config, environment, metadata } = this.#context;
     if (!reader.partition.isLeader) {
-      this.#guided.delete(reader.handle);
-      this.#guide.leave(reader);
+      this.#tracked.delete(reader.handle);
+      this.#redirector.leave(reader);
       return;
     }
     if (at === config.nodeId || (at === undefined && (reader.busy || nowMs < staysUntilMs))) return;
-    const near = replicasNear(reader.partition, this.#rack, metadata.image, config.nodeId);
+    const near = replicasInRack(reader.partition, this.#rack, metadata.image, config.nodeId);
     if (at !== undefined && near.includes(at)) return;
     const next = near[randomBelow(environment, near.length)] ?? (at === undefined ? undefined : config.nodeId);
     if (next === undefined) return;
-    guided.at = next;
-    this.#guide.send(reader, next);
+    tracked.at = next;
+    this.#redirector.send(reader, next);
   }
 }
 
@@ -109,19 +109,19 @@ export class NearestReplicas<R extends GuidedReader> {
  * Picks a better broker for a reader in this rack, or returns undefined if it should read here. Considers only brokers with the reader's
  * listener, because the reader would keep coming back from a broker that it cannot reach.
  */
-export function replicaNear(
+export function selectReadReplica(
   partition: Partition,
   { rack, listener }: { readonly rack: string; readonly listener: string },
   { config, environment, metadata }: BrokerContext,
 ): BrokerId | undefined {
   if (!partition.isLeader) return undefined;
   const { brokers } = metadata.image;
-  const near = replicasNear(partition, rack, metadata.image, config.nodeId).filter((id) => brokers.get(id)?.listeners.has(listener));
+  const near = replicasInRack(partition, rack, metadata.image, config.nodeId).filter((id) => brokers.get(id)?.listeners.has(listener));
   return near[randomBelow(environment, near.length)];
 }
 
 /** The brokers in the rack whose replica is live and in sync. Empty if the leader itself is in that rack. */
-function replicasNear({ replica }: Partition, rack: string, { brokers }: MetadataImage, leader: BrokerId): readonly BrokerId[] {
+function replicasInRack({ replica }: Partition, rack: string, { brokers }: MetadataImage, leader: BrokerId): readonly BrokerId[] {
   const isNear = (brokerId: BrokerId) => brokers.get(brokerId)?.rack === rack && brokers.get(brokerId)?.fenced === false;
   if (brokers.get(leader)?.rack === rack || !replica.configuration.voters.some(({ brokerId }) => isNear(brokerId))) return [];
   return replica.inSync().filter(isNear);

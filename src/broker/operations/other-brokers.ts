@@ -6,9 +6,9 @@ import type { PartitionRecovery } from '../../metadata/image.ts';
 import type { SettingType } from '../config/setting-type.ts';
 import type { ConfigSource } from '../config/sources.ts';
 import type { SegmentSize } from '../upkeep/topic-retention.ts';
-import type { Allowance } from './call.ts';
-import type { CarriedLoad } from './carried-load.ts';
+import type { CallLimits } from './call.ts';
 import type { BrokerContext } from './context.ts';
+import type { LedLoad } from './led-load.ts';
 
 /**
  * The other broker answers or refuses, and does not forward the request.
@@ -19,21 +19,21 @@ export interface OtherBrokers {
   describeTopic(
     broker: BrokerId,
     topic: { readonly name: string; readonly includeSegments: boolean },
-    allowance: Allowance,
+    limits: CallLimits,
   ): Promise<readonly PartitionDescription[]>;
   /** Resolves with the new log start offset. */
   deleteRecords(
     broker: BrokerId,
     records: { readonly topic: string; readonly partition: number; readonly beforeOffset: number },
-    allowance: Allowance,
+    limits: CallLimits,
   ): Promise<number>;
   transferLeadership(
     broker: BrokerId,
     transfer: { readonly topic: string; readonly partition: number; readonly to: BrokerId },
-    allowance: Allowance,
+    limits: CallLimits,
   ): Promise<void>;
   /** That broker's own settings. */
-  describeConfigs(broker: BrokerId, allowance: Allowance): Promise<readonly DescribedSetting[]>;
+  describeConfigs(broker: BrokerId, limits: CallLimits): Promise<readonly DescribedSetting[]>;
   /**
    * The offset up to which the replica's log has been clean for long enough (docs/adr/0007). 0 if the broker now has a different replica,
    * or no intact one.
@@ -41,7 +41,7 @@ export interface OtherBrokers {
   settledTo(
     broker: BrokerId,
     replica: { readonly topic: string; readonly partition: number; readonly replicaId: ReplicaId },
-    allowance: Allowance,
+    limits: CallLimits,
   ): Promise<number>;
 }
 
@@ -75,7 +75,7 @@ export interface LedLog {
   readonly sizeBytes: number;
   readonly inSync: readonly number[];
   /** Undefined if the leader runs an older release. */
-  readonly load: CarriedLoad | undefined;
+  readonly load: LedLoad | undefined;
   /** Empty unless requested. */
   readonly segments: readonly SegmentSize[];
 }

@@ -77,10 +77,10 @@ export class OwnReplicas {
    * UNKNOWN_TOPIC_OR_PARTITION.
    */
   page(caller: Caller, { group, topic, after, limit }: ReplicasWanted): ReplicaPage {
-    const { rights } = this.#broker;
-    rights.require(caller, 'describe-health');
+    const { authorizer } = this.#broker;
+    authorizer.require(caller, 'describe-health');
     const named = group === '' ? topic : parseGroupName(group).topic;
-    if (named) rights.require(caller, 'describe-topic', named);
+    if (named) authorizer.require(caller, 'describe-topic', named);
     const most = limit === 0 ? MAX_REPLICAS_PER_PAGE : Math.min(limit, MAX_REPLICAS_PER_PAGE);
     const replicas: OwnReplica[] = [];
     const found =
@@ -111,7 +111,7 @@ export class OwnReplicas {
     if (only === '' && isDue(METADATA_NAME)) yield* this.#metadataReplica();
     for (const name of only === '' ? this.#topicNames() : [only]) {
       if (after?.topic !== undefined && name < after.topic) continue;
-      if (!this.#broker.rights.allows(caller, 'describe-topic', name)) continue;
+      if (!this.#broker.authorizer.allows(caller, 'describe-topic', name)) continue;
       const topic = this.#topic(name);
       for (const partition of topic.partitions) {
         if (isDue({ topic: name, partition: partition.partition })) yield* this.#replicaOf(topic, partition);

@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { BatchBuilder, recordSizeBound } from '../../record/builder.ts';
-import { MAX_LOOKED_INTO_BYTES } from '../../record/cleaning.ts';
+import { MAX_INSPECTED_BYTES } from '../../record/cleaning.ts';
 import { batchOfMessageSet } from '../../record/message-set.ts';
 import type { Crc32c, RecordHeader } from '../../record/types.ts';
 import type { BrokerContext } from './context.ts';
@@ -60,5 +60,5 @@ export function batchOfOldMessages(
   messages: Uint8Array,
   { environment, compression, crc32, crc32c }: Pick<BrokerContext, 'environment' | 'compression' | 'crc32' | 'crc32c'>,
 ): Uint8Array {
-  return batchOfMessageSet(messages, { compression, crc32, crc32c, maxBytes: MAX_LOOKED_INTO_BYTES, nowMs: environment.wallMs() });
+  return batchOfMessageSet(messages, { compression, crc32, crc32c, maxBytes: MAX_INSPECTED_BYTES, nowMs: environment.wallMs() });
 }

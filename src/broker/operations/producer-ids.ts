@@ -19,7 +19,7 @@ export class ProducerIds {
 
   /** Returns an id that is unique across all brokers. Errors: those of allocateProducerIds. */
   async next(call: Call): Promise<number> {
-    this.#context.broker.rights.require(call.caller, 'get-producer-id');
+    this.#context.broker.authorizer.require(call.caller, 'get-producer-id');
     while (this.#next === this.#end) {
       // If the allocating call fails, all waiting calls fail too, and their clients retry.
       this.#allocating ??= this.#allocate(call);

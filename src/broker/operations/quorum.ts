@@ -1,6 +1,6 @@
 /** Describes the metadata quorum for operators. */
 import type { QuorumStatus } from '../../controller/quorum-status.ts';
-import { type Call, inTime } from './call.ts';
+import { type Call, withCallTimeout } from './call.ts';
 import { type ControllerContext, controllerFor } from './decisions.ts';
 
 /**
@@ -8,6 +8,8 @@ import { type ControllerContext, controllerFor } from './decisions.ts';
  * REQUEST_TIMED_OUT, UNSUPPORTED_VERSION (the leader runs an earlier release).
  */
 export async function describeQuorum(context: ControllerContext, call: Call): Promise<QuorumStatus> {
-  context.broker.rights.require(call.caller, 'describe-quorum');
-  return inTime(context.broker, call, 'asking the metadata quorum', ({ signal }) => controllerFor(context, call).describeQuorum(signal));
+  context.broker.authorizer.require(call.caller, 'describe-quorum');
+  return withCallTimeout(context.broker, call, 'asking the metadata quorum', ({ signal }) =>
+    controllerFor(context, call).describeQuorum(signal),
+  );
 }

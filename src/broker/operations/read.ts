@@ -8,11 +8,11 @@ import type { Caller } from '../access/caller.ts';
 import { readableBytes, Throttle } from '../access/quotas/throttle.ts';
 import type { Isolation } from '../partition/partition.ts';
 import type { TransactionalRun } from '../partition/transactional-run.ts';
+import { bytesBehind, CatchUpReads, OLD_DATA_BYTES } from './catch-up-reads.ts';
 import type { BrokerContext } from './context.ts';
-import type { FetchesInHand } from './fetch-load.ts';
+import type { InFlightFetches } from './fetch-load.ts';
 import { checkLosses } from './losses.ts';
 import { NearestReplicas } from './nearest-replica.ts';
-import { bytesBehind, OLD_DATA_BYTES, OldReads } from './old-reads.ts';
 import { Reader, type ReadPosition } from './reader.ts';
 
 /** The maximum number of partitions per session. */
@@ -41,10 +41,10 @@ export interface ReadReceiver {
   /** The session has stopped reading the partition. A RecordsLostError (losses.ts) describes what remains of the records read. */
   failed(position: ReadPosition, error: unknown): void;
   /** The results of this turn can now be flushed. */
-  turned(): void;
+  turnEnded(): void;
 }
 
-export class ReadSession implements FetchesInHand {
+export class ReadSession implements InFlightFetches {
   readonly caller: Caller;
   /** Nothing is read while the caller is throttled. */
   readonly throttle: Throttle;
@@ -53,7 +53,7 @@ export class ReadSession implements FetchesInHand {
   readonly #readers = new Map<number, Reader>();
   /** Readers with data to send, served round robin. It is a set so that a removed reader leaves it immediately. */
   readonly #queue = new Set<Reader>();
-  readonly #oldReads: OldReads<Reader>;
+  readonly #catchUpReads: CatchUpReads<Reader>;
   readonly #unwatch: () => void;
   /** Set if the caller has stated its rack. */
   #nearest: NearestReplicas<Reader> | undefined;
@@ -72,12 +72,12 @@ export class ReadSession implements FetchesInHand {
     this.throttle.join(caller, 'consumer_byte_rate');
     this.#context = context;
     this.#receiver = receiver;
-    this.#oldReads = new OldReads(context.environment, context.produceLoad, (readers) => {
+    this.#catchUpReads = new CatchUpReads(context.environment, context.produceLoad, (readers) => {
       for (const reader of readers) this.#queue.add(reader);
       this.resume();
     });
     context.fetchLoad.streams.add(this);
-    this.#unwatch = context.rights.watch(() => this.#checkRights());
+    this.#unwatch = context.authorizer.watch(() => this.#authorize());
   }
 
   get reads(): number {
@@ -100,7 +100,7 @@ export class ReadSession implements FetchesInHand {
   }
 
   /** Sets the caller's rack, so that it is redirected to replicas in that rack (nearest-replica.ts). */
-  near(rack: string): void {
+  setRack(rack: string): void {
     this.#nearest ??= new NearestReplicas(this.#context, rack, {
       send: (reader, to) => this.#send(reader, to),
       leave: (reader) => {
@@ -151,7 +151,7 @@ export class ReadSession implements FetchesInHand {
     this.#context.environment.soon(() => {
       this.#turnQueued = false;
       if (this.#closed) return;
-      this.#receiver.turned();
+      this.#receiver.turnEnded();
       this.#pump();
     });
   }
@@ -162,7 +162,7 @@ export class ReadSession implements FetchesInHand {
     for (const reader of this.#readers.values()) reader.remove();
     this.#readers.clear();
     this.#queue.clear();
-    this.#oldReads.close();
+    this.#catchUpReads.close();
     this.#nearest?.close();
     this.#unwatch();
     this.throttle.close();
@@ -194,15 +194,15 @@ export class ReadSession implements FetchesInHand {
   /** Redirects the reader to another broker, which serves its records from now on. */
   #send(reader: Reader, to: BrokerId): void {
     this.#queue.delete(reader);
-    this.#oldReads.remove(reader);
+    this.#catchUpReads.remove(reader);
     reader.state = 'elsewhere';
     this.#receiver.readElsewhere(reader, to);
   }
 
-  #checkRights(): void {
+  #authorize(): void {
     for (const reader of this.#readers.values()) {
       try {
-        this.#context.rights.check(this.caller, 'fetch', reader.position);
+        this.#context.authorizer.check(this.caller, 'fetch', reader.position);
       } catch (error) {
         this.fail(reader, error);
       }
@@ -210,7 +210,7 @@ export class ReadSession implements FetchesInHand {
   }
 
   #open(position: ReadPosition): Reader {
-    this.#context.rights.require(this.caller, 'fetch', position);
+    this.#context.authorizer.require(this.caller, 'fetch', position);
     if (this.#readers.size >= MAX_READ_PARTITIONS) {
       throw new FlotillaError('INVALID_REQUEST', `A stream can read at most ${MAX_READ_PARTITIONS} partitions. Open another one.`);
     }
@@ -225,7 +225,7 @@ export class ReadSession implements FetchesInHand {
     if (reader === undefined) return;
     reader.remove();
     this.#queue.delete(reader);
-    this.#oldReads.remove(reader);
+    this.#catchUpReads.remove(reader);
     this.#readers.delete(handle);
   }
 
@@ -236,7 +236,7 @@ export class ReadSession implements FetchesInHand {
       this.#queue.delete(reader);
       const bytes = readableBytes(this.#context.quotas, this.caller, Math.min(this.#maxBytes, this.#credit));
       const isOld = bytesBehind(reader.partition.replica.log, reader.offset) > OLD_DATA_BYTES;
-      if (!isOld || this.#oldReads.begin(reader, bytes)) void this.#read(reader, bytes, isOld);
+      if (!isOld || this.#catchUpReads.begin(reader, bytes)) void this.#read(reader, bytes, isOld);
     }
   }
 
@@ -268,7 +268,7 @@ export class ReadSession implements FetchesInHand {
     } finally {
       this.#reads--;
       this.#credit += reserved - spent;
-      if (isOld) this.#oldReads.giveBack(reserved - spent);
+      if (isOld) this.#catchUpReads.refund(reserved - spent);
       this.resume();
     }
   }

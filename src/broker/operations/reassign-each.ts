@@ -21,7 +21,7 @@ export async function reassignEach(
   partitions: readonly PartitionToReassign[],
   { keepReplicationFactor }: { readonly keepReplicationFactor: boolean },
 ): Promise<readonly Outcome<PartitionName>[]> {
-  context.broker.rights.check(call.caller, 'move-replicas');
+  context.broker.authorizer.check(call.caller, 'move-replicas');
   const reassign = async (some: readonly PartitionToReassign[]) => {
     if (keepReplicationFactor) for (const one of some) checkReplicationFactor(context, one);
     const changes = some.map(({ brokers, ...rest }) => ({ ...rest, brokers: brokers as readonly BrokerId[] | undefined }));

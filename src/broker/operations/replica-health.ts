@@ -2,18 +2,18 @@
 import { METADATA_GROUP, METADATA_TOPIC_ID, type TopicId } from '../../base/ids.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { RaftHost, Replica } from '../../raft/types.ts';
-import { obeyedTopic } from '../config/dynamic-config.ts';
+import { effectiveTopicConfig } from '../config/dynamic-config.ts';
 import type { AssignedReplica } from '../partition/assigned-replicas.ts';
 import type { BrokerContext } from './context.ts';
 
-export type TroubleKind = 'opening' | 'failed' | 'quarantined' | 'onProbation' | 'damaged';
+export type ProblemKind = 'opening' | 'failed' | 'quarantined' | 'onProbation' | 'damaged';
 
-export interface ReplicaTrouble {
-  readonly kind: TroubleKind;
+export interface ReplicaProblem {
+  readonly kind: ProblemKind;
   readonly detail: string;
 }
 
-export interface ReplicaStanding {
+export interface ReplicaStatus {
   /** The leader's broker id. 0 if unknown. */
   readonly leader: number;
   /** Set if this broker leads the partition and its replication is degraded. */
@@ -32,9 +32,9 @@ export interface VoterLag {
 export interface ReplicaHealth {
   readonly topicId: TopicId;
   readonly partition: number;
-  readonly trouble: ReplicaTrouble | undefined;
+  readonly problem: ReplicaProblem | undefined;
   /** Undefined if the replica does not take part in its group. */
-  readonly standing: ReplicaStanding | undefined;
+  readonly status: ReplicaStatus | undefined;
 }
 
 type Host = Pick<RaftHost, 'get' | 'damageOf'>;
@@ -43,19 +43,19 @@ type Host = Pick<RaftHost, 'get' | 'damageOf'>;
 export function* replicaHealth({ assignedReplicas, config }: BrokerContext, host: Host): Generator<ReplicaHealth> {
   const metadata = host.get(METADATA_GROUP);
   if (metadata !== undefined) {
-    const trouble = troubleOf(metadata, host);
-    yield { topicId: METADATA_TOPIC_ID, partition: 0, trouble, standing: standingOf(metadata, config.nodeId, 0) };
+    const problem = problemOf(metadata, host);
+    yield { topicId: METADATA_TOPIC_ID, partition: 0, problem, status: statusOf(metadata, config.nodeId, 0) };
   }
   for (const assigned of assignedReplicas.all()) {
     const { topicId, partition, group, opened } = assigned;
     const replica = host.get(group);
     if (opened === undefined || replica === undefined) {
-      yield { topicId, partition, trouble: notOpen(assigned), standing: undefined };
+      yield { topicId, partition, problem: notOpen(assigned), status: undefined };
       continue;
     }
-    const takesPart = replica.quarantined === undefined && !replica.onProbation;
-    const standing = takesPart ? standingOf(replica, config.nodeId, opened.minInsyncReplicas) : undefined;
-    yield { topicId, partition, trouble: troubleOf(replica, host), standing };
+    const participates = replica.quarantined === undefined && !replica.onProbation;
+    const status = participates ? statusOf(replica, config.nodeId, opened.minInsyncReplicas) : undefined;
+    yield { topicId, partition, problem: problemOf(replica, host), status };
   }
 }
 
@@ -63,15 +63,15 @@ export function* replicaHealth({ assignedReplicas, config }: BrokerContext, host
 export function minInsyncOf({ partitions, metadata, config }: BrokerContext, topicId: TopicId, partition: number): number {
   const topic = metadata.image.topics.get(topicId);
   if (topic === undefined || !partitions.get(topicId, partition)?.minInsyncReplicas) return 0;
-  return obeyedTopic(topic.configs, config.topicDefaults).config.minInsyncReplicas;
+  return effectiveTopicConfig(topic.configs, config.topicDefaults).config.minInsyncReplicas;
 }
 
-function notOpen({ failure, gaveUp }: AssignedReplica): ReplicaTrouble {
+function notOpen({ failure, gaveUp }: AssignedReplica): ReplicaProblem {
   const failed = failure !== undefined || gaveUp;
   return { kind: failed ? 'failed' : 'opening', detail: failure ?? (gaveUp ? 'it cannot be recovered' : 'it is about to be opened') };
 }
 
-function troubleOf({ quarantined, onProbation, group }: Replica, host: Host): ReplicaTrouble | undefined {
+function problemOf({ quarantined, onProbation, group }: Replica, host: Host): ReplicaProblem | undefined {
   if (quarantined !== undefined) return { kind: 'quarantined', detail: quarantined };
   if (onProbation)
     return {
@@ -82,7 +82,7 @@ function troubleOf({ quarantined, onProbation, group }: Replica, host: Host): Re
   return damage === undefined ? undefined : { kind: 'damaged', detail: damage };
 }
 
-function standingOf(replica: Replica, own: number, minInsync: number): ReplicaStanding {
+function statusOf(replica: Replica, own: number, minInsync: number): ReplicaStatus {
   const { leader, role, ready } = replica.leadership;
   if (role === 'leader' && ready) return { leader: own, lag: lagOf(replica, minInsync) };
   return { leader: leader?.brokerId === own ? 0 : (leader?.brokerId ?? 0), lag: undefined };

@@ -1,12 +1,23 @@
 /** Schema registry operations for a caller. Kafka's ACLs have no subjects, so a subject uses the ACLs of its topic. */
-import type { FoundSchema, RegistryAccess, RegistryAnswer, RegistryRequest, SchemaRegistry, SubjectRight } from '../../registry/types.ts';
+import type {
+  FoundSchema,
+  RegistryAccess,
+  RegistryRequest,
+  RegistryResponse,
+  SchemaRegistry,
+  SubjectPermission,
+} from '../../registry/types.ts';
 import type { SchemaName } from '../../schema/framing.ts';
+import type { Action } from '../access/authorization/actions.ts';
 import type { Caller } from '../access/caller.ts';
-import type { Action } from '../access/rights/actions.ts';
-import { type Call, inTime } from './call.ts';
+import { type Call, withCallTimeout } from './call.ts';
 import type { BrokerContext } from './context.ts';
 
-const ofSubjects: Readonly<Record<SubjectRight, Action>> = { read: 'read-schemas', register: 'register-schema', alter: 'alter-subject' };
+const ofSubjects: Readonly<Record<SubjectPermission, Action>> = {
+  read: 'read-schemas',
+  register: 'register-schema',
+  alter: 'alter-subject',
+};
 
 /** `orders-value` and `orders-key` belong to the topic `orders`. Any other subject counts as a topic of its own name, context included. */
 export function topicOfSubject(subject: string): string {
@@ -24,12 +35,12 @@ export class SchemaOperations {
   }
 
   /** One request of Confluent's API. Errors: UNSUPPORTED_VERSION, REQUEST_TIMED_OUT, ABORTED. */
-  async call(request: RegistryRequest, call: Call): Promise<RegistryAnswer> {
+  async call(request: RegistryRequest, call: Call): Promise<RegistryResponse> {
     const registry = await this.#registry();
     const access = this.#accessOf(call.caller);
     // The registry bounds its own waits, and a deadline costs a look-up more than the rest of it.
     if (call.timeoutMs === 0 && call.signal !== undefined) return registry.handle(request, access, call.signal);
-    return inTime(this.#context, call, 'asking the schema registry', ({ signal }) => registry.handle(request, access, signal));
+    return withCallTimeout(this.#context, call, 'asking the schema registry', ({ signal }) => registry.handle(request, access, signal));
   }
 
   /**
@@ -39,8 +50,10 @@ export class SchemaOperations {
    */
   async find(name: SchemaName, subject: string, call: Call): Promise<FoundSchema | undefined> {
     const registry = await this.#registry();
-    const found = await inTime(this.#context, call, 'asking the schema registry', ({ signal }) => registry.find(name, subject, { signal }));
-    if (found === undefined || !this.#context.rights.isEnforced) return found;
+    const found = await withCallTimeout(this.#context, call, 'asking the schema registry', ({ signal }) =>
+      registry.find(name, subject, { signal }),
+    );
+    if (found === undefined || !this.#context.authorizer.isEnforced) return found;
     const access = this.#accessOf(call.caller);
     const versions = found.versions.filter((version) => access.allows('read', version.subject));
     const shown = { id: found.id, parsed: found.parsed, versions };
@@ -53,16 +66,16 @@ export class SchemaOperations {
 
   /** Every authenticated caller may read the registry's global settings, because serializers do that. */
   #accessOf(caller: Caller): RegistryAccess {
-    const { rights } = this.#context;
+    const { authorizer } = this.#context;
     return {
       allows(right, subject) {
-        if (subject === undefined) return right === 'read' || rights.allows(caller, 'alter-registry');
-        return rights.allows(caller, ofSubjects[right], topicOfSubject(subject));
+        if (subject === undefined) return right === 'read' || authorizer.allows(caller, 'alter-registry');
+        return authorizer.allows(caller, ofSubjects[right], topicOfSubject(subject));
       },
-      forbids: (subject) => rights.forbids(caller, 'read-schemas', topicOfSubject(subject)),
+      forbids: (subject) => authorizer.forbids(caller, 'read-schemas', topicOfSubject(subject)),
       refusal(right, subject) {
-        if (subject === undefined) return right === 'read' ? undefined : rights.refusal(caller, 'alter-registry');
-        return rights.refusal(caller, ofSubjects[right], topicOfSubject(subject));
+        if (subject === undefined) return right === 'read' ? undefined : authorizer.refusal(caller, 'alter-registry');
+        return authorizer.refusal(caller, ofSubjects[right], topicOfSubject(subject));
       },
     };
   }

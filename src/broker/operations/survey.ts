@@ -6,7 +6,7 @@ import type { Partition } from '../partition/partition.ts';
 import type { Call } from './call.ts';
 import type { BrokerContext } from './context.ts';
 
-export const MAX_TIMED_PLACES = 2_000;
+export const MAX_TIMED_OFFSETS = 2_000;
 /** Each timestamp costs the read of one batch. */
 const TIMES_BUDGET_MS = 150;
 const MAX_READS = 4;
@@ -14,27 +14,35 @@ const BYTES_AFTER_MARKER = 16 * 1024;
 const ONLY_MARKERS = -1;
 const NOT_KNOWN = -2;
 
-interface Place {
+interface PartitionOffset {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
 }
 
 /** The led partitions of the named topics, or of all topics if none is named. Omits topics that the caller may not describe. */
-export function ledPartitions({ partitions, metadata, rights }: BrokerContext, topics: readonly string[], { caller }: Call): Partition[] {
+export function ledPartitions(
+  { partitions, metadata, authorizer }: BrokerContext,
+  topics: readonly string[],
+  { caller }: Call,
+): Partition[] {
   const named = [...new Set(topics)].flatMap((name) => metadata.image.topicIds.get(name) ?? []);
   const all = topics.length === 0 ? [...partitions.all()] : named.flatMap((topicId) => [...partitions.ofTopic(topicId)]);
-  return all.filter(({ isLeader, topic }) => isLeader && rights.allows(caller, 'describe-topic', topic));
+  return all.filter(({ isLeader, topic }) => isLeader && authorizer.allows(caller, 'describe-topic', topic));
 }
 
 /** Returns the values of `RecordTimesResponse.times_ms`. Errors: INVALID_REQUEST, TOPIC_AUTHORIZATION_FAILED. */
-export async function recordTimes(context: BrokerContext, places: readonly Place[], { caller, signal }: Call): Promise<number[]> {
-  const { environment, metadata, partitions, rights } = context;
-  if (places.length > MAX_TIMED_PLACES) throw new FlotillaError('INVALID_REQUEST', `Ask for at most ${MAX_TIMED_PLACES} places.`);
-  for (const topic of new Set(places.map((place) => place.topic))) rights.require(caller, 'describe-topic', topic);
+export async function recordTimes(
+  context: BrokerContext,
+  positions: readonly PartitionOffset[],
+  { caller, signal }: Call,
+): Promise<number[]> {
+  const { environment, metadata, partitions, authorizer } = context;
+  if (positions.length > MAX_TIMED_OFFSETS) throw new FlotillaError('INVALID_REQUEST', `Ask for at most ${MAX_TIMED_OFFSETS} places.`);
+  for (const topic of new Set(positions.map((position) => position.topic))) authorizer.require(caller, 'describe-topic', topic);
   const deadline = environment.monotonicMs() + TIMES_BUDGET_MS;
   const times: number[] = [];
-  for (const { topic, partition, offset } of places) {
+  for (const { topic, partition, offset } of positions) {
     if (signal?.aborted || environment.monotonicMs() > deadline) break;
     const topicId = metadata.image.topicIds.get(topic);
     const found = topicId === undefined || !Number.isSafeInteger(offset) ? undefined : partitions.get(topicId, partition);

@@ -8,14 +8,14 @@ import { SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
 import type { AlterTopicConfigs, CreateTopic } from '../../controller/types.ts';
 import { isUnprotected, needsText, type ProtectedTopic, protectedTopic, unmetNeeds } from '../config/protected-topics.ts';
 import { imageOfTopic } from '../coordinators/topic.ts';
-import { type Call, inTime } from './call.ts';
+import { type Call, withCallTimeout } from './call.ts';
 import type { BrokerContext } from './context.ts';
 
 type Guarded = Pick<BrokerContext, 'config' | 'metadata'>;
-type Asked = Pick<Call, 'forwarded'>;
+type GuardedCall = Pick<Call, 'forwarded'>;
 
 /** Errors: INVALID_TOPIC_EXCEPTION, INVALID_PARTITIONS, INVALID_CONFIG. */
-export function guardCreation(broker: Guarded, call: Asked, topic: Omit<CreateTopic, 'replicas'>): void {
+export function guardCreation(broker: Guarded, call: GuardedCall, topic: Omit<CreateTopic, 'replicas'>): void {
   const row = guardedRow(broker, topic.name, call);
   // A broker finds out whether one of these topics exists by validating its creation.
   if (row === undefined || (call.forwarded && topic.validateOnly)) return;
@@ -30,13 +30,13 @@ export function guardCreation(broker: Guarded, call: Asked, topic: Omit<CreateTo
 }
 
 /** Errors: INVALID_TOPIC_EXCEPTION. */
-export function guardGrowth(broker: Guarded, call: Asked, name: string): void {
+export function guardGrowth(broker: Guarded, call: GuardedCall, name: string): void {
   const row = guardedRow(broker, name, call);
   if (row !== undefined) throw refusal(row, 'Its partitions cannot change.');
 }
 
 /** A need that is unmet already does not block the change, which may be one step of a repair. Errors: INVALID_CONFIG. */
-export function guardSettings(broker: Guarded, call: Asked, { name, set, remove }: AlterTopicConfigs): void {
+export function guardSettings(broker: Guarded, call: GuardedCall, { name, set, remove }: AlterTopicConfigs): void {
   const row = guardedRow(broker, name, call);
   if (row === undefined) return;
   const { topicDefaults } = broker.config;
@@ -58,7 +58,7 @@ export async function guardDeletion(broker: BrokerContext, call: Call, name: str
   if (row !== undefined) throw refusal(row, `${what === 'topic' ? 'It' : 'Its records'} cannot be deleted. ${row.instead}`);
   const { schemaIds } = broker;
   if (name !== SCHEMAS_TOPIC || call.forwarded || schemaIds === undefined || rowInUse(broker, name) === undefined) return;
-  await inTime(broker, call, 'saving the highest schema ids', ({ signal }) => schemaIds.keepAll(signal));
+  await withCallTimeout(broker, call, 'saving the highest schema ids', ({ signal }) => schemaIds.keepAll(signal));
 }
 
 /** Errors: INVALID_TOPIC_EXCEPTION. */
@@ -73,7 +73,7 @@ function rowInUse(broker: Guarded, name: string): ProtectedTopic | undefined {
   return row?.isInUse(broker.config, broker.metadata.image) ? row : undefined;
 }
 
-function guardedRow(broker: Guarded, name: string, call?: Asked): ProtectedTopic | undefined {
+function guardedRow(broker: Guarded, name: string, call?: GuardedCall): ProtectedTopic | undefined {
   const row = rowInUse(broker, name);
   if (row === undefined || isUnprotected(row, broker.config)) return undefined;
   // The file of a dedicated controller does not say which features the brokers serve.

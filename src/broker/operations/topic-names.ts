@@ -10,17 +10,17 @@ import type { BrokerContext } from './context.ts';
 import { allTopics, type NamedTopic, topicNamed } from './topics.ts';
 
 export function visibleTopics(broker: BrokerContext, caller: Caller): readonly TopicImage[] {
-  return allTopics(broker).filter(({ name }) => broker.rights.allows(caller, 'describe-topic', name));
+  return allTopics(broker).filter(({ name }) => broker.authorizer.allows(caller, 'describe-topic', name));
 }
 
 /** The result's error is TOPIC_AUTHORIZATION_FAILED or UNKNOWN_TOPIC_OR_PARTITION. */
 export function visibleTopic(broker: BrokerContext, caller: Caller, name: string): NamedTopic {
-  const error = broker.rights.refusal(caller, 'describe-topic', name);
+  const error = broker.authorizer.refusal(caller, 'describe-topic', name);
   return error === undefined ? topicNamed(broker, name) : { name, topic: undefined, error };
 }
 
 /** Like {@link visibleTopic}, but reports INVALID_TOPIC_EXCEPTION for an invalid name, so that the client does not retry. */
-export function topicAsked(broker: BrokerContext, caller: Caller, name: string): NamedTopic {
+export function requestedTopic(broker: BrokerContext, caller: Caller, name: string): NamedTopic {
   const known = visibleTopic(broker, caller, name);
   if (known.error?.code !== 'UNKNOWN_TOPIC_OR_PARTITION') return known;
   try {
@@ -33,6 +33,6 @@ export function topicAsked(broker: BrokerContext, caller: Caller, name: string):
 }
 
 /** The topic without its settings, unless the caller may see those too. */
-export function withVisibleSettings({ rights }: BrokerContext, caller: Caller, topic: TopicImage): TopicImage {
-  return rights.allows(caller, 'describe-topic-configs', topic.name) ? topic : { ...topic, configs: new Map() };
+export function withVisibleSettings({ authorizer }: BrokerContext, caller: Caller, topic: TopicImage): TopicImage {
+  return authorizer.allows(caller, 'describe-topic-configs', topic.name) ? topic : { ...topic, configs: new Map() };
 }

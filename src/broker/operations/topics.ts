@@ -5,8 +5,8 @@ import type { TopicId } from '../../base/ids.ts';
 import { collidingTopic } from '../../controller/policy.ts';
 import type { AlterTopicConfigs, CreateTopic } from '../../controller/types.ts';
 import type { MetadataImage, TopicImage } from '../../metadata/image.ts';
+import type { Target } from '../access/authorization/broker-authorizer.ts';
 import type { Caller } from '../access/caller.ts';
-import type { Target } from '../access/rights/rights.ts';
 import { validateTopicConfig } from '../config/config.ts';
 import type { Call } from './call.ts';
 import type { BrokerContext } from './context.ts';
@@ -29,7 +29,7 @@ export interface CreatedTopic {
  */
 export async function createTopic(context: ControllerContext, call: Call, topic: CreateTopic): Promise<CreatedTopic> {
   const { name, configs, validateOnly } = topic;
-  context.broker.rights.require(call.caller, 'create-topic', name);
+  context.broker.authorizer.require(call.caller, 'create-topic', name);
   if (topic.refuseColliding) refuseHiddenCollision(context.broker, call.caller, name);
   guardCreation(context.broker, call, topic);
   validateTopicConfig(configs, context.broker.config.topicDefaults);
@@ -37,8 +37,8 @@ export async function createTopic(context: ControllerContext, call: Call, topic:
     what: `creating topic ${name}`,
     validateOnly,
     partitions: topic.partitions > 0 ? topic.partitions : context.broker.config.numPartitions,
-    ask: (controller, signal) => controller.createTopic(topic, signal),
-    carriedOut: (image, { topicId }) => hasLeaders(image, topicId),
+    send: (controller, signal) => controller.createTopic(topic, signal),
+    isApplied: (image, { topicId }) => hasLeaders(image, topicId),
   });
   return { ...created, known: validateOnly || call.forwarded ? undefined : topicNamed(context.broker, name) };
 }
@@ -52,13 +52,13 @@ export async function deleteTopic(
   call: Call,
   topic: { readonly name: string; readonly topicId: TopicId | undefined },
 ): Promise<{ readonly topicId: TopicId; readonly index: number }> {
-  context.broker.rights.require(call.caller, 'delete-topic', targetOf(topic));
-  if (topic.name !== '') context.broker.rights.check(call.caller, 'name-topic-to-delete', topic.name);
+  context.broker.authorizer.require(call.caller, 'delete-topic', targetOf(topic));
+  if (topic.name !== '') context.broker.authorizer.check(call.caller, 'name-topic-to-delete', topic.name);
   await guardDeletion(context.broker, call, nameOf(context.broker, topic), 'topic');
   return decide(context, call, {
     what: `deleting topic ${nameOf(context.broker, topic)}`,
     partitions: partitionCount(context.broker, topic),
-    ask: (controller, signal) => controller.deleteTopic(topic, signal),
+    send: (controller, signal) => controller.deleteTopic(topic, signal),
   });
 }
 
@@ -71,14 +71,14 @@ export async function alterTopicConfigs(
   call: Call,
   change: AlterTopicConfigs,
 ): Promise<{ readonly configs: ReadonlyMap<string, string>; readonly index: number }> {
-  const { rights } = context.broker;
-  rights.require(call.caller, 'alter-topic-configs', change.name);
+  const { authorizer } = context.broker;
+  authorizer.require(call.caller, 'alter-topic-configs', change.name);
   guardSettings(context.broker, call, change);
   const changed = await decide(context, call, {
     what: `changing topic ${change.name}`,
-    ask: (controller, signal) => controller.alterTopicConfigs(change, signal),
+    send: (controller, signal) => controller.alterTopicConfigs(change, signal),
   });
-  return rights.allows(call.caller, 'describe-topic-configs', change.name) ? changed : { ...changed, configs: new Map() };
+  return authorizer.allows(call.caller, 'describe-topic-configs', change.name) ? changed : { ...changed, configs: new Map() };
 }
 
 /** The resource to authorize. The name is enough, because the controller refuses a name and an id that belong to different topics. */
@@ -90,9 +90,9 @@ export function targetOf({ name, topicId }: { readonly name: string; readonly to
  * Refuses a name that collides with a topic that the caller may not see, because the controller's error would name that topic. Errors:
  * INVALID_TOPIC_EXCEPTION.
  */
-export function refuseHiddenCollision({ rights, metadata }: BrokerContext, caller: Caller, name: string): void {
-  const other = rights.isEnforced ? collidingTopic(metadata.image, name) : undefined;
-  if (other === undefined || rights.allows(caller, 'describe-topic', other)) return;
+export function refuseHiddenCollision({ authorizer, metadata }: BrokerContext, caller: Caller, name: string): void {
+  const other = authorizer.isEnforced ? collidingTopic(metadata.image, name) : undefined;
+  if (other === undefined || authorizer.allows(caller, 'describe-topic', other)) return;
   throw new FlotillaError('INVALID_TOPIC_EXCEPTION', `The name ${name} cannot be used. Choose one that differs in more than '.' and '_'.`);
 }
 

@@ -6,7 +6,7 @@ import { comparePartitions, numberOf, type PartitionKey, partitionKey, topicOf }
 import {
   notFound,
   type ObservedTransaction,
-  type RequestTerms,
+  type RequestOptions,
   type TransactionCoordinator,
 } from '../../coordinator/transaction/coordinator.ts';
 import { type InitRequest, MAX_PARTITIONS } from '../../coordinator/transaction/decisions.ts';
@@ -14,14 +14,14 @@ import type { TransactionalProducer } from '../../coordinator/transaction/partic
 import { isOpen, type Transaction, type TransactionState } from '../../coordinator/transaction/transaction.ts';
 import type { ProducerIdentity, TransactionOutcome } from '../../record/marker.ts';
 import { BROKER } from '../../security/principal.ts';
+import type { Action } from '../access/authorization/actions.ts';
 import type { Caller } from '../access/caller.ts';
-import type { Action } from '../access/rights/actions.ts';
 import { type Coverage, coordinatingPartition } from '../coordinators/host.ts';
 import type { CoordinatorTopic } from '../coordinators/topic.ts';
 import { imageOfTopic } from '../coordinators/topic.ts';
 import { checkTransactionalId, checkTransactionsLevel, type TransactionCoordinators } from '../transactions/coordinators.ts';
 import type { Orphans } from '../transactions/orphans.ts';
-import { type Call, inTime, timeoutOf } from './call.ts';
+import { type Call, timeoutOf, withCallTimeout } from './call.ts';
 import type { BrokerContext } from './context.ts';
 import { checkGroupId } from './group-input.ts';
 import type { FoundCoordinator } from './groups.ts';
@@ -120,7 +120,7 @@ export class TransactionOperations {
         'INVALID_REQUEST',
         `There is no producer ${current.producerId} with epoch ${current.epoch}. Give both, or neither.`,
       );
-    return this.#atCoordinator(transactionalId, call, (coordinator, terms) => coordinator.initProducer(request, terms));
+    return this.#atCoordinator(transactionalId, call, (coordinator, callOptions) => coordinator.initProducer(request, callOptions));
   }
 
   /**
@@ -146,7 +146,7 @@ export class TransactionOperations {
   /** Lets the transaction commit offsets of the group. Errors: GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID, COORDINATOR_NOT_AVAILABLE. */
   async addGroup(producer: TransactionalProducer, groupId: string, call: Call): Promise<void> {
     this.#admit(call.caller, 'transact', producer.transactionalId);
-    this.#context.rights.require(call.caller, 'commit-offsets', groupId);
+    this.#context.authorizer.require(call.caller, 'commit-offsets', groupId);
     checkGroupId(groupId);
     const { topicId, partitions } = await this.#options.offsetsTopic.ready();
     await this.#add(producer, [partitionKey(topicId, coordinatingPartition(groupId, partitions.length))], call);
@@ -156,8 +156,8 @@ export class TransactionOperations {
   async end(producer: TransactionalProducer, { outcome, raisesEpoch, awaitsMarkers }: EndOptions, call: Call): Promise<ProducerIdentity> {
     const { transactionalId } = producer;
     this.#admit(call.caller, 'transact', transactionalId);
-    return this.#atCoordinator(transactionalId, call, async (coordinator, terms) => {
-      const next = await coordinator.end({ ...producer, outcome, raisesEpoch }, terms);
+    return this.#atCoordinator(transactionalId, call, async (coordinator, callOptions) => {
+      const next = await coordinator.end({ ...producer, outcome, raisesEpoch }, callOptions);
       if (awaitsMarkers) await coordinator.untilVisible(transactionalId);
       return next;
     });
@@ -168,20 +168,20 @@ export class TransactionOperations {
    * Errors: COORDINATOR_LOAD_IN_PROGRESS (some would be missing).
    */
   async list(call: Call, { openOnly, page }: ListOptions, take: (slice: readonly DescribedTransaction[]) => void): Promise<ListEnd> {
-    const { rights, environment } = this.#context;
-    const { answers, coverage } = await inTime(this.#context, call, 'listing transactions', () =>
+    const { authorizer, environment } = this.#context;
+    const { answers: responses, coverage } = await withCallTimeout(this.#context, call, 'listing transactions', () =>
       this.#options.coordinators.readLed((coordinator, partition) => coordinator.read((image) => ({ coordinator, partition, image }))),
     );
     const from = openOnly ? undefined : page?.from;
     const partitions: number[] = [];
     let bytesLeft = page === undefined || openOnly ? Number.POSITIVE_INFINITY : PAGE_BYTES;
-    for (const { coordinator, partition, image } of answers.filter((each) => each.partition >= (from?.partition ?? 0))) {
+    for (const { coordinator, partition, image } of responses.filter((each) => each.partition >= (from?.partition ?? 0))) {
       const all = openOnly ? image.open.values() : image.values(partition === from?.partition ? from.after : undefined);
       for await (const slice of slicesOf(all, environment)) {
         if (call.signal?.aborted) throw new FlotillaError('ABORTED', 'The caller stopped waiting for the list of transactions.');
         const listed: DescribedTransaction[] = [];
         for (const stored of slice) {
-          if (bytesLeft <= 0 || !rights.allows(call.caller, 'describe-transaction', stored.transactionalId)) continue;
+          if (bytesLeft <= 0 || !authorizer.allows(call.caller, 'describe-transaction', stored.transactionalId)) continue;
           const observed = coordinator.observe(stored);
           if (!openOnly || isOpen(observed.transaction)) listed.push(this.#described(observed, call.caller));
           bytesLeft -= listedBytes(stored);
@@ -213,8 +213,8 @@ export class TransactionOperations {
   async abort(transactionalId: string, call: Call): Promise<boolean> {
     this.#admit(call.caller, 'abort-transaction', transactionalId);
     await this.#requireTopic(transactionalId, call);
-    return this.#atCoordinator(transactionalId, call, async (coordinator, terms) => {
-      const wasOngoing = await coordinator.abort(transactionalId, terms);
+    return this.#atCoordinator(transactionalId, call, async (coordinator, callOptions) => {
+      const wasOngoing = await coordinator.abort(transactionalId, callOptions);
       await coordinator.untilVisible(transactionalId);
       return wasOngoing;
     });
@@ -222,11 +222,11 @@ export class TransactionOperations {
 
   /** Aborts the whole transaction that a producer has open in a partition that this broker leads. Errors: those of Orphans.abortAt. */
   async abortByPartition({ topic, partition, producerId, epoch }: PartitionName & ProducerIdentity, call: Call): Promise<void> {
-    const { rights, partitions } = this.#context;
-    rights.require(call.caller, 'abort-by-partition');
+    const { authorizer, partitions } = this.#context;
+    authorizer.require(call.caller, 'abort-by-partition');
     const topicId = partitions.topicIdOf(topic);
     partitions.find(topicId, partition).checkReader(0, true);
-    await inTime(this.#context, call, 'aborting a transaction', ({ signal }) =>
+    await withCallTimeout(this.#context, call, 'aborting a transaction', ({ signal }) =>
       this.#options.orphans.abortAt(partitionKey(topicId, partition), producerId, epoch, signal),
     );
   }
@@ -234,19 +234,19 @@ export class TransactionOperations {
   /** No id exists without the topic. NOT_COORDINATOR would make the caller look up the coordinator, which creates the topic. */
   async #requireTopic(transactionalId: string, call: Call): Promise<void> {
     if (this.#context.metadata.image.topicIds.has(TRANSACTIONS_TOPIC)) return;
-    const isMissing = await inTime(this.#context, call, `looking for ${TRANSACTIONS_TOPIC}`, ({ signal }) =>
+    const isMissing = await withCallTimeout(this.#context, call, `looking for ${TRANSACTIONS_TOPIC}`, ({ signal }) =>
       this.#options.topic.isMissing(signal),
     );
     if (isMissing) throw notFound(transactionalId);
   }
 
   #admit(caller: Caller, action: Action, transactionalId: string): void {
-    this.#context.rights.require(caller, action, transactionalId);
+    this.#context.authorizer.require(caller, action, transactionalId);
     checkTransactionalId(transactionalId);
   }
 
   #writable({ topic, partition }: PartitionName, caller: Caller): PartitionKey | FlotillaError {
-    const refusal = this.#context.rights.refusal(caller, 'produce', topic);
+    const refusal = this.#context.authorizer.refusal(caller, 'produce', topic);
     if (refusal !== undefined) return refusal;
     if (topic === OFFSETS_TOPIC || topic === TRANSACTIONS_TOPIC)
       return new FlotillaError('INVALID_TOPIC_EXCEPTION', `${topic} is an internal topic, and clients cannot produce to it.`);
@@ -257,15 +257,17 @@ export class TransactionOperations {
 
   async #add(producer: TransactionalProducer, partitions: readonly PartitionKey[], call: Call): Promise<void> {
     const request = { ...producer, partitions, adds: true, metadataIndex: this.#context.metadata.image.index };
-    await this.#atCoordinator(producer.transactionalId, call, (coordinator, terms) => coordinator.addPartitions(request, terms));
+    await this.#atCoordinator(producer.transactionalId, call, (coordinator, callOptions) =>
+      coordinator.addPartitions(request, callOptions),
+    );
   }
 
   #described({ transaction, ageMs, awaited }: ObservedTransaction, caller: Caller): DescribedTransaction {
     const { transactionalId, producerId, epoch, state, timeoutMs, startedAtMs } = transaction;
-    const { metadata, rights } = this.#context;
+    const { metadata, authorizer } = this.#context;
     const partitions = [...transaction.partitions.keys()].sort(comparePartitions).flatMap((key) => {
       const topic = metadata.image.topics.get(topicOf(key))?.name;
-      if (topic === undefined || !rights.allows(caller, 'describe-topic', topic)) return [];
+      if (topic === undefined || !authorizer.allows(caller, 'describe-topic', topic)) return [];
       return { topic, partition: numberOf(key), awaitsMarker: awaited?.has(key) === true };
     });
     return { transactionalId, producerId, epoch, state, timeoutMs, startedAtMs: startedAtMs || undefined, ageMs, partitions };
@@ -274,18 +276,18 @@ export class TransactionOperations {
   async #atCoordinator<T>(
     id: string,
     call: Call,
-    work: (coordinator: TransactionCoordinator, terms: RequestTerms) => Promise<T>,
+    work: (coordinator: TransactionCoordinator, callOptions: RequestOptions) => Promise<T>,
   ): Promise<T> {
     const { coordinators, producerIds } = this.#options;
-    const terms = {
+    const callOptions = {
       // Half of the call's timeout, so that the client still learns why it must retry.
       deadlineMs: this.#context.environment.monotonicMs() + timeoutOf(this.#context, call) / 2,
       // The producer needs only the right on the transactional id.
       newProducerId: () => producerIds.next({ ...call, caller: { ...call.caller, principal: BROKER } }),
     };
     try {
-      return await inTime(this.#context, call, 'a request to the transaction coordinator', ({ signal }) =>
-        work(coordinators.of(id), { ...terms, signal }),
+      return await withCallTimeout(this.#context, call, 'a request to the transaction coordinator', ({ signal }) =>
+        work(coordinators.of(id), { ...callOptions, signal }),
       );
     } catch (error) {
       throw coordinators.redirected(id, error);

@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId, TopicId } from '../../base/ids.ts';
 import type { Partition } from '../partition/partition.ts';
-import { type Call, inTime, type Terms } from './call.ts';
+import { type Call, type CallOptions, withCallTimeout } from './call.ts';
 import type { BrokerContext } from './context.ts';
 import { findLeader } from './leaders.ts';
 import type { ClusterContext } from './other-brokers.ts';
@@ -21,17 +21,22 @@ export async function transferLeadership(
   call: Call,
   transfer: Transfer & { readonly topic: string },
 ): Promise<void> {
-  cluster.broker.rights.require(call.caller, 'move-leaders');
+  cluster.broker.authorizer.require(call.caller, 'move-leaders');
   return transferLeadershipOf(cluster, cluster.broker.partitions.topicIdOf(transfer.topic), call, transfer);
 }
 
 /**
  * The same, by topic id, so that it cannot affect a newer topic with the same name. Checks no rights, because the controller also uses it.
  */
-export async function transferLeadershipOf(cluster: ClusterContext, topicId: TopicId, terms: Terms, transfer: Transfer): Promise<void> {
+export async function transferLeadershipOf(
+  cluster: ClusterContext,
+  topicId: TopicId,
+  callOptions: CallOptions,
+  transfer: Transfer,
+): Promise<void> {
   const { broker, others } = cluster;
   const { partition, to } = transfer;
-  const { topic, here, there } = findLeader(broker, { topicId, partition }, terms);
+  const { topic, here, there } = findLeader(broker, { topicId, partition }, callOptions);
   const state = broker.metadata.image.brokers.get(to)?.state ?? 'active';
   if (state !== 'active') {
     throw new FlotillaError(
@@ -39,13 +44,13 @@ export async function transferLeadershipOf(cluster: ClusterContext, topicId: Top
       `Broker ${to} is ${state}, and would hand ${topic}-${partition} over again immediately. Choose another.`,
     );
   }
-  if (here !== undefined) return transferFrom(broker, here, to, terms);
-  await inTime(broker, terms, `transferring ${topic}-${partition}`, (allowance) =>
-    others.transferLeadership(there, { topic, partition, to }, allowance),
+  if (here !== undefined) return transferFrom(broker, here, to, callOptions);
+  await withCallTimeout(broker, callOptions, `transferring ${topic}-${partition}`, (limits) =>
+    others.transferLeadership(there, { topic, partition, to }, limits),
   );
 }
 
-async function transferFrom(broker: BrokerContext, partition: Partition, to: BrokerId, terms: Terms): Promise<void> {
+async function transferFrom(broker: BrokerContext, partition: Partition, to: BrokerId, callOptions: CallOptions): Promise<void> {
   if (to === broker.config.nodeId) return;
   const { voters } = partition.replica.configuration;
   const target = voters.find(({ brokerId }) => brokerId === to);
@@ -54,7 +59,7 @@ async function transferFrom(broker: BrokerContext, partition: Partition, to: Bro
     const known = voters.map(({ brokerId }) => brokerId).join(', ');
     throw new FlotillaError('INVALID_REQUEST', `Broker ${to} has no replica of ${name}. Choose one of ${known}.`);
   }
-  await inTime(broker, terms, `transferring ${name} to broker ${to}`, ({ signal }) =>
+  await withCallTimeout(broker, callOptions, `transferring ${name} to broker ${to}`, ({ signal }) =>
     partition.replica.transferLeadership(target.replicaId, signal),
   );
 }

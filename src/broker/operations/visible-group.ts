@@ -14,9 +14,9 @@ export interface VisibleGroup {
   readonly hidesAssignments?: boolean;
 }
 
-export function visibleGroup({ rights, metadata }: BrokerContext, caller: Caller, { group, members }: VisibleGroup): VisibleGroup {
-  if (!rights.isEnforced) return { group, members };
-  const maySee = (name: string | undefined) => name === undefined || rights.allows(caller, 'describe-topic', name);
+export function visibleGroup({ authorizer, metadata }: BrokerContext, caller: Caller, { group, members }: VisibleGroup): VisibleGroup {
+  if (!authorizer.isEnforced) return { group, members };
+  const maySee = (name: string | undefined) => name === undefined || authorizer.allows(caller, 'describe-topic', name);
   const isVisible = (key: PartitionKey) => maySee(metadata.image.topics.get(topicOf(key))?.name);
   const visibleMember = ({ member, assigned, revoked, ...rest }: DescribedMember): DescribedMember => ({
     ...{ ...rest, assigned: assigned.filter(isVisible), revoked: revoked.filter(isVisible) },

@@ -22,22 +22,22 @@ import { Timers } from '../../base/timers.ts';
 import type { FailedReplica } from '../../controller/types.ts';
 import { type MetadataDelta, type MetadataView, namedReplicas, type PartitionImage, type TopicImage } from '../../metadata/image.ts';
 import type { TopicConfig } from '../config/config.ts';
-import { obeyedTopic } from '../config/dynamic-config.ts';
+import { effectiveTopicConfig } from '../config/dynamic-config.ts';
 import { withNeededSettings } from '../config/protected-topics.ts';
 import { configOfPartition } from './min-insync.ts';
-import { beingReplaced, movedAway } from './not-leader.ts';
+import { replicaMovedError, replicaReplacedError } from './not-leader.ts';
 import { isDamaged, type OpenPartitionOptions, openPartition, type PartitionObservers } from './open-partition.ts';
 import { needsDistrust, type OutdatedCopy } from './outdated-copy.ts';
 import type { Partition } from './partition.ts';
 import type { Partitions } from './partitions.ts';
-import { succeed } from './succession.ts';
+import { adoptOrDeleteOldData } from './succession.ts';
 import { TotalsByTopic } from './topic-totals.ts';
 
 /** How many replicas are opened or removed concurrently. */
 export const MAX_CONCURRENT_CHANGES = 16;
 
 /** How many orphans the log event lists. */
-const MAX_ORPHANS_NAMED = 20;
+const MAX_ORPHANS_LOGGED = 20;
 /** How long a batch waits for a partition that this broker is about to lead. After that, the producer gets an error and may retry. */
 export const MAX_OPENING_MS = 10_000;
 /** The delay before retrying to open or remove a replica after a disk error. It doubles on each failure. */
@@ -210,7 +210,7 @@ export class AssignedReplicas {
     this.#failed.set(group, { topicId: slot.topicId, partition: slot.partition, generation: generationOf(group), replicaId });
     // Deferred, because this is called in the middle of a turn.
     this.#options.environment.soon(() => {
-      if (slot.opened?.replica.replicaId === replicaId) this.#hide(slot, beingReplaced(slot.opened));
+      if (slot.opened?.replica.replicaId === replicaId) this.#hide(slot, replicaReplacedError(slot.opened));
     });
     this.#options.failedChanged?.();
   }
@@ -226,12 +226,12 @@ export class AssignedReplicas {
     const image = this.#options.metadata.image.topics.get(topicId)?.partitions[partition];
     if (image === undefined || image.replicas.length > 1) return undefined;
     const slot = this.#slotOf(encodeGroupKey({ topicId, partition, groupGeneration: image.groupGeneration }));
-    if (slot === undefined || this.#stopped || !this.#isComing(slot)) return undefined;
+    if (slot === undefined || this.#stopped || !this.#isAboutToServe(slot)) return undefined;
     slot.awaited ??= this.#await(slot);
     return slot.awaited.promise;
   }
 
-  #isComing({ group, wanted, opened, failure }: Slot): boolean {
+  #isAboutToServe({ group, wanted, opened, failure }: Slot): boolean {
     if (typeof wanted === 'string' || failure !== undefined || this.#failed.has(group)) return false;
     return opened === undefined || opened.replica.configuration.voters.length === 1;
   }
@@ -285,7 +285,7 @@ export class AssignedReplicas {
     if (orphans.length === 0) return;
     this.#options.log.warn('partition.orphans', {
       count: orphans.length,
-      groups: orphans.slice(0, MAX_ORPHANS_NAMED).map(formatGroupKey),
+      groups: orphans.slice(0, MAX_ORPHANS_LOGGED).map(formatGroupKey),
       advice: 'These partitions are no longer in the metadata. Their directories under groups/ only take up space.',
     });
   }
@@ -302,7 +302,7 @@ export class AssignedReplicas {
 
   /** The reverse also holds: old metadata may list other replicas, although newer metadata has assigned one to this directory again. */
   async #mayRemove(slot: Slot, wanted: 'deleted' | 'moved'): Promise<boolean> {
-    return wanted === 'deleted' || ((await this.#succeed(slot, wanted)) && this.#caughtUp);
+    return wanted === 'deleted' || ((await this.#retireGeneration(slot, wanted)) && this.#caughtUp);
   }
 
   #want(topic: TopicImage, partition: PartitionImage, exists: boolean): void {
@@ -328,7 +328,7 @@ export class AssignedReplicas {
       this.#slots.set(key, slot);
     }
     // Hide it immediately, so that the former group never serves clients alongside its successor.
-    if (slot.group !== group && slot.opened !== undefined) this.#hide(slot, movedAway(slot.opened));
+    if (slot.group !== group && slot.opened !== undefined) this.#hide(slot, replicaMovedError(slot.opened));
     if (slot.group !== group) this.#failed.delete(slot.group);
     slot.group = group;
     slot.image = partition;
@@ -374,7 +374,7 @@ export class AssignedReplicas {
     let done = false;
     let failed = false;
     try {
-      if (typeof wanted === 'object') await this.#bring(slot, wanted);
+      if (typeof wanted === 'object') await this.#reconcile(slot, wanted);
       else if (await this.#mayRemove(slot, wanted)) {
         await this.#remove(slot, wanted);
         done = true;
@@ -386,7 +386,7 @@ export class AssignedReplicas {
       slot.failure = error instanceof Error ? error : new Error(String(error));
       this.#options.log.error('partition.change-failed', { topicId, partition, wanted: want, error: messageOf(error) });
       failed = !isDamaged(error);
-      if (!failed && typeof wanted === 'object') this.#gaveUp(slot, wanted.replicaId);
+      if (!failed && typeof wanted === 'object') this.#reportFailed(slot, wanted.replicaId);
       slot.awaited?.settle();
     }
     slot.queued = false;
@@ -395,10 +395,10 @@ export class AssignedReplicas {
     else if (done) this.#slots.delete(partitionKeyOf(slot.group));
   }
 
-  async #bring(slot: Slot, wanted: Wanted): Promise<void> {
-    if (!(await this.#succeed(slot, wanted))) return;
+  async #reconcile(slot: Slot, wanted: Wanted): Promise<void> {
+    if (!(await this.#retireGeneration(slot, wanted))) return;
     if (slot.opened !== undefined && slot.opened.replica.replicaId !== wanted.replicaId) {
-      this.#hide(slot, movedAway(slot.opened));
+      this.#hide(slot, replicaMovedError(slot.opened));
       slot.opened = undefined;
       await this.#options.host.remove(slot.group);
     }
@@ -412,7 +412,7 @@ export class AssignedReplicas {
    * Closes the replica of an abandoned generation. Its data passes to the next generation or is deleted. Returns false if the metadata is
    * too old to decide.
    */
-  async #succeed(slot: Slot, wanted: Wanted | 'moved'): Promise<boolean> {
+  async #retireGeneration(slot: Slot, wanted: Wanted | 'moved'): Promise<boolean> {
     const { group, image } = slot;
     const key = partitionKeyOf(group);
     const held = this.#held.get(key);
@@ -421,14 +421,20 @@ export class AssignedReplicas {
     if (held !== undefined) await this.#options.host.close(held);
     slot.opened = undefined;
     if (!this.#caughtUp) return false;
-    const inherits = await succeed(this.#options, held, group, image, typeof wanted === 'object' ? wanted.replicaId : undefined);
+    const inherits = await adoptOrDeleteOldData(
+      this.#options,
+      held,
+      group,
+      image,
+      typeof wanted === 'object' ? wanted.replicaId : undefined,
+    );
     if (inherits) this.#held.set(key, group);
     else this.#held.delete(key);
     return true;
   }
 
   /** Reports the replica to the quorum as failed, even if it only failed to open. Replicas from old metadata are not reported. */
-  #gaveUp({ group, topicId, partition }: Slot, replicaId: ReplicaId): void {
+  #reportFailed({ group, topicId, partition }: Slot, replicaId: ReplicaId): void {
     if (!this.#caughtUp) return;
     this.#failed.set(group, { topicId, partition, generation: generationOf(group), replicaId });
     this.#options.failedChanged?.();
@@ -460,7 +466,7 @@ export class AssignedReplicas {
     if (newest !== undefined && (newest.configs !== topic.configs || now !== partition || topicDefaults !== this.#options.topicDefaults))
       opened.configure(configOfPartition(this.#configOf(newest), now));
     // The replica may have been quarantined while its producer state was being restored.
-    if (opened.replica.quarantined !== undefined) this.#hide(slot, beingReplaced(opened));
+    if (opened.replica.quarantined !== undefined) this.#hide(slot, replicaReplacedError(opened));
     this.#leadershipChanged(opened);
     log.debug('partition.opened', { topic: topic.name, partition: partition.partition, replicaId });
   }
@@ -483,7 +489,7 @@ export class AssignedReplicas {
     slot.awaited?.settle();
     if (opened !== undefined) {
       const deleted = () => new FlotillaError('UNKNOWN_TOPIC_ID', `Topic ${opened.topic} was deleted.`);
-      this.#hide(slot, why === 'moved' ? movedAway(opened) : deleted());
+      this.#hide(slot, why === 'moved' ? replicaMovedError(opened) : deleted());
       slot.opened = undefined;
     }
     await this.#options.host.remove(this.#held.get(partitionKeyOf(group)) ?? group);
@@ -517,7 +523,7 @@ export class AssignedReplicas {
 
   #configOf(topic: TopicImage): TopicConfig {
     const { topicDefaults } = this.#options;
-    const { config, ignored } = obeyedTopic(withNeededSettings(topic, topicDefaults), topicDefaults);
+    const { config, ignored } = effectiveTopicConfig(withNeededSettings(topic, topicDefaults), topicDefaults);
     // The controller validated the settings, but a newer controller may know keys that this broker does not, and this broker's file may
     // conflict with them.
     for (const { key, value, reason } of ignored)

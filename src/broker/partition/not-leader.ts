@@ -31,12 +31,12 @@ interface PartitionName {
 }
 
 /** The error for a partition that this broker no longer has a replica of. */
-export function movedAway({ topic, partition }: PartitionName): FlotillaError {
+export function replicaMovedError({ topic, partition }: PartitionName): FlotillaError {
   return new FlotillaError('NOT_LEADER_OR_FOLLOWER', `${topic}-${partition} has moved to other brokers. Refresh metadata and try again.`);
 }
 
 /** The error for a replica that is about to be replaced. */
-export function beingReplaced({ topic, partition }: PartitionName): FlotillaError {
+export function replicaReplacedError({ topic, partition }: PartitionName): FlotillaError {
   return new FlotillaError(
     'NOT_LEADER_OR_FOLLOWER',
     `This broker's replica of ${topic}-${partition} differs from the others and is being replaced. Refresh metadata and try again.`,
@@ -47,7 +47,7 @@ export function beingReplaced({ topic, partition }: PartitionName): FlotillaErro
  * The error for a partition without an open replica here, with a leader hint if there is one: UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION
  * or NOT_LEADER_OR_FOLLOWER.
  */
-export function notHere(metadata: MetadataImage, brokerId: BrokerId, topicId: TopicId, partition: number): FlotillaError {
+export function noLocalReplicaError(metadata: MetadataImage, brokerId: BrokerId, topicId: TopicId, partition: number): FlotillaError {
   const topic = metadata.topics.get(topicId);
   if (topic === undefined) {
     return new FlotillaError(

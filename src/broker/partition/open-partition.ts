@@ -92,7 +92,7 @@ async function restore({ state, replica }: Partition, host: RaftHost): Promise<v
     try {
       return await state.restore();
     } catch (error) {
-      const again = isDamaged(error) && tries < MAX_RESTORES && (await host.untilWhole(replica.group));
+      const again = isDamaged(error) && tries < MAX_RESTORES && (await host.untilRepaired(replica.group));
       if (!again) throw error;
     }
   }

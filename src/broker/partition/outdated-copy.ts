@@ -9,17 +9,17 @@ import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { formatGroupKey, type GroupKey, METADATA_GROUP, type ReplicaId } from '../../base/ids.ts';
 import { pause } from '../../base/pause.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
-import { type Access, noteRebuilding, noteUpToDate, type Rebuilding } from '../../storage/directory/identity.ts';
+import { type DirectoryContext, markRebuilding, markUpToDate, type Rebuilding } from '../../storage/directory/identity.ts';
 import type { BrokerStorage } from '../../storage/storage.ts';
 
 /** How often to check whether all replicas have been handled. */
-const LOOK_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
 export interface OutdatedCopyOptions {
-  readonly access: Access;
+  readonly access: DirectoryContext;
   /** Present if an earlier process on this copy has joined the cluster. */
   readonly rebuilding: Rebuilding | undefined;
-  readonly storage: Pick<BrokerStorage, 'distrust'>;
+  readonly storage: Pick<BrokerStorage, 'markDamaged'>;
   readonly environment: Environment;
   readonly log: Logger;
 }
@@ -46,13 +46,13 @@ export class OutdatedCopy {
   }
 
   /** Whether no earlier process has checked the replica of the metadata log. */
-  get doubtsMetadata(): boolean {
+  get isMetadataUnchecked(): boolean {
     return this.#options.rebuilding === undefined;
   }
 
   /** Call this before the metadata replica is opened, if it {@link needsDistrust}. The mark is durable when the promise resolves. */
   distrustMetadata(): Promise<void> {
-    return this.#options.storage.distrust(METADATA_GROUP);
+    return this.#options.storage.markDamaged(METADATA_GROUP);
   }
 
   /**
@@ -80,9 +80,9 @@ export class OutdatedCopy {
     const firstOwnReplica = must(this.#firstOwnReplica, 'the process is registered');
     try {
       if (!(await this.#until(isMetadataChecked, signal))) return;
-      if (this.doubtsMetadata) await noteRebuilding(access, firstOwnReplica);
+      if (this.isMetadataUnchecked) await markRebuilding(access, firstOwnReplica);
       if (!(await this.#until(isComplete, signal))) return;
-      await noteUpToDate(access);
+      await markUpToDate(access);
       log.info('directory.up-to-date', { path: access.path });
     } catch (error) {
       log.warn('directory.stays-outdated', { path: access.path, error: messageOf(error) });
@@ -91,7 +91,7 @@ export class OutdatedCopy {
 
   /** Resolves with false if the signal fires first. */
   async #until(holds: () => boolean, signal: AbortSignal): Promise<boolean> {
-    while (!holds() && !signal.aborted) await pause(this.#options.environment, LOOK_MS, signal);
+    while (!holds() && !signal.aborted) await pause(this.#options.environment, POLL_INTERVAL_MS, signal);
     return !signal.aborted;
   }
 }

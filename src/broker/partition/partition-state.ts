@@ -89,7 +89,7 @@ export class PartitionState implements ReplicaOwner {
     this.#highWatermark = replica.log.nextOffset;
     this.#appliedIndex = replica.log.lastIndex;
     this.#term = 0;
-    this.#giveSnapshots();
+    this.#setSnapshotSource();
   }
 
   /** The offset after the last committed record. */
@@ -165,12 +165,12 @@ export class PartitionState implements ReplicaOwner {
     this.#appliedIndex = log.lastIndex;
     this.#applied.release(log.lastIndex);
     if (this.#closed !== undefined) return;
-    this.#giveSnapshots();
+    this.#setSnapshotSource();
     this.notify();
     await this.restore();
   }
 
-  #giveSnapshots(): void {
+  #setSnapshotSource(): void {
     if (this.#holdsRecords) this.#replica.log.snapshotSource = (nextOffset) => this.#producers?.encode(nextOffset);
   }
 

@@ -12,7 +12,7 @@ import type { OpenTransaction, Participant } from '../../coordinator/transaction
 import { crc32 } from '../../raft/core/crc32.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
 import type { Replica } from '../../raft/types.ts';
-import { logAppendTimeOf, stampBatch, stampLogAppendTime, statedCrc, validateBatch } from '../../record/batch.ts';
+import { logAppendTimeOf, stampBatch, stampLogAppendTime, storedCrc, validateBatch } from '../../record/batch.ts';
 import { type CompressionTable, MAX_DECOMPRESSED_BYTES } from '../../record/compression.ts';
 import { inspectBatch } from '../../record/inspection.ts';
 import { type Marker, MarkerBuilder } from '../../record/marker.ts';
@@ -23,10 +23,10 @@ import { logSettingsOf, type TopicConfig } from '../config/config.ts';
 import type { AbortedTransaction } from './aborted-index.ts';
 import { type Acks, checkKind, checkRecords, stampNewestTime } from './batch-checks.ts';
 import { CleanedPoints } from './cleaned-points.ts';
-import { type Enlist, HeldBatches } from './held-batches.ts';
 import type { HotKeys } from './hot-keys.ts';
 import { PartitionLoad } from './partition-load.ts';
 import { PartitionState, type PartitionSubscriber, type ProduceResult } from './partition-state.ts';
+import { type Enlist, PendingBatches } from './pending-batches.ts';
 import type { ProducerBatch, ProducerState } from './producer-state.ts';
 import { newestRecord, recordAt } from './record-times.ts';
 import type { TopicTotals } from './topic-totals.ts';
@@ -113,7 +113,7 @@ export class Partition implements Participant {
   readonly #holdsRecords: boolean;
   #config: TopicConfig;
   /** Both are created for the first transaction. */
-  #held: HeldBatches | undefined;
+  #pendingBatches: PendingBatches | undefined;
   #markerBuilder: MarkerBuilder | undefined;
 
   /** Called by the Raft host when it opens the replica. {@link state} is the replica's owner. */
@@ -136,7 +136,8 @@ export class Partition implements Participant {
       leadershipChanged: () => {
         if (led !== this.isLeader) this.load.restart();
         if (!led && this.isLeader) options.elected?.();
-        if (led && !this.isLeader) this.#held?.rejectAll(this.state.notLeader('the leader changed before the batch was appended'));
+        if (led && !this.isLeader)
+          this.#pendingBatches?.rejectAll(this.state.notLeader('the leader changed before the batch was appended'));
         led = this.isLeader;
         options.leadershipChanged?.(this);
       },
@@ -242,7 +243,7 @@ export class Partition implements Participant {
     if (batch !== sent) validateBatch(batch, limits);
     if (enlist !== undefined) return this.#takeTransactional(batch, header, { ...options, inspection }, enlist);
     if (header.producerId >= 0) {
-      const again = this.#answerIfDuplicate(header, options);
+      const again = this.#resultIfDuplicate(header, options);
       if (again !== undefined) return again;
       checkNoTransaction(this.#producers, header.producerId);
     }
@@ -257,13 +258,13 @@ export class Partition implements Participant {
   }
 
   #takeTransactional(batch: Uint8Array, header: BatchHeader, options: Inspected, enlist: Enlist): Promise<ProduceResult> {
-    if (this.#held === undefined) {
-      this.#held = new HeldBatches(this.#environment);
-      this.state.onClosed = (error) => this.#held?.rejectAll(error);
+    if (this.#pendingBatches === undefined) {
+      this.#pendingBatches = new PendingBatches(this.#environment);
+      this.state.onClosed = (error) => this.#pendingBatches?.rejectAll(error);
     }
     const append = (serial: number | undefined) => this.#appendToTransaction(batch, header, options, serial);
     const refused = () => this.#producers.forgetFirstSequence(header.producerId);
-    return this.#held.take({ header, deadlineMs: options.deadlineMs, enlist, append, refused });
+    return this.#pendingBatches.take({ header, deadlineMs: options.deadlineMs, enlist, append, refused });
   }
 
   /** `serial` is the coordinator's answer, if it was asked about this batch. Returns undefined if the coordinator must be asked. */
@@ -275,7 +276,7 @@ export class Partition implements Participant {
   ): Promise<ProduceResult> | undefined {
     const { producerId, producerEpoch: epoch } = header;
     this.#checkLeader(options.leaderEpoch);
-    const again = this.#answerIfDuplicate(header, options);
+    const again = this.#resultIfDuplicate(header, options);
     if (again !== undefined) return again;
     if (serial === undefined) this.#checkContent(batch, options.inspection, options);
     this.#checkCapacity(options.acks);
@@ -285,7 +286,7 @@ export class Partition implements Participant {
   }
 
   /** A batch that is already in the log is not refused because of later changes. Errors: those of ProducerState.check. */
-  #answerIfDuplicate(header: BatchHeader, { deadlineMs, mayContinue }: ProduceOptions): Promise<ProduceResult> | undefined {
+  #resultIfDuplicate(header: BatchHeader, { deadlineMs, mayContinue }: ProduceOptions): Promise<ProduceResult> | undefined {
     const { producerId, producerEpoch, baseSequence, recordCount } = header;
     const original = this.#producers.check(
       producerId,
@@ -294,7 +295,7 @@ export class Partition implements Participant {
       recordCount,
       mayContinue ? this.leaderEpoch : undefined,
     );
-    return original && this.#answerAgain(original, this.leaderEpoch, deadlineMs);
+    return original && this.#duplicateResult(original, this.leaderEpoch, deadlineMs);
   }
 
   #checkContent(batch: Uint8Array, inspection: Inspection, { refusal }: ProduceOptions): void {
@@ -331,7 +332,7 @@ export class Partition implements Participant {
       kind: EntryKind.batch,
       payload: batch,
       recordCount,
-      payloadChecksum: statedCrc(batch),
+      payloadChecksum: storedCrc(batch),
     });
     this.state.proposed(batch, nextOffset, index);
     return index;
@@ -390,7 +391,7 @@ export class Partition implements Participant {
   }
 
   /** Answers a duplicate batch with the original result, once the original has committed. */
-  async #answerAgain(original: ProducerBatch, leaderEpoch: number, deadlineMs: number): Promise<ProduceResult> {
+  async #duplicateResult(original: ProducerBatch, leaderEpoch: number, deadlineMs: number): Promise<ProduceResult> {
     const { index, baseOffset, logAppendTimeMs } = original;
     const first = { baseOffset, leaderEpoch, logAppendTimeMs: logAppendTimeMs ?? -1, logStartOffset: this.logStartOffset };
     const result = await this.state.untilCommitted(index, deadlineMs, first);

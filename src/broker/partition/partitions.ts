@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId, TopicId } from '../../base/ids.ts';
 import type { MetadataView, PartitionImage } from '../../metadata/image.ts';
-import { notHere } from './not-leader.ts';
+import { noLocalReplicaError } from './not-leader.ts';
 import type { Partition } from './partition.ts';
 
 export class Partitions {
@@ -34,7 +34,7 @@ export class Partitions {
   find(topicId: TopicId, partition: number): Partition {
     const found = this.get(topicId, partition);
     if (found !== undefined) return found;
-    throw notHere(this.#metadata.image, this.#brokerId, topicId, partition);
+    throw noLocalReplicaError(this.#metadata.image, this.#brokerId, topicId, partition);
   }
 
   /** Errors: UNKNOWN_TOPIC_OR_PARTITION. */

@@ -1,7 +1,7 @@
 /** Finds records by timestamp. The index finds only batches, and a batch header may claim a later time than any of its records. */
 import { FlotillaError } from '../../base/errors.ts';
 import { decodeBatch, isControlBatch, logTimeOf, maxTimestampOf, readBatchHeader, splitBatches } from '../../record/batch.ts';
-import { MAX_LOOKED_INTO_BYTES } from '../../record/cleaning.ts';
+import { MAX_INSPECTED_BYTES } from '../../record/cleaning.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import type { PartitionLog } from '../../storage/types.ts';
 
@@ -58,7 +58,7 @@ function firstRecord(batch: Uint8Array, from: number, timestamp: number, compres
   if (isControlBatch(batch) || maxTimestampOf(batch) < timestamp) return undefined;
   const header = readBatchHeader(batch);
   try {
-    const records = decodeBatch(batch, { compression, maxBytes: MAX_LOOKED_INTO_BYTES }, header);
+    const records = decodeBatch(batch, { compression, maxBytes: MAX_INSPECTED_BYTES }, header);
     const found = records.find((record) => record.offset >= from && logTimeOf(record, header) >= timestamp);
     return found && { offset: found.offset, timestamp: logTimeOf(found, header) };
   } catch (error) {

@@ -18,7 +18,7 @@ export interface SuccessionOptions {
  * partition continues from this replica, that data passes to `group` and this resolves with true. Otherwise the data is abandoned.
  * @throws STORAGE_ERROR if the partition should continue from this replica, but its data is missing
  */
-export async function succeed(
+export async function adoptOrDeleteOldData(
   { brokerId, directoryId, host, topicDefaults, log }: SuccessionOptions,
   held: GroupKey | undefined,
   group: GroupKey,

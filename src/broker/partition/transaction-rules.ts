@@ -38,7 +38,7 @@ export function markersToBegin(producers: ProducerState, transaction: Transactio
   }
   const open = transactions?.openOf(producerId);
   if (open?.epoch === epoch) return [];
-  if (transactions?.hasRoom === false) {
+  if (transactions?.hasCapacity === false) {
     throw new FlotillaError(
       'THROTTLING_QUOTA_EXCEEDED',
       `This partition has ${MAX_OPEN_TRANSACTIONS} open transactions, which is its limit. Try again when some have ended.`,

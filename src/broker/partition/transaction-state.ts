@@ -86,7 +86,7 @@ export class TransactionState {
   }
 
   /** Whether another transaction may begin. It counts every producer with an uncommitted change as open. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#open.size + this.#latest.size < MAX_OPEN_TRANSACTIONS;
   }
 

@@ -47,7 +47,7 @@ import { describeTopicHandler } from './describe-topic.ts';
 import { describeReplicasHandler } from './raft-groups.ts';
 import { brokerToWire, configEntries, topicToWire } from './topic-view.ts';
 import { transferLeaderHandler } from './transfer-leader.ts';
-import { answerError, callerOf, toWireError } from './wire.ts';
+import { callerOf, errorForClient, toWireError } from './wire.ts';
 
 /** The version of the API that this broker speaks. */
 export const API_VERSION = 1;
@@ -135,7 +135,7 @@ class AdminService {
     const response = create(CreateTopicResponseSchema);
     const { name, partitions, replicas, validateOnly, refuseColliding, forwarded } = request;
     const topic = { name, partitions, replicas, configs: configsFromWire(request.configs), validateOnly, refuseColliding };
-    return this.#answer(response, call, {
+    return this.#respond(response, call, {
       work: () => createTopic(this.#context, callOf(call, request, forwarded), topic),
       done: ({ topicId, index, known }) => {
         response.topic =
@@ -150,7 +150,7 @@ class AdminService {
   deleteTopic(request: DeleteTopicRequest, call: CallContext) {
     const response = create(DeleteTopicResponseSchema);
     const { name, forwarded } = request;
-    return this.#answer(response, call, {
+    return this.#respond(response, call, {
       work: () =>
         deleteTopic(this.#context, callOf(call, request, forwarded), { name, topicId: optionalTopicIdFromBytes(request.topicId) }),
       done: ({ topicId, index }) => {
@@ -165,7 +165,7 @@ class AdminService {
     const { name, remove, validateOnly, forwarded } = request;
     const before = request.before && configsFromWire(request.before.configs);
     const change = { name, set: configsFromWire(request.set), remove, validateOnly, before };
-    return this.#answer(response, call, {
+    return this.#respond(response, call, {
       work: () => alterTopicConfigs(this.#context, callOf(call, request, forwarded), change),
       done: ({ configs, index }) => {
         response.configs = configEntries(configs);
@@ -176,7 +176,7 @@ class AdminService {
 
   allocateProducerId(request: AllocateProducerIdRequest, call: CallContext) {
     const response = create(AllocateProducerIdResponseSchema);
-    return this.#answer(response, call, {
+    return this.#respond(response, call, {
       work: () => allocateProducerIds(this.#context, callOf(call, request, request.forwarded), request.count),
       done: ({ first, count }) => {
         response.firstProducerId = BigInt(first);
@@ -195,7 +195,7 @@ class AdminService {
         partition,
         brokers: cancel ? undefined : (brokers as BrokerId[]),
       }));
-    return this.#answer(response, call, {
+    return this.#respond(response, call, {
       work: () => reassignPartitions(this.#context, callOf(call, request, forwarded), changes(), { validateOnly }),
       done: ({ index }) => {
         response.metadataIndex = BigInt(index);
@@ -206,10 +206,10 @@ class AdminService {
   operate(request: OperateRequest, call: CallContext) {
     const response = create(OperateResponseSchema);
     const { validateOnly, forwarded } = request;
-    return this.#answer(response, call, {
+    return this.#respond(response, call, {
       work: () => {
         // A user who chose the id of a deleted topic could reach the remaining data of another user's topic.
-        if (request.operation.case === 'placeTopic') this.#context.broker.rights.check(callerOf(call), 'act-as-broker');
+        if (request.operation.case === 'placeTopic') this.#context.broker.authorizer.check(callerOf(call), 'act-as-broker');
         return operate(this.#context, callOf(call, request, forwarded), operationFromWire(request), { validateOnly });
       },
       done: ({ index }) => {
@@ -232,7 +232,7 @@ class AdminService {
       );
       return create(ListReassignmentsResponseSchema, { partitions });
     } catch (error) {
-      return create(ListReassignmentsResponseSchema, { error: answerError(broker, call.listener, error) });
+      return create(ListReassignmentsResponseSchema, { error: errorForClient(broker, call.listener, error) });
     }
   }
 
@@ -251,7 +251,7 @@ class AdminService {
    * `done` copies the result into the response. It also runs, along with an error, if a decision was made but this broker did not see it
    * applied.
    */
-  async #answer<R extends { error?: WireError | undefined }, D>(
+  async #respond<R extends { error?: WireError | undefined }, D>(
     response: R,
     call: CallContext,
     { work, done }: { readonly work: () => Promise<D>; readonly done: (result: D) => void },
@@ -267,7 +267,7 @@ class AdminService {
 
   /** NOT_CONTROLLER includes the controller's address. */
   #errorToWire(error: unknown, { listener }: CallContext): WireError {
-    const wire = answerError(this.#context.broker, listener, error);
+    const wire = errorForClient(this.#context.broker, listener, error);
     const hint = this.#context.hint();
     if (error instanceof FlotillaError && error.code === 'NOT_CONTROLLER' && hint !== undefined)
       wire.leader = create(LeaderHintSchema, hint);

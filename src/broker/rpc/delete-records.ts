@@ -5,7 +5,7 @@ import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import { deleteRecords } from '../operations/delete-records.ts';
 import type { ClusterContext } from '../operations/other-brokers.ts';
 import { callOf } from './call.ts';
-import { answerError } from './wire.ts';
+import { errorForClient } from './wire.ts';
 
 export function deleteRecordsHandler(cluster: ClusterContext): [string, UnaryHandler] {
   return unaryHandler(Admin.method.deleteRecords, async (request, call) => {
@@ -15,7 +15,7 @@ export function deleteRecordsHandler(cluster: ClusterContext): [string, UnaryHan
       const records = { topic, partition, beforeOffset: Number(beforeOffset) };
       response.logStartOffset = BigInt(await deleteRecords(cluster, callOf(call, request), records));
     } catch (error) {
-      response.error = answerError(cluster.broker, call.listener, error);
+      response.error = errorForClient(cluster.broker, call.listener, error);
     }
     return response;
   });

@@ -15,7 +15,7 @@ import type { DynamicConfig } from '../config/dynamic-config.ts';
 import { type ConfigOwner, describeConfigs, describedElsewhere } from '../operations/describe-configs.ts';
 import type { ClusterContext, DescribedSetting } from '../operations/other-brokers.ts';
 import { callOf } from './call.ts';
-import { answerError } from './wire.ts';
+import { errorForClient } from './wire.ts';
 
 export function describeConfigsHandler(cluster: ClusterContext, dynamic: DynamicConfig): [string, UnaryHandler] {
   const { broker } = cluster;
@@ -27,7 +27,7 @@ export function describeConfigsHandler(cluster: ClusterContext, dynamic: Dynamic
       const brokerId = of.type === 'broker' ? of.brokerId : of.type === 'topic' ? broker.config.nodeId : 0;
       return create(DescribeConfigsResponseSchema, { brokerId, configs: settings.map(settingToWire) });
     } catch (error) {
-      return create(DescribeConfigsResponseSchema, { error: answerError(broker, call.listener, error) });
+      return create(DescribeConfigsResponseSchema, { error: errorForClient(broker, call.listener, error) });
     }
   });
 }

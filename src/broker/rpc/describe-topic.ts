@@ -17,7 +17,7 @@ import { NotLeaderError } from '../partition/not-leader.ts';
 import { callOf } from './call.ts';
 import { loadFromWire, loadToWire } from './load.ts';
 import { configEntries, recoveriesToWire } from './topic-view.ts';
-import { answerError, fromWireError, toWireError } from './wire.ts';
+import { errorForClient, fromWireError, toWireError } from './wire.ts';
 
 export function describeTopicHandler(cluster: ClusterContext): [string, UnaryHandler] {
   const { broker } = cluster;
@@ -32,7 +32,7 @@ export function describeTopicHandler(cluster: ClusterContext): [string, UnaryHan
         partitions: partitions.map((partition) => partitionToWire(partition, broker.metadata.image, call.listener)),
       });
     } catch (error) {
-      return create(DescribeTopicResponseSchema, { name, error: answerError(broker, call.listener, error) });
+      return create(DescribeTopicResponseSchema, { name, error: errorForClient(broker, call.listener, error) });
     }
   });
 }

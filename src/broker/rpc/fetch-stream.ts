@@ -25,7 +25,7 @@ import type { MethodCounts } from '../operations/request-counts.ts';
 import type { AbortedTransaction } from '../partition/aborted-index.ts';
 import type { TransactionalRun } from '../partition/transactional-run.ts';
 import { isolations } from './isolation.ts';
-import { answerError, callerOf } from './wire.ts';
+import { callerOf, errorForClient } from './wire.ts';
 
 /** The maximum number of results that wait for the client to read them. A further request ends the stream. */
 export const MAX_RESULTS_HELD = 2 * MAX_READ_PARTITIONS;
@@ -69,13 +69,13 @@ class FetchStream implements StreamReceiver<FetchRequest>, ReadReceiver {
 
   message(request: FetchRequest): void {
     const { throttle, caller } = this.#session;
-    throttle.timed(caller, REQUEST_MS, () => this.#obey(request));
+    throttle.timed(caller, REQUEST_MS, () => this.#applyRequest(request));
   }
 
-  #obey(request: FetchRequest): void {
+  #applyRequest(request: FetchRequest): void {
     const session = this.#session;
     session.configure({ maxPartitionBytes: request.maxPartitionBytes, isolation: isolations[request.isolationLevel] });
-    if (request.rack !== '') session.near(request.rack);
+    if (request.rack !== '') session.setRack(request.rack);
     if (request.watchTopics && !this.#closed) this.#watchers.add(this);
     const credit = Number(request.creditBytes);
     if (credit > 0) session.grant(credit);
@@ -126,12 +126,12 @@ class FetchStream implements StreamReceiver<FetchRequest>, ReadReceiver {
       highWatermark: -1n,
       lastStableOffset: -1n,
       logStartOffset: -1n,
-      error: answerError(this.#context, this.#session.caller.listener, error),
+      error: errorForClient(this.#context, this.#session.caller.listener, error),
     });
     this.#push(result, 0);
   }
 
-  turned(): void {
+  turnEnded(): void {
     this.#flush();
   }
 
@@ -155,7 +155,7 @@ class FetchStream implements StreamReceiver<FetchRequest>, ReadReceiver {
 
   #push(result: FetchResult, bytes: number, release?: () => void): void {
     if (this.#closed) return;
-    this.#counts.answered(result.error);
+    this.#counts.completed(result.error);
     if (this.#resultBytes > 0 && this.#resultBytes + bytes > MAX_RESPONSE_BYTES) this.#flush();
     this.#results.push(result);
     if (release !== undefined) this.#releases.push(release);

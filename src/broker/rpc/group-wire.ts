@@ -18,8 +18,8 @@ import {
 } from '../../gen/flotilla/v1/group_pb.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { DescribedMember } from '../operations/described-member.ts';
-import type { GivenOffset } from '../operations/group-input.ts';
-import type { GivenJoin, MemberMessage } from '../operations/group-member.ts';
+import type { OffsetInput } from '../operations/group-input.ts';
+import type { JoinInput, MemberMessage } from '../operations/group-member.ts';
 import type { ListedGroup } from '../operations/groups.ts';
 
 export function messageFromWire({ sequence, join, subscription, held, leave, computed }: MemberRequest): MemberMessage {
@@ -34,7 +34,7 @@ export function messageFromWire({ sequence, join, subscription, held, leave, com
   };
 }
 
-function joinFromWire({ groupId, memberEpoch: epoch, held, ...member }: JoinGroup): GivenJoin {
+function joinFromWire({ groupId, memberEpoch: epoch, held, ...member }: JoinGroup): JoinInput {
   return { groupId, member, epoch, held: keysFromWire(held) };
 }
 
@@ -54,7 +54,7 @@ export function topicPartitions(topicId: TopicId, partitions: number[], { topics
   return create(TopicPartitionsSchema, { topicId: topicIdToBytes(topicId), topic: topics.get(topicId)?.name ?? '', partitions });
 }
 
-export function* offsetsFromWire(offsets: readonly WireOffset[]): Iterable<GivenOffset> {
+export function* offsetsFromWire(offsets: readonly WireOffset[]): Iterable<OffsetInput> {
   for (const { topicId, partition, offset, leaderEpoch, metadata, acknowledged, rewind } of offsets)
     yield { key: keyFromWire(topicId, partition), offset, leaderEpoch, metadata, acknowledged, rewind };
 }

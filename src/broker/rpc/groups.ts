@@ -6,11 +6,11 @@ import type { BrokerContext } from '../operations/context.ts';
 import type { MemberProtocol } from '../operations/group-member.ts';
 import { positionsOf } from '../operations/group-positions.ts';
 import type { GroupOperations } from '../operations/groups.ts';
-import { answering } from './answering.ts';
 import { keysFromWire, listingToWire, memberToWire, offsetsFromWire, offsetToWire } from './group-wire.ts';
 import { MemberStream } from './member-stream.ts';
+import { operationHandler } from './operation-handler.ts';
 import { producerFromWire } from './transactions.ts';
-import { answerError, callerOf } from './wire.ts';
+import { callerOf, errorForClient } from './wire.ts';
 
 const { method } = Groups;
 
@@ -23,7 +23,7 @@ export function groupHandlers(
 } {
   const stream = {
     image: () => context.metadata.image,
-    answerError: (error: unknown, { listener }: Caller) => answerError(context, listener, error),
+    errorForClient: (error: unknown, { listener }: Caller) => errorForClient(context, listener, error),
   };
   const member = streamHandler(method.member, (responder, call) => {
     const open = (protocol: MemberProtocol) => groups.member(callerOf(call), call.peer, protocol);
@@ -34,10 +34,10 @@ export function groupHandlers(
 
 function handlersOfGroups(context: BrokerContext, groups: GroupOperations): [string, UnaryHandler][] {
   return [
-    answering(context, method.findCoordinator, async ({ groupId }, call) => ({
+    operationHandler(context, method.findCoordinator, async ({ groupId }, call) => ({
       coordinator: await groups.findCoordinator(groupId, call),
     })),
-    answering(context, method.listGroups, async ({ includePositions }, call) => {
+    operationHandler(context, method.listGroups, async ({ includePositions }, call) => {
       const { groups: listed, coverage } = await groups.listGroupsWithCoverage(call);
       const positions = positionsOf(context, call.caller, includePositions ? listed.map(({ group }) => group) : []);
       return {
@@ -45,7 +45,7 @@ function handlersOfGroups(context: BrokerContext, groups: GroupOperations): [str
         groups: listed.map((each, at) => ({ ...listingToWire(each), ...(positions[at] && { positions: { topics: positions[at] } }) })),
       };
     }),
-    answering(context, method.describeGroup, async ({ groupId }, call) => {
+    operationHandler(context, method.describeGroup, async ({ groupId }, call) => {
       const described = await groups.describeGroup(groupId, call);
       const { image } = context.metadata;
       const { epoch, assignmentEpoch, assignor, offsets } = described.group;
@@ -56,7 +56,7 @@ function handlersOfGroups(context: BrokerContext, groups: GroupOperations): [str
         coordinator: context.config.nodeId,
       };
     }),
-    answering(context, method.deleteGroup, async ({ groupId }, call) => {
+    operationHandler(context, method.deleteGroup, async ({ groupId }, call) => {
       await groups.deleteGroup(groupId, call);
       return {};
     }),
@@ -65,7 +65,7 @@ function handlersOfGroups(context: BrokerContext, groups: GroupOperations): [str
 
 function handlersOfOffsets(context: BrokerContext, groups: GroupOperations): [string, UnaryHandler][] {
   return [
-    answering(
+    operationHandler(
       context,
       method.commitOffsets,
       async ({ groupId, memberId, memberEpoch, offsets, timeoutMs, transaction: producer }, call) => {
@@ -74,22 +74,22 @@ function handlersOfOffsets(context: BrokerContext, groups: GroupOperations): [st
         const outcomes = await groups.commitOffsets(commit, { ...call, timeoutMs });
         const results = outcomes.map((outcome) =>
           'error' in outcome
-            ? { offset: -1n, error: answerError(context, call.caller.listener, outcome.error) }
+            ? { offset: -1n, error: errorForClient(context, call.caller.listener, outcome.error) }
             : { offset: BigInt(outcome.offset) },
         );
         return { results };
       },
     ),
-    answering(context, method.fetchOffsets, async ({ groupId, partitions, timeoutMs, requireStable }, call) => {
-      const asked = [groupId, keysFromWire(partitions), { ...call, timeoutMs }] as const;
-      const offsets = requireStable ? await groups.fetchStableOffsets(...asked) : (await groups.fetchOffsets(...asked)).committed;
+    operationHandler(context, method.fetchOffsets, async ({ groupId, partitions, timeoutMs, requireStable }, call) => {
+      const args = [groupId, keysFromWire(partitions), { ...call, timeoutMs }] as const;
+      const offsets = requireStable ? await groups.fetchStableOffsets(...args) : (await groups.fetchOffsets(...args)).committed;
       return { offsets: offsets.map((each) => offsetToWire(each, context.metadata.image)) };
     }),
-    answering(context, method.resetOffsets, async ({ groupId, offsets, evictMembers: evict }, call) => {
+    operationHandler(context, method.resetOffsets, async ({ groupId, offsets, evictMembers: evict }, call) => {
       await groups.resetOffsets({ groupId, offsets: offsetsFromWire(offsets), evict }, call);
       return {};
     }),
-    answering(context, method.deleteOffsets, async ({ groupId, partitions }, call) => {
+    operationHandler(context, method.deleteOffsets, async ({ groupId, partitions }, call) => {
       await groups.deleteOffsets(groupId, keysFromWire(partitions), call);
       return {};
     }),

@@ -25,27 +25,27 @@ import {
   UnlistedTroublesSchema,
 } from '../../gen/flotilla/v1/health_pb.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
-import { FEATURE_LEVEL, LEAST_FEATURE_LEVEL } from '../../metadata/records.ts';
-import type { RaftHost, Room } from '../../raft/types.ts';
+import { FEATURE_LEVEL, MIN_FEATURE_LEVEL } from '../../metadata/records.ts';
+import type { DiskSpaceLevel, RaftHost } from '../../raft/types.ts';
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { Caller } from '../access/caller.ts';
 import type { CertificateInUse } from '../access/certificate.ts';
 import { controllerIds } from '../membership/controllers.ts';
 import type { Readiness } from '../membership/readiness.ts';
-import { loadedTopics } from '../operations/carried-load.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { flawsOf } from '../operations/flaws.ts';
 import { type HeldPartition, heldPartitions } from '../operations/held-partitions.ts';
-import { minInsyncOf, type ReplicaHealth, recoveredAlone, replicaHealth, type TroubleKind } from '../operations/replica-health.ts';
+import { loadedTopics } from '../operations/led-load.ts';
+import { minInsyncOf, type ProblemKind, type ReplicaHealth, recoveredAlone, replicaHealth } from '../operations/replica-health.ts';
 import type { HotKeys } from '../partition/hot-keys.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
-import type { DiskRoom } from '../upkeep/disk-room.ts';
+import type { DiskMonitor } from '../upkeep/disk-monitor.ts';
 import type { Scrubber } from '../upkeep/scrubber.ts';
 import { topicLoadToWire } from './load.ts';
-import { answerError, callerOf } from './wire.ts';
+import { callerOf, errorForClient } from './wire.ts';
 
 /** How many problems of one kind are listed. The rest are only counted. */
-const MAX_TROUBLES = 1_000;
+const MAX_PROBLEMS = 1_000;
 const MAX_HELD_PARTITIONS = 1_000;
 
 export interface HealthOptions {
@@ -53,7 +53,7 @@ export interface HealthOptions {
   readonly host: Pick<RaftHost, 'get' | 'damageOf'>;
   readonly clock: Pick<TrustedClock, 'stampMs'>;
   readonly incarnation: number;
-  readonly disk: Pick<DiskRoom, 'room' | 'space'>;
+  readonly disk: Pick<DiskMonitor, 'level' | 'space'>;
   readonly scrubber: Pick<Scrubber, 'progress'>;
   /** Returns 0 if the controller is unknown. */
   readonly controllerId: () => number;
@@ -68,13 +68,13 @@ export function healthHandler(options: HealthOptions): [string, UnaryHandler] {
   return unaryHandler(Admin.method.health, async ({ includeReplicas }, call) => {
     try {
       const caller = callerOf(call);
-      context.rights.require(caller, 'describe-health');
-      const answer = ownHealth(options);
-      answer.flaws = flawsOf(context, caller).map((flaw) => create(FlawSchema, flaw));
-      if (includeReplicas) addReplicas(answer, caller, options);
-      return answer;
+      context.authorizer.require(caller, 'describe-health');
+      const response = ownHealth(options);
+      response.flaws = flawsOf(context, caller).map((flaw) => create(FlawSchema, flaw));
+      if (includeReplicas) addReplicas(response, caller, options);
+      return response;
     } catch (error) {
-      return create(HealthResponseSchema, { error: answerError(context, call.listener, error) });
+      return create(HealthResponseSchema, { error: errorForClient(context, call.listener, error) });
     }
   });
 }
@@ -82,12 +82,12 @@ export function healthHandler(options: HealthOptions): [string, UnaryHandler] {
 function ownHealth(options: HealthOptions): HealthResponse {
   const { context, clock, incarnation, disk, scrubber, controllerId, readiness, certificates, exposedListeners } = options;
   const { image } = context.metadata;
-  const { space, room } = disk;
+  const { space, level } = disk;
   return create(HealthResponseSchema, {
     brokerId: context.config.nodeId,
     incarnation: BigInt(incarnation),
     release: RELEASE,
-    minFeatureLevel: LEAST_FEATURE_LEVEL,
+    minFeatureLevel: MIN_FEATURE_LEVEL,
     maxFeatureLevel: FEATURE_LEVEL,
     featureLevel: image.featureLevel,
     metadataIndex: BigInt(image.index),
@@ -110,20 +110,20 @@ function ownHealth(options: HealthOptions): HealthResponse {
         freeBytes: BigInt(space.freeBytes),
         totalBytes: BigInt(space.totalBytes),
         watermarkBytes: BigInt(Math.ceil(space.watermarkBytes)),
-        room: rooms[room],
+        room: diskSpaceLevels[level],
       }),
     }),
     scrub: create(ScrubProgressSchema, scrubber.progress),
   });
 }
 
-const rooms: Readonly<Record<Room, DiskRoomOnWire>> = {
+const diskSpaceLevels: Readonly<Record<DiskSpaceLevel, DiskRoomOnWire>> = {
   ample: DiskRoomOnWire.AMPLE,
   low: DiskRoomOnWire.LOW,
   none: DiskRoomOnWire.NONE,
 };
 
-const troubleKinds: Readonly<Record<TroubleKind, ReplicaTroubleKind>> = {
+const problemKinds: Readonly<Record<ProblemKind, ReplicaTroubleKind>> = {
   opening: ReplicaTroubleKind.OPENING,
   failed: ReplicaTroubleKind.FAILED,
   quarantined: ReplicaTroubleKind.QUARANTINED,
@@ -132,20 +132,21 @@ const troubleKinds: Readonly<Record<TroubleKind, ReplicaTroubleKind>> = {
 };
 
 /** Adds the replicas of the metadata log and of the topics that the caller may describe. */
-function addReplicas(answer: HealthResponse, caller: Caller, { context, host }: HealthOptions): void {
-  const { partitions, rights } = context;
-  const isVisible = (of: { readonly topicId: TopicId }) => of.topicId === METADATA_TOPIC_ID || rights.allows(caller, 'describe-topic', of);
+function addReplicas(response: HealthResponse, caller: Caller, { context, host }: HealthOptions): void {
+  const { partitions, authorizer } = context;
+  const isVisible = (of: { readonly topicId: TopicId }) =>
+    of.topicId === METADATA_TOPIC_ID || authorizer.allows(caller, 'describe-topic', of);
   const hotKeys: Pick<HotKeys, 'of'> = {
-    of: (topicId, partition) => (rights.allows(caller, 'see-hot-keys', { topicId }) ? context.hotKeys.of(topicId, partition) : []),
+    of: (topicId, partition) => (authorizer.allows(caller, 'see-hot-keys', { topicId }) ? context.hotKeys.of(topicId, partition) : []),
   };
   const visible = [...partitions.all()].filter(isVisible);
-  answer.loads = loadedTopics(visible, hotKeys).map(topicLoadToWire);
-  answer.heldPartitions = heldPartitions(visible).slice(0, MAX_HELD_PARTITIONS).map(heldToWire);
+  response.loads = loadedTopics(visible, hotKeys).map(topicLoadToWire);
+  response.heldPartitions = heldPartitions(visible).slice(0, MAX_HELD_PARTITIONS).map(heldToWire);
   const topics = new Map<string, TopicReplicas>();
   const replicas = [...replicaHealth(context, host)].filter(isVisible);
-  addTroubles(answer, replicas, context.metadata.image);
-  for (const { topicId, partition, standing } of replicas) {
-    if (standing === undefined) continue;
+  addProblems(response, replicas, context.metadata.image);
+  for (const { topicId, partition, status } of replicas) {
+    if (status === undefined) continue;
     let topic = topics.get(topicId);
     if (topic === undefined) {
       topic = create(TopicReplicasSchema, {
@@ -153,32 +154,32 @@ function addReplicas(answer: HealthResponse, caller: Caller, { context, host }: 
         minInsyncReplicas: minInsyncOf(context, topicId, partition),
       });
       topics.set(topicId, topic);
-      answer.topics.push(topic);
+      response.topics.push(topic);
     }
     topic.partitions.push(partition);
-    topic.leaders.push(standing.leader);
-    if (standing.lag !== undefined) {
-      const { brokers, ...lag } = standing.lag;
+    topic.leaders.push(status.leader);
+    if (status.lag !== undefined) {
+      const { brokers, ...lag } = status.lag;
       topic.lagging.push(create(LaggingVotersSchema, { ...lag, partition, brokers: [...brokers] }));
     }
   }
 }
 
 /** The limit is for each kind, so that thousands of replicas that are still opening do not hide the one that failed. */
-export function addTroubles(answer: HealthResponse, replicas: readonly ReplicaHealth[], image: Pick<MetadataImage, 'topics'>): void {
-  const counts = new Map<TroubleKind, number>();
+export function addProblems(response: HealthResponse, replicas: readonly ReplicaHealth[], image: Pick<MetadataImage, 'topics'>): void {
+  const counts = new Map<ProblemKind, number>();
   for (const replica of replicas) {
-    if (replica.trouble === undefined) continue;
-    const { kind, detail } = replica.trouble;
+    if (replica.problem === undefined) continue;
+    const { kind, detail } = replica.problem;
     const count = (counts.get(kind) ?? 0) + 1;
     counts.set(kind, count);
-    answer.troubleCount++;
-    if (count > MAX_TROUBLES) continue;
-    answer.troubles.push(create(ReplicaTroubleSchema, { group: groupName(image, replica), kind: troubleKinds[kind], detail }));
+    response.troubleCount++;
+    if (count > MAX_PROBLEMS) continue;
+    response.troubles.push(create(ReplicaTroubleSchema, { group: groupName(image, replica), kind: problemKinds[kind], detail }));
   }
   for (const [kind, count] of counts) {
-    if (count <= MAX_TROUBLES) continue;
-    answer.unlistedTroubles.push(create(UnlistedTroublesSchema, { kind: troubleKinds[kind], count: count - MAX_TROUBLES }));
+    if (count <= MAX_PROBLEMS) continue;
+    response.unlistedTroubles.push(create(UnlistedTroublesSchema, { kind: problemKinds[kind], count: count - MAX_PROBLEMS }));
   }
 }
 

@@ -18,7 +18,7 @@ import { checkOffsetQueries, listOffset } from '../operations/list-offsets.ts';
 import type { Isolation } from '../partition/partition.ts';
 import { callOf } from './call.ts';
 import { isolations } from './isolation.ts';
-import { answerError } from './wire.ts';
+import { errorForClient } from './wire.ts';
 
 export function listOffsetsHandler(context: BrokerContext): [string, UnaryHandler] {
   return unaryHandler(Data.method.listOffsets, (request, call) => listOffsets(context, request, call));
@@ -26,9 +26,9 @@ export function listOffsetsHandler(context: BrokerContext): [string, UnaryHandle
 
 async function listOffsets(context: BrokerContext, request: ListOffsetsRequest, call: CallContext): Promise<ListOffsetsResponse> {
   checkOffsetQueries(request.partitions.length);
-  const asked = callOf(call, request);
+  const operationCall = callOf(call, request);
   const isolation = isolations[request.isolationLevel];
-  const results = await Promise.all(request.partitions.map((partition) => listOne(context, partition, isolation, asked)));
+  const results = await Promise.all(request.partitions.map((partition) => listOne(context, partition, isolation, operationCall)));
   return create(ListOffsetsResponseSchema, { results });
 }
 
@@ -45,7 +45,7 @@ async function listOne(
     result.offset = BigInt(offset ?? -1);
     result.leaderEpoch = leaderEpoch;
   } catch (error) {
-    result.error = answerError(context, call.caller.listener, error);
+    result.error = errorForClient(context, call.caller.listener, error);
   }
   return result;
 }

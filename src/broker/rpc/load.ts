@@ -9,13 +9,13 @@ import {
   type TopicLoad,
   TopicLoadSchema,
 } from '../../gen/flotilla/v1/load_pb.ts';
-import type { CarriedLoad, LoadedTopic } from '../operations/carried-load.ts';
+import type { LedLoad, LoadedTopic } from '../operations/led-load.ts';
 
-export function loadToWire({ hotKeys, ...carried }: CarriedLoad): PartitionLoad {
+export function loadToWire({ hotKeys, ...carried }: LedLoad): PartitionLoad {
   return create(PartitionLoadSchema, { ...carried, hotKeys: hotKeys.map((key) => create(HotKeySchema, key)) });
 }
 
-export function loadFromWire({ $typeName, $unknown, ...carried }: PartitionLoad): CarriedLoad {
+export function loadFromWire({ $typeName, $unknown, ...carried }: PartitionLoad): LedLoad {
   return carried;
 }
 

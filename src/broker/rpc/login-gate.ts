@@ -25,15 +25,15 @@ import { ON_BEHALF_HEADER, onBehalf } from '../access/brokers/on-behalf.ts';
 import type { RefusalLog } from '../access/brokers/refusals.ts';
 import type { Login, Logins } from '../access/logins/logins.ts';
 import type { SecurityConfig } from '../config/security.ts';
+import { isBetweenBrokers } from './dispatcher.ts';
 import { LoginStreams, originOf, withLogin } from './login-streams.ts';
-import { isBetweenBrokers } from './switchboard.ts';
 import { hostOf } from './wire.ts';
 
 export interface LoginGateOptions {
   /** The service that admitted callers reach. */
   readonly service: RpcService;
   readonly security: SecurityConfig;
-  readonly logins: Pick<Logins, 'byHeader' | 'watch' | 'tellFate'>;
+  readonly logins: Pick<Logins, 'byHeader' | 'watch' | 'auditLoginEvent'>;
   readonly brokers: BrokerCheck;
   readonly refusals: RefusalLog;
   readonly environment: Environment;

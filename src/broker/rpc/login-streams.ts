@@ -19,23 +19,23 @@ export function originOf(context: CallContext): Origin {
   return { listener: context.listener, host: hostOf(context), certificate: context.certificate };
 }
 
-interface Surroundings {
-  readonly logins: Pick<Logins, 'watch' | 'tellFate'>;
+interface LoginStreamOptions {
+  readonly logins: Pick<Logins, 'watch' | 'auditLoginEvent'>;
   readonly scheduler: Scheduler;
   /** Streams by {@link renewalKey}. */
   readonly renewable: Map<string, Set<LoginStream>>;
 }
 
 export class LoginStreams {
-  readonly #surroundings: Surroundings;
+  readonly #options: LoginStreamOptions;
 
-  constructor(logins: Surroundings['logins'], scheduler: Scheduler) {
-    this.#surroundings = { logins, scheduler, renewable: new Map() };
+  constructor(logins: LoginStreamOptions['logins'], scheduler: Scheduler) {
+    this.#options = { logins, scheduler, renewable: new Map() };
   }
 
   /** Opens the handler's stream once `login` is available. */
   open(handler: StreamHandler, responder: RpcStream<never>, context: CallContext, login: Login | Promise<Login>): StreamReceiver<never> {
-    const stream = new LoginStream(this.#surroundings, responder, context);
+    const stream = new LoginStream(this.#options, responder, context);
     if (login instanceof Promise) stream.beginAfter(handler, login);
     else stream.begin(handler, login);
     return stream;
@@ -44,10 +44,10 @@ export class LoginStreams {
   /** Extends the caller's streams to the lifetime of `login`. */
   renew(context: CallContext, login: Login): void {
     const key = renewalKey(context, login);
-    const streams = key === undefined ? undefined : this.#surroundings.renewable.get(key);
+    const streams = key === undefined ? undefined : this.#options.renewable.get(key);
     if (streams === undefined) return;
     for (const stream of streams) stream.follow(login);
-    this.#surroundings.logins.tellFate('renewed', originOf(context), login);
+    this.#options.logins.auditLoginEvent('renewed', originOf(context), login);
   }
 }
 
@@ -58,7 +58,7 @@ function renewalKey({ listener, headers }: CallContext, { principal }: Login): s
 }
 
 class LoginStream implements StreamReceiver<never> {
-  readonly #surroundings: Surroundings;
+  readonly #options: LoginStreamOptions;
   readonly #responder: RpcStream<never>;
   readonly #context: CallContext;
   /** Undefined before the login, and after the handler has been notified of the end. */
@@ -69,8 +69,8 @@ class LoginStream implements StreamReceiver<never> {
   #expiry: Timer | undefined;
   #unwatch: (() => void) | undefined;
 
-  constructor(surroundings: Surroundings, responder: RpcStream<never>, context: CallContext) {
-    this.#surroundings = surroundings;
+  constructor(options: LoginStreamOptions, responder: RpcStream<never>, context: CallContext) {
+    this.#options = options;
     this.#responder = responder;
     this.#context = context;
   }
@@ -100,7 +100,7 @@ class LoginStream implements StreamReceiver<never> {
     if (signal.aborted) return;
     // `closed` is not enough, because it is also called when the caller only stops sending.
     signal.addEventListener('abort', () => this.#release(), { once: true });
-    const { renewable } = this.#surroundings;
+    const { renewable } = this.#options;
     this.#key = renewalKey(this.#context, login);
     if (this.#key !== undefined) renewable.set(this.#key, (renewable.get(this.#key) ?? new Set()).add(this));
     this.follow(login);
@@ -108,11 +108,11 @@ class LoginStream implements StreamReceiver<never> {
 
   /** Ties the stream's lifetime to this login. */
   follow(login: Login): void {
-    const { logins, scheduler } = this.#surroundings;
+    const { logins, scheduler } = this.#options;
     this.#expiry?.cancel();
     this.#unwatch?.();
     const expire = () => {
-      logins.tellFate('expired', originOf(this.#context), login);
+      logins.auditLoginEvent('expired', originOf(this.#context), login);
       this.#end(new FlotillaError('LOGIN_EXPIRED', 'The login of this stream has expired. Open a new stream.'));
     };
     const revoke = () => this.#end(new FlotillaError('SASL_AUTHENTICATION_FAILED', 'The login of this stream is no longer valid.'));
@@ -132,17 +132,17 @@ class LoginStream implements StreamReceiver<never> {
 
   closed(error: Error | undefined): void {
     if (this.#held !== undefined && error === undefined) this.#held.push(() => this.closed(undefined));
-    else this.#tellClosed(error);
+    else this.#notifyClosed(error);
   }
 
   #end(error: Error): void {
     this.#release();
     // Cancel first. Otherwise the notified handler would close the stream without the error.
     this.#responder.cancel(error);
-    this.#tellClosed(error);
+    this.#notifyClosed(error);
   }
 
-  #tellClosed(error: Error | undefined): void {
+  #notifyClosed(error: Error | undefined): void {
     const receiver = this.#receiver;
     this.#receiver = undefined;
     this.#held = undefined;
@@ -150,7 +150,7 @@ class LoginStream implements StreamReceiver<never> {
   }
 
   #release(): void {
-    const { renewable } = this.#surroundings;
+    const { renewable } = this.#options;
     this.#expiry?.cancel();
     this.#unwatch?.();
     this.#unwatch = undefined;

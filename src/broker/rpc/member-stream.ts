@@ -18,7 +18,7 @@ import { keysToWire, messageFromWire, topicPartitions } from './group-wire.ts';
 export interface MemberStreamOptions {
   readonly open: (protocol: MemberProtocol) => GroupMember;
   readonly image: () => MetadataImage;
-  readonly answerError: (error: unknown, caller: Caller) => WireError;
+  readonly errorForClient: (error: unknown, caller: Caller) => WireError;
 }
 
 export class MemberStream implements StreamReceiver<MemberRequest>, MemberProtocol {
@@ -34,7 +34,7 @@ export class MemberStream implements StreamReceiver<MemberRequest>, MemberProtoc
   }
 
   message(request: MemberRequest): void {
-    this.#member.hear(messageFromWire(request));
+    this.#member.receive(messageFromWire(request));
   }
 
   closed(): void {
@@ -44,11 +44,11 @@ export class MemberStream implements StreamReceiver<MemberRequest>, MemberProtoc
 
   drained(): void {
     this.#writable = true;
-    if (!this.#member.isOver) this.#send({});
+    if (!this.#member.isClosed) this.#send({});
   }
 
   /** A client that is not reading gets only the newest response when it resumes. */
-  answered(): void {
+  acknowledge(): void {
     if (this.#writable) this.#send({});
   }
 
@@ -61,7 +61,7 @@ export class MemberStream implements StreamReceiver<MemberRequest>, MemberProtoc
     this.#send({ assignment: create(AssignmentSchema, { revision, partitions: keysToWire(partitions, this.#options.image()) }) });
   }
 
-  asked({ groupEpoch, members, topics }: AssignmentTask): void {
+  requestAssignment({ groupEpoch, members, topics }: AssignmentTask): void {
     const image = this.#options.image();
     const all = [...topics.partitions].map(([topicId, count]) =>
       topicPartitions(
@@ -70,12 +70,12 @@ export class MemberStream implements StreamReceiver<MemberRequest>, MemberProtoc
         image,
       ),
     );
-    const told = members.map(({ target, topics: subscribed, ...member }) => ({
+    const wireMembers = members.map(({ target, topics: subscribed, ...member }) => ({
       ...{ memberId: member.memberId, instanceId: member.instanceId, rack: member.rack, userData: member.userData.slice() },
       topics: [...subscribed].map((topicId) => image.topics.get(topicId)?.name ?? ''),
       assigned: keysToWire(target, image),
     }));
-    this.#send({ task: create(AssignmentTaskSchema, { groupEpoch, members: told, partitions: all }) });
+    this.#send({ task: create(AssignmentTaskSchema, { groupEpoch, members: wireMembers, partitions: all }) });
   }
 
   left(): void {
@@ -84,13 +84,13 @@ export class MemberStream implements StreamReceiver<MemberRequest>, MemberProtoc
   }
 
   failed(error: unknown): void {
-    this.#send({ error: this.#options.answerError(error, this.#member.caller) });
+    this.#send({ error: this.#options.errorForClient(error, this.#member.caller) });
     this.#responder.end();
   }
 
-  #send(news: Pick<Partial<MemberResponse>, 'assignment' | 'error' | 'task'>): void {
-    const { answered: sequence, epoch: memberEpoch, heartbeatIntervalMs, sessionTimeoutMs } = this.#member;
-    const response = create(MemberResponseSchema, { ...news, sequence, memberEpoch, heartbeatIntervalMs, sessionTimeoutMs });
+  #send(fields: Pick<Partial<MemberResponse>, 'assignment' | 'error' | 'task'>): void {
+    const { acknowledgedSequence: sequence, epoch: memberEpoch, heartbeatIntervalMs, sessionTimeoutMs } = this.#member;
+    const response = create(MemberResponseSchema, { ...fields, sequence, memberEpoch, heartbeatIntervalMs, sessionTimeoutMs });
     this.#writable = this.#responder.send(response);
   }
 }

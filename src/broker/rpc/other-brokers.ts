@@ -14,7 +14,7 @@ import {
 import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import { DescribeReplicasRequestSchema } from '../../gen/flotilla/v1/raft_groups_pb.ts';
 import type { CallOptions, Connect, RpcChannel } from '../../rpc/types.ts';
-import type { Allowance } from '../operations/call.ts';
+import type { CallLimits } from '../operations/call.ts';
 import type { OtherBrokers } from '../operations/other-brokers.ts';
 import type { SchemasLeader } from '../schemas/leader.ts';
 import type { TransactionPeer } from '../transactions/peer.ts';
@@ -58,42 +58,42 @@ export class BrokerChannels implements OtherBrokers {
     this.#channels.clear();
   }
 
-  describeTopic: OtherBrokers['describeTopic'] = async (broker, { name, includeSegments }, allowance) => {
-    const { timeoutMs } = allowance;
+  describeTopic: OtherBrokers['describeTopic'] = async (broker, { name, includeSegments }, limits) => {
+    const { timeoutMs } = limits;
     const request = create(DescribeTopicRequestSchema, { name, includeSegments, timeoutMs });
-    const { partitions } = await this.#forward(broker, allowance, (channel, options) =>
+    const { partitions } = await this.#forward(broker, limits, (channel, options) =>
       channel.unary(Admin.method.describeTopic, request, options),
     );
     return partitions.map(partitionFromWire);
   };
 
-  deleteRecords: OtherBrokers['deleteRecords'] = async (broker, { topic, partition, beforeOffset }, allowance) => {
-    const { timeoutMs } = allowance;
+  deleteRecords: OtherBrokers['deleteRecords'] = async (broker, { topic, partition, beforeOffset }, limits) => {
+    const { timeoutMs } = limits;
     const request = create(DeleteRecordsRequestSchema, { topic, partition, beforeOffset: BigInt(beforeOffset), timeoutMs });
-    const { logStartOffset } = await this.#forward(broker, allowance, (channel, options) =>
+    const { logStartOffset } = await this.#forward(broker, limits, (channel, options) =>
       channel.unary(Admin.method.deleteRecords, request, options),
     );
     return Number(logStartOffset);
   };
 
-  transferLeadership: OtherBrokers['transferLeadership'] = async (broker, { topic, partition, to }, allowance) => {
-    const { timeoutMs } = allowance;
+  transferLeadership: OtherBrokers['transferLeadership'] = async (broker, { topic, partition, to }, limits) => {
+    const { timeoutMs } = limits;
     const request = create(TransferLeaderRequestSchema, { topic, partition, toBroker: to, timeoutMs });
-    await this.#forward(broker, allowance, (channel, options) => channel.unary(Admin.method.transferLeader, request, options));
+    await this.#forward(broker, limits, (channel, options) => channel.unary(Admin.method.transferLeader, request, options));
   };
 
-  describeConfigs: OtherBrokers['describeConfigs'] = async (broker, allowance) => {
-    const { timeoutMs } = allowance;
+  describeConfigs: OtherBrokers['describeConfigs'] = async (broker, limits) => {
+    const { timeoutMs } = limits;
     const request = create(DescribeConfigsRequestSchema, { of: { case: 'brokerId', value: broker }, timeoutMs });
-    const { configs } = await this.#forward(broker, allowance, (channel, options) =>
+    const { configs } = await this.#forward(broker, limits, (channel, options) =>
       channel.unary(Admin.method.describeConfigs, request, options),
     );
     return configs.map(settingFromWire);
   };
 
-  settledTo: OtherBrokers['settledTo'] = async (broker, { topic, partition, replicaId }, allowance) => {
+  settledTo: OtherBrokers['settledTo'] = async (broker, { topic, partition, replicaId }, limits) => {
     const request = create(DescribeReplicasRequestSchema, { group: formatGroupName({ topic, partition }) });
-    const { replicas } = await this.#channel(broker).unary(Admin.method.describeReplicas, request, allowance);
+    const { replicas } = await this.#channel(broker).unary(Admin.method.describeReplicas, request, limits);
     const replica = replicas.find((each) => each.replicaId === BigInt(replicaId) && each.notOpen === '' && each.quarantined === '');
     return Number(replica?.settledTo ?? 0n);
   };
@@ -101,13 +101,13 @@ export class BrokerChannels implements OtherBrokers {
   /** Forwards a request to another broker. */
   async #forward<A extends { readonly error?: WireError | undefined }>(
     broker: BrokerId,
-    allowance: Allowance,
+    limits: CallLimits,
     call: (channel: RpcChannel, options: CallOptions) => Promise<A>,
   ): Promise<A> {
     const headers = { [FORWARDED_HEADER]: String(this.#options.brokerId) };
-    const answer = await call(this.#channel(broker), { ...allowance, headers });
-    if (answer.error !== undefined) throw fromWireError(answer.error);
-    return answer;
+    const response = await call(this.#channel(broker), { ...limits, headers });
+    if (response.error !== undefined) throw fromWireError(response.error);
+    return response;
   }
 
   /** A link is bound to one address. Another broker may take over that address, and would keep the stream open and refuse every call. */

@@ -24,7 +24,7 @@ import type { PlainRecord } from '../operations/plain-records.ts';
 import type { MethodCounts } from '../operations/request-counts.ts';
 import type { Acks } from '../partition/partition.ts';
 import type { ProduceResult as Produced } from '../partition/partition-state.ts';
-import { answerError, callerOf } from './wire.ts';
+import { callerOf, errorForClient } from './wire.ts';
 
 export function produceHandler(context: BrokerContext): [string, StreamHandler] {
   return streamHandler(Data.method.produce, (responder, call) => new ProduceStream(context, call, responder));
@@ -36,7 +36,7 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
   readonly #counts: MethodCounts;
   readonly #appends: Appends;
   #results: ProduceResult[] = [];
-  #unanswered = 0;
+  #inFlight = 0;
   #flushQueued = false;
   #writable = true;
   #isPaused = false;
@@ -48,7 +48,7 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
     this.#counts = context.requests.of(Data.method.produce);
     this.#appends = new Appends(context, callerOf(call), () => this.#results.length);
     this.#appends.throttle.join(this.#appends.caller, 'producer_byte_rate');
-    this.#obeyQuota();
+    this.#applyThrottle();
     // A client that receives nothing would consider the broker dead.
     if (this.#isPaused) this.#send();
   }
@@ -65,7 +65,7 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
     // Each append of a record batch has taken its own reference to the message's buffer. Plain records take none.
     const [first] = request.batches;
     if (first !== undefined && request.batches.every(({ records }) => records.length === 0)) release(first.recordBatch);
-    this.#obeyQuota();
+    this.#applyThrottle();
   }
 
   /** A client that ended the stream cleanly still gets its results. After an error they are discarded. */
@@ -83,8 +83,8 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
     this.#flush();
   }
 
-  readonly #obeyQuota = (): void => {
-    const isHeld = this.#state === 'open' && this.#appends.throttle.holds(this.#obeyQuota);
+  readonly #applyThrottle = (): void => {
+    const isHeld = this.#state === 'open' && this.#appends.throttle.holds(this.#applyThrottle);
     if (isHeld === this.#isPaused) return;
     this.#isPaused = isHeld;
     if (isHeld) this.#responder.pause?.();
@@ -93,23 +93,23 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
 
   #append(batch: ProduceBatch): void {
     const { correlation } = batch;
-    this.#unanswered++;
+    this.#inFlight++;
     let request: AppendRequest;
     try {
       request = requestOf(batch);
     } catch (error) {
-      this.#answer(this.#failure(correlation, error));
+      this.#respond(this.#failure(correlation, error));
       return;
     }
     this.#appends.append(request).then(
-      (appended) => this.#answer(success(correlation, appended)),
-      (error: unknown) => this.#answer(this.#failure(correlation, error)),
+      (appended) => this.#respond(success(correlation, appended)),
+      (error: unknown) => this.#respond(this.#failure(correlation, error)),
     );
   }
 
-  #answer(result: ProduceResult): void {
-    this.#unanswered--;
-    this.#counts.answered(result.error);
+  #respond(result: ProduceResult): void {
+    this.#inFlight--;
+    this.#counts.completed(result.error);
     if (this.#state === 'closed') return;
     this.#results.push(result);
     if (this.#flushQueued) return;
@@ -134,14 +134,14 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
   }
 
   #endIfDone(): void {
-    if (this.#state !== 'ending' || this.#unanswered + this.#results.length > 0) return;
+    if (this.#state !== 'ending' || this.#inFlight + this.#results.length > 0) return;
     this.#state = 'closed';
     this.#appends.close();
     this.#responder.end();
   }
 
   #failure(correlation: number, thrown: unknown): ProduceResult {
-    const error = answerError(this.#context, this.#appends.caller.listener, thrown);
+    const error = errorForClient(this.#context, this.#appends.caller.listener, thrown);
     return create(ProduceResultSchema, { correlation, baseOffset: -1n, logAppendTimeMs: -1n, logStartOffset: -1n, error });
   }
 }

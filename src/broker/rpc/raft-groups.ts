@@ -21,7 +21,7 @@ import type { FollowerDescription, Membership, ReplicaDescription } from '../../
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { type MissingReplica, type OwnReplica, OwnReplicas, type ReplicaSource } from '../operations/own-replicas.ts';
-import { answerError, callerOf } from './wire.ts';
+import { callerOf, errorForClient } from './wire.ts';
 
 export function describeReplicasHandler(broker: BrokerContext, host: ReplicaSource): [string, UnaryHandler] {
   const own = new OwnReplicas(broker, host);
@@ -31,7 +31,7 @@ export function describeReplicasHandler(broker: BrokerContext, host: ReplicaSour
       const pendingDiskBytes = BigInt(host.pendingDiskBytes);
       return create(DescribeReplicasResponseSchema, { pendingDiskBytes, replicas: replicas.map(replicaToWire), more });
     } catch (error) {
-      return create(DescribeReplicasResponseSchema, { error: answerError(broker, call.listener, error) });
+      return create(DescribeReplicasResponseSchema, { error: errorForClient(broker, call.listener, error) });
     }
   });
 }

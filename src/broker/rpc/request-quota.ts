@@ -3,7 +3,7 @@
 import type { RpcService, UnaryHandler } from '../../rpc/types.ts';
 import { withinRequestQuota } from '../access/quotas/request-turn.ts';
 import type { ThrottleContext } from '../access/quotas/throttle.ts';
-import { isBetweenBrokers } from './switchboard.ts';
+import { isBetweenBrokers } from './dispatcher.ts';
 import { callerOf } from './wire.ts';
 
 export function withRequestQuota({ unary, streams }: RpcService, context: ThrottleContext): RpcService {

@@ -14,21 +14,21 @@ import type { BrokerContext } from '../operations/context.ts';
 import type { SchemaOperations } from '../operations/schemas.ts';
 import type { Batches, SchemasLeader } from '../schemas/leader.ts';
 import { callOf } from './call.ts';
-import { answerError, fromWireError } from './wire.ts';
+import { errorForClient, fromWireError } from './wire.ts';
 
 export function schemaHandlers(context: BrokerContext, schemas: SchemaOperations, leader: SchemasLeader): [string, UnaryHandler][] {
-  const failed = (listener: string) => (error: unknown) => ({ error: answerError(context, listener, error) });
+  const failed = (listener: string) => (error: unknown) => ({ error: errorForClient(context, listener, error) });
   return [
     unaryHandler(Schemas.method.callRegistry, async (request, call) => {
       const { method, url, body } = request;
-      const asked = { method: method.toUpperCase(), url, body, acceptsUnknownProperties: true };
-      return create(CallRegistryResponseSchema, await schemas.call(asked, callOf(call, request)).catch(failed(call.listener)));
+      const registryRequest = { method: method.toUpperCase(), url, body, acceptsUnknownProperties: true };
+      return create(CallRegistryResponseSchema, await schemas.call(registryRequest, callOf(call, request)).catch(failed(call.listener)));
     }),
     unaryHandler(SchemaPeers.method.readSchemas, async ({ topicId, offset, timeoutMs }, { signal, listener }) => {
-      const answer = await leader
+      const response = await leader
         .read({ topicId: topicId as TopicId, offset: Number(offset) }, { signal, timeoutMs })
         .then(batchesToWire, failed(listener));
-      return create(ReadSchemasResponseSchema, answer);
+      return create(ReadSchemasResponseSchema, response);
     }),
     unaryHandler(SchemaPeers.method.appendSchemas, async ({ topicId, endOffset, batch, timeoutMs }, { signal, listener }) => {
       const appended = leader.append({ topicId: topicId as TopicId, offset: Number(endOffset) }, batch, { signal, timeoutMs });
@@ -44,17 +44,17 @@ function batchesToWire({ chunks, offset, nextOffset, startOffset, isEnd }: Batch
 /** The leader at the other end of a channel. */
 export function remoteLeader(channel: RpcChannel): SchemasLeader {
   return {
-    async read({ topicId, offset }, allowance) {
-      const request = create(ReadSchemasRequestSchema, { topicId, offset: BigInt(offset), timeoutMs: allowance.timeoutMs });
-      const { error, chunks, isEnd, ...read } = await channel.unary(SchemaPeers.method.readSchemas, request, allowance);
+    async read({ topicId, offset }, limits) {
+      const request = create(ReadSchemasRequestSchema, { topicId, offset: BigInt(offset), timeoutMs: limits.timeoutMs });
+      const { error, chunks, isEnd, ...read } = await channel.unary(SchemaPeers.method.readSchemas, request, limits);
       if (error !== undefined) throw fromWireError(error);
       // An earlier release shows the log's start only by skipping to it.
       const startOffset = Number(read.offset > offset ? read.offset : read.startOffset);
       return { chunks, offset: Number(read.offset), nextOffset: Number(read.nextOffset), startOffset, isEnd };
     },
-    async append({ topicId, offset }, batch, allowance) {
-      const request = create(AppendSchemasRequestSchema, { topicId, endOffset: BigInt(offset), batch, timeoutMs: allowance.timeoutMs });
-      const { error, isAppended } = await channel.unary(SchemaPeers.method.appendSchemas, request, allowance);
+    async append({ topicId, offset }, batch, limits) {
+      const request = create(AppendSchemasRequestSchema, { topicId, endOffset: BigInt(offset), batch, timeoutMs: limits.timeoutMs });
+      const { error, isAppended } = await channel.unary(SchemaPeers.method.appendSchemas, request, limits);
       if (error !== undefined) throw fromWireError(error);
       return isAppended;
     },

@@ -8,15 +8,15 @@ import type { RaftHost } from '../../raft/types.ts';
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import type { Scrubber } from '../upkeep/scrubber.ts';
-import { answerError, callerOf } from './wire.ts';
+import { callerOf, errorForClient } from './wire.ts';
 
 export function scrubHandler(context: BrokerContext, scrubber: Scrubber, host: Pick<RaftHost, 'repairs'>): [string, UnaryHandler] {
   return unaryHandler(Admin.method.scrub, async ({ now }, call) => {
     try {
       const caller = callerOf(call);
-      context.rights.require(caller, now ? 'start-scrub' : 'describe-health');
+      context.authorizer.require(caller, now ? 'start-scrub' : 'describe-health');
       const isVisible = (group: GroupKey) =>
-        group === METADATA_GROUP || context.rights.allows(caller, 'describe-topic', decodeGroupKey(group));
+        group === METADATA_GROUP || context.authorizer.allows(caller, 'describe-topic', decodeGroupKey(group));
       if (now) scrubber.scrubNow();
       const { pass, running, segments, segmentsDone, bytesDone, findings } = scrubber.status;
       const { found, repaired } = host.repairs;
@@ -35,7 +35,7 @@ export function scrubHandler(context: BrokerContext, scrubber: Scrubber, host: P
         entriesRepaired: BigInt(repaired),
       });
     } catch (error) {
-      return create(ScrubResponseSchema, { error: answerError(context, call.listener, error) });
+      return create(ScrubResponseSchema, { error: errorForClient(context, call.listener, error) });
     }
   });
 }

@@ -1,8 +1,8 @@
 /** Converts users, ACLs and quotas between the Security service's messages and the operations. The readers throw INVALID_REQUEST. */
 import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import type * as wire from '../../gen/flotilla/v1/security_pb.ts';
-import { type AccessQuestion, type Acl, type AclFilter, patternTypes } from '../../security/acl.ts';
+import { type AccessRequest, type Acl, type AclFilter, patternTypes } from '../../security/acl.ts';
 import { kafkaNumbers, type Numbering } from '../../security/kafka-numbers.ts';
 import type { Quota } from '../../security/quota.ts';
 import type { Caller } from '../access/caller.ts';
@@ -38,7 +38,7 @@ export function filterFromWire(filter: wire.Acl): AclFilter {
   };
 }
 
-export function questionFromWire(request: wire.CheckAccessRequest, caller: Caller): AccessQuestion {
+export function accessRequestFromWire(request: wire.CheckAccessRequest, caller: Caller): AccessRequest {
   return {
     principal: request.principal || caller.principal,
     host: request.host || caller.host,

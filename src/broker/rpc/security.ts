@@ -12,8 +12,15 @@ import { type Batch, orRefusal, type SecurityContext } from '../operations/secur
 import { alterQuotas, listQuotas } from '../operations/security/quotas.ts';
 import { alterUsers, listUsers } from '../operations/security/users.ts';
 import { callOf } from './call.ts';
-import { aclFromWire, filterFromWire, questionFromWire, quotaChangeFromWire, quotaToWire, userChangeFromWire } from './security-wire.ts';
-import { answerError } from './wire.ts';
+import {
+  accessRequestFromWire,
+  aclFromWire,
+  filterFromWire,
+  quotaChangeFromWire,
+  quotaToWire,
+  userChangeFromWire,
+} from './security-wire.ts';
+import { errorForClient } from './wire.ts';
 
 export function securityHandlers(context: SecurityContext): [string, UnaryHandler][] {
   const { broker } = context;
@@ -28,7 +35,7 @@ export function securityHandlers(context: SecurityContext): [string, UnaryHandle
     handler(broker, method.listAcls, ({ filter }, { caller }) => {
       const selecting = filter === undefined ? {} : orRefusal(() => filterFromWire(filter));
       const acls = listAcls(broker, caller, selecting);
-      const known = broker.rights.problems();
+      const known = broker.authorizer.problems();
       const problems = acls.flatMap((acl, at) => {
         const found = known.size === 0 ? undefined : known.get(aclKey(acl));
         return found === undefined ? [] : [[at, found.problem] as const];
@@ -42,8 +49,8 @@ export function securityHandlers(context: SecurityContext): [string, UnaryHandle
       return { deleted: [...new Map(deleted.map((acl) => [aclKey(acl), acl])).values()], ...decidedAt(changed) };
     }),
     handler(broker, method.checkAccess, (request, { caller }) => {
-      const question = orRefusal(() => questionFromWire(request, caller));
-      const { allowed, reason, acl } = checkAccess(broker, caller, question);
+      const accessRequest = orRefusal(() => accessRequestFromWire(request, caller));
+      const { allowed, reason, acl } = checkAccess(broker, caller, accessRequest);
       return { allowed, reason, ...(acl && { acl }) };
     }),
     handler(broker, method.listQuotas, (_request, { caller }) => ({ quotas: listQuotas(broker, caller).map(quotaToWire) })),
@@ -57,16 +64,16 @@ export function securityHandlers(context: SecurityContext): [string, UnaryHandle
 function handler<I extends DescMessage, O extends DescMessage>(
   broker: BrokerContext,
   method: DescMethodUnary<I, O>,
-  answer: (request: MessageShape<I>, call: Call) => Promise<MessageInitShape<O>> | MessageInitShape<O>,
+  response: (request: MessageShape<I>, call: Call) => Promise<MessageInitShape<O>> | MessageInitShape<O>,
 ): [string, UnaryHandler] {
   return unaryHandler(method, async (request, context) => {
     await awaitMetadata(broker, Number(context.headers[METADATA_INDEX_HEADER] ?? 0), context.signal);
     const timeoutMs = 'timeoutMs' in request ? Number(request.timeoutMs) : 0;
     try {
       // Brokers forward changes through Admin.Operate, so calls to this service are never forwarded calls.
-      return create(method.output, await answer(request, callOf(context, { timeoutMs }, false)));
+      return create(method.output, await response(request, callOf(context, { timeoutMs }, false)));
     } catch (error) {
-      return Object.assign(create(method.output), { error: answerError(broker, context.listener, error) });
+      return Object.assign(create(method.output), { error: errorForClient(broker, context.listener, error) });
     }
   });
 }

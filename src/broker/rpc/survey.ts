@@ -3,11 +3,11 @@ import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { UnaryHandler } from '../../rpc/types.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { ledPartitions, recordTimes } from '../operations/survey.ts';
-import { answering } from './answering.ts';
+import { operationHandler } from './operation-handler.ts';
 
 export function surveyHandlers(context: BrokerContext): [string, UnaryHandler][] {
   return [
-    answering(context, Admin.method.surveyLogs, async ({ topics }, call) => {
+    operationHandler(context, Admin.method.surveyLogs, async ({ topics }, call) => {
       const led = ledPartitions(context, topics, call);
       const rates = led.map(({ load }) => load.rates());
       return {
@@ -23,9 +23,9 @@ export function surveyHandlers(context: BrokerContext): [string, UnaryHandler][]
         fetchedBytes: rates.map(({ fetchedBytes }) => fetchedBytes),
       };
     }),
-    answering(context, Admin.method.recordTimes, async ({ topics, partitions, offsets }, call) => {
-      const places = topics.map((topic, at) => ({ topic, partition: partitions[at] ?? 0, offset: offsets[at] ?? 0 }));
-      return { timesMs: await recordTimes(context, places, call) };
+    operationHandler(context, Admin.method.recordTimes, async ({ topics, partitions, offsets }, call) => {
+      const positions = topics.map((topic, at) => ({ topic, partition: partitions[at] ?? 0, offset: offsets[at] ?? 0 }));
+      return { timesMs: await recordTimes(context, positions, call) };
     }),
   ];
 }

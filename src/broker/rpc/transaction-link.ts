@@ -4,7 +4,7 @@ import type { Environment, Timer } from '../../base/environment.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
 import { type BrokerId, topicIdToBytes } from '../../base/ids.ts';
 import { numberOf, type PartitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
-import type { Enlistment } from '../../coordinator/transaction/participant.ts';
+import type { AddOrVerifyPartition } from '../../coordinator/transaction/participant.ts';
 import {
   type ExchangeRequest,
   ExchangeRequestSchema,
@@ -18,15 +18,15 @@ import { PEER_CALL_MS, type TransactionPeer, type Writer } from '../transactions
 import { fromWireError } from './wire.ts';
 
 /** The maximum number of calls in flight to one broker. More calls are refused with THROTTLING_QUOTA_EXCEEDED. */
-export const MAX_UNANSWERED = 50_000;
+export const MAX_IN_FLIGHT = 50_000;
 const CALLS_PER_MESSAGE = 500;
 
 type WireCall = MessageInitShape<typeof PeerCallSchema>;
-type Question = NonNullable<WireCall['call']>;
+type PeerRequest = NonNullable<WireCall['call']>;
 
-interface Unanswered {
+interface InFlightCall {
   readonly sinceMs: number;
-  readonly resolve: (answer: PeerAnswer) => void;
+  readonly resolve: (response: PeerAnswer) => void;
   readonly reject: (error: FlotillaError) => void;
 }
 
@@ -35,11 +35,11 @@ export class TransactionLink {
   readonly #environment: Environment;
   readonly #channel: () => RpcChannel;
   /** Oldest first. */
-  readonly #unanswered = new Map<number, Unanswered>();
+  readonly #inFlight = new Map<number, InFlightCall>();
   #unsent: WireCall[] = [];
   #stream: RpcStream<ExchangeRequest> | undefined;
   #correlation = 0;
-  #heardMs = 0;
+  #lastResponseMs = 0;
   #timer: Timer | undefined;
 
   /** `channel` returns a channel to the other broker. */
@@ -58,16 +58,16 @@ export class TransactionLink {
     this.#drop(why);
   }
 
-  #call(call: Question, forwardTo: BrokerId | undefined): Promise<PeerAnswer> {
-    if (this.#unanswered.size >= MAX_UNANSWERED)
-      throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `${MAX_UNANSWERED} calls are waiting for another broker. Try again.`);
+  #call(call: PeerRequest, forwardTo: BrokerId | undefined): Promise<PeerAnswer> {
+    if (this.#inFlight.size >= MAX_IN_FLIGHT)
+      throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `${MAX_IN_FLIGHT} calls are waiting for another broker. Try again.`);
     this.#correlation = (this.#correlation + 1) >>> 0;
     const correlation = this.#correlation;
     if (this.#unsent.length === 0) this.#environment.nextTurn(() => this.#send());
     this.#unsent.push({ correlation, call, ...(forwardTo !== undefined && { forwardTo }) });
     this.#timer ??= this.#environment.after(PEER_CALL_MS / 2, () => this.#expire());
     const sinceMs = this.#environment.monotonicMs();
-    return new Promise((resolve, reject) => this.#unanswered.set(correlation, { sinceMs, resolve, reject }));
+    return new Promise((resolve, reject) => this.#inFlight.set(correlation, { sinceMs, resolve, reject }));
   }
 
   #send(): void {
@@ -85,7 +85,7 @@ export class TransactionLink {
 
   #open(): RpcStream<ExchangeRequest> {
     const receiver = {
-      message: ({ answers }: { readonly answers: readonly PeerAnswer[] }) => this.#answered(answers),
+      message: ({ answers: responses }: { readonly answers: readonly PeerAnswer[] }) => this.#handleResponses(responses),
       drained: () => {},
       closed: (error: Error | undefined) => {
         if (this.#stream === stream) this.#drop(error === undefined ? 'The other broker ended the stream.' : messageOf(error));
@@ -96,13 +96,13 @@ export class TransactionLink {
     return stream;
   }
 
-  #answered(answers: readonly PeerAnswer[]): void {
-    this.#heardMs = this.#environment.monotonicMs();
-    for (const answer of answers) {
-      const call = this.#unanswered.get(answer.correlation);
-      this.#unanswered.delete(answer.correlation);
-      if (answer.error === undefined) call?.resolve(answer);
-      else call?.reject(fromWireError(answer.error));
+  #handleResponses(responses: readonly PeerAnswer[]): void {
+    this.#lastResponseMs = this.#environment.monotonicMs();
+    for (const response of responses) {
+      const call = this.#inFlight.get(response.correlation);
+      this.#inFlight.delete(response.correlation);
+      if (response.error === undefined) call?.resolve(response);
+      else call?.reject(fromWireError(response.error));
     }
   }
 
@@ -110,13 +110,13 @@ export class TransactionLink {
   #expire(): void {
     this.#timer = undefined;
     const limitMs = this.#environment.monotonicMs() - 1.5 * PEER_CALL_MS;
-    for (const [correlation, { sinceMs, reject }] of this.#unanswered) {
+    for (const [correlation, { sinceMs, reject }] of this.#inFlight) {
       if (sinceMs > limitMs) break;
-      if (this.#heardMs < sinceMs) return void this.#drop('The other broker does not respond.');
-      this.#unanswered.delete(correlation);
+      if (this.#lastResponseMs < sinceMs) return void this.#drop('The other broker does not respond.');
+      this.#inFlight.delete(correlation);
       reject(new FlotillaError('REQUEST_TIMED_OUT', 'Another broker did not answer in time. Try again.'));
     }
-    if (this.#unanswered.size > 0) this.#timer = this.#environment.after(PEER_CALL_MS / 2, () => this.#expire());
+    if (this.#inFlight.size > 0) this.#timer = this.#environment.after(PEER_CALL_MS / 2, () => this.#expire());
   }
 
   #drop(why: string): void {
@@ -127,19 +127,19 @@ export class TransactionLink {
     this.#timer = undefined;
     this.#unsent = [];
     const error = new FlotillaError('NETWORK_EXCEPTION', `The call to another broker failed. ${sentenceOf(why)} Try again.`);
-    for (const { reject } of this.#unanswered.values()) reject(error);
-    this.#unanswered.clear();
+    for (const { reject } of this.#inFlight.values()) reject(error);
+    this.#inFlight.clear();
   }
 }
 
 class RemotePeer implements TransactionPeer {
-  readonly #call: (call: Question) => Promise<PeerAnswer>;
+  readonly #call: (call: PeerRequest) => Promise<PeerAnswer>;
 
-  constructor(call: (call: Question) => Promise<PeerAnswer>) {
+  constructor(call: (call: PeerRequest) => Promise<PeerAnswer>) {
     this.#call = call;
   }
 
-  async enlist({ transactionalId, producerId, epoch, partition, adds }: Enlistment, metadataIndex: number): Promise<number> {
+  async enlist({ transactionalId, producerId, epoch, partition, adds }: AddOrVerifyPartition, metadataIndex: number): Promise<number> {
     const producer = { transactionalId, producerId: BigInt(producerId), epoch };
     const value = { producer, partition: partitionToWire(partition), adds, metadataIndex: BigInt(metadataIndex) };
     return (await this.#call({ case: 'enlist', value })).serial;
@@ -150,8 +150,11 @@ class RemotePeer implements TransactionPeer {
     await this.#call({ case: 'marker', value });
   }
 
-  async findHolders(coordinator: number, asked: readonly Writer[]): Promise<readonly string[]> {
-    const writers = asked.map(({ partition, producerId }) => ({ partition: partitionToWire(partition), producerId: BigInt(producerId) }));
+  async findHolders(coordinator: number, requested: readonly Writer[]): Promise<readonly string[]> {
+    const writers = requested.map(({ partition, producerId }) => ({
+      partition: partitionToWire(partition),
+      producerId: BigInt(producerId),
+    }));
     return (await this.#call({ case: 'findHolders', value: { coordinator, writers } })).holders;
   }
 

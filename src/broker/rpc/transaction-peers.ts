@@ -14,27 +14,27 @@ import { type StreamHandler, streamHandler } from '../../rpc/types.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import type { TransactionPeer } from '../transactions/peer.ts';
 import { producerFromWire } from './transactions.ts';
-import { answerError } from './wire.ts';
+import { errorForClient } from './wire.ts';
 
-type Answer = Omit<MessageInitShape<typeof PeerAnswerSchema>, '$typeName'>;
+type PeerResponse = Omit<MessageInitShape<typeof PeerAnswerSchema>, '$typeName'>;
 
 /** The caller limits its calls in flight, which also bounds the work that waits here. A call is passed on once at most. */
 export function transactionPeersHandler(context: BrokerContext, peerAt: (broker: BrokerId) => TransactionPeer): [string, StreamHandler] {
   return streamHandler(TransactionPeers.method.exchange, (responder, { listener }) => {
-    let answers: Answer[] = [];
+    let responses: PeerResponse[] = [];
     const send = () => {
-      responder.send(create(ExchangeResponseSchema, { answers }));
-      answers = [];
+      responder.send(create(ExchangeResponseSchema, { answers: responses }));
+      responses = [];
     };
-    const respond = (answer: Answer) => {
-      if (answers.push(answer) === 1) context.environment.soon(send);
+    const respond = (response: PeerResponse) => {
+      if (responses.push(response) === 1) context.environment.soon(send);
     };
     return {
       message({ calls }) {
         for (const { correlation, call, forwardTo = context.config.nodeId } of calls)
-          carryOut(peerAt(forwardTo as BrokerId), call).then(
-            (answer) => respond({ ...answer, correlation }),
-            (error: unknown) => respond({ correlation, error: answerError(context, listener, error) }),
+          execute(peerAt(forwardTo as BrokerId), call).then(
+            (response) => respond({ ...response, correlation }),
+            (error: unknown) => respond({ correlation, error: errorForClient(context, listener, error) }),
           );
       },
       drained() {},
@@ -43,7 +43,7 @@ export function transactionPeersHandler(context: BrokerContext, peerAt: (broker:
   });
 }
 
-async function carryOut(peer: TransactionPeer, call: PeerCall['call']): Promise<Answer> {
+async function execute(peer: TransactionPeer, call: PeerCall['call']): Promise<PeerResponse> {
   switch (call.case) {
     case 'enlist': {
       const { producer, partition, adds, metadataIndex } = call.value;

@@ -12,7 +12,7 @@ import type { ProducerIdentity } from '../../record/marker.ts';
 import type { UnaryHandler } from '../../rpc/types.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import type { DescribedTransaction, ListPosition, TransactionOperations } from '../operations/transactions.ts';
-import { answering } from './answering.ts';
+import { operationHandler } from './operation-handler.ts';
 
 const { method } = Transactions;
 
@@ -28,18 +28,18 @@ const states = {
 export function transactionHandlers(context: BrokerContext, transactions: TransactionOperations): [string, UnaryHandler][] {
   const toWire = (described: DescribedTransaction) => descriptionToWire(described, context.config.nodeId);
   return [
-    answering(context, method.findTransactionCoordinator, async ({ transactionalId }, call) => ({
+    operationHandler(context, method.findTransactionCoordinator, async ({ transactionalId }, call) => ({
       coordinator: await transactions.findCoordinator(transactionalId, call),
     })),
-    answering(context, method.initProducer, async ({ transactionalId, transactionTimeoutMs: timeoutMs, current: given }, call) => {
+    operationHandler(context, method.initProducer, async ({ transactionalId, transactionTimeoutMs: timeoutMs, current: given }, call) => {
       const current = given && { producerId: Number(given.producerId), epoch: given.epoch };
       return { producer: identityToWire(await transactions.initProducer({ transactionalId, timeoutMs, current }, call)) };
     }),
-    answering(context, method.endTransaction, async ({ producer, commit, awaitMarkers }, call) => {
+    operationHandler(context, method.endTransaction, async ({ producer, commit, awaitMarkers }, call) => {
       const how = { outcome: commit ? 'commit' : 'abort', raisesEpoch: true, awaitsMarkers: awaitMarkers } as const;
       return { producer: identityToWire(await transactions.end(producerFromWire(producer), how, call)) };
     }),
-    answering(context, method.listTransactions, async ({ openOnly, pageToken }, call) => {
+    operationHandler(context, method.listTransactions, async ({ openOnly, pageToken }, call) => {
       const page = pageToken === undefined ? undefined : { from: positionOf(pageToken) };
       const listed: ReturnType<typeof toWire>[] = [];
       const { coverage, next } = await transactions.list(call, { openOnly, page }, (slice) => listed.push(...slice.map(toWire)));
@@ -49,10 +49,10 @@ export function transactionHandlers(context: BrokerContext, transactions: Transa
         nextPageToken: next === undefined ? '' : `${next.partition}:${next.after}`,
       };
     }),
-    answering(context, method.describeTransaction, async ({ transactionalId }, call) => ({
+    operationHandler(context, method.describeTransaction, async ({ transactionalId }, call) => ({
       transaction: toWire(await transactions.describe(transactionalId, call)),
     })),
-    answering(context, method.abortTransaction, async ({ transactionalId }, call) => ({
+    operationHandler(context, method.abortTransaction, async ({ transactionalId }, call) => ({
       aborted: await transactions.abort(transactionalId, call),
     })),
   ];

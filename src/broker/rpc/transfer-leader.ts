@@ -6,7 +6,7 @@ import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { ClusterContext } from '../operations/other-brokers.ts';
 import { transferLeadership } from '../operations/transfer-leadership.ts';
 import { callOf } from './call.ts';
-import { answerError } from './wire.ts';
+import { errorForClient } from './wire.ts';
 
 export function transferLeaderHandler(cluster: ClusterContext): [string, UnaryHandler] {
   return unaryHandler(Admin.method.transferLeader, async (request, call) => {
@@ -15,7 +15,7 @@ export function transferLeaderHandler(cluster: ClusterContext): [string, UnaryHa
     try {
       await transferLeadership(cluster, callOf(call, request), { topic, partition, to: toBroker as BrokerId });
     } catch (error) {
-      response.error = answerError(cluster.broker, call.listener, error);
+      response.error = errorForClient(cluster.broker, call.listener, error);
     }
     return response;
   });

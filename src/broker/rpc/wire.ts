@@ -28,7 +28,7 @@ export function fromWireError(error: WireError): FlotillaError {
 }
 
 /** Converts any thrown value to the error that the client receives. */
-export function answerError(context: BrokerContext, listener: string, error: unknown): WireError {
+export function errorForClient(context: BrokerContext, listener: string, error: unknown): WireError {
   return toWireError(failureOf(context, error), context.metadata.image, listener);
 }
 

@@ -8,13 +8,13 @@ import type { Controller } from '../../controller/types.ts';
 import type { MetadataView } from '../../metadata/image.ts';
 import { KAFKA_PARITY_LEVEL } from '../../metadata/records.ts';
 import { hasSchemaId, lastSchemaId } from '../../metadata/schema-ids.ts';
-import type { IdLedger, SchemaId, SchemaRegistry } from '../../registry/types.ts';
+import type { SchemaId, SchemaIdStore, SchemaRegistry } from '../../registry/types.ts';
 import { within } from '../time/deadline.ts';
 
 /** How long a registration waits for the controller. */
-const PATIENCE_MS = 2_000;
+const CONTROLLER_TIMEOUT_MS = 2_000;
 /** How long a deletion waits to read the topic, if the metadata has its ids already. */
-const READ_PATIENCE_MS = 5_000;
+const READ_TIMEOUT_MS = 5_000;
 
 export interface SchemaIdsOptions {
   readonly controller: Pick<Controller, 'operate'>;
@@ -27,7 +27,7 @@ export interface SchemaIdsOptions {
   readonly loaded: () => Pick<SchemaRegistry, 'ambiguousIds'> | undefined;
 }
 
-export class SchemaIds implements IdLedger {
+export class SchemaIds implements SchemaIdStore {
   readonly #options: SchemaIdsOptions;
 
   constructor(options: SchemaIdsOptions) {
@@ -43,7 +43,7 @@ export class SchemaIds implements IdLedger {
     const { metadata, environment, log } = this.#options;
     if (metadata.image.featureLevel < KAFKA_PARITY_LEVEL) return;
     try {
-      await within(environment, PATIENCE_MS, signal, 'saving a schema id', (limited) => this.#record(topicId, id, limited));
+      await within(environment, CONTROLLER_TIMEOUT_MS, signal, 'saving a schema id', (limited) => this.#record(topicId, id, limited));
     } catch (error) {
       if (!(error instanceof FlotillaError && error.retriable)) throw error;
       log.info('schema-id.not-saved', { ...id, reason: messageOf(error) });
@@ -61,7 +61,7 @@ export class SchemaIds implements IdLedger {
     const isRecorded = schemaIds !== undefined && schemaIds.registryTopicId === topicIds.get(SCHEMAS_TOPIC);
     // A topic that has lost its replicas can still be deleted.
     const found = isRecorded
-      ? await within(environment, READ_PATIENCE_MS, signal, `reading ${SCHEMAS_TOPIC}`, (limited) => reader.lastIds(limited)).catch(unread)
+      ? await within(environment, READ_TIMEOUT_MS, signal, `reading ${SCHEMAS_TOPIC}`, (limited) => reader.lastIds(limited)).catch(unread)
       : await reader.lastIds(signal);
     for (const id of found.ids) await this.#record(found.topicId, id, signal);
   }

@@ -8,7 +8,7 @@ import type { Partitions } from '../partition/partitions.ts';
 
 const PAGE_BYTES = 1024 * 1024;
 
-export interface Place {
+export interface TopicOffset {
   readonly topicId: TopicId;
   readonly offset: number;
 }
@@ -25,16 +25,16 @@ export interface Batches {
   readonly isEnd: boolean;
 }
 
-interface Allowance {
+interface CallLimits {
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
 }
 
 /** This broker, or another one over gRPC. Errors: those of a partition that is led elsewhere or cannot commit. */
 export interface SchemasLeader {
-  read(from: Place, allowance: Allowance): Promise<Batches>;
+  read(from: TopicOffset, limits: CallLimits): Promise<Batches>;
   /** Returns false if the log does not end at `end`. */
-  append(end: Place, batch: Uint8Array, allowance: Allowance): Promise<boolean>;
+  append(end: TopicOffset, batch: Uint8Array, limits: CallLimits): Promise<boolean>;
 }
 
 export class LocalLeader implements SchemasLeader {
@@ -46,7 +46,7 @@ export class LocalLeader implements SchemasLeader {
     this.#clock = clock;
   }
 
-  async read(from: Place, { signal, timeoutMs }: Allowance): Promise<Batches> {
+  async read(from: TopicOffset, { signal, timeoutMs }: CallLimits): Promise<Batches> {
     const partition = this.#partitionOf(from);
     const { offset: end = 0 } = await partition.listOffsets(LATEST_TIMESTAMP, this.#clock.monotonicMs() + timeoutMs, signal);
     const startOffset = partition.logStartOffset;
@@ -56,7 +56,7 @@ export class LocalLeader implements SchemasLeader {
   }
 
   /** There is no await between the check and the append, so only one of the writers that saw the same state succeeds. */
-  async append(end: Place, batch: Uint8Array, { timeoutMs }: Allowance): Promise<boolean> {
+  async append(end: TopicOffset, batch: Uint8Array, { timeoutMs }: CallLimits): Promise<boolean> {
     const partition = this.#partitionOf(end);
     partition.checkReader(0, true);
     if (partition.logEndOffset !== end.offset) return false;
@@ -65,7 +65,7 @@ export class LocalLeader implements SchemasLeader {
     return true;
   }
 
-  #partitionOf({ topicId }: Place): Partition {
+  #partitionOf({ topicId }: TopicOffset): Partition {
     const partition = this.#partitions.find(topicId, 0);
     if (partition.topic === SCHEMAS_TOPIC) return partition;
     throw new FlotillaError('INVALID_REQUEST', `The topic with id ${topicId} is not ${SCHEMAS_TOPIC}.`);

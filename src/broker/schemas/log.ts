@@ -8,7 +8,7 @@ import { pause } from '../../base/pause.ts';
 import type { MetadataView, TopicImage } from '../../metadata/image.ts';
 import { decodeBatch, isControlBatch, splitBatches } from '../../record/batch.ts';
 import { BatchBuilder } from '../../record/builder.ts';
-import { MAX_LOOKED_INTO_BYTES } from '../../record/cleaning.ts';
+import { MAX_INSPECTED_BYTES } from '../../record/cleaning.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
 import { type LogPage, type LogPosition, type LogRecord, NO_LOG, type SchemaLog } from '../../registry/types.ts';
@@ -50,10 +50,10 @@ export class TopicLog implements SchemaLog {
         throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `This broker does not know ${SCHEMAS_TOPIC} yet.`);
       }
       const { topicId } = topic;
-      const place = { topicId, offset: from.topicId === topicId ? from.offset : 0 };
-      const { chunks, offset, nextOffset, ...bounds } = await this.#leaderOf(topic).read(place, { signal, timeoutMs: ATTEMPT_MS });
+      const position = { topicId, offset: from.topicId === topicId ? from.offset : 0 };
+      const { chunks, offset, nextOffset, ...bounds } = await this.#leaderOf(topic).read(position, { signal, timeoutMs: ATTEMPT_MS });
       const batches = chunks.flatMap(splitBatches).filter((batch) => !isControlBatch(batch));
-      const records = batches.flatMap((batch) => decodeBatch(batch, { compression, crc32c, maxBytes: MAX_LOOKED_INTO_BYTES }));
+      const records = batches.flatMap((batch) => decodeBatch(batch, { compression, crc32c, maxBytes: MAX_INSPECTED_BYTES }));
       return { records: records.filter((record) => record.offset >= offset), next: { topicId, offset: nextOffset }, ...bounds };
     });
   }
@@ -66,9 +66,9 @@ export class TopicLog implements SchemaLog {
     if (end.topicId !== topic.topicId) return false;
     const builder = new BatchBuilder({ crc32c });
     for (const { key, value } of records) builder.append(key, value, [], environment.wallMs());
-    const place = { topicId: topic.topicId, offset: end.offset };
+    const position = { topicId: topic.topicId, offset: end.offset };
     try {
-      if (await this.#leaderOf(topic).append(place, builder.build(), { signal, timeoutMs: ATTEMPT_MS })) return true;
+      if (await this.#leaderOf(topic).append(position, builder.build(), { signal, timeoutMs: ATTEMPT_MS })) return true;
       await pause(environment, CONFLICT_MS, signal);
     } catch (error) {
       if (!(error instanceof FlotillaError && error.retriable)) throw error;

@@ -3,7 +3,7 @@ import { release, retain } from '../../base/counted-buffers.ts';
 import type { Environment } from '../../base/environment.ts';
 import type { FlotillaError } from '../../base/errors.ts';
 import { decodeBatch, validateBatch } from '../../record/batch.ts';
-import { MAX_LOOKED_INTO_BYTES } from '../../record/cleaning.ts';
+import { MAX_INSPECTED_BYTES } from '../../record/cleaning.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c, Record } from '../../record/types.ts';
 import type { FoundSchema } from '../../registry/types.ts';
@@ -43,7 +43,7 @@ export class RecordChecks {
     if (partition.schemaValidation === 'off') return undefined;
     partition.checkReader(0, true);
     const header = validateBatch(batch, { maxBytes: partition.maxMessageBytes, crc32c });
-    const records = decodeBatch(batch, { compression, maxBytes: MAX_LOOKED_INTO_BYTES }, header);
+    const records = decodeBatch(batch, { compression, maxBytes: MAX_INSPECTED_BYTES }, header);
     const leftMs = Math.max(0, deadlineMs - environment.monotonicMs());
     const what = `checking records against the schemas of ${partition.topic}`;
     return within(environment, leftMs, undefined, what, (signal) => {

@@ -15,7 +15,7 @@ const EVERYTHING: RegistryAccess = { allows: () => true, forbids: () => false, r
 
 interface Known {
   hasKeySchema: boolean;
-  askedMs: number;
+  checkedMs: number;
 }
 
 export class TopicSubjects {
@@ -46,14 +46,14 @@ export class TopicSubjects {
     const nowMs = this.#environment.monotonicMs();
     const known = this.#known.get(topic);
     if (known === undefined) {
-      const hasKeySchema = await this.#ask(topic, signal);
+      const hasKeySchema = await this.#query(topic, signal);
       if (this.#known.size >= MAX_TOPICS) this.#known.clear();
-      this.#known.set(topic, { hasKeySchema, askedMs: nowMs });
+      this.#known.set(topic, { hasKeySchema, checkedMs: nowMs });
       return hasKeySchema;
     }
-    const ageMs = nowMs - known.askedMs;
+    const ageMs = nowMs - known.checkedMs;
     if (ageMs >= RENEW_MS) {
-      known.askedMs = nowMs;
+      known.checkedMs = nowMs;
       const renewed = this.#renew(topic, known);
       if (ageMs >= STALE_MS) await renewed;
     }
@@ -62,12 +62,12 @@ export class TopicSubjects {
 
   /** While the registry's log has no leader, producers continue with the cached answer. */
   async #renew(topic: string, known: Known): Promise<void> {
-    const asked = within(this.#environment, RENEW_MS, undefined, 'asking the registry', (signal) => this.#ask(topic, signal));
-    const answer = await asked.catch(() => undefined);
-    if (answer !== undefined) known.hasKeySchema = answer;
+    const lookup = within(this.#environment, RENEW_MS, undefined, 'asking the registry', (signal) => this.#query(topic, signal));
+    const response = await lookup.catch(() => undefined);
+    if (response !== undefined) known.hasKeySchema = response;
   }
 
-  async #ask(topic: string, signal: AbortSignal): Promise<boolean> {
+  async #query(topic: string, signal: AbortSignal): Promise<boolean> {
     const request = { method: 'GET', url: `/subjects/${subjectOf(topic, 'key')}/versions`, body: '', acceptsUnknownProperties: false };
     const { status, body } = await (await this.#registry()).handle(request, EVERYTHING, signal);
     if (status === 200 || status === 404) return status === 200;

@@ -4,12 +4,12 @@ import { FlotillaError } from '../../base/errors.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { TransactionCoordinator } from '../../coordinator/transaction/coordinator.ts';
 import type { AbortCause } from '../../coordinator/transaction/decisions.ts';
-import type { WriteMarker } from '../../coordinator/transaction/endings.ts';
+import type { WriteMarker } from '../../coordinator/transaction/marker-writer.ts';
 import type { MetadataView } from '../../metadata/image.ts';
 import { TRANSACTIONS_LEVEL } from '../../metadata/records.ts';
 import type { TransactionConfig } from '../config/transactions.ts';
 import { ExpiringHost } from '../coordinators/expiring-host.ts';
-import { CoordinatorTopic, type CoordinatorTopicRooms } from '../coordinators/topic.ts';
+import { CoordinatorTopic, type CoordinatorTopicContext } from '../coordinators/topic.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 
 /** The limit on the transactional ids of one coordinator. Each takes its length and about 35 bytes, in memory and in a checkpoint. */
@@ -67,9 +67,9 @@ export class TransactionCoordinators extends ExpiringHost<TransactionCoordinator
 }
 
 /** The topic __transaction_state. `config` is read on each use. */
-export function topicOfTransactions(config: () => TransactionConfig, rooms: CoordinatorTopicRooms): CoordinatorTopic {
+export function topicOfTransactions(config: () => TransactionConfig, context: CoordinatorTopicContext): CoordinatorTopic {
   const size = () => ({ partitions: config().topicPartitions, replicas: config().topicReplicas });
-  return new CoordinatorTopic({ name: TRANSACTIONS_TOPIC, coordinated: 'transactions', size, checkLevel: checkTransactionsLevel }, rooms);
+  return new CoordinatorTopic({ name: TRANSACTIONS_TOPIC, coordinated: 'transactions', size, checkLevel: checkTransactionsLevel }, context);
 }
 
 /** Errors: INVALID_REQUEST. */

@@ -34,17 +34,17 @@ export class LeaderSearch {
     this.#clock = clock;
   }
 
-  /** Makes one attempt. Errors: those of `ask`, LEADER_NOT_AVAILABLE. */
-  async call<T>(partition: KnownPartition, ask: (broker: BrokerId) => Promise<T>): Promise<T> {
+  /** Makes one attempt. Errors: those of `send`, LEADER_NOT_AVAILABLE. */
+  async call<T>(partition: KnownPartition, send: (broker: BrokerId) => Promise<T>): Promise<T> {
     const { key, leader } = partition;
     const search = this.#searches.get(key);
     const broker = search === undefined ? leader : this.#next(search, partition);
     try {
       if (broker === undefined) throw new FlotillaError('LEADER_NOT_AVAILABLE', 'The partition has no leader at the moment.');
-      const answer = await ask(broker);
+      const response = await send(broker);
       if (broker === leader) this.forget(key);
       else if (search !== undefined) search.found = broker;
-      return answer;
+      return response;
     } catch (error) {
       if (!mayBeWrongBroker(error)) throw error;
       if (search !== undefined && search.found === broker) search.found = undefined;

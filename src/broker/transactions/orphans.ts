@@ -8,13 +8,13 @@ import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { numberOf, type PartitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import type { OpenTransaction, Participant } from '../../coordinator/transaction/participant.ts';
 import type { MetadataView } from '../../metadata/image.ts';
-import { Rounds } from '../time/rounds.ts';
+import { PeriodicTask } from '../time/periodic-task.ts';
 import { type LocalPeer, PEER_CALL_MS } from './peer.ts';
 import type { TransactionRouter } from './router.ts';
 
 /** A leader asks this often, about the transactions that have been open for at least as long. */
 export const ORPHAN_CHECK_MS = 3_000;
-const ASKED_TOGETHER = 1_000;
+const MAX_WRITERS_PER_REQUEST = 1_000;
 
 export interface OrphansOptions {
   readonly metadata: MetadataView;
@@ -34,12 +34,12 @@ export class Orphans {
   /** The number of orphans that this process has aborted. */
   aborted = 0;
   readonly #options: OrphansOptions;
-  readonly #rounds: Rounds;
+  readonly #task: PeriodicTask;
   #unsubscribe: (() => void) | undefined;
 
   constructor(options: OrphansOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(
+    this.#task = new PeriodicTask(
       options.environment,
       () => ORPHAN_CHECK_MS,
       () => this.#check(),
@@ -53,7 +53,7 @@ export class Orphans {
     const begin = () => {
       if (hasBegun || !metadata.image.topicIds.has(TRANSACTIONS_TOPIC)) return;
       hasBegun = true;
-      this.#rounds.start();
+      this.#task.start();
     };
     this.#unsubscribe = metadata.subscribe(begin);
     begin();
@@ -61,7 +61,7 @@ export class Orphans {
 
   stop(): Promise<void> {
     this.#unsubscribe?.();
-    return this.#rounds.stop();
+    return this.#task.stop();
   }
 
   /**
@@ -88,7 +88,8 @@ export class Orphans {
       for (const transaction of participant.openTransactions())
         if (transaction.ageMs >= ORPHAN_CHECK_MS) suspects.push({ partition, participant, transaction });
     try {
-      for (let at = 0; at < suspects.length; at += ASKED_TOGETHER) await this.#abortUnknown(suspects.slice(at, at + ASKED_TOGETHER));
+      for (let at = 0; at < suspects.length; at += MAX_WRITERS_PER_REQUEST)
+        await this.#abortUnknown(suspects.slice(at, at + MAX_WRITERS_PER_REQUEST));
     } catch (error) {
       if (!(error instanceof FlotillaError)) throw error;
       this.#options.log.debug('transactions.not-checked', { reason: error.message });
@@ -101,7 +102,7 @@ export class Orphans {
    */
   async #abortUnknown(suspects: readonly Suspect[]): Promise<void> {
     const writers = suspects.map(({ partition, transaction }) => ({ partition, producerId: transaction.producerId }));
-    const holders = await this.#options.router.findHolders(writers, this.#rounds.signal);
+    const holders = await this.#options.router.findHolders(writers, this.#task.signal);
     await Promise.all(suspects.filter((_, at) => holders[at] === undefined).map((orphan) => this.#abort(orphan)));
   }
 

@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/environment.ts';
 import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
 import { numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
-import type { Enlistment, Participant } from '../../coordinator/transaction/participant.ts';
+import type { AddOrVerifyPartition, Participant } from '../../coordinator/transaction/participant.ts';
 import type { Marker } from '../../record/marker.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
 import type { Partition } from '../partition/partition.ts';
@@ -21,7 +21,7 @@ export interface Writer {
 /** The called broker answers or refuses, and does not look for the leader. Every call is safe to repeat. */
 export interface TransactionPeer {
   /** Resolves with the transaction's serial. `metadataIndex` is an index at which the metadata includes the partition. */
-  enlist(enlistment: Enlistment, metadataIndex: number): Promise<number>;
+  enlist(enlistment: AddOrVerifyPartition, metadataIndex: number): Promise<number>;
   writeMarker(partition: PartitionKey, marker: Marker): Promise<void>;
   /** For each writer, the transactional id whose open transaction has it, or ''. Only one partition of __transaction_state is searched. */
   findHolders(coordinator: number, writers: readonly Writer[]): Promise<readonly string[]>;
@@ -43,7 +43,7 @@ export class LocalPeer implements TransactionPeer {
     this.#options = options;
   }
 
-  async enlist({ partition, ...producer }: Enlistment, metadataIndex: number): Promise<number> {
+  async enlist({ partition, ...producer }: AddOrVerifyPartition, metadataIndex: number): Promise<number> {
     const coordinator = this.#options.coordinators.of(producer.transactionalId);
     return coordinator.addPartitions({ ...producer, partitions: [partition], metadataIndex }, { deadlineMs: this.#deadline() });
   }

@@ -7,7 +7,7 @@ import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { pause } from '../../base/pause.ts';
 import { numberOf, type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
-import type { Enlistment } from '../../coordinator/transaction/participant.ts';
+import type { AddOrVerifyPartition } from '../../coordinator/transaction/participant.ts';
 import type { MetadataView, TopicImage } from '../../metadata/image.ts';
 import type { Marker } from '../../record/marker.ts';
 import { coordinatingPartition } from '../coordinators/host.ts';
@@ -53,7 +53,7 @@ export class TransactionRouter {
    * Errors: PRODUCER_FENCED, TRANSACTION_ABORTED, INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_STATE, INVALID_REQUEST, UNSUPPORTED_VERSION;
    * and COORDINATOR_NOT_AVAILABLE, which is retriable.
    */
-  async enlist(enlistment: Enlistment, signal?: AbortSignal): Promise<number> {
+  async enlist(enlistment: AddOrVerifyPartition, signal?: AbortSignal): Promise<number> {
     const { transactionalId, producerId } = enlistment;
     // A call that cannot be sent would fail the stream that all transactions share.
     checkTransactionalId(transactionalId);
@@ -70,14 +70,14 @@ export class TransactionRouter {
    */
   async findHolders(writers: readonly Writer[], signal?: AbortSignal): Promise<readonly (string | undefined)[]> {
     const { partitions } = this.#topic();
-    const ask = (coordinator: number) =>
+    const send = (coordinator: number) =>
       this.#atCoordinator(
         () => coordinator,
         signal,
         (peer) => peer.findHolders(coordinator, writers),
       );
-    const answers = await Promise.all(partitions.map(({ partition }) => ask(partition)));
-    return writers.map((_, at) => answers.find((ids) => ids[at] !== '')?.[at]);
+    const responses = await Promise.all(partitions.map(({ partition }) => send(partition)));
+    return writers.map((_, at) => responses.find((ids) => ids[at] !== '')?.[at]);
   }
 
   /** Errors: INVALID_TXN_STATE, TRANSACTIONAL_ID_NOT_FOUND, COORDINATOR_NOT_AVAILABLE. */
@@ -109,14 +109,14 @@ export class TransactionRouter {
   async #atCoordinator<T>(
     choose: (partitions: number) => number,
     signal: AbortSignal | undefined,
-    ask: (peer: TransactionPeer) => Promise<T>,
+    send: (peer: TransactionPeer) => Promise<T>,
   ): Promise<T> {
     const { environment, metadata } = this.#options;
     const deadlineMs = environment.monotonicMs() + FIND_COORDINATOR_MS;
     for (let tries = 0; ; tries++) {
       try {
         const topic = this.#topic();
-        return await this.#atLeader(topic, choose(topic.partitions.length), ask);
+        return await this.#atLeader(topic, choose(topic.partitions.length), send);
       } catch (error) {
         if (!(error instanceof FlotillaError) || !error.retriable) throw error;
         checkTransactionsLevel(metadata.image.featureLevel);
@@ -137,14 +137,14 @@ export class TransactionRouter {
   }
 
   /** Makes one attempt. */
-  #atLeader<T>(topic: TopicImage | undefined, partition: number, ask: (peer: TransactionPeer) => Promise<T>): Promise<T> {
+  #atLeader<T>(topic: TopicImage | undefined, partition: number, send: (peer: TransactionPeer) => Promise<T>): Promise<T> {
     const { partitions, routes } = this.#options;
     const image = topic?.partitions[partition];
     if (topic === undefined || image === undefined)
       throw new FlotillaError('LEADER_NOT_AVAILABLE', 'This broker does not know the partition yet.');
     const { leader } = partitions.newerLeader(topic.topicId, image) ?? image;
     const known = { key: partitionKey(topic.topicId, partition), leader, replicas: image.replicas.map(({ brokerId }) => brokerId) };
-    return this.#search.call(known, (broker) => routes.call(broker, ask));
+    return this.#search.call(known, (broker) => routes.call(broker, send));
   }
 
   #pause(tries: number, signal: AbortSignal): Promise<void> {

@@ -34,11 +34,11 @@ export class Routes {
   }
 
   /** Makes one attempt, and throws its error. After a failure of the network, the next attempt takes another way. */
-  async call<T>(broker: BrokerId, ask: (peer: TransactionPeer) => Promise<T>): Promise<T> {
+  async call<T>(broker: BrokerId, send: (peer: TransactionPeer) => Promise<T>): Promise<T> {
     const detour = this.#detours.get(broker);
     if (detour !== undefined) void this.#probe(broker, detour);
     try {
-      return await ask(this.#options.peerAt(broker, detour?.via ?? broker));
+      return await send(this.#options.peerAt(broker, detour?.via ?? broker));
     } catch (error) {
       // Calls that fail together change the way once.
       if (isUnreachable(error) && broker !== this.#options.self && this.#detours.get(broker) === detour) this.#takeNext(broker, detour);

@@ -4,15 +4,16 @@
  * yields when the disk or the CPU is busy: slower work is followed by a longer rest. If dirty data accumulates anyway, the share grows with
  * the backlog, so that the cleaner never falls behind permanently.
  */
-import { ByteRate } from '../../base/byte-rate.ts';
+
 import type { Environment } from '../../base/environment.ts';
 import { pause } from '../../base/pause.ts';
-import { untilPaid } from '../time/until-paid.ts';
+import { ByteRateLimiter } from '../../base/rate-limiter.ts';
+import { awaitRate } from '../time/await-rate.ts';
 
 /** The cleaner's share of the time while records are being written and cleaning keeps up. */
 export const SHARE_WHILE_WRITTEN = 1 / 8;
 /** The longest single rest. Slow work may have been caused by a stalled disk. */
-export const MAX_REST_MS = 1_000;
+export const MAX_PAUSE_MS = 1_000;
 /** Shorter waits are accumulated. */
 const LEAST_WAIT_MS = 5;
 
@@ -27,7 +28,7 @@ export interface CleanerThrottleOptions {
 export class CleanerThrottle {
   readonly #options: CleanerThrottleOptions;
   /** Counts bytes read and written. */
-  readonly #rate: ByteRate;
+  readonly #rate: ByteRateLimiter;
   #share = SHARE_WHILE_WRITTEN;
   /** The smallest backlog since the backlog was last empty. */
   #leastDirtyBytes = Number.POSITIVE_INFINITY;
@@ -37,7 +38,7 @@ export class CleanerThrottle {
 
   constructor(options: CleanerThrottleOptions) {
     this.#options = options;
-    this.#rate = new ByteRate(options.bytesPerSecond);
+    this.#rate = new ByteRateLimiter(options.bytesPerSecond);
   }
 
   /** Called at the start of a round, with the dirty bytes of all logs. */
@@ -53,14 +54,14 @@ export class CleanerThrottle {
   }
 
   /** Called after a run of work on `bytes`. Resolves when the next run may start, or immediately when the signal fires. */
-  async rest(bytes: number, signal: AbortSignal): Promise<void> {
+  async pause(bytes: number, signal: AbortSignal): Promise<void> {
     const { environment } = this.#options;
     const nowMs = environment.monotonicMs();
     this.#rate.take(bytes, nowMs);
     const waitMs = Math.max(this.#rate.waitMs(nowMs), this.#dueMs(nowMs));
     if (waitMs < LEAST_WAIT_MS) return;
-    await pause(environment, Math.min(waitMs, MAX_REST_MS), signal);
-    await untilPaid(this.#rate, environment, signal);
+    await pause(environment, Math.min(waitMs, MAX_PAUSE_MS), signal);
+    await awaitRate(this.#rate, environment, signal);
     this.#sinceMs = environment.monotonicMs();
   }
 
@@ -71,7 +72,7 @@ export class CleanerThrottle {
   #dueMs(nowMs: number): number {
     const before = this.#writtenBytes;
     this.#writtenBytes = this.#options.writtenBytes();
-    if (this.#writtenBytes > before) return Math.min(MAX_REST_MS, (nowMs - this.#sinceMs) * (1 / this.#share - 1));
+    if (this.#writtenBytes > before) return Math.min(MAX_PAUSE_MS, (nowMs - this.#sinceMs) * (1 / this.#share - 1));
     this.#sinceMs = nowMs;
     return 0;
   }

@@ -12,7 +12,7 @@ import { mapBytesFor } from '../../record/offset-map.ts';
 import { CLEAN_BYTES, type CleanableSegment, type PartitionLog } from '../../storage/types.ts';
 import type { CleanerConfig, TopicConfig } from '../config/config.ts';
 import type { Partition } from '../partition/partition.ts';
-import { Rounds } from '../time/rounds.ts';
+import { PeriodicTask } from '../time/periodic-task.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 import { CleanerThrottle } from './cleaner-throttle.ts';
 
@@ -23,7 +23,7 @@ export type CleanedLog = Pick<PartitionLog, 'cleanable' | 'clean' | 'cleanedTo' 
 export type CompactionBounds = Pick<TopicConfig, 'minCleanableRatio' | 'minCompactionLagMs' | 'maxCompactionLagMs'>;
 
 /** The part of a log that needs cleaning. */
-export interface Dirt {
+export interface DirtyRange {
   /** In log order, and never empty. */
   readonly segments: readonly CleanableSegment[];
   readonly dirtyBytes: number;
@@ -35,12 +35,12 @@ export interface Dirt {
  * Returns undefined if the log is not due for cleaning. `nowMs` is the wall clock, or undefined if record ages are unknown. `stableTo` is
  * the offset below which every transaction's outcome is known.
  */
-export async function dirtOf(
+export async function dirtyRangeOf(
   log: CleanedLog,
   bounds: CompactionBounds,
   nowMs: number | undefined,
   stableTo: number,
-): Promise<Dirt | undefined> {
+): Promise<DirtyRange | undefined> {
   const { minCleanableRatio, minCompactionLagMs, maxCompactionLagMs } = bounds;
   const segments: CleanableSegment[] = [];
   let clean = 0;
@@ -108,7 +108,7 @@ export interface CleanerOptions {
 /** A cleaning in progress. */
 interface Pass {
   readonly partition: Partition;
-  readonly dirt: Dirt;
+  readonly dirt: DirtyRange;
   readonly cleaning: Cleaning;
 }
 
@@ -124,7 +124,7 @@ export interface CleanerStatistics {
 
 export class Cleaner {
   readonly #options: CleanerOptions;
-  readonly #rounds: Rounds;
+  readonly #task: PeriodicTask;
   /** The earliest monotonic time at which each log may be cleaned again. */
   readonly #notBefore = new WeakMap<CleanedLog, number>();
   readonly #throttle: CleanerThrottle;
@@ -136,7 +136,7 @@ export class Cleaner {
     const { environment, writtenBytes } = options;
     this.#options = options;
     this.#throttle = new CleanerThrottle({ environment, bytesPerSecond: () => options.config.ioBytesPerSecond, writtenBytes });
-    this.#rounds = new Rounds(
+    this.#task = new PeriodicTask(
       environment,
       () => options.config.backoffMs,
       () => this.#clean(),
@@ -148,32 +148,32 @@ export class Cleaner {
   }
 
   start(): void {
-    this.#rounds.start();
+    this.#task.start();
   }
 
   /** Called when the interval may have changed. */
-  retime(): void {
-    this.#rounds.retime();
+  reschedule(): void {
+    this.#task.reschedule();
   }
 
   /** Resolves when cleaning has stopped. */
   stop(): Promise<void> {
-    return this.#rounds.stop();
+    return this.#task.stop();
   }
 
   async #clean(): Promise<void> {
-    const due: { readonly partition: Partition; readonly dirt: Dirt }[] = [];
+    const due: { readonly partition: Partition; readonly dirt: DirtyRange }[] = [];
     for (const partition of this.#compacted()) {
       partition.replica.log.rollIfOld();
-      const dirt = await this.#dirtOf(partition);
+      const dirt = await this.#dirtyRangeOf(partition);
       if (dirt !== undefined) due.push({ partition, dirt });
     }
     this.#throttle.plan(due.reduce((bytes, { dirt }) => bytes + dirt.dirtyBytes, 0));
     due.sort((one, other) => other.dirt.ratio - one.dirt.ratio);
     for (const { partition } of due) {
-      if (this.#rounds.signal.aborted) return;
+      if (this.#task.signal.aborted) return;
       // Measure again, because cleaning the other logs has taken time.
-      const dirt = await this.#dirtOf(partition);
+      const dirt = await this.#dirtyRangeOf(partition);
       if (dirt !== undefined && partition.compaction.compacts) await this.#cleanLog(partition, dirt);
     }
   }
@@ -185,14 +185,14 @@ export class Cleaner {
     return [...partitions.all()].filter(isFree);
   }
 
-  #dirtOf(partition: Partition): Promise<Dirt | undefined> {
+  #dirtyRangeOf(partition: Partition): Promise<DirtyRange | undefined> {
     const { log } = partition.replica;
     const nowMs = this.#options.clock.nowMs();
-    const dirt = dirtOf(log, partition.compaction, nowMs, stableOffsetOf(partition));
+    const dirt = dirtyRangeOf(log, partition.compaction, nowMs, stableOffsetOf(partition));
     return dirt.catch((error: unknown) => this.#failed(partition, log, error));
   }
 
-  async #cleanLog(partition: Partition, dirt: Dirt): Promise<void> {
+  async #cleanLog(partition: Partition, dirt: DirtyRange): Promise<void> {
     const { compute, config } = this.#options;
     const { log } = partition.replica;
     const { tombstoneFloor, cleanedTo } = log;
@@ -234,7 +234,7 @@ export class Cleaner {
       if (!partition.compaction.compacts) unwanted.abort();
       return left;
     };
-    const { before, after } = await log.clean(last.lastIndex, clean, AbortSignal.any([this.#rounds.signal, unwanted.signal]));
+    const { before, after } = await log.clean(last.lastIndex, clean, AbortSignal.any([this.#task.signal, unwanted.signal]));
     this.#cleanedBytes += before;
     this.#freedBytes += before - after;
     const ms = Math.round(environment.monotonicMs() - sinceMs);
@@ -250,7 +250,7 @@ export class Cleaner {
     let unreadable = 0;
     for (const segment of segments) {
       for (let offset = Math.max(segment.base.offset, log.logStartOffset); offset < segment.nextOffset; ) {
-        this.#rounds.signal.throwIfAborted();
+        this.#task.signal.throwIfAborted();
         const { chunks, bytes, nextOffset } = await log.read(offset, segment.nextOffset, CLEAN_BYTES);
         if (bytes === 0) break;
         offset = nextOffset;
@@ -259,7 +259,7 @@ export class Cleaner {
           if (noted.full) return { last, unreadable };
           unreadable += noted.unreadable;
         }
-        await this.#throttle.rest(bytes, this.#rounds.signal);
+        await this.#throttle.pause(bytes, this.#task.signal);
       }
       last = segment;
     }
@@ -269,13 +269,13 @@ export class Cleaner {
   async #cleanRun(cleaning: Cleaning, batches: Uint8Array): Promise<Uint8Array> {
     const read = batches.length;
     const left = await cleaning.clean(batches);
-    await this.#throttle.rest(read + left.length, this.#rounds.signal);
+    await this.#throttle.pause(read + left.length, this.#task.signal);
     return left;
   }
 
   /** A failure loses nothing, because each segment is either unchanged or fully cleaned. */
   #failed({ topic, partition }: Partition, log: CleanedLog, error: unknown): undefined {
-    if (this.#rounds.signal.aborted) return;
+    if (this.#task.signal.aborted) return;
     this.#failures++;
     this.#notBefore.set(log, this.#options.environment.monotonicMs() + RETRY_MS);
     this.#options.log.warn('compaction.failed', { topic, partition, error: messageOf(error) });

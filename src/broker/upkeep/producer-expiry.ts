@@ -2,7 +2,7 @@
 import type { Environment } from '../../base/environment.ts';
 import type { TransactionConfig } from '../config/transactions.ts';
 import type { Partition } from '../partition/partition.ts';
-import { Rounds } from '../time/rounds.ts';
+import { PeriodicTask } from '../time/periodic-task.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 
 export interface ProducerExpiryOptions {
@@ -13,11 +13,11 @@ export interface ProducerExpiryOptions {
   readonly config: () => TransactionConfig;
 }
 
-export function producerExpiry({ partitions, environment, clock, config }: ProducerExpiryOptions): Rounds {
+export function producerExpiry({ partitions, environment, clock, config }: ProducerExpiryOptions): PeriodicTask {
   const expire = async () => {
     const nowMs = clock.nowMs();
     if (nowMs === undefined) return;
     for (const { state } of partitions.all()) state.producers?.expire(nowMs, config().producerExpirationMs);
   };
-  return new Rounds(environment, () => config().producerExpirationIntervalMs, expire);
+  return new PeriodicTask(environment, () => config().producerExpirationIntervalMs, expire);
 }

@@ -7,7 +7,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { PartitionLog } from '../../storage/types.ts';
 import type { TopicConfig } from '../config/config.ts';
 import type { Partition } from '../partition/partition.ts';
-import { Rounds } from '../time/rounds.ts';
+import { PeriodicTask } from '../time/periodic-task.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 import { measuredSegments, retainedOfTopic, type SegmentSize } from './topic-retention.ts';
 
@@ -64,7 +64,7 @@ export interface RetentionOptions {
 
 export class Retention {
   readonly #options: RetentionOptions;
-  readonly #rounds: Rounds;
+  readonly #task: PeriodicTask;
   #droppedRecords = 0;
   /**
    * The offset up to which {@link droppedRecords} has counted. An uncommitted decision is repeated at the next check, and must not count
@@ -74,7 +74,7 @@ export class Retention {
 
   constructor(options: RetentionOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(
+    this.#task = new PeriodicTask(
       options.environment,
       () => options.intervalMs,
       () => this.#check(),
@@ -87,23 +87,23 @@ export class Retention {
   }
 
   start(): void {
-    this.#rounds.start();
+    this.#task.start();
   }
 
   /** Called when the interval may have changed. */
-  retime(): void {
-    this.#rounds.retime();
+  reschedule(): void {
+    this.#task.reschedule();
   }
 
   stop(): Promise<void> {
-    return this.#rounds.stop();
+    return this.#task.stop();
   }
 
   async #check(): Promise<void> {
     const nowMs = this.#options.clock.nowMs();
     const boundByTopic: Partition[] = [];
     for (const partition of [...this.#options.partitions.all()]) {
-      if (this.#rounds.signal.aborted) return;
+      if (this.#task.signal.aborted) return;
       const { topic, partition: number, replica, retention } = partition;
       // Runs on followers too. It drops segments that were being read for a follower when the log start moved.
       replica.log.reclaimSoon();
@@ -121,7 +121,7 @@ export class Retention {
   }
 
   async #retainTopic(topic: string, led: readonly Partition[]): Promise<void> {
-    const { signal } = this.#rounds;
+    const { signal } = this.#task;
     if (signal.aborted) return;
     const segments = await this.#options.segmentsOf(topic, signal);
     // Read the limit only now, because it may have been removed while the leaders were being asked.

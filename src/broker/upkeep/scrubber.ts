@@ -2,18 +2,19 @@
  * Reads the segments and snapshots of all local replicas in rate-limited passes, to find corruption while other copies still exist. Corrupt
  * data is repaired from the other replicas (raft/repairs.ts). The scrubber pauses while the disk is slow or short of space.
  */
-import { ByteRate } from '../../base/byte-rate.ts';
+
 import type { Environment, Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
 import { formatGroupKey, type GroupKey } from '../../base/ids.ts';
 import { pause } from '../../base/pause.ts';
+import { ByteRateLimiter } from '../../base/rate-limiter.ts';
 import type { RaftHost } from '../../raft/types.ts';
 import type { Storage } from '../../storage/types.ts';
-import { Rounds } from '../time/rounds.ts';
-import { untilPaid } from '../time/until-paid.ts';
+import { awaitRate } from '../time/await-rate.ts';
+import { PeriodicTask } from '../time/periodic-task.ts';
 
 /** How often a paused scrubber checks whether it may read again. */
-const LOOK_AGAIN_MS = 1_000;
+const PAUSE_POLL_MS = 1_000;
 /** The first pass starts after this share of the interval, so that a broker that restarts often is scrubbed too. */
 const FIRST_SHARE = 0.1;
 /** The maximum number of findings that are kept per pass. */
@@ -58,8 +59,8 @@ interface Target {
 
 export class Scrubber {
   readonly #options: ScrubberOptions;
-  readonly #rounds: Rounds;
-  readonly #rate: ByteRate;
+  readonly #task: PeriodicTask;
+  readonly #rate: ByteRateLimiter;
   #pass = 0;
   #segments = 0;
   #segmentsDone = 0;
@@ -68,31 +69,31 @@ export class Scrubber {
 
   constructor(options: ScrubberOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(
+    this.#task = new PeriodicTask(
       options.environment,
       () => options.intervalMs,
       () => this.#scrub(),
     );
-    this.#rate = new ByteRate(() => options.bytesPerSecond);
+    this.#rate = new ByteRateLimiter(() => options.bytesPerSecond);
   }
 
   start(): void {
-    this.#rounds.start(FIRST_SHARE);
+    this.#task.start(FIRST_SHARE);
   }
 
   /** Called when the interval may have changed. */
-  retime(): void {
-    this.#rounds.retime();
+  reschedule(): void {
+    this.#task.reschedule();
   }
 
   /** Resolves when reading has stopped. */
   stop(): Promise<void> {
-    return this.#rounds.stop();
+    return this.#task.stop();
   }
 
   /** Starts a pass immediately, unless one is in progress. */
   scrubNow(): void {
-    this.#rounds.begin();
+    this.#task.runNow();
   }
 
   get status(): ScrubStatus {
@@ -100,7 +101,7 @@ export class Scrubber {
     const findings = this.#findings.map((finding) => ({ ...finding, repaired: host.damageOf(finding.group) === undefined }));
     return {
       pass: this.#pass,
-      running: this.#rounds.running,
+      running: this.#task.running,
       segments: this.#segments,
       segmentsDone: this.#segmentsDone,
       bytesDone: this.#bytesDone,
@@ -109,7 +110,7 @@ export class Scrubber {
   }
 
   get progress(): Pick<ScrubStatus, 'running' | 'segments' | 'segmentsDone'> {
-    return { running: this.#rounds.running, segments: this.#segments, segmentsDone: this.#segmentsDone };
+    return { running: this.#task.running, segments: this.#segments, segmentsDone: this.#segmentsDone };
   }
 
   async #scrub(): Promise<void> {
@@ -121,9 +122,9 @@ export class Scrubber {
     this.#bytesDone = 0;
     this.#findings = [];
     for (const target of targets) {
-      if (this.#rounds.signal.aborted) break;
+      if (this.#task.signal.aborted) break;
       await this.#check(target).catch((error: unknown) => {
-        if (this.#rounds.signal.aborted) return;
+        if (this.#task.signal.aborted) return;
         log.warn('scrub.failed', { group: formatGroupKey(target.group), firstIndex: target.firstIndex, error: messageOf(error) });
       });
       this.#segmentsDone++;
@@ -157,11 +158,11 @@ export class Scrubber {
   /** Called after a read. Waits for the rate limit, and then until the disk may be read again. */
   async #paced(bytes: number): Promise<void> {
     const { environment, mayRead } = this.#options;
-    const { signal } = this.#rounds;
+    const { signal } = this.#task;
     this.#bytesDone += bytes;
     this.#rate.take(bytes, environment.monotonicMs());
-    await untilPaid(this.#rate, environment, signal);
-    while (!mayRead() && !signal.aborted) await pause(environment, LOOK_AGAIN_MS, signal);
+    await awaitRate(this.#rate, environment, signal);
+    while (!mayRead() && !signal.aborted) await pause(environment, PAUSE_POLL_MS, signal);
     signal.throwIfAborted();
   }
 }

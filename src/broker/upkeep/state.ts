@@ -28,7 +28,7 @@ export async function openState(options: StateOptions): Promise<StateStore> {
   else await (await disk.open(opening, { create: true })).close();
   await disk.syncDirectory(directory);
   try {
-    return await openWhole(options, path);
+    return await openVerified(options, path);
   } catch (error) {
     if (error instanceof FlotillaError && error.code === 'DATA_DIRECTORY') throw error;
     await setAside(options, path, messageOf(error));
@@ -39,7 +39,7 @@ export async function openState(options: StateOptions): Promise<StateStore> {
   }
 }
 
-async function openWhole({ openStateStore }: StateOptions, path: string): Promise<StateStore> {
+async function openVerified({ openStateStore }: StateOptions, path: string): Promise<StateStore> {
   const store = await openStateStore(path);
   try {
     await store.entries('');

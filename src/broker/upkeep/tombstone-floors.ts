@@ -10,10 +10,10 @@ import type { BrokerId, ReplicaId } from '../../base/ids.ts';
 import { membersOf } from '../../raft/core/configuration.ts';
 import type { Member } from '../../raft/core/types.ts';
 import type { Partition } from '../partition/partition.ts';
-import { Rounds } from '../time/rounds.ts';
+import { PeriodicTask } from '../time/periodic-task.ts';
 
 /** The fraction of delete.retention.ms to wait after an attempt that did not raise a partition's floor. */
-const ASK_AGAIN_AFTER = 1 / 16;
+const RETRY_FRACTION = 1 / 16;
 
 export interface TombstoneFloorsOptions {
   readonly partitions: { all(): Iterable<Partition> };
@@ -36,13 +36,13 @@ export interface TombstoneFloorsOptions {
 
 export class TombstoneFloors {
   readonly #options: TombstoneFloorsOptions;
-  readonly #rounds: Rounds;
+  readonly #task: PeriodicTask;
   /** The earliest monotonic time of the next attempt for each partition. */
   readonly #notBefore = new WeakMap<Partition, number>();
 
   constructor(options: TombstoneFloorsOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(
+    this.#task = new PeriodicTask(
       options.environment,
       () => options.intervalMs,
       () => this.#check(),
@@ -50,30 +50,30 @@ export class TombstoneFloors {
   }
 
   start(): void {
-    this.#rounds.start();
+    this.#task.start();
   }
 
   /** Called when the interval may have changed. */
-  retime(): void {
-    this.#rounds.retime();
+  reschedule(): void {
+    this.#task.reschedule();
   }
 
   stop(): Promise<void> {
-    return this.#rounds.stop();
+    return this.#task.stop();
   }
 
   async #check(): Promise<void> {
     const { environment, log, partitions } = this.#options;
     for (const partition of [...partitions.all()]) {
-      if (this.#rounds.signal.aborted) return;
+      if (this.#task.signal.aborted) return;
       if (!partition.compaction.compacts) continue;
       // Runs on followers too, because this call records the time since which the log has been clean.
       const own = partition.settledTo();
       if (own <= partition.replica.log.tombstoneFloor || environment.monotonicMs() < (this.#notBefore.get(partition) ?? 0)) continue;
       if (!this.#mayRaise(partition)) continue;
       const { topic, partition: number } = partition;
-      const askAgainMs = environment.monotonicMs() + partition.compaction.deleteRetentionMs * ASK_AGAIN_AFTER;
-      this.#notBefore.set(partition, askAgainMs);
+      const retryMs = environment.monotonicMs() + partition.compaction.deleteRetentionMs * RETRY_FRACTION;
+      this.#notBefore.set(partition, retryMs);
       try {
         const floor = await this.#raise(partition, own);
         if (floor !== undefined) log.info('tombstone-floor.raised', { topic, partition: number, to: floor });
@@ -90,7 +90,7 @@ export class TombstoneFloors {
     const { configurationIndex } = replica;
     const { term } = replica.leadership;
     const others = membersOf(replica.configuration).filter(({ replicaId }) => replicaId !== replica.replicaId);
-    const settled = await Promise.all(others.map((member) => this.#ask(partition, member)));
+    const settled = await Promise.all(others.map((member) => this.#fetchSettledTo(partition, member)));
     const floor = Math.min(own, ...settled);
     // A member may have been added, or had its log replaced, in the meantime.
     const isSame = replica.configurationIndex === configurationIndex && replica.leadership.term === term && this.#mayRaise(partition);
@@ -108,8 +108,8 @@ export class TombstoneFloors {
     return others.every(({ brokerId }) => isAlive(brokerId)) && replica.describe().followers.every(({ state }) => state === 'replicate');
   }
 
-  #ask({ topic, partition }: Partition, { brokerId, replicaId }: Member): Promise<number> {
+  #fetchSettledTo({ topic, partition }: Partition, { brokerId, replicaId }: Member): Promise<number> {
     const { settledTo, requestTimeoutMs } = this.#options;
-    return settledTo(brokerId, { topic, partition, replicaId }, { timeoutMs: requestTimeoutMs, signal: this.#rounds.signal });
+    return settledTo(brokerId, { topic, partition, replicaId }, { timeoutMs: requestTimeoutMs, signal: this.#task.signal });
   }
 }

@@ -1,10 +1,11 @@
 /** Turns the chosen settings into SDK options. Reads the files, and prompts for a missing password. */
+
+import { quoted } from '../../base/format-value.ts';
 import type { Secret } from '../../base/secret.ts';
-import { quoted } from '../../base/shown.ts';
 import type { ClientOptions, SaslOptions, SecretSource, TlsOptions } from '../../client/index.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { fileText, type Streams } from '../io.ts';
-import { askPassword, isLasting, oddityOf, readPassword, readToken } from './secrets.ts';
+import { isRereadable, passwordHint, promptPassword, readPassword, readToken } from './secrets.ts';
 import type { Settings } from './settings.ts';
 import type { Chosen } from './sources.ts';
 
@@ -52,7 +53,7 @@ async function loginOf(chosen: Chosen, streams: Streams, signal: AbortSignal): P
   if (user === undefined) return {};
   const first = await passwordOf(chosen, streams, signal);
   const password = passwordFile === undefined ? first.reveal() : rereading(first, passwordFile, () => readPassword(streams, passwordFile));
-  return { sasl: { username: user.replace(/^User:/, ''), password, allowPlaintext }, doubt: oddityOf(first) };
+  return { sasl: { username: user.replace(/^User:/, ''), password, allowPlaintext }, doubt: passwordHint(first) };
 }
 
 async function passwordOf(
@@ -62,11 +63,11 @@ async function passwordOf(
 ): Promise<Secret> {
   if (password !== undefined) return password;
   if (passwordFile !== undefined) return readPassword(streams, passwordFile);
-  if (streams.stdin.isTTY) return askPassword(streams, `Password for ${quoted(user)} at ${bootstrap}: `, signal);
+  if (streams.stdin.isTTY) return promptPassword(streams, `Password for ${quoted(user)} at ${bootstrap}: `, signal);
   throw new UsageError(`There is no password for ${quoted(user)}. Add --password-file FILE, or set FLOTILLA_PASSWORD.`);
 }
 
 /** Rereads the file on each login, so that a long-running command picks up a rotated secret. */
 function rereading(first: Secret, file: string, read: () => Promise<Secret>): SecretSource {
-  return isLasting(file) ? async () => (await read()).reveal() : first.reveal();
+  return isRereadable(file) ? async () => (await read()).reveal() : first.reveal();
 }

@@ -1,9 +1,9 @@
 /** Parses and formats ACLs in their command-line form: `alice read,write topic:orders`. */
 
 import { hasOperation, operationsOfType } from '../../base/acl-operations.ts';
+import { printable, quoted, unquoted } from '../../base/format-value.ts';
 import { wordSpelled } from '../../base/nearest.ts';
 import { principalOf } from '../../base/principal-text.ts';
-import { printable, quoted, unquoted } from '../../base/shown.ts';
 import { type Acl, type AclOperation, aclOperations, CLUSTER_NAME, type ResourceType, resourceTypes } from '../../security/acl.ts';
 import { UsageError } from '../failures.ts';
 

@@ -22,7 +22,7 @@ function secretFile(name: string, kind: (typeof kinds)[number], env: Env): strin
 }
 
 /** Returns the path of the file. */
-export async function keepSecret(name: string, kind: (typeof kinds)[number], secret: Secret, env: Env): Promise<string> {
+export async function saveSecret(name: string, kind: (typeof kinds)[number], secret: Secret, env: Env): Promise<string> {
   const file = secretFile(name, kind, env);
   await replaceFile(file, `${secret.reveal()}\n`);
   return file;
@@ -31,14 +31,14 @@ export async function keepSecret(name: string, kind: (typeof kinds)[number], sec
 /** Sets or removes a profile. Deletes its saved secret once no profile refers to that file. */
 export async function writeProfile(name: string, profile: Profile | undefined, env: Env): Promise<void> {
   const file = profilesFile(env);
-  const isThere = existsSync(file);
-  const document: Document = await yamlDocument(isThere ? await fileText(file) : '');
+  const exists = existsSync(file);
+  const document: Document = await yamlDocument(exists ? await fileText(file) : '');
   if (profile === undefined) document.delete(name);
   else document.set(name, document.createNode(profile));
   // An emptied map is written as {}, which would put all later profiles on one line.
   if (document.contents !== null) Object.assign(document.contents, { flow: false });
   const text = document.toString({ lineWidth: 0 });
-  await replaceFile(isThere ? await realpath(file) : file, text);
+  await replaceFile(exists ? await realpath(file) : file, text);
   if (!isProfileName(name)) return;
   // Include the separator, because `loadtest.password` also ends with `test.password`.
   const isNamed = (base: string) => text.includes(`/${base}`) || text.includes(`\\${base}`);

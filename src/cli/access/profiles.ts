@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { messageOf, sentenceOf } from '../../base/errors.ts';
+import { formatValue, quoted, unquoted } from '../../base/format-value.ts';
 import { nearest } from '../../base/nearest.ts';
-import { quoted, shown, unquoted } from '../../base/shown.ts';
 import * as value from '../arguments/options.ts';
 import { Failure } from '../failures.ts';
 import { parseYaml } from '../files/yaml.ts';
@@ -106,7 +106,7 @@ function profileOf(fields: unknown, file: string, where: string, env: Env): Prof
 function settingOf(key: keyof Profile, given: unknown): string | boolean {
   const text = key === 'bootstrap' && Array.isArray(given) ? given.join(',') : given;
   if (text === null || text === '') throw new Failure('The value is empty.');
-  if (typeof text !== 'string') throw new Failure(`Give one value, not ${shown(text)}.`);
+  if (typeof text !== 'string') throw new Failure(`Give one value, not ${formatValue(text)}.`);
   if (text.includes('-----BEGIN')) throw new Failure('Give the path of a file, not its contents.');
   if (key === 'bootstrap') return value.bootstrap(text);
   const read = key === 'tls' || key === 'allowPlaintext' ? truthOf(text) : text;

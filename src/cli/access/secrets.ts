@@ -2,8 +2,8 @@
 import { statSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
+import { quoted, unquoted } from '../../base/format-value.ts';
 import { Secret } from '../../base/secret.ts';
-import { quoted, unquoted } from '../../base/shown.ts';
 import { Failure } from '../failures.ts';
 import { fileName, type Streams, textOf } from '../io.ts';
 
@@ -29,7 +29,7 @@ async function onlyLine(streams: Pick<Streams, 'stdin'>, file: string, what: str
 }
 
 /** Reads a line from the terminal without echoing it. @throws Failure if nothing is typed */
-export async function askPassword({ stdin, stderr }: Streams, prompt: string, signal: AbortSignal): Promise<Secret> {
+export async function promptPassword({ stdin, stderr }: Streams, prompt: string, signal: AbortSignal): Promise<Secret> {
   // With `terminal`, readline turns off the terminal's echo and echoes to `output` instead, which discards it.
   const output = new Writable({ write: (_chunk, _encoding, done) => done() });
   const lines = createInterface({ input: stdin, output, terminal: true, historySize: 0, signal });
@@ -44,18 +44,18 @@ export async function askPassword({ stdin, stderr }: Streams, prompt: string, si
 /** Reads a new password from standard input. A terminal is prompted twice, because the user cannot see a typo. @throws Failure */
 export async function readNewPassword(streams: Streams, user: string, signal: AbortSignal): Promise<Secret> {
   if (!streams.stdin.isTTY) return readPassword(streams, '-');
-  const password = await askPassword(streams, `Password for ${quoted(user)}: `, signal);
-  if (password.reveal() === (await askPassword(streams, 'Repeat the password: ', signal)).reveal()) return password;
+  const password = await promptPassword(streams, `Password for ${quoted(user)}: `, signal);
+  if (password.reveal() === (await promptPassword(streams, 'Repeat the password: ', signal)).reveal()) return password;
   throw new Failure('The two passwords differ.');
 }
 
 /** Reports whether the file can be read again. Standard input and pipes cannot. */
-export function isLasting(file: string | undefined): file is string {
+export function isRereadable(file: string | undefined): file is string {
   return file !== undefined && !/^(?:-$|\/dev\/(?:stdin|fd\/))/.test(file) && statSync(file).isFile();
 }
 
 /** Returns a hint if a rejected password has spaces or quotes that may have been saved with it by mistake. */
-export function oddityOf(password: Secret): string | undefined {
+export function passwordHint(password: Secret): string | undefined {
   const text = password.reveal();
   if (text !== text.trim()) return 'The password begins or ends with whitespace, which counts as part of it.';
   return text === unquoted(text) ? undefined : 'The password has quotes around it, which count as part of it.';

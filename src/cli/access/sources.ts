@@ -3,8 +3,8 @@
  * FLOTILLA_PROFILE profile. A login stored for one cluster is never sent to another: it is ignored, with a note.
  */
 import { messageOf } from '../../base/errors.ts';
+import { quoted, unquoted } from '../../base/format-value.ts';
 import { Secret } from '../../base/secret.ts';
-import { quoted, unquoted } from '../../base/shown.ts';
 import * as value from '../arguments/options.ts';
 import { UsageError } from '../failures.ts';
 import type { Streams } from '../io.ts';

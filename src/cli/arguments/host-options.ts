@@ -1,7 +1,7 @@
 /** Parsers for the hosts and names that go into certificates. Their errors say what is expected. */
 import { domainToASCII } from 'node:url';
 import { InvalidArgumentError } from 'commander';
-import { quoted, unquoted } from '../../base/shown.ts';
+import { quoted, unquoted } from '../../base/format-value.ts';
 import { addressBytes, plainAddress } from '../../security/address.ts';
 import { integer, names } from './options.ts';
 

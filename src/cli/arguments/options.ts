@@ -1,8 +1,8 @@
 /** Parsers for option values. Their errors say what is expected, and commander turns them into exit code 2. */
 import { InvalidArgumentError } from 'commander';
 import { messageOf } from '../../base/errors.ts';
+import { quoted, unquoted } from '../../base/format-value.ts';
 import { parseGroupName } from '../../base/group-name.ts';
-import { quoted, unquoted } from '../../base/shown.ts';
 import type { ConfigOwner, Isolation, NormalizedOffsetSpec } from '../../client/index.ts';
 import { timeOf } from './times.ts';
 

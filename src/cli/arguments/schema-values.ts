@@ -1,6 +1,6 @@
 /** Parsers for schemas, versions and references on the command line. */
 import { InvalidArgumentError } from 'commander';
-import { unquoted } from '../../base/shown.ts';
+import { unquoted } from '../../base/format-value.ts';
 import * as value from './options.ts';
 
 export const TYPES = ['avro', 'json', 'protobuf'] as const;

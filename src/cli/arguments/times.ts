@@ -1,5 +1,5 @@
-/** Times on the command line. `base/typed-time.ts` parses them. */
-import { localTime, type OffsetAt, readTime } from '../../base/typed-time.ts';
+/** Times on the command line. `base/parse-time.ts` parses them. */
+import { localTime, type OffsetAt, readTime } from '../../base/parse-time.ts';
 import type { NormalizedOffsetSpec } from '../../client/index.ts';
 import { Failure } from '../failures.ts';
 

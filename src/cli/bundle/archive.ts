@@ -4,7 +4,7 @@ import { closeSync, fstatSync, openSync, readSync, renameSync, rmSync, writeFile
 import zlib from 'node:zlib';
 
 /** The offset from the end of the index, the length, and the checksum. */
-type Place = readonly [number, number, number];
+type ArchiveEntry = readonly [number, number, number];
 
 /** The file begins with the length of its index. */
 const HEAD_BYTES = 4;
@@ -15,13 +15,13 @@ export function checksum(bytes: Uint8Array): number {
 }
 
 export function writeArchive(path: string, parts: ReadonlyMap<string, Uint8Array>): void {
-  const places: [string, Place][] = [];
+  const entries: [string, ArchiveEntry][] = [];
   let offset = 0;
   for (const [name, bytes] of parts) {
-    places.push([name, [offset, bytes.length, checksum(bytes)]]);
+    entries.push([name, [offset, bytes.length, checksum(bytes)]]);
     offset += bytes.length;
   }
-  const index = Buffer.from(JSON.stringify(places));
+  const index = Buffer.from(JSON.stringify(entries));
   const head = Buffer.alloc(HEAD_BYTES);
   head.writeUInt32LE(index.length);
   // Containers that share a directory may have the same process id.
@@ -40,7 +40,7 @@ export class Archive {
   readonly #path: string;
   readonly #descriptor: number;
   readonly #start: number;
-  readonly #places: ReadonlyMap<string, Place>;
+  readonly #entries: ReadonlyMap<string, ArchiveEntry>;
 
   private constructor(path: string, descriptor: number, owner: number | undefined) {
     this.#path = path;
@@ -51,8 +51,9 @@ export class Archive {
     const index = this.#bytes(HEAD_BYTES, length);
     this.id = checksum(index);
     this.#start = HEAD_BYTES + length;
-    this.#places = new Map(JSON.parse(index.toString()) as [string, Place][]);
-    if ([...this.#places.values()].some(([offset, bytes]) => this.#start + offset + bytes > size)) throw new Error(`${path} is truncated.`);
+    this.#entries = new Map(JSON.parse(index.toString()) as [string, ArchiveEntry][]);
+    if ([...this.#entries.values()].some(([offset, bytes]) => this.#start + offset + bytes > size))
+      throw new Error(`${path} is truncated.`);
   }
 
   /** Returns undefined if the file is missing or truncated, or if `owner` is given and does not own it. */
@@ -67,9 +68,9 @@ export class Archive {
     }
   }
 
-  isWhole(): boolean {
+  isIntact(): boolean {
     const piece = Buffer.allocUnsafe(PIECE_BYTES);
-    return [...this.#places.values()].every(([offset, length, expected]) => {
+    return [...this.#entries.values()].every(([offset, length, expected]) => {
       let sum = 0;
       for (let at = 0; at < length; at += PIECE_BYTES) {
         const read = readSync(this.#descriptor, piece, 0, Math.min(PIECE_BYTES, length - at), this.#start + offset + at);
@@ -81,10 +82,10 @@ export class Archive {
 
   /** Returns undefined if the part is missing or damaged. */
   find(name: string): Buffer | undefined {
-    const place = this.#places.get(name);
-    if (place === undefined) return undefined;
-    const bytes = this.#bytes(this.#start + place[0], place[1]);
-    return checksum(bytes) === place[2] ? bytes : undefined;
+    const entry = this.#entries.get(name);
+    if (entry === undefined) return undefined;
+    const bytes = this.#bytes(this.#start + entry[0], entry[1]);
+    return checksum(bytes) === entry[2] ? bytes : undefined;
   }
 
   /** @throws Error if there is no such part, or it is damaged. */

@@ -68,7 +68,7 @@ function openFresh(command: BundledCommand, cache: string | undefined): Archive 
 }
 
 function ifFresh(archive: Archive | undefined): Archive | undefined {
-  const inputs = archive?.isWhole() ? archive.read(INPUTS_PART) : undefined;
+  const inputs = archive?.isIntact() ? archive.read(INPUTS_PART) : undefined;
   if (inputs !== undefined && areUnchanged(ROOT, JSON.parse(inputs.toString()) as Input[])) return archive;
   archive?.close();
   return undefined;

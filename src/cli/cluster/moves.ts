@@ -9,7 +9,7 @@ import { Progress } from '../output/progress.ts';
 import type { Call, Session } from '../session.ts';
 
 /** The interval between progress polls. */
-const LOOK_MS = 500;
+const POLL_INTERVAL_MS = 500;
 /**
  * A move counts as cancelled after this many consecutive polls find it neither finished nor running. One poll is not enough, because the
  * polled broker may lag.
@@ -44,22 +44,22 @@ export async function reassign(admin: Admin, moves: readonly Move[], validateOnl
 }
 
 /** Runs at most `atATime` moves at once and waits for all of them. After an interrupt, running moves continue and no new ones start. */
-export async function carryOut(session: Session, admin: Admin, moves: readonly Move[], atATime: number): Promise<Moved> {
+export async function executeMoves(session: Session, admin: Admin, moves: readonly Move[], atATime: number): Promise<Moved> {
   const waiting = [...moves];
-  const watch = new Watch(admin);
+  const watch = new MoveTracker(admin);
   const progress = new Progress(session.streams, 'partitions moved', () => watch.done, moves.length);
   try {
-    while (waiting.length > 0 || watch.underWay > 0) {
-      await watch.begin(waiting.splice(0, Math.max(0, atATime - watch.underWay)), session.call);
-      await sleep(LOOK_MS, undefined, { signal: session.signal });
-      await watch.look(session.call);
+    while (waiting.length > 0 || watch.inProgress > 0) {
+      await watch.begin(waiting.splice(0, Math.max(0, atATime - watch.inProgress)), session.call);
+      await sleep(POLL_INTERVAL_MS, undefined, { signal: session.signal });
+      await watch.poll(session.call);
     }
     return { done: watch.done, failed: watch.failed };
   } catch (error) {
     if (!session.signal.aborted) throw error;
     const left = waiting.length === 0 ? '' : `, ${waiting.length} not started`;
     throw new Failure(
-      `Stopped: ${count(watch.done, 'partition')} moved, ${watch.underWay} in progress${left}. Moves in progress continue. ` +
+      `Stopped: ${count(watch.done, 'partition')} moved, ${watch.inProgress} in progress${left}. Moves in progress continue. ` +
         'Use `flotilla reassign status` to watch them or `flotilla reassign cancel` to cancel them. Run the command again to resume.',
     );
   } finally {
@@ -68,19 +68,19 @@ export async function carryOut(session: Session, admin: Admin, moves: readonly M
 }
 
 /** Tracks running moves through the cluster metadata. */
-class Watch {
+class MoveTracker {
   readonly failed: { readonly move: Move; readonly reason: string }[] = [];
   done = 0;
   readonly #admin: Admin;
   /** Maps each move to the number of consecutive polls that did not find it. */
-  readonly #underWay = new Map<Move, number>();
+  readonly #inProgress = new Map<Move, number>();
 
   constructor(admin: Admin) {
     this.#admin = admin;
   }
 
-  get underWay(): number {
-    return this.#underWay.size;
+  get inProgress(): number {
+    return this.#inProgress.size;
   }
 
   /** A rejected move does not stop the others from starting. */
@@ -88,7 +88,7 @@ class Watch {
     if (moves.length === 0) return;
     try {
       await reassign(this.#admin, moves, false, call);
-      for (const move of moves) this.#underWay.set(move, 0);
+      for (const move of moves) this.#inProgress.set(move, 0);
     } catch (error) {
       if (!(error instanceof FlotillaError) || call.signal.aborted) throw error;
       const [only] = moves;
@@ -97,22 +97,22 @@ class Watch {
     }
   }
 
-  async look(call: Call): Promise<void> {
+  async poll(call: Call): Promise<void> {
     const [ongoing, { topics }] = await Promise.all([this.#admin.listReassignments([], call), this.#admin.describeCluster(call)]);
     const moving = new Set(ongoing.map(({ topicId, partition }) => `${topicId}/${partition}`));
     const present = new Map(
       topics.flatMap(({ topicId, partitions }) => partitions.map((each) => [`${topicId}/${each.partition}`, each.replicas])),
     );
-    for (const [move, looks] of this.#underWay) {
+    for (const [move, looks] of this.#inProgress) {
       const place = `${move.topicId}/${move.partition}`;
-      const isThere = present.get(place)?.join() === move.target.join();
-      if (isThere && !moving.has(place)) {
-        this.#underWay.delete(move);
+      const exists = present.get(place)?.join() === move.target.join();
+      if (exists && !moving.has(place)) {
+        this.#inProgress.delete(move);
         this.done++;
-      } else if (moving.has(place)) this.#underWay.set(move, 0);
-      else if (looks + 1 < LOOKS_UNTIL_LOST) this.#underWay.set(move, looks + 1);
+      } else if (moving.has(place)) this.#inProgress.set(move, 0);
+      else if (looks + 1 < LOOKS_UNTIL_LOST) this.#inProgress.set(move, looks + 1);
       else {
-        this.#underWay.delete(move);
+        this.#inProgress.delete(move);
         this.failed.push({ move, reason: present.has(place) ? 'The move was cancelled.' : 'The topic was deleted.' });
       }
     }

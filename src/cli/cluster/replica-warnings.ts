@@ -21,7 +21,7 @@ export async function warnOfReplicas(session: Session, admin: Admin, name: strin
     const has = replicas ?? replicasOf(topic);
     if (has === 2) warnOfTwoReplicas(session, `${name} has`, `Run \`flotilla topic alter ${name} --replicas 3\`.`);
     const { configs } = await admin.describeConfigs({ topic: name }, session.call);
-    tell(session, name, has, Number(configs.find(({ key }) => key === KEY)?.value ?? 1));
+    warnBelowMinInsync(session, name, has, Number(configs.find(({ key }) => key === KEY)?.value ?? 1));
   } catch (error) {
     // The requested change succeeded, so a failed check is ignored.
     if (!(error instanceof FlotillaError)) throw error;
@@ -33,7 +33,7 @@ export async function warnOfMinInsync(session: Session, admin: Admin, minInsync:
   const all = await admin.listTopics(session.call);
   const [first, ...others] = all.filter((topic) => topic.configs?.[KEY] === undefined && replicasOf(topic) < minInsync);
   if (first === undefined) return;
-  tell(session, first.name, replicasOf(first), minInsync);
+  warnBelowMinInsync(session, first.name, replicasOf(first), minInsync);
   if (others.length > 0)
     session.note(`  The same is true of ${count(others.length, 'other topic')}. \`flotilla cluster health\` lists them.`);
 }
@@ -42,7 +42,7 @@ function replicasOf({ partitions }: TopicInfo): number {
   return partitions.reduce((least, { replicas }) => Math.min(least, replicas.length), Number.POSITIVE_INFINITY);
 }
 
-function tell(session: Session, name: string, replicas: number, minInsync: number): void {
+function warnBelowMinInsync(session: Session, name: string, replicas: number, minInsync: number): void {
   if (replicas >= minInsync) return;
   const enough = Math.max(3, minInsync);
   const remedy = `Run \`flotilla topic alter ${name} --replicas ${enough}\` or \`flotilla config set topic/${name} ${KEY}=${replicas}\`.`;

@@ -1,7 +1,7 @@
 /** `flotilla acl` */
 
+import { printable } from '../../base/format-value.ts';
 import { principalOf } from '../../base/principal-text.ts';
-import { printable } from '../../base/shown.ts';
 import type { AccessDecision, Acl, AclFilter, Admin, ListedAcl } from '../../client/index.ts';
 import { ANONYMOUS } from '../../security/principal.ts';
 import { type AclWords, aclsOf, aclText, assertMeaningful, operationOf, resourceOf, resourceText } from '../access/acl-words.ts';
@@ -67,14 +67,14 @@ export async function removeAcls(session: Session, words: AclWords): Promise<voi
   if (removed.length < acls.length) session.note(`${count(acls.length - removed.length, 'rule')} did not exist.`);
 }
 
-export interface Question {
+export interface AccessCheckOptions {
   readonly user: string;
   readonly operation: string;
   readonly resource: string;
   readonly host?: string;
 }
 
-export async function checkAccess(session: Session, question: Question): Promise<void> {
+export async function checkAccess(session: Session, question: AccessCheckOptions): Promise<void> {
   const operation = operationOf(question.operation);
   const { patternType, ...resource } = resourceOf(question.resource);
   if (patternType === 'prefixed') throw new UsageError('A check applies to one resource. Give its full name, without a *.');

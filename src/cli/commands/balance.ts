@@ -3,10 +3,10 @@
 import { balanceInput, brokerLoads } from '../../admin/balance.ts';
 import { type Layout, readLayout } from '../../admin/layout.ts';
 import { preferredTransfers, transferAll } from '../../admin/preferred-leaders.ts';
-import { LEAST_LOAD } from '../../controller/leader-spread.ts';
+import { MIN_LOAD } from '../../controller/leader-spread.ts';
 import { type BalanceMove, planBalance } from '../../controller/replica-balance.ts';
 import { machineColumn } from '../cluster/brokers.ts';
-import { carryOut, type Move, nameOf } from '../cluster/moves.ts';
+import { executeMoves, type Move, nameOf } from '../cluster/moves.ts';
 import { Failure } from '../failures.ts';
 import { byteSize, count } from '../output/format.ts';
 import { table } from '../output/table.ts';
@@ -24,10 +24,10 @@ export async function balanceCluster(session: Session, { dryRun = false, brokers
   await using client = await session.connect();
   const { admin } = client;
   const layout = await readLayout(admin, undefined, session.call);
-  const moves = planBalance(...balanceInput(layout, only, LEAST_LOAD));
-  await tell(session, layout, moves);
+  const moves = planBalance(...balanceInput(layout, only, MIN_LOAD));
+  await printPlan(session, layout, moves);
   if (dryRun || moves.length === 0) return;
-  const { done, failed } = await carryOut(session, admin, movesOf(layout, moves), atATime);
+  const { done, failed } = await executeMoves(session, admin, movesOf(layout, moves), atATime);
   const transfers = await preferredTransfers(admin, undefined, session.call);
   const moved = new Set(moves.map(nameOf));
   const led = await transferAll(
@@ -52,11 +52,11 @@ function movesOf({ partitions }: Layout, moves: readonly BalanceMove[]): Move[] 
     .map((move) => ({ topic: move.topic, topicId: ids.get(nameOf(move)) ?? '', partition: move.partition, target: move.target }));
 }
 
-async function tell(session: Session, layout: Layout, moves: readonly BalanceMove[]): Promise<void> {
+async function printPlan(session: Session, layout: Layout, moves: readonly BalanceMove[]): Promise<void> {
   const rows = brokerLoads(layout, moves);
   if (session.json) {
-    const told = moves.map(({ topic, partition, replicas: from, target: to, bytes }) => ({ topic, partition, from, to, bytes }));
-    return void (await session.out.json({ brokers: rows, moves: told }));
+    const shownMoves = moves.map(({ topic, partition, replicas: from, target: to, bytes }) => ({ topic, partition, from, to, bytes }));
+    return void (await session.out.json({ brokers: rows, moves: shownMoves }));
   }
   const change = <T>(before: T, after: T): string => (before === after ? `${before}` : `${before} → ${after}`);
   const machines = machineColumn(rows);

@@ -22,14 +22,14 @@ export interface ChangeOptions {
 }
 
 /** The interval between progress polls. */
-const LOOK_MS = 500;
+const POLL_INTERVAL_MS = 500;
 /** Sizes are fetched only once in this many polls, because that takes a request for every topic with a replica on the broker. */
-const LOOKS_A_SIZE = 10;
+const POLLS_PER_SIZE_FETCH = 10;
 /** The number of topics whose sizes are fetched concurrently. */
 const MAX_CONCURRENT_TOPICS = 8;
 
 /** A broker with its current leader and replica counts. */
-interface Holdings extends BrokerInfo {
+interface BrokerCounts extends BrokerInfo {
   /** Partitions that it leads. */
   readonly leads: number;
   /** Partitions in which it is a voter. */
@@ -45,7 +45,7 @@ export async function listBrokers(session: Session): Promise<void> {
   await using client = await session.connect();
   const cluster = await client.admin.describeCluster(session.call);
   const ongoing = await client.admin.listReassignments([], session.call);
-  const brokers = byId(cluster.brokers).map((broker) => holdingsOf(cluster, ongoing, broker));
+  const brokers = byId(cluster.brokers).map((broker) => countsOf(cluster, ongoing, broker));
   if (session.json) return void (await session.out.json(brokers.map(brokerJson)));
   const machines = machineColumn(brokers);
   const rows = brokers.map((broker) => [
@@ -67,7 +67,7 @@ export async function describeBroker(session: Session, id: number): Promise<void
   const {
     cluster,
     brokers: [broker],
-  } = await look(client.admin, { id }, session.call);
+  } = await poll(client.admin, { id }, session.call);
   if (broker === undefined) throw unknownBroker(id, cluster.brokers);
   const { bytes, unknown } = await bytesOn(client.admin, cluster, [id], session.call);
   if (session.json) return void (await session.out.json({ ...brokerJson(broker), bytes, bytesUnknown: unknown }));
@@ -127,7 +127,7 @@ export async function undrain(session: Session, id: number | undefined, options:
   const subject = subjectOf(id, options);
   await using client = await session.connect();
   await changeState(client.admin, subject, 'active', session.call);
-  const leaving = sum((await look(client.admin, subject, session.call)).brokers, 'leaving');
+  const leaving = sum((await poll(client.admin, subject, session.call)).brokers, 'leaving');
   if (session.json) return void (await session.out.json({ ...subject, state: 'active', leaving }));
   const moves = leaving === 0 ? '' : `; ${count(leaving, 'move')} off it already started and will finish`;
   await session.out.line(`${nameOf(subject)} is active${moves}`);
@@ -145,9 +145,9 @@ interface Change extends ChangeOptions {
 }
 
 /** `brokers` are the subject's brokers that are still in the cluster. */
-type Tell = (brokers: readonly Holdings[], bytes: number | undefined) => { readonly left: number; readonly text: string };
+type DescribeProgress = (brokers: readonly BrokerCounts[], bytes: number | undefined) => { readonly left: number; readonly text: string };
 
-async function change(session: Session, { subject, state, risk, force, wait }: Change, tell: Tell): Promise<void> {
+async function change(session: Session, { subject, state, risk, force, wait }: Change, describeProgress: DescribeProgress): Promise<void> {
   const { call } = session;
   await using client = await session.connect();
   const { admin } = client;
@@ -159,13 +159,13 @@ async function change(session: Session, { subject, state, risk, force, wait }: C
     await changeState(admin, subject, state, { ...call, force: true });
     session.note(`Forced despite this problem: ${sentenceOf(error)}\n  ${risk}`);
   }
-  let told = '';
+  let lastPrinted = '';
   let bytes: number | undefined;
   for (let looks = 0; ; looks++) {
-    const { cluster, brokers } = await look(admin, subject, call);
+    const { cluster, brokers } = await poll(admin, subject, call);
     const ids = brokers.map(({ brokerId }) => brokerId);
-    if (state === 'decommissioning' && looks % LOOKS_A_SIZE === 0) bytes = (await bytesOn(admin, cluster, ids, call)).bytes;
-    const { left, text } = tell(brokers, bytes);
+    if (state === 'decommissioning' && looks % POLLS_PER_SIZE_FETCH === 0) bytes = (await bytesOn(admin, cluster, ids, call)).bytes;
+    const { left, text } = describeProgress(brokers, bytes);
     const other = brokers.find((broker) => broker.state !== state);
     if (other !== undefined)
       throw new Failure(`Broker ${other.brokerId} is now ${other.state}. Someone changed its state in the meantime.`);
@@ -175,10 +175,10 @@ async function change(session: Session, { subject, state, risk, force, wait }: C
       if (session.json) return void (await session.out.json({ ...totals, ...('id' in subject ? each[0] : { brokers: each }) }));
       return void (await session.out.line(left === 0 ? text : `${text}; this continues in the background (add --wait to watch)`));
     }
-    if (text !== told) session.note(text);
-    told = text;
+    if (text !== lastPrinted) session.note(text);
+    lastPrinted = text;
     try {
-      await sleep(LOOK_MS, undefined, { signal: call.signal });
+      await sleep(POLL_INTERVAL_MS, undefined, { signal: call.signal });
     } catch {
       throw new Failure(`Stopped waiting: ${text}. This continues in the background. Run the same command again to watch.`);
     }
@@ -186,23 +186,23 @@ async function change(session: Session, { subject, state, risk, force, wait }: C
 }
 
 /** Counts partition leaderships plus that of the metadata quorum. A broker that is down leads nothing, whatever it last reported. */
-function leadershipsOf(brokers: readonly Holdings[]): number {
+function leadershipsOf(brokers: readonly BrokerCounts[]): number {
   return sum(brokers, 'leads') + (brokers.some(({ controller }) => controller) ? 1 : 0);
 }
 
-function sum(brokers: readonly Holdings[], what: 'leads' | 'replicas' | 'leaving'): number {
+function sum(brokers: readonly BrokerCounts[], what: 'leads' | 'replicas' | 'leaving'): number {
   return brokers.reduce((total, broker) => total + broker[what], 0);
 }
 
-async function look(admin: Admin, subject: Subject, call: Call) {
+async function poll(admin: Admin, subject: Subject, call: Call) {
   const [cluster, ongoing] = await Promise.all([admin.describeCluster(call), admin.listReassignments([], call)]);
   const found = byId(cluster.brokers).filter(({ brokerId, machine }) =>
     'id' in subject ? brokerId === subject.id : machine === subject.machine,
   );
-  return { cluster, brokers: found.map((broker) => holdingsOf(cluster, ongoing, broker)) };
+  return { cluster, brokers: found.map((broker) => countsOf(cluster, ongoing, broker)) };
 }
 
-function holdingsOf(cluster: ClusterDescription, ongoing: readonly OngoingReassignment[], broker: BrokerInfo): Holdings {
+function countsOf(cluster: ClusterDescription, ongoing: readonly OngoingReassignment[], broker: BrokerInfo): BrokerCounts {
   const { brokerId: id } = broker;
   const partitions = cluster.topics.flatMap((topic) => topic.partitions);
   return {

@@ -52,8 +52,8 @@ export async function describeCluster(session: Session): Promise<void> {
 
 /** Warns about advertised addresses in the table that are unreachable. This runs last because such an address takes seconds to time out. */
 async function noteWrongAddresses(session: Session, admin: Admin): Promise<void> {
-  const answers = await admin.brokerReports(session.call).catch(() => []);
-  for (const { report } of answers) if (report instanceof UnreachableBrokerError) session.note(`\n${report.message}`);
+  const responses = await admin.brokerReports(session.call).catch(() => []);
+  for (const { report } of responses) if (report instanceof UnreachableBrokerError) session.note(`\n${report.message}`);
 }
 
 export function health(cluster: Pick<ClusterDescription, 'brokers'>, partition: TopicPartitionInfo): Health {

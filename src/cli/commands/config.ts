@@ -1,7 +1,7 @@
 /** `flotilla config`: the effective configuration of a broker, each key with its source. */
 import { loadConfig } from '../../broker/config/config.ts';
 import { readSettings } from '../../broker/config/sources.ts';
-import { checkRetention } from '../../broker/membership/home.ts';
+import { checkRetention } from '../../broker/membership/data-directory.ts';
 import { crc32 } from '../../platform/crc32.ts';
 import { NodeDisk } from '../../platform/disk/disk.ts';
 import { configOf, planThisMachine } from '../../server/processes/this-machine.ts';

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { offsetsAt } from '../../admin/offsets-at.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { printable } from '../../base/shown.ts';
+import { printable } from '../../base/format-value.ts';
 import type {
   Client,
   ConsumerRecord,
@@ -20,7 +20,7 @@ import { RecordDecoder } from '../schemas/decoding.ts';
 import { type Call, callUntil, type Session } from '../session.ts';
 
 /** How often the group's offsets are polled. */
-const LOOK_MS = 250;
+const POLL_INTERVAL_MS = 250;
 
 export interface ConsumeOptions {
   /** Default: 'end', or 'beginning' with `group` or `untilEnd`. */
@@ -147,7 +147,7 @@ async function untilDone(client: Client, topic: string, group: string, ends: Rea
   while (!call.signal.aborted) {
     const committed = await committedBy(client, topic, group, call);
     if ([...ends].every(([partition, { start, end }]) => (committed.get(partition) ?? start) >= end)) return;
-    await sleep(LOOK_MS, undefined, { signal: call.signal }).catch(() => {});
+    await sleep(POLL_INTERVAL_MS, undefined, { signal: call.signal }).catch(() => {});
   }
 }
 
@@ -189,12 +189,12 @@ async function rangesOf(
   const places = partitions.map(({ partition }) => ({ topic, partition }));
   const ends = await offsetsAt(client.admin, places, 'end', { ...session.call, isolation });
   const starts = await offsetsAt(client.admin, places, from, { ...session.call, isolation });
-  if (isolation === 'read_committed') tellHidden(session, { topic, partitions }, ends);
+  if (isolation === 'read_committed') warnOfHiddenRecords(session, { topic, partitions }, ends);
   return new Map(partitions.map(({ partition }, at) => [partition, { start: starts[at] ?? 0, end: ends[at] ?? 0 }]));
 }
 
 /** Warns about records hidden by an open transaction, so that a user who copies a topic does not mistake a part for the whole. */
-function tellHidden(session: Session, { topic, partitions }: Chosen, ends: readonly number[]): void {
+function warnOfHiddenRecords(session: Session, { topic, partitions }: Chosen, ends: readonly number[]): void {
   const held = partitions.flatMap((partition, at) => {
     const end = ends[at] ?? 0;
     return end < partition.highWatermark ? [{ ...partition, end }] : [];

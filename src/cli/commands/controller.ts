@@ -11,7 +11,7 @@ export interface ChangeOptions {
 }
 
 /** The interval between progress polls. */
-const LOOK_MS = 200;
+const POLL_INTERVAL_MS = 200;
 
 /** Each status, with its words in the deprecated JSON field `state`. */
 const deprecatedStates = {
@@ -37,7 +37,7 @@ interface ControllerRow {
 
 export async function listControllers(session: Session): Promise<void> {
   await using client = await session.connect();
-  const { cluster, rows } = await look(client.admin, session.call);
+  const { cluster, rows } = await poll(client.admin, session.call);
   const { quorumRecovery } = cluster;
   const controllers = rows.map((row) => ({ ...row, state: deprecatedStates[row.status] }));
   if (session.json) return void (await session.out.json({ controllers, quorumRecovery }));
@@ -68,9 +68,9 @@ async function change(
   const { call } = session;
   await using client = await session.connect();
   await client.admin.changeControllers({ add, remove }, call);
-  let told = '';
+  let lastPrinted = '';
   for (;;) {
-    const { cluster, rows } = await look(client.admin, call);
+    const { cluster, rows } = await poll(client.admin, call);
     const { voters, wantedControllers: wanted } = cluster;
     const done = sorted(voters).join() === sorted(wanted).join() && rows.every(({ status }) => status !== 'removing');
     const text = done
@@ -79,26 +79,26 @@ async function change(
     if (done || wait !== true) {
       if (session.json) return void (await session.out.json({ controllers: sorted(wanted), done }));
       await session.out.line(done ? text : `${text}; this continues in the background (add --wait to watch)`);
-      return tellEven(session, wanted.length);
+      return warnIfEven(session, wanted.length);
     }
-    if (text !== told) session.note(text);
-    told = text;
+    if (text !== lastPrinted) session.note(text);
+    lastPrinted = text;
     try {
-      await sleep(LOOK_MS, undefined, { signal: call.signal });
+      await sleep(POLL_INTERVAL_MS, undefined, { signal: call.signal });
     } catch {
       throw new Failure(`Stopped waiting: ${text}. This continues in the background. Run the same command again to watch.`);
     }
   }
 }
 
-function tellEven(session: Session, controllers: number): void {
+function warnIfEven(session: Session, controllers: number): void {
   if (controllers % 2 === 1) return;
   session.note(
     `An even number of controllers does not help: ${controllers} tolerate no more failures than ${controllers - 1}. Add or remove one.`,
   );
 }
 
-async function look(admin: Admin, call: Call) {
+async function poll(admin: Admin, call: Call) {
   const [cluster, group] = await Promise.all([admin.describeCluster(call), admin.describeRaftGroup('metadata', call)]);
   return { cluster, rows: rowsOf(cluster, group) };
 }

@@ -2,7 +2,7 @@
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
-import { shellWord } from '../../base/shown.ts';
+import { shellWord } from '../../base/format-value.ts';
 import { DevCluster, type DevClusterOptions } from '../dev/cluster.ts';
 import { type DevLogin, PASSWORD_FILE } from '../dev/security.ts';
 import { UsageError } from '../failures.ts';
@@ -37,7 +37,7 @@ export async function dev(session: Session, options: DevOptions): Promise<void> 
   if (login === undefined) session.note(`health and metrics: ${http}/readyz ${http}/metrics`);
   else if (!session.json) session.note(linesToPaste(cluster, login));
   if (!session.json) session.note(`console: ${cluster.consoleUrl}`);
-  obey(session, cluster);
+  runStdinCommands(session, cluster);
   if (login !== undefined && options.data !== undefined) await checkKeptLogin(session, cluster.bootstrap, login);
   await aborted(session.signal);
   session.note('stopping all brokers');
@@ -72,7 +72,7 @@ async function checkKeptLogin(session: Session, bootstrap: string, { ca, user, p
  * Runs commands that a script writes to stdin: `kill 2`, `stop 2`, `start 2`. A terminal is not read, so that `flotilla dev &` keeps
  * running.
  */
-function obey(session: Session, cluster: DevCluster): void {
+function runStdinCommands(session: Session, cluster: DevCluster): void {
   if (session.streams.stdin.isTTY === true) return;
   createInterface({ input: session.streams.stdin }).on('line', (line) => {
     if (line.trim() === '') return;

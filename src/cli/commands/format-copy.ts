@@ -7,7 +7,7 @@ import { crc32 } from '../../platform/crc32.ts';
 import { NodeDisk } from '../../platform/disk/disk.ts';
 import { usingDirectory } from '../../server/data-directory.ts';
 import { directoryOf, findProcesses } from '../../server/processes/directories.ts';
-import { type Access, isNewCopy, readDirectory, separateCopy } from '../../storage/directory/identity.ts';
+import { type DirectoryContext, isNewCopy, readDirectory, separateCopy } from '../../storage/directory/identity.ts';
 import { newClusterId } from '../dev/cluster.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { type ConfigOptions, readSources } from '../files/config.ts';
@@ -21,11 +21,11 @@ export async function formatCopy(session: Session, options: FormatCopyOptions): 
   const config = loadConfig(await readSources(options, session.streams.env));
   checkGivenId(options.clusterId, config);
   const access = { disk: new NodeDisk(), path: config.dataDirectory, crc32 };
-  await checkPlace(access, options.config);
+  await checkConfigLocation(access, options.config);
   await usingDirectory(access.path, () => separate(session, options, config, access));
 }
 
-async function separate(session: Session, options: FormatCopyOptions, config: BrokerConfig, access: Access): Promise<void> {
+async function separate(session: Session, options: FormatCopyOptions, config: BrokerConfig, access: DirectoryContext): Promise<void> {
   const lock = await access.disk.lock(access.path);
   try {
     const before = await readDirectory(access);
@@ -47,7 +47,7 @@ async function separate(session: Session, options: FormatCopyOptions, config: Br
 }
 
 /** The machine's other processes are part of the copy. */
-async function separateProcesses(access: Access, clusterId: ClusterId): Promise<void> {
+async function separateProcesses(access: DirectoryContext, clusterId: ClusterId): Promise<void> {
   for (const id of findProcesses(access.path).withData) {
     const path = directoryOf(access.path, id);
     const lock = await access.disk.lock(path);
@@ -70,7 +70,7 @@ function checkGivenId(given: string | undefined, { clusterId }: BrokerConfig): v
 }
 
 /** `flotilla dev` keeps a broker's configuration in its data directory. A copy of that file still points to the original directory. */
-async function checkPlace({ disk, path }: Access, configFile: string | undefined): Promise<void> {
+async function checkConfigLocation({ disk, path }: DirectoryContext, configFile: string | undefined): Promise<void> {
   if (!(await disk.exists(path))) throw new Failure(`There is no directory ${path}. Restore the backup there first, or correct log.dirs.`);
   if (configFile === undefined) return;
   const place = dirname(configFile);

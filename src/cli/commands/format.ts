@@ -6,8 +6,8 @@ import { crc32 } from '../../platform/crc32.ts';
 import { NodeDisk } from '../../platform/disk/disk.ts';
 import { nodeEnvironment } from '../../platform/environment.ts';
 import { usingDirectory } from '../../server/data-directory.ts';
-import { type Access, formatDirectory, initDirectory } from '../../storage/directory/identity.ts';
-import { refuseKafkaDirectory } from '../../storage/directory/kafka.ts';
+import { type DirectoryContext, formatDirectory, initDirectory } from '../../storage/directory/identity.ts';
+import { rejectKafkaDirectory } from '../../storage/directory/kafka.ts';
 import { newClusterId } from '../dev/cluster.ts';
 import { UsageError } from '../failures.ts';
 import { type ConfigOptions, readSources } from '../files/config.ts';
@@ -28,7 +28,7 @@ export async function format(session: Session, options: FormatOptions): Promise<
   const given = (options.clusterId as ClusterId | undefined) ?? config.clusterId;
   const access = { disk: new NodeDisk(), path: config.dataDirectory, crc32 };
   await usingDirectory(access.path, async () => {
-    await refuseKafkaDirectory(access.disk, access.path);
+    await rejectKafkaDirectory(access.disk, access.path);
     await access.disk.makeDirectory(access.path);
     const lock = await access.disk.lock(access.path);
     try {
@@ -39,7 +39,7 @@ export async function format(session: Session, options: FormatOptions): Promise<
   });
 }
 
-async function formatLocked(session: Session, access: Access, nodeId: BrokerId, given: ClusterId | undefined): Promise<void> {
+async function formatLocked(session: Session, access: DirectoryContext, nodeId: BrokerId, given: ClusterId | undefined): Promise<void> {
   const directory = await initDirectory(access, { brokerId: nodeId, clusterId: given, random: nodeEnvironment });
   if (directory.clusterId !== undefined && given === undefined) {
     throw new FlotillaError('DATA_DIRECTORY', `${access.path} already belongs to cluster ${directory.clusterId}. Nothing was changed.`);

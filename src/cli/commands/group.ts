@@ -1,6 +1,6 @@
 /** `flotilla group list | describe | offsets | reset | delete`. */
 
-import { describeIfThere, isChosen, looksLikeTime, type PlannedReset, planReset } from '../../admin/group-reset.ts';
+import { describeIfExists, isChosen, looksLikeTime, type PlannedReset, planReset } from '../../admin/group-reset.ts';
 import { offsetsAt } from '../../admin/offsets-at.ts';
 import { formatGroupName as keyOf } from '../../base/group-name.ts';
 import type { Admin, GroupMember, GroupOffset, NormalizedOffsetSpec } from '../../client/index.ts';
@@ -101,14 +101,14 @@ export async function resetGroup(session: Session, name: string, options: ResetO
   if (given.length !== 1) throw new UsageError('Give exactly one of --to, --shift and --file.');
   await using client = await session.connect();
   const { admin } = client;
-  const group = await describeIfThere(admin, name, session.call);
+  const group = await describeIfExists(admin, name, session.call);
   const resets = await plan(session, admin, name, group?.offsets ?? [], options);
   if (resets.length === 0)
     throw new Failure(`There is nothing to reset: ${name} has no matching committed offsets. Name a topic with --topic.`);
   const members = group?.members.length ?? 0;
   const moment = momentShown(options.to);
   if (moment !== undefined && !session.json) session.note(`The target is the first record at or after ${moment}.`);
-  if (!session.json) await tellOpenTransaction(session, admin, resets);
+  if (!session.json) await warnOfOpenTransaction(session, admin, resets);
   if (options.dryRun !== true) await admin.groups.resetOffsets(name, resets, { ...session.call, evictMembers: options.evict === true });
   if (session.json)
     return void (await session.out.json({ group: name, dryRun: options.dryRun === true, members, to: moment, offsets: resets }));
@@ -126,7 +126,7 @@ export async function resetGroup(session: Session, name: string, options: ResetO
 }
 
 /** Warns if a new offset is inside an open transaction, because the group would then read only part of it. */
-async function tellOpenTransaction(session: Session, admin: Admin, resets: readonly Reset[]): Promise<void> {
+async function warnOfOpenTransaction(session: Session, admin: Admin, resets: readonly Reset[]): Promise<void> {
   const stable = await offsetsAt(admin, resets, 'end', { ...session.call, isolation: 'read_committed' });
   for (const [at, reset] of resets.entries()) {
     const first = stable[at] ?? reset.offset;

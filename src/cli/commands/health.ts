@@ -24,67 +24,67 @@ export interface HealthOptions {
 export const healthExit: Readonly<Record<HealthStatus, number>> = { healthy: 0, degraded: 1, unavailable: 2 };
 
 /** The interval between polls. */
-const LOOK_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 const DEFAULT_WAIT_SECONDS = 300;
 const CLEAR = '\x1b[H\x1b[2J';
 
 /** The result when no broker could be reached. */
-interface Silence {
+interface Unreachable {
   readonly status: 'unavailable';
   readonly reason: string;
   readonly remedy: string;
 }
 
-type Look = ClusterHealth | Silence;
+type PollResult = ClusterHealth | Unreachable;
 
 export async function clusterHealth(session: Session, options: HealthOptions): Promise<void> {
   const looks = options.watch === true ? watch(session) : options.wait === true ? waitFor(session, options) : once(session);
   let status: HealthStatus = 'unavailable';
-  for await (const look of looks) {
-    ({ status } = look);
+  for await (const result of looks) {
+    ({ status } = result);
     if (options.watch === true && session.streams.stdout.isTTY === true && !session.json) session.streams.stdout.write(CLEAR);
     // `mend` is the deprecated name of `remedy`.
-    if (session.json) await session.out.json('reason' in look ? { ...look, mend: look.remedy } : look);
-    else await session.out.line(healthScreen(look, session.colour));
+    if (session.json) await session.out.json('reason' in result ? { ...result, mend: result.remedy } : result);
+    else await session.out.line(healthScreen(result, session.colour));
   }
   session.exitCode = healthExit[status];
 }
 
-async function* once(session: Session): AsyncGenerator<Look> {
-  await using cluster = new Looking(session);
-  yield await cluster.look();
+async function* once(session: Session): AsyncGenerator<PollResult> {
+  await using cluster = new HealthPoller(session);
+  yield await cluster.poll();
 }
 
-async function* watch(session: Session): AsyncGenerator<Look> {
-  await using cluster = new Looking(session);
+async function* watch(session: Session): AsyncGenerator<PollResult> {
+  await using cluster = new HealthPoller(session);
   while (!session.signal.aborted) {
-    yield await cluster.look();
+    yield await cluster.poll();
     await paused(session);
   }
 }
 
 /** Yields only the last result: healthy, or the status when the timeout expired. */
-async function* waitFor(session: Session, { timeout = DEFAULT_WAIT_SECONDS }: HealthOptions): AsyncGenerator<Look> {
-  await using cluster = new Looking(session);
+async function* waitFor(session: Session, { timeout = DEFAULT_WAIT_SECONDS }: HealthOptions): AsyncGenerator<PollResult> {
+  await using cluster = new HealthPoller(session);
   const deadline = performance.now() + timeout * 1000;
-  let look = await cluster.look();
-  let told = '';
-  while (look.status !== 'healthy' && performance.now() < deadline && !session.signal.aborted) {
-    const what = headline(look);
-    if (what !== told) session.note(`waiting: ${what}`);
-    told = what;
+  let result = await cluster.poll();
+  let lastPrinted = '';
+  while (result.status !== 'healthy' && performance.now() < deadline && !session.signal.aborted) {
+    const what = headline(result);
+    if (what !== lastPrinted) session.note(`waiting: ${what}`);
+    lastPrinted = what;
     await paused(session);
-    look = await cluster.look();
+    result = await cluster.poll();
   }
-  yield look;
+  yield result;
 }
 
 async function paused({ signal }: Session): Promise<void> {
-  await sleep(LOOK_MS, undefined, { signal }).catch(() => {});
+  await sleep(POLL_INTERVAL_MS, undefined, { signal }).catch(() => {});
 }
 
 /** Connects on first use, and tries again on the next call if that fails. */
-export class Looking implements AsyncDisposable {
+export class HealthPoller implements AsyncDisposable {
   readonly #session: Session;
   #client: ReturnType<Session['connect']> | undefined;
 
@@ -93,7 +93,7 @@ export class Looking implements AsyncDisposable {
   }
 
   /** Throws only errors that a retry cannot fix. */
-  async look(): Promise<Look> {
+  async poll(): Promise<PollResult> {
     try {
       return await (await this.admin()).clusterHealth(this.#session.call);
     } catch (error) {
@@ -122,18 +122,18 @@ export class Looking implements AsyncDisposable {
 }
 
 /** Returns one line with the status and the worst findings. */
-export function headline(look: Look): string {
-  if ('reason' in look) return `${look.status}: ${look.reason}`;
-  const reasons = look.findings.filter(({ severity }) => severity !== 'notice').map(({ message }) => message);
-  return reasons.length === 0 ? look.status : `${look.status}: ${reasons.slice(0, 3).map(sentenceOf).join(' ')}`;
+export function headline(result: PollResult): string {
+  if ('reason' in result) return `${result.status}: ${result.reason}`;
+  const reasons = result.findings.filter(({ severity }) => severity !== 'notice').map(({ message }) => message);
+  return reasons.length === 0 ? result.status : `${result.status}: ${reasons.slice(0, 3).map(sentenceOf).join(' ')}`;
 }
 
-export function healthScreen(look: Look, colour: boolean): string {
+export function healthScreen(result: PollResult, colour: boolean): string {
   const { green, yellow, red, bold } = createColors(colour);
-  const paint = { healthy: green, degraded: yellow, unavailable: red }[look.status];
-  if ('reason' in look) return `${paint(bold(look.status))}: ${look.reason}\n  -> ${look.remedy}`;
-  const { status, findings, brokers } = look;
-  const lines = [`${paint(bold(status))}  ${summary(look)}`];
+  const paint = { healthy: green, degraded: yellow, unavailable: red }[result.status];
+  if ('reason' in result) return `${paint(bold(result.status))}: ${result.reason}\n  -> ${result.remedy}`;
+  const { status, findings, brokers } = result;
+  const lines = [`${paint(bold(status))}  ${summary(result)}`];
   for (const finding of findings) lines.push('', ...findingLines(finding, colour));
   const machines = machineColumn(brokers);
   const rows = brokers.map(({ brokerId, machine, state, release, features, leaders, replicas, disk, controller }) => [

@@ -9,7 +9,7 @@ import { count } from '../output/format.ts';
 import type { Session } from '../session.ts';
 
 export async function transferLeader(session: Session, name: string, { to }: { readonly to: number }): Promise<void> {
-  const { topic, partition } = placeOf(name);
+  const { topic, partition } = parsePartition(name);
   await using client = await session.connect();
   await client.admin.transferLeader(topic, partition, to, session.call);
   if (session.json) return void (await session.out.json({ topic, partition, leader: to }));
@@ -23,9 +23,9 @@ export interface ElectOptions {
 /** The equivalent of `kafka-leader-election --election-type PREFERRED`. */
 export async function electPreferred(session: Session, names: readonly string[], { all = false }: ElectOptions): Promise<void> {
   if (all === names.length > 0) throw new UsageError('Give either TOPIC/PARTITION … or --all.');
-  const asked = names.map(placeOf);
+  const requested = names.map(parsePartition);
   await using client = await session.connect();
-  const transfers = await preferredTransfers(client.admin, all ? undefined : asked, session.call);
+  const transfers = await preferredTransfers(client.admin, all ? undefined : requested, session.call);
   const results = await transferAll(client.admin, transfers, session.call);
   if (session.json) await session.out.json(results);
   else if (results.length === 0) session.note('All selected partitions already have their preferred leader.');
@@ -39,7 +39,7 @@ export async function electPreferred(session: Session, names: readonly string[],
   if (failed.length > 0) throw new Failure(`The leadership of ${count(failed.length, 'partition')} could not be transferred.`);
 }
 
-function placeOf(name: string): { readonly topic: string; readonly partition: number } {
+function parsePartition(name: string): { readonly topic: string; readonly partition: number } {
   const { topic, partition } = groupNameOf(name);
   if (topic === undefined)
     throw new UsageError('The leader of the metadata log cannot be chosen, because its voters elect it. Give TOPIC/PARTITION.');

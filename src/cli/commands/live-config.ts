@@ -69,10 +69,10 @@ export async function unsetConfig(
   await change(session, client.admin, owner, { remove: keys, validateOnly: dryRun });
 }
 
-async function change(session: Session, admin: Admin, owner: ConfigOwner, asked: TopicConfigChange): Promise<void> {
-  await alterConfigs(admin, owner, asked, session.call);
-  const keys = [...Object.keys(asked.set ?? {}), ...(asked.remove ?? [])];
-  if (asked.validateOnly === true) {
+async function change(session: Session, admin: Admin, owner: ConfigOwner, requested: TopicConfigChange): Promise<void> {
+  await alterConfigs(admin, owner, requested, session.call);
+  const keys = [...Object.keys(requested.set ?? {}), ...(requested.remove ?? [])];
+  if (requested.validateOnly === true) {
     if (session.json) return void (await session.out.json({ valid: true, keys }));
     return void (await session.out.line(`${nameOf(owner)}: valid; nothing was changed`));
   }

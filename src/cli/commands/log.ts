@@ -13,7 +13,7 @@ import { ReadOnlyDisk } from '../../platform/disk/disk.ts';
 import { decodeBatch, readBatchHeader } from '../../record/batch.ts';
 import { CompressionTable } from '../../record/compression.ts';
 import { directoryOf, findProcesses } from '../../server/processes/directories.ts';
-import { type Access, readStored, type StoredDirectory, type StoredReplica } from '../../storage/inspection/directory.ts';
+import { type DirectoryContext, readStored, type StoredDirectory, type StoredReplica } from '../../storage/inspection/directory.ts';
 import { type Damage, kindName, type StoredEntry, storedEntries } from '../../storage/inspection/log.ts';
 import { StoredTransactions, storedMarker, type TransactionCounts } from '../../storage/inspection/transactions.ts';
 import { isRecordBatch } from '../../storage/payload.ts';
@@ -37,7 +37,7 @@ export interface DumpOptions {
 const MAX_BATCH_BYTES = 256 * 2 ** 20;
 
 interface Opened extends StoredDirectory {
-  readonly access: Access;
+  readonly access: DirectoryContext;
   /** Names a replica TOPIC/PARTITION if the directory also has the metadata log, and otherwise by its topic id. */
   readonly nameOf: (replica: StoredReplica) => string;
 }
@@ -64,7 +64,7 @@ async function opened<T>(session: Session, directory: string, work: (opened: Ope
 }
 
 /** Locks the directory, because a running broker keeps changing its files. A read-only directory needs no lock: no broker can run on it. */
-async function lock({ disk, path }: Access): Promise<() => Promise<void>> {
+async function lock({ disk, path }: DirectoryContext): Promise<() => Promise<void>> {
   try {
     const held = await disk.lock(path);
     return () => held.release();
@@ -76,7 +76,7 @@ async function lock({ disk, path }: Access): Promise<() => Promise<void>> {
   }
 }
 
-async function topicNames(access: Access, { replicas }: StoredDirectory): Promise<Map<string, string>> {
+async function topicNames(access: DirectoryContext, { replicas }: StoredDirectory): Promise<Map<string, string>> {
   const metadata = new MetadataStore();
   const own = replicas.find(({ group }) => group === METADATA_GROUP);
   const nothing = new Uint8Array(0);
@@ -93,7 +93,7 @@ async function topicNames(access: Access, { replicas }: StoredDirectory): Promis
 }
 
 function entriesOf(
-  { disk, crc32c }: Access,
+  { disk, crc32c }: DirectoryContext,
   { directory, wal }: StoredReplica,
   report: (damage: Damage) => void,
 ): AsyncGenerator<StoredEntry> {

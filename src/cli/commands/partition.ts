@@ -11,7 +11,7 @@ import type { Call, Session } from '../session.ts';
 /** The number of partitions that are recovered concurrently. */
 const MAX_CONCURRENT_RECOVERIES = 16;
 /** With more partitions than this, each gets one line instead of a table of its replicas. */
-const MAX_SHOWN_WHOLE = 3;
+const MAX_SHOWN_IN_DETAIL = 3;
 
 export interface RecoverOptions {
   readonly acceptDataLoss?: boolean;
@@ -71,7 +71,7 @@ async function showOnly(session: Session, plans: readonly RecoveryPlan[], asked:
 }
 
 async function show(session: Session, plans: readonly RecoveryPlan[]): Promise<void> {
-  if (plans.length > MAX_SHOWN_WHOLE) {
+  if (plans.length > MAX_SHOWN_IN_DETAIL) {
     const rows = plans.map(({ group, survivor, replicas, needless }) => [
       group,
       survivor?.brokerId ?? '-',

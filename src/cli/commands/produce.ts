@@ -127,7 +127,7 @@ function recordParser(session: Session, options: ProduceOptions): ToRecord {
     line++;
     // With a schema, a suspicious line is rejected anyway, so no warning is needed.
     if (format !== 'json' && options.schema === undefined && doubt === undefined) {
-      doubt = doubtOf(text, line);
+      doubt = lineWarning(text, line);
       if (doubt !== undefined) session.note(`Line ${line} ${doubt}`);
     }
     const record = parse(text);
@@ -140,7 +140,7 @@ const MARK = Buffer.from('\ufeff');
 const JSON_START = Buffer.from('{"topic":"');
 
 /** Returns a warning if the line is probably not what the user meant to send. Lines are always sent unchanged. */
-function doubtOf(text: Uint8Array, line: number): string | undefined {
+function lineWarning(text: Uint8Array, line: number): string | undefined {
   if (MARK.equals(text.subarray(0, MARK.length)))
     return 'begins with a byte order mark, perhaps because files were concatenated. The mark is sent as part of the record.';
   if (line === 1 && text.includes(CARRIAGE_RETURN))

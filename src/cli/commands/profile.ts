@@ -1,11 +1,11 @@
 /** `flotilla profile`. None of these commands connects to a cluster. */
 import { resolve } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
-import { printable, quoted, unquoted } from '../../base/shown.ts';
+import { printable, quoted, unquoted } from '../../base/format-value.ts';
 import { readCertificates } from '../access/access.ts';
-import { isProfileName, keepSecret, writeProfile } from '../access/profile-changes.ts';
+import { isProfileName, saveSecret, writeProfile } from '../access/profile-changes.ts';
 import { loadProfile, noSuchProfile, pathOf, profilesFile, readProfiles } from '../access/profiles.ts';
-import { isLasting, readNewPassword, readPassword, readToken } from '../access/secrets.ts';
+import { isRereadable, readNewPassword, readPassword, readToken } from '../access/secrets.ts';
 import type { Profile } from '../access/settings.ts';
 import { type Chosen, chooseSettings } from '../access/sources.ts';
 import { Failure, UsageError } from '../failures.ts';
@@ -48,15 +48,15 @@ async function secretOf({ streams, signal }: Session, name: string, chosen: Chos
   const { user, passwordFile, tokenFile } = chosen;
   const token = tokenFile === undefined ? chosen.token : await readToken(streams, tokenFile);
   if (token !== undefined)
-    return { tokenFile: isLasting(tokenFile) ? resolve(tokenFile) : await keepSecret(name, 'token', token, streams.env) };
+    return { tokenFile: isRereadable(tokenFile) ? resolve(tokenFile) : await saveSecret(name, 'token', token, streams.env) };
   if (user === undefined) return {};
   const keep = async (password: Chosen['password']) => ({
-    passwordFile: password && (await keepSecret(name, 'password', password, streams.env)),
+    passwordFile: password && (await saveSecret(name, 'password', password, streams.env)),
   });
   if (fromStdin) return keep(await readNewPassword(streams, user, signal));
   if (passwordFile === undefined) return keep(chosen.password);
   const password = await readPassword(streams, passwordFile);
-  return isLasting(passwordFile) ? { passwordFile: resolve(passwordFile) } : keep(password);
+  return isRereadable(passwordFile) ? { passwordFile: resolve(passwordFile) } : keep(password);
 }
 
 export async function listProfiles(session: Session): Promise<void> {

@@ -1,7 +1,7 @@
 /** `flotilla quota` */
 
+import { printable, quoted } from '../../base/format-value.ts';
 import { wordSpelled } from '../../base/nearest.ts';
-import { printable, quoted } from '../../base/shown.ts';
 import { plainAddress } from '../../security/address.ts';
 import { entityKey, type Quota, type QuotaEntity, type QuotaKey, quotaKeys } from '../../security/quota.ts';
 import * as value from '../arguments/options.ts';

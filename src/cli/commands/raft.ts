@@ -140,8 +140,8 @@ function replicaTable(group: RaftGroupDescription, colour: boolean): string {
   ];
   const head = ['BROKER', 'REPLICA', ...own, 'MATCH', 'NEXT', 'LAG', 'SENDING', 'IN FLIGHT'];
   // Omit empty columns, because the table is already wide.
-  const isTold = head.map((_title, column) => rows.some((row) => row[column] !== NOTHING));
-  const told = <T>(row: readonly T[]) => row.filter((_cell, column) => isTold[column]);
+  const isShown = head.map((_title, column) => rows.some((row) => row[column] !== NOTHING));
+  const told = <T>(row: readonly T[]) => row.filter((_cell, column) => isShown[column]);
   return table(told(head), rows.map(told), colour);
 }
 

@@ -8,7 +8,7 @@ import { parseGroupName } from '../../base/group-name.ts';
 import type { OngoingReassignment } from '../../client/index.ts';
 import { MAX_REASSIGNMENTS } from '../../controller/reassignment.ts';
 import { planBalance } from '../../controller/replica-balance.ts';
-import { carryOut, type Move, nameOf, reassign } from '../cluster/moves.ts';
+import { executeMoves, type Move, nameOf, reassign } from '../cluster/moves.ts';
 import { warnOfTwoReplicas } from '../cluster/replica-warnings.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { formatPlan, type PlannedPartition, parsePlan } from '../files/reassignment.ts';
@@ -34,14 +34,14 @@ export async function planMoves(session: Session, { topics, brokers }: PlanOptio
   const plan = layout.partitions.map((each) => ({ ...each, replicas: target.get(nameOf(each)) ?? each.replicas }));
   const unmoved = layout.partitions.filter(({ moving }) => moving);
   if (session.json) {
-    const told = moves.map(({ topic, partition, replicas: from, target: to, bytes }) => ({
+    const shown = moves.map(({ topic, partition, replicas: from, target: to, bytes }) => ({
       topic,
       partition,
       from,
       to,
       bytes: bytes * newIn(from, to),
     }));
-    return void (await session.out.json({ ...formatPlan(plan), moves: told }));
+    return void (await session.out.json({ ...formatPlan(plan), moves: shown }));
   }
   await session.out.json(formatPlan(plan));
   session.note(moves.length === 0 ? 'All replicas are already in place. The plan moves nothing.' : movesText(moves, session.colour));
@@ -111,8 +111,8 @@ export async function applyPlan(session: Session, file: string, { wait = false }
     `Moving ${count(changed.length, 'partition')}. The rollback plan is on stdout. \`flotilla reassign status\` shows the progress.`,
   );
   if (!wait) return;
-  // `carryOut` submits the moves again, which does not affect moves that are already running.
-  const { done, failed } = await carryOut(session, admin, changed, changed.length);
+  // `executeMoves` submits the moves again, which does not affect moves that are already running.
+  const { done, failed } = await executeMoves(session, admin, changed, changed.length);
   session.note(`${count(done, 'partition')} moved`);
   for (const { move, reason } of failed) session.note(`${nameOf(move)}: ${reason}`);
   if (failed.length > 0) throw new Failure(`${count(failed.length, 'partition')} did not move.`);
@@ -124,10 +124,10 @@ export async function showStatus(session: Session): Promise<void> {
   if (session.json) return void (await session.out.json(states));
   if (states.length === 0) return void session.note('No moves are in progress.');
   const rows = states.flatMap(({ bytes, addingReplicas, ...state }) => {
-    const told = [nameOf(state), state.replicas.join(','), state.target.join(','), bytes === undefined ? '?' : byteSize(bytes)];
-    if (addingReplicas.length === 0) return [[...told, '-', '-', '-', state.status]];
+    const shown = [nameOf(state), state.replicas.join(','), state.target.join(','), bytes === undefined ? '?' : byteSize(bytes)];
+    if (addingReplicas.length === 0) return [[...shown, '-', '-', '-', state.status]];
     return addingReplicas.map(({ brokerId, share, behind, status }, at) => [
-      ...(at === 0 ? told : ['', '', '', '']),
+      ...(at === 0 ? shown : ['', '', '', '']),
       brokerId,
       share === undefined ? '?' : `${Math.floor(share * 100)}%`,
       behind === undefined ? '?' : integerText(behind),

@@ -42,7 +42,7 @@ async function recoverFrom(session: Session, options: RecoverOptions, config: Br
     }
     // `whole` is the deprecated name of `intact`.
     if (session.json) await session.out.json({ ...survivor, intact: survivor.whole, recovered });
-    else await session.out.line(recovered ? afterwards(survivor) : advice(survivor));
+    else await session.out.line(recovered ? nextSteps(survivor) : advice(survivor));
   } finally {
     await stopped.close();
   }
@@ -66,7 +66,7 @@ function advice({ controllers }: Survivor): string {
   ].join('\n');
 }
 
-function afterwards({ brokerId }: Survivor): string {
+function nextSteps({ brokerId }: Survivor): string {
   return [
     '',
     `Broker ${brokerId} is now the only controller. Start it. The other brokers will find it, and former controllers will defer to it.`,
@@ -81,8 +81,8 @@ async function confirm(session: Session, { brokerId, controllers }: Survivor): P
   const lines = createInterface({ input: stdin, output: stderr });
   try {
     const question = `Recover from broker ${brokerId} alone, and discard the changes that only ${others.join(', ')} had? Type the broker's id to confirm: `;
-    const answer = await lines.question(question, { signal: session.signal });
-    if (answer.trim() !== String(brokerId)) throw new Failure('Nothing was changed.');
+    const response = await lines.question(question, { signal: session.signal });
+    if (response.trim() !== String(brokerId)) throw new Failure('Nothing was changed.');
   } finally {
     lines.close();
   }

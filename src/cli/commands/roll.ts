@@ -12,7 +12,7 @@ import { commandOf, type RollChoice, type RollStep, stepsOf } from '../cluster/r
 import { Failure } from '../failures.ts';
 import { count, seconds } from '../output/format.ts';
 import { callUntil, type Session } from '../session.ts';
-import { headline, Looking } from './health.ts';
+import { HealthPoller, headline } from './health.ts';
 
 export interface RollOptions extends RollChoice {
   /** A shell command. `{id}` is replaced by the broker id and `{machine}` by the machine name. */
@@ -21,16 +21,16 @@ export interface RollOptions extends RollChoice {
   readonly timeout: number;
 }
 
-const LOOK_MS = 500;
+const POLL_INTERVAL_MS = 500;
 /** The number of concurrent leadership transfers. */
 const TRANSFERS_AT_ONCE = 16;
 /** The time limit for transfers. The broker transfers any remaining leaderships itself when it stops. */
 const DRAIN_MS = 15_000;
 
 export async function rollCluster(session: Session, options: RollOptions): Promise<void> {
-  await using cluster = new Looking(session);
+  await using cluster = new HealthPoller(session);
   const roll = new Roll(session, cluster, options);
-  const { brokers, controllerId } = await roll.whole('before the roll');
+  const { brokers, controllerId } = await roll.untilHealthy('before the roll');
   const steps = stepsOf(brokers, controllerId, options);
   // Validate the command for every step before anything is restarted.
   for (const step of steps) commandOf(options.command, step, 0);
@@ -61,10 +61,10 @@ function stopped(error: unknown, steps: readonly RollStep[]): Failure {
 
 class Roll {
   readonly #session: Session;
-  readonly #cluster: Looking;
+  readonly #cluster: HealthPoller;
   readonly #options: RollOptions;
 
-  constructor(session: Session, cluster: Looking, options: RollOptions) {
+  constructor(session: Session, cluster: HealthPoller, options: RollOptions) {
     this.#session = session;
     this.#cluster = cluster;
     this.#options = options;
@@ -76,32 +76,32 @@ class Roll {
   async restart(step: RollStep): Promise<void> {
     const { name, ids } = step;
     const { command } = this.#options;
-    await this.whole(`before ${name}`);
+    await this.untilHealthy(`before ${name}`);
     const admin = await this.#cluster.admin();
     const before = await Promise.all(ids.map((id) => this.#process(admin, id)));
     await this.#drain(admin, step);
     for (const [at, id] of ids.entries()) {
       const isLeft = at > 0 && command.includes('{id}') && (await this.#process(admin, id)) === before[at];
-      if (isLeft) await this.whole(`before broker ${id}`);
+      if (isLeft) await this.untilHealthy(`before broker ${id}`);
       if (at === 0 || isLeft) {
-        this.#say(step, isLeft ? `restarting broker ${id}` : 'restarting');
+        this.#note(step, isLeft ? `restarting broker ${id}` : 'restarting');
         await this.#run(commandOf(command, step, id), name);
       }
       await this.#isBack(admin, id, before[at]);
     }
-    await this.whole(`after ${name}`);
-    this.#say(step, 'is back, and every group is in sync');
+    await this.untilHealthy(`after ${name}`);
+    this.#note(step, 'is back, and every group is in sync');
   }
 
   /** Waits until the cluster is healthy. On timeout, throws a {@link Failure} that lists the problems. */
-  async whole(when: string): Promise<ClusterHealth> {
+  async untilHealthy(when: string): Promise<ClusterHealth> {
     return this.#until(`The cluster did not become healthy ${when}`, async () => {
-      const look = await this.#cluster.look();
+      const poll = await this.#cluster.poll();
       // A restart does not harm a topic that cannot accept records anyway, or whose settings are wrong.
       const isWhole =
-        !('reason' in look) &&
-        look.findings.every(({ severity, kind }) => severity === 'notice' || kind === 'unwritable' || kind === 'internal-topic-damaged');
-      return isWhole ? { done: look } : { why: headline(look) };
+        !('reason' in poll) &&
+        poll.findings.every(({ severity, kind }) => severity === 'notice' || kind === 'unwritable' || kind === 'internal-topic-damaged');
+      return isWhole ? { done: poll } : { why: headline(poll) };
     });
   }
 
@@ -119,7 +119,7 @@ class Roll {
         return stops(leader) && to !== undefined ? [{ name, partition, to }] : [];
       }),
     );
-    this.#say(step, `transferring ${count(led.length, 'leadership')}`);
+    this.#note(step, `transferring ${count(led.length, 'leadership')}`);
     const call = callUntil(AbortSignal.any([this.#session.signal, AbortSignal.timeout(DRAIN_MS)]));
     const worker = async (): Promise<void> => {
       for (let next = led.pop(); next !== undefined && !call.signal.aborted; next = led.pop()) {
@@ -146,9 +146,9 @@ class Roll {
   /** Waits until the broker is ready and reports a new incarnation. If its release reports no incarnation, the restart is assumed. */
   async #isBack(admin: Admin, id: number, before: number | undefined): Promise<void> {
     await this.#until(`Broker ${id} did not come back`, async () => {
-      const told = await this.#report(admin, id);
-      if (told instanceof FlotillaError) return { why: told.message };
-      const { incarnation, notReady } = told;
+      const report = await this.#report(admin, id);
+      if (report instanceof FlotillaError) return { why: report.message };
+      const { incarnation, notReady } = report;
       if (incarnation !== undefined && incarnation === before)
         return { why: 'It is still the same process. Check that the command restarts it.' };
       return notReady.length > 0 ? { why: `${notReady.join('; ')}.` } : { done: undefined };
@@ -158,16 +158,16 @@ class Roll {
   /** Waits for an answer, because a silent broker may be restarting or just slow. */
   #process(admin: Admin, id: number): Promise<number | undefined> {
     return this.#until(`Broker ${id} did not answer`, async () => {
-      const told = await this.#report(admin, id);
-      return told instanceof FlotillaError ? { why: told.message } : { done: told.incarnation };
+      const report = await this.#report(admin, id);
+      return report instanceof FlotillaError ? { why: report.message } : { done: report.incarnation };
     });
   }
 
   async #report(admin: Admin, id: number): Promise<BrokerReport | FlotillaError> {
     try {
-      const answers = await admin.brokerReports(this.#session.call);
+      const responses = await admin.brokerReports(this.#session.call);
       return (
-        answers.find(({ brokerId }) => brokerId === id)?.report ??
+        responses.find(({ brokerId }) => brokerId === id)?.report ??
         new FlotillaError('BROKER_ID_NOT_REGISTERED', 'The broker is not registered.')
       );
     } catch (error) {
@@ -176,18 +176,18 @@ class Roll {
     }
   }
 
-  async #until<T>(failed: string, look: () => Promise<{ readonly done: T } | { readonly why: string }>): Promise<T> {
+  async #until<T>(failed: string, poll: () => Promise<{ readonly done: T } | { readonly why: string }>): Promise<T> {
     const { timeout } = this.#options;
     const deadline = performance.now() + timeout * 1000;
     for (;;) {
-      const seen = await look();
+      const seen = await poll();
       if ('done' in seen) return seen.done;
       if (performance.now() >= deadline) throw new Failure(`${failed} within ${timeout} s: ${seen.why}`);
-      await sleep(LOOK_MS, undefined, { signal: this.#session.signal });
+      await sleep(POLL_INTERVAL_MS, undefined, { signal: this.#session.signal });
     }
   }
 
-  #say({ name }: RollStep, what: string): void {
+  #note({ name }: RollStep, what: string): void {
     this.#session.note(`${name}: ${what}`);
   }
 }

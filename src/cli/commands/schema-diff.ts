@@ -1,14 +1,14 @@
 /** `flotilla schema diff` */
 
+import { printable } from '../../base/format-value.ts';
 import { lineDiff } from '../../base/line-diff.ts';
-import { printable } from '../../base/shown.ts';
 import type { SchemaAdmin } from '../../client/index.ts';
 import type { Difference, ParsedSchema } from '../../schema/types.ts';
 import type { SchemaChoice } from '../arguments/schema-values.ts';
 import { Failure } from '../failures.ts';
 import { fileName } from '../io.ts';
 import { differenceLine } from '../schemas/differences.ts';
-import { type FileOptions, forPeople, readSchemaFile } from '../schemas/files.ts';
+import { type FileOptions, prettyPrint, readSchemaFile } from '../schemas/files.ts';
 import { fetchSchema, parseSchema } from '../schemas/parsing.ts';
 import type { Session } from '../session.ts';
 
@@ -58,7 +58,7 @@ async function sideOf(session: Session, schemas: SchemaAdmin, subject: string, c
       : registered;
   const parsed = await parseSchema(session, schemas, schema, subject);
   const references = schema.references.map((each) => `reference ${each.name}=${each.subject}:${each.version}`);
-  const lines = [...references, ...forPeople({ ...schema, schema: parsed.canonical }).split('\n')];
+  const lines = [...references, ...prettyPrint({ ...schema, schema: parsed.canonical }).split('\n')];
   return { name: 'file' in choice ? fileName(choice.file) : `version ${registered.version}`, parsed, lines };
 }
 

@@ -1,12 +1,12 @@
 /** `flotilla schema`, without `diff`. */
 import { FlotillaError } from '../../base/errors.ts';
-import { printable, shellWord } from '../../base/shown.ts';
+import { printable, shellWord } from '../../base/format-value.ts';
 import type { CompatibilityLevel, SchemaAdmin, SchemaVersion } from '../../client/index.ts';
 import type { LevelWord, Version } from '../arguments/schema-values.ts';
 import { Exit, UsageError } from '../failures.ts';
 import { table } from '../output/table.ts';
 import { differenceLines, explainRefusal } from '../schemas/differences.ts';
-import { type FileOptions, forPeople, readSchemaFile } from '../schemas/files.ts';
+import { type FileOptions, prettyPrint, readSchemaFile } from '../schemas/files.ts';
 import { fetchSchema } from '../schemas/parsing.ts';
 import type { Session } from '../session.ts';
 
@@ -64,7 +64,7 @@ export async function getSchema(
   await using client = await session.connect();
   const found = await fetchSchema(session, client.admin.schemas, subject, id === undefined ? { version: version ?? 'latest' } : { id });
   if (session.json) return void (await session.out.json(found));
-  const text = forPeople(found);
+  const text = prettyPrint(found);
   // A schema is untrusted text, and terminals interpret control characters.
   await session.out.line(session.streams.stdout.isTTY === true ? text.split('\n').map(printable).join('\n') : text);
   for (const each of found.references)

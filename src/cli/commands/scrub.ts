@@ -13,7 +13,7 @@ export interface ScrubOptions {
 }
 
 /** The interval between progress polls. */
-const LOOK_MS = 250;
+const POLL_INTERVAL_MS = 250;
 /** How long to wait for repairs before damage is reported as not repaired. */
 const REPAIR_MS = 10_000;
 
@@ -21,7 +21,7 @@ export async function scrubLogs(session: Session, options: ScrubOptions): Promis
   await using client = await session.connect();
   const scrubs = options.now === true ? await passOf(session, client.admin) : await client.admin.scrub({ now: false }, session.call);
   if (session.json) await session.out.json(scrubs.map(({ error, ...scrub }) => ({ ...scrub, error: error?.message ?? null })));
-  else await tell(session, scrubs);
+  else await printResults(session, scrubs);
   const silent = scrubs.filter(({ error }) => error !== undefined);
   const bad = scrubs.flatMap(({ findings }) => findings.filter(({ repaired }) => !repaired));
   if (bad.length > 0)
@@ -42,7 +42,7 @@ async function passOf(session: Session, admin: Admin): Promise<readonly BrokerSc
   try {
     let waitedMs = 0;
     for (;;) {
-      await sleep(LOOK_MS, undefined, { signal: session.signal });
+      await sleep(POLL_INTERVAL_MS, undefined, { signal: session.signal });
       scrubs = await admin.scrub({ now: false }, session.call);
       done = scrubs.reduce((sum, { segmentsDone }) => sum + segmentsDone, 0);
       const isRead = scrubs.every(
@@ -50,7 +50,7 @@ async function passOf(session: Session, admin: Admin): Promise<readonly BrokerSc
       );
       if (!isRead) continue;
       const isRepaired = scrubs.every(({ findings }) => findings.every(({ repaired }) => repaired));
-      waitedMs += LOOK_MS;
+      waitedMs += POLL_INTERVAL_MS;
       if (isRepaired || waitedMs >= REPAIR_MS) return scrubs;
     }
   } finally {
@@ -58,7 +58,7 @@ async function passOf(session: Session, admin: Admin): Promise<readonly BrokerSc
   }
 }
 
-async function tell(session: Session, scrubs: readonly BrokerScrub[]): Promise<void> {
+async function printResults(session: Session, scrubs: readonly BrokerScrub[]): Promise<void> {
   const { red } = createColors(session.colour);
   const rows = scrubs.map(
     ({ brokerId, error, pass, running, segments, segmentsDone, bytesDone, findings, entriesDamaged, entriesRepaired }) =>

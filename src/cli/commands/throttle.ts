@@ -19,9 +19,9 @@ export async function throttle(session: Session, rate: number | undefined, { off
   const change = bytesPerSecond === undefined ? { set: {}, remove: [KEY] } : { set: { [KEY]: String(bytesPerSecond) }, remove: [] };
   await client.admin.alterBrokerConfigs(undefined, change, session.call);
   if (session.json) return void (await session.out.json({ bytesPerSecond: bytesPerSecond ?? null }));
-  const told =
+  const message =
     bytesPerSecond === undefined
       ? 'the cluster-wide throttle is removed; each broker uses its own configuration'
       : `each broker sends at most ${byteSize(bytesPerSecond)} per second to replicas that are catching up`;
-  await session.out.line(told);
+  await session.out.line(message);
 }

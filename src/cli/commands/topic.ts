@@ -2,7 +2,7 @@
 
 import { offsetsAt } from '../../admin/offsets-at.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { percent, printable } from '../../base/shown.ts';
+import { percent, printable } from '../../base/format-value.ts';
 import {
   type Admin,
   escapeKey,
@@ -13,7 +13,7 @@ import {
   type TopicConfigChange,
 } from '../../client/index.ts';
 import { momentShown } from '../arguments/times.ts';
-import { carryOut } from '../cluster/moves.ts';
+import { executeMoves } from '../cluster/moves.ts';
 import { warnOfReplicas } from '../cluster/replica-warnings.ts';
 import { UsageError } from '../failures.ts';
 import { byteSize, count, integerText, shortDuration } from '../output/format.ts';
@@ -89,8 +89,8 @@ export async function describeTopic(session: Session, name: string): Promise<voi
   ]);
   const head = ['PARTITION', 'LEADER', 'EPOCH', 'REPLICAS', 'IN SYNC', 'START', 'HIGH WATERMARK', 'SIZE', 'IN', 'RECORDS IN', 'OUT'];
   await session.out.line(table([...head, 'LAST STABLE'], rows, session.colour));
-  await tellOpenTransactions(session, topic.partitions);
-  await tellHotKeys(session, topic.partitions);
+  await printOpenTransactions(session, topic.partitions);
+  await printHotKeys(session, topic.partitions);
   for (const { partition, recoveries } of topic.partitions) {
     for (const { brokerId, endOffset, atMs } of recoveries) {
       const when = new Date(atMs).toISOString();
@@ -105,7 +105,7 @@ export async function describeTopic(session: Session, name: string): Promise<voi
   }
 }
 
-async function tellOpenTransactions(session: Session, partitions: readonly PartitionInfo[]): Promise<void> {
+async function printOpenTransactions(session: Session, partitions: readonly PartitionInfo[]): Promise<void> {
   const rows = partitions.flatMap(({ partition, openTransactions }) =>
     openTransactions.map(({ transactionalId = '-', producerId, firstOffset, ageMs }) => [
       partition,
@@ -122,7 +122,7 @@ async function tellOpenTransactions(session: Session, partitions: readonly Parti
 /** Hot keys are shown for this many partitions, those with the highest produce rate. */
 const MAX_HOT_PARTITIONS = 10;
 
-async function tellHotKeys(session: Session, partitions: readonly PartitionInfo[]): Promise<void> {
+async function printHotKeys(session: Session, partitions: readonly PartitionInfo[]): Promise<void> {
   const hot = partitions
     .flatMap(({ partition, load }) => (load === undefined || load.hotKeys.length === 0 ? [] : [{ partition, ...load }]))
     .sort((a, b) => b.producedBytes - a.producedBytes)
@@ -192,7 +192,7 @@ async function resizeTopic(session: Session, admin: Admin, name: string, options
   if (partitions !== undefined) await admin.createPartitions(name, partitions, call);
   if (replicas !== undefined) await admin.setReplicationFactor(name, replicas, call);
   const ongoing = (await admin.listReassignments([], call)).filter(({ topic }) => topic === name);
-  const { failed } = wait ? await carryOut(session, admin, ongoing, ongoing.length) : { failed: [] };
+  const { failed } = wait ? await executeMoves(session, admin, ongoing, ongoing.length) : { failed: [] };
   const moving = wait ? failed.length : ongoing.length;
   if (session.json) return void (await session.out.json({ name, partitions, replicas, moving }));
   const parts = [

@@ -1,7 +1,7 @@
 /** `flotilla txn list | describe | abort`. */
 import { FlotillaError } from '../../base/errors.ts';
+import { printable, quoted } from '../../base/format-value.ts';
 import { nearest } from '../../base/nearest.ts';
-import { printable, quoted } from '../../base/shown.ts';
 import type { Admin, TransactionDescription } from '../../client/index.ts';
 import { shortDuration } from '../output/format.ts';
 import { table } from '../output/table.ts';

@@ -1,8 +1,8 @@
 /** `flotilla user` */
 import { randomBytes } from 'node:crypto';
+import { printable, quoted } from '../../base/format-value.ts';
 import { Secret } from '../../base/secret.ts';
-import { printable, quoted } from '../../base/shown.ts';
-import { oddityOf, readNewPassword, readPassword } from '../access/secrets.ts';
+import { passwordHint, readNewPassword, readPassword } from '../access/secrets.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
@@ -36,7 +36,7 @@ export async function addUser(session: Session, user: string, { passwordStdin, n
   const password = given ?? new Secret(randomBytes(RANDOM_PASSWORD_BYTES).toString('hex'));
   await client.admin.users.set(name, password.reveal(), session.call);
   if (session.json) return void (await session.out.json({ name, replaced, ...(given === undefined && { password: password.reveal() }) }));
-  const oddity = oddityOf(password);
+  const oddity = passwordHint(password);
   if (oddity !== undefined) session.note(oddity);
   const done = replaced ? `Replaced the password of ${printable(name)}.` : `Added the user ${printable(name)}.`;
   if (given !== undefined) return void (await session.out.line(done));

@@ -19,7 +19,7 @@ export async function loadFlights(): Promise<readonly Flight[]> {
     // The package exports only its code. The data is in a sibling folder.
     path = join(dirname(createRequire(import.meta.url).resolve('vega-datasets')), '../data/flights-20k.json');
   } catch {
-    return madeFlights();
+    return generatedFlights();
   }
   const rows = JSON.parse(await readFile(path, 'utf8')) as { readonly date: string; readonly origin: string }[];
   rows.sort((a, b) => (a.date < b.date ? -1 : a.date > b.date ? 1 : 0));
@@ -29,7 +29,7 @@ export async function loadFlights(): Promise<readonly Flight[]> {
 const AIRPORTS = ['ATL', 'BOS', 'DEN', 'DFW', 'JFK', 'LAX', 'MIA', 'ORD', 'PHX', 'SEA', 'SFO'];
 
 /** Generates a flight from each airport to each other one, a minute apart. */
-function madeFlights(): readonly Flight[] {
+function generatedFlights(): readonly Flight[] {
   const routes = AIRPORTS.flatMap((origin) => AIRPORTS.filter((to) => to !== origin).map((destination) => ({ origin, destination })));
   return routes.map(({ origin, destination }, minute) => {
     const date = new Date(Date.UTC(2001, 0, 1, 0, minute)).toISOString();

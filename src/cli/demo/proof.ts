@@ -17,7 +17,7 @@ const BEFORE_KILL_MS = 3_000;
 const DEAD_MS = 3_000;
 const AFTER_RESTART_MS = 4_000;
 
-const say = (text: string) => process.stdout.write(`${text}\n`);
+const print = (text: string) => process.stdout.write(`${text}\n`);
 
 export async function proof(signal: AbortSignal): Promise<Proof> {
   let run: DemoRun | undefined;
@@ -27,27 +27,27 @@ export async function proof(signal: AbortSignal): Promise<Proof> {
     port: PORT,
     onEvent: ({ id, what, detail }) => (run === undefined ? undefined : run.event(`broker ${id} ${what}${detail ? ` (${detail})` : ''}`)),
   });
-  say(`three brokers serve after ${milliseconds(performance.now() - started)}`);
+  print(`three brokers serve after ${milliseconds(performance.now() - started)}`);
   await using client = await connectCluster(cluster.bootstrap, signal);
   run = await DemoRun.start(cluster, client, RATE, signal);
-  run.onEvent(({ text }) => say(`  ${text}`));
+  run.onEvent(({ text }) => print(`  ${text}`));
   try {
-    say(`sending ${integerText(RATE)} flights a second into 3 partitions with 3 replicas each`);
+    print(`sending ${integerText(RATE)} flights a second into 3 partitions with 3 replicas each`);
     await sleep(BEFORE_KILL_MS, undefined, { signal });
     const victim = cluster.broker(run.partitions[0]?.leader ?? 1) ?? cluster.brokers[0];
-    say(`kill -9 broker ${victim?.id}, the leader of partition 0, after ${integerText(run.ledger.acknowledgedCount)} acknowledgements`);
+    print(`kill -9 broker ${victim?.id}, the leader of partition 0, after ${integerText(run.ledger.acknowledgedCount)} acknowledgements`);
     run.load.resetGap();
     await victim?.kill();
     await sleep(DEAD_MS, undefined, { signal });
-    say(`longest time without an acknowledgement in a partition: ${milliseconds(run.load.longestGapMs)}`);
+    print(`longest time without an acknowledgement in a partition: ${milliseconds(run.load.longestGapMs)}`);
     await victim?.start();
     await sleep(AFTER_RESTART_MS, undefined, { signal });
     const live = await run.finish();
-    say(`all acknowledged; a reader that lived through it has ${live.holds ? 'everything, in order' : 'NOT everything in order:'}`);
-    if (!live.holds) say(proofLines(live).join('\n'));
-    say('reading everything back from the beginning\n');
+    print(`all acknowledged; a reader that lived through it has ${live.holds ? 'everything, in order' : 'NOT everything in order:'}`);
+    if (!live.holds) print(proofLines(live).join('\n'));
+    print('reading everything back from the beginning\n');
     const readBack = await run.readBack();
-    say(proofLines(readBack).join('\n'));
+    print(proofLines(readBack).join('\n'));
     return { ...readBack, holds: readBack.holds && live.holds };
   } finally {
     await run.close();

@@ -24,7 +24,7 @@ export class RunningCluster implements DemoCluster, AsyncDisposable {
   /** Resolves once the brokers are known. `onEvent` is called when a broker joins, dies or returns. */
   static async watch(client: Client, signal: AbortSignal, onEvent: (text: string) => void): Promise<RunningCluster> {
     const cluster = new RunningCluster(client, onEvent);
-    await cluster.#look(signal);
+    await cluster.#poll(signal);
     cluster.#watching = cluster.#watch();
     return cluster;
   }
@@ -42,11 +42,11 @@ export class RunningCluster implements DemoCluster, AsyncDisposable {
     while (!signal.aborted) {
       await sleep(WATCH_INTERVAL_MS, undefined, { signal }).catch(() => {});
       // There may be no answer while brokers are down. The next poll tries again.
-      await this.#look(AbortSignal.any([signal, AbortSignal.timeout(WATCH_TIMEOUT_MS)])).catch(() => {});
+      await this.#poll(AbortSignal.any([signal, AbortSignal.timeout(WATCH_TIMEOUT_MS)])).catch(() => {});
     }
   }
 
-  async #look(signal: AbortSignal): Promise<void> {
+  async #poll(signal: AbortSignal): Promise<void> {
     const { brokers } = await this.#client.admin.describeCluster(callUntil(signal));
     const before = new Map(this.brokers.map(({ id, state }) => [id, state]));
     this.brokers = byId(brokers).map(({ brokerId: id, address, alive }) => {

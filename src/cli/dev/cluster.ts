@@ -11,7 +11,7 @@ import { NodeDisk } from '../../platform/disk/disk.ts';
 import { nodeEnvironment } from '../../platform/environment.ts';
 import { type BrokerEvent, BrokerProcess } from '../../server/processes/broker-process.ts';
 import { formatDirectory, initDirectory } from '../../storage/directory/identity.ts';
-import { refuseKafkaDirectory } from '../../storage/directory/kafka.ts';
+import { rejectKafkaDirectory } from '../../storage/directory/kafka.ts';
 import { Failure } from '../failures.ts';
 import { type Setting, settingLines } from '../security/broker-files.ts';
 import { replaceFiles } from '../security/files.ts';
@@ -119,7 +119,7 @@ async function prepare(
   { port, set = [], secure }: DevClusterOptions,
 ): Promise<DevLogin | undefined> {
   const disk = new NodeDisk();
-  await refuseKafkaDirectory(disk, directory);
+  await rejectKafkaDirectory(disk, directory);
   await disk.makeDirectory(directory);
   const existing = (await readdir(directory)).filter((name) => /^broker-\d+$/.test(name));
   if (existing.length > 0 && existing.length !== ids.length) {

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
-import { unquoted } from '../../base/shown.ts';
+import { unquoted } from '../../base/format-value.ts';
 import type { ConfigSources, ConfigWarning } from '../../broker/config/sources.ts';
 import { IDENTITY_FILES } from '../../storage/directory/identity.ts';
 import type { Streams } from '../io.ts';

@@ -3,7 +3,7 @@
  * --from-file. Also reads that tool's multi-group export and its tables, and spreadsheet variants of all these (other separators, a header,
  * spaces, quotes).
  */
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { Failure } from '../failures.ts';
 
 export interface PlannedOffset {

@@ -2,8 +2,9 @@
  * Parses Java's properties format by the rules of java.util.Properties.load, as Kafka does. It rejects only what Java would silently
  * misread: a comment after a value, and a Windows path, whose backslashes would be dropped.
  */
+
+import { quoted } from '../../base/format-value.ts';
 import { HIDDEN } from '../../base/secret.ts';
-import { quoted } from '../../base/shown.ts';
 import { Failure } from '../failures.ts';
 
 const BLANK = '[ \\t\\f]';

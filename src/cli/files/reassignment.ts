@@ -4,8 +4,8 @@
  * plans add `topic_id`, which Kafka's tool ignores, so that a plan is never applied to a newer topic with the same name.
  */
 import { messageOf } from '../../base/errors.ts';
+import { formatValue } from '../../base/format-value.ts';
 import { isUuid } from '../../base/ids.ts';
-import { shown } from '../../base/shown.ts';
 import { Failure } from '../failures.ts';
 
 export interface PlannedPartition {
@@ -52,7 +52,7 @@ export function parsePlan(text: string, file: string): PlannedPartition[] {
     const where = `partitions[${at}]`;
     if (typeof topic !== 'string' || topic === '') return refuse(`${where} names no topic`);
     if (topicId !== undefined && !(typeof topicId === 'string' && isUuid(topicId))) return refuse(`${where}.topic_id is not 32 hex digits`);
-    if (!isCount(partition, 0)) return refuse(`${where}.partition must be a non-negative integer, not ${shown(partition)}`);
+    if (!isCount(partition, 0)) return refuse(`${where}.partition must be a non-negative integer, not ${formatValue(partition)}`);
     if (!Array.isArray(replicas) || replicas.length === 0 || !replicas.every((id) => isCount(id, 1)))
       return refuse(`${where}.replicas must be a list of broker ids, not ${JSON.stringify(replicas)}`);
     const name = `${topic}/${partition}`;
@@ -75,7 +75,7 @@ function planIn(text: string, refuse: (why: string) => never): Fields {
     if (more.length > 0) refuse(`it has ${more.length + 1} plans, and none is marked as proposed. Keep only one`);
     return plan ?? refuse(text.trim() === '' ? 'it is empty' : `it is not JSON (${messageOf(error)})`);
   }
-  return typeof whole === 'object' && whole !== null ? (whole as Fields) : refuse(`it is ${shown(whole)}`);
+  return typeof whole === 'object' && whole !== null ? (whole as Fields) : refuse(`it is ${formatValue(whole)}`);
 }
 
 /** Returns the JSON objects found in a text. */

@@ -52,7 +52,7 @@ export async function* utf8Of(chunks: AsyncIterable<Uint8Array>): AsyncGenerator
     if (start === undefined) yield recode(chunk);
     else {
       start = start.length === 0 ? chunk : Buffer.concat([start, chunk]);
-      if (tellsEncoding(start)) yield begun(start);
+      if (canDetectEncoding(start)) yield begun(start);
     }
   }
   if (start !== undefined) yield begun(start);
@@ -60,7 +60,7 @@ export async function* utf8Of(chunks: AsyncIterable<Uint8Array>): AsyncGenerator
 }
 
 /** Reports whether there are enough bytes for {@link encodingOf} to give its final answer. */
-function tellsEncoding(start: Uint8Array): boolean {
+function canDetectEncoding(start: Uint8Array): boolean {
   const [a, b] = start;
   if (a === 0xef && b === 0xbb) return start.length >= 3;
   const oneIsNul = (a === 0) !== (b === 0);

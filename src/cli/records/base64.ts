@@ -1,6 +1,6 @@
 /** Converts bytes to base64 and back without loss. */
 import { fromBase64 as decode } from '../../base/base64.ts';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { Failure } from '../failures.ts';
 
 /** The encoding of keys, values and header values in a line. */

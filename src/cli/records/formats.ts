@@ -1,6 +1,6 @@
 /** Formats records as lines and parses them back. `produce` reads what `consume` prints in the same format. JSON is in json.ts. */
 import { isUtf8 } from 'node:buffer';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import type { ConsumerRecord } from '../../client/index.ts';
 import type { RecordHeader } from '../../record/types.ts';
 import { Failure } from '../failures.ts';

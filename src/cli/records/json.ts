@@ -1,8 +1,8 @@
 /** Formats records as JSON lines and parses them back. `produce --format json` reads the output of `consume --format json` without loss. */
 import { isUtf8 } from 'node:buffer';
 import { sentenceOf } from '../../base/errors.ts';
+import { formatValue, quoted } from '../../base/format-value.ts';
 import { nearest } from '../../base/nearest.ts';
-import { quoted, shown } from '../../base/shown.ts';
 import { asMilliseconds, otherTimeUnit } from '../../base/time-units.ts';
 import type { ConsumerRecord, ProducerRecord } from '../../client/index.ts';
 import type { RecordHeader } from '../../record/types.ts';
@@ -116,7 +116,7 @@ function parsed(text: string): Line {
     throw new Failure(`The line is not JSON: ${sentenceOf(error)} Write one record per line, as \`jq -c\` does.`);
   }
   if (typeof line !== 'object' || line === null || Array.isArray(line))
-    throw new Failure(`The line is ${shown(line)}, but a record must be an object such as {"key":"a","value":"b"}.`);
+    throw new Failure(`The line is ${formatValue(line)}, but a record must be an object such as {"key":"a","value":"b"}.`);
   const unknown = Object.keys(line).find((name) => !FIELDS.includes(name));
   if (unknown !== undefined) {
     const guess = nearest(unknown.toLowerCase(), FIELDS);
@@ -134,7 +134,7 @@ function parsed(text: string): Line {
 function bytesOf(text: string, name: string, given: unknown, encoding: RecordEncoding): Uint8Array | null {
   if (given === undefined || given === null) return null;
   if (typeof given === 'string') return decoded(given, encoding);
-  if (encoding === 'base64') throw new Failure(`${quoted(name)} must be base64, not ${shown(given)}.`);
+  if (encoding === 'base64') throw new Failure(`${quoted(name)} must be base64, not ${formatValue(given)}.`);
   return Buffer.from(memberText(text, name));
 }
 
@@ -182,7 +182,7 @@ function partitionOf({ partition, offset }: Line, keep: boolean): number | undef
   if (!keep)
     throw new Failure('The line names a partition. Add --keep-partitions to send records there, or remove the field to partition by key.');
   if (Number.isSafeInteger(partition)) return partition as number;
-  throw new Failure(`"partition" must be a whole number, not ${shown(partition)}.`);
+  throw new Failure(`"partition" must be a whole number, not ${formatValue(partition)}.`);
 }
 
 /** A line with an offset comes from `consume`. Its time is copied as it was stored, even if it looks like another unit. */
@@ -196,13 +196,13 @@ function timestampOf(timestamp: unknown): number | undefined {
   if (timestamp === undefined || timestamp === null || timestamp === -1) return undefined;
   if (typeof timestamp === 'number') return Math.floor(asMilliseconds(timestamp));
   if (typeof timestamp === 'string') return timeOf(timestamp);
-  throw new Failure(`"timestamp" must be milliseconds since 1970, not ${shown(timestamp)}.`);
+  throw new Failure(`"timestamp" must be milliseconds since 1970, not ${formatValue(timestamp)}.`);
 }
 
 /** Reads headers from an object, as {@link headersObject} creates it, or from a list of `{ key, value }`. */
 function headersOf(headers: unknown, encoding: RecordEncoding): RecordHeader[] {
   if (headers === undefined || headers === null) return [];
-  if (typeof headers !== 'object') throw new Failure(`"headers" must be an object such as {"name":"value"}, not ${shown(headers)}.`);
+  if (typeof headers !== 'object') throw new Failure(`"headers" must be an object such as {"name":"value"}, not ${formatValue(headers)}.`);
   const pairs = Array.isArray(headers)
     ? headers.map((header: unknown) => [(header as RecordHeader | null)?.key, (header as RecordHeader | null)?.value])
     : Object.entries(headers).flatMap(([name, value]) => (Array.isArray(value) ? value : [value]).map((each: unknown) => [name, each]));
@@ -210,6 +210,6 @@ function headersOf(headers: unknown, encoding: RecordEncoding): RecordHeader[] {
     if (typeof key !== 'string') throw new Failure('A header in the "headers" list has no "key".');
     if (value === null) return { key, value };
     if (typeof value === 'string') return { key, value: decoded(value, encoding) };
-    throw new Failure(`The header ${quoted(key)} must be a string or null, not ${shown(value)}.`);
+    throw new Failure(`The header ${quoted(key)} must be a string or null, not ${formatValue(value)}.`);
   });
 }

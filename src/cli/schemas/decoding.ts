@@ -1,6 +1,6 @@
 /** `consume --schema`: decodes each key and value to JSON with the schema that it refers to. */
 import { FlotillaError, messageOf } from '../../base/errors.ts';
-import { printable } from '../../base/shown.ts';
+import { printable } from '../../base/format-value.ts';
 import type { ConsumerRecord, SchemaAdmin } from '../../client/index.ts';
 import { type RecordPart, subjectOf, unframe } from '../../schema/framing.ts';
 import { buffer } from '../records/base64.ts';
@@ -36,13 +36,13 @@ export class RecordDecoder {
     const bytes = record[part];
     if (bytes === null) return undefined;
     const framed = unframe(bytes, part, record.headers);
-    if (framed === undefined) return part === 'key' ? undefined : this.#tell(record, part, 'It does not refer to a schema.');
+    if (framed === undefined) return part === 'key' ? undefined : this.#warn(record, part, 'It does not refer to a schema.');
     const name = 'id' in framed.name ? framed.name.id : framed.name.guid;
     const decode = this.#known.get(name) ?? (await this.#load(name, subjectOf(record.topic, part)));
     try {
       return decode(framed.body);
     } catch (error) {
-      return this.#tell(record, part, messageOf(error));
+      return this.#warn(record, part, messageOf(error));
     }
   }
 
@@ -72,7 +72,7 @@ export class RecordDecoder {
     return decode;
   }
 
-  #tell({ topic, partition, offset }: ConsumerRecord, part: RecordPart, reason: string): undefined {
+  #warn({ topic, partition, offset }: ConsumerRecord, part: RecordPart, reason: string): undefined {
     if (++this.#notes > MAX_NOTES) return;
     const more = this.#notes === MAX_NOTES ? '\nFurther records that cannot be decoded are not reported.' : '';
     this.#session.note(`The ${part} in ${topic}/${partition} at offset ${offset} is printed undecoded: ${printable(reason)}${more}`);

@@ -1,4 +1,4 @@
-import { printable } from '../../base/shown.ts';
+import { printable } from '../../base/format-value.ts';
 import { IncompatibleSchemaError, type SchemaDifference } from '../../client/index.ts';
 import type { Difference } from '../../schema/types.ts';
 

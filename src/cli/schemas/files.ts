@@ -51,7 +51,7 @@ function parsed(text: string): unknown {
 }
 
 /** Pretty-prints a schema with one member per line. Numbers keep their digits. */
-export function forPeople({ type, schema }: RegisteredSchema): string {
+export function prettyPrint({ type, schema }: RegisteredSchema): string {
   if (type === 'PROTOBUF' || parsed(schema) === undefined) return schema.trimEnd();
   let depth = 0;
   const newLine = (step: number) => {

@@ -37,7 +37,7 @@ export function isComplete(directory: string): boolean {
 }
 
 /** Throws a {@link Failure} if `security init` started to write the directory but did not finish. */
-export function refuseHalfMade(directory: string): void {
+export function refuseIncomplete(directory: string): void {
   if (isComplete(directory) || !existsSync(join(directory, KEY))) return;
   throw new Failure(
     `${directory} is incomplete: \`flotilla security init\` did not finish or is still running. Do not use its files. Remove them and run the command again.`,
@@ -46,7 +46,7 @@ export function refuseHalfMade(directory: string): void {
 
 /** Throws a {@link Failure} if the directory's CA is missing, incomplete or damaged. */
 export async function readCluster(directory: string): Promise<SecureCluster> {
-  refuseHalfMade(directory);
+  refuseIncomplete(directory);
   if (!isComplete(directory))
     throw new Failure(`There is no ${join(directory, RECORD)}. Give the directory that \`flotilla security init\` created.`);
   const read = async (path: string) => decodeText(await readFile(join(directory, path)), join(directory, path));

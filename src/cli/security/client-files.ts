@@ -3,34 +3,34 @@
  * password.
  */
 import { join } from 'node:path';
-import { shellWord } from '../../base/shown.ts';
+import { shellWord } from '../../base/format-value.ts';
 import type { PlannedFile } from './files.ts';
 import type { SecureCluster } from './secure-cluster.ts';
 
 export const CLIENT_FOLDER = 'client';
 
-export interface ClientPlace {
+export interface ClientPaths {
   /** The final path of the folder. kcat and curl need it to find the CA certificate. */
   readonly home: string;
   /** Absolute, or relative to the folder. If undefined, the password comes from FLOTILLA_PASSWORD. */
   readonly passwordFile: string | undefined;
 }
 
-export function clientFiles(cluster: SecureCluster, place: ClientPlace): PlannedFile[] {
+export function clientFiles(cluster: SecureCluster, paths: ClientPaths): PlannedFile[] {
   const texts = {
     'ca.pem': cluster.authority.certificate,
-    'profile.yaml': profile(cluster, place),
+    'profile.yaml': profile(cluster, paths),
     'example.mjs': sdkExample(cluster),
-    'client.properties': javaProperties(cluster, place),
-    'kcat.conf': kcatConfig(cluster, place),
-    'curl.conf': curlConfig(cluster, place),
+    'client.properties': javaProperties(cluster, paths),
+    'kcat.conf': kcatConfig(cluster, paths),
+    'curl.conf': curlConfig(cluster, paths),
   };
   return Object.entries(texts).map(([name, text]) => ({ path: join(CLIENT_FOLDER, name), text, isSecret: false }));
 }
 
 const quoted = (text: string) => JSON.stringify(text);
 
-function profile({ bootstrap, admin }: SecureCluster, { home, passwordFile }: ClientPlace): string {
+function profile({ bootstrap, admin }: SecureCluster, { home, passwordFile }: ClientPaths): string {
   return `# flotilla --profile ${shellWord(join(home, 'profile.yaml'))} cluster health
 bootstrap: ${quoted(bootstrap.join(','))}
 ca: ca.pem
@@ -54,7 +54,7 @@ await client.close();
 `;
 }
 
-function javaProperties({ bootstrap, admin, authority }: SecureCluster, { home }: ClientPlace): string {
+function javaProperties({ bootstrap, admin, authority }: SecureCluster, { home }: ClientPaths): string {
   return `# For Kafka's Java clients and tools, 3.5 or later, with FLOTILLA_PASSWORD set:
 # kafka-topics.sh --bootstrap-server ${bootstrap[0]} --command-config ${shellWord(join(home, 'client.properties'))} --list
 bootstrap.servers=${bootstrap.join(',')}
@@ -68,7 +68,7 @@ ssl.truststore.certificates=${authority.certificate.trim().split(/\r?\n/).join('
 `;
 }
 
-function kcatConfig({ bootstrap, admin }: SecureCluster, { home }: ClientPlace): string {
+function kcatConfig({ bootstrap, admin }: SecureCluster, { home }: ClientPaths): string {
   return `# For kcat and other clients on librdkafka. They do not read environment variables, so add sasl.password:
 # kcat -F <(cat ${shellWord(join(home, 'kcat.conf'))}; echo "sasl.password=$FLOTILLA_PASSWORD") -L
 bootstrap.servers=${bootstrap.join(',')}
@@ -79,7 +79,7 @@ ssl.ca.location=${join(home, 'ca.pem')}
 `;
 }
 
-function curlConfig({ bootstrap, admin }: SecureCluster, { home }: ClientPlace): string {
+function curlConfig({ bootstrap, admin }: SecureCluster, { home }: ClientPaths): string {
   return `# curl asks for the password. In a script, add --user "${admin}:$FLOTILLA_PASSWORD".
 # curl --config ${shellWord(join(home, 'curl.conf'))} https://${bootstrap[0]}/metrics
 cacert = ${quoted(join(home, 'ca.pem'))}

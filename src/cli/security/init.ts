@@ -2,10 +2,10 @@
 import { existsSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { sentenceOf } from '../../base/errors.ts';
-import { shellWord } from '../../base/shown.ts';
+import { shellWord } from '../../base/format-value.ts';
 import { Failure, UsageError } from '../failures.ts';
 import type { Session } from '../session.ts';
-import { isComplete, readCluster, refuseHalfMade, withAuthority } from './authority-files.ts';
+import { isComplete, readCluster, refuseIncomplete, withAuthority } from './authority-files.ts';
 import { brokerFiles, brokerFolder } from './broker-files.ts';
 import { CLIENT_FOLDER, clientFiles } from './client-files.ts';
 import { createFiles, type PlannedFile } from './files.ts';
@@ -25,7 +25,7 @@ export async function init(session: Session, given: string, options: InitOptions
   const directory = resolve(given);
   if (options.passwordFile === '-') throw new UsageError('Leave out --password-file to get the password on standard output.');
   const plan = planCluster(directory, options);
-  refuseHalfMade(directory);
+  refuseIncomplete(directory);
   if (isComplete(directory)) return keep(session, directory, plan, options);
   const password = newPassword();
   const passwordFile = options.passwordFile === undefined ? undefined : resolve(options.passwordFile);

@@ -1,6 +1,6 @@
 /** The instructions and commands that `flotilla security` prints after it has written its files. */
 import { join, resolve } from 'node:path';
-import { shellWord } from '../../base/shown.ts';
+import { shellWord } from '../../base/format-value.ts';
 import { brokerFolder } from './broker-files.ts';
 import { SECRET_FOLDER } from './kubernetes-files.ts';
 import { type ClusterPlan, type PlannedBroker, withId } from './secure-cluster.ts';

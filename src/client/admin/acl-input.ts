@@ -1,9 +1,9 @@
 /** Validates the ACLs, filters and access checks that applications pass in.  */
 import { FlotillaError } from '../../base/errors.ts';
+import { quoted } from '../../base/format-value.ts';
 import { principalOf } from '../../base/principal-text.ts';
-import { quoted } from '../../base/shown.ts';
 import { type Acl, type AclFilter, aclOperations, CLUSTER_NAME, patternTypes, permissions, resourceTypes } from '../../security/acl.ts';
-import { filledText, type Read, type Reads, spelledAnyhow } from '../options/values.ts';
+import { looseOneOf, nonEmptyText, type OptionReader, type OptionReaders } from '../options/values.ts';
 import { readStrictly } from './input.ts';
 
 /** Asks whether a principal may perform an operation on a resource. */
@@ -30,29 +30,33 @@ export interface AclSpec extends AccessCheck {
   readonly permission?: Acl['permission'] | undefined;
 }
 
-const principal: Read<string> = (value, name) => principalOf(filledText(value, name));
+const principal: OptionReader<string> = (value, name) => principalOf(nonEmptyText(value, name));
 
-const checkReads: Reads<AccessCheck> = {
+const checkReads: OptionReaders<AccessCheck> = {
   principal,
-  operation: spelledAnyhow(aclOperations),
-  resourceType: spelledAnyhow(resourceTypes),
-  resourceName: filledText,
-  host: filledText,
+  operation: looseOneOf(aclOperations),
+  resourceType: looseOneOf(resourceTypes),
+  resourceName: nonEmptyText,
+  host: nonEmptyText,
 };
-const aclReads: Reads<AclSpec> = { ...checkReads, patternType: spelledAnyhow(patternTypes), permission: spelledAnyhow(permissions) };
+const aclReads: OptionReaders<AclSpec> = { ...checkReads, patternType: looseOneOf(patternTypes), permission: looseOneOf(permissions) };
 /** An earlier release stored a name with a colon as it was written, so a filter keeps such a name. See {@link spellingsOf}. */
-const filterPrincipal: Read<string> = (value, name) => {
-  const text = filledText(value, name);
+const filterPrincipal: OptionReader<string> = (value, name) => {
+  const text = nonEmptyText(value, name);
   return /^(?!user:)[^:]+:/i.test(text) ? text : principalOf(text);
 };
-const filterReads: Reads<AclFilter> = { ...aclReads, principal: filterPrincipal, patternType: spelledAnyhow([...patternTypes, 'match']) };
+const filterReads: OptionReaders<AclFilter> = {
+  ...aclReads,
+  principal: filterPrincipal,
+  patternType: looseOneOf([...patternTypes, 'match']),
+};
 const required = ['principal', 'operation', 'resourceType'] as const;
 
 function resourceNameOf({ resourceType, resourceName }: AccessCheck, name: string): string {
-  return filledText(resourceName ?? (resourceType === 'cluster' ? CLUSTER_NAME : undefined), `${name}.resourceName`);
+  return nonEmptyText(resourceName ?? (resourceType === 'cluster' ? CLUSTER_NAME : undefined), `${name}.resourceName`);
 }
 
-export const readCheck: Read<AccessCheck> = (value, name) => {
+export const readCheck: OptionReader<AccessCheck> = (value, name) => {
   const check = readStrictly<AccessCheck, (typeof required)[number]>(name, value, checkReads, required);
   return { ...check, resourceName: resourceNameOf(check, name) };
 };
@@ -66,7 +70,7 @@ export function normalizeAcl(acl: AclSpec, name = 'acl'): Acl {
   return readAcl(acl, name);
 }
 
-export const readAcl: Read<Acl> = (value, name) => {
+export const readAcl: OptionReader<Acl> = (value, name) => {
   const spec = readStrictly<AclSpec, (typeof required)[number]>(name, withoutProblem(value), aclReads, required);
   const { host = '*', patternType = 'literal', permission = 'allow' } = spec;
   const resourceName = resourceNameOf(spec, name);
@@ -77,7 +81,7 @@ export const readAcl: Read<Acl> = (value, name) => {
   return { ...spec, resourceName, host, patternType, permission };
 };
 
-export const readFilter: Read<AclFilter> = (value, name) => readStrictly<AclFilter>(name, withoutProblem(value), filterReads);
+export const readFilter: OptionReader<AclFilter> = (value, name) => readStrictly<AclFilter>(name, withoutProblem(value), filterReads);
 
 /** The filter as it was written, followed by the filter for the user of that name if the two differ. */
 export function spellingsOf(filter: AclFilter): AclFilter[] {
@@ -93,7 +97,7 @@ function withoutProblem(value: unknown): unknown {
 }
 
 /** Reads a filter for deletion. An undefined field matches everything, so it is rejected: an unset variable would delete too much. */
-export const readDeletion: Read<AclFilter> = (value, name) => {
+export const readDeletion: OptionReader<AclFilter> = (value, name) => {
   const filter = readFilter(value, name);
   const unset = Object.keys(Object(withoutProblem(value))).find((field) => !(field in filter));
   if (unset !== undefined) throw new FlotillaError('INVALID_REQUEST', `${name}.${unset} has no value. Omit it to match all values.`);

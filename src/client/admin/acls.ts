@@ -13,9 +13,9 @@ import type { AccessDecision, Acl, AclFilter } from '../../security/acl.ts';
 import { selectsAcl } from '../../security/acl-filter.ts';
 import { type CallOptions, callAny, callReads } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { listOf, type Read } from '../options/values.ts';
+import { listOf, type OptionReader } from '../options/values.ts';
 import { type AccessCheck, type AclSpec, type ListedAcl, readAcl, readCheck, readDeletion, readFilter, spellingsOf } from './acl-input.ts';
-import { Changes } from './changes.ts';
+import { ChangeQueue } from './changes.ts';
 import { readCall } from './input.ts';
 import { changeEverywhere } from './security-changes.ts';
 
@@ -25,12 +25,12 @@ import { changeEverywhere } from './security-changes.ts';
  */
 export class AclAdmin {
   readonly #cluster: Cluster;
-  readonly #changes: Changes;
+  readonly #changes: ChangeQueue;
 
   /** @internal use `client.admin.acls` */
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    this.#changes = new Changes(cluster);
+    this.#changes = new ChangeQueue(cluster);
   }
 
   /** Lists the ACLs that match the filter, or all ACLs if there is no filter. */
@@ -102,7 +102,7 @@ function errorOf({ error }: { readonly error?: WireError | undefined }): WireErr
   return error;
 }
 
-function oneOrMore<T>(read: Read<T>, given: unknown, name: string): T[] {
+function oneOrMore<T>(read: OptionReader<T>, given: unknown, name: string): T[] {
   return Array.isArray(given) ? [...listOf(read, `${name}s`)(given, `${name}s`)] : [read(given, name)];
 }
 

@@ -13,18 +13,27 @@ import {
 import { Logins, RenewRequestSchema } from '../../gen/flotilla/v1/login_pb.ts';
 import { type CallOptions, callAny, callReads } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { askMetadata } from '../cluster/each-broker.ts';
+import { fetchMetadata } from '../cluster/each-broker.ts';
 import { NO_TOPIC } from '../cluster/metadata-cache.ts';
 import { type Isolation, listOffsets } from '../consumer/offsets.ts';
-import { askHealth } from '../health/ask-health.ts';
+import { fetchClusterReport } from '../health/fetch-reports.ts';
 import { assessHealth, type ClusterHealth } from '../health/health.ts';
 import type { BrokerReportResult } from '../health/reports.ts';
 import type { OffsetSpec } from '../options/place.ts';
-import { filledText, flag, partitionNumber, type Reads, brokerId as readBrokerId, text, topicName, whole } from '../options/values.ts';
+import {
+  flag,
+  integer,
+  nonEmptyText,
+  type OptionReaders,
+  partitionNumber,
+  brokerId as readBrokerId,
+  text,
+  topicName,
+} from '../options/values.ts';
 import { describeRaftGroup, listRaftGroups, type RaftGroupFilter } from '../raft/groups.ts';
 import type { RaftGroupDescription } from '../raft/wire.ts';
 import { AclAdmin } from './acls.ts';
-import { Changes } from './changes.ts';
+import { ChangeQueue } from './changes.ts';
 import {
   type BrokerStateName,
   brokerInfo,
@@ -45,7 +54,7 @@ import { createTopic, type TopicSpec } from './create-topic.ts';
 import { deleteRecords } from './delete-records.ts';
 import { describeTopic } from './describe-topic.ts';
 import { type FeatureDescription, featuresOf } from './features.ts';
-import { finalAnswer, unless } from './final-answer.ts';
+import { ignoreCode, throwIfFinal } from './final-error.ts';
 import { GroupAdmin } from './groups.ts';
 import {
   brokerIds,
@@ -101,12 +110,12 @@ export class Admin {
   /** The schema registry. */
   readonly schemas: SchemaAdmin;
   readonly #cluster: Cluster;
-  readonly #changes: Changes;
+  readonly #changes: ChangeQueue;
 
   /** @internal use {@link Client.admin} */
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    this.#changes = new Changes(cluster);
+    this.#changes = new ChangeQueue(cluster);
     this.groups = new GroupAdmin(cluster);
     this.users = new UserAdmin(cluster);
     this.acls = new AclAdmin(cluster);
@@ -141,7 +150,7 @@ export class Admin {
       `topic ${name}`,
       AdminService.method.deleteTopic,
       (timeoutMs) => create(DeleteTopicRequestSchema, { name, timeoutMs }),
-      ({ error }, mayBeDone) => finalAnswer(mayBeDone ? unless('UNKNOWN_TOPIC_OR_PARTITION', error) : error),
+      ({ error }, maybeApplied) => throwIfFinal(maybeApplied ? ignoreCode('UNKNOWN_TOPIC_OR_PARTITION', error) : error),
       this.#read('deleteTopic', options, callReads),
     );
   }
@@ -154,14 +163,14 @@ export class Admin {
   async alterTopicConfigs(name: string, change: TopicConfigChange, options?: ChangeOptions): Promise<Readonly<{ [key: string]: string }>> {
     topicName(name, 'name');
     const { set, remove, validateOnly, call } = this.#readChange('alterTopicConfigs', change, options);
-    const answer = await this.#changes.call(
+    const response = await this.#changes.call(
       `topic ${name}`,
       AdminService.method.alterTopicConfigs,
       (timeoutMs) => create(AlterTopicConfigsRequestSchema, { name, set, remove, validateOnly, timeoutMs }),
-      ({ error }) => finalAnswer(error),
+      ({ error }) => throwIfFinal(error),
       call,
     );
-    return configsOf(answer.configs);
+    return configsOf(response.configs);
   }
 
   /**
@@ -185,14 +194,14 @@ export class Admin {
    */
   async describeConfigs(owner: ConfigOwner, options?: CallOptions): Promise<ConfigDescription> {
     const of = ownerToWire(configOwner(owner, 'owner'));
-    const answer = await callAny(
+    const response = await callAny(
       this.#cluster,
       AdminService.method.describeConfigs,
       (timeoutMs) => create(DescribeConfigsRequestSchema, { of, timeoutMs }),
-      ({ error }) => finalAnswer(error),
+      ({ error }) => throwIfFinal(error),
       this.#read('describeConfigs', options, callReads),
     );
-    return readConfigs(answer);
+    return readConfigs(response);
   }
 
   /**
@@ -234,7 +243,7 @@ export class Admin {
    * @throws FEATURE_UPDATE_FAILED (the level is below the current one, or a broker is down or does not support it)
    */
   async raiseFeatureLevel(level: number, options?: ChangeOptions): Promise<void> {
-    const value = { level: whole(0)(level, 'level') };
+    const value = { level: integer(0)(level, 'level') };
     await operate(this.#changes, { case: 'raiseFeatureLevel', value }, this.#read('raiseFeatureLevel', options, operateReads));
   }
 
@@ -271,7 +280,7 @@ export class Admin {
     options?: ChangeOptions & { readonly force?: boolean | undefined },
   ): Promise<void> {
     const { force = false, ...call } = this.#read('changeMachineState', options, { ...operateReads, force: flag });
-    const value = { machine: filledText(machine, 'machine'), state: wireStates[brokerState(state, 'state')], force };
+    const value = { machine: nonEmptyText(machine, 'machine'), state: wireStates[brokerState(state, 'state')], force };
     await operate(this.#changes, { case: 'changeMachineState', value }, call);
   }
 
@@ -307,7 +316,7 @@ export class Admin {
   /** Lists all topics. Internal topics are included only if `internal` is set. */
   async listTopics(options?: CallOptions & { readonly internal?: boolean | undefined }): Promise<TopicInfo[]> {
     const { internal = false, ...call } = this.#read('listTopics', options, { ...callReads, internal: flag });
-    const answer = await callAny(
+    const response = await callAny(
       this.#cluster,
       AdminService.method.metadata,
       () => create(MetadataRequestSchema, { topics: [] }),
@@ -315,7 +324,7 @@ export class Admin {
       call,
     );
     const isShown = ({ name, error }: TopicMetadata) => error === undefined && (internal || !isInternal(name));
-    return answer.topics.filter(isShown).map(topicInfo);
+    return response.topics.filter(isShown).map(topicInfo);
   }
 
   /** Returns a topic with the offsets, sizes and open transactions that its partition leaders report. @throws UNKNOWN_TOPIC_OR_PARTITION */
@@ -340,7 +349,7 @@ export class Admin {
    */
   async describeTransaction(transactionalId: string, options?: CallOptions): Promise<TransactionDescription> {
     const call = this.#read('describeTransaction', options, callReads);
-    return describeTransaction(this.#cluster, filledText(transactionalId, 'transactionalId'), call);
+    return describeTransaction(this.#cluster, nonEmptyText(transactionalId, 'transactionalId'), call);
   }
 
   /**
@@ -351,23 +360,23 @@ export class Admin {
    */
   async abortTransaction(transactionalId: string, options?: CallOptions): Promise<boolean> {
     const call = this.#read('abortTransaction', options, callReads);
-    return abortTransaction(this.#cluster, filledText(transactionalId, 'transactionalId'), call);
+    return abortTransaction(this.#cluster, nonEmptyText(transactionalId, 'transactionalId'), call);
   }
 
   async describeCluster(options?: CallOptions): Promise<ClusterDescription> {
-    const answer = await callAny(
+    const response = await callAny(
       this.#cluster,
       AdminService.method.describeCluster,
       (timeoutMs) => create(DescribeClusterRequestSchema, { timeoutMs }),
       ({ error }) => error,
       this.#read('describeCluster', options, callReads),
     );
-    return clusterDescription(answer);
+    return clusterDescription(response);
   }
 
   /** Returns the cluster's brokers and controller, as one broker knows them. */
   async metadata(options?: CallOptions): Promise<ClusterInfo> {
-    const { clusterId, controllerId, brokers } = await askMetadata(this.#cluster, [NO_TOPIC], this.#read('metadata', options, callReads));
+    const { clusterId, controllerId, brokers } = await fetchMetadata(this.#cluster, [NO_TOPIC], this.#read('metadata', options, callReads));
     return { clusterId, controllerId: idOf(controllerId), brokers: brokers.map(brokerInfo) };
   }
 
@@ -384,11 +393,11 @@ export class Admin {
     }[],
     options?: CallOptions & { readonly isolation?: Isolation | undefined },
   ): Promise<number[]> {
-    const asked = readEach('listOffsets', queries, 'queries', queryReads, ['topic', 'partition', 'at']);
+    const requested = readEach('listOffsets', queries, 'queries', queryReads, ['topic', 'partition', 'at']);
     const call = this.#read('listOffsets', options, { ...callReads, isolation });
     return listOffsets(
       this.#cluster,
-      asked.map(({ at: timestamp, ...partition }) => ({ ...partition, timestamp })),
+      requested.map(({ at: timestamp, ...partition }) => ({ ...partition, timestamp })),
       call,
     );
   }
@@ -401,7 +410,7 @@ export class Admin {
       this.#cluster,
       AdminService.method.transferLeader,
       (timeoutMs) => create(TransferLeaderRequestSchema, { ...place, toBroker, timeoutMs }),
-      ({ error }) => finalAnswer(error),
+      ({ error }) => throwIfFinal(error),
       this.#read('transferLeader', options, callReads),
     );
   }
@@ -499,12 +508,12 @@ export class Admin {
    * @throws REQUEST_TIMED_OUT, BROKER_NOT_AVAILABLE (no broker responds)
    */
   async clusterHealth(options?: CallOptions): Promise<ClusterHealth> {
-    return assessHealth(await askHealth(this.#cluster, { replicas: true }, this.#read('clusterHealth', options, callReads)));
+    return assessHealth(await fetchClusterReport(this.#cluster, { replicas: true }, this.#read('clusterHealth', options, callReads)));
   }
 
   /** Returns each broker's release, feature levels and disk state, without its replicas. A broker that does not respond has an error. */
   async brokerReports(options?: CallOptions): Promise<readonly BrokerReportResult[]> {
-    const { brokers } = await askHealth(this.#cluster, { replicas: false }, this.#read('brokerReports', options, callReads));
+    const { brokers } = await fetchClusterReport(this.#cluster, { replicas: false }, this.#read('brokerReports', options, callReads));
     return brokers.map((broker) => ({ ...broker, report: broker.told }));
   }
 
@@ -526,7 +535,7 @@ export class Admin {
     if (metadata.cached(topic) !== undefined) await metadata.refresh().catch(() => {});
   }
 
-  #read<Options extends object>(call: string, options: unknown, reads: Reads<Options>): Partial<Options> {
+  #read<Options extends object>(call: string, options: unknown, reads: OptionReaders<Options>): Partial<Options> {
     return readCall(this.#cluster.observer, call, options, reads);
   }
 

@@ -6,10 +6,10 @@ import { type CallOptions, callAny, DEFAULT_CALL_TIMEOUT_MS } from '../cluster/c
 import type { Cluster } from '../cluster/cluster.ts';
 import { abortable, withDeadline } from '../wait.ts';
 
-export class Changes {
+export class ChangeQueue {
   readonly #cluster: Cluster;
   /** The newest pending change of each resource. */
-  readonly #underWay = new Map<string, Promise<void>>();
+  readonly #pending = new Map<string, Promise<void>>();
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -20,7 +20,7 @@ export class Changes {
     what: string,
     method: M,
     request: (timeoutMs: number) => MessageShape<M['input']>,
-    errorOf: (answer: MessageShape<M['output']>, mayBeDone: boolean) => WireError | undefined,
+    errorOf: (response: MessageShape<M['output']>, maybeApplied: boolean) => WireError | undefined,
     options?: CallOptions,
   ): Promise<MessageShape<M['output']>> {
     return this.make(what, options, (left) => callAny(this.#cluster, method, request, errorOf, left));
@@ -28,15 +28,15 @@ export class Changes {
 
   /** Runs `change` after the earlier changes to `what` have finished. `change` receives the remainder of its timeout. */
   make<T>(what: string, options: CallOptions | undefined, change: (left: CallOptions | undefined) => Promise<T>): Promise<T> {
-    const before = this.#underWay.get(what);
+    const before = this.#pending.get(what);
     const changing = before === undefined ? change(options) : this.#after(before, options, change);
     const ended = changing.then(
       () => {},
       () => {},
     );
-    this.#underWay.set(what, ended);
+    this.#pending.set(what, ended);
     void ended.then(() => {
-      if (this.#underWay.get(what) === ended) this.#underWay.delete(what);
+      if (this.#pending.get(what) === ended) this.#pending.delete(what);
     });
     if (before === undefined) return changing;
     const { timeoutMs = DEFAULT_CALL_TIMEOUT_MS, signal } = options ?? {};

@@ -43,16 +43,16 @@ export interface QuorumRecovery {
   readonly at: Date;
 }
 
-export function clusterDescription(answer: DescribeClusterResponse): ClusterDescription {
+export function clusterDescription(response: DescribeClusterResponse): ClusterDescription {
   return {
-    clusterId: answer.clusterId,
-    controllerId: idOf(answer.controllerId),
-    controllerEpoch: Number(answer.controllerEpoch),
-    brokers: answer.brokers.map(brokerInfo),
-    voters: answer.voters,
-    wantedControllers: answer.wantedControllers,
-    quorumRecovery: recoveryOf(answer.quorumRecovery),
-    topics: answer.topics.map(topicInfo),
+    clusterId: response.clusterId,
+    controllerId: idOf(response.controllerId),
+    controllerEpoch: Number(response.controllerEpoch),
+    brokers: response.brokers.map(brokerInfo),
+    voters: response.voters,
+    wantedControllers: response.wantedControllers,
+    quorumRecovery: recoveryOf(response.quorumRecovery),
+    topics: response.topics.map(topicInfo),
   };
 }
 

@@ -8,7 +8,7 @@ import { sleep } from '../wait.ts';
 import { type TopicInfo, topicInfo } from './topic-info.ts';
 
 /** How often to poll for leaders. The response is large for thousands of partitions. */
-const LEADERS_LOOK_MS = 1_000;
+const LEADER_POLL_MS = 1_000;
 
 export interface TopicSpec {
   /** 1 to 249 letters, digits, '.', '_' and '-'. */
@@ -41,20 +41,20 @@ export async function createTopic(cluster: Cluster, spec: TopicSpec, options: Ca
     Admin.method.createTopic,
     // A shorter timeout lets the broker respond before the call times out. The topic may exist and only lack leaders.
     (ms) => create(CreateTopicRequestSchema, { name, partitions, replicas, configs, validateOnly, timeoutMs: Math.ceil(ms * 0.8) }),
-    (answer, mayBeDone) => {
-      const isTaken = answer.error !== undefined && fromWire(answer.error).code === 'TOPIC_ALREADY_EXISTS';
-      const isThere = answer.topic?.topicId.length || (isTaken && (ifNotExists || (isNew && mayBeDone)));
-      return isThere ? undefined : answer.error;
+    (response, maybeApplied) => {
+      const isTaken = response.error !== undefined && fromWire(response.error).code === 'TOPIC_ALREADY_EXISTS';
+      const exists = response.topic?.topicId.length || (isTaken && (ifNotExists || (isNew && maybeApplied)));
+      return exists ? undefined : response.error;
     },
     left(),
   );
   if (error === undefined) return topic ? topicInfo(topic) : { name, topicId: '', partitions: [], configs: spec.configs ?? {} };
-  const found = await whenLed(cluster, name, deadline, fromWire(error), options?.signal);
-  if (topic?.topicId.length || ifNotExists || isAsAskedFor(found, spec)) return found;
+  const found = await waitForLeaders(cluster, name, deadline, fromWire(error), options?.signal);
+  if (topic?.topicId.length || ifNotExists || matchesSpec(found, spec)) return found;
   throw fromWire(error);
 }
 
-function isAsAskedFor({ partitions, configs }: TopicInfo, spec: TopicSpec): boolean {
+function matchesSpec({ partitions, configs }: TopicInfo, spec: TopicSpec): boolean {
   const { partitions: count = partitions.length, replicas, configs: wanted = {} } = spec;
   const hasReplicas = replicas === undefined || partitions.every((partition) => partition.replicas.length === replicas);
   const keys = new Set([...Object.keys(wanted), ...Object.keys(configs)]);
@@ -62,7 +62,7 @@ function isAsAskedFor({ partitions, configs }: TopicInfo, spec: TopicSpec): bool
 }
 
 /** Returns the topic once all its partitions have leaders. Throws `error` if the deadline passes first. */
-async function whenLed(
+async function waitForLeaders(
   cluster: Cluster,
   name: string,
   deadlineMs: number,
@@ -79,7 +79,7 @@ async function whenLed(
       cluster.metadata.changed(found.metadataIndex);
       return topicInfo(found.topic);
     }
-    await sleep(environment, Math.min(LEADERS_LOOK_MS, timeoutMs), signal);
+    await sleep(environment, Math.min(LEADER_POLL_MS, timeoutMs), signal);
   }
 }
 

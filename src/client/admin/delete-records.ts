@@ -5,7 +5,7 @@ import { type CallOptions, callAny, clock } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { findOffsets } from '../consumer/offsets.ts';
 import type { NormalizedOffsetSpec } from '../options/place.ts';
-import { finalAnswer } from './final-answer.ts';
+import { throwIfFinal } from './final-error.ts';
 
 export interface Deletion {
   readonly topic: string;
@@ -19,14 +19,14 @@ export function deleteRecords(cluster: Cluster, deletions: readonly Deletion[], 
   const done = deletions.map(async (deletion) => {
     const { topic, partition } = deletion;
     const beforeOffset = await endOf(cluster, deletion, left());
-    const answer = await callAny(
+    const response = await callAny(
       cluster,
       Admin.method.deleteRecords,
       (timeoutMs) => create(DeleteRecordsRequestSchema, { topic, partition, beforeOffset, timeoutMs }),
-      ({ error }) => finalAnswer(error),
+      ({ error }) => throwIfFinal(error),
       left(),
     );
-    return Number(answer.logStartOffset);
+    return Number(response.logStartOffset);
   });
   return Promise.all(done);
 }

@@ -4,27 +4,27 @@ import { hex } from '../../base/bytes.ts';
 import { Admin, DescribeTopicRequestSchema } from '../../gen/flotilla/v1/admin_pb.ts';
 import { type CallOptions, callAny } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { askMetadata, whileWanted } from '../cluster/each-broker.ts';
+import { fetchMetadata, withCancellation } from '../cluster/each-broker.ts';
 import { NO_TOPIC } from '../cluster/metadata-cache.ts';
-import { finalAnswer } from './final-answer.ts';
+import { throwIfFinal } from './final-error.ts';
 import { type TopicDescription, topicDescription } from './topic-info.ts';
 import { openTransactionsAt } from './transactions.ts';
 
 export async function describeTopic(cluster: Cluster, name: string, options: CallOptions): Promise<TopicDescription> {
   const request = (timeoutMs: number) => create(DescribeTopicRequestSchema, { name, timeoutMs });
-  const answer = await callAny(cluster, Admin.method.describeTopic, request, ({ error }) => finalAnswer(error), options);
+  const response = await callAny(cluster, Admin.method.describeTopic, request, ({ error }) => throwIfFinal(error), options);
   const cached = cluster.metadata.cached(name);
   // The caller may go on to read or write the topic as described, so bring the cache up to date.
-  if (cached !== undefined && (cached.id !== hex(answer.topicId) || cached.partitions.length < answer.partitions.length))
+  if (cached !== undefined && (cached.id !== hex(response.topicId) || cached.partitions.length < response.partitions.length))
     await cluster.metadata.refresh().catch(() => {});
-  const hasOpen = answer.partitions.some(({ openTransactions }) => openTransactions.length > 0);
-  return topicDescription(answer, hasOpen ? await transactionalIds(cluster, options) : new Map());
+  const hasOpen = response.partitions.some(({ openTransactions }) => openTransactions.length > 0);
+  return topicDescription(response, hasOpen ? await transactionalIds(cluster, options) : new Map());
 }
 
 /** Returns the transactional ids of the open transactions, by producer id. */
 async function transactionalIds(cluster: Cluster, options: CallOptions): Promise<ReadonlyMap<number, string>> {
-  const { brokers } = await askMetadata(cluster, [NO_TOPIC], options);
+  const { brokers } = await fetchMetadata(cluster, [NO_TOPIC], options);
   const live = brokers.flatMap(({ alive, address }) => (alive && address !== '' ? [address] : []));
-  const open = await whileWanted(cluster, options, (signal) => openTransactionsAt(cluster, live, signal));
+  const open = await withCancellation(cluster, options, (signal) => openTransactionsAt(cluster, live, signal));
   return new Map(open.map(({ producerId, transactionalId }) => [producerId, transactionalId]));
 }

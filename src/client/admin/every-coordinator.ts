@@ -4,41 +4,41 @@ import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import type { BrokerNode, Coverage, Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, fromWire, withRetries } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { askMetadata, PAGE_TIMEOUT_MS } from '../cluster/each-broker.ts';
+import { fetchMetadata, PAGE_TIMEOUT_MS } from '../cluster/each-broker.ts';
 import { NO_TOPIC } from '../cluster/metadata-cache.ts';
-import { UnreachableBrokerError } from '../cluster/reach.ts';
+import { UnreachableBrokerError } from '../cluster/reachability.ts';
 import { isRefusal } from '../cluster/refusals.ts';
 import { throwIfAborted } from '../wait.ts';
 
-interface Question<M extends DescMethod> {
+interface CoordinatorQuery<M extends DescMethod> {
   /** The name of the listed items in messages, such as `groups`. */
   readonly coordinated: string;
   readonly method: M;
   readonly request: MessageShape<M['input']>;
-  readonly errorOf: (answer: MessageShape<M['output']>) => WireError | undefined;
+  readonly errorOf: (response: MessageShape<M['output']>) => WireError | undefined;
   /** Returns the request for the next page, if there is one. */
-  readonly next?: (answer: MessageShape<M['output']>) => MessageShape<M['input']> | undefined;
+  readonly next?: (response: MessageShape<M['output']>) => MessageShape<M['input']> | undefined;
 }
 
 /**
  * Returns every page of every broker. Retries all brokers if one does not respond, or if no broker answers for some coordinator, because
  * the result would be incomplete.
  */
-export function askEveryCoordinator<M extends DescMethod>(
+export function queryAllCoordinators<M extends DescMethod>(
   cluster: Cluster,
-  question: Question<M>,
+  query: CoordinatorQuery<M>,
   options: CallOptions,
 ): Promise<MessageShape<M['output']>[]> {
   const deadlineMs = cluster.environment.monotonicMs() + (options.timeoutMs ?? DEFAULT_CALL_TIMEOUT_MS);
   return withRetries(cluster, options, async (_address, timeoutMs, signal) => {
-    const { brokers } = await askMetadata(cluster, [NO_TOPIC], { timeoutMs, signal });
+    const { brokers } = await fetchMetadata(cluster, [NO_TOPIC], { timeoutMs, signal });
     const live = brokers.filter(({ alive, address }) => alive && address !== '');
-    const answers = (await Promise.all(live.map((broker) => askForPages(cluster, broker, question, deadlineMs, signal)))).flat();
+    const responses = (await Promise.all(live.map((broker) => fetchPages(cluster, broker, query, deadlineMs, signal)))).flat();
     checkCoverage(
-      answers.map((answer) => (answer as { readonly coverage?: Coverage }).coverage),
-      question.coordinated,
+      responses.map((response) => (response as { readonly coverage?: Coverage }).coverage),
+      query.coordinated,
     );
-    return answers;
+    return responses;
   });
 }
 
@@ -54,38 +54,38 @@ function checkCoverage(coverages: readonly (Coverage | undefined)[], coordinated
   );
 }
 
-async function askForPages<M extends DescMethod>(
+async function fetchPages<M extends DescMethod>(
   cluster: Cluster,
   broker: BrokerNode,
-  question: Question<M>,
+  query: CoordinatorQuery<M>,
   deadlineMs: number,
   signal: AbortSignal,
 ): Promise<MessageShape<M['output']>[]> {
   const pages: MessageShape<M['output']>[] = [];
-  for (let request: Question<M>['request'] | undefined = question.request; request !== undefined; ) {
+  for (let request: CoordinatorQuery<M>['request'] | undefined = query.request; request !== undefined; ) {
     if (pages.length > 0 && cluster.environment.monotonicMs() >= deadlineMs)
       throw new FlotillaError(
         'REQUEST_TIMED_OUT',
-        `Broker ${broker.brokerId} was still listing its ${question.coordinated}. Allow more time.`,
+        `Broker ${broker.brokerId} was still listing its ${query.coordinated}. Allow more time.`,
       );
-    const page: MessageShape<M['output']> = await askOne(cluster, broker, { ...question, request }, signal);
+    const page: MessageShape<M['output']> = await queryCoordinator(cluster, broker, { ...query, request }, signal);
     pages.push(page);
-    request = question.next?.(page);
+    request = query.next?.(page);
   }
   return pages;
 }
 
-async function askOne<M extends DescMethod>(
+async function queryCoordinator<M extends DescMethod>(
   { channels, reach }: Cluster,
   { brokerId, address }: BrokerNode,
-  { coordinated, method, request, errorOf }: Question<M>,
+  { coordinated, method, request, errorOf }: CoordinatorQuery<M>,
   signal: AbortSignal,
 ): Promise<MessageShape<M['output']>> {
   try {
-    const answer = await reach.watch(address, channels.get(address).unary(method, request, { timeoutMs: PAGE_TIMEOUT_MS, signal }));
-    const error = errorOf(answer);
+    const response = await reach.watch(address, channels.get(address).unary(method, request, { timeoutMs: PAGE_TIMEOUT_MS, signal }));
+    const error = errorOf(response);
     if (error !== undefined) throw fromWire(error);
-    return answer;
+    return response;
   } catch (error) {
     throwIfAborted(signal);
     if (isRefusal(error)) throw error;

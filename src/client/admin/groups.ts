@@ -23,10 +23,10 @@ import { GroupCoordinator } from '../cluster/coordinator.ts';
 import { findOffsets } from '../consumer/offsets.ts';
 import { readGroup } from '../group/subscribe-options.ts';
 import type { OffsetSpec } from '../options/place.ts';
-import { flag, type Reads, refused } from '../options/values.ts';
-import { Changes } from './changes.ts';
-import { askEveryCoordinator } from './every-coordinator.ts';
-import { unless } from './final-answer.ts';
+import { flag, invalidOption, type OptionReaders } from '../options/values.ts';
+import { ChangeQueue } from './changes.ts';
+import { queryAllCoordinators } from './every-coordinator.ts';
+import { ignoreCode } from './final-error.ts';
 import { lagOf, type PartitionLag } from './group-lag.ts';
 import { committedReads, readCall, readEach, resetReads } from './input.ts';
 
@@ -101,12 +101,12 @@ export interface GroupOffset extends GroupPartition {
 /** Manages consumer groups. Each call takes `signal` and `timeoutMs` (default 30,000) and retries retriable errors. */
 export class GroupAdmin {
   readonly #cluster: Cluster;
-  readonly #changes: Changes;
+  readonly #changes: ChangeQueue;
 
   /** @internal use `client.admin.groups` */
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    this.#changes = new Changes(cluster);
+    this.#changes = new ChangeQueue(cluster);
   }
 
   /** Lists all groups, sorted by name. It asks every live broker, and retries until all have responded, so that no group is missing. */
@@ -118,9 +118,9 @@ export class GroupAdmin {
       request: create(ListGroupsRequestSchema),
       errorOf: ({ error }: ListGroupsResponse) => error,
     };
-    const answers = await askEveryCoordinator(this.#cluster, question, call);
+    const responses = await queryAllCoordinators(this.#cluster, question, call);
     // A group whose coordinator moved during the call may be listed by both brokers.
-    const byName = new Map(answers.flatMap(({ groups }) => groups).map((listing) => [listing.groupId, summaryOf(listing)]));
+    const byName = new Map(responses.flatMap(({ groups }) => groups).map((listing) => [listing.groupId, summaryOf(listing)]));
     return [...byName.values()].sort((a, b) => (a.group < b.group ? -1 : 1));
   }
 
@@ -128,16 +128,16 @@ export class GroupAdmin {
   async describe(group: string, options?: CallOptions): Promise<GroupDescription> {
     const request = create(DescribeGroupRequestSchema, { groupId: readListedGroup(group) });
     const call = this.#read('groups.describe', options, callReads);
-    const answer = await this.#coordinator(group).call(Groups.method.describeGroup, request, ({ error }) => error, call);
+    const response = await this.#coordinator(group).call(Groups.method.describeGroup, request, ({ error }) => error, call);
     return {
       group,
-      state: stateOf(answer.group?.state),
-      protocolType: answer.group?.protocolType || CONSUMER,
-      coordinator: answer.coordinator,
-      epoch: answer.groupEpoch,
-      assignor: answer.assignor || undefined,
-      members: answer.members.map(memberOf).sort((a, b) => (a.memberId < b.memberId ? -1 : 1)),
-      offsets: answer.offsets.map(offsetOf).sort(compareGroupNames),
+      state: stateOf(response.group?.state),
+      protocolType: response.group?.protocolType || CONSUMER,
+      coordinator: response.coordinator,
+      epoch: response.groupEpoch,
+      assignor: response.assignor || undefined,
+      members: response.members.map(memberOf).sort((a, b) => (a.memberId < b.memberId ? -1 : 1)),
+      offsets: response.offsets.map(offsetOf).sort(compareGroupNames),
     };
   }
 
@@ -150,7 +150,7 @@ export class GroupAdmin {
     const left = clock(this.#cluster, this.#read('groups.lag', options, callReads));
     const described = typeof group === 'string' ? await this.describe(group, left()) : group;
     if (!Array.isArray(described?.offsets) || !Array.isArray(described.members))
-      throw refused('group', "a group's name, or the result of groups.describe()", group);
+      throw invalidOption('group', "a group's name, or the result of groups.describe()", group);
     return lagOf(described, (partitions) => {
       const queries = partitions.map(({ topic, partition }) => ({ topic, partition, where: 'end' as const }));
       return findOffsets(this.#cluster, queries, left());
@@ -208,13 +208,14 @@ export class GroupAdmin {
   /** Deletes a group with all its offsets. @throws GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP */
   async delete(group: string, options?: CallOptions): Promise<void> {
     const request = create(DeleteGroupRequestSchema, { groupId: readListedGroup(group) });
-    const errorOf = ({ error }: DeleteGroupResponse, mayBeDone: boolean) => (mayBeDone ? unless('GROUP_ID_NOT_FOUND', error) : error);
+    const errorOf = ({ error }: DeleteGroupResponse, maybeApplied: boolean) =>
+      maybeApplied ? ignoreCode('GROUP_ID_NOT_FOUND', error) : error;
     await this.#changes.make(`group ${group}`, this.#read('groups.delete', options, callReads), (left) =>
       this.#coordinator(group).call(Groups.method.deleteGroup, request, errorOf, left),
     );
   }
 
-  #read<Options extends object>(call: string, options: unknown, reads: Reads<Options>): Partial<Options> {
+  #read<Options extends object>(call: string, options: unknown, reads: OptionReaders<Options>): Partial<Options> {
     return readCall(this.#cluster.observer, call, options, reads);
   }
 

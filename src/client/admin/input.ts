@@ -1,22 +1,22 @@
 /** Validates the arguments of Admin and GroupAdmin calls. See options/values.ts for how options are read. */
 import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
+import { quoted } from '../../base/format-value.ts';
 import { isUuid } from '../../base/ids.ts';
-import { quoted } from '../../base/shown.ts';
 import { callReads } from '../cluster/calls.ts';
 import { type Isolation, timestampOf } from '../consumer/offsets.ts';
-import { meantBy } from '../options/names.ts';
+import { suggestOption } from '../options/names.ts';
 import { type NormalizedOffsetSpec, readOffsetOrPlace, readPlace } from '../options/place.ts';
 import {
   brokerId,
   flag,
+  invalidOption,
   listOf,
+  type OptionReader,
+  type OptionReaders,
   objectLike,
   oneOf,
   partitionNumber,
-  type Read,
-  type Reads,
   readOptions,
-  refused,
   text,
   topicName,
 } from '../options/values.ts';
@@ -39,13 +39,13 @@ export function readCall<Options extends object, Required extends keyof Options 
   observer: Warns,
   call: string,
   options: unknown,
-  reads: Reads<Options>,
+  reads: OptionReaders<Options>,
   about?: Parameters<typeof readOptions<Options, Required>>[4],
 ): Partial<Options> & Pick<Options, Required> {
   const given = Object(options) as { readonly [name: string]: unknown };
   const required: readonly string[] = about?.required ?? [];
   const guards = 'topicId' in reads && !required.includes('topicId') ? ['validateOnly', 'topicId'] : ['validateOnly'];
-  const isGuard = (name: string) => guards.some((guard) => meantBy(name, [guard]) !== undefined);
+  const isGuard = (name: string) => guards.some((guard) => suggestOption(name, [guard]) !== undefined);
   const idle = Object.keys(given).find((name) => !(name in reads) && Boolean(given[name]) && isGuard(name));
   if (idle !== undefined) throw new FlotillaError('INVALID_REQUEST', `${call} has no option ${quoted(idle)}. Nothing was done.`);
   return readOptions(observer, call, options, reads, about);
@@ -55,7 +55,7 @@ export function readCall<Options extends object, Required extends keyof Options 
 export function readStrictly<Fields extends object, Required extends keyof Fields & string = never>(
   name: string,
   value: unknown,
-  reads: Reads<Fields>,
+  reads: OptionReaders<Fields>,
   required: readonly Required[] = [],
 ): Partial<Fields> & Pick<Fields, Required> {
   const known = Object.keys(reads);
@@ -71,7 +71,7 @@ export function readEach<Fields extends object, Required extends keyof Fields & 
   call: string,
   list: unknown,
   name: string,
-  reads: Reads<Fields>,
+  reads: OptionReaders<Fields>,
   required: readonly Required[],
 ): readonly (Partial<Fields> & Pick<Fields, Required>)[] {
   const each = (value: unknown, at: string) => {
@@ -80,13 +80,13 @@ export function readEach<Fields extends object, Required extends keyof Fields & 
   return listOf(each, `objects with ${required.join(', ')}`)(list, name);
 }
 
-export const operateReads: Reads<ChangeOptions> = { ...callReads, validateOnly: flag };
-export const operateTopicReads: Reads<TopicChangeOptions> = { ...operateReads, topicId: text };
+export const operateReads: OptionReaders<ChangeOptions> = { ...callReads, validateOnly: flag };
+export const operateTopicReads: OptionReaders<TopicChangeOptions> = { ...operateReads, topicId: text };
 
-function count(code: ErrorCode): Read<number> {
+function count(code: ErrorCode): OptionReader<number> {
   return (value, name) => {
     if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value < 2 ** 31) return value;
-    throw refused(name, 'a whole number (1 or more)', value, code);
+    throw invalidOption(name, 'a whole number (1 or more)', value, code);
   };
 }
 
@@ -94,17 +94,17 @@ export const partitionCount = count('INVALID_PARTITIONS');
 export const replicaCount = count('INVALID_REPLICATION_FACTOR');
 
 /** Converts numbers and booleans to strings. */
-const settings: Read<Readonly<{ [key: string]: string }>> = (value, name) => {
+const settings: OptionReader<Readonly<{ [key: string]: string }>> = (value, name) => {
   const entries = Object.entries(objectLike(value instanceof Map ? Object.fromEntries(value) : value, name, "{ 'retention.ms': '60000' }"));
   return Object.fromEntries(
     entries.map(([key, setting]) => {
-      if (!['string', 'number', 'bigint', 'boolean'].includes(typeof setting)) throw refused(`${name}['${key}']`, 'text', setting);
+      if (!['string', 'number', 'bigint', 'boolean'].includes(typeof setting)) throw invalidOption(`${name}['${key}']`, 'text', setting);
       return [key, String(setting)];
     }),
   );
 };
 
-export const topicReads: Reads<TopicSpec> = {
+export const topicReads: OptionReaders<TopicSpec> = {
   name: topicName,
   partitions: partitionCount,
   replicas: replicaCount,
@@ -114,82 +114,87 @@ export const topicReads: Reads<TopicSpec> = {
 };
 
 /** Accepts a single name as a list of one. */
-export const names: Read<readonly string[]> = (value, name) => (typeof value === 'string' ? [value] : listOf(text, 'names')(value, name));
-const changeReads: Reads<TopicConfigChange> = { set: settings, remove: names, validateOnly: flag };
+export const names: OptionReader<readonly string[]> = (value, name) =>
+  typeof value === 'string' ? [value] : listOf(text, 'names')(value, name);
+const changeReads: OptionReaders<TopicConfigChange> = { set: settings, remove: names, validateOnly: flag };
 
 export function readChange(observer: Warns, call: string, change: unknown): Partial<TopicConfigChange> {
   const given = Object.keys(Object(change));
   // Settings that are not wrapped in `set` would change nothing.
   if (given.length > 0 && !given.some((name) => name in changeReads))
-    throw refused('change', "an object such as { set: { 'retention.ms': '60000' } }", change);
+    throw invalidOption('change', "an object such as { set: { 'retention.ms': '60000' } }", change);
   return readCall(observer, call, change, changeReads);
 }
 
-export const brokerState: Read<BrokerStateName> = oneOf('active', 'draining', 'decommissioning');
+export const brokerState: OptionReader<BrokerStateName> = oneOf('active', 'draining', 'decommissioning');
 export const brokerIds = listOf(brokerId, 'broker ids');
 
-export const placeReads: Reads<Omit<PartitionReassignment, 'brokers'>> = { topic: topicName, topicId: text, partition: partitionNumber };
+export const placeReads: OptionReaders<Omit<PartitionReassignment, 'brokers'>> = {
+  topic: topicName,
+  topicId: text,
+  partition: partitionNumber,
+};
 
 /** Reads a deletion. A number that is not a valid offset fails with OFFSET_OUT_OF_RANGE. */
-export const deletionReads: Reads<Deletion> = {
+export const deletionReads: OptionReaders<Deletion> = {
   topic: topicName,
   partition: partitionNumber,
   before: (value, name) => {
     const where = value === undefined ? 'beginning' : readOffsetOrPlace(value, name, 'OFFSET_OUT_OF_RANGE');
     // There are no records before the beginning.
-    if (where === 'beginning') throw refused(name, "'end', an offset or { time }", value);
+    if (where === 'beginning') throw invalidOption(name, "'end', an offset or { time }", value);
     return where;
   },
 };
 
 /** Converts `at` to Kafka's form: a timestamp, or the constant for one end of the log. */
-export const queryReads: Reads<{ topic: string; partition: number; at: number }> = {
+export const queryReads: OptionReaders<{ topic: string; partition: number; at: number }> = {
   topic: topicName,
   partition: partitionNumber,
   at: (value, name) => {
     const timestamp = timestampOf(readPlace(value, name));
     if (timestamp !== undefined) return timestamp;
-    throw refused(name, "'beginning', 'end' or { time }", value);
+    throw invalidOption(name, "'beginning', 'end' or { time }", value);
   },
 };
 
 /** Reads the position at which a group should continue. */
-export const resetReads: Reads<{ topic: string; partition: number; offset: NormalizedOffsetSpec }> = {
+export const resetReads: OptionReaders<{ topic: string; partition: number; offset: NormalizedOffsetSpec }> = {
   topic: topicName,
   partition: partitionNumber,
   offset: readOffsetOrPlace,
 };
 
 /** Reads a group's offsets, as its description lists them. */
-export const committedReads: Reads<{ topicId: string; partition: number }> = {
+export const committedReads: OptionReaders<{ topicId: string; partition: number }> = {
   topicId: (value, name) => {
     if (typeof value === 'string' && isUuid(value)) return value;
-    throw refused(name, 'the topic id from groups.describe() (32 hex digits)', value);
+    throw invalidOption(name, 'the topic id from groups.describe() (32 hex digits)', value);
   },
   partition: partitionNumber,
 };
 
-export const configOwner: Read<ConfigOwner> = (value, name) => {
+export const configOwner: OptionReader<ConfigOwner> = (value, name) => {
   const { topic, brokerId: broker } = Object(value) as { readonly topic?: unknown; readonly brokerId?: unknown };
   if (value === 'cluster') return value;
   if (topic !== undefined && broker === undefined) return { topic: topicName(topic, `${name}.topic`) };
   if (broker !== undefined && topic === undefined) return { brokerId: brokerId(broker, `${name}.brokerId`) };
-  throw refused(name, "{ topic }, { brokerId } or 'cluster'", value);
+  throw invalidOption(name, "{ topic }, { brokerId } or 'cluster'", value);
 };
 
-export const isolation: Read<Isolation> = oneOf('read_uncommitted', 'read_committed');
+export const isolation: OptionReader<Isolation> = oneOf('read_uncommitted', 'read_committed');
 
-export const recoveryReads: Reads<ChangeOptions & { acceptDataLoss: true; force?: boolean | undefined }> = {
+export const recoveryReads: OptionReaders<ChangeOptions & { acceptDataLoss: true; force?: boolean | undefined }> = {
   ...operateReads,
   acceptDataLoss: (value, name) => {
     if (value === true) return value;
-    throw refused(name, "true, to confirm that you have read the plan's `loss`", value);
+    throw invalidOption(name, "true, to confirm that you have read the plan's `loss`", value);
   },
   force: flag,
 };
 
-export const recoveryPlan: Read<RecoveryPlan> = (value, name) => {
+export const recoveryPlan: OptionReader<RecoveryPlan> = (value, name) => {
   const { group, replicas, topicId } = Object(value) as Partial<RecoveryPlan>;
   if (typeof group === 'string' && typeof topicId === 'string' && Array.isArray(replicas)) return value as RecoveryPlan;
-  throw refused(name, 'the result of planRecovery()', value);
+  throw invalidOption(name, 'the result of planRecovery()', value);
 };

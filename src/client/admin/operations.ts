@@ -4,8 +4,8 @@ import { FlotillaError } from '../../base/errors.ts';
 import { isUuid, type TopicId, topicIdToBytes } from '../../base/ids.ts';
 import { Admin, OperateRequestSchema } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { CallOptions } from '../cluster/calls.ts';
-import type { Changes } from './changes.ts';
-import { finalAnswer } from './final-answer.ts';
+import type { ChangeQueue } from './changes.ts';
+import { throwIfFinal } from './final-error.ts';
 
 export interface ChangeOptions extends CallOptions {
   /** Validates the change without applying it. Default: false. */
@@ -23,13 +23,13 @@ export interface TopicChangeOptions extends ChangeOptions {
 type Operation = MessageInitShape<typeof OperateRequestSchema>['operation'];
 
 /** Resolves once the change is committed. */
-export async function operate(changes: Changes, operation: Operation, options: ChangeOptions = {}): Promise<void> {
+export async function operate(changes: ChangeQueue, operation: Operation, options: ChangeOptions = {}): Promise<void> {
   const { validateOnly = false } = options;
   await changes.call(
     subjectOf(operation),
     Admin.method.operate,
     (timeoutMs) => create(OperateRequestSchema, { ...(operation && { operation }), validateOnly, timeoutMs }),
-    ({ error }) => finalAnswer(error),
+    ({ error }) => throwIfFinal(error),
     options,
   );
 }

@@ -7,7 +7,7 @@ import type { CallOptions } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { describeRaftGroup, listRaftGroups } from '../raft/groups.ts';
 import type { RaftGroupDescription, RaftReplicaDescription } from '../raft/wire.ts';
-import { FinalAnswer } from './final-answer.ts';
+import { FinalError } from './final-error.ts';
 
 /** A past recovery: the partition gave up the majority of its replicas and continued from one survivor. */
 export interface PartitionRecovery {
@@ -92,20 +92,20 @@ export async function* planRecoveries(cluster: Cluster, options?: CallOptions): 
 /** Builds a plan from the brokers' responses. */
 export function planFor(group: RaftGroupDescription, from?: number): RecoveryPlan {
   const { name, topic = '', topicId, partition, generation, replicas: told, term } = group;
-  const replicas = [...told.map(candidateOf), ...missing(group)].sort(byWorth);
+  const replicas = [...told.map(candidateOf), ...missing(group)].sort(byRank);
   const best = replicas.find(({ brokerId, endOffset }) => endOffset !== undefined && (from ?? brokerId) === brokerId);
   const { endOffset, lastTerm } = best ?? {};
   const survivor = best === undefined || endOffset === undefined || lastTerm === undefined ? undefined : { ...best, endOffset, lastTerm };
   const loss = survivor === undefined ? [] : lossOf(survivor, replicas);
-  return { group: name, topic, topicId, partition, generation, term, replicas, survivor, loss, needless: whyNeedless(group) };
+  return { group: name, topic, topicId, partition, generation, term, replicas, survivor, loss, needless: unnecessaryReason(group) };
 }
 
 /** @throws INELIGIBLE_REPLICA */
 export function recoveryToWire(plan: RecoveryPlan, force: boolean) {
   const { group, topic, topicId, partition, generation, term, survivor, needless } = plan;
   if (survivor === undefined)
-    throw new FinalAnswer('INELIGIBLE_REPLICA', `${group} cannot be recovered, because no available replica is usable.`);
-  if (needless !== undefined && !force) throw new FinalAnswer('INELIGIBLE_REPLICA', `${group} needs no recovery: ${needless}.`);
+    throw new FinalError('INELIGIBLE_REPLICA', `${group} cannot be recovered, because no available replica is usable.`);
+  if (needless !== undefined && !force) throw new FinalError('INELIGIBLE_REPLICA', `${group} needs no recovery: ${needless}.`);
   const { replicaId, endOffset, lastTerm } = survivor;
   const numbers = { replicaId: BigInt(replicaId), endOffset: BigInt(endOffset), lastTerm: BigInt(lastTerm), term: BigInt(term) };
   return { topic, topicId: topicIdToBytes(topicId as TopicId), partition, generation, ...numbers, force };
@@ -143,11 +143,11 @@ function missing({ replicas, silent, configuration, problems }: RaftGroupDescrip
   });
 }
 
-const worth = { whole: 0, unproven: 1, unusable: 2, unknown: 3 } as const;
+const rank = { whole: 0, unproven: 1, unusable: 2, unknown: 3 } as const;
 
 /** Orders candidates as a vote would: by last term, then by last index (Raft 5.4.1). */
-function byWorth(a: RecoveryCandidate, b: RecoveryCandidate): number {
-  const byLog = worth[a.log] - worth[b.log];
+function byRank(a: RecoveryCandidate, b: RecoveryCandidate): number {
+  const byLog = rank[a.log] - rank[b.log];
   return byLog || (b.lastTerm ?? 0) - (a.lastTerm ?? 0) || (b.lastIndex ?? 0) - (a.lastIndex ?? 0) || a.brokerId - b.brokerId;
 }
 
@@ -169,7 +169,7 @@ function lossOf(survivor: NonNullable<RecoveryPlan['survivor']>, replicas: reado
 }
 
 /** Counts replicas instead of trusting the leader, because the leader of a quiesced group may not have noticed that it is alone. */
-function whyNeedless({ leader, replicas, configuration }: RaftGroupDescription): string | undefined {
+function unnecessaryReason({ leader, replicas, configuration }: RaftGroupDescription): string | undefined {
   const able = new Set(
     replicas.filter(({ notOpen, quarantined }) => notOpen === undefined && quarantined === undefined).map((each) => each.replicaId),
   );

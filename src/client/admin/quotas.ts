@@ -9,8 +9,8 @@ import {
 import { entityKey, type Quota, type QuotaEntity, type QuotaKey, quotaKeys } from '../../security/quota.ts';
 import { type CallOptions, callAny, callReads } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { filledText, listOf, objectLike, type Read, type Reads, refused, spelledAnyhow } from '../options/values.ts';
-import { Changes } from './changes.ts';
+import { invalidOption, listOf, looseOneOf, nonEmptyText, type OptionReader, type OptionReaders, objectLike } from '../options/values.ts';
+import { ChangeQueue } from './changes.ts';
 import { readCall, readStrictly } from './input.ts';
 import { changeEverywhere } from './security-changes.ts';
 
@@ -21,17 +21,18 @@ export interface QuotaChange {
 }
 
 const parts = ['user', 'clientId', 'ip'] as const;
-const quotaKey = spelledAnyhow(quotaKeys);
+const quotaKey = looseOneOf(quotaKeys);
 
-const values: Read<Quota['values']> = (value, name) => {
+const values: OptionReader<Quota['values']> = (value, name) => {
   const entries = Object.entries(objectLike(value, name, '{ producer_byte_rate: 1_000_000 }')).map(([key, limit]) => {
-    if (typeof limit !== 'number' || !(limit > 0 && Number.isFinite(limit))) throw refused(`${name}.${key}`, 'a number above 0', limit);
+    if (typeof limit !== 'number' || !(limit > 0 && Number.isFinite(limit)))
+      throw invalidOption(`${name}.${key}`, 'a number above 0', limit);
     return [quotaKey(key, `A key of ${name}`), limit];
   });
   return Object.fromEntries(entries);
 };
 
-const changeReads: Reads<QuotaChange> = { set: values, remove: listOf(quotaKey, 'keys') };
+const changeReads: OptionReaders<QuotaChange> = { set: values, remove: listOf(quotaKey, 'keys') };
 
 /**
  * Manages the quotas of users, client ids and addresses. Each call takes `signal` and `timeoutMs`, and throws CLUSTER_AUTHORIZATION_FAILED
@@ -39,12 +40,12 @@ const changeReads: Reads<QuotaChange> = { set: values, remove: listOf(quotaKey, 
  */
 export class QuotaAdmin {
   readonly #cluster: Cluster;
-  readonly #changes: Changes;
+  readonly #changes: ChangeQueue;
 
   /** @internal use `client.admin.quotas` */
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    this.#changes = new Changes(cluster);
+    this.#changes = new ChangeQueue(cluster);
   }
 
   /** Lists all quotas. */
@@ -67,7 +68,7 @@ export class QuotaAdmin {
   async alter(whose: QuotaEntity, change: QuotaChange, options?: CallOptions): Promise<void> {
     const named = normalizeQuotaEntity(whose);
     const { set = {}, remove = [] } = readStrictly<QuotaChange>('change', change, changeReads);
-    if (Object.keys(set).length + remove.length === 0) throw refused('change', 'an object with set or remove', change);
+    if (Object.keys(set).length + remove.length === 0) throw invalidOption('change', 'an object with set or remove', change);
     const entity = Object.fromEntries(Object.entries(named).map(([part, name]) => [part, name === null ? {} : { name }]));
     const request = (timeoutMs: number) => create(AlterQuotasRequestSchema, { changes: [{ entity, set, remove: [...remove] }], timeoutMs });
     await this.#changes.make(
@@ -83,7 +84,7 @@ export class QuotaAdmin {
  * @throws FlotillaError INVALID_REQUEST
  */
 export function normalizeQuotaEntity(value: QuotaEntity): QuotaEntity {
-  const named = readStrictly<QuotaEntity>('entity', value, { user: filledText, clientId: filledText, ip: filledText });
+  const named = readStrictly<QuotaEntity>('entity', value, { user: nonEmptyText, clientId: nonEmptyText, ip: nonEmptyText });
   const defaults = parts.filter((part) => Object(value)[part] === null).map((part) => [part, null]);
   const entity: QuotaEntity = { ...named, ...Object.fromEntries(defaults) };
   const count = Object.keys(entity).length;

@@ -4,8 +4,8 @@ import { hex } from '../../base/bytes.ts';
 import { Admin, ListReassignmentsRequestSchema, ReassignPartitionsRequestSchema } from '../../gen/flotilla/v1/admin_pb.ts';
 import { type CallOptions, callAny } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import type { Changes } from './changes.ts';
-import { finalAnswer, unless } from './final-answer.ts';
+import type { ChangeQueue } from './changes.ts';
+import { ignoreCode, throwIfFinal } from './final-error.ts';
 import { type ChangeOptions, idToWire } from './operations.ts';
 
 /** The target brokers for a partition's replicas. */
@@ -30,21 +30,25 @@ export interface OngoingReassignment {
   readonly target: readonly number[];
 }
 
-type Place = Omit<PartitionReassignment, 'brokers'>;
+type PartitionRef = Omit<PartitionReassignment, 'brokers'>;
 
 /** See Admin.reassignPartitions. */
 export async function reassignPartitions(
-  changes: Changes,
+  changes: ChangeQueue,
   partitions: readonly PartitionReassignment[],
   options: ChangeOptions,
 ): Promise<void> {
-  const moves = partitions.map(({ brokers, ...place }) => ({ ...placeToWire(place), brokers: [...brokers], cancel: false }));
+  const moves = partitions.map(({ brokers, ...place }) => ({ ...partitionToWire(place), brokers: [...brokers], cancel: false }));
   await change(changes, moves, options);
 }
 
 /** See Admin.cancelReassignments. */
-export async function cancelReassignments(changes: Changes, partitions: readonly Place[], options: ChangeOptions): Promise<void> {
-  const moves = partitions.map((place) => ({ ...placeToWire(place), brokers: [], cancel: true }));
+export async function cancelReassignments(
+  changes: ChangeQueue,
+  partitions: readonly PartitionRef[],
+  options: ChangeOptions,
+): Promise<void> {
+  const moves = partitions.map((place) => ({ ...partitionToWire(place), brokers: [], cancel: true }));
   const isOver = await change(changes, moves, options);
   // An earlier attempt already canceled some of the moves. The others may still be running, so cancel them one at a time.
   if (isOver && moves.length > 1) for (const each of moves) await change(changes, [each], options, true);
@@ -52,14 +56,14 @@ export async function cancelReassignments(changes: Changes, partitions: readonly
 
 /** See Admin.listReassignments. */
 export async function listReassignments(cluster: Cluster, topics: readonly string[], options: CallOptions): Promise<OngoingReassignment[]> {
-  const answer = await callAny(
+  const response = await callAny(
     cluster,
     Admin.method.listReassignments,
     () => create(ListReassignmentsRequestSchema, { topics: [...topics] }),
-    ({ error }) => finalAnswer(error),
+    ({ error }) => throwIfFinal(error),
     options,
   );
-  return answer.partitions.map(({ topic, topicId, partition, replicas, target }) => ({
+  return response.partitions.map(({ topic, topicId, partition, replicas, target }) => ({
     topic,
     topicId: hex(topicId),
     partition,
@@ -70,7 +74,7 @@ export async function listReassignments(cluster: Cluster, topics: readonly strin
 
 /** Returns true if one of the partitions has no move in progress, which an earlier attempt may have canceled. */
 async function change(
-  changes: Changes,
+  changes: ChangeQueue,
   partitions: readonly { topic: string; topicId: Uint8Array; partition: number; brokers: number[]; cancel: boolean }[],
   { validateOnly = false, ...options }: ChangeOptions,
   repeats = false,
@@ -79,12 +83,13 @@ async function change(
     'the replicas',
     Admin.method.reassignPartitions,
     (timeoutMs) => create(ReassignPartitionsRequestSchema, { partitions: [...partitions], validateOnly, timeoutMs }),
-    (answer, mayBeDone) => finalAnswer(repeats || mayBeDone ? unless('NO_REASSIGNMENT_IN_PROGRESS', answer.error) : answer.error),
+    (response, maybeApplied) =>
+      throwIfFinal(repeats || maybeApplied ? ignoreCode('NO_REASSIGNMENT_IN_PROGRESS', response.error) : response.error),
     options,
   );
   return error !== undefined;
 }
 
-function placeToWire({ topic, topicId, partition }: Place) {
+function partitionToWire({ topic, topicId, partition }: PartitionRef) {
   return { topic, topicId: idToWire(topicId), partition };
 }

@@ -3,8 +3,18 @@ import { type SchemaType, schemaTypes } from '../../schema/types.ts';
 import { type CallOptions, callReads } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { callRegistry, type RegistryCall, type SchemaDifference } from '../cluster/registry.ts';
-import { filledText, flag, listOf, type Read, type Reads, refused, spelledAnyhow, text, whole } from '../options/values.ts';
-import { Changes } from './changes.ts';
+import {
+  flag,
+  integer,
+  invalidOption,
+  listOf,
+  looseOneOf,
+  nonEmptyText,
+  type OptionReader,
+  type OptionReaders,
+  text,
+} from '../options/values.ts';
+import { ChangeQueue } from './changes.ts';
 import { readCall, readStrictly } from './input.ts';
 
 export const compatibilityLevels = [
@@ -92,11 +102,19 @@ interface WireCheck {
   readonly messages?: readonly string[];
 }
 
-const versionOrLatest: Read<number | 'latest'> = (value, name) => (value === 'latest' ? value : whole(1)(value, name));
+const versionOrLatest: OptionReader<number | 'latest'> = (value, name) => (value === 'latest' ? value : integer(1)(value, name));
 
-const optionReads: Reads<SchemaOptions> = {
+const optionReads: OptionReaders<SchemaOptions> = {
   ...callReads,
-  ...{ prefix: text, deleted: flag, version: versionOrLatest, format: filledText, subject: filledText, normalize: flag, permanent: flag },
+  ...{
+    prefix: text,
+    deleted: flag,
+    version: versionOrLatest,
+    format: nonEmptyText,
+    subject: nonEmptyText,
+    normalize: flag,
+    permanent: flag,
+  },
 };
 
 /**
@@ -105,12 +123,12 @@ const optionReads: Reads<SchemaOptions> = {
  */
 export class SchemaAdmin {
   readonly #cluster: Cluster;
-  readonly #changes: Changes;
+  readonly #changes: ChangeQueue;
 
   /** @internal use `client.admin.schemas` */
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    this.#changes = new Changes(cluster);
+    this.#changes = new ChangeQueue(cluster);
   }
 
   /** Lists the subjects that the caller may see. */
@@ -135,7 +153,7 @@ export class SchemaAdmin {
   /** Returns the schema that a record refers to, by its id or by its GUID (a UUID as text). */
   async byId(id: number | string, options?: Options<'subject' | 'format'>): Promise<RegisteredSchema> {
     const { subject, format, ...call } = this.#read('byId', options, 'subject', 'format');
-    const path = ['schemas', ...(typeof id === 'string' && !/^\d*$/.test(id) ? ['guids', id] : ['ids', whole(-(2 ** 31))(id, 'id')])];
+    const path = ['schemas', ...(typeof id === 'string' && !/^\d*$/.test(id) ? ['guids', id] : ['ids', integer(-(2 ** 31))(id, 'id')])];
     return schemaOf(await callRegistry(this.#cluster, { method: 'GET', path, query: { subject, format } }, call));
   }
 
@@ -205,7 +223,7 @@ export class SchemaAdmin {
     const request: RegistryCall<unknown> =
       level === null
         ? { method: 'DELETE', path, ifDeleted: null }
-        : { method: 'PUT', path, body: { compatibility: spelledAnyhow(compatibilityLevels)(level, 'level') } };
+        : { method: 'PUT', path, body: { compatibility: looseOneOf(compatibilityLevels)(level, 'level') } };
     await this.#change(subject ?? '', request, this.#read('setCompatibility', options));
   }
 
@@ -218,35 +236,35 @@ export class SchemaAdmin {
   }
 }
 
-function readsOf<Name extends keyof SchemaOptions>(...names: Name[]): Reads<Options<Name>> {
-  return { ...Object.fromEntries(names.map((name) => [name, optionReads[name]])), ...callReads } as Reads<Options<Name>>;
+function readsOf<Name extends keyof SchemaOptions>(...names: Name[]): OptionReaders<Options<Name>> {
+  return { ...Object.fromEntries(names.map((name) => [name, optionReads[name]])), ...callReads } as OptionReaders<Options<Name>>;
 }
 
 function pathOf(subject: string): string[] {
-  return ['subjects', filledText(subject, 'subject')];
+  return ['subjects', nonEmptyText(subject, 'subject')];
 }
 
 function configPathOf(subject: string | undefined): string[] {
-  return subject === undefined ? ['config'] : ['config', filledText(subject, 'subject')];
+  return subject === undefined ? ['config'] : ['config', nonEmptyText(subject, 'subject')];
 }
 
-export const schemaText: Read<string> = (value, name) => {
+export const schemaText: OptionReader<string> = (value, name) => {
   // A file that is read as text keeps its byte order mark.
   if (typeof value === 'string') return value.replace(/^\ufeff/, '');
   if (typeof value === 'object' && value !== null && !ArrayBuffer.isView(value)) return JSON.stringify(value);
-  throw refused(name, 'the text of a schema, or its parsed JSON', value);
+  throw invalidOption(name, 'the text of a schema, or its parsed JSON', value);
 };
 
-const reference: Read<SchemaReference> = (value, name) => {
-  const reads = { name: filledText, subject: filledText, version: whole(1) };
+const reference: OptionReader<SchemaReference> = (value, name) => {
+  const reads = { name: nonEmptyText, subject: nonEmptyText, version: integer(1) };
   return readStrictly<SchemaReference, keyof SchemaReference>(name, value, reads, ['name', 'subject', 'version']);
 };
 
 /** Also accepts a {@link SchemaVersion} that another call returned. */
 function bodyOf(spec: SchemaSpec): object {
   const { id: _, version: __, subject: ___, ...given } = Object(spec) as Partial<SchemaVersion>;
-  const reads = { type: spelledAnyhow(schemaTypes), schema: schemaText, references: listOf(reference, 'references') };
-  if (given.schema === undefined) throw refused('The schema', "an object such as { type: 'AVRO', schema }", spec);
+  const reads = { type: looseOneOf(schemaTypes), schema: schemaText, references: listOf(reference, 'references') };
+  if (given.schema === undefined) throw invalidOption('The schema', "an object such as { type: 'AVRO', schema }", spec);
   const { type = 'AVRO', schema, references = [] } = readStrictly<SchemaSpec>('spec', given, reads);
   return { schemaType: type, schema, references };
 }

@@ -6,7 +6,7 @@ import type { BrokerNode } from '../../gen/flotilla/v1/common_pb.ts';
 import { ScrubRequestSchema } from '../../gen/flotilla/v1/raft_groups_pb.ts';
 import { type CallOptions, fromWire } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { askBroker, askMetadata, whileWanted } from '../cluster/each-broker.ts';
+import { callBroker, fetchMetadata, withCancellation } from '../cluster/each-broker.ts';
 import { NO_TOPIC } from '../cluster/metadata-cache.ts';
 
 export interface BrokerScrub {
@@ -38,9 +38,11 @@ export interface ScrubFinding {
 
 /** Returns the status of all brokers, sorted by id. With `now`, each broker starts a pass unless one is running. */
 export async function scrub(cluster: Cluster, now: boolean, options?: CallOptions): Promise<BrokerScrub[]> {
-  const { brokers } = await askMetadata(cluster, [NO_TOPIC], options);
-  const answers = await whileWanted(cluster, options, (signal) => Promise.all(brokers.map((broker) => ask(cluster, broker, now, signal))));
-  return answers.sort((a, b) => a.brokerId - b.brokerId);
+  const { brokers } = await fetchMetadata(cluster, [NO_TOPIC], options);
+  const responses = await withCancellation(cluster, options, (signal) =>
+    Promise.all(brokers.map((broker) => scrubStatus(cluster, broker, now, signal))),
+  );
+  return responses.sort((a, b) => a.brokerId - b.brokerId);
 }
 
 const NOTHING = {
@@ -54,15 +56,15 @@ const NOTHING = {
   entriesRepaired: 0,
 };
 
-async function ask(cluster: Cluster, broker: BrokerNode, now: boolean, signal: AbortSignal): Promise<BrokerScrub> {
+async function scrubStatus(cluster: Cluster, broker: BrokerNode, now: boolean, signal: AbortSignal): Promise<BrokerScrub> {
   const { brokerId } = broker;
-  const answer = await askBroker(cluster, broker, signal, async (channel, options) => {
-    const told = await channel.unary(Admin.method.scrub, create(ScrubRequestSchema, { now }), options);
-    if (told.error !== undefined) throw fromWire(told.error);
-    return told;
+  const reply = await callBroker(cluster, broker, signal, async (channel, options) => {
+    const response = await channel.unary(Admin.method.scrub, create(ScrubRequestSchema, { now }), options);
+    if (response.error !== undefined) throw fromWire(response.error);
+    return response;
   });
-  if (answer instanceof FlotillaError) return { brokerId, error: answer, ...NOTHING };
-  const { pass, running, segments, segmentsDone } = answer;
+  if (reply instanceof FlotillaError) return { brokerId, error: reply, ...NOTHING };
+  const { pass, running, segments, segmentsDone } = reply;
   return {
     brokerId,
     error: undefined,
@@ -70,15 +72,15 @@ async function ask(cluster: Cluster, broker: BrokerNode, now: boolean, signal: A
     running,
     segments,
     segmentsDone,
-    bytesDone: Number(answer.bytesDone),
-    findings: answer.findings.map(({ group, file, position, what, repaired }) => ({
+    bytesDone: Number(reply.bytesDone),
+    findings: reply.findings.map(({ group, file, position, what, repaired }) => ({
       group,
       file,
       position: Number(position),
       what,
       repaired,
     })),
-    entriesDamaged: Number(answer.entriesDamaged),
-    entriesRepaired: Number(answer.entriesRepaired),
+    entriesDamaged: Number(reply.entriesDamaged),
+    entriesRepaired: Number(reply.entriesRepaired),
   };
 }

@@ -22,10 +22,10 @@ export async function changeEverywhere<M extends DescMethod>(
 ): Promise<MessageShape<M['output']>> {
   const { channels, metadata } = cluster;
   const left = clock(cluster, options);
-  const answer = await callAny(cluster, method, request, errorOf, options);
+  const response = await callAny(cluster, method, request, errorOf, options);
   const { signal, timeoutMs = SPREAD_MS } = left();
   const call = { signal, timeoutMs: Math.min(timeoutMs, SPREAD_MS), headers: { [METADATA_INDEX_HEADER]: String(metadata.changedAt) } };
   const question = create(MetadataRequestSchema, { topics: [NO_TOPIC] });
   await Promise.allSettled(metadata.addresses().map(async (address) => channels.get(address).unary(Admin.method.metadata, question, call)));
-  return answer;
+  return response;
 }

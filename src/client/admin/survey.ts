@@ -8,7 +8,7 @@ import { RecordTimesRequestSchema, SurveyLogsRequestSchema } from '../../gen/flo
 import type { RpcChannel } from '../../rpc/types.ts';
 import { type CallOptions, fromWire } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { type AskOptions, askBroker, askMetadata, PAGE_TIMEOUT_MS } from '../cluster/each-broker.ts';
+import { type BrokerCallOptions, callBroker, fetchMetadata, PAGE_TIMEOUT_MS } from '../cluster/each-broker.ts';
 import { NO_TOPIC } from '../cluster/metadata-cache.ts';
 import { type GroupPartition, type GroupSummary, summaryOf } from './groups.ts';
 import { names } from './input.ts';
@@ -65,7 +65,7 @@ export class Survey {
 
   /** @internal use {@link Admin.survey} */
   static async begin(cluster: Cluster, { signal = cluster.closing, timeoutMs = PAGE_TIMEOUT_MS }: CallOptions): Promise<Survey> {
-    const { brokers } = await askMetadata(cluster, [NO_TOPIC], { signal, timeoutMs });
+    const { brokers } = await fetchMetadata(cluster, [NO_TOPIC], { signal, timeoutMs });
     const live = brokers.filter(({ alive }) => alive);
     return new Survey(cluster, live, signal);
   }
@@ -73,21 +73,21 @@ export class Survey {
   /** Returns the partitions of these topics (default: all) that have a leader. A partition may appear twice during a leader change. */
   async logs(topics: readonly string[] = []): Promise<SurveyedLog[]> {
     const request = create(SurveyLogsRequestSchema, { topics: [...names(topics, 'topics')] });
-    return this.#askAll(async (channel, options, leader) => {
-      const told = await channel.unary(Admin.method.surveyLogs, request, options);
-      if (told.error !== undefined) throw fromWire(told.error);
-      return told.topics.map((topic, at) => ({
+    return this.#queryAll(async (channel, options, leader) => {
+      const response = await channel.unary(Admin.method.surveyLogs, request, options);
+      if (response.error !== undefined) throw fromWire(response.error);
+      return response.topics.map((topic, at) => ({
         topic,
         leader,
-        partition: told.partitions[at] ?? 0,
-        voters: told.voters[at] ?? 0,
-        start: told.starts[at] ?? 0,
-        end: told.ends[at] ?? 0,
-        lastStableOffset: told.lastStableOffsets[at] ?? 0,
-        sizeBytes: told.sizeBytes[at] ?? 0,
-        producedBytes: told.producedBytes[at] ?? 0,
-        producedRecords: told.producedRecords[at] ?? 0,
-        fetchedBytes: told.fetchedBytes[at] ?? 0,
+        partition: response.partitions[at] ?? 0,
+        voters: response.voters[at] ?? 0,
+        start: response.starts[at] ?? 0,
+        end: response.ends[at] ?? 0,
+        lastStableOffset: response.lastStableOffsets[at] ?? 0,
+        sizeBytes: response.sizeBytes[at] ?? 0,
+        producedBytes: response.producedBytes[at] ?? 0,
+        producedRecords: response.producedRecords[at] ?? 0,
+        fetchedBytes: response.fetchedBytes[at] ?? 0,
       }));
     });
   }
@@ -95,10 +95,10 @@ export class Survey {
   /** Returns all groups. A group may appear twice during a coordinator change. */
   groups(): Promise<SurveyedGroup[]> {
     const request = create(ListGroupsRequestSchema, { includePositions: true });
-    return this.#askAll(async (channel, options) => {
-      const told = await channel.unary(Groups.method.listGroups, request, options);
-      if (told.error !== undefined) throw fromWire(told.error);
-      return told.groups.map((listing) => ({
+    return this.#queryAll(async (channel, options) => {
+      const response = await channel.unary(Groups.method.listGroups, request, options);
+      if (response.error !== undefined) throw fromWire(response.error);
+      return response.groups.map((listing) => ({
         ...summaryOf(listing),
         positions: listing.positions?.topics.flatMap(({ topic, partitions, offsets, doneBeyond }) =>
           partitions.map((partition, at) => ({ topic, partition, offset: offsets[at] ?? 0, acknowledgedAbove: doneBeyond[at] ?? 0 })),
@@ -114,7 +114,7 @@ export class Survey {
   async timestamps<Query extends { readonly log: SurveyedLog; readonly offset: number }>(
     queries: readonly Query[],
   ): Promise<Map<Query, RecordTime>> {
-    const timed = await this.#askAll(async (channel, options, brokerId) => {
+    const timed = await this.#queryAll(async (channel, options, brokerId) => {
       const own = queries.filter(({ log }) => log.leader === brokerId);
       if (own.length === 0) return [];
       const request = create(RecordTimesRequestSchema, {
@@ -128,10 +128,12 @@ export class Survey {
     return new Map(timed);
   }
 
-  async #askAll<T>(ask: (channel: RpcChannel, options: AskOptions, brokerId: number) => Promise<T[]>): Promise<T[]> {
+  async #queryAll<T>(query: (channel: RpcChannel, options: BrokerCallOptions, brokerId: number) => Promise<T[]>): Promise<T[]> {
     const askOne = async (broker: BrokerNode) => {
-      const told = await askBroker(this.#cluster, broker, this.#signal, (channel, options) => ask(channel, options, broker.brokerId));
-      if (!(told instanceof FlotillaError)) return told;
+      const response = await callBroker(this.#cluster, broker, this.#signal, (channel, options) =>
+        query(channel, options, broker.brokerId),
+      );
+      if (!(response instanceof FlotillaError)) return response;
       this.unreachable.add(broker.brokerId);
       return [];
     };

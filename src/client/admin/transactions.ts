@@ -13,7 +13,7 @@ import {
 } from '../../gen/flotilla/v1/transaction_pb.ts';
 import { type CallOptions, callAny } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { askEveryCoordinator } from './every-coordinator.ts';
+import { queryAllCoordinators } from './every-coordinator.ts';
 
 /**
  * The state of a transactional id's newest transaction.
@@ -63,7 +63,7 @@ export async function listTransactions(cluster: Cluster, openOnly: boolean, opti
     next: ({ nextPageToken: pageToken }: ListTransactionsResponse) =>
       pageToken === '' ? undefined : create(ListTransactionsRequestSchema, { openOnly, pageToken }),
   };
-  return joined(await askEveryCoordinator(cluster, question, options));
+  return joined(await queryAllCoordinators(cluster, question, options));
 }
 
 /** Returns the open transactions at these brokers, without retries. The result only adds names to other data, so failures are ignored. */
@@ -74,10 +74,10 @@ export async function openTransactionsAt(
 ): Promise<TransactionDescription[]> {
   const request = create(ListTransactionsRequestSchema, { openOnly: true });
   const options = { timeoutMs: NAMES_TIMEOUT_MS, signal };
-  const answers = await Promise.allSettled(
+  const responses = await Promise.allSettled(
     addresses.map(async (address) => channels.get(address).unary(Transactions.method.listTransactions, request, options)),
   );
-  return joined(answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : [])));
+  return joined(responses.flatMap((response) => (response.status === 'fulfilled' ? [response.value] : [])));
 }
 
 const NAMES_TIMEOUT_MS = 2_000;
@@ -102,8 +102,8 @@ export async function abortTransaction(cluster: Cluster, transactionalId: string
 }
 
 /** Sorts by id and removes duplicates. Two brokers list an id if its coordinator moved during the call. */
-function joined(answers: readonly ListTransactionsResponse[]): TransactionDescription[] {
-  const byId = new Map(answers.flatMap(({ transactions }) => transactions).map((each) => [each.transactionalId, each]));
+function joined(responses: readonly ListTransactionsResponse[]): TransactionDescription[] {
+  const byId = new Map(responses.flatMap(({ transactions }) => transactions).map((each) => [each.transactionalId, each]));
   return Array.from(byId.values(), descriptionOf).sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1));
 }
 

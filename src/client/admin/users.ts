@@ -5,9 +5,9 @@ import { MAX_ITERATIONS, MIN_ITERATIONS, type ScramMechanism, saltPassword, scra
 import { type CallOptions, callAny, callReads } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { passwordText, userName } from '../options/sasl.ts';
-import { filledText, listOf, type Read, type Reads, refused, spelledAnyhow, whole } from '../options/values.ts';
-import { Changes } from './changes.ts';
-import { unless } from './final-answer.ts';
+import { integer, invalidOption, listOf, looseOneOf, nonEmptyText, type OptionReader, type OptionReaders } from '../options/values.ts';
+import { ChangeQueue } from './changes.ts';
+import { ignoreCode } from './final-error.ts';
 import { readCall } from './input.ts';
 import { changeEverywhere } from './security-changes.ts';
 
@@ -24,13 +24,13 @@ export interface SetUserOptions extends CallOptions {
   readonly iterations?: number | undefined;
 }
 
-const mechanisms: Read<readonly ScramMechanism[]> = (value, name) => {
-  const all = listOf(spelledAnyhow(scramMechanisms), 'mechanisms')(value, name);
-  if (all.length === 0) throw refused(name, 'a list of at least one mechanism', value);
+const mechanisms: OptionReader<readonly ScramMechanism[]> = (value, name) => {
+  const all = listOf(looseOneOf(scramMechanisms), 'mechanisms')(value, name);
+  if (all.length === 0) throw invalidOption(name, 'a list of at least one mechanism', value);
   return [...new Set(all)];
 };
 
-const setReads: Reads<SetUserOptions> = { ...callReads, mechanisms, iterations: whole(MIN_ITERATIONS, MAX_ITERATIONS) };
+const setReads: OptionReaders<SetUserOptions> = { ...callReads, mechanisms, iterations: integer(MIN_ITERATIONS, MAX_ITERATIONS) };
 
 /**
  * Manages users with passwords. Each call takes `signal` and `timeoutMs`, and throws CLUSTER_AUTHORIZATION_FAILED if the caller lacks
@@ -38,12 +38,12 @@ const setReads: Reads<SetUserOptions> = { ...callReads, mechanisms, iterations: 
  */
 export class UserAdmin {
   readonly #cluster: Cluster;
-  readonly #changes: Changes;
+  readonly #changes: ChangeQueue;
 
   /** @internal use `client.admin.users` */
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    this.#changes = new Changes(cluster);
+    this.#changes = new ChangeQueue(cluster);
   }
 
   /** Lists the users in the cluster's metadata, sorted by name. Users in a broker's configuration file are not included. */
@@ -73,13 +73,13 @@ export class UserAdmin {
 
   /** Removes a user and its delegation tokens, and closes its connections. Its ACLs and quotas remain. @throws RESOURCE_NOT_FOUND */
   async remove(name: string, options?: CallOptions): Promise<void> {
-    filledText(name, 'name');
+    nonEmptyText(name, 'name');
     await this.#changes.make(`user ${name}`, readCall(this.#cluster.observer, 'users.remove', options, callReads), (left) =>
       changeEverywhere(
         this.#cluster,
         Security.method.alterUsers,
         (timeoutMs) => create(AlterUsersRequestSchema, { changes: [{ name }], timeoutMs }),
-        ({ error }, mayBeDone) => (mayBeDone ? unless('RESOURCE_NOT_FOUND', error) : error),
+        ({ error }, maybeApplied) => (maybeApplied ? ignoreCode('RESOURCE_NOT_FOUND', error) : error),
         left,
       ),
     );

@@ -4,7 +4,7 @@ import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import { METADATA_INDEX_HEADER } from '../../rpc/types.ts';
-import { abortSignal, duration, type Reads } from '../options/values.ts';
+import { abortSignal, duration, type OptionReaders } from '../options/values.ts';
 import { linkSignals, retryDelayMs, sleep, throwIfAborted } from '../wait.ts';
 import type { Cluster } from './cluster.ts';
 import { neverConnected } from './connection-failure.ts';
@@ -17,7 +17,7 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-export const callReads: Reads<CallOptions> = { signal: abortSignal, timeoutMs: duration };
+export const callReads: OptionReaders<CallOptions> = { signal: abortSignal, timeoutMs: duration };
 
 export const DEFAULT_CALL_TIMEOUT_MS = 30_000;
 
@@ -49,26 +49,26 @@ export function isRetriable(error: WireError): boolean {
 }
 
 /** After these errors a call may still have taken effect: the response was lost, or the broker lost leadership before it knew. */
-const DOUBTFUL = new Set(['NETWORK_EXCEPTION', 'REQUEST_TIMED_OUT', 'NOT_CONTROLLER', 'NOT_COORDINATOR']);
+const IN_DOUBT_CODES = new Set(['NETWORK_EXCEPTION', 'REQUEST_TIMED_OUT', 'NOT_CONTROLLER', 'NOT_COORDINATOR']);
 
 export function isInDoubt(error: FlotillaError): boolean {
-  return DOUBTFUL.has(error.code) && !neverConnected(error);
+  return IN_DOUBT_CODES.has(error.code) && !neverConnected(error);
 }
 
 /**
  * Makes a unary call to any broker, and retries retriable errors with backoff until the timeout.
- * @param attempt makes one call within `timeoutMs`, and throws a FlotillaError if the response has an error. `mayBeDone` is true if an
+ * @param attempt makes one call within `timeoutMs`, and throws a FlotillaError if the response has an error. `maybeApplied` is true if an
  *   earlier attempt may have taken effect.
  */
 export async function withRetries<T>(
   cluster: Cluster,
   options: CallOptions | undefined,
-  attempt: (address: string, timeoutMs: number, signal: AbortSignal, mayBeDone: boolean) => Promise<T>,
+  attempt: (address: string, timeoutMs: number, signal: AbortSignal, maybeApplied: boolean) => Promise<T>,
 ): Promise<T> {
   const { environment, metadata } = cluster;
   const deadline = environment.monotonicMs() + (options?.timeoutMs ?? DEFAULT_CALL_TIMEOUT_MS);
   const { signal, release } = linkSignals(options?.signal, cluster.closing);
-  let mayBeDone = false;
+  let maybeApplied = false;
   // Kept across rounds, because the time may run out before the next round calls any broker.
   let failure: unknown;
   try {
@@ -79,9 +79,9 @@ export async function withRetries<T>(
         const left = deadline - environment.monotonicMs();
         if (left <= 0) break;
         try {
-          const answer = await attempt(address, Math.ceil(Math.min(left, ATTEMPT_TIMEOUT_MS)), signal, mayBeDone);
-          metadata.answeredAt(address);
-          return answer;
+          const response = await attempt(address, Math.ceil(Math.min(left, ATTEMPT_TIMEOUT_MS)), signal, maybeApplied);
+          metadata.respondedAt(address);
+          return response;
         } catch (error) {
           throwIfAborted(signal);
           failures.push({ address, error });
@@ -89,7 +89,7 @@ export async function withRetries<T>(
           if (!(error instanceof FlotillaError && error.retriable)) throw error;
           metadata.failedAt(address, error);
           failure = error;
-          mayBeDone ||= isInDoubt(error);
+          maybeApplied ||= isInDoubt(error);
         }
       }
       throwIfUntrusted(failures, cluster.channels);
@@ -104,22 +104,23 @@ export async function withRetries<T>(
   }
 }
 
-/** Calls any broker with a method that reports errors in its response. See {@link withRetries} for `mayBeDone`. */
+/** Calls any broker with a method that reports errors in its response. See {@link withRetries} for `maybeApplied`. */
 export function callAny<M extends DescMethod>(
   cluster: Cluster,
   method: M,
   request: (timeoutMs: number) => MessageShape<M['input']>,
-  errorOf: (answer: MessageShape<M['output']>, mayBeDone: boolean) => WireError | undefined,
+  errorOf: (response: MessageShape<M['output']>, maybeApplied: boolean) => WireError | undefined,
   options?: CallOptions,
 ): Promise<MessageShape<M['output']>> {
-  return withRetries(cluster, options, async (address, timeoutMs, signal, mayBeDone) => {
+  return withRetries(cluster, options, async (address, timeoutMs, signal, maybeApplied) => {
     const { changedAt } = cluster.metadata;
     const headers = changedAt === 0n ? undefined : { [METADATA_INDEX_HEADER]: String(changedAt) };
-    const answer = await cluster.channels.get(address).unary(method, request(timeoutMs), { timeoutMs, signal, headers });
-    const error = errorOf(answer, mayBeDone);
+    const response = await cluster.channels.get(address).unary(method, request(timeoutMs), { timeoutMs, signal, headers });
+    const error = errorOf(response, maybeApplied);
     if (error) throw fromWire(error);
     // Later calls must see this client's own changes. They need not see everything that one broker's metadata has.
-    if ('metadataIndex' in answer && method.name !== Admin.method.metadata.name) cluster.metadata.changed(answer.metadataIndex as bigint);
-    return answer;
+    if ('metadataIndex' in response && method.name !== Admin.method.metadata.name)
+      cluster.metadata.changed(response.metadataIndex as bigint);
+    return response;
   });
 }

@@ -2,14 +2,14 @@ import type { DescMethod, MessageShape } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
 import { Data, type ProduceResponse } from '../../gen/flotilla/v1/data_pb.ts';
 import type { CallOptions, Connect, RpcChannel, RpcStream, StreamOptions, StreamReceiver } from '../../rpc/types.ts';
-import { isAnswer } from './connection-failure.ts';
+import { isFromPeer } from './connection-failure.ts';
 import { ProxiedProduce, type StreamLimit } from './proxied-produce.ts';
 
 /** The client's channels, one per address, shared by its producers, consumers and admin calls. */
 export class Channels {
   readonly #connect: Connect;
-  readonly #byAddress = new Map<string, HeardChannel>();
-  readonly #answered = new Set<string>();
+  readonly #byAddress = new Map<string, TrackedChannel>();
+  readonly #responded = new Set<string>();
   #closed = false;
   /** The number of calls in flight. */
   calls = 0;
@@ -29,12 +29,12 @@ export class Channels {
   }
 
   /** Whether this client has ever received a response from the address. */
-  hasAnswered(address: string): boolean {
-    return this.#answered.has(address);
+  hasResponded(address: string): boolean {
+    return this.#responded.has(address);
   }
 
   /** Makes one call on a new connection. A shared connection that has failed repeats its last error for a while without reconnecting. */
-  async callAfresh<M extends DescMethod>(
+  async callOnNewChannel<M extends DescMethod>(
     address: string,
     method: M,
     request: MessageShape<M['input']>,
@@ -55,7 +55,7 @@ export class Channels {
       this.#byAddress.delete(address);
       channel.abandon();
     }
-    for (const address of this.#answered) if (!addresses.has(address)) this.#answered.delete(address);
+    for (const address of this.#responded) if (!addresses.has(address)) this.#responded.delete(address);
   }
 
   close(): void {
@@ -64,24 +64,24 @@ export class Channels {
     this.#byAddress.clear();
   }
 
-  #open(address: string): HeardChannel {
+  #open(address: string): TrackedChannel {
     if (this.#closed) throw new FlotillaError('CLOSED', 'The client is closed. Call connect() again.');
-    return new HeardChannel(this.#connect(address), this, () => this.#answered.add(address));
+    return new TrackedChannel(this.#connect(address), this, () => this.#responded.add(address));
   }
 }
 
 /** A channel that reports every response from the other side, and counts its calls and streams. */
-class HeardChannel implements RpcChannel {
+class TrackedChannel implements RpcChannel {
   readonly #channel: RpcChannel;
-  readonly #underWay: { calls: number; streams: number };
-  readonly #heard: () => void;
+  readonly #inFlight: { calls: number; streams: number };
+  readonly #onResponse: () => void;
   readonly #limit: StreamLimit = { bytes: Number.POSITIVE_INFINITY };
   #abandoned = false;
 
-  constructor(channel: RpcChannel, underWay: { calls: number; streams: number }, heard: () => void) {
+  constructor(channel: RpcChannel, inFlight: { calls: number; streams: number }, onResponse: () => void) {
     this.#channel = channel;
-    this.#underWay = underWay;
-    this.#heard = heard;
+    this.#inFlight = inFlight;
+    this.#onResponse = onResponse;
   }
 
   get address(): string {
@@ -93,16 +93,16 @@ class HeardChannel implements RpcChannel {
     request: MessageShape<M['input']>,
     options: CallOptions,
   ): Promise<MessageShape<M['output']>> {
-    this.#underWay.calls++;
+    this.#inFlight.calls++;
     try {
-      const answer = await this.#channel.unary(method, request, options);
-      this.#heard();
-      return answer;
+      const response = await this.#channel.unary(method, request, options);
+      this.#onResponse();
+      return response;
     } catch (error) {
-      if (isAnswer(error)) this.#heard();
+      if (isFromPeer(error)) this.#onResponse();
       throw this.#explained(error);
     } finally {
-      this.#underWay.calls--;
+      this.#inFlight.calls--;
     }
   }
 
@@ -122,14 +122,14 @@ class HeardChannel implements RpcChannel {
     options: StreamOptions,
   ): RpcStream<MessageShape<M['input']>> {
     const message = (received: MessageShape<M['output']>) => {
-      this.#heard();
+      this.#onResponse();
       receiver.message(received);
     };
     const closed = (error: Error | undefined) => {
-      this.#underWay.streams--;
+      this.#inFlight.streams--;
       receiver.closed(error && this.#explained(error));
     };
-    this.#underWay.streams++;
+    this.#inFlight.streams++;
     return this.#channel.stream(method, { message, closed, drained: () => receiver.drained() }, options);
   }
 

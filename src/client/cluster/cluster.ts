@@ -6,14 +6,14 @@ import type { Observer } from '../telemetry/observer.ts';
 import type { Tracing } from '../telemetry/open-telemetry.ts';
 import type { Channels } from './channels.ts';
 import type { MetadataCache } from './metadata-cache.ts';
-import type { Reach } from './reach.ts';
+import type { Reachability } from './reachability.ts';
 
 /** The state that a client's producers, consumers and admin share. */
 export interface Cluster {
   readonly environment: Environment;
   readonly channels: Channels;
   readonly metadata: MetadataCache;
-  readonly reach: Reach;
+  readonly reach: Reachability;
   readonly codecs: Codecs;
   readonly observer: Observer;
   /** Undefined if tracing is off. */

@@ -5,12 +5,12 @@
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 
 /** The codes that the client side can produce without a response. */
-const UNHEARD = new Set(['NETWORK_EXCEPTION', 'REQUEST_TIMED_OUT', 'UNSUPPORTED_VERSION', 'ABORTED', 'CLOSED']);
+const NO_RESPONSE = new Set(['NETWORK_EXCEPTION', 'REQUEST_TIMED_OUT', 'UNSUPPORTED_VERSION', 'ABORTED', 'CLOSED']);
 const NO_CONNECTION = /No connection established|Name resolution failed|Channel closed before call started/;
 
 /** True if the error came from the other side, which is therefore reachable. */
-export function isAnswer(error: unknown): boolean {
-  return error instanceof FlotillaError && !UNHEARD.has(error.code);
+export function isFromPeer(error: unknown): boolean {
+  return error instanceof FlotillaError && !NO_RESPONSE.has(error.code);
 }
 
 /** True if there was no connection, so that nothing was sent. If false, something may have been sent. */

@@ -61,7 +61,7 @@ class Coordinator {
         return coordinator.address;
       } catch (error) {
         throwIfAborted(signal);
-        if (!mayPass(error)) throw error;
+        if (!isTransient(error)) throw error;
         metadata.failedAt(address, error);
         failures.push({ address, error });
       }
@@ -75,19 +75,19 @@ class Coordinator {
   }
 
   /**
-   * Calls the coordinator with a method that reports errors in its response, and retries retriable errors until the timeout. `mayBeDone` is
-   * true if an earlier attempt may have taken effect.
+   * Calls the coordinator with a method that reports errors in its response, and retries retriable errors until the timeout. `maybeApplied`
+   * is true if an earlier attempt may have taken effect.
    */
   async call<M extends DescMethod>(
     method: M,
     request: MessageShape<M['input']>,
-    errorOf: (answer: MessageShape<M['output']>, mayBeDone: boolean) => WireError | undefined,
+    errorOf: (response: MessageShape<M['output']>, maybeApplied: boolean) => WireError | undefined,
     options?: CallOptions,
   ): Promise<MessageShape<M['output']>> {
     const { environment, channels, reach, closing } = this.#cluster;
     const deadline = environment.monotonicMs() + (options?.timeoutMs ?? DEFAULT_CALL_TIMEOUT_MS);
     const { signal, release } = linkSignals(options?.signal, closing);
-    let mayBeDone = false;
+    let maybeApplied = false;
     let refusals = 0;
     try {
       for (let round = 1; ; round++) {
@@ -96,21 +96,21 @@ class Coordinator {
         try {
           const timeoutMs = Math.max(1, Math.ceil(Math.min(left, ATTEMPT_TIMEOUT_MS)));
           const address = await this.find(signal, Math.max(0, refusals - TRUSTED_LOOKUPS));
-          const answer = await reach.watch(address, channels.get(address).unary(method, request, { timeoutMs, signal }));
-          const error = errorOf(answer, mayBeDone);
-          if (error === undefined) return answer;
+          const response = await reach.watch(address, channels.get(address).unary(method, request, { timeoutMs, signal }));
+          const error = errorOf(response, maybeApplied);
+          if (error === undefined) return response;
           failure = fromWire(error);
           if (!isRetriable(error)) throw failure;
           if (failure.code === 'NOT_COORDINATOR') refusals++;
           if (failure.code !== 'COORDINATOR_LOAD_IN_PROGRESS') this.moved(refusals > TRUSTED_LOOKUPS ? undefined : error);
         } catch (error) {
           throwIfAborted(signal);
-          if (!mayPass(error)) throw error;
+          if (!isTransient(error)) throw error;
           failure = error;
           this.moved(undefined);
           if (isFinalRefusal(error, round)) throw error;
         }
-        mayBeDone ||= isInDoubt(failure);
+        maybeApplied ||= isInDoubt(failure);
         const wait = retryDelayMs(round, environment);
         if (deadline - environment.monotonicMs() <= wait) {
           const message = `The coordinator of ${this.#subject} did not answer ${inTime(options)}: ${sentenceOf(failure)}`;
@@ -144,6 +144,6 @@ export class TransactionCoordinator extends Coordinator {
 }
 
 /** Whether a retry or another broker may succeed. */
-function mayPass(error: unknown): error is FlotillaError {
+function isTransient(error: unknown): error is FlotillaError {
   return (error instanceof FlotillaError && error.retriable) || isHandshakeFailure(error);
 }

@@ -14,13 +14,13 @@ import { isDenied } from './refusals.ts';
 export const PAGE_TIMEOUT_MS = 5_000;
 const DEAD_PAGE_TIMEOUT_MS = 1_000;
 
-export interface AskOptions {
+export interface BrokerCallOptions {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
 }
 
 /** Requests metadata from any broker. @throws UNKNOWN_TOPIC_OR_PARTITION at once, without retries */
-export async function askMetadata(cluster: Cluster, topics: string[], options: CallOptions | undefined): Promise<MetadataResponse> {
+export async function fetchMetadata(cluster: Cluster, topics: string[], options: CallOptions | undefined): Promise<MetadataResponse> {
   const request = () => create(MetadataRequestSchema, { topics });
   const metadata = await callAny(cluster, Admin.method.metadata, request, () => undefined, options);
   for (const { name, error } of metadata.topics) if (error !== undefined && name !== NO_TOPIC) throw fromWire(error);
@@ -28,7 +28,7 @@ export async function askMetadata(cluster: Cluster, topics: string[], options: C
 }
 
 /** Runs `work` with a signal that fires when the caller aborts or the client closes. It then throws, regardless of the work's result. */
-export async function whileWanted<T>(
+export async function withCancellation<T>(
   cluster: Cluster,
   options: CallOptions | undefined,
   work: (signal: AbortSignal) => Promise<T>,
@@ -43,17 +43,17 @@ export async function whileWanted<T>(
   }
 }
 
-/** Returns the result of `ask`, or its error. Throws only if the signal fired, the client is denied access, or the error is unexpected. */
-export async function askBroker<T>(
+/** Returns the result of `call`, or its error. Throws only if the signal fired, the client is denied access, or the error is unexpected. */
+export async function callBroker<T>(
   cluster: Cluster,
   broker: BrokerNode,
   signal: AbortSignal,
-  ask: (channel: RpcChannel, options: AskOptions) => Promise<T>,
+  call: (channel: RpcChannel, options: BrokerCallOptions) => Promise<T>,
 ): Promise<T | FlotillaError> {
   const { address, alive } = broker;
   try {
     if (address === '') throw new FlotillaError('BROKER_NOT_AVAILABLE', 'The broker has no address on this listener.');
-    return await ask(cluster.channels.get(address), { timeoutMs: alive ? PAGE_TIMEOUT_MS : DEAD_PAGE_TIMEOUT_MS, signal });
+    return await call(cluster.channels.get(address), { timeoutMs: alive ? PAGE_TIMEOUT_MS : DEAD_PAGE_TIMEOUT_MS, signal });
   } catch (error) {
     throwIfAborted(signal);
     if (isDenied(error)) throw error;

@@ -13,7 +13,7 @@ import { Admin, MetadataRequestSchema, type MetadataResponse, type TopicMetadata
 import type { LeaderHint } from '../../gen/flotilla/v1/common_pb.ts';
 import { abortable, Deferred, linkSignals, retryDelayMs, sleep, throwIfAborted } from '../wait.ts';
 import type { Channels } from './channels.ts';
-import { isAnswer } from './connection-failure.ts';
+import { isFromPeer } from './connection-failure.ts';
 import { type FailedCall, isDenied, isOtherCluster, throwIfOtherCluster, throwIfUntrusted } from './refusals.ts';
 
 /** How long to retry an unknown topic. A new topic may not have reached the responding broker yet. */
@@ -105,16 +105,16 @@ export class MetadataCache {
   #change = { index: 0n, atMs: 0 };
   #inFlight: Promise<void> | undefined;
   #following: Promise<void> | undefined;
-  #lastAskedMs = Number.NEGATIVE_INFINITY;
-  #lastAnsweredMs = Number.NEGATIVE_INFINITY;
+  #lastRequestMs = Number.NEGATIVE_INFINITY;
+  #lastResponseMs = Number.NEGATIVE_INFINITY;
   /** True while the current refresh has not sent its request yet, so that it will include newly wanted topics. */
   #pausing = false;
   /** Topics that the current refresh does not include, and that the next one will. */
   readonly #wanted = new Set<string>();
   /** Addresses that did not respond to their last request. The value is true while a probe is in flight. */
-  readonly #silent = new Map<string, boolean>();
+  readonly #unresponsive = new Map<string, boolean>();
   /** The address that last answered a call. */
-  #answered: string | undefined;
+  #responded: string | undefined;
   readonly #listeners = new Set<() => void>();
   /** The highest reported log start offsets, by topic id and then by partition. The most recently used topic is last. */
   readonly #starts = new Map<string, Map<number, number>>();
@@ -162,9 +162,9 @@ export class MetadataCache {
   /**
    * Records the log start offset that a replica reported. Returns the highest one seen, because a lagging replica may report an old one.
    */
-  startsAt({ id }: TopicState, partition: number, told: number): number {
+  startsAt({ id }: TopicState, partition: number, reported: number): number {
     const starts = this.#starts.get(id) ?? new Map<number, number>();
-    const start = Math.max(told, starts.get(partition) ?? 0);
+    const start = Math.max(reported, starts.get(partition) ?? 0);
     this.#starts.delete(id);
     this.#starts.set(id, starts.set(partition, start));
     forgetOldest(this.#starts, MAX_STARTS);
@@ -200,7 +200,7 @@ export class MetadataCache {
 
   /** Like {@link topic}, but first refreshes a cache that is older than {@link FRESH_MS}. An idle client refreshes nothing by itself. */
   async freshTopic(name: string, signal?: AbortSignal): Promise<TopicState> {
-    const isOld = this.#environment.monotonicMs() - this.#lastAnsweredMs > FRESH_MS * this.#size;
+    const isOld = this.#environment.monotonicMs() - this.#lastResponseMs > FRESH_MS * this.#size;
     if (isOld && this.#topics.has(name)) await abortable(this.refresh().catch(throwIfOtherCluster), signal);
     return this.topic(name, signal);
   }
@@ -230,7 +230,7 @@ export class MetadataCache {
 
   /** Returns the broker that advertises this address. */
   brokerAt(address: string): number | undefined {
-    for (const [brokerId, told] of this.#brokers) if (told === address) return brokerId;
+    for (const [brokerId, reported] of this.#brokers) if (reported === address) return brokerId;
     return undefined;
   }
 
@@ -251,12 +251,12 @@ export class MetadataCache {
   applyHint(topic: string, partition: number, hint: LeaderHint): boolean {
     const state = this.#topics.get(topic)?.partitions[partition];
     if (!state || hint.brokerId === 0 || hint.leaderEpoch < state.leaderEpoch) return false;
-    const news = hint.leaderEpoch > state.leaderEpoch || hint.brokerId !== state.leader;
+    const isNewer = hint.leaderEpoch > state.leaderEpoch || hint.brokerId !== state.leader;
     if (hint.address !== '') this.#brokers.set(hint.brokerId, hint.address);
     state.leader = hint.brokerId;
     state.leaderEpoch = hint.leaderEpoch;
     if (state.doubtedSinceMs !== undefined) state.doubtedSinceMs = undefined;
-    return news && this.#brokers.has(hint.brokerId);
+    return isNewer && this.#brokers.has(hint.brokerId);
   }
 
   /**
@@ -274,34 +274,34 @@ export class MetadataCache {
     const known = [...new Set([...this.#brokers.values(), ...this.#bootstrap])];
     const start = this.#next++ % known.length;
     const all = [...known.slice(start), ...known.slice(0, start)];
-    for (const address of this.#silent.keys()) if (!all.includes(address)) this.#silent.delete(address);
+    for (const address of this.#unresponsive.keys()) if (!all.includes(address)) this.#unresponsive.delete(address);
     for (const address of this.#foreign) if (!all.includes(address)) this.#foreign.delete(address);
-    const isSilent = (address: string) => this.#silent.has(address);
+    const isSilent = (address: string) => this.#unresponsive.has(address);
     return [...all.filter((address) => !isSilent(address)), ...all.filter(isSilent)];
   }
 
   /** Like {@link addresses}, but starts with the address that last answered a call, because a hung broker uses up much of a timeout. */
   addressesForCalls(): string[] {
     const all = this.addresses();
-    const answered = this.#answered;
+    const answered = this.#responded;
     return answered !== undefined && all.includes(answered) ? [answered, ...all.filter((address) => address !== answered)] : all;
   }
 
   /** Records that this address answered a call. */
-  answeredAt(address: string): void {
-    this.#answered = address;
+  respondedAt(address: string): void {
+    this.#responded = address;
   }
 
   /** Records that a call to this address failed. If there was no response, later calls try the others first. */
   failedAt(address: string, error: unknown): void {
-    if (isAnswer(error)) return;
-    if (this.#answered === address) this.#answered = undefined;
-    this.#markSilent(address);
+    if (isFromPeer(error)) return;
+    if (this.#responded === address) this.#responded = undefined;
+    this.#markUnresponsive(address);
   }
 
   /** Refreshes the cached topics from a broker that has reported a change. Another broker might not know of it yet. */
   refreshFrom(address: string): void {
-    this.#askFor(address, [...this.#topics.keys()], this.#closing).catch(() => {});
+    this.#requestTopics(address, [...this.#topics.keys()], this.#closing).catch(() => {});
   }
 
   /**
@@ -332,7 +332,7 @@ export class MetadataCache {
 
   /** Starts a refresh if the cache is old. The cache is kept if no broker responds. */
   keepFresh(): void {
-    const ageMs = this.#environment.monotonicMs() - this.#lastAskedMs;
+    const ageMs = this.#environment.monotonicMs() - this.#lastRequestMs;
     if (this.#inFlight === undefined && ageMs >= MAX_AGE_MS * this.#size) this.#begin().catch(() => {});
   }
 
@@ -344,7 +344,7 @@ export class MetadataCache {
   }
 
   async #pause(): Promise<void> {
-    const leftMs = this.#lastAskedMs + REFRESH_INTERVAL_MS * this.#size - this.#environment.monotonicMs();
+    const leftMs = this.#lastRequestMs + REFRESH_INTERVAL_MS * this.#size - this.#environment.monotonicMs();
     if (leftMs <= 0) return;
     this.#pausing = true;
     await sleep(this.#environment, leftMs, this.#closing).finally(() => {
@@ -354,7 +354,7 @@ export class MetadataCache {
 
   /** Tries the brokers in turn. It starts the next as soon as one fails or is silent for HEDGE_MS, so that a hung broker costs little. */
   async #refresh(): Promise<void> {
-    this.#lastAskedMs = this.#environment.monotonicMs();
+    this.#lastRequestMs = this.#environment.monotonicMs();
     this.#listenAgain();
     const topics = [...new Set([...this.#topics.keys(), ...this.#wanted])];
     this.#wanted.clear();
@@ -363,13 +363,13 @@ export class MetadataCache {
     const answered = new Deferred<true>();
     answered.promise.catch(() => {});
     const failures: FailedCall[] = [];
-    const asks: Promise<void>[] = [];
+    const requests: Promise<void>[] = [];
     try {
       for (const address of this.#rotated()) {
         throwIfAborted(this.#closing);
-        const ask = this.#askFor(address, topics, signal).then(
+        const pending = this.#requestTopics(address, topics, signal).then(
           () => {
-            this.#lastAnsweredMs = this.#environment.monotonicMs();
+            this.#lastResponseMs = this.#environment.monotonicMs();
             answered.resolve(true);
           },
           (error: unknown) => {
@@ -377,14 +377,14 @@ export class MetadataCache {
             else failures.push({ address, error });
           },
         );
-        asks.push(ask);
+        requests.push(pending);
         const silent = sleep(this.#environment, HEDGE_MS, signal).then(
-          () => this.#markSilent(address),
+          () => this.#markUnresponsive(address),
           () => {},
         );
-        if ((await Promise.race([answered.promise, ask, silent])) === true) return;
+        if ((await Promise.race([answered.promise, pending, silent])) === true) return;
       }
-      if ((await Promise.race([answered.promise, Promise.all(asks)])) === true) return;
+      if ((await Promise.race([answered.promise, Promise.all(requests)])) === true) return;
     } finally {
       done.abort();
       release();
@@ -395,42 +395,42 @@ export class MetadataCache {
     throw new FlotillaError('BROKER_NOT_AVAILABLE', `No broker answered. ${reasons.join(' ')} Check that the cluster is running.`);
   }
 
-  async #askFor(address: string, topics: readonly string[], signal: AbortSignal): Promise<void> {
+  async #requestTopics(address: string, topics: readonly string[], signal: AbortSignal): Promise<void> {
     try {
-      const response = await this.ask(address, topics, signal);
+      const response = await this.fetchFrom(address, topics, signal);
       // Another broker was faster.
       if (signal.aborted) return;
       this.apply(response, topics);
-      this.#silent.delete(address);
+      this.#unresponsive.delete(address);
       this.#foreign.delete(address);
-      this.#answered ??= address;
+      this.#responded ??= address;
     } catch (error) {
       if (isOtherCluster(error) && !this.#foreign.has(address)) {
         this.#foreign.add(address);
         this.#onForeign(address, error);
       }
-      if (!signal.aborted && !isDenied(error)) this.#markSilent(address);
+      if (!signal.aborted && !isDenied(error)) this.#markUnresponsive(address);
       throw error;
     }
   }
 
-  #markSilent(address: string): void {
-    if (!this.#silent.has(address)) this.#silent.set(address, false);
+  #markUnresponsive(address: string): void {
+    if (!this.#unresponsive.has(address)) this.#unresponsive.set(address, false);
   }
 
   /** Probes each silent address in the background. The only responding broker may be cut off and never report a new leader. */
   #listenAgain(): void {
-    for (const [address, asked] of this.#silent) {
-      if (asked) continue;
-      this.#silent.set(address, true);
-      this.#askFor(address, [], this.#closing).catch(() => {
-        if (this.#silent.has(address)) this.#silent.set(address, false);
+    for (const [address, request] of this.#unresponsive) {
+      if (request) continue;
+      this.#unresponsive.set(address, true);
+      this.#requestTopics(address, [], this.#closing).catch(() => {
+        if (this.#unresponsive.has(address)) this.#unresponsive.set(address, false);
       });
     }
   }
 
   /** Asks one broker without updating the cache. If `topics` is empty, it sends an invalid topic name to get only the brokers. */
-  ask(address: string, topics: readonly string[], signal?: AbortSignal): Promise<MetadataResponse> {
+  fetchFrom(address: string, topics: readonly string[], signal?: AbortSignal): Promise<MetadataResponse> {
     const request = create(MetadataRequestSchema, { topics: topics.length === 0 ? [NO_TOPIC] : [...topics] });
     return this.#channels.get(address).unary(Admin.method.metadata, request, { timeoutMs: METADATA_TIMEOUT_MS, signal });
   }
@@ -460,7 +460,7 @@ export class MetadataCache {
     const { metadataIndex } = response;
     const answered = new Set<string>();
     for (const topic of response.topics) {
-      this.#noteDenial(topic);
+      this.#recordDenial(topic);
       if (topic.error === undefined && topic.partitions.length > 0 && this.#learn(topic, metadataIndex)) answered.add(topic.name);
     }
     for (const name of topics) if (!answered.has(name)) this.#remove(name, metadataIndex);
@@ -468,7 +468,7 @@ export class MetadataCache {
     for (const listener of this.#listeners) listener();
   }
 
-  #noteDenial({ name, error }: TopicMetadata): void {
+  #recordDenial({ name, error }: TopicMetadata): void {
     const failure = error && FlotillaError.fromNumber(error.code, error.message);
     this.#denied.delete(name);
     if (isDenied(failure)) this.#denied.set(name, failure);
@@ -508,10 +508,10 @@ export class MetadataCache {
   }
 }
 
-/** Removes the oldest entry if there are more than `most`. */
-function forgetOldest(all: Map<string, unknown> | Set<string>, most: number): void {
+/** Removes the oldest entry if there are more than `maxSize`. */
+function forgetOldest(all: Map<string, unknown> | Set<string>, maxSize: number): void {
   const [oldest] = all.keys();
-  if (all.size > most && oldest !== undefined) all.delete(oldest);
+  if (all.size > maxSize && oldest !== undefined) all.delete(oldest);
 }
 
 export function noSuchPartition({ name, partitions }: TopicState, partition: number): FlotillaError {
@@ -521,16 +521,16 @@ export function noSuchPartition({ name, partitions }: TopicState, partition: num
 export { NO_TOPIC };
 
 /** Keeps the newer state of each partition. A lagging broker must not restore a deposed leader or remove partitions. */
-function merge(known: TopicState | undefined, answer: TopicMetadata, nowMs: number): TopicState {
-  const id = hex(answer.topicId);
+function merge(known: TopicState | undefined, response: TopicMetadata, nowMs: number): TopicState {
+  const id = hex(response.topicId);
   const partitions: PartitionState[] = known?.id === id ? [...known.partitions] : [];
-  for (const { partition, leader, leaderEpoch, replicas } of answer.partitions) {
+  for (const { partition, leader, leaderEpoch, replicas } of response.partitions) {
     const before = partitions[partition];
     const doubtedSinceMs = before?.doubtedSinceMs ?? nowMs;
     const stale = before !== undefined && before.leaderEpoch > leaderEpoch && nowMs - doubtedSinceMs < TRUSTED_MS;
     partitions[partition] = stale ? { ...before, replicas, doubtedSinceMs } : { partition, leader, leaderEpoch, replicas };
   }
-  return { name: answer.name, topicId: answer.topicId, id, partitions };
+  return { name: response.name, topicId: response.topicId, id, partitions };
 }
 
 /** Whether every other broker would return the same error. */

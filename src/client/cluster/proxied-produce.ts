@@ -18,7 +18,7 @@ export interface StreamLimit {
 }
 
 /** One of the streams that carry the batches. */
-interface Leg {
+interface Substream {
   readonly stream: RpcStream<ProduceRequest>;
   bytes: number;
   batches: number;
@@ -33,7 +33,7 @@ export class ProxiedProduce implements RpcStream<ProduceRequest> {
   readonly #open: (receiver: StreamReceiver<ProduceResponse>) => RpcStream<ProduceRequest>;
   readonly #receiver: StreamReceiver<ProduceResponse>;
   readonly #limit: StreamLimit;
-  #leg: Leg;
+  #current: Substream;
   #waiting: ProduceBatch[] = [];
   #isEnded = false;
   #isCancelled = false;
@@ -46,7 +46,7 @@ export class ProxiedProduce implements RpcStream<ProduceRequest> {
     this.#open = open;
     this.#receiver = receiver;
     this.#limit = limit;
-    this.#leg = this.#newLeg();
+    this.#current = this.#newSubstream();
   }
 
   send(message: ProduceRequest): boolean {
@@ -63,60 +63,61 @@ export class ProxiedProduce implements RpcStream<ProduceRequest> {
   cancel(): void {
     this.#isCancelled = true;
     this.#waiting = [];
-    this.#leg.stream.cancel();
+    this.#current.stream.cancel();
   }
 
   /** Sends the waiting batches that fit. Returns whether there is room for more. */
   #flush(): boolean {
     const [next] = this.#waiting;
-    if (next !== undefined && !this.#fits(next) && this.#leg.answered >= this.#leg.batches) {
-      const { stream } = this.#leg;
-      this.#leg = this.#newLeg();
+    if (next !== undefined && !this.#fits(next) && this.#current.answered >= this.#current.batches) {
+      const { stream } = this.#current;
+      this.#current = this.#newSubstream();
       stream.end();
     }
-    const leg = this.#leg;
+    const substream = this.#current;
     const batches: ProduceBatch[] = [];
     for (const batch of this.#waiting) {
       if (!this.#fits(batch)) break;
-      const before = leg.bytes;
-      leg.bytes += sizeOf(batch);
-      if (before <= NGINX_DEFAULT_BYTES && leg.bytes > NGINX_DEFAULT_BYTES) leg.crossing = batch.correlation;
-      if (leg.batches++ === 0) leg.first = batch.correlation;
+      const before = substream.bytes;
+      substream.bytes += sizeOf(batch);
+      if (before <= NGINX_DEFAULT_BYTES && substream.bytes > NGINX_DEFAULT_BYTES) substream.crossing = batch.correlation;
+      if (substream.batches++ === 0) substream.first = batch.correlation;
       batches.push(batch);
     }
     this.#waiting = this.#waiting.slice(batches.length);
-    const hasRoom = batches.length === 0 || leg.stream.send({ $typeName: 'flotilla.v1.ProduceRequest', batches });
-    if (this.#isEnded && this.#waiting.length === 0) leg.stream.end();
+    const hasRoom = batches.length === 0 || substream.stream.send({ $typeName: 'flotilla.v1.ProduceRequest', batches });
+    if (this.#isEnded && this.#waiting.length === 0) substream.stream.end();
     return hasRoom && this.#waiting.length === 0;
   }
 
   /** A batch above the limit gets a stream of its own, because the limit is only an estimate. */
   #fits(batch: ProduceBatch): boolean {
-    return this.#leg.batches === 0 || this.#leg.bytes + sizeOf(batch) <= this.#limit.bytes;
+    return this.#current.batches === 0 || this.#current.bytes + sizeOf(batch) <= this.#limit.bytes;
   }
 
-  #newLeg(): Leg {
-    let leg: Leg | undefined;
-    const isCurrent = () => leg === undefined || leg === this.#leg;
+  #newSubstream(): Substream {
+    let substream: Substream | undefined;
+    const isCurrent = () => substream === undefined || substream === this.#current;
     const stream = this.#open({
-      message: (response) => isCurrent() && this.#answered(response),
-      closed: (error) => isCurrent() && (leg === undefined ? this.#receiver.closed(error) : this.#closed(error)),
+      message: (response) => isCurrent() && this.#handleResponse(response),
+      closed: (error) => isCurrent() && (substream === undefined ? this.#receiver.closed(error) : this.#closed(error)),
       drained: () => isCurrent() && this.#waiting.length === 0 && this.#receiver.drained(),
     });
-    leg = { stream, bytes: 0, batches: 0, answered: 0, first: 0, crossing: undefined };
-    return leg;
+    substream = { stream, bytes: 0, batches: 0, answered: 0, first: 0, crossing: undefined };
+    return substream;
   }
 
-  #answered(response: ProduceResponse): void {
-    const leg = this.#leg;
-    leg.answered += response.results.length;
-    if (leg.crossing !== undefined && response.results.some(({ correlation }) => correlation === leg.crossing)) leg.crossing = undefined;
+  #handleResponse(response: ProduceResponse): void {
+    const substream = this.#current;
+    substream.answered += response.results.length;
+    if (substream.crossing !== undefined && response.results.some(({ correlation }) => correlation === substream.crossing))
+      substream.crossing = undefined;
     this.#receiver.message(response);
     if (this.#waiting.length > 0 && this.#flush()) this.#receiver.drained();
   }
 
   #closed(error: Error | undefined): void {
-    const { bytes, batches, first, crossing } = this.#leg;
+    const { bytes, batches, first, crossing } = this.#current;
     const limit = this.#limit;
     const isRefused = isRefusedAsTooLarge(error) && !this.#isCancelled;
     if (isRefused) limit.bytes = Math.min(limit.bytes, bytes > NGINX_DEFAULT_BYTES ? NGINX_DEFAULT_BYTES : bytes / 2);
@@ -124,7 +125,7 @@ export class ProxiedProduce implements RpcStream<ProduceRequest> {
     else if (crossing !== undefined && isReset(error)) limit.bytes = Math.min(limit.bytes, NGINX_DEFAULT_BYTES);
     if (isRefused && batches === 1) {
       // This batch can never pass. As with a broker's refusal, the producer splits it, or fails its only record.
-      this.#leg = this.#newLeg();
+      this.#current = this.#newSubstream();
       const results = [{ correlation: first, error: { code: error.number, message: error.message } }];
       this.#receiver.message(create(ProduceResponseSchema, { results }));
       if (this.#flush()) this.#receiver.drained();

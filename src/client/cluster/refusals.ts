@@ -60,9 +60,9 @@ export interface FailedCall {
  * Call this after all brokers have failed. It throws the first failure of a broker that has a bad certificate or is of another cluster,
  * unless a broker that has responded before failed for another reason and may recover.
  */
-export function throwIfUntrusted(failures: readonly FailedCall[], channels: Pick<Channels, 'hasAnswered'>): void {
+export function throwIfUntrusted(failures: readonly FailedCall[], channels: Pick<Channels, 'hasResponded'>): void {
   const isUntrusted = ({ error }: FailedCall) => isHandshakeFailure(error) || isOtherCluster(error);
   const untrusted = failures.find(isUntrusted);
-  const mayReturn = failures.some((failure) => !isUntrusted(failure) && channels.hasAnswered(failure.address));
+  const mayReturn = failures.some((failure) => !isUntrusted(failure) && channels.hasResponded(failure.address));
   if (untrusted !== undefined && !mayReturn) throw untrusted.error;
 }

@@ -43,18 +43,18 @@ export interface RegistryCall<Answer> {
 /** Retries while the registry is unavailable. Throws the errors of {@link refusalOf}, UNSUPPORTED_VERSION, and the usual call errors. */
 export function callRegistry<Answer>(cluster: Cluster, call: RegistryCall<Answer>, options: CallOptions | undefined): Promise<Answer> {
   const request = { method: call.method, url: urlOf(call), body: call.body === undefined ? '' : JSON.stringify(call.body) };
-  return withRetries(cluster, options, async (address, timeoutMs, signal, mayBeDone) => {
-    const answer = await cluster.channels
+  return withRetries(cluster, options, async (address, timeoutMs, signal, maybeApplied) => {
+    const response = await cluster.channels
       .get(address)
       .unary(Schemas.method.callRegistry, create(CallRegistryRequestSchema, { ...request, timeoutMs }), { timeoutMs, signal })
       .catch((error: unknown) => {
         if (!(error instanceof FlotillaError) || error.code !== 'UNSUPPORTED_VERSION') throw error;
         throw new FlotillaError(error.code, `${address} runs a release without a schema registry. Upgrade the brokers.`, { cause: error });
       });
-    if (answer.error) throw fromWire(answer.error);
-    if (answer.status < 300) return JSON.parse(answer.body || 'null') as Answer;
-    if (answer.status === 404 && mayBeDone && call.ifDeleted !== undefined) return call.ifDeleted;
-    throw refusalOf(answer, call);
+    if (response.error) throw fromWire(response.error);
+    if (response.status < 300) return JSON.parse(response.body || 'null') as Answer;
+    if (response.status === 404 && maybeApplied && call.ifDeleted !== undefined) return call.ifDeleted;
+    throw refusalOf(response, call);
   });
 }
 

@@ -162,7 +162,7 @@ export class FetchBuffer {
     if (found === undefined) return undefined;
     found.chunk.next++;
     this.#counts.receivedRecords += found.header.recordCount;
-    return this.#handOut(found.chunk.partition, found.bytes, found.header);
+    return this.#deliver(found.chunk.partition, found.bytes, found.header);
   }
 
   /** Drops the chunks that a seek or a pause invalidated, and returns their credit. */
@@ -239,10 +239,10 @@ export class FetchBuffer {
     const left = this.#record < this.#records.length && open?.life === open?.partition.life;
     this.#records = [];
     this.#record = 0;
-    return open && bytes && left ? this.#handOut(open.partition, bytes, readBatchHeader(bytes)) : undefined;
+    return open && bytes && left ? this.#deliver(open.partition, bytes, readBatchHeader(bytes)) : undefined;
   }
 
-  #handOut(partition: FetchedPartition, bytes: Uint8Array, header: BatchHeader): UndecodedBatch {
+  #deliver(partition: FetchedPartition, bytes: Uint8Array, header: BatchHeader): UndecodedBatch {
     const batch = new UndecodedBatch(partition, bytes, header, this.#decoder);
     partition.position = header.baseOffset + header.lastOffsetDelta + 1;
     return batch;

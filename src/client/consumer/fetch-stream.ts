@@ -26,11 +26,11 @@ export interface FetchStreamOptions {
 export interface FetchStreamOwner {
   received(partition: FetchedPartition, result: FetchResult, stream: FetchStream): void;
   /** The partition's leader, on this stream, has named the broker to read from. */
-  guided(partition: FetchedPartition, brokerId: number, stream: FetchStream): void;
+  redirected(partition: FetchedPartition, brokerId: number, stream: FetchStream): void;
   /** The broker sends no records for `ms` because of a quota. */
   throttled(stream: FetchStream, ms: number): void;
-  topicGrew(stream: FetchStream): void;
-  streamBroke(stream: FetchStream, partitions: readonly FetchedPartition[], error?: Error): void;
+  partitionsAdded(stream: FetchStream): void;
+  streamFailed(stream: FetchStream, partitions: readonly FetchedPartition[], error?: Error): void;
 }
 
 /**
@@ -52,7 +52,7 @@ export class FetchStream implements PartitionStream {
   #opened = false;
   #scheduled = false;
   #closed = false;
-  lastHeardMs: number;
+  lastReceivedMs: number;
   /** When the stream's silence last triggered a lookup of its partitions' leaders. */
   lastCheckedMs = 0;
 
@@ -62,7 +62,7 @@ export class FetchStream implements PartitionStream {
     this.#owner = owner;
     this.#credit = options.creditBytes;
     this.address = channel.address;
-    this.lastHeardMs = environment.monotonicMs();
+    this.lastReceivedMs = environment.monotonicMs();
     this.#stream = channel.stream(
       Data.method.fetch,
       {
@@ -150,17 +150,17 @@ export class FetchStream implements PartitionStream {
 
   #receive({ results, throttleTimeMs, topicGrew }: FetchResponse): void {
     if (this.#closed) return;
-    this.lastHeardMs = this.#environment.monotonicMs();
+    this.lastReceivedMs = this.#environment.monotonicMs();
     if (throttleTimeMs > 0) this.#owner.throttled(this, throttleTimeMs);
-    if (topicGrew) this.#owner.topicGrew(this);
+    if (topicGrew) this.#owner.partitionsAdded(this);
     for (const result of results) {
       this.#unreadBytes += result.recordBatches.length;
       const partition = this.#partitions.get(result.partitionHandle);
       if (partition !== undefined && result.preferredReadReplica !== 0) {
-        this.#owner.guided(partition, result.preferredReadReplica, this);
+        this.#owner.redirected(partition, result.preferredReadReplica, this);
         continue;
       }
-      const isWanted = partition?.generation === result.generation || (partition?.guide === this && result.error !== undefined);
+      const isWanted = partition?.generation === result.generation || (partition?.leaderStream === this && result.error !== undefined);
       // The result was sent before a seek, a pause or a move, so it is stale.
       if (partition === undefined || !isWanted) this.consumed(result.recordBatches.length);
       else {
@@ -175,6 +175,6 @@ export class FetchStream implements PartitionStream {
     this.#closed = true;
     const partitions = [...this.#partitions.values()];
     this.#partitions.clear();
-    this.#owner.streamBroke(this, partitions, error);
+    this.#owner.streamFailed(this, partitions, error);
   }
 }

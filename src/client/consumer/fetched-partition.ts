@@ -35,7 +35,7 @@ export class FetchedPartition {
   paused = false;
   stream: PartitionStream | undefined;
   /** The stream to the leader, if the leader named another replica to read from. The leader uses it to redirect the consumer. */
-  guide: PartitionStream | undefined;
+  leaderStream: PartitionStream | undefined;
   routing = false;
   retryTimer: Timer | undefined;
   attempt = 0;

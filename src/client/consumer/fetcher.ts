@@ -66,7 +66,7 @@ const SILENCE_MS = 1_000;
 const LOST_MS = 4_000;
 const IDLE_MS = 5_000;
 /** How long to avoid a replica that a leader named and that then failed. */
-const SPURNED_MS = 10_000;
+const FAILED_REPLICA_BACKOFF_MS = 10_000;
 /** After this many consecutive failures, a partition is read from a replica other than its leader. */
 const LEADER_ATTEMPTS = 3;
 
@@ -115,7 +115,7 @@ export class Fetcher implements FetchStreamOwner {
   readonly #partitions = new Set<FetchedPartition>();
   readonly #streams = new Map<string, FetchStream>();
   /** When each replica that a leader named last failed, by broker address. */
-  readonly #spurned = new Map<string, number>();
+  readonly #failedReplicas = new Map<string, number>();
   /** The addresses where TLS has failed since a partition was last read. */
   readonly #untrusted = new WeakMap<FetchedPartition, Set<string>>();
   readonly #waits: LongWaits<FetchedPartition>;
@@ -319,12 +319,12 @@ export class Fetcher implements FetchStreamOwner {
   }
 
   /** The position belongs to the partition and not to a stream, so switching brokers neither repeats nor skips a record. */
-  guided(partition: FetchedPartition, brokerId: number, leader: FetchStream): void {
-    if (!this.#isWanted(partition) || (partition.guide ?? partition.stream) !== leader) return;
+  redirected(partition: FetchedPartition, brokerId: number, leader: FetchStream): void {
+    if (!this.#isWanted(partition) || (partition.leaderStream ?? partition.stream) !== leader) return;
     const near = this.#nearStream(brokerId);
     if (partition.stream !== leader) partition.stream?.remove(partition);
     // Setting the partition on the leader's stream again declines the redirect.
-    partition.guide = near === undefined || near === leader ? undefined : leader;
+    partition.leaderStream = near === undefined || near === leader ? undefined : leader;
     this.#readAt(partition, near ?? leader);
   }
 
@@ -332,14 +332,14 @@ export class Fetcher implements FetchStreamOwner {
     this.#cluster.observer.throttled('fetch', address, ms, this.#cluster.environment.monotonicMs());
   }
 
-  topicGrew({ address }: FetchStream): void {
+  partitionsAdded({ address }: FetchStream): void {
     this.#cluster.metadata.refreshFrom(address);
   }
 
-  streamBroke(stream: FetchStream, partitions: readonly FetchedPartition[], error?: Error): void {
+  streamFailed(stream: FetchStream, partitions: readonly FetchedPartition[], error?: Error): void {
     if (this.#streams.get(stream.address) === stream) this.#streams.delete(stream.address);
     for (const partition of partitions) {
-      if (partition.stream !== stream && partition.guide !== stream) continue;
+      if (partition.stream !== stream && partition.leaderStream !== stream) continue;
       this.#abandon(partition, stream);
       if (isDenied(error) || (isHandshakeFailure(error) && this.#wasLastReplica(partition, stream.address))) {
         this.fail(error);
@@ -395,15 +395,15 @@ export class Fetcher implements FetchStreamOwner {
     partition.retryTimer?.cancel();
     partition.retryTimer = undefined;
     partition.stream?.remove(partition);
-    partition.guide?.remove(partition);
+    partition.leaderStream?.remove(partition);
     partition.stream = undefined;
-    partition.guide = undefined;
+    partition.leaderStream = undefined;
   }
 
   /** Detaches the partition after one of its streams failed, so that it can be routed again. */
   #abandon(partition: FetchedPartition, failed: FetchStream): void {
-    if (partition.guide !== undefined && partition.guide !== failed) {
-      this.#spurned.set(failed.address, this.#cluster.environment.monotonicMs());
+    if (partition.leaderStream !== undefined && partition.leaderStream !== failed) {
+      this.#failedReplicas.set(failed.address, this.#cluster.environment.monotonicMs());
     }
     this.#detach(partition);
     partition.generation++;
@@ -419,8 +419,8 @@ export class Fetcher implements FetchStreamOwner {
   #nearStream(brokerId: number): FetchStream | undefined {
     const address = this.#cluster.metadata.addressOf(brokerId);
     if (address === undefined) return undefined;
-    const failedMs = this.#spurned.get(address) ?? Number.NEGATIVE_INFINITY;
-    if (this.#cluster.environment.monotonicMs() - failedMs < SPURNED_MS) return undefined;
+    const failedMs = this.#failedReplicas.get(address) ?? Number.NEGATIVE_INFINITY;
+    if (this.#cluster.environment.monotonicMs() - failedMs < FAILED_REPLICA_BACKOFF_MS) return undefined;
     const stream = this.#streamTo(address);
     return stream.closed ? undefined : stream;
   }
@@ -480,7 +480,7 @@ export class Fetcher implements FetchStreamOwner {
         return void this.#outOfRange(partition, { recreated: true });
       }
       // A wrong address is fatal only if the partition was never read. Otherwise its leader may return to the old address.
-      const wrong = this.#cluster.reach.wrong(...metadata.replicas(partition.topic, partition.partition));
+      const wrong = this.#cluster.reach.unreachableError(...metadata.replicas(partition.topic, partition.partition));
       if (wrong !== undefined && partition.attempt > 0 && partition.highWatermark === undefined) throw wrong;
       const address = this.#addressFor(partition);
       const stream = this.#streamTo(address);
@@ -504,16 +504,16 @@ export class Fetcher implements FetchStreamOwner {
     const { environment, metadata } = this.#cluster;
     this.#watchdog = environment.after(WATCHDOG_MS, async () => {
       const nowMs = environment.monotonicMs();
-      const silent = [...this.#streams.values()].filter(({ lastHeardMs, lastCheckedMs }) => {
-        const patienceMs = lastCheckedMs - lastHeardMs < LOST_MS ? SILENCE_MS : IDLE_MS;
-        return nowMs - Math.max(lastHeardMs, lastCheckedMs) >= patienceMs;
+      const silent = [...this.#streams.values()].filter(({ lastReceivedMs, lastCheckedMs }) => {
+        const timeoutMs = lastCheckedMs - lastReceivedMs < LOST_MS ? SILENCE_MS : IDLE_MS;
+        return nowMs - Math.max(lastReceivedMs, lastCheckedMs) >= timeoutMs;
       });
       for (const stream of silent) {
         stream.lastCheckedMs = nowMs;
-        if (nowMs - stream.lastHeardMs >= LOST_MS) void this.#ask(stream);
+        if (nowMs - stream.lastReceivedMs >= LOST_MS) void this.#probe(stream);
       }
       // A partition with a guide needs no check, because its leader redirects it.
-      const unguided = silent.filter((stream) => [...stream.partitions].some(({ guide }) => guide === undefined));
+      const unguided = silent.filter((stream) => [...stream.partitions].some(({ leaderStream }) => leaderStream === undefined));
       if (unguided.length > 0) await metadata.refresh().catch(() => {});
       else metadata.keepFresh();
       if (this.closed) return;
@@ -528,25 +528,25 @@ export class Fetcher implements FetchStreamOwner {
    */
   async #followLeaders(stream: FetchStream): Promise<void> {
     // Each leader is asked once, and all at the same time, so that a silent one does not delay the partitions of the others.
-    const answers = new Map<string, Promise<boolean>>();
+    const responses = new Map<string, Promise<boolean>>();
     const follow = async (partition: FetchedPartition) => {
       const address = this.#cluster.metadata.leader(partition.topic, partition.partition)?.address;
-      if (partition.guide !== undefined || address === undefined || address === stream.address) return;
-      if (!answers.has(address)) answers.set(address, this.#answers(address));
-      if (!(await answers.get(address)) || partition.stream !== stream) return;
+      if (partition.leaderStream !== undefined || address === undefined || address === stream.address) return;
+      if (!responses.has(address)) responses.set(address, this.#responds(address));
+      if (!(await responses.get(address)) || partition.stream !== stream) return;
       this.#detach(partition);
       void this.#route(partition);
     };
     await Promise.all([...stream.partitions].map(follow));
   }
 
-  async #ask(stream: FetchStream): Promise<void> {
-    if (!(await this.#answers(stream.address))) stream.cancel();
+  async #probe(stream: FetchStream): Promise<void> {
+    if (!(await this.#responds(stream.address))) stream.cancel();
   }
 
-  async #answers(address: string): Promise<boolean> {
+  async #responds(address: string): Promise<boolean> {
     try {
-      await this.#cluster.metadata.ask(address, [], this.#closing.signal);
+      await this.#cluster.metadata.fetchFrom(address, [], this.#closing.signal);
       return true;
     } catch (error) {
       // A denial, for example after a password change, shows that the broker is alive. An open stream lasts until its login expires.

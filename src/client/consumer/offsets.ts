@@ -3,7 +3,7 @@ import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { Data, IsolationLevel, ListOffsetsRequestSchema, type ListOffsetsResult } from '../../gen/flotilla/v1/data_pb.ts';
 import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, fromWire, inTime, isRetriable } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import type { UnreachableBrokerError } from '../cluster/reach.ts';
+import type { UnreachableBrokerError } from '../cluster/reachability.ts';
 import { isFinalRefusal, isHandshakeFailure, throwIfOtherCluster } from '../cluster/refusals.ts';
 import type { NormalizedOffsetSpec } from '../options/place.ts';
 import { linkSignals, retryDelayMs, sleep, throwIfAborted } from '../wait.ts';
@@ -50,8 +50,8 @@ export async function listOffsets(
       wrongAddress();
       const timeoutMs = Math.max(1, Math.ceil(Math.min(LIST_OFFSETS_TIMEOUT_MS, deadline - environment.monotonicMs())));
       const call = { isolation: options.isolation, timeoutMs, signal };
-      const asked = [...byBroker].map(([address, indexes]) => ask(cluster, address, queries, indexes, offsets, call));
-      for (const failure of await Promise.all(asked)) if (failure !== undefined) failures.push(failure);
+      const requests = [...byBroker].map(([address, indexes]) => listOffsetsOn(cluster, address, queries, indexes, offsets, call));
+      for (const failure of await Promise.all(requests)) if (failure !== undefined) failures.push(failure);
       open = open.filter((index) => offsets[index] === undefined);
       if (open.length === 0) return offsets;
       throwIfAborted(signal);
@@ -71,7 +71,7 @@ export async function listOffsets(
   }
 }
 
-export interface PlaceQuery {
+export interface OffsetSpecQuery {
   readonly topic: string;
   readonly partition: number;
   readonly where: NormalizedOffsetSpec;
@@ -80,25 +80,25 @@ export interface PlaceQuery {
 /** Returns the offset for each place. A time with no record at or after it resolves to the end offset. */
 export async function findOffsets(
   cluster: Cluster,
-  places: readonly PlaceQuery[],
+  places: readonly OffsetSpecQuery[],
   options: CallOptions & { readonly isolation?: Isolation | undefined },
 ): Promise<number[]> {
-  const asked = places.flatMap(({ where, ...partition }) => {
+  const requests = places.flatMap(({ where, ...partition }) => {
     const timestamp = timestampOf(where);
     return timestamp === undefined ? [] : { ...partition, timestamp };
   });
-  let found = asked.length === 0 ? [] : await listOffsets(cluster, asked, options);
+  let found = requests.length === 0 ? [] : await listOffsets(cluster, requests, options);
   if (found.includes(-1)) {
     // Get the end offsets, then repeat the query. The repeat finds any record that was written between the first two responses.
     const ends = await listOffsets(
       cluster,
-      asked.map((query) => ({ ...query, timestamp: LATEST })),
+      requests.map((query) => ({ ...query, timestamp: LATEST })),
       options,
     );
-    found = (await listOffsets(cluster, asked, options)).map((offset, index) => (offset < 0 ? (ends[index] ?? 0) : offset));
+    found = (await listOffsets(cluster, requests, options)).map((offset, index) => (offset < 0 ? (ends[index] ?? 0) : offset));
   }
-  const answers = found.values();
-  return places.map(({ where }) => (typeof where === 'object' && 'offset' in where ? where.offset : (answers.next().value ?? 0)));
+  const responses = found.values();
+  return places.map(({ where }) => (typeof where === 'object' && 'offset' in where ? where.offset : (responses.next().value ?? 0)));
 }
 
 /** Returns undefined for an offset, which needs no lookup. */
@@ -115,9 +115,9 @@ const LEADER_ATTEMPTS = 3;
 function wrongAddressOf({ metadata, reach }: Cluster, query: OffsetQuery | undefined): UnreachableBrokerError | undefined {
   if (query === undefined) return undefined;
   const { topic, partition, timestamp } = query;
-  if (timestamp === EARLIEST) return reach.wrong(...metadata.replicas(topic, partition));
+  if (timestamp === EARLIEST) return reach.unreachableError(...metadata.replicas(topic, partition));
   const leader = metadata.leader(topic, partition);
-  return leader && reach.wrong(leader.address);
+  return leader && reach.unreachableError(leader.address);
 }
 
 async function groupByBroker(
@@ -157,7 +157,7 @@ async function groupByBroker(
 }
 
 /** Queries one broker and stores its results in `offsets`. Returns a retriable failure, if there was one. */
-async function ask(
+async function listOffsetsOn(
   { channels, metadata }: Cluster,
   address: string,
   queries: readonly OffsetQuery[],

@@ -6,17 +6,17 @@ import {
   A_TOPIC,
   abortSignal,
   flag,
+  integer,
+  invalidOption,
   listOf,
+  type OptionReader,
+  type OptionReaders,
   objectLike,
   oneOf,
   partitionNumber,
-  type Read,
-  type Reads,
   readOptions,
-  refused,
   text,
   topicName,
-  whole,
 } from '../options/values.ts';
 import type { Observer } from '../telemetry/observer.ts';
 import type { DecodedRecord } from '../topics/decoded-record.ts';
@@ -37,12 +37,12 @@ export type ConsumerRecordOf<Read> =
       ? ConsumerRecordOf<Chosen>
       : ConsumerRecord & { readonly topic: Read };
 
-export interface ConsumerOptions<Read extends TopicToRead = TopicToRead<string>> extends FetchOptions {
+export interface ConsumerOptions<OptionReader extends TopicToRead = TopicToRead<string>> extends FetchOptions {
   /**
    * The topics to read (at least one). If a topic has no partition list, all its partitions are read. Partitions that are added later are
    * read from their beginning, unless `until` is set.
    */
-  readonly topics: readonly Read[];
+  readonly topics: readonly OptionReader[];
   /** Where to start in each partition. `time` is in milliseconds since the epoch. Default: 'end'. */
   readonly from?: OffsetSpec | undefined;
   /**
@@ -72,7 +72,7 @@ export function readTopic(value: unknown, name: string, right = `${A_TOPIC} or a
   const { name: called, key, value: content } = Object(value) as Partial<Topic>;
   const isTyped = typeof called === 'string' && typeof key?.decode === 'function' && typeof content?.decode === 'function';
   if (isTyped || (typeof value === 'string' && isTopicName(value))) return value as string | Topic;
-  throw refused(name, right, value);
+  throw invalidOption(name, right, value);
 }
 
 /** Validates the partitions given to `seek`, `pause` or `resume`. Undefined means all partitions. */
@@ -94,7 +94,7 @@ export interface OffsetRange {
 
 export function readRanges(topic: unknown, ranges: unknown): readonly OffsetRange[] {
   topicName(topic, 'topic');
-  const offset = whole(0, Number.MAX_SAFE_INTEGER);
+  const offset = integer(0, Number.MAX_SAFE_INTEGER);
   const range = (value: unknown, name: string) => {
     const { partition, from, to } = objectLike(value, name, '{ partition, from, to }');
     return {
@@ -106,10 +106,10 @@ export function readRanges(topic: unknown, ranges: unknown): readonly OffsetRang
   return listOf(range, 'ranges')(ranges, 'ranges');
 }
 
-export const fetchReads: Reads<FetchOptions> = {
+export const fetchReads: OptionReaders<FetchOptions> = {
   isolation: oneOf('read_uncommitted', 'read_committed'),
   rack: text,
-  creditBytes: whole(1, Number.MAX_SAFE_INTEGER, ' of bytes'),
+  creditBytes: integer(1, Number.MAX_SAFE_INTEGER, ' of bytes'),
   onOutOfRange: readEnd,
   checkCrcs: flag,
   skipUnreadable: flag,
@@ -128,9 +128,9 @@ export function checkConsumer(observer: Pick<Observer, 'warnOnce'>, options: unk
   return { ...rest, topics: chosen, from: from as NormalizedOffsetSpec };
 }
 
-function consumerReads(observer: Pick<Observer, 'warnOnce'>): Reads<ConsumerOptions<TopicToRead>> {
-  const reads: Reads<ChosenTopic> = { topic: readTopic, partitions: listOf(partitionNumber, 'partition numbers') };
-  const chosen: Read<ChosenTopic> = (value, name) => {
+function consumerReads(observer: Pick<Observer, 'warnOnce'>): OptionReaders<ConsumerOptions<TopicToRead>> {
+  const reads: OptionReaders<ChosenTopic> = { topic: readTopic, partitions: listOf(partitionNumber, 'partition numbers') };
+  const chosen: OptionReader<ChosenTopic> = (value, name) => {
     if (typeof value !== 'object' || value === null || !('topic' in value)) return { topic: readTopic(value, name) };
     const about = { required: ['topic'], within: `${name}.` } as const;
     return readOptions<ChosenTopic, 'topic'>(observer, 'A topic of a consumer', value, reads, about);
@@ -145,9 +145,9 @@ function consumerReads(observer: Pick<Observer, 'warnOnce'>): Reads<ConsumerOpti
   };
 }
 
-const until: Read<'end' | undefined> = (value, name) => {
+const until: OptionReader<'end' | undefined> = (value, name) => {
   // Accept false, so that callers can write `stops && 'end'`.
   if (value === false) return undefined;
   if (typeof value === 'string' && ['end', 'latest'].includes(value.trim().toLowerCase())) return 'end';
-  throw refused(name, "'end', or omitted to keep reading", value);
+  throw invalidOption(name, "'end', or omitted to keep reading", value);
 };

@@ -38,7 +38,7 @@ export class Acknowledgements {
     return range !== undefined && range.first <= first && last <= range.last;
   }
 
-  handOut(first: number, last = first): void {
+  markDelivered(first: number, last = first): void {
     this.#open.set(first, last);
   }
 
@@ -50,7 +50,7 @@ export class Acknowledgements {
   /** Returns a copy in which these offsets are done too. */
   after(firsts: ReadonlySet<number>): Acknowledgements {
     const copy = new Acknowledgements(this.#earlier);
-    for (const [first, last] of this.#open) if (!firsts.has(first)) copy.handOut(first, last);
+    for (const [first, last] of this.#open) if (!firsts.has(first)) copy.markDelivered(first, last);
     return copy;
   }
 

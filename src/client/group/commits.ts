@@ -48,7 +48,7 @@ export class PartialCommitError extends FlotillaError {
 const MAX_NAMED = 10;
 
 /** Why the coordinator refused each partition of a commit. */
-type Refusals = ReadonlyMap<AssignedPartition, FlotillaError>;
+type CommitErrors = ReadonlyMap<AssignedPartition, FlotillaError>;
 
 /**
  * Commits progress to the coordinator, periodically and on request. Only one commit is in flight at a time, and it includes all pending
@@ -62,7 +62,7 @@ export class Commits {
   readonly #intervalMs: number;
   readonly #denied: (error: FlotillaError) => void;
   #timer: Timer | undefined;
-  #underWay: Promise<Refusals> | undefined;
+  #inFlight: Promise<CommitErrors> | undefined;
   #closed = false;
 
   constructor(
@@ -90,10 +90,10 @@ export class Commits {
     const held = [...this.#ownership.partitions];
     // The commit in flight may have started before the newest acknowledgement.
     await this.idle();
-    this.#underWay ??= this.#commit(options).finally(() => {
-      this.#underWay = undefined;
+    this.#inFlight ??= this.#commit(options).finally(() => {
+      this.#inFlight = undefined;
     });
-    const refusals = await this.#underWay;
+    const refusals = await this.#inFlight;
     // A partition that was lost in the meantime was not part of the commit.
     const isLost = ({ touched, isGone }: AssignedPartition) => touched && (isGone || this.#membership.epoch === 0);
     const missed = held.filter((partition) => refusals.has(partition) || isLost(partition));
@@ -104,7 +104,7 @@ export class Commits {
 
   /** Resolves when the commit in flight has ended. */
   async idle(): Promise<void> {
-    await this.#underWay?.catch(() => {});
+    await this.#inFlight?.catch(() => {});
   }
 
   close(): void {
@@ -124,14 +124,14 @@ export class Commits {
     });
   }
 
-  async #commit(options: CallOptions | undefined): Promise<Refusals> {
+  async #commit(options: CallOptions | undefined): Promise<CommitErrors> {
     const refusals = new Map<AssignedPartition, FlotillaError>();
     const { memberId, epoch: memberEpoch } = this.#membership;
     if (memberEpoch === 0) return refusals;
-    const needy = [...this.#ownership.partitions].filter((partition) => partition.needsCommit);
-    const told = needy.map((partition) => ({ partition, acknowledgements: partition.acknowledgements, touched: partition.touched }));
-    if (told.length === 0) return refusals;
-    const offsets = told.map(({ partition }) => {
+    const dirty = [...this.#ownership.partitions].filter((partition) => partition.needsCommit);
+    const snapshots = dirty.map((partition) => ({ partition, acknowledgements: partition.acknowledgements, touched: partition.touched }));
+    if (snapshots.length === 0) return refusals;
+    const offsets = snapshots.map(({ partition }) => {
       partition.touched = false;
       return offsetToCommit(partition);
     });
@@ -144,13 +144,13 @@ export class Commits {
     const { environment, observer } = this.#cluster;
     const sinceMs = environment.monotonicMs();
     const publish = (error?: Error) => {
-      if (!observer.hears('flotilla:commit')) return;
+      if (!observer.hasSubscribers('flotilla:commit')) return;
       const durationMs = environment.monotonicMs() - sinceMs;
-      observer.publish('flotilla:commit', { group: this.#coordinator.group, partitions: told.length, durationMs, error });
+      observer.publish('flotilla:commit', { group: this.#coordinator.group, partitions: snapshots.length, durationMs, error });
     };
     try {
       const { results } = await this.#coordinator.call(Groups.method.commitOffsets, request, ({ error }) => error, options);
-      for (const [index, { partition, acknowledgements, touched }] of told.entries()) {
+      for (const [index, { partition, acknowledgements, touched }] of snapshots.entries()) {
         const result = results[index];
         if (result !== undefined && result.error === undefined) {
           this.#committed(partition, acknowledgements, result);
@@ -166,7 +166,7 @@ export class Commits {
       return refusals;
     } catch (error) {
       publish(error as Error);
-      for (const { partition, touched } of told) partition.touched ||= touched;
+      for (const { partition, touched } of snapshots) partition.touched ||= touched;
       throw error;
     }
   }

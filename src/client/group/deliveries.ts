@@ -18,14 +18,14 @@ export class Deliveries {
   readonly #partitions: () => Iterable<AssignedPartition>;
   readonly #limit: number;
   /** How many more records may be delivered before the unacknowledged ones are counted again. */
-  #room: number;
+  #remaining: number;
   /** When the limit was reached. */
   #fullSinceMs: number | undefined;
   #fullTimer: Timer | undefined;
 
   constructor(environment: Environment, fetcher: Fetcher, partitions: () => Iterable<AssignedPartition>, limit = MAX_UNACKNOWLEDGED) {
     this.#limit = limit;
-    this.#room = limit;
+    this.#remaining = limit;
     this.#environment = environment;
     this.#fetcher = fetcher;
     this.#partitions = partitions;
@@ -38,27 +38,27 @@ export class Deliveries {
       if (record === undefined) return undefined;
       const { acknowledgements } = record.source;
       if (acknowledgements.isDone(record.offset)) continue;
-      acknowledgements.handOut(record.offset);
-      this.#room--;
+      acknowledgements.markDelivered(record.offset);
+      this.#remaining--;
       return record;
     }
   }
 
   /** Like `next`, but respects the limit. @throws FlotillaError INVALID_REQUEST after {@link UNACKNOWLEDGED_MS} at the limit */
   nextRecord(): ReceivedRecord<unknown, unknown> | undefined {
-    return this.#hasRoom() ? this.next() : undefined;
+    return this.#hasCapacity() ? this.next() : undefined;
   }
 
   /** Like {@link nextRecord}, for batches. */
   nextBatch(): ReceivedBatch | undefined {
-    while (this.#hasRoom()) {
+    while (this.#hasCapacity()) {
       const batch = this.#fetcher.buffer.nextBatch();
       if (batch === undefined) return undefined;
       const source = batch.source as AssignedPartition;
       const last = source.position - 1;
       if (source.acknowledgements.isDone(batch.from, last)) continue;
-      source.acknowledgements.handOut(batch.from, last);
-      this.#room--;
+      source.acknowledgements.markDelivered(batch.from, last);
+      this.#remaining--;
       return new ReceivedBatch(source, batch, batch.from);
     }
     return undefined;
@@ -66,7 +66,7 @@ export class Deliveries {
 
   /** Wakes an iteration that is waiting at the limit. */
   acknowledged(): void {
-    if (this.#room <= 0) this.#fetcher.wake();
+    if (this.#remaining <= 0) this.#fetcher.wake();
   }
 
   /** Rewinds so that unacknowledged records are delivered again. */
@@ -84,13 +84,13 @@ export class Deliveries {
     this.#fullTimer?.cancel();
   }
 
-  #hasRoom(): boolean {
-    if (this.#room > 0) return true;
-    let inHand = 0;
-    for (const { acknowledgements } of this.#partitions()) inHand += acknowledgements.count;
-    this.#room = this.#limit - inHand;
+  #hasCapacity(): boolean {
+    if (this.#remaining > 0) return true;
+    let unacknowledged = 0;
+    for (const { acknowledgements } of this.#partitions()) unacknowledged += acknowledgements.count;
+    this.#remaining = this.#limit - unacknowledged;
     const nowMs = this.#environment.monotonicMs();
-    if (this.#room > 0) {
+    if (this.#remaining > 0) {
       this.#fullSinceMs = undefined;
       this.#fullTimer?.cancel();
     } else if (this.#fullSinceMs === undefined) {
@@ -98,13 +98,13 @@ export class Deliveries {
       this.#fullTimer = this.#environment.after(UNACKNOWLEDGED_MS, () => this.#fetcher.wake());
     } else if (nowMs - this.#fullSinceMs >= UNACKNOWLEDGED_MS) {
       this.#fullSinceMs = undefined;
-      const why = `${inHand} records are pending, and none was acknowledged for ${UNACKNOWLEDGED_MS / 1_000} s.`;
+      const reason = `${unacknowledged} records are pending, and none was acknowledged for ${UNACKNOWLEDGED_MS / 1_000} s.`;
       throw new FlotillaError(
         'INVALID_REQUEST',
-        `${why} Call ack() on each record when it is done, raise maxUnacknowledged, or remove ack: 'manual'.`,
+        `${reason} Call ack() on each record when it is done, raise maxUnacknowledged, or remove ack: 'manual'.`,
       );
     }
-    return this.#room > 0;
+    return this.#remaining > 0;
   }
 }
 

@@ -24,7 +24,7 @@ export interface IdleMemberOptions {
 export class IdleMember {
   readonly #cluster: Cluster;
   readonly #options: IdleMemberOptions;
-  readonly #told = new Set<string>();
+  readonly #logged = new Set<string>();
   #timer: Timer | undefined;
 
   constructor(cluster: Cluster, options: IdleMemberOptions) {
@@ -37,7 +37,7 @@ export class IdleMember {
     this.#timer ??= this.#cluster.environment.after(LONG_MS, () => {
       this.#timer = undefined;
       // If no broker responds, the membership reports it.
-      this.#look().catch(() => {});
+      this.#check().catch(() => {});
     });
   }
 
@@ -45,31 +45,31 @@ export class IdleMember {
     this.#timer?.cancel();
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const { group, topics, pattern, isIdle, closing: signal } = this.#options;
     // An empty list would request all topics. The response is not cached, because a member needs metadata only for its own partitions.
     const request = create(MetadataRequestSchema, { topics: topics.length === 0 ? [NO_TOPIC] : [...topics] });
     const options = { signal, timeoutMs: Number.POSITIVE_INFINITY };
-    const answer = await callAny(
+    const response = await callAny(
       this.#cluster,
       Admin.method.metadata,
       () => request,
       () => undefined,
       options,
     );
-    const there = new Set(answer.topics.flatMap(({ name, error }) => (error === undefined ? name : [])));
+    const there = new Set(response.topics.flatMap(({ name, error }) => (error === undefined ? name : [])));
     const missing = topics.filter((topic) => !there.has(topic));
     for (const topic of missing)
-      this.#tell('warn', 'topic.awaited', `The topic '${topic}' does not exist. The group '${group}' is waiting for it.`);
+      this.#logOnce('warn', 'topic.awaited', `The topic '${topic}' does not exist. The group '${group}' is waiting for it.`);
     if (!isIdle() || (missing.length === topics.length && pattern === '')) return;
-    const why = `The group '${group}' has no partitions for this member. Other members have them all`;
-    if (pattern === '') this.#tell('info', 'member.idle', `${why}.`);
-    else this.#tell('warn', 'member.idle', `${why}, or no topic matches the pattern ${pattern}.`);
+    const reason = `The group '${group}' has no partitions for this member. Other members have them all`;
+    if (pattern === '') this.#logOnce('info', 'member.idle', `${reason}.`);
+    else this.#logOnce('warn', 'member.idle', `${reason}, or no topic matches the pattern ${pattern}.`);
   }
 
-  #tell(level: 'info' | 'warn', event: string, advice: string): void {
-    if (this.#told.has(advice)) return;
-    this.#told.add(advice);
+  #logOnce(level: 'info' | 'warn', event: string, advice: string): void {
+    if (this.#logged.has(advice)) return;
+    this.#logged.add(advice);
     this.#cluster.observer.log[level](event, { group: this.#options.group, advice });
   }
 }

@@ -1,7 +1,7 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import type { Timer } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
-import { mintUuid } from '../../base/ids.ts';
+import { randomUuid } from '../../base/ids.ts';
 import {
   type Assignment,
   type AssignmentTask,
@@ -84,7 +84,7 @@ export class Membership {
   #awaitsAnother = false;
 
   constructor(cluster: Cluster, coordinator: GroupCoordinator, options: MembershipOptions, owner: MembershipOwner) {
-    const id = mintUuid(() => cluster.environment.uint32());
+    const id = randomUuid(() => cluster.environment.uint32());
     this.memberId = id.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5');
     this.#cluster = cluster;
     this.#coordinator = coordinator;
@@ -100,7 +100,7 @@ export class Membership {
 
   join(): void {
     void this.#connect();
-    this.#beat();
+    this.#scheduleHeartbeat();
   }
 
   /** Reports that an assignment was applied, with all partitions that the member now holds. */
@@ -144,7 +144,7 @@ export class Membership {
         if (this.#attempt > 0) await sleep(environment, retryDelayMs(this.#attempt, environment), signal);
         this.#attempt++;
         const address = await this.#coordinator.find(signal);
-        const wrong = reach.wrong(address);
+        const wrong = reach.unreachableError(address);
         // A member that has already joined keeps trying, because another broker may take over its group.
         if (wrong !== undefined && this.#attempt > 1 && this.#confirmedMs === 0) throw wrong;
         if (!signal.aborted) this.#open(channels.get(address));
@@ -284,7 +284,7 @@ export class Membership {
   }
 
   /** Schedules heartbeats for as long as the membership lasts, even while it is disconnected. */
-  #beat(): void {
+  #scheduleHeartbeat(): void {
     const { environment } = this.#cluster;
     // Wake no later than the end of the session, because other members own the partitions after that.
     const leftMs = this.#epoch === 0 ? this.#heartbeatMs : this.#confirmedMs + this.#sessionMs - environment.monotonicMs();
@@ -300,7 +300,7 @@ export class Membership {
         // Reconnect even if the transport never reports the close.
         if (this.#stream !== undefined) this.#broke();
       } else this.#send({});
-      this.#beat();
+      this.#scheduleHeartbeat();
     });
   }
 }

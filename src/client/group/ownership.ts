@@ -116,7 +116,7 @@ export class Ownership {
     this.#held.clear();
     this.#wanted.clear();
     for (const partition of lost) this.#drop(partition);
-    void this.#tell('lost', lost);
+    void this.#notify('lost', lost);
   }
 
   /** Discards all uncommitted progress and restarts from the group's offsets. */
@@ -178,7 +178,7 @@ export class Ownership {
       }
       const taken = partitions.filter(({ owned }) => owned);
       // Notify first, so that the application can seek before it gets any record.
-      if (!closing.aborted) await this.#tell('assigned', taken);
+      if (!closing.aborted) await this.#notify('assigned', taken);
       for (const partition of taken) if (partition.owned && !closing.aborted) this.#fetcher.add(partition);
     } catch (error) {
       this.#fetcher.fail(error);
@@ -187,8 +187,8 @@ export class Ownership {
 
   async #start(partitions: readonly AssignedPartition[]): Promise<void> {
     const { closing } = this.#fetcher;
-    const asked = partitions.map(({ topicId, partition }) => create(TopicPartitionsSchema, { topicId, partitions: [partition] }));
-    const request = create(FetchOffsetsRequestSchema, { groupId: this.#coordinator.group, partitions: asked, requireStable: true });
+    const requested = partitions.map(({ topicId, partition }) => create(TopicPartitionsSchema, { topicId, partitions: [partition] }));
+    const request = create(FetchOffsetsRequestSchema, { groupId: this.#coordinator.group, partitions: requested, requireStable: true });
     const { offsets } = await this.#coordinator.call(Groups.method.fetchOffsets, request, ({ error }) => error, { signal: closing });
     const committed = new Map(offsets.map((offset) => [`${hex(offset.topicId)}-${offset.partition}`, offset]));
     const fresh = partitions.filter(({ id, partition, startedAt }) => startedAt < 0 && !committed.has(`${id}-${partition}`));
@@ -241,14 +241,14 @@ export class Ownership {
       partition.seeks++;
       this.#fetcher.pause(partition);
     }
-    const told = this.#tell('revoking', partitions);
-    for (const [key, partition] of entries) void this.#letGo(key, partition, told);
+    const notified = this.#notify('revoking', partitions);
+    for (const [key, partition] of entries) void this.#releasePartition(key, partition, notified);
   }
 
   /** Releases one partition. Each is released separately, so that a slow handler does not delay the others. */
-  async #letGo(key: string, partition: AssignedPartition, told: Promise<void>): Promise<void> {
+  async #releasePartition(key: string, partition: AssignedPartition, notified: Promise<void>): Promise<void> {
     const late = () => new FlotillaError('REQUEST_TIMED_OUT', 'The pending work took longer than graceMs.');
-    const finished = abortable(Promise.all([told, partition.idle()]), this.#fetcher.closing);
+    const finished = abortable(Promise.all([notified, partition.idle()]), this.#fetcher.closing);
     await withDeadline(this.#environment, this.#options.graceMs, finished, late).catch(() => {});
     if (this.#fetcher.closed) return;
     await this.#options.commit(COMMIT_MS).catch(() => {});
@@ -266,13 +266,13 @@ export class Ownership {
     this.#fetcher.wake();
   }
 
-  async #tell(kind: RebalanceEvent['kind'], partitions: readonly AssignedPartition[]): Promise<void> {
+  async #notify(kind: RebalanceEvent['kind'], partitions: readonly AssignedPartition[]): Promise<void> {
     // Do not report the loss of a partition that was never announced.
-    const told = partitions.filter((partition) => kind === 'assigned' || partition.announced);
-    if (told.length === 0) return;
-    for (const partition of told) partition.announced = true;
+    const notified = partitions.filter((partition) => kind === 'assigned' || partition.announced);
+    if (notified.length === 0) return;
+    for (const partition of notified) partition.announced = true;
     try {
-      await this.#options.onRebalance({ kind, partitions: told.map(({ topic, partition }) => ({ topic, partition })) });
+      await this.#options.onRebalance({ kind, partitions: notified.map(({ topic, partition }) => ({ topic, partition })) });
     } catch (error) {
       // Do not swallow an error from the application's listener.
       this.#fetcher.fail(error);

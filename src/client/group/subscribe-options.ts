@@ -7,14 +7,14 @@ import {
   abortSignal,
   bytes,
   callback,
+  integer,
+  invalidOption,
+  type OptionReader,
+  type OptionReaders,
   oneOf,
-  questionDuration,
-  type Read,
-  type Reads,
   readOptions,
-  refused,
   text,
-  whole,
+  warnIfLikelySeconds,
 } from '../options/values.ts';
 import type { Observer } from '../telemetry/observer.ts';
 import type { Topic } from '../topics/topic.ts';
@@ -94,7 +94,7 @@ export function checkSubscribe(observer: Pick<Observer, 'warnOnce'>, subscribed:
   const pattern = patterns.filter((each) => each !== '').join('|');
   if (topics.length === 0 && pattern === '') throw new FlotillaError('INVALID_REQUEST', 'A subscription needs a topic or a pattern.');
   for (const [name, value] of Object.entries({ graceMs, commitIntervalMs })) {
-    if (value <= LIKE_SECONDS) questionDuration(observer, name, value);
+    if (value <= LIKE_SECONDS) warnIfLikelySeconds(observer, name, value);
   }
   return {
     ...{ group, topics, from: from as NormalizedOffsetSpec, ack, commitIntervalMs, graceMs, onRebalance, signal: read.signal },
@@ -143,29 +143,29 @@ function patternOf({ source, ignoreCase }: RegExp): string {
   return `(?${ignoreCase ? 'i' : ''}:.*(?:${source}).*)`;
 }
 
-export const readGroup: Read<string> = (value, name) => {
+export const readGroup: OptionReader<string> = (value, name) => {
   if (typeof value === 'string' && value !== '') return value;
-  throw refused(name, 'the name of a consumer group', value, 'INVALID_GROUP_ID');
+  throw invalidOption(name, 'the name of a consumer group', value, 'INVALID_GROUP_ID');
 };
 
-const assignor: Read<'uniform' | 'range' | Assignor> = (value, name) => {
+const assignor: OptionReader<'uniform' | 'range' | Assignor> = (value, name) => {
   return typeof value === 'function' ? (value as Assignor) : oneOf('uniform', 'range')(value, name);
 };
 
 /** The longest timer delay, less a margin for values that are added to it. */
 const MAX_MS = 2 ** 30;
-const milliseconds = whole(1, MAX_MS, ' of milliseconds');
+const milliseconds = integer(1, MAX_MS, ' of milliseconds');
 /** A value up to this many milliseconds was probably meant as seconds. */
 const LIKE_SECONDS = 60;
 
 const { onOutOfRange: _, ...fetch } = fetchReads;
 
-export const subscribeReads: Reads<SubscribeOptions> = {
+export const subscribeReads: OptionReaders<SubscribeOptions> = {
   group: readGroup,
   from: readPlace,
   pattern: (value, name) => (value instanceof RegExp ? patternOf(value) : text(value, name)),
   ack: oneOf('auto', 'manual'),
-  maxUnacknowledged: whole(1),
+  maxUnacknowledged: integer(1),
   commitIntervalMs: milliseconds,
   onRebalance: callback,
   graceMs: milliseconds,

@@ -324,7 +324,7 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
       get isFull() {
         return outbox?.isFull === true;
       },
-      bury: async (record, attempts, error) => {
+      sendToDeadLetter: async (record, attempts, error) => {
         const letter = deadLetter(record, group, attempts, error);
         if ('deadLetters' in writer) await writer.deadLetters().send(topic, letter);
         else outbox?.add(record, [outputOf(topic, letter)]);

@@ -53,8 +53,11 @@ function offsetsAfter(receipts: readonly Receipt[]): CommittedOffset[] {
   const done = new Map<AssignedPartition, Set<number>>();
   for (const { partition, acknowledgements, first } of receipts) {
     if (partition.isGone || partition.acknowledgements !== acknowledgements) {
-      const why = partition.isGone ? 'this member no longer holds the partition' : 'the subscription has moved to another position';
-      throw new FlotillaError('STALE_MEMBER_EPOCH', `Cannot commit ${partition.topic}-${partition.partition} at ${first}, because ${why}.`);
+      const reason = partition.isGone ? 'this member no longer holds the partition' : 'the subscription has moved to another position';
+      throw new FlotillaError(
+        'STALE_MEMBER_EPOCH',
+        `Cannot commit ${partition.topic}-${partition.partition} at ${first}, because ${reason}.`,
+      );
     }
     done.set(partition, (done.get(partition) ?? new Set<number>()).add(first));
   }

@@ -2,17 +2,17 @@
 
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { byMachine } from '../../base/failure-domains.ts';
-import { many } from '../../base/shown.ts';
-import { UnreachableBrokerError } from '../cluster/reach.ts';
+import { many } from '../../base/format-value.ts';
+import { UnreachableBrokerError } from '../cluster/reachability.ts';
 import { type Finding, finding, isOrAre, Tally } from './findings.ts';
 import type { BrokerReport } from './reports.ts';
 import type { HealthView } from './view.ts';
 
 /** A disk is filling up when its free space is less than this multiple of the watermark. */
 const FILLING_FACTOR = 2;
-/** Replicas are uneven if a broker's count differs from the mean by more than this share, and by more than UNEVEN_LEAST. */
+/** Replicas are uneven if a broker's count differs from the mean by more than this share, and by more than UNEVEN_MIN. */
 const UNEVEN_SHARE = 0.2;
-const UNEVEN_LEAST = 2;
+const UNEVEN_MIN = 2;
 /** Clocks disagree if they differ by more than this, which is longer than a request can take. */
 const CLOCKS_AGREE_MS = 60_000;
 /** Fewer machines than this cannot have three controllers, and two controllers are no better than one. */
@@ -20,9 +20,9 @@ const WORTH_THREE_CONTROLLERS = 3;
 
 export function brokerFindings(view: HealthView): Finding[] {
   return [
-    ...silentFindings(view),
+    ...unresponsiveFindings(view),
     ...wrongAddressFindings(view),
-    ...standingFindings(view),
+    ...brokerStateFindings(view),
     ...diskFindings(view),
     ...clockFindings(view),
     ...balanceFindings(view),
@@ -34,8 +34,8 @@ export function brokerFindings(view: HealthView): Finding[] {
 
 function controllerFindings({ reports, report }: HealthView): Finding[] {
   const findings: Finding[] = [];
-  const told = [...reports.values()];
-  const controllers = told.find((report) => report.controllers.length > 0)?.controllers ?? [];
+  const reported = [...reports.values()];
+  const controllers = reported.find((report) => report.controllers.length > 0)?.controllers ?? [];
   const { length: count } = controllers;
   if (count > 0 && count % 2 === 0) {
     const message = `${count} controllers tolerate no more failures than ${count - 1} would.`;
@@ -44,14 +44,14 @@ function controllerFindings({ reports, report }: HealthView): Finding[] {
   }
   const { length: brokers } = report.brokers;
   const machines = byMachine(report.brokers);
-  const isKnownToBeAlone = told.some(({ quorumRecoveredOn }) => quorumRecoveredOn !== undefined);
+  const isKnownToBeAlone = reported.some(({ quorumRecoveredOn }) => quorumRecoveredOn !== undefined);
   if (count === 1 && machines.length >= WORTH_THREE_CONTROLLERS && !isKnownToBeAlone) {
     const message = `Broker ${controllers[0]} is the only controller for ${brokers} brokers. Without it the metadata cannot change, and its disk has the only copy.`;
     const others = machines.flatMap((on) => (on.some(({ brokerId }) => brokerId === controllers[0]) ? [] : on.slice(0, 1))).slice(0, 2);
     const remedy = `Add controllers with \`flotilla controller add ${others.map(({ brokerId }) => brokerId).join(' ')}\`.`;
     findings.push({ kind: 'controllers-few', severity: 'notice', message, remedy, count: 1, named: controllers.map(String) });
   }
-  const survivor = told.find(({ quorumRecoveredOn }) => quorumRecoveredOn !== undefined)?.quorumRecoveredOn;
+  const survivor = reported.find(({ quorumRecoveredOn }) => quorumRecoveredOn !== undefined)?.quorumRecoveredOn;
   if (survivor !== undefined) {
     const message = `The metadata quorum lost its majority and was recovered from broker ${survivor}. Metadata that only the other controllers had is lost.`;
     const remedy = 'Check that topics and settings are correct. Then add controllers with `flotilla controller add ID ID`.';
@@ -65,14 +65,14 @@ function subject({ count, named }: Tally, singular: string, plural: string): str
   return count === 1 ? `Broker ${named[0]} ${singular}` : `Brokers ${named.join(', ')}${count > named.length ? ', …' : ''} ${plural}`;
 }
 
-function silentFindings(view: HealthView): Finding[] {
+function unresponsiveFindings(view: HealthView): Finding[] {
   const down = new Tally();
   const unreachable = new Tally();
   const reasons: string[] = [];
-  for (const { brokerId, alive, told } of view.report.brokers) {
-    if (!(told instanceof FlotillaError) || (alive && told instanceof UnreachableBrokerError)) continue;
+  for (const { brokerId, alive, told: reported } of view.report.brokers) {
+    if (!(reported instanceof FlotillaError) || (alive && reported instanceof UnreachableBrokerError)) continue;
     (alive ? unreachable : down).add(() => String(brokerId));
-    if (alive) reasons.push(sentenceOf(told));
+    if (alive) reasons.push(sentenceOf(reported));
   }
   const start = down.count === 1 ? `Start broker ${down.named[0]}.` : 'Start them.';
   const advice =
@@ -95,10 +95,10 @@ function silentFindings(view: HealthView): Finding[] {
 function wrongAddressFindings({ report }: HealthView): Finding[] {
   const tally = new Tally();
   const errors: UnreachableBrokerError[] = [];
-  for (const { brokerId, alive, told } of report.brokers) {
-    if (!alive || !(told instanceof UnreachableBrokerError)) continue;
+  for (const { brokerId, alive, told: reported } of report.brokers) {
+    if (!alive || !(reported instanceof UnreachableBrokerError)) continue;
     tally.add(() => String(brokerId));
-    errors.push(told);
+    errors.push(reported);
   }
   const [first] = errors;
   if (first === undefined) return [];
@@ -109,7 +109,9 @@ function wrongAddressFindings({ report }: HealthView): Finding[] {
 
 /** Returns a sentence on whether other brokers can take over the replicas of those that are down, or '' if there are no such replicas. */
 function rebuilding({ report, reports, mostReplicas, replicas }: HealthView, down: number): string {
-  const affected = report.brokers.some(({ brokerId, told }) => told instanceof FlotillaError && (replicas.get(brokerId) ?? 0) > 0);
+  const affected = report.brokers.some(
+    ({ brokerId, told: reported }) => reported instanceof FlotillaError && (replicas.get(brokerId) ?? 0) > 0,
+  );
   if (!affected) return '';
   const lacking = mostReplicas - byMachine(report.brokers.filter(({ brokerId }) => reports.has(brokerId))).length;
   const theirs = down === 1 ? 'its replicas' : 'their replicas';
@@ -120,27 +122,27 @@ function rebuilding({ report, reports, mostReplicas, replicas }: HealthView, dow
 }
 
 /** Findings about brokers that respond but are not ready, draining or decommissioning. */
-function standingFindings(view: HealthView): Finding[] {
+function brokerStateFindings(view: HealthView): Finding[] {
   const notReady = new Tally();
   const reasons: string[] = [];
   const leaving: Finding[] = [];
-  for (const [brokerId, { notReady: why }] of view.reports) {
+  for (const [brokerId, { notReady: reason }] of view.reports) {
     const state = view.stateOf(brokerId);
     if (state !== 'active') {
       const left = `It still has ${many(view.leaders.get(brokerId) ?? 0, 'leadership')} and ${many(view.replicas.get(brokerId) ?? 0, 'replica')}.`;
       const undo = `To make it active again, run \`flotilla broker undrain ${brokerId}\`.`;
       const message = `Broker ${brokerId} is ${state}. ${left}`;
       leaving.push({ kind: `broker-${state}`, severity: 'notice', message, remedy: undo, count: 1, named: [String(brokerId)] });
-    } else if (why.length > 0) {
+    } else if (reason.length > 0) {
       notReady.add(() => String(brokerId));
-      reasons.push(...why);
+      reasons.push(...reason);
     }
   }
-  const told = [...new Set(reasons)]
+  const reported = [...new Set(reasons)]
     .slice(0, 3)
     .map((reason) => reason.replace(/\.$/, ''))
     .join('; ');
-  const message = `${subject(notReady, 'is', 'are')} not ready: ${told}.`;
+  const message = `${subject(notReady, 'is', 'are')} not ready: ${reported}.`;
   return [...finding('broker-not-ready', 'degraded', notReady, message, 'A broker that is starting becomes ready on its own.'), ...leaving];
 }
 
@@ -176,11 +178,11 @@ function diskFindings({ reports }: HealthView): Finding[] {
 /** A clock is wrong if most of the other clocks, including this client's, disagree with it. */
 function clockFindings({ reports }: HealthView): Finding[] {
   const wrong = new Tally();
-  const told = [...reports].flatMap(([brokerId, { clockAheadMs }]) => (clockAheadMs === undefined ? [] : [{ brokerId, clockAheadMs }]));
-  const clocks = [0, ...told.map(({ clockAheadMs }) => clockAheadMs)];
-  for (const { brokerId, clockAheadMs } of told) {
+  const reported = [...reports].flatMap(([brokerId, { clockAheadMs }]) => (clockAheadMs === undefined ? [] : [{ brokerId, clockAheadMs }]));
+  const clocks = [0, ...reported.map(({ clockAheadMs }) => clockAheadMs)];
+  for (const { brokerId, clockAheadMs } of reported) {
     const agree = clocks.filter((other) => Math.abs(other - clockAheadMs) <= CLOCKS_AGREE_MS).length - 1;
-    if (agree * 2 < told.length) wrong.add(() => String(brokerId));
+    if (agree * 2 < reported.length) wrong.add(() => String(brokerId));
   }
   const message = `${subject(wrong, 'has a clock that disagrees', 'have clocks that disagree')} with the others. Records may be rejected or get wrong timestamps.`;
   return finding('clock-wrong', 'degraded', wrong, message, 'Correct the clock, and keep it synchronized with NTP.');
@@ -202,7 +204,7 @@ function unevenFindings(view: HealthView, ids: readonly number[]): Finding[] {
   const uneven = new Tally();
   ids.forEach((brokerId, at) => {
     const held = counts[at] ?? 0;
-    if (Math.abs(held - mean) > Math.max(UNEVEN_LEAST, mean * UNEVEN_SHARE)) uneven.add(() => `broker ${brokerId} (${held})`);
+    if (Math.abs(held - mean) > Math.max(UNEVEN_MIN, mean * UNEVEN_SHARE)) uneven.add(() => `broker ${brokerId} (${held})`);
   });
   const message = `Replicas are spread unevenly. An even spread would be ${mean.toFixed(0)} per broker.`;
   return finding(
@@ -242,8 +244,8 @@ function versionFindings(view: HealthView): Finding[] {
 
 /** Returns the highest level that all brokers support, or undefined if any broker does not report its range. */
 function leastMaximum(reports: readonly BrokerReport[]): number | undefined {
-  const told = reports.map(({ features }) => features?.max);
-  return told.includes(undefined) ? undefined : Math.min(...told.flatMap((max) => max ?? []));
+  const reported = reports.map(({ features }) => features?.max);
+  return reported.includes(undefined) ? undefined : Math.min(...reported.flatMap((max) => max ?? []));
 }
 
 function scrubFindings({ reports }: HealthView): Finding[] {

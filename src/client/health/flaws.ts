@@ -1,40 +1,41 @@
 /** Findings about internal topics and ACLs. The brokers find the flaws, because only they know what each topic and rule needs. */
-import { many, printable } from '../../base/shown.ts';
+import { many, printable } from '../../base/format-value.ts';
 import { type Finding, finding, type Severity, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 
-const texts: Readonly<Record<string, { readonly severity: Severity; readonly says: (count: number) => string; readonly remedy: string }>> =
-  {
-    'internal-topic-damaged': {
-      severity: 'degraded',
-      says: (count) => `Internal topics have ${many(count, 'problem')} that can lose or refuse their records.`,
-      remedy:
-        'Set the needed values with `flotilla topic alter`. To remove partitions from `_schemas`, see "Repair" in docs/schema-registry.md.',
-    },
-    // Only a notice, like other past losses: it lasts for as long as the topic exists.
-    'schemas-lost': {
-      severity: 'notice',
-      says: () => 'The schema registry has lost schemas, so records that refer to them cannot be decoded.',
-      remedy: 'Import the schemas again under their old ids. See "Repair" in docs/schema-registry.md.',
-    },
-    'internal-topic-unprotected': {
-      severity: 'notice',
-      says: (count) => `Clients can delete or overwrite ${many(count, 'internal topic')}.`,
-      remedy: 'When you are done, run `flotilla config unset cluster flotilla.unprotected.topics`.',
-    },
-    'acl-matches-nobody': {
-      severity: 'notice',
-      says: (count) =>
-        `${many(count, 'ACL')} ${count === 1 ? 'seems' : 'seem'} to have no effect. Such a rule neither allows nor denies anything.`,
-      remedy: 'Run `flotilla acl list`. Add each rule as it was meant, and remove the old one.',
-    },
-  };
+const texts: Readonly<
+  Record<string, { readonly severity: Severity; readonly describe: (count: number) => string; readonly remedy: string }>
+> = {
+  'internal-topic-damaged': {
+    severity: 'degraded',
+    describe: (count) => `Internal topics have ${many(count, 'problem')} that can lose or refuse their records.`,
+    remedy:
+      'Set the needed values with `flotilla topic alter`. To remove partitions from `_schemas`, see "Repair" in docs/schema-registry.md.',
+  },
+  // Only a notice, like other past losses: it lasts for as long as the topic exists.
+  'schemas-lost': {
+    severity: 'notice',
+    describe: () => 'The schema registry has lost schemas, so records that refer to them cannot be decoded.',
+    remedy: 'Import the schemas again under their old ids. See "Repair" in docs/schema-registry.md.',
+  },
+  'internal-topic-unprotected': {
+    severity: 'notice',
+    describe: (count) => `Clients can delete or overwrite ${many(count, 'internal topic')}.`,
+    remedy: 'When you are done, run `flotilla config unset cluster flotilla.unprotected.topics`.',
+  },
+  'acl-matches-nobody': {
+    severity: 'notice',
+    describe: (count) =>
+      `${many(count, 'ACL')} ${count === 1 ? 'seems' : 'seem'} to have no effect. Such a rule neither allows nor denies anything.`,
+    remedy: 'Run `flotilla acl list`. Add each rule as it was meant, and remove the old one.',
+  },
+};
 
 export function flawFindings({ reports }: HealthView): Finding[] {
   const flaws = [...reports.values()].flatMap((report) => report.flaws ?? []);
-  return Object.entries(texts).flatMap(([kind, { severity, says, remedy }]) => {
+  return Object.entries(texts).flatMap(([kind, { severity, describe, remedy }]) => {
     const tally = new Tally();
     for (const detail of new Set(flaws.flatMap((flaw) => (flaw.kind === kind ? [flaw.detail] : [])))) tally.add(() => printable(detail));
-    return finding(kind, severity, tally, says(tally.count), remedy);
+    return finding(kind, severity, tally, describe(tally.count), remedy);
   });
 }

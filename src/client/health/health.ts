@@ -3,7 +3,7 @@
  * command line, the console and tests agree. Its size is bounded: each finding counts the affected items but names only the first few.
  */
 import { byMachine } from '../../base/failure-domains.ts';
-import { many } from '../../base/shown.ts';
+import { many } from '../../base/format-value.ts';
 import { brokerFindings } from './brokers.ts';
 import { type Finding, type HealthFinding, isOrAre, MAX_NAMED, type Severity, Tally } from './findings.ts';
 import { flawFindings } from './flaws.ts';
@@ -72,11 +72,11 @@ function conditionFindings({ conditions: tallies, notPreferred }: HealthView): F
   for (const status of conditions) {
     const tally = tallies.get(status);
     if (status === 'healthy' || tally === undefined || tally.count === 0) continue;
-    const { severity, says, remedy } = conditionTexts[status];
+    const { severity, describe, remedy } = conditionTexts[status];
     const { count, named } = tally;
     // Alerts match on the kind, so it keeps its first name.
     const kind = status === 'unknown' ? 'untold' : status;
-    findings.push({ kind, severity, message: `${many(count, 'partition')} ${says(count)}`, remedy, count, named });
+    findings.push({ kind, severity, message: `${many(count, 'partition')} ${describe(count)}`, remedy, count, named });
   }
   const { count, named } = notPreferred;
   if (count > 0) {
@@ -119,8 +119,8 @@ function troubleFindings({ reports }: HealthView): Finding[] {
   }
   const others = unknown > 0 ? ` Brokers of an older release count ${many(unknown, 'more problem')}, without saying of which kind.` : '';
   return [...tallies].map(([kind, { count, named }]) => {
-    const { says, remedy } = troubleTexts[kind];
-    const message = `${many(count, 'replica')} ${says(count)}${others}`;
+    const { describe, remedy } = troubleTexts[kind];
+    const message = `${many(count, 'replica')} ${describe(count)}${others}`;
     return { kind: `replica-${kind}`, severity: 'degraded', message, remedy, count, named };
   });
 }
@@ -163,58 +163,59 @@ function lossFindings({ report: { topics } }: HealthView): Finding[] {
 const conditionTexts: Readonly<
   Record<
     Exclude<PartitionStatus, 'healthy'>,
-    { readonly severity: Severity; readonly says: (count: number) => string; readonly remedy: string }
+    { readonly severity: Severity; readonly describe: (count: number) => string; readonly remedy: string }
   >
 > = {
   offline: {
     severity: 'unavailable',
-    says: (count) => `${isOrAre(count)} offline, because no majority of the replicas is available.`,
+    describe: (count) => `${isOrAre(count)} offline, because no majority of the replicas is available.`,
     remedy:
       'Start the missing brokers. A partition elects a leader once a majority of its replicas is back. If the brokers are permanently lost, use `flotilla partition recover`.',
   },
   leaderless: {
     severity: 'unavailable',
-    says: (count) => `${count > 1 ? 'have' : 'has'} no leader, but enough replicas to elect one.`,
+    describe: (count) => `${count > 1 ? 'have' : 'has'} no leader, but enough replicas to elect one.`,
     remedy:
       'An election takes a second or two. If this persists, run `flotilla raft describe TOPIC/PARTITION` to see what each replica is waiting for.',
   },
   refusing: {
     severity: 'unavailable',
-    says: (count) => `${count > 1 ? 'reject' : 'rejects'} records, because fewer replicas are in sync than min.insync.replicas requires.`,
+    describe: (count) =>
+      `${count > 1 ? 'reject' : 'rejects'} records, because fewer replicas are in sync than min.insync.replicas requires.`,
     remedy: "Start the missing brokers, or lower the topic's min.insync.replicas.",
   },
   unknown: {
     severity: 'degraded',
-    says: (count) => `${isOrAre(count)} led by a broker that did not answer, so nothing more is known.`,
+    describe: (count) => `${isOrAre(count)} led by a broker that did not answer, so nothing more is known.`,
     remedy: 'If that broker is down, a new leader is elected within seconds. Otherwise, make it reachable from here.',
   },
   'under-replicated': {
     severity: 'degraded',
-    says: (count) => `${isOrAre(count)} under-replicated. A replica is down or too far behind its leader.`,
+    describe: (count) => `${isOrAre(count)} under-replicated. A replica is down or too far behind its leader.`,
     remedy: 'Start the brokers that are down. A replica on a running broker catches up on its own.',
   },
 };
 
-const troubleTexts: Readonly<Record<ReplicaTroubleKind, { readonly says: (count: number) => string; readonly remedy: string }>> = {
+const troubleTexts: Readonly<Record<ReplicaTroubleKind, { readonly describe: (count: number) => string; readonly remedy: string }>> = {
   opening: {
-    says: (count) => `${isOrAre(count)} not open yet.`,
+    describe: (count) => `${isOrAre(count)} not open yet.`,
     remedy: 'A starting broker opens its replicas in turn. Run `flotilla cluster health --wait` to wait for it.',
   },
   failed: {
-    says: () => 'could not be opened.',
+    describe: () => 'could not be opened.',
     remedy:
       'If the disk is full or the limit on open files is too low, fix that, and the broker retries. A damaged replica is replaced automatically if a majority is intact.',
   },
   quarantined: {
-    says: (count) => `${isOrAre(count)} quarantined, because the other replicas have a different log.`,
+    describe: (count) => `${isOrAre(count)} quarantined, because the other replicas have a different log.`,
     remedy: 'A new replica replaces it automatically if a majority is intact. Run `flotilla raft describe TOPIC/PARTITION` for details.',
   },
   damaged: {
-    says: (count) => `${count > 1 ? 'have' : 'has'} corrupt entries on disk.`,
+    describe: (count) => `${count > 1 ? 'have' : 'has'} corrupt entries on disk.`,
     remedy: 'The entries are repaired automatically from the other replicas. Run `flotilla log scrub` to see the progress.',
   },
   'on-probation': {
-    says: (count) => `${isOrAre(count)} on probation, because the log could not be proved complete after a start.`,
+    describe: (count) => `${isOrAre(count)} on probation, because the log could not be proved complete after a start.`,
     remedy: 'A replica rejoins automatically once it has caught up. This requires the other replicas of its group to be available.',
   },
 };

@@ -1,6 +1,6 @@
 /** Findings about load: partitions that receive far more of their topic's traffic than the others. */
 
-import { many, percent } from '../../base/shown.ts';
+import { many, percent } from '../../base/format-value.ts';
 import { type Finding, isOrAre, Tally } from './findings.ts';
 import { type HotKey, keyText, type PartitionLoad } from './partition-load.ts';
 import type { KnownTopic, TopicLoad } from './reports.ts';
@@ -9,8 +9,8 @@ import type { HealthView } from './view.ts';
 /** A partition is hot if it receives more than this multiple of the other partitions' average. */
 const HOT_FACTOR = 3;
 /** A partition that receives less than this per second is never reported as hot. */
-const LEAST_BYTES = 1e6;
-const LEAST_RECORDS = 1_000;
+const MIN_BYTES = 1e6;
+const MIN_RECORDS = 1_000;
 /** A key with at least this share of a hot partition's records is reported as the cause. */
 const HOT_KEY_SHARE = 0.3;
 
@@ -21,8 +21,8 @@ export function loadFindings({ report, reports }: HealthView): Finding[] {
     const loads = [...reports.values()].flatMap(({ loads: all }) => all?.get(topic.topicId) ?? []);
     for (const { partition, share, key } of hotPartitions(topic, loads)) {
       if (key !== undefined) keyed++;
-      const why = key === undefined ? '' : `; the key ${keyText(key)} has ${percent(key.share)} of its records`;
-      hot.add(() => `${topic.name}/${partition} (${percent(share)} of the traffic of ${topic.partitions.length} partitions${why})`);
+      const reason = key === undefined ? '' : `; the key ${keyText(key)} has ${percent(key.share)} of its records`;
+      hot.add(() => `${topic.name}/${partition} (${percent(share)} of the traffic of ${topic.partitions.length} partitions${reason})`);
     }
   }
   if (hot.count === 0) return [];
@@ -47,8 +47,8 @@ interface HotPartition {
 function hotPartitions({ partitions: { length: count } }: KnownTopic, loads: readonly TopicLoad[]): HotPartition[] {
   if (count < 2) return [];
   const measures = [
-    { least: LEAST_BYTES, of: ({ producedBytes }: Pick<PartitionLoad, 'producedBytes' | 'producedRecords'>) => producedBytes },
-    { least: LEAST_RECORDS, of: ({ producedRecords }: Pick<PartitionLoad, 'producedBytes' | 'producedRecords'>) => producedRecords },
+    { least: MIN_BYTES, of: ({ producedBytes }: Pick<PartitionLoad, 'producedBytes' | 'producedRecords'>) => producedBytes },
+    { least: MIN_RECORDS, of: ({ producedRecords }: Pick<PartitionLoad, 'producedBytes' | 'producedRecords'>) => producedRecords },
   ];
   return loads
     .flatMap(({ busiest }) => busiest)

@@ -1,6 +1,6 @@
 /** Findings about machines: Raft groups that would lose their majority with one machine, although a better placement exists. */
-import { bySharing, type Domains, domainsOf, sharing } from '../../base/failure-domains.ts';
-import { many } from '../../base/shown.ts';
+import { compareBySharedDomains, type Domains, domainsOf, sharedDomainCount } from '../../base/failure-domains.ts';
+import { many } from '../../base/format-value.ts';
 import { type Finding, finding, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 
@@ -67,9 +67,11 @@ function quorumFindings({ metadata }: HealthView, brokers: readonly Broker[]): F
 /** Returns undefined if the group tolerates the loss of any one machine, or if no broker is a better place for one of its replicas. */
 function crowdingOf(replicas: readonly number[], brokers: readonly Broker[]): Crowding | undefined {
   const held = brokers.filter(({ brokerId }) => replicas.includes(brokerId));
-  const from = held.findLast((broker) => sharing('machine', broker, held) >= Math.max(2, replicas.length / 2));
+  const from = held.findLast((broker) => sharedDomainCount('machine', broker, held) >= Math.max(2, replicas.length / 2));
   if (from === undefined) return undefined;
   const others = held.filter((broker) => broker !== from);
-  const [to] = brokers.filter((broker) => broker.takes && !held.includes(broker)).sort((a, b) => bySharing(a, b, others));
-  return to !== undefined && sharing('machine', to, others) < sharing('machine', from, others) ? { from, to } : undefined;
+  const [to] = brokers.filter((broker) => broker.takes && !held.includes(broker)).sort((a, b) => compareBySharedDomains(a, b, others));
+  return to !== undefined && sharedDomainCount('machine', to, others) < sharedDomainCount('machine', from, others)
+    ? { from, to }
+    : undefined;
 }

@@ -9,18 +9,18 @@ import { Admin, MetadataRequestSchema } from '../../gen/flotilla/v1/admin_pb.ts'
 import { DescribeReplicasRequestSchema } from '../../gen/flotilla/v1/raft_groups_pb.ts';
 import type { RpcChannel } from '../../rpc/types.ts';
 import { fromWire } from '../cluster/calls.ts';
-import type { AskOptions } from '../cluster/each-broker.ts';
+import type { BrokerCallOptions } from '../cluster/each-broker.ts';
 import { NO_TOPIC } from '../cluster/metadata-cache.ts';
 import { type OwnedReplica, readReplica } from '../raft/wire.ts';
 import type { BrokerReport, ReplicaReport, ReplicaTrouble } from './reports.ts';
 
 const IN_SYNC: readonly number[] = [];
 
-export async function askOlderRelease(
+export async function fetchLegacyReport(
   channel: RpcChannel,
   brokerId: number,
   replicas: boolean,
-  options: AskOptions,
+  options: BrokerCallOptions,
 ): Promise<BrokerReport> {
   const { controllerId, metadataIndex } = await channel.unary(
     Admin.method.metadata,
@@ -72,8 +72,8 @@ function addOlder(byTopic: Map<string, Map<number, ReplicaReport>>, group: strin
   const lagging = leads
     ? (configuration?.voters ?? []).flatMap((voter) => (inSync.includes(voter.brokerId) ? [] : [voter.brokerId]))
     : IN_SYNC;
-  const heard = leader === undefined || leader.brokerId === brokerId ? 0 : leader.brokerId;
-  topic.set(parseGroupName(group).partition, { leader: leads ? brokerId : heard, lagging, refusesRecords: false });
+  const reportedLeader = leader === undefined || leader.brokerId === brokerId ? 0 : leader.brokerId;
+  topic.set(parseGroupName(group).partition, { leader: leads ? brokerId : reportedLeader, lagging, refusesRecords: false });
 }
 
 function olderTrouble(group: string, { replica }: OwnedReplica): ReplicaTrouble | undefined {

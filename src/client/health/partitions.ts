@@ -1,7 +1,7 @@
 /** Combines the brokers' reports to find each partition's leader and its missing replicas. */
 import { FlotillaError } from '../../base/errors.ts';
 import { METADATA_TOPIC_ID } from '../../base/ids.ts';
-import { UnreachableBrokerError } from '../cluster/reach.ts';
+import { UnreachableBrokerError } from '../cluster/reachability.ts';
 import type { BrokerAnswer, BrokerReport, ClusterReport, ReplicaReport } from './reports.ts';
 
 /**
@@ -42,7 +42,9 @@ export type Reports = ReadonlyMap<number, BrokerReport>;
 
 /** Returns the reports of the brokers that responded. */
 export function reportsOf({ brokers }: ClusterReport): Reports {
-  return new Map(brokers.flatMap(({ brokerId, told }) => (told instanceof FlotillaError ? [] : [[brokerId, told] as const])));
+  return new Map(
+    brokers.flatMap(({ brokerId, told: reported }) => (reported instanceof FlotillaError ? [] : [[brokerId, reported] as const])),
+  );
 }
 
 /** Returns the health of the metadata log's group, or undefined if no broker reports its voters. */
@@ -53,7 +55,7 @@ export function metadataHealth(reports: Reports): PartitionHealth | undefined {
 
 export function* partitionHealths({ topics, brokers }: ClusterReport, reports: Reports): Generator<PartitionHealth> {
   // These brokers are running and the others can reach them, so their partitions do have leaders.
-  const isOutOfReach = ({ alive, told }: BrokerAnswer) => alive && told instanceof UnreachableBrokerError;
+  const isOutOfReach = ({ alive, told: reported }: BrokerAnswer) => alive && reported instanceof UnreachableBrokerError;
   const outOfReach = new Set(brokers.filter(isOutOfReach).map(({ brokerId }) => brokerId));
   for (const { topicId, name, partitions } of topics) {
     for (const { partition, replicas, leader } of partitions) {
@@ -64,19 +66,19 @@ export function* partitionHealths({ topics, brokers }: ClusterReport, reports: R
 }
 
 function healthOf(group: string, topicId: string, partition: number, replicas: readonly number[], reports: Reports): PartitionHealth {
-  const told = new Map<number, ReplicaReport>();
+  const reported = new Map<number, ReplicaReport>();
   // Look at all brokers, because a member that the metadata does not list yet can be the leader.
   for (const [brokerId, { replicas: all }] of reports) {
     const replica = all.get(topicId)?.get(partition);
-    if (replica !== undefined) told.set(brokerId, replica);
+    if (replica !== undefined) reported.set(brokerId, replica);
   }
-  const leader = leaderOf(told);
-  const own = told.get(leader);
+  const leader = leaderOf(reported);
+  const own = reported.get(leader);
   if (own !== undefined) {
     const condition = own.refusesRecords ? 'refusing' : own.lagging.length > 0 ? 'under-replicated' : 'healthy';
     return { group, condition, leader, replicas, missing: own.lagging, unreachableMinInsync: own.unreachableMinInsync };
   }
-  const missing = replicas.filter((brokerId) => !told.has(brokerId));
+  const missing = replicas.filter((brokerId) => !reported.has(brokerId));
   if (leader !== 0) return { group, condition: 'unknown', leader, replicas, missing };
   const there = replicas.length - missing.length;
   const condition = there < Math.floor(replicas.length / 2) + 1 ? 'offline' : 'leaderless';
@@ -87,16 +89,16 @@ function healthOf(group: string, topicId: string, partition: number, replicas: r
  * Returns the broker that reports itself as leader. If two do, the one with more followers wins, because the other was deposed and does not
  * know it yet. If none does, returns the silent broker that the replicas follow, or 0.
  */
-function leaderOf(told: ReadonlyMap<number, ReplicaReport>): number {
+function leaderOf(reported: ReadonlyMap<number, ReplicaReport>): number {
   const votes = new Map<number, number>();
-  for (const { leader } of told.values()) votes.set(leader, (votes.get(leader) ?? 0) + 1);
+  for (const { leader } of reported.values()) votes.set(leader, (votes.get(leader) ?? 0) + 1);
   let best = 0;
   let most = 0;
   for (const [candidate, count] of votes) {
-    const says = told.get(candidate);
+    const report = reported.get(candidate);
     // Skip a broker that responded but does not claim leadership. It has not taken over yet, or has stepped down.
-    if (candidate === 0 || (says !== undefined && says.leader !== candidate)) continue;
-    const weight = count + (says === undefined ? 0 : told.size);
+    if (candidate === 0 || (report !== undefined && report.leader !== candidate)) continue;
+    const weight = count + (report === undefined ? 0 : reported.size);
     if (weight > most) [best, most] = [candidate, weight];
   }
   return best;

@@ -1,6 +1,6 @@
 /** Findings about topics whose number of replicas gives less protection than it suggests. */
 import { byMachine } from '../../base/failure-domains.ts';
-import { many } from '../../base/shown.ts';
+import { many } from '../../base/format-value.ts';
 import { type Finding, finding, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 

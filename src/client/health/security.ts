@@ -1,6 +1,6 @@
 /** Findings about security: listeners that are open to other machines, and certificates that need renewing. */
 
-import { many } from '../../base/shown.ts';
+import { many } from '../../base/format-value.ts';
 import { type Finding, finding, isOrAre, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 

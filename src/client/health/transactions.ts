@@ -1,7 +1,8 @@
 /** Findings about long-running transactions: which readers they block, and how to end them. */
+
+import { many, printable, shellArgument } from '../../base/format-value.ts';
 import { formatGroupName } from '../../base/group-name.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
-import { many, printable, shellArgument } from '../../base/shown.ts';
 import type { TransactionDescription } from '../admin/transactions.ts';
 import { type Finding, isOrAre, MAX_NAMED, type Severity } from './findings.ts';
 import type { HeldPartitionReport } from './reports.ts';
@@ -19,17 +20,17 @@ interface LongTransaction {
   readonly holds: HeldPartitionReport[];
 }
 
-interface Verdict {
+interface Diagnosis {
   /** True if the transaction will not end on its own in time. */
   readonly isStuck: boolean;
   readonly remedy: string;
 }
 
-type Judged = LongTransaction & Verdict;
+type Diagnosed = LongTransaction & Diagnosis;
 
 /** An application may use its entire transaction timeout, so a transaction within it is only a notice. `cluster roll` must not wait. */
 export function transactionFindings(view: HealthView): Finding[] {
-  const judged = longTransactions(view).map((transaction) => ({ ...transaction, ...verdictOn(transaction, view.leaderless) }));
+  const judged = longTransactions(view).map((transaction) => ({ ...transaction, ...diagnose(transaction, view.leaderless) }));
   const stuck = judged.filter(({ isStuck }) => isStuck);
   const open = judged.filter(({ isStuck }) => !isStuck);
   const long = `${open.length === 1 ? 'has' : 'have'} been open for ${span(LONG_TRANSACTION_MS)} or more`;
@@ -40,7 +41,7 @@ export function transactionFindings(view: HealthView): Finding[] {
 }
 
 /** The advice refers to the oldest transaction. */
-function findingOf(kind: string, severity: Severity, transactions: readonly Judged[], what: string): Finding[] {
+function findingOf(kind: string, severity: Severity, transactions: readonly Diagnosed[], what: string): Finding[] {
   const [oldest] = transactions;
   if (oldest === undefined) return [];
   const { length: count } = transactions;
@@ -65,8 +66,8 @@ function longTransactions({ report, reports }: HealthView): LongTransaction[] {
   return [...byProducer.values()].sort((a, b) => b.ageMs - a.ageMs);
 }
 
-function verdictOn({ described, ageMs }: LongTransaction, leaderless: ReadonlySet<string>): Verdict {
-  if (described === undefined) return verdictWithoutCoordinator(leaderless);
+function diagnose({ described, ageMs }: LongTransaction, leaderless: ReadonlySet<string>): Diagnosis {
+  if (described === undefined) return diagnoseWithoutCoordinator(leaderless);
   const { transactionalId, state, timeoutMs, partitions, coordinator } = described;
   const id = shellArgument(transactionalId);
   const blocked = partitions.find((partition) => partition.awaitsMarker && leaderless.has(formatGroupName(partition)));
@@ -89,7 +90,7 @@ function verdictOn({ described, ageMs }: LongTransaction, leaderless: ReadonlySe
   return { isStuck, remedy: `Wait for its producer, or ${left} for its timeout. If the producer is gone, run ${abort} to end it now.` };
 }
 
-function verdictWithoutCoordinator(leaderless: ReadonlySet<string>): Verdict {
+function diagnoseWithoutCoordinator(leaderless: ReadonlySet<string>): Diagnosis {
   const down = [...leaderless].find((group) => group.startsWith(`${TRANSACTIONS_TOPIC}/`));
   if (down !== undefined)
     return { isStuck: true, remedy: `Its coordinator may be ${down}, which has no leader. Start that partition's brokers.` };

@@ -73,8 +73,8 @@ export class HealthView {
 
   /** The highest reported level, because levels only rise. */
   get featureLevel(): number | undefined {
-    const told = [...this.reports.values()].flatMap(({ featureLevel }) => featureLevel ?? []);
-    return told.length === 0 ? undefined : Math.max(...told);
+    const reported = [...this.reports.values()].flatMap(({ featureLevel }) => featureLevel ?? []);
+    return reported.length === 0 ? undefined : Math.max(...reported);
   }
 
   /** Returns the state that an operator requested for the broker, from the report with the newest metadata that lists brokers. */
@@ -86,7 +86,7 @@ export class HealthView {
     return newest?.brokers.find((broker) => broker.brokerId === brokerId)?.state ?? 'active';
   }
 
-  brokerHealth({ brokerId, address, rack, machine, alive, told }: BrokerAnswer): BrokerHealth {
+  brokerHealth({ brokerId, address, rack, machine, alive, told: reported }: BrokerAnswer): BrokerHealth {
     const leaders = this.leaders.get(brokerId) ?? 0;
     const replicas = this.replicas.get(brokerId) ?? 0;
     const broker = {
@@ -98,12 +98,12 @@ export class HealthView {
       replicas,
       controller: brokerId === this.controllerId,
     };
-    if (told instanceof FlotillaError) {
+    if (reported instanceof FlotillaError) {
       return { ...broker, state: alive ? 'silent' : 'down', release: undefined, features: undefined, disk: undefined };
     }
-    const asked = this.stateOf(brokerId);
-    const state = asked !== 'active' ? asked : told.notReady.length > 0 ? 'not ready' : 'ready';
-    return { ...broker, state, release: told.release, features: told.features, disk: told.disk };
+    const requestedState = this.stateOf(brokerId);
+    const state = requestedState !== 'active' ? requestedState : reported.notReady.length > 0 ? 'not ready' : 'ready';
+    return { ...broker, state, release: reported.release, features: reported.features, disk: reported.disk };
   }
 
   #tally({ group, condition, missing, leader, replicas, unreachableMinInsync: minInsync }: PartitionHealth): void {
@@ -120,8 +120,8 @@ export class HealthView {
   #tallyPreferred({ group, leader, replicas }: PartitionHealth): void {
     const [preferred] = replicas;
     if (leader === 0 || preferred === undefined || leader === preferred) return;
-    const told = this.reports.get(preferred);
-    if (told === undefined || told.notReady.length > 0 || this.stateOf(preferred) !== 'active') return;
+    const reported = this.reports.get(preferred);
+    if (reported === undefined || reported.notReady.length > 0 || this.stateOf(preferred) !== 'active') return;
     this.notPreferred.add(() => `${group} (${leader}, not ${preferred})`);
   }
 }

@@ -87,13 +87,13 @@ export class Credentials {
 
   #fetch(provider: () => Promise<Secret>): Promise<Credential> {
     if (this.#failure !== undefined && this.#environment.monotonicMs() < this.#failure.untilMs) return Promise.reject(this.#failure.error);
-    this.#fetching ??= this.#ask(provider).finally(() => {
+    this.#fetching ??= this.#callProvider(provider).finally(() => {
       this.#fetching = undefined;
     });
     return this.#fetching;
   }
 
-  async #ask(provider: () => Promise<Secret>): Promise<Credential> {
+  async #callProvider(provider: () => Promise<Secret>): Promise<Credential> {
     const late = () => new Error(`It returned no result within ${PROVIDER_TIMEOUT_MS} ms.`);
     try {
       const secret = await withDeadline(this.#environment, PROVIDER_TIMEOUT_MS, abortable(provider(), this.#closing), late);

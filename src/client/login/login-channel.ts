@@ -69,9 +69,9 @@ export class LoginChannel implements RpcChannel {
   async #call<M extends DescMethod>(first: Credential, method: M, request: Input<M>, options: CallOptions): Promise<Output<M>> {
     for (let credential = first; ; ) {
       try {
-        const answer = await this.#channel.unary(method, request, { ...options, headers: withLogin(credential, options.headers) });
+        const response = await this.#channel.unary(method, request, { ...options, headers: withLogin(credential, options.headers) });
         credential.acceptedAt.add(this.address);
-        return answer;
+        return response;
       } catch (error) {
         const next = isLoginRefused(error) ? await this.#inTime(this.#credentials.replace(credential, this.address), options) : undefined;
         if (next === undefined || credential !== first) throw error;

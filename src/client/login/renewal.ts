@@ -73,11 +73,11 @@ export class Renewal {
       if (lifetimeMs > 0) this.#schedule(Math.max(MIN_PAUSE_MS, lifetimeMs * RENEW_SHARE));
     } catch (error) {
       // If a retry cannot help, the streams expire, and the application gets the error when they are reopened.
-      if (!signal.aborted && this.#mayPass(error)) this.#schedule(exponentialMs(this.#failures++, MIN_PAUSE_MS, MAX_RETRY_MS));
+      if (!signal.aborted && this.#isTransient(error)) this.#schedule(exponentialMs(this.#failures++, MIN_PAUSE_MS, MAX_RETRY_MS));
     }
   }
 
-  #mayPass(error: unknown): boolean {
+  #isTransient(error: unknown): boolean {
     if (!(error instanceof FlotillaError)) return false;
     return error.retriable || (error.code === 'SASL_AUTHENTICATION_FAILED' && this.#credentials.mayChange);
   }

@@ -1,7 +1,7 @@
 /** Parses the bootstrap addresses, in the forms that users write and that other systems' configuration files have. */
 import { FlotillaError } from '../../base/errors.ts';
-import { quoted, unquoted } from '../../base/shown.ts';
-import { refused } from './values.ts';
+import { quoted, unquoted } from '../../base/format-value.ts';
+import { invalidOption } from './values.ts';
 
 const ADDRESSES = 'a comma-separated list of host:port addresses';
 /** The prefixes that Kafka's configuration files and gRPC's targets put before an address. */
@@ -28,14 +28,14 @@ export function bootstrapAsksForTls(bootstrap: unknown): boolean | undefined {
 function itemsOf(bootstrap: unknown): string[] {
   const isList = Array.isArray(bootstrap);
   const addresses = (isList ? bootstrap : [bootstrap]).flatMap((text: unknown, at) => {
-    if (typeof text !== 'string') throw refused(isList ? `bootstrap[${at}]` : 'bootstrap', ADDRESSES, text);
+    if (typeof text !== 'string') throw invalidOption(isList ? `bootstrap[${at}]` : 'bootstrap', ADDRESSES, text);
     // An env file may leave its quotes around the whole list, or around each address.
     const items = unquoted(text)
       .split(',')
       .map((item) => unquoted(item).trim());
     return items.filter((item) => item !== '');
   });
-  if (addresses.length === 0) throw refused('bootstrap', ADDRESSES, bootstrap);
+  if (addresses.length === 0) throw invalidOption('bootstrap', ADDRESSES, bootstrap);
   return addresses;
 }
 

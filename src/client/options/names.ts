@@ -2,8 +2,9 @@
  * Handles unknown options: misspelled ones, and those of Kafka and NATS clients. They cause a warning, not an error, so that programs that
  * pass them still run.
  */
+
+import { quoted } from '../../base/format-value.ts';
 import { nearest } from '../../base/nearest.ts';
-import { quoted } from '../../base/shown.ts';
 import type { Observer } from '../telemetry/observer.ts';
 
 /** Maps other clients' option names, reduced to lower-case letters, to the names in this SDK. */
@@ -67,8 +68,8 @@ export function warnOfUnknownOptions(observer: Pick<Observer, 'warnOnce'>, call:
   const unknown = Object.keys(given).filter((name) => !known.includes(name));
   if (unknown.length === 0) return;
   const named = unknown.map((name) => {
-    const meant = meantBy(name, known);
-    if (meant !== undefined) return `${quoted(name)} (did you mean ${meant}?)`;
+    const suggestion = suggestOption(name, known);
+    if (suggestion !== undefined) return `${quoted(name)} (did you mean ${suggestion}?)`;
     const other = callWith(name);
     return other === undefined ? quoted(name) : `${quoted(name)} (it belongs to ${other})`;
   });
@@ -81,7 +82,7 @@ export function callWith(name: string): string | undefined {
 }
 
 /** Returns the option that an unknown name probably means, or undefined if there is no good guess. */
-export function meantBy(name: string, known: readonly string[]): string | undefined {
+export function suggestOption(name: string, known: readonly string[]): string | undefined {
   const plain = lettersOf(name);
   const other = otherNames.get(plain);
   if (other !== undefined && known.includes(other)) return other;

@@ -1,8 +1,8 @@
 /** Parses places in a partition. Every call that takes a place uses this parser. */
 import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
-import { shown } from '../../base/shown.ts';
+import { formatValue } from '../../base/format-value.ts';
 import { asMilliseconds, otherTimeUnit } from '../../base/time-units.ts';
-import { refused } from './values.ts';
+import { invalidOption } from './values.ts';
 
 /** A position in a partition. `time` is in milliseconds since the epoch, and means the first record at or after it, or else the end. */
 export type NormalizedOffsetSpec = 'beginning' | 'end' | { readonly offset: number } | { readonly time: number };
@@ -36,7 +36,7 @@ export function readPlace(value: unknown, name: string): NormalizedOffsetSpec {
   const { offset, time } = Object(value) as { readonly offset?: unknown; readonly time?: unknown };
   if (offset !== undefined && time === undefined) return { offset: readOffset(offset, `${name}.offset`) };
   if (time !== undefined && offset === undefined) return endOf(time) ?? { time: readTime(time, `${name}.time`) };
-  throw refused(name, RIGHT, value);
+  throw invalidOption(name, RIGHT, value);
 }
 
 /** Like {@link readPlace}, but a bare number is an offset. */
@@ -63,7 +63,7 @@ function isNumber(value: unknown): boolean {
 export function readEnd(value: unknown, name: string): 'beginning' | 'end' {
   const end = endOf(value);
   if (end !== undefined) return end;
-  throw refused(name, "'beginning' or 'end'", value);
+  throw invalidOption(name, "'beginning' or 'end'", value);
 }
 
 function endOf(value: unknown): 'beginning' | 'end' | undefined {
@@ -83,16 +83,16 @@ function readOffset(
   const offset = isText || typeof value === 'bigint' ? Number(value) : value;
   if (typeof offset === 'number' && Number.isSafeInteger(offset) && offset >= (least ?? offset)) return offset;
   const from = least === undefined ? '' : `, ${least} or more`;
-  throw refused(name, `an offset (a whole number${from}; for the ends of the log use 'beginning' or 'end')`, value, code);
+  throw invalidOption(name, `an offset (a whole number${from}; for the ends of the log use 'beginning' or 'end')`, value, code);
 }
 
 function readTime(value: unknown, name: string): number {
   const time = value instanceof Date ? value.getTime() : typeof value === 'bigint' ? Number(value) : value;
   const unit = typeof time === 'number' ? otherTimeUnit(time) : undefined;
   if (typeof time === 'number' && unit !== undefined) {
-    const why = `${shown(value)} can only be ${unit}. Use ${asMilliseconds(time)}.`;
-    throw new FlotillaError('INVALID_REQUEST', `${name} must be in milliseconds since the epoch, but ${why}`);
+    const reason = `${formatValue(value)} can only be ${unit}. Use ${asMilliseconds(time)}.`;
+    throw new FlotillaError('INVALID_REQUEST', `${name} must be in milliseconds since the epoch, but ${reason}`);
   }
   if (typeof time === 'number' && Number.isSafeInteger(time) && time >= 0) return time;
-  throw refused(name, 'a Date, or whole milliseconds since the epoch', value);
+  throw invalidOption(name, 'a Date, or whole milliseconds since the epoch', value);
 }

@@ -3,7 +3,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import { Secret } from '../../base/secret.ts';
 import { saslMechanisms } from '../../security/credential.ts';
 import type { Observer } from '../telemetry/observer.ts';
-import { callback, flag, type Read, type Reads, readOptions, refused, refusedSecret } from './values.ts';
+import { callback, flag, invalidOption, invalidSecret, type OptionReader, type OptionReaders, readOptions } from './values.ts';
 
 /** A secret, or a function that fetches it within 8 seconds. If a broker rejects the result, the client calls the function once more. */
 export type SecretSource = string | (() => string | Promise<string>);
@@ -55,7 +55,7 @@ const SHAPES = '{ username, password } or { token }';
 /** Returns undefined if there is no login. @throws FlotillaError INVALID_REQUEST, UNSUPPORTED_SASL_MECHANISM */
 export function readSasl(observer: Pick<Observer, 'warnOnce'>, value: unknown, name: string): SaslSettings | undefined {
   if (value === false) return undefined;
-  if (typeof value !== 'object' || Array.isArray(value) || value instanceof Promise) throw refusedSecret(name, SHAPES, value);
+  if (typeof value !== 'object' || Array.isArray(value) || value instanceof Promise) throw invalidSecret(name, SHAPES, value);
   const given = readOptions<Given>(observer, name, value, reads, { within: `${name}.` });
   const { username, password, token, oauthBearerProvider, mechanism, allowPlaintext = false } = given;
   const [secret, ...others] = [password, token, oauthBearerProvider].filter((each) => each !== undefined);
@@ -70,20 +70,20 @@ export function readSasl(observer: Pick<Observer, 'warnOnce'>, value: unknown, n
   return { username, secret, allowPlaintext };
 }
 
-export const userName: Read<string> = (value, name) => {
-  if (typeof value !== 'string' || value === '') throw refused(name, "a user's name", value);
+export const userName: OptionReader<string> = (value, name) => {
+  if (typeof value !== 'string' || value === '') throw invalidOption(name, "a user's name", value);
   if (!value.includes(':')) return value;
   const advice = value.startsWith('User:') ? "Remove 'User:'." : 'A login over gRPC ends the name at the first colon.';
   throw new FlotillaError('INVALID_REQUEST', `${name} cannot contain a colon. ${advice}`);
 };
 
-export const passwordText: Read<Secret> = (value, name) => {
+export const passwordText: OptionReader<Secret> = (value, name) => {
   if (typeof value === 'string' && value !== '') return new Secret(value);
-  throw refusedSecret(name, 'a password as text', value);
+  throw invalidSecret(name, 'a password as text', value);
 };
 
-const tokenText: Read<Secret> = (value, name) => {
-  if (typeof value !== 'string' || value.trim() === '') throw refusedSecret(name, 'a token as text', value);
+const tokenText: OptionReader<Secret> = (value, name) => {
+  if (typeof value !== 'string' || value.trim() === '') throw invalidSecret(name, 'a token as text', value);
   const token = value.trim().replace(/^bearer +/i, '');
   // RFC 6750. gRPC would reject other characters with a message that shows the token.
   if (/^[\w.~+/-]+=*$/.test(token)) return new Secret(token);
@@ -93,15 +93,15 @@ const tokenText: Read<Secret> = (value, name) => {
   );
 };
 
-function source(read: Read<Secret>): Read<SaslSettings['secret']> {
+function source(read: OptionReader<Secret>): OptionReader<SaslSettings['secret']> {
   return (value, name) => (typeof value === 'function' ? async () => read(await value(), `The result of ${name}`) : read(value, name));
 }
 
-const reads: Reads<Given> = {
+const reads: OptionReaders<Given> = {
   mechanism: (value, name) => {
     const known = saslMechanisms.find((each) => typeof value === 'string' && each === value.trim().toUpperCase());
     if (known !== undefined) return known;
-    throw refused(name, `one of ${saslMechanisms.join(', ')}`, value, 'UNSUPPORTED_SASL_MECHANISM');
+    throw invalidOption(name, `one of ${saslMechanisms.join(', ')}`, value, 'UNSUPPORTED_SASL_MECHANISM');
   },
   username: userName,
   password: source(passwordText),

@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { ClientTls } from '../../rpc/types.ts';
 import type { Observer } from '../telemetry/observer.ts';
-import { callback, flag, type Read, type Reads, readOptions, refusedSecret, text } from './values.ts';
+import { callback, flag, invalidSecret, type OptionReader, type OptionReaders, readOptions, text } from './values.ts';
 
 /** TLS options, as in Node's `tls.connect`. Pass the contents of files, not their names. */
 export interface TlsOptions extends ClientTls {}
@@ -18,7 +18,7 @@ export interface TlsSettings extends TlsOptions {
 export function readTls(observer: Pick<Observer, 'warnOnce'>, value: unknown, name: string): TlsSettings | undefined {
   if (typeof value === 'boolean') return value ? {} : undefined;
   if (typeof value !== 'object' || Array.isArray(value) || value instanceof Uint8Array || value instanceof Promise) {
-    throw refusedSecret(name, 'true, or an object such as { ca }', value);
+    throw invalidSecret(name, 'true, or an object such as { ca }', value);
   }
   const tls = readOptions<TlsSettings>(observer, name, value, reads, { within: `${name}.` });
   if ((tls.cert === undefined) !== (tls.key === undefined)) {
@@ -30,11 +30,11 @@ export function readTls(observer: Pick<Observer, 'warnOnce'>, value: unknown, na
   return tls;
 }
 
-function pem(label: string): Read<string> {
+function pem(label: string): OptionReader<string> {
   const right = `PEM text with "-----BEGIN ${label}-----"`;
-  const one: Read<string> = (value, name) => {
+  const one: OptionReader<string> = (value, name) => {
     const given = value instanceof Uint8Array ? new TextDecoder().decode(value) : value;
-    if (typeof given !== 'string') throw refusedSecret(name, right, value);
+    if (typeof given !== 'string') throw invalidSecret(name, right, value);
     // Environment variables often hold a PEM on one line, with \n written out.
     if (new RegExp(`-----BEGIN [A-Z ]*${label}-----`).test(given)) return given.replace(/^\ufeff/, '').replaceAll('\\n', '\n');
     const isFileName = typeof value === 'string' && /^[^\n]{1,300}$/.test(value) && !value.includes('-----');
@@ -45,17 +45,17 @@ function pem(label: string): Read<string> {
     Array.isArray(value) && value.length > 0 ? value.map((each, at) => one(each, `${name}[${at}]`)).join('\n') : one(value, name);
 }
 
-const reads: Reads<TlsSettings> = {
+const reads: OptionReaders<TlsSettings> = {
   ca: pem('CERTIFICATE'),
   cert: pem('CERTIFICATE'),
   key: pem('PRIVATE KEY'),
   pfx: (value, name) => {
     if (value instanceof Uint8Array) return value;
-    throw refusedSecret(name, "the bytes of a PKCS12 file, as readFileSync('…') returns them", value);
+    throw invalidSecret(name, "the bytes of a PKCS12 file, as readFileSync('…') returns them", value);
   },
   passphrase: (value, name) => {
     if (typeof value === 'string') return value;
-    throw refusedSecret(name, 'text', value);
+    throw invalidSecret(name, 'text', value);
   },
   servername: text,
   rejectUnauthorized: flag,

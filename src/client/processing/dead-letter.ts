@@ -1,4 +1,4 @@
-import { shown } from '../../base/shown.ts';
+import { formatValue } from '../../base/format-value.ts';
 import type { RecordHeader } from '../../record/types.ts';
 import type { ProducerRecord } from '../topics/records.ts';
 
@@ -22,8 +22,8 @@ const MAX_ERROR_CHARS = 4_000;
 export function deadLetter(record: FailedRecord, group: string, attempts: number, error: unknown): ProducerRecord {
   const { topic, partition, offset, timestamp, keyBytes, valueBytes, headers } = record;
   const { name, message, stack } =
-    error instanceof Error ? error : { name: '', message: typeof error === 'string' ? error : shown(error), stack: '' };
-  const why = {
+    error instanceof Error ? error : { name: '', message: typeof error === 'string' ? error : formatValue(error), stack: '' };
+  const reason = {
     'dead-letter.topic': topic,
     'dead-letter.partition': String(partition),
     'dead-letter.offset': String(offset),
@@ -34,7 +34,7 @@ export function deadLetter(record: FailedRecord, group: string, attempts: number
     'dead-letter.message': textOf(message),
     'dead-letter.stack': textOf(stack),
   };
-  const added = Object.entries(why).filter(([, value]) => value !== '');
+  const added = Object.entries(reason).filter(([, value]) => value !== '');
   return {
     key: keyBytes,
     value: valueBytes,
@@ -44,5 +44,5 @@ export function deadLetter(record: FailedRecord, group: string, attempts: number
 
 /** In JavaScript, an error's message can be any value. */
 function textOf(part: unknown): string {
-  return (typeof part === 'string' ? part : part === undefined ? '' : shown(part)).slice(0, MAX_ERROR_CHARS);
+  return (typeof part === 'string' ? part : part === undefined ? '' : formatValue(part)).slice(0, MAX_ERROR_CHARS);
 }

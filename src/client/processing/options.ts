@@ -1,6 +1,6 @@
 import { exponentialMs } from '../../base/backoff.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import { callback, duration, oneOf, type Reads, readOptions, refused, text, whole } from '../options/values.ts';
+import { callback, duration, integer, invalidOption, type OptionReaders, oneOf, readOptions, text } from '../options/values.ts';
 import type { Observer } from '../telemetry/observer.ts';
 import { RecordTypeError } from '../topics/topic.ts';
 
@@ -78,19 +78,19 @@ export interface Policy {
   readonly again: (error: unknown, attempts: number) => number | undefined;
 }
 
-const retryReads: Reads<RetryOptions> = {
+const retryReads: OptionReaders<RetryOptions> = {
   attempts: (value, name) => {
     if (typeof value === 'number' && value >= 1) return value;
-    throw refused(name, 'a number of at least 1 (1 disables retries)', value);
+    throw invalidOption(name, 'a number of at least 1 (1 disables retries)', value);
   },
   backoffMs: duration,
   maxBackoffMs: duration,
   when: callback,
 };
 
-export function runReads(observer: Pick<Observer, 'warnOnce'>): Reads<RunOptions> {
+export function runReads(observer: Pick<Observer, 'warnOnce'>): OptionReaders<RunOptions> {
   return {
-    concurrency: whole(1),
+    concurrency: integer(1),
     order: oneOf('key', 'partition', 'none'),
     retry: (value, name) => readOptions(observer, 'retry', value, retryReads, { within: `${name}.` }),
     deadLetter: text,

@@ -7,7 +7,7 @@
 import { assert } from '../../base/assert.ts';
 import type { Timer } from '../../base/environment.ts';
 import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
-import { mintUuid } from '../../base/ids.ts';
+import { randomUuid } from '../../base/ids.ts';
 import { recordSizeBound } from '../../record/builder.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { isRefusal } from '../cluster/refusals.ts';
@@ -86,7 +86,7 @@ export class Outbox {
   /** The partition of the last delivered record. */
   #lastRead: AssignedPartition | undefined;
   #timer: Timer | undefined;
-  #underWay: Promise<void> | undefined;
+  #inFlight: Promise<void> | undefined;
   #isClosed = false;
 
   constructor(cluster: Cluster, member: OutboxMember, options: OutboxOptions) {
@@ -131,16 +131,16 @@ export class Outbox {
   /** Resolves when a transaction that includes all work finished so far has ended, whether or not it committed. */
   async commit(): Promise<void> {
     await this.idle();
-    this.#underWay ??= this.#transact().finally(() => {
-      this.#underWay = undefined;
+    this.#inFlight ??= this.#transact().finally(() => {
+      this.#inFlight = undefined;
       this.#schedule();
     });
-    await this.#underWay;
+    await this.#inFlight;
   }
 
   /** Resolves when the transaction in flight has ended. */
   async idle(): Promise<void> {
-    await this.#underWay;
+    await this.#inFlight;
   }
 
   close(): void {
@@ -156,7 +156,7 @@ export class Outbox {
 
   #schedule(): void {
     this.#timer?.cancel();
-    if (this.#isClosed || this.#underWay !== undefined) return;
+    if (this.#isClosed || this.#inFlight !== undefined) return;
     const { environment } = this.#cluster;
     const { intervalMs } = this.#options;
     const dueInMs = this.isFull ? 0 : Math.max(0, this.#beganMs + intervalMs - environment.monotonicMs());
@@ -228,7 +228,7 @@ export class Outbox {
 
   /** The group fences a former member, so the transactional id does not need to be stable across restarts. */
   #openProducer(): Producer {
-    this.#producer ??= this.#options.openProducer(`${this.#member.group}-${mintUuid(() => this.#cluster.environment.uint32())}`);
+    this.#producer ??= this.#options.openProducer(`${this.#member.group}-${randomUuid(() => this.#cluster.environment.uint32())}`);
     return this.#producer;
   }
 }

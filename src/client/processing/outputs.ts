@@ -1,7 +1,7 @@
 /** Collects the records that one attempt of a `process` handler writes. */
 import { FlotillaError } from '../../base/errors.ts';
+import { formatValue } from '../../base/format-value.ts';
 import { isTopicName } from '../../base/group-name.ts';
-import { shown } from '../../base/shown.ts';
 import { type EncodedRecord, encoded, type RecordToSend } from '../topics/records.ts';
 import { usesRegistry } from '../topics/schema-ids.ts';
 import { encodeRecord, type SendableTopic, type TypedRecord, wrongTopic } from '../topics/topic.ts';
@@ -60,7 +60,7 @@ export class Outputs implements ProcessContext {
       if (to === undefined)
         throw new FlotillaError(
           'INVALID_RECORD',
-          `The handler returned ${shown(record)}, but process has no output topic. Set the option 'to', or return nothing.`,
+          `The handler returned ${formatValue(record)}, but process has no output topic. Set the option 'to', or return nothing.`,
         );
       this.#outputs.push(outputOf(to, record));
     }

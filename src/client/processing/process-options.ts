@@ -4,7 +4,7 @@ import { readTopic } from '../consumer/options.ts';
 import type { RecordOf, SubscribedTopic } from '../group/received.ts';
 import { readSubscribed, type SubscribeOptions, subscribeReads } from '../group/subscribe-options.ts';
 import type { OffsetSpec } from '../options/place.ts';
-import { type Reads, readOptions } from '../options/values.ts';
+import { type OptionReaders, readOptions } from '../options/values.ts';
 import { type ProducerOptions, producerReads } from '../producer/options.ts';
 import type { Observer } from '../telemetry/observer.ts';
 import type { RecordToSend } from '../topics/records.ts';
@@ -95,7 +95,7 @@ const writeReads = { compression, partitioner, interceptors };
 /** @throws FlotillaError INVALID_REQUEST, INVALID_GROUP_ID, UNSUPPORTED_COMPRESSION_TYPE */
 export function checkProcess(observer: Pick<Observer, 'warnOnce'>, options: ProcessOptions): ProcessSettings {
   const runs = runReads(observer);
-  const reads: Reads<ProcessOptions> = {
+  const reads: OptionReaders<ProcessOptions> = {
     from: (value, name) => {
       readSubscribed(value, name);
       return value as SubscribedTopic;

@@ -57,9 +57,10 @@ export class Processor {
     const { closing } = this.#fetcher;
     // Report a misspelled topic, or a schema that its subject rejects, before any handler runs.
     for (const topic of [typeof to === 'object' ? to.name : to, run.deadLetter]) {
-      if (typeof topic === 'string') await this.#patiently(() => this.#cluster.metadata.topic(topic, closing));
+      if (typeof topic === 'string') await this.#withRetries(() => this.#cluster.metadata.topic(topic, closing));
     }
-    if (typeof to === 'object' && usesRegistry(to)) await this.#patiently(() => abortable(SchemaIds.of(this.#cluster).fetch(to), closing));
+    if (typeof to === 'object' && usesRegistry(to))
+      await this.#withRetries(() => abortable(SchemaIds.of(this.#cluster).fetch(to), closing));
     if (closing.aborted) return;
     const handle = async (record: Received, context: HandlerContext) => {
       const outputs = new Outputs(context);
@@ -83,7 +84,7 @@ export class Processor {
     const ids = SchemaIds.of(this.#cluster);
     try {
       for (const { typed, record } of outputs) {
-        if (typed !== undefined) await this.#patiently(() => abortable(ids.fetch(typed, record), this.#fetcher.closing));
+        if (typed !== undefined) await this.#withRetries(() => abortable(ids.fetch(typed, record), this.#fetcher.closing));
       }
     } catch (error) {
       this.#fetcher.fail(error);
@@ -92,7 +93,7 @@ export class Processor {
   }
 
   /** Retries until the attempt succeeds or the subscription closes, so it waits out an unavailable cluster. */
-  async #patiently(attempt: () => Promise<unknown>): Promise<void> {
+  async #withRetries(attempt: () => Promise<unknown>): Promise<void> {
     const { environment } = this.#cluster;
     const { closing } = this.#fetcher;
     for (let round = 1; !closing.aborted; round++) {
@@ -100,8 +101,8 @@ export class Processor {
         await attempt();
         return;
       } catch (error) {
-        const mayPass = error instanceof FlotillaError && error.retriable && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION';
-        if (!mayPass && !closing.aborted) throw error;
+        const isTransient = error instanceof FlotillaError && error.retriable && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION';
+        if (!isTransient && !closing.aborted) throw error;
       }
       await sleep(environment, retryDelayMs(round, environment), closing).catch(() => {});
     }

@@ -19,7 +19,7 @@ export interface RunSource<Received> {
   /** True if the run must start no record until the state changes. */
   readonly isFull?: boolean;
   /** Resolves when the record is stored in the dead-letter topic. */
-  bury(record: Received, attempts: number, error: unknown): Promise<void>;
+  sendToDeadLetter(record: Received, attempts: number, error: unknown): Promise<void>;
   /** Called for each failed attempt, whether or not it is retried. */
   failed(record: Received, attempts: number, error: unknown, outcome: 'retry' | 'skip' | 'dead-letter' | 'stop'): void;
   /** Called when this many handlers are running and none finishes. They may be stuck. */
@@ -116,7 +116,7 @@ export class Run<Received extends Handled> {
     try {
       for (;;) {
         this.#pump();
-        if (this.#ending && this.#schedule.atWork === 0) break;
+        if (this.#ending && this.#schedule.running === 0) break;
         const ended = new Promise<void>((resolve) => {
           this.#wake = resolve;
         });
@@ -130,10 +130,10 @@ export class Run<Received extends Handled> {
   }
 
   #watch(): void {
-    const { atWork } = this.#schedule;
+    const { running } = this.#schedule;
     const ended = this.#ended;
     this.#watchdog = this.#environment.after(STALLED_MS, () => {
-      if (atWork > 0 && this.#ended === ended) this.#source.stalled(this.#schedule.atWork);
+      if (running > 0 && this.#ended === ended) this.#source.stalled(this.#schedule.running);
       this.#watch();
     });
   }
@@ -204,7 +204,7 @@ export class Run<Received extends Handled> {
     if (outcome === 'stop') this.#fail(new RecordFailedError(record, attempts, error));
     else {
       try {
-        if (outcome === 'dead-letter') await this.#source.bury(record, attempts, error);
+        if (outcome === 'dead-letter') await this.#source.sendToDeadLetter(record, attempts, error);
         record.ack();
       } catch (unburied) {
         this.#fail(unburied);

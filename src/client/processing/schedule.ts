@@ -37,7 +37,7 @@ export class Schedule<T> {
   /** The lanes whose first task can start, in the order they became ready. */
   #firstReady: Lane<T> | undefined;
   #lastReady: Lane<T> | undefined;
-  #atWork = 0;
+  #running = 0;
   #tasks = 0;
   #bytes = 0;
 
@@ -51,8 +51,8 @@ export class Schedule<T> {
   }
 
   /** The number of tasks that have started and are neither finished nor postponed. */
-  get atWork(): number {
-    return this.#atWork;
+  get running(): number {
+    return this.#running;
   }
 
   get full(): boolean {
@@ -78,18 +78,18 @@ export class Schedule<T> {
   /** Starts a task. Returns undefined if none can start now. */
   begin(): Task<T> | undefined {
     const lane = this.#firstReady;
-    if (lane?.first === undefined || this.#atWork >= this.#limits.concurrency) return undefined;
+    if (lane?.first === undefined || this.#running >= this.#limits.concurrency) return undefined;
     this.#firstReady = lane.next;
     if (lane.next === undefined) this.#lastReady = undefined;
     lane.next = undefined;
-    this.#atWork++;
+    this.#running++;
     lane.first.attempts++;
     return lane.first;
   }
 
   /** Finishes a task, so that the next one in its lane can start. */
   finish({ lane, bytes, next }: Task<T>): void {
-    this.#atWork--;
+    this.#running--;
     this.#tasks--;
     this.#bytes -= bytes;
     lane.first = next;
@@ -99,7 +99,7 @@ export class Schedule<T> {
 
   /** Postpones a task. It can start again after {@link resume}. */
   putOff(_task: Task<T>): void {
-    this.#atWork--;
+    this.#running--;
   }
 
   resume({ lane }: Task<T>): void {

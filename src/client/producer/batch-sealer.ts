@@ -83,7 +83,7 @@ export class BatchSealer {
     this.#likelyBytes = fills ? builder.capacityBytes : undefined;
     if (compression === undefined && fills) {
       batch.bytes = plain;
-      batch.lender = builder;
+      batch.bufferOwner = builder;
       batch.builder = undefined;
       return;
     }
@@ -114,12 +114,12 @@ export class BatchSealer {
   }
 
   #takeBackBuffer(batch: ProducerBatch): void {
-    const { lender } = batch;
+    const { bufferOwner } = batch;
     const { builders } = this.#options;
-    batch.lender = undefined;
-    if (lender === undefined || builders.length >= MAX_SPARE_BUILDERS) return;
-    lender.reset();
-    builders.push(lender);
+    batch.bufferOwner = undefined;
+    if (bufferOwner === undefined || builders.length >= MAX_SPARE_BUILDERS) return;
+    bufferOwner.reset();
+    builders.push(bufferOwner);
   }
 }
 

@@ -29,7 +29,7 @@ export class ProducerBatch {
   /** Set once the batch is built. */
   bytes: Uint8Array | undefined;
   /** The builder whose buffer `bytes` points into, unless `bytes` is a copy. */
-  lender: BatchBuilder | undefined;
+  bufferOwner: BatchBuilder | undefined;
   /** True while another thread compresses the batch. Neither it nor later batches can be sent yet. */
   compressing = false;
   count = 0;

@@ -5,15 +5,15 @@ import { CompressionCodec, type CompressionName } from '../../record/types.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import {
   callback,
-  filledText,
   flag,
+  integer,
+  invalidOption,
   listOf,
-  questionDuration,
-  type Read,
-  type Reads,
+  nonEmptyText,
+  type OptionReader,
+  type OptionReaders,
   readOptions,
-  refused,
-  whole,
+  warnIfLikelySeconds,
 } from '../options/values.ts';
 import type { Observer } from '../telemetry/observer.ts';
 import { AutoCompression } from './auto-compression.ts';
@@ -109,7 +109,7 @@ export function checkOptions(observer: Pick<Observer, 'warnOnce'>, options: unkn
   const { transactionalId, transactionTimeoutMs = DEFAULT_TRANSACTION_TIMEOUT_MS, maxBufferedBytes = DEFAULT_MAX_BUFFERED_BYTES } = read;
   if (transactionalId !== undefined && !idempotent) throw notIdempotent();
   for (const [name, value] of Object.entries({ deliveryTimeoutMs, requestTimeoutMs, transactionTimeoutMs })) {
-    if (value <= LIKE_SECONDS) questionDuration(observer, name, value);
+    if (value <= LIKE_SECONDS) warnIfLikelySeconds(observer, name, value);
   }
   const queues: QueueSettings = {
     idempotent,
@@ -151,26 +151,26 @@ const acksByName = new Map<unknown, keyof typeof onWire>([
   ...(['none', 0] as const).map((name) => [name, 'none'] as const),
 ]);
 
-const acks: Read<ProducerOptions['acks']> = (value, name) => {
+const acks: OptionReader<ProducerOptions['acks']> = (value, name) => {
   const found = acksByName.get(typeof value === 'string' ? value.trim().toLowerCase() : value);
   if (found !== undefined) return found;
-  throw refused(name, "'quorum' (or 'all', -1), 'leader' (or 1) or 'none' (or 0)", value, 'INVALID_REQUIRED_ACKS');
+  throw invalidOption(name, "'quorum' (or 'all', -1), 'leader' (or 1) or 'none' (or 0)", value, 'INVALID_REQUIRED_ACKS');
 };
 
-const compression: Read<ProducerOptions['compression']> = (value, name) => {
+const compression: OptionReader<ProducerOptions['compression']> = (value, name) => {
   const names = [...(Object.keys(CompressionCodec) as CompressionName[]), 'auto' as const];
   const found = names.find((each) => typeof value === 'string' && each === value.trim().toLowerCase());
   if (found !== undefined) return found;
-  throw refused(name, `one of ${names.map((each) => `'${each}'`).join(', ')}`, value, 'UNSUPPORTED_COMPRESSION_TYPE');
+  throw invalidOption(name, `one of ${names.map((each) => `'${each}'`).join(', ')}`, value, 'UNSUPPORTED_COMPRESSION_TYPE');
 };
 
 /** Rejects NaN and similar values. Comparisons with them always fail, so no record would expire and no batch would fill. */
-const positive: Read<number> = (value, name) => {
+const positive: OptionReader<number> = (value, name) => {
   if (typeof value === 'number' && value > 0) return value;
-  throw refused(name, 'a number above 0', value);
+  throw invalidOption(name, 'a number above 0', value);
 };
 
-export const producerReads: Reads<ProducerOptions> = {
+export const producerReads: OptionReaders<ProducerOptions> = {
   acks,
   idempotent: flag,
   compression,
@@ -179,8 +179,8 @@ export const producerReads: Reads<ProducerOptions> = {
   requestTimeoutMs: positive,
   maxBufferedBytes: positive,
   maxBatchBytes: positive,
-  maxInFlight: whole(1, MAX_IN_FLIGHT),
+  maxInFlight: integer(1, MAX_IN_FLIGHT),
   interceptors: listOf<SendInterceptor>(callback, 'functions'),
-  transactionalId: filledText,
-  transactionTimeoutMs: whole(1, MAX_REQUEST_TIMEOUT_MS, ' of milliseconds'),
+  transactionalId: nonEmptyText,
+  transactionTimeoutMs: integer(1, MAX_REQUEST_TIMEOUT_MS, ' of milliseconds'),
 };

@@ -16,7 +16,7 @@ import type { RecordHeader } from '../../record/types.ts';
 import { fromWire, isRetriable } from '../cluster/calls.ts';
 import { failureOf, neverConnected } from '../cluster/connection-failure.ts';
 import { type MetadataCache, noSuchPartition, type TopicState } from '../cluster/metadata-cache.ts';
-import { type Reach, UnreachableBrokerError } from '../cluster/reach.ts';
+import { type Reachability, UnreachableBrokerError } from '../cluster/reachability.ts';
 import { deniedAt, isDenied, isFinalRefusal, isOtherCluster, isRefusal } from '../cluster/refusals.ts';
 import { retryDelayMs } from '../wait.ts';
 import { halves, ProducerBatch, type Waiting } from './batch.ts';
@@ -35,7 +35,7 @@ const SEQUENCE_LIMIT = 2 ** 31;
 export interface QueueOwner {
   readonly environment: Environment;
   readonly metadata: MetadataCache;
-  readonly reach: Reach;
+  readonly reach: Reachability;
   readonly settings: QueueSettings;
   streamTo(address: string): ProduceStream;
   newProducerId(): Promise<number>;
@@ -202,7 +202,7 @@ export class PartitionQueue implements StreamedQueue {
         batch.succeed(this.partition, error ? -1 : Number(result.baseOffset), Number(result.logAppendTimeMs));
         this.#owner.settled(batch, undefined, this);
       }
-    } else if (failure && sequenceErrors.has(failure.code)) this.#sequenceBroke(batch, failure);
+    } else if (failure && sequenceErrors.has(failure.code)) this.#sequenceFailed(batch, failure);
     else if (failure && isRetriable(error)) {
       batch.maybeAppended = true;
       batch.refusal = failure.message;
@@ -210,20 +210,20 @@ export class PartitionQueue implements StreamedQueue {
       if (error.leader && this.#owner.metadata.applyHint(this.topic, this.partition, error.leader)) this.#rewindAtOnce = true;
     } else if (failure?.code === 'MESSAGE_TOO_LARGE' && batch.count > 1 && !batch.settled) this.#split(batch);
     else if (failure) this.#giveUp(batch, isDenied(failure) ? withDoubt(batch, deniedAt(this, failure)) : failure);
-    this.#afterAnswer();
+    this.#afterResponse();
   }
 
-  streamBroke(stream: ProduceStream, error: Error | undefined): void {
+  streamFailed(stream: ProduceStream, error: Error | undefined): void {
     if (this.#stream !== stream) return;
     this.#stream = undefined;
     // If the stream never worked, it was rejected when it was opened.
     const unsent = neverConnected(error) || (isDenied(error) && !this.#worked);
-    const why = unsent ? `Cannot reach ${stream.address} (${failureOf(error).reason}).` : error?.message;
+    const reason = unsent ? `Cannot reach ${stream.address} (${failureOf(error).reason}).` : error?.message;
     for (const batch of this.#batches) {
       if (!batch.inFlight) continue;
       batch.inFlight = false;
       batch.maybeAppended ||= !unsent;
-      batch.refusal = why ?? batch.refusal;
+      batch.refusal = reason ?? batch.refusal;
     }
     this.#inFlight = 0;
     this.#attempt = Math.max(1, this.#attempt);
@@ -232,7 +232,7 @@ export class PartitionQueue implements StreamedQueue {
       return;
     }
     this.#rewinding = this.#batches.length > 0 || this.#open !== undefined;
-    this.#afterAnswer();
+    this.#afterResponse();
   }
 
   get misrouted(): boolean {
@@ -249,8 +249,8 @@ export class PartitionQueue implements StreamedQueue {
     const wrong = this.#wrongAddress?.message;
     for (const batch of late) {
       const unknown = batch.inFlight || batch.maybeAppended;
-      const why = wrong ?? batch.refusal;
-      const lastError = why === undefined ? '' : ` The last error was: ${sentenceOf(why)}`;
+      const reason = wrong ?? batch.refusal;
+      const lastError = reason === undefined ? '' : ` The last error was: ${sentenceOf(reason)}`;
       const error = new FlotillaError(
         'REQUEST_TIMED_OUT',
         `${this.topic}-${this.partition}: not acknowledged within deliveryTimeoutMs (${this.#settings.deliveryTimeoutMs} ms, ${batch.attempts} attempts). ${unknown ? 'It may have been appended.' : 'It was not appended.'}${lastError}`,
@@ -258,7 +258,7 @@ export class PartitionQueue implements StreamedQueue {
       if (batch.inFlight) this.#settle(batch, error);
       else this.#giveUp(batch, error);
     }
-    this.#afterAnswer();
+    this.#afterResponse();
   }
 
   /** Fails all batches and stops the queue. Batches that cannot have been appended fail with `unsent`. */
@@ -366,7 +366,7 @@ export class PartitionQueue implements StreamedQueue {
   }
 
   /** Handles a batch that the broker rejected because of its sequence. */
-  #sequenceBroke(batch: ProducerBatch, error: FlotillaError): void {
+  #sequenceFailed(batch: ProducerBatch, error: FlotillaError): void {
     this.#rewinding = true;
     // If an earlier batch is still unresolved, that is the only reason for this rejection.
     if (this.#batches.find(({ baseSequence }) => baseSequence >= 0) !== batch) return;
@@ -384,7 +384,7 @@ export class PartitionQueue implements StreamedQueue {
   }
 
   /** Once nothing is in flight, rewinds or restarts under a new producer id. */
-  #afterAnswer(): void {
+  #afterResponse(): void {
     if (this.#closed) return;
     if (this.#inFlight > 0) {
       this.#wake();
@@ -486,7 +486,7 @@ export class PartitionQueue implements StreamedQueue {
     const leader = metadata.leader(this.topic, this.partition);
     if (this.#closed) return;
     if (leader === undefined) {
-      this.#noteRefusal('The partition has no leader.');
+      this.#recordRejection('The partition has no leader.');
       this.#attempt++;
       return this.#retryLater();
     }
@@ -506,7 +506,7 @@ export class PartitionQueue implements StreamedQueue {
 
   get #wrongAddress(): UnreachableBrokerError | undefined {
     const leader = this.#owner.metadata.leader(this.topic, this.partition);
-    return leader && this.#owner.reach.wrong(leader.address);
+    return leader && this.#owner.reach.unreachableError(leader.address);
   }
 
   /** Fails the unsent batches if the leader advertises a wrong address and this partition has never worked. Waiting would not help. */
@@ -542,13 +542,13 @@ export class PartitionQueue implements StreamedQueue {
     if (error instanceof FlotillaError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION') {
       for (const batch of this.unsettled()) this.#giveUp(batch, error);
     }
-    this.#noteRefusal(sentenceOf(error));
+    this.#recordRejection(sentenceOf(error));
     this.#attempt++;
     this.#retryLater();
   }
 
-  #noteRefusal(why: string): void {
-    for (const batch of this.unsettled()) batch.refusal = why;
+  #recordRejection(reason: string): void {
+    for (const batch of this.unsettled()) batch.refusal = reason;
   }
 }
 

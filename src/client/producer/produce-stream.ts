@@ -37,7 +37,7 @@ export interface StreamedQueue {
   next(idle: boolean): ProducerBatch | undefined;
   bytesOf(batch: ProducerBatch): Uint8Array;
   receive(batch: ProducerBatch, result: ProduceResult): void;
-  streamBroke(stream: ProduceStream, error: Error | undefined): void;
+  streamFailed(stream: ProduceStream, error: Error | undefined): void;
 }
 
 /**
@@ -60,7 +60,7 @@ export class ProduceStream {
   #closedBy: Error | undefined;
   #linger: Timer | undefined;
   #correlation = 0;
-  #lastHeardMs: number;
+  #lastReceivedMs: number;
   /** When the newest answered batch was sent. The broker has read every batch that was sent before. */
   #readToMs = Number.NEGATIVE_INFINITY;
   /** The oldest batch in flight, once the broker has answered a later one, and when that was noticed. */
@@ -74,7 +74,7 @@ export class ProduceStream {
     this.#options = options;
     this.#onClosed = onClosed;
     this.address = channel.address;
-    this.#lastHeardMs = environment.monotonicMs();
+    this.#lastReceivedMs = environment.monotonicMs();
     this.#stream = channel.stream(
       Data.method.produce,
       {
@@ -105,14 +105,14 @@ export class ProduceStream {
   /** Returns how many milliseconds the broker has been silent while a response is due, or 0 if none is due. */
   silentMs(nowMs: number): number {
     const first = this.#inFlight.values().next().value;
-    return first === undefined ? 0 : Math.max(0, nowMs - Math.max(this.#lastHeardMs, first.batch.sentAtMs));
+    return first === undefined ? 0 : Math.max(0, nowMs - Math.max(this.#lastReceivedMs, first.batch.sentAtMs));
   }
 
   /**
    * Returns for how many milliseconds the broker has owed a response to a batch that it is known to have read, or 0. Responses for other
    * partitions keep such a stream from being silent. Call this periodically.
    */
-  owedMs(nowMs: number): number {
+  overdueMs(nowMs: number): number {
     const first = this.#inFlight.entries().next().value;
     if (first === undefined || first[1].batch.sentAtMs > this.#readToMs) return 0;
     if (this.#overtaken?.correlation !== first[0]) this.#overtaken = { correlation: first[0], sinceMs: nowMs };
@@ -121,7 +121,7 @@ export class ProduceStream {
 
   /** The queue must not be attached to another stream. */
   attach(queue: StreamedQueue): void {
-    if (this.#closed) queue.streamBroke(this, this.#closedBy);
+    if (this.#closed) queue.streamFailed(this, this.#closedBy);
     else this.#queues.add(queue);
   }
 
@@ -218,7 +218,7 @@ export class ProduceStream {
   #receive({ results, throttleTimeMs }: ProduceResponse): void {
     if (this.#closed) return;
     // Throttle time does not count as silence.
-    this.#lastHeardMs = this.#environment.monotonicMs() + throttleTimeMs;
+    this.#lastReceivedMs = this.#environment.monotonicMs() + throttleTimeMs;
     if (throttleTimeMs > 0) this.#options.throttled?.(this.address, throttleTimeMs);
     for (const result of results) {
       const sent = this.#inFlight.get(result.correlation);
@@ -241,7 +241,7 @@ export class ProduceStream {
     this.#inFlight.clear();
     for (const queue of this.#listed) queue.listed = false;
     this.#listed.clear();
-    for (const queue of [...this.#queues]) queue.streamBroke(this, error);
+    for (const queue of [...this.#queues]) queue.streamFailed(this, error);
     this.#queues.clear();
   }
 }

@@ -35,7 +35,7 @@ export class ProduceStreams {
   check(nowMs: number): void {
     for (const stream of [...this.#streams.values()]) {
       const silentMs = stream.silentMs(nowMs);
-      if (Math.max(silentMs, stream.owedMs(nowMs)) > this.#options.requestTimeoutMs + REQUEST_GRACE_MS) stream.cancel();
+      if (Math.max(silentMs, stream.overdueMs(nowMs)) > this.#options.requestTimeoutMs + REQUEST_GRACE_MS) stream.cancel();
       else if (silentMs > SILENCE_MS) void this.#probe();
     }
   }

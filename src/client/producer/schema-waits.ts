@@ -79,10 +79,10 @@ export class SchemaWaits {
   }
 
   /** Fails the records that have been waiting since `beforeMs` or earlier. */
-  expire(beforeMs: number, late: (why: string) => FlotillaError): void {
+  expire(beforeMs: number, late: (reason: string) => FlotillaError): void {
     for (const [topic, line] of this.#lines) {
-      const why = `The registry has not returned the schema id for '${topic}'${line.failure ? `: ${sentenceOf(line.failure)}` : '.'}`;
-      this.#refuse(line, late(why), ({ sinceMs }) => sinceMs <= beforeMs);
+      const reason = `The registry has not returned the schema id for '${topic}'${line.failure ? `: ${sentenceOf(line.failure)}` : '.'}`;
+      this.#refuse(line, late(reason), ({ sinceMs }) => sinceMs <= beforeMs);
     }
   }
 
@@ -101,8 +101,8 @@ export class SchemaWaits {
         await abortable(SchemaIds.of(this.#cluster).fetch(first.typed, first.record), this.#stopping);
       } catch (error) {
         line.failure = error instanceof FlotillaError ? error : new FlotillaError('INVALID_SCHEMA', messageOf(error), { cause: error });
-        const mayPass = line.failure.retriable && line.failure.code !== 'UNKNOWN_TOPIC_OR_PARTITION';
-        if (mayPass) await sleep(environment, retryDelayMs(round, environment), this.#stopping).catch(() => {});
+        const isTransient = line.failure.retriable && line.failure.code !== 'UNKNOWN_TOPIC_OR_PARTITION';
+        if (isTransient) await sleep(environment, retryDelayMs(round, environment), this.#stopping).catch(() => {});
         else this.#refuse(line, line.failure, (entry) => needsTheSame(entry, first));
       }
     }

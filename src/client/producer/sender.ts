@@ -1,12 +1,12 @@
 import type { Timer } from '../../base/environment.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
+import { formatValue } from '../../base/format-value.ts';
 import { isTopicName } from '../../base/group-name.ts';
-import { shown } from '../../base/shown.ts';
 import { recordSizeBound } from '../../record/builder.ts';
 import type { ProducerIdentity } from '../../record/marker.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { type MetadataCache, noSuchPartition, type TopicState } from '../cluster/metadata-cache.ts';
-import type { Reach } from '../cluster/reach.ts';
+import type { Reachability } from '../cluster/reachability.ts';
 import { type EncodedRecord, encoded, plainRecord, type RecordToSend } from '../topics/records.ts';
 import { SchemaIds, usesRegistry } from '../topics/schema-ids.ts';
 import { encodeRecord, type SendableTopic, type TypedRecord, wrongTopic } from '../topics/topic.ts';
@@ -22,7 +22,7 @@ import type { ProduceStreams } from './produce-streams.ts';
 import { SchemaWaits } from './schema-waits.ts';
 import { type Held, SendBuffer } from './send-buffer.ts';
 import { checkCall, type SendOptions } from './send-options.ts';
-import { Stalls } from './stalls.ts';
+import { StallWarnings } from './stalls.ts';
 import { Undelivered } from './undelivered.ts';
 
 const SWEEP_MS = 250;
@@ -94,7 +94,7 @@ export abstract class Sender implements QueueOwner {
   #schemaWaits: SchemaWaits | undefined;
   #sweepTimer: Timer | undefined;
   /** Created by the first sweep, which a short transaction never reaches. */
-  #stalls: Stalls | undefined;
+  #stalls: StallWarnings | undefined;
   readonly #undelivered = new Undelivered();
   readonly #closing = new AbortController();
 
@@ -160,7 +160,8 @@ export abstract class Sender implements QueueOwner {
     options?: SendOptions,
   ): Promise<PromiseSettledResult<RecordMetadata>[]>;
   async sendBatch(topic: string | SendableTopic, records: readonly TypedRecord[], options?: SendOptions) {
-    if (!Array.isArray(records)) throw new FlotillaError('INVALID_RECORD', `sendBatch takes an array of records, not ${shown(records)}.`);
+    if (!Array.isArray(records))
+      throw new FlotillaError('INVALID_RECORD', `sendBatch takes an array of records, not ${formatValue(records)}.`);
     const isPlain = typeof topic === 'string' && options === undefined && !this.#intercepted && !this.#schemaWaits;
     if (isPlain && !this.watchesSends) return this.#deliverAll(topic, records as readonly RecordToSend[]);
     return Promise.allSettled(Array.from(records, (record) => this.send(topic as SendableTopic, record, options)));
@@ -204,7 +205,7 @@ export abstract class Sender implements QueueOwner {
     const { signal } = checkCall(this.#cluster.observer, 'flush', options);
     throwIfAborted(signal);
     await abortable(this.settledNow(), signal);
-    const failure = this.#undelivered.tell();
+    const failure = this.#undelivered.takeFirst();
     if (failure) throw failure;
   }
 
@@ -238,7 +239,7 @@ export abstract class Sender implements QueueOwner {
   }
 
   /** @internal */
-  get reach(): Reach {
+  get reach(): Reachability {
     return this.#cluster.reach;
   }
 
@@ -404,7 +405,7 @@ export abstract class Sender implements QueueOwner {
     try {
       const chosen = record.partition ?? this.#partitioner?.(name, record.key, count);
       partition = chosen ?? this.#defaultPartitioner.partition(name, record.key, size, count, this.#buffer.bytes);
-      if (typeof partition !== 'number') throw new TypeError(`It must return a number, not ${shown(partition)}.`);
+      if (typeof partition !== 'number') throw new TypeError(`It must return a number, not ${formatValue(partition)}.`);
       if (!(Number.isInteger(partition) && partition >= 0 && partition < count)) throw noSuchPartition(topic.state, partition);
     } catch (error) {
       // A partitioner is application code, so its failure must affect only this record.
@@ -493,7 +494,7 @@ export abstract class Sender implements QueueOwner {
       this.#sweepTimer = undefined;
       this.#cluster.metadata.keepFresh();
       const nowMs = this.environment.monotonicMs();
-      this.#stalls ??= new Stalls(this.#cluster);
+      this.#stalls ??= new StallWarnings(this.#cluster);
       this.#stalls.check(nowMs, this.#queues, this.#unresolved);
       if (this.#buffer.bytes === 0) return;
       this.#expireWaiting(nowMs);
@@ -507,10 +508,10 @@ export abstract class Sender implements QueueOwner {
   #expireWaiting(nowMs: number): void {
     const { deliveryTimeoutMs } = this.settings;
     const before = nowMs - deliveryTimeoutMs;
-    const late = (why: string) =>
+    const late = (reason: string) =>
       new FlotillaError(
         'REQUEST_TIMED_OUT',
-        `The record was not acknowledged within deliveryTimeoutMs (${deliveryTimeoutMs} ms). It was not appended. ${sentenceOf(why)}`,
+        `The record was not acknowledged within deliveryTimeoutMs (${deliveryTimeoutMs} ms). It was not appended. ${sentenceOf(reason)}`,
       );
     this.#buffer.expire(before, () => late('It waited for space, because earlier records are not acknowledged either.'));
     this.#schemaWaits?.expire(before, late);
@@ -553,7 +554,7 @@ export abstract class Sender implements QueueOwner {
   /** @internal Call after {@link stop}. Throws if enqueued records have failed and the failure was not reported. */
   protected async throwUndelivered(): Promise<void> {
     if (this.#followed.size > 0) await this.#leaveInterceptors();
-    const undelivered = this.#undelivered.tellAll();
+    const undelivered = this.#undelivered.takeAll();
     if (undelivered === undefined) return;
     // Nobody may be waiting for the close.
     this.#cluster.observer.log.error('records.undelivered', { error: undelivered });

@@ -3,7 +3,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { LONG_MS, LongWaits } from '../telemetry/long-waits.ts';
 import type { PartitionQueue } from './partition-queue.ts';
 
-export class Stalls {
+export class StallWarnings {
   /** Keyed by partition, or by the name of a topic that is being looked up. */
   readonly #waits: LongWaits<PartitionQueue | string>;
   #topics: readonly string[] = [];

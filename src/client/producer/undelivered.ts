@@ -11,7 +11,7 @@ export class Undelivered {
   }
 
   /** Returns the first unreported failure for `flush`, or undefined if there is none. */
-  tell(): FlotillaError | undefined {
+  takeFirst(): FlotillaError | undefined {
     const first = this.#first;
     this.#first = undefined;
     this.#records = 0;
@@ -19,9 +19,9 @@ export class Undelivered {
   }
 
   /** Returns the first failure with the number of failed records, for `close`. The error keeps that failure's code. */
-  tellAll(): FlotillaError | undefined {
+  takeAll(): FlotillaError | undefined {
     const records = this.#records;
-    const first = this.tell();
+    const first = this.takeFirst();
     if (first === undefined) return undefined;
     const were = records === 1 ? '1 enqueued record was' : `${records} enqueued records were`;
     return new FlotillaError(first.code, `${were} not delivered: ${sentenceOf(first)}`, { cause: first });

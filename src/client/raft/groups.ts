@@ -12,7 +12,7 @@ import type { BrokerNode } from '../../gen/flotilla/v1/common_pb.ts';
 import { type DescribeReplicasRequest, DescribeReplicasRequestSchema } from '../../gen/flotilla/v1/raft_groups_pb.ts';
 import { type CallOptions, fromWire } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { askBroker, askMetadata, whileWanted } from '../cluster/each-broker.ts';
+import { callBroker, fetchMetadata, withCancellation } from '../cluster/each-broker.ts';
 import { NO_TOPIC } from '../cluster/metadata-cache.ts';
 import { linkSignals, throwIfAborted } from '../wait.ts';
 import { problemsOf } from './problems.ts';
@@ -32,9 +32,9 @@ export interface RaftGroupFilter {
 
 export async function describeRaftGroup(cluster: Cluster, group: string, options?: CallOptions): Promise<RaftGroupDescription> {
   const name = parseGroupName(group);
-  const metadata = await askMetadata(cluster, [name.topic ?? NO_TOPIC], options);
+  const metadata = await fetchMetadata(cluster, [name.topic ?? NO_TOPIC], options);
   const known = name.topic === undefined ? metadataGroup : partitionNamed(metadata, name.topic, name.partition);
-  return whileWanted(cluster, options, async (signal) => {
+  return withCancellation(cluster, options, async (signal) => {
     const brokers = metadata.brokers.map((broker) => new BrokerReplicas(cluster, broker, { group: formatGroupName(name) }, signal));
     await Promise.all(brokers.map((broker) => broker.fill()));
     return assemble(known, brokers);
@@ -48,7 +48,7 @@ export async function* listRaftGroups(
   options?: CallOptions,
 ): AsyncGenerator<RaftGroupDescription, void> {
   const { topic } = filter;
-  const metadata = await askMetadata(cluster, topic === undefined ? [] : [topic], options);
+  const metadata = await fetchMetadata(cluster, topic === undefined ? [] : [topic], options);
   const groups = metadata.topics.flatMap((each) => partitionsOf(each)).sort((a, b) => compareGroupNames(a.name, b.name));
   const { signal, release } = linkSignals(options?.signal, cluster.closing);
   try {
@@ -121,12 +121,15 @@ class BrokerReplicas {
     const { brokerId, alive } = this.#broker;
     const last = this.#page.at(-1);
     const request = create(DescribeReplicasRequestSchema, { ...this.#which, after: last === undefined ? '' : formatGroupName(last.name) });
-    const page = await askBroker(this.#cluster, this.#broker, this.#signal, async (channel, options) => {
-      const answer = await channel.unary(Admin.method.describeReplicas, request, options);
-      if (answer.error !== undefined) throw fromWire(answer.error);
-      const pendingDiskBytes = Number(answer.pendingDiskBytes);
-      const heads = answer.replicas.map((wire) => ({ name: parseGroupName(wire.group), ...readReplica(wire, brokerId, pendingDiskBytes) }));
-      return { heads, more: answer.more && heads.length > 0 };
+    const page = await callBroker(this.#cluster, this.#broker, this.#signal, async (channel, options) => {
+      const response = await channel.unary(Admin.method.describeReplicas, request, options);
+      if (response.error !== undefined) throw fromWire(response.error);
+      const pendingDiskBytes = Number(response.pendingDiskBytes);
+      const heads = response.replicas.map((wire) => ({
+        name: parseGroupName(wire.group),
+        ...readReplica(wire, brokerId, pendingDiskBytes),
+      }));
+      return { heads, more: response.more && heads.length > 0 };
     });
     if (!(page instanceof FlotillaError)) {
       this.#page = page.heads;
@@ -142,10 +145,10 @@ class BrokerReplicas {
 }
 
 function assemble({ name, assigned, topicId }: KnownGroup, brokers: readonly BrokerReplicas[]): RaftGroupDescription {
-  const told = brokers.flatMap(({ head }) => (head !== undefined && compareGroupNames(head.name, name) === 0 ? [head] : []));
-  const generation = Math.max(0, ...told.map((each) => each.generation));
+  const reported = brokers.flatMap(({ head }) => (head !== undefined && compareGroupNames(head.name, name) === 0 ? [head] : []));
+  const generation = Math.max(0, ...reported.map((each) => each.generation));
   // A broker with stale metadata may still have a replica of a deleted topic with this name, or of an older generation.
-  const current = told.filter((each) => each.topicId === topicId && each.generation === generation);
+  const current = reported.filter((each) => each.topicId === topicId && each.generation === generation);
   const replicas = current.map(({ replica }) => replica).sort((a, b) => a.brokerId - b.brokerId);
   const silent = brokers.flatMap((broker) => broker.silent ?? []).sort((a, b) => a.brokerId - b.brokerId);
   const leading = newest(replicas.filter(({ role }) => role === 'leader'));
@@ -157,7 +160,7 @@ function assemble({ name, assigned, topicId }: KnownGroup, brokers: readonly Bro
     ...name,
     topicId,
     generation,
-    leader: leading === undefined ? leaderByHearsay(newestOpen, silent) : { brokerId: leading.brokerId, replicaId: leading.replicaId },
+    leader: leading === undefined ? leaderFromFollowers(newestOpen, silent) : { brokerId: leading.brokerId, replicaId: leading.replicaId },
     term: (leading ?? newestOpen)?.term ?? 0,
     commitIndex: leading?.commitIndex ?? Math.max(0, ...open.map(({ commitIndex }) => commitIndex)),
     configuration: (leading ?? configured)?.configuration,
@@ -176,7 +179,10 @@ function newest(replicas: readonly RaftReplicaDescription[]): RaftReplicaDescrip
 }
 
 /** Returns the leader that the other replicas follow, if the leader's own broker did not respond. */
-function leaderByHearsay(newestOpen: RaftReplicaDescription | undefined, silent: readonly SilentBroker[]): RaftGroupDescription['leader'] {
+function leaderFromFollowers(
+  newestOpen: RaftReplicaDescription | undefined,
+  silent: readonly SilentBroker[],
+): RaftGroupDescription['leader'] {
   const leader = newestOpen?.leader;
   return leader !== undefined && silent.some(({ brokerId }) => brokerId === leader.brokerId) ? leader : undefined;
 }

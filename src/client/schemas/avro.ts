@@ -4,7 +4,7 @@
  */
 import type Avsc from 'avsc';
 import { must } from '../../base/assert.ts';
-import { shown } from '../../base/shown.ts';
+import { formatValue } from '../../base/format-value.ts';
 import { avroFormat } from '../../schema/avro/format.ts';
 import type { ParsedSchema } from '../../schema/types.ts';
 import { SchemaMismatch } from '../topics/serdes.ts';
@@ -78,5 +78,5 @@ function flawOf(given: unknown, wanted: Avsc.Type): string {
     names && typeof given === 'object' && given !== null ? Object.keys(given).find((name) => !names.includes(name)) : undefined;
   if (names && unknown !== undefined) return `${wanted.name} has no field ${unknown} (its fields are ${names.join(', ')})`;
   const kinds = symbols ?? (types ?? [wanted]).map((each) => each.name ?? each.typeName);
-  return `expected ${kinds.join(' or ')}, not ${shown(given)}${given === null && names ? ' (to allow null, wrap the serde in nullable())' : ''}`;
+  return `expected ${kinds.join(' or ')}, not ${formatValue(given)}${given === null && names ? ' (to allow null, wrap the serde in nullable())' : ''}`;
 }

@@ -6,8 +6,8 @@ import type { SchemaSource, SchemaType } from '../../schema/types.ts';
 import { readStrictly } from '../admin/input.ts';
 import { SchemaAdmin, type SchemaReference, type SchemaVersion, schemaText } from '../admin/schemas.ts';
 import { IncompatibleSchemaError, type SchemaDifference } from '../cluster/registry.ts';
-import { filledText, flag, listOf, type Read, type Reads, refused } from '../options/values.ts';
-import type { BodyReader, SerdePlace } from '../topics/registry-link.ts';
+import { flag, invalidOption, listOf, nonEmptyText, type OptionReader, type OptionReaders } from '../options/values.ts';
+import type { BodyReader, SerdeContext } from '../topics/registry-link.ts';
 import { present, type Serde } from '../topics/serdes.ts';
 
 export interface SchemaSerdeOptions {
@@ -48,16 +48,16 @@ export interface SerdeFormat {
   reader(writer: SchemaSource): BodyReader;
 }
 
-export const serdeReads: Reads<SchemaSerdeOptions> = { autoRegister: flag, subject: filledText, normalize: flag };
+export const serdeReads: OptionReaders<SchemaSerdeOptions> = { autoRegister: flag, subject: nonEmptyText, normalize: flag };
 
-const referencedSchema: Read<ReferencedSchema> = (value, name) => {
+const referencedSchema: OptionReader<ReferencedSchema> = (value, name) => {
   if (Object(value).schema === undefined)
-    throw refused(name, '{ name, schema } (the serde needs the schema itself, and looks up its version)', value);
-  const reads = { name: filledText, schema: schemaText, subject: filledText, references: referenceList };
+    throw invalidOption(name, '{ name, schema } (the serde needs the schema itself, and looks up its version)', value);
+  const reads = { name: nonEmptyText, schema: schemaText, subject: nonEmptyText, references: referenceList };
   return readStrictly<ReferencedSchema, 'name' | 'schema'>(name, value, reads, ['name', 'schema']);
 };
 
-export const referenceList: Read<readonly ReferencedSchema[]> = listOf(referencedSchema, '{ name, schema }');
+export const referenceList: OptionReader<readonly ReferencedSchema[]> = listOf(referencedSchema, '{ name, schema }');
 
 /** Builds a schema with its references. A schema that is referenced several times becomes one shared object. */
 export function ownSchema(schema: unknown, references: readonly ReferencedSchema[] = [], known = new Map<string, OwnSchema>()): OwnSchema {
@@ -86,7 +86,7 @@ export function unreadable(differences: readonly Omit<SchemaDifference, 'directi
 }
 
 export function registrySerde<Output, Input>(format: SerdeFormat, options: SchemaSerdeOptions): Serde<Output, Input> {
-  const subjectAt = ({ topic, part }: SerdePlace) => options.subject ?? subjectOf(topic, part);
+  const subjectAt = ({ topic, part }: SerdeContext) => options.subject ?? subjectOf(topic, part);
   const alone = () => new TypeError('A registry serde needs a client. Pass it to defineTopic directly, or inside nullable().');
   return {
     encode() {

@@ -14,7 +14,7 @@ export class LongWaits<Key> {
   /** The time of each operation's first failure. */
   readonly #since = new Map<Key, number>();
   /** The operation that the warning named. */
-  #told: string | undefined;
+  #warnedKey: string | undefined;
 
   /** @param what names the failing operation, such as `reading orders-0` */
   constructor(clock: Clock, log: ClientLogger, what: (key: Key) => string) {
@@ -28,18 +28,18 @@ export class LongWaits<Key> {
     const nowMs = this.#clock.monotonicMs();
     const sinceMs = this.#since.get(key);
     if (sinceMs === undefined) this.#since.set(key, beganMs ?? nowMs);
-    else if (this.#told === undefined && nowMs - sinceMs >= LONG_MS) {
-      this.#told = this.#what(key);
+    else if (this.#warnedKey === undefined && nowMs - sinceMs >= LONG_MS) {
+      this.#warnedKey = this.#what(key);
       const others = this.#since.size > 1 ? ` and ${this.#since.size - 1} more` : '';
-      const advice = `Still retrying after ${LONG_MS / 1_000} s: ${this.#told}${others}. Last error: ${sentenceOf(error)}`;
-      this.#log.warn('operation.stalled', { operation: this.#told, error, advice });
+      const advice = `Still retrying after ${LONG_MS / 1_000} s: ${this.#warnedKey}${others}. Last error: ${sentenceOf(error)}`;
+      this.#log.warn('operation.stalled', { operation: this.#warnedKey, error, advice });
     }
   }
 
   /** Records that the operation succeeded or is no longer needed. */
   over(key: Key): void {
-    if (!this.#since.delete(key) || this.#since.size > 0 || this.#told === undefined) return;
-    this.#log.info('operation.resumed', { operation: this.#told });
-    this.#told = undefined;
+    if (!this.#since.delete(key) || this.#since.size > 0 || this.#warnedKey === undefined) return;
+    this.#log.info('operation.resumed', { operation: this.#warnedKey });
+    this.#warnedKey = undefined;
   }
 }

@@ -56,7 +56,7 @@ export interface DiagnosticsChannel {
 
 export type OpenChannel = (name: string) => DiagnosticsChannel;
 
-const deaf: DiagnosticsChannel = { hasSubscribers: false, publish() {} };
+const noopChannel: DiagnosticsChannel = { hasSubscribers: false, publish() {} };
 
 /** `console`, or any object with the same `debug`, `info`, `warn` and `error` methods. */
 export type ClientLogger = Omit<Logger, 'child'>;
@@ -81,7 +81,7 @@ export class Observer {
   readonly #channels = new Map<string, DiagnosticsChannel>();
   readonly #warnings = new Set<string>();
 
-  constructor(log: ClientLogger, open: OpenChannel = () => deaf) {
+  constructor(log: ClientLogger, open: OpenChannel = () => noopChannel) {
     this.log = log;
     this.#open = open;
   }
@@ -95,7 +95,7 @@ export class Observer {
   }
 
   /** Whether the channel has subscribers. Check this before building an expensive message. */
-  hears(name: keyof ClientEvents): boolean {
+  hasSubscribers(name: keyof ClientEvents): boolean {
     return this.#channel(name).hasSubscribers;
   }
 
@@ -113,14 +113,14 @@ export class Observer {
       counts.sentBytes += bytes;
     }
     counts.retries += Math.max(0, batch.attempts - 1);
-    if (!this.hears('flotilla:produce')) return;
+    if (!this.hasSubscribers('flotilla:produce')) return;
     const { count: records, attempts, createdAtMs } = batch;
     this.publish('flotilla:produce', { topic, partition, records, bytes, attempts, durationMs: nowMs - createdAtMs, error });
   }
 
   fetched({ topic, partition }: { readonly topic: string; readonly partition: number }, bytes: number, broker: string): void {
     this.counts.receivedBytes += bytes;
-    if (bytes > 0 && this.hears('flotilla:fetch')) this.publish('flotilla:fetch', { topic, partition, bytes, broker });
+    if (bytes > 0 && this.hasSubscribers('flotilla:fetch')) this.publish('flotilla:fetch', { topic, partition, bytes, broker });
   }
 
   throttled(kind: 'produce' | 'fetch', broker: string, durationMs: number, nowMs: number): void {

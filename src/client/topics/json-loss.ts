@@ -2,13 +2,13 @@
  * Detects values that JSON silently turns into an empty object, such as a Map, Set, Error or Promise. NaN still becomes null, which is well
  * known.
  */
-import { shown } from '../../base/shown.ts';
+import { formatValue } from '../../base/format-value.ts';
 
 /** Returns the path and description of a value that the JSON lost, or undefined if nothing was lost. */
 export function lossIn(value: unknown, json: string): string | undefined {
   // This runs for every record, and few records contain an empty object.
   const loss = json.includes('{}') && typeof value === 'object' && value !== null ? find(value) : undefined;
-  return loss && `${loss.path.length === 0 ? '' : `${loss.path.join('.')}: `}${shown(loss.value)}`;
+  return loss && `${loss.path.length === 0 ? '' : `${loss.path.join('.')}: `}${formatValue(loss.value)}`;
 }
 
 interface Loss {

@@ -1,5 +1,5 @@
 import { type DescField, type DescMessage, type DescOneof, isMessage } from '@bufbuild/protobuf';
-import { shown } from '../../base/shown.ts';
+import { formatValue } from '../../base/format-value.ts';
 
 /**
  * Describes input that the protobuf library would silently drop, such as an unknown field name or a value that is not an object. Returns
@@ -8,7 +8,7 @@ import { shown } from '../../base/shown.ts';
 export function leftOutOf(desc: DescMessage, given: unknown): string | undefined {
   if (isMessage(given, desc)) return undefined;
   if (typeof given !== 'object' || given === null || Array.isArray(given) || ArrayBuffer.isView(given) || isMessage(given)) {
-    return `Expected a ${desc.typeName}, not ${isMessage(given) ? `a ${given.$typeName}` : shown(given)}.`;
+    return `Expected a ${desc.typeName}, not ${isMessage(given) ? `a ${given.$typeName}` : formatValue(given)}.`;
   }
   for (const [name, value] of Object.entries(given)) {
     if (value === undefined) continue;
@@ -34,7 +34,7 @@ function leftOutOfMember(member: DescField | DescOneof, value: unknown): string 
     const names = member.fields.map(({ localName }) => localName).join(', ');
     return 'case' in chosen && chosen.case === undefined
       ? undefined
-      : `${member.localName} must be { case, value } with case one of ${names}, not ${shown(value)}.`;
+      : `${member.localName} must be { case, value } with case one of ${names}, not ${formatValue(value)}.`;
   }
   const { message } = member;
   // Google's well-known types have short forms. For example, a Struct is a plain object and a StringValue is a string.

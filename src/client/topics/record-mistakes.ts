@@ -1,6 +1,6 @@
 /** Error messages that say what is wrong with an application's record and how to fix it. */
 import { FlotillaError } from '../../base/errors.ts';
-import { quoted, shown } from '../../base/shown.ts';
+import { formatValue, quoted } from '../../base/format-value.ts';
 import { otherTimeUnit } from '../../base/time-units.ts';
 
 type Field = 'key' | 'value' | 'headers' | 'timestamp' | 'partition';
@@ -28,14 +28,14 @@ export function checkNames(record: object): void {
 }
 
 function checkName(record: Readonly<Record<string, unknown>>, name: string): void {
-  const field = fieldMeant(name);
+  const field = suggestField(name);
   if (field === undefined) {
     if (harmless.size < MAX_HARMLESS) harmless.add(name);
   } else if (record[field] === undefined && record[name] !== undefined) throw invalid(`A record has no field ${name}. Use ${field}.`);
 }
 
 /** Returns the field that `name` is clearly a misspelling of, if any. */
-export function fieldMeant(name: string): Field | undefined {
+export function suggestField(name: string): Field | undefined {
   const plain = name.toLowerCase().replaceAll(/[-_]/g, '');
   return SYNONYMS.get(plain) ?? FIELDS.find((field) => field !== name && isAlmost(plain, field));
 }
@@ -59,23 +59,23 @@ function isAlmost(given: string, word: string): boolean {
 /** The error for a value that is not a record object. */
 export function noRecord(given: unknown): FlotillaError {
   const several = Array.isArray(given) ? ' Use sendBatch to send several.' : '';
-  return invalid(`A record must be an object like { key, value }, not ${shown(given)}.${several}`);
+  return invalid(`A record must be an object like { key, value }, not ${formatValue(given)}.${several}`);
 }
 
 /** The error for an object that has no value or is not a record at all. */
 export function noValue(given: object): FlotillaError {
   if (Array.isArray(given) || ArrayBuffer.isView(given) || given instanceof Promise) return noRecord(given);
   if ('value' in given) return invalid('value is undefined. Pass text or bytes, or null to delete the key.');
-  const misspelt = Object.keys(given).find((name) => fieldMeant(name) === 'value');
+  const misspelt = Object.keys(given).find((name) => suggestField(name) === 'value');
   if (misspelt !== undefined) return invalid(`A record has no field ${misspelt}. Use value.`);
   const several = 'messages' in given ? ' Send each message separately, or all of them with sendBatch(topic, messages).' : '';
-  return invalid(`A record needs a value, but this is ${shown(given)}.${several}`);
+  return invalid(`A record needs a value, but this is ${formatValue(given)}.${several}`);
 }
 
 /** The error for a part that is neither text nor bytes. */
 export function wrongData(data: unknown, part: 'key' | 'value' | 'header', header = ''): FlotillaError {
   const name = part === 'header' ? `The header ${quoted(header)}` : part;
-  return invalid(`${name} must be text, a Uint8Array or null, not ${shown(data)}.${remedyForData(data, part)}`);
+  return invalid(`${name} must be text, a Uint8Array or null, not ${formatValue(data)}.${remedyForData(data, part)}`);
 }
 
 function remedyForData(data: unknown, part: 'key' | 'value' | 'header'): string {
@@ -88,18 +88,18 @@ function remedyForData(data: unknown, part: 'key' | 'value' | 'header'): string 
 }
 
 export function wrongHeaders(given: unknown): FlotillaError {
-  return invalid(`headers must be { name: value }, a Map or a list of [name, value], with text names, not ${shown(given)}.`);
+  return invalid(`headers must be { name: value }, a Map or a list of [name, value], with text names, not ${formatValue(given)}.`);
 }
 
 export function wrongPartition(partition: unknown): FlotillaError {
-  return invalid(`partition must be a number, not ${shown(partition)}.`);
+  return invalid(`partition must be a number, not ${formatValue(partition)}.`);
 }
 
 export function wrongTimestamp(timestamp: unknown): FlotillaError {
   const remedy = remedyForTime(timestamp);
   return new FlotillaError(
     'INVALID_TIMESTAMP',
-    `A timestamp must be whole milliseconds since the epoch, not ${shown(timestamp)}.${remedy}`,
+    `A timestamp must be whole milliseconds since the epoch, not ${formatValue(timestamp)}.${remedy}`,
   );
 }
 

@@ -2,7 +2,7 @@ import type { RecordPart } from '../../schema/framing.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 
 /** Where a serde is used. */
-export interface SerdePlace {
+export interface SerdeContext {
   readonly cluster: Cluster;
   readonly topic: string;
   readonly part: RecordPart;
@@ -16,7 +16,7 @@ export interface RegistryLink {
   /** Returns the framed bytes with 0 as the schema id. The client fills in the id. */
   encode(value: unknown): Uint8Array | null;
   /** Registers or looks up the serde's schema, and returns its id. */
-  identify(place: SerdePlace): Promise<number>;
+  identify(place: SerdeContext): Promise<number>;
   /** Fetches the schema with this id or GUID. Throws the registry's errors, INVALID_SCHEMA or INCOMPATIBLE_SCHEMA. */
-  reader(place: SerdePlace, writer: number | string): Promise<BodyReader>;
+  reader(place: SerdeContext, writer: number | string): Promise<BodyReader>;
 }

@@ -1,7 +1,7 @@
 /** Converts keys and values to bytes and back. */
 import { create, type DescMessage, fromBinary, type MessageInitShape, type MessageShape, toBinary } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
-import { shown } from '../../base/shown.ts';
+import { formatValue } from '../../base/format-value.ts';
 import { lossIn } from './json-loss.ts';
 import { leftOutOf } from './message-fields.ts';
 import type { RegistryLink } from './registry-link.ts';
@@ -70,7 +70,7 @@ export function bytes(): Serde<Uint8Array> {
 }
 
 function notA(wanted: string, value: unknown): TypeError {
-  return new TypeError(`${wanted} is needed, not ${shown(value)}.${value === null ? ' Use nullable() to allow null.' : ''}`);
+  return new TypeError(`${wanted} is needed, not ${formatValue(value)}.${value === null ? ' Use nullable() to allow null.' : ''}`);
 }
 
 /**
@@ -84,15 +84,15 @@ export function json(schema?: StandardSchema): Serde<unknown> {
   if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function') {
     throw new FlotillaError(
       'INVALID_REQUEST',
-      `json() takes a Standard Schema (zod 3.24 or later, valibot, arktype) or no argument, not ${shown(schema)}.`,
+      `json() takes a Standard Schema (zod 3.24 or later, valibot, arktype) or no argument, not ${formatValue(schema)}.`,
     );
   }
   return {
     encode(value) {
       if (schema) check(schema, value);
-      if (ArrayBuffer.isView(value)) throw new TypeError(`json() takes the value itself, not ${shown(value)}.`);
+      if (ArrayBuffer.isView(value)) throw new TypeError(`json() takes the value itself, not ${formatValue(value)}.`);
       const text = JSON.stringify(value) as string | undefined;
-      const loss = text === undefined ? shown(value) : lossIn(value, text);
+      const loss = text === undefined ? formatValue(value) : lossIn(value, text);
       if (loss !== undefined) throw new TypeError(`JSON cannot represent ${loss}.`);
       return encoder.encode(text);
     },

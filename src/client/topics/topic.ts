@@ -1,5 +1,5 @@
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import { shown } from '../../base/shown.ts';
+import { formatValue } from '../../base/format-value.ts';
 import { A_TOPIC } from '../options/values.ts';
 import { noValue } from './record-mistakes.ts';
 import { fieldsOf, type RecordToSend } from './records.ts';
@@ -61,7 +61,7 @@ export function defineTopic<
   if (wrong !== undefined) {
     throw new FlotillaError(
       'INVALID_REQUEST',
-      `The types of topic ${name} must look like { key: string(), value: json() }, not ${shown(wrong)}.`,
+      `The types of topic ${name} must look like { key: string(), value: json() }, not ${formatValue(wrong)}.`,
     );
   }
   return { name, key: key as Serde<Key, KeyInput>, value: value as Serde<Value, ValueInput> };
@@ -76,7 +76,7 @@ export function wrongTopic(given: unknown): FlotillaError {
   const remedy = messages !== undefined ? ' Use send(topic, record).' : typeof name === 'string' ? ' Pass only its name.' : '';
   return new FlotillaError(
     'INVALID_TOPIC_EXCEPTION',
-    `topic must be ${A_TOPIC} or a topic from defineTopic, not ${shown(given)}.${remedy}`,
+    `topic must be ${A_TOPIC} or a topic from defineTopic, not ${formatValue(given)}.${remedy}`,
   );
 }
 

@@ -3,13 +3,13 @@ import { type ErrorCode, FlotillaError, sentenceOf } from '../../base/errors.ts'
 
 /** The commit was requested, but no response shows whether it succeeded. The transaction is still atomic. */
 export class TransactionOutcomeUnknownError extends FlotillaError {
-  readonly #ask: () => Promise<'committed' | 'aborted'>;
+  readonly #queryOutcome: () => Promise<'committed' | 'aborted'>;
 
   /** @internal */
-  constructor(cause: unknown, ask: () => Promise<'committed' | 'aborted'>) {
+  constructor(cause: unknown, queryOutcome: () => Promise<'committed' | 'aborted'>) {
     const message = `The transaction may have committed: ${sentenceOf(cause)} Call outcome() on this error before you run it again.`;
     super('TRANSACTION_OUTCOME_UNKNOWN', message, { cause });
-    this.#ask = ask;
+    this.#queryOutcome = queryOutcome;
   }
 
   /**
@@ -19,12 +19,12 @@ export class TransactionOutcomeUnknownError extends FlotillaError {
    *   INVALID_PRODUCER_ID_MAPPING or CLOSED, the producer can never learn the outcome, and only a `read_committed` reader can determine it.
    */
   outcome(): Promise<'committed' | 'aborted'> {
-    return this.#ask();
+    return this.#queryOutcome();
   }
 }
 
-export function aborted(why: string, cause?: unknown): FlotillaError {
-  return new FlotillaError('TRANSACTION_ABORTED', `The transaction was aborted, and may be run again: ${sentenceOf(why)}`, { cause });
+export function aborted(reason: string, cause?: unknown): FlotillaError {
+  return new FlotillaError('TRANSACTION_ABORTED', `The transaction was aborted, and may be run again: ${sentenceOf(reason)}`, { cause });
 }
 
 /** Errors that concern only the epoch or the sequences of one transaction. */
@@ -42,6 +42,6 @@ const OF_ONE_TRANSACTION: ReadonlySet<ErrorCode> = new Set([
  * succeed.
  */
 export function abortedBy(failure: FlotillaError): FlotillaError {
-  const mayPass = failure.retriable ? failure.code !== 'UNKNOWN_TOPIC_OR_PARTITION' : OF_ONE_TRANSACTION.has(failure.code);
-  return mayPass ? aborted(failure.message, failure) : failure;
+  const isTransient = failure.retriable ? failure.code !== 'UNKNOWN_TOPIC_OR_PARTITION' : OF_ONE_TRANSACTION.has(failure.code);
+  return isTransient ? aborted(failure.message, failure) : failure;
 }

@@ -5,7 +5,17 @@ import type { ProducerIdentity } from '../../record/marker.ts';
 import { fromWire } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { GroupCoordinator } from '../cluster/coordinator.ts';
-import { filledText, listOf, partitionNumber, type Read, type Reads, readOptions, refused, topicName, whole } from '../options/values.ts';
+import {
+  integer,
+  invalidOption,
+  listOf,
+  nonEmptyText,
+  type OptionReader,
+  type OptionReaders,
+  partitionNumber,
+  readOptions,
+  topicName,
+} from '../options/values.ts';
 
 /** Offsets to commit for a group without members. A group that has members rejects them with UNKNOWN_MEMBER_ID. */
 export interface TransactionOffsets {
@@ -98,11 +108,11 @@ export class PendingOffsets {
 
   #addPositions(given: object): void {
     const { observer } = this.#cluster;
-    const position: Read<Position> = (value, name) => {
+    const position: OptionReader<Position> = (value, name) => {
       const about = { required: ['topic', 'partition', 'offset'], within: `${name}.` } as const;
       return readOptions<Position, keyof Position>(observer, 'An offset of commitOffsets', value, positionReads, about);
     };
-    const reads: Reads<TransactionOffsets> = { group: filledText, offsets: listOf(position, 'offsets') };
+    const reads: OptionReaders<TransactionOffsets> = { group: nonEmptyText, offsets: listOf(position, 'offsets') };
     const about = { required: ['group', 'offsets'] } as const;
     const { group, offsets } = readOptions<TransactionOffsets, keyof TransactionOffsets>(observer, 'commitOffsets', given, reads, about);
     for (const each of offsets) {
@@ -117,11 +127,15 @@ export class PendingOffsets {
   }
 }
 
-const positionReads: Reads<Position> = { topic: topicName, partition: partitionNumber, offset: whole(0, Number.MAX_SAFE_INTEGER) };
+const positionReads: OptionReaders<Position> = {
+  topic: topicName,
+  partition: partitionNumber,
+  offset: integer(0, Number.MAX_SAFE_INTEGER),
+};
 
-const consumed: Read<Consumed> = (value, name) => {
+const consumed: OptionReader<Consumed> = (value, name) => {
   if (isObject(value) && (value as Partial<Consumed>).offsetSource !== undefined) return value as Consumed;
-  throw refused(name, 'a record or a batch of a subscription (not a copy), or { group, offsets }', value);
+  throw invalidOption(name, 'a record or a batch of a subscription (not a copy), or { group, offsets }', value);
 };
 
 function isObject(value: unknown): value is object {

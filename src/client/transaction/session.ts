@@ -27,7 +27,7 @@ export const IDLE_MS = 60_000;
 const SETTLE_AGAIN_MS = 1_000;
 
 /** The commit or abort of one transaction, across all its attempts. */
-interface Ending {
+interface PendingEnd {
   readonly identity: ProducerIdentity;
   readonly commit: boolean;
   readonly awaitMarkers: boolean;
@@ -50,7 +50,7 @@ export class ProducerSession {
   #goodUntilMs = Number.NEGATIVE_INFINITY;
   #initializing: Promise<ProducerIdentity> | undefined;
   /** The commit or abort that has no final response yet. */
-  #ending: Ending | undefined;
+  #ending: PendingEnd | undefined;
   #settling: Promise<void> | undefined;
   #fenced: FlotillaError | undefined;
 
@@ -142,13 +142,13 @@ export class ProducerSession {
     }
   }
 
-  #begin(identity: ProducerIdentity, commit: boolean, awaitMarkers: boolean): Ending {
+  #begin(identity: ProducerIdentity, commit: boolean, awaitMarkers: boolean): PendingEnd {
     this.#goodUntilMs = Number.NEGATIVE_INFINITY;
     this.#ending = { identity, commit, awaitMarkers, inDoubt: false };
     return this.#ending;
   }
 
-  async #outcomeOf(ending: Ending): Promise<'committed' | 'aborted'> {
+  async #outcomeOf(ending: PendingEnd): Promise<'committed' | 'aborted'> {
     if (this.#ending === ending) await this.settle().catch(() => {});
     if (ending.outcome !== undefined) return ending.outcome;
     throw new TransactionOutcomeUnknownError(ending.error, () => this.#outcomeOf(ending));
@@ -167,30 +167,30 @@ export class ProducerSession {
     }
   }
 
-  async #end(ending: Ending): Promise<void> {
+  async #end(ending: PendingEnd): Promise<void> {
     const { identity, commit, awaitMarkers } = ending;
     const producer = { transactionalId: this.transactionalId, producerId: BigInt(identity.producerId), epoch: identity.epoch };
     const { deliveryTimeoutMs } = this.#settings.queues;
     const timeoutMs = commit ? deliveryTimeoutMs : Math.min(deliveryTimeoutMs, this.#settings.streams.requestTimeoutMs);
-    const answer = await this.#coordinator.call(
+    const response = await this.#coordinator.call(
       Transactions.method.endTransaction,
       create(EndTransactionRequestSchema, { producer, commit, awaitMarkers }),
-      ({ error }, mayBeDone) => {
+      ({ error }, maybeApplied) => {
         const isRepeated = error !== undefined && isRetriable(error);
-        ending.inDoubt ||= mayBeDone || isRepeated;
+        ending.inDoubt ||= maybeApplied || isRepeated;
         return isRepeated ? error : undefined;
       },
       { signal: this.#closing.signal, timeoutMs },
     );
-    if (answer.error) return this.#refused(ending, fromWire(answer.error));
-    this.#adopt(answer.producer);
+    if (response.error) return this.#refused(ending, fromWire(response.error));
+    this.#adopt(response.producer);
     ending.outcome = commit ? 'committed' : 'aborted';
     this.#ending = undefined;
     ending.onSettled?.(commit);
   }
 
   /** Handles a rejected commit or abort. Throws if the request must be repeated. */
-  #refused(ending: Ending, error: FlotillaError): void {
+  #refused(ending: PendingEnd, error: FlotillaError): void {
     const { code } = error;
     const isIdLost = code === 'PRODUCER_FENCED' || code === 'INVALID_PRODUCER_ID_MAPPING';
     // A coordinator answers a repeated commit with success, so these two codes mean that no attempt has committed.

@@ -12,7 +12,7 @@ import { ProducerSession } from './session.ts';
 import { Transaction } from './transaction.ts';
 
 /** The prefix of generated ids. ACLs use it for producers without a `transactionalId`. */
-const MADE_UP_ID_PREFIX = 'flotilla-';
+const GENERATED_ID_PREFIX = 'flotilla-';
 
 export interface CommitOptions {
   /** Resolve only when readers can see the result. */
@@ -37,7 +37,7 @@ export class Transactor {
 
   constructor(parts: SenderParts) {
     const { cluster, settings } = parts;
-    const transactionalId = settings.transactionalId ?? madeUpId(cluster.environment);
+    const transactionalId = settings.transactionalId ?? generateId(cluster.environment);
     this.#parts = parts;
     this.#cluster = cluster;
     this.#queues = { ...settings.queues, builders: [], transactionalId };
@@ -92,9 +92,9 @@ export class Transactor {
       const isUnknown = error instanceof TransactionOutcomeUnknownError;
       // Until the outcome is known, nothing else can commit those partitions, and this producer may run no further transaction.
       if (isUnknown && transaction.offsets.holdsPartitions) void this.#session.keepSettling();
-      const told = isUnknown ? error : this.#explain(asFailure(error));
-      this.#ended(transaction, isUnknown ? 'unknown' : 'aborted', told);
-      throw told;
+      const reported = isUnknown ? error : this.#explain(asFailure(error));
+      this.#ended(transaction, isUnknown ? 'unknown' : 'aborted', reported);
+      throw reported;
     }
     this.#ended(transaction, 'committed');
   }
@@ -106,9 +106,9 @@ export class Transactor {
     await transaction.seal();
     if (transaction.identity) await this.#session.abort(transaction.identity);
     transaction.offsets.settle(false);
-    const told = isOwnFailure ? this.#explain(asFailure(reason)) : reason;
-    this.#ended(transaction, 'aborted', told);
-    return told;
+    const reported = isOwnFailure ? this.#explain(asFailure(reason)) : reason;
+    this.#ended(transaction, 'aborted', reported);
+    return reported;
   }
 
   /** Fails the open transaction and cancels the calls in flight. */
@@ -142,12 +142,12 @@ export class Transactor {
     const { observer, environment, metadata } = this.#cluster;
     // A producer refreshes metadata while records wait, but a short transaction ends before that happens.
     if (transaction.identity) metadata.keepFresh();
-    if (!observer.hears('flotilla:transaction')) return;
+    if (!observer.hasSubscribers('flotilla:transaction')) return;
     const { transactionalId } = this.#session;
     observer.publish('flotilla:transaction', { transactionalId, outcome, durationMs: environment.monotonicMs() - sinceMs, error });
   }
 }
 
-function madeUpId(random: Random): string {
-  return MADE_UP_ID_PREFIX + Array.from({ length: 4 }, () => random.uint32().toString(16).padStart(8, '0')).join('');
+function generateId(random: Random): string {
+  return GENERATED_ID_PREFIX + Array.from({ length: 4 }, () => random.uint32().toString(16).padStart(8, '0')).join('');
 }

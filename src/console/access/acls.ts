@@ -13,7 +13,17 @@ import { plural } from '../parts/format.ts';
 import { Badge, Button, type Parent } from '../parts/layout.ts';
 import { Empty, loaded, Notice } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
-import { aclText, commandsOf, flawOf, type Operation, patternOf, principalOf, type ResourceType, resourceText, roles } from './rules.ts';
+import {
+  aclText,
+  commandsOf,
+  type Operation,
+  patternOf,
+  patternProblem,
+  principalOf,
+  type ResourceType,
+  resourceText,
+  roles,
+} from './rules.ts';
 
 const PATTERN = 'A name, a prefix such as orders-*, or * for all.';
 
@@ -55,7 +65,7 @@ export function Acls() {
 }
 
 function AddDialog({ title, acls, children }: Parent & { readonly title: string; readonly acls: readonly Acl[] }) {
-  const flaw = acls.map(flawOf).find(Boolean);
+  const flaw = acls.map(patternProblem).find(Boolean);
   const isReady = flaw === undefined && acls.every(({ principal, resourceName }) => principal !== 'User:' && resourceName !== '');
   const run = async () => {
     await api('POST', 'api/acls', { body: { acls } });

@@ -42,9 +42,9 @@ export function Check() {
     [JSON.stringify(query)],
   );
   const resource = resourceText({ resourceType, resourceName, patternType: 'literal' });
-  const verdict = (answer: AccessDecision) => {
-    const title = `${answer.allowed ? 'Yes' : 'No'}, ${user.trim()} may ${answer.allowed ? '' : 'not '}${operation} ${resource}.`;
-    return h(Notice, { tone: answer.allowed ? 'good' : 'warn' }, h('strong', null, title), why(answer));
+  const verdict = (response: AccessDecision) => {
+    const title = `${response.allowed ? 'Yes' : 'No'}, ${user.trim()} may ${response.allowed ? '' : 'not '}${operation} ${resource}.`;
+    return h(Notice, { tone: response.allowed ? 'good' : 'warn' }, h('strong', null, title), why(response));
   };
   return h(
     Card,

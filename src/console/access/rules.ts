@@ -1,6 +1,7 @@
 /** The text form of ACLs, and the predefined roles. */
+
+import { unquoted } from '../../base/format-value.ts';
 import { principalOf as readPrincipal } from '../../base/principal-text.ts';
-import { unquoted } from '../../base/shown.ts';
 import type { Acl } from '../../http/api/admin/access.ts';
 import type { Command } from '../parts/command-text.ts';
 
@@ -38,7 +39,7 @@ export function patternOf(resourceType: ResourceType, typed: string): Pick<Acl, 
 }
 
 /** Returns the reason why the pattern can never match a resource, if there is one. */
-export function flawOf({ resourceType, resourceName }: Pick<Acl, 'resourceType' | 'resourceName'>): string | undefined {
+export function patternProblem({ resourceType, resourceName }: Pick<Acl, 'resourceType' | 'resourceName'>): string | undefined {
   if (resourceName !== '*' && resourceName.includes('*')) return 'A * is allowed only at the end of a name.';
   return resourceType === 'topic' && /[\s,]/.test(resourceName) ? 'Enter one topic, or one prefix followed by *.' : undefined;
 }

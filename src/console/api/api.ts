@@ -95,7 +95,7 @@ function contentCard(title: string, contents: Contents = {}, note?: string) {
 
 function operationDetails({ components }: OpenApiDocument, operation: PlacedOperation) {
   const { path, description, parameters, requestBody, responses, 'x-websocket': socket } = operation;
-  const { default: error, ...answers } = responses;
+  const { default: error, ...replies } = responses;
   const errorName = error?.content?.['application/json']?.schema?.$ref?.split('/').at(-1) ?? '';
   const table = {
     label: 'parameters',
@@ -112,7 +112,7 @@ function operationDetails({ components }: OpenApiDocument, operation: PlacedOper
     !isOnlySocket(operation) && textBlock('The same with curl', curlText(operation), true),
     parameters.length > 0 && h(Card, { title: 'Parameters' }, h(Table<Parameter>, table)),
     requestBody && contentCard('Body', requestBody.content),
-    Object.entries(answers).map(([status, answer]) => contentCard(`Answer ${status}`, answer.content, answer.description)),
+    Object.entries(replies).map(([status, response]) => contentCard(`Answer ${status}`, response.content, response.description)),
     shapeCard('Messages to the broker', socket?.receives),
     shapeCard('Messages from the broker', socket?.sends),
     shapeCard('Errors', components.schemas[errorName]),

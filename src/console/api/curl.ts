@@ -1,5 +1,5 @@
 /** The curl command for an operation. It has upper-case placeholders and never contains a secret. */
-import { shellWord } from '../../base/shown.ts';
+import { shellWord } from '../../base/format-value.ts';
 import type { Operation } from '../../http/api/openapi.ts';
 import { authorization, urlOf } from '../frame/api.ts';
 import { session } from '../frame/session.ts';

@@ -54,7 +54,7 @@ export function hrefWith(changes: Query): string {
 }
 
 /** Navigates as a link does. */
-export function go(to: string): void {
+export function navigate(to: string): void {
   location.hash = to;
 }
 

@@ -3,7 +3,7 @@
  * also work under a proxy's prefix.
  */
 import { type Query, searchOf } from './address.ts';
-import { keep, kept } from './kept.ts';
+import { readStored, writeStored } from './browser-storage.ts';
 import { Store } from './store.ts';
 
 export class ApiError extends Error {
@@ -40,8 +40,8 @@ export interface CallOptions {
 type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
 /** The value of the Authorization header. It lasts as long as the browser's tab. */
-export const authorization = new Store(kept('sessionStorage', 'authorization'));
-authorization.listen(() => keep('sessionStorage', 'authorization', authorization.value));
+export const authorization = new Store(readStored('sessionStorage', 'authorization'));
+authorization.listen(() => writeStored('sessionStorage', 'authorization', authorization.value));
 
 /** The latest response that asked for a login. */
 export const refusal = new Store<ApiError | undefined>(undefined);

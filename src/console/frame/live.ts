@@ -56,8 +56,8 @@ export function useLive<T>(feed: string, input: Input = {}): Loading<T> {
       overdue = setTimeout(() => document.hidden || reconnect(), nextInMs + OVERDUE_MS);
       updatedAt.set(Date.now());
       const failure = error && new ApiError(0, error.code, error.message);
-      const mayPass = error?.retriable === true && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION';
-      setState((before) => ({ key, error: failure, data: mayPass && before.key === key ? before.data : value }));
+      const isTransient = error?.retriable === true && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION';
+      setState((before) => ({ key, error: failure, data: isTransient && before.key === key ? before.data : value }));
     };
     const fresh = Date.now() - changedAt < CHANGED_MS;
     const leave = subscribe({ feed, input: () => input, fresh, onData, onEnd: (error) => setState({ key, error }) });

@@ -1,11 +1,11 @@
 /** The current login. */
 import type { InferOutput } from 'valibot';
-import type { sessionAnswer } from '../../http/api/session.ts';
+import type { sessionResponse } from '../../http/api/session.ts';
 import { api, asError, authorization, refusal } from './api.ts';
 import type { Loading } from './load.ts';
 import { Store } from './store.ts';
 
-export type Session = InferOutput<typeof sessionAnswer>;
+export type Session = InferOutput<typeof sessionResponse>;
 
 export const login = new Store<Loading<Session>>({});
 

@@ -101,8 +101,8 @@ function closed(): void {
   };
   retry = setTimeout(again, exponentialMs(failures++, 250, MOST_DELAY_MS));
   // Browsers do not report why a WebSocket failed. An HTTP call does, and it shows the login form again if the login is the cause.
-  const tell = (error: Error) => failures > 1 && subscriptions.size > 0 && outage.set(error);
-  api('GET', 'api/session').then(() => tell(new Error(NO_SOCKET)), tell);
+  const report = (error: Error) => failures > 1 && subscriptions.size > 0 && outage.set(error);
+  api('GET', 'api/session').then(() => report(new Error(NO_SOCKET)), report);
 }
 
 /** Drops a connection that has gone silent, for example after a laptop has slept. */

@@ -1,21 +1,21 @@
 /** The light or dark theme. It follows the system until the user switches it. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import { keep, kept } from './kept.ts';
+import { readStored, writeStored } from './browser-storage.ts';
 
 const systemTheme = () => (matchMedia('(prefers-color-scheme: dark)').matches ? 'dark' : 'light');
 
-export function showTheme(theme = kept('localStorage', 'theme')): void {
+export function showTheme(theme = readStored('localStorage', 'theme')): void {
   document.documentElement.dataset['theme'] = theme ?? 'system';
 }
 
 export function ThemeSwitch() {
-  const [chosen, setChosen] = useState(kept('localStorage', 'theme'));
+  const [chosen, setChosen] = useState(readStored('localStorage', 'theme'));
   const other = (chosen ?? systemTheme()) === 'dark' ? 'light' : 'dark';
   const onClick = () => {
     // Switching back follows the system again.
     const theme = other === systemTheme() ? undefined : other;
-    keep('localStorage', 'theme', theme);
+    writeStored('localStorage', 'theme', theme);
     showTheme(theme ?? 'system');
     setChosen(theme);
   };

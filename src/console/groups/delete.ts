@@ -2,7 +2,7 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { GroupProgress } from '../../http/api/live/shapes.ts';
-import { go } from '../frame/address.ts';
+import { navigate } from '../frame/address.ts';
 import { api, path } from '../frame/api.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { SelectField } from '../parts/fields.ts';
@@ -16,7 +16,7 @@ export function DeleteGroup({ group }: { readonly group: GroupProgress }) {
   const { group: name, members, partitions } = group;
   const run = async () => {
     await api('DELETE', path`api/groups/${name}`);
-    go('#/groups');
+    navigate('#/groups');
     return `Deleted the group ${name}.`;
   };
   const busy = members.length === 0 ? '' : ` It has ${plural(members.length, 'member')}: stop the consumers first.`;

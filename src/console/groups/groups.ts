@@ -2,7 +2,7 @@
 import { h } from 'preact';
 import type { GroupLag, GroupLags } from '../../http/api/live/shapes.ts';
 import { useLive } from '../frame/live.ts';
-import { Silent } from '../parts/finding.ts';
+import { UnreachableBrokers } from '../parts/finding.ts';
 import { Page } from '../parts/layout.ts';
 import { Empty, loaded } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
@@ -33,7 +33,7 @@ export function GroupsPage() {
     Page,
     { title: 'Groups' },
     loaded(useLive<GroupLags>('groups'), ({ groups, silent }) => [
-      h(Silent, { brokers: silent }),
+      h(UnreachableBrokers, { brokers: silent }),
       h(Table<GroupLag>, { label: 'groups', rows: groups, columns, keyOf: ({ group }) => group, sort: '-Behind', empty }),
     ]),
   );

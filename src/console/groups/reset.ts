@@ -1,7 +1,7 @@
 /** Resets offsets. It sets exactly the offsets that the preview shows, even if the logs have grown since. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ResetAnswer, ResetRequest } from '../../http/api/admin/groups.ts';
+import type { ResetRequest, ResetResponse } from '../../http/api/admin/groups.ts';
 import type { GroupProgress, PartitionLag } from '../../http/api/live/shapes.ts';
 import { api, path } from '../frame/api.ts';
 import { afterTyping, useLoad } from '../frame/load.ts';
@@ -12,14 +12,14 @@ import { loaded } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
 import { topicsOf } from './delete.ts';
 
-type Planned = ResetAnswer['offsets'][number];
+type Planned = ResetResponse['offsets'][number];
 
 const ways = { beginning: 'Beginning', end: 'End', time: 'Time', offset: 'Offset', shift: 'Shift' };
 const nameOf = ({ topic, partition }: Pick<Planned, 'topic' | 'partition'>) => `${topic}/${partition}`;
 const moveOf = ({ offset, committed = offset }: Planned) => offset - committed;
 
 /** Returns undefined if the field is not filled in yet. */
-function wishOf(way: string, text: string): ResetRequest | undefined {
+function resetRequestOf(way: string, text: string): ResetRequest | undefined {
   if (way === 'beginning' || way === 'end') return { to: way };
   if (way === 'time') return Number.isNaN(Date.parse(text)) ? undefined : { to: { time: Date.parse(text) } };
   // The page prints offsets with commas, and users copy them from there.
@@ -58,14 +58,17 @@ export function ResetOffsets({ group, only }: { readonly group: GroupProgress; r
     time: time(Date.now()).replace(' ', 'T'),
   });
   const [evictMembers, setEvict] = useState(false);
-  const wish = wishOf(way, texts[way] ?? '');
+  const request = resetRequestOf(way, texts[way] ?? '');
   const url = path`api/groups/${name}/reset`;
   const preview = useLoad(
     async (signal) => {
       await afterTyping(signal);
-      return wish && api<ResetAnswer>('POST', url, { body: { ...wish, topics: scope ? [scope] : undefined, validateOnly: true }, signal });
+      return (
+        request &&
+        api<ResetResponse>('POST', url, { body: { ...request, topics: scope ? [scope] : undefined, validateOnly: true }, signal })
+      );
     },
-    [JSON.stringify(wish), scope],
+    [JSON.stringify(request), scope],
   );
   const plan = preview.data?.offsets ?? [];
   const members = preview.data?.members ?? group.members.length;
@@ -74,8 +77,12 @@ export function ResetOffsets({ group, only }: { readonly group: GroupProgress; r
     await api('POST', url, { body: { offsets, evictMembers } });
     return `Reset ${plural(plan.length, 'offset')} of ${name}.`;
   };
-  const to = typeof wish?.to === 'object' ? `@${new Date(texts['time'] ?? '').toISOString()}` : wish?.to;
-  const command = wish && { words: 'group reset', args: [name], options: { to, shift: wish.shift, topic: scope, evict: evictMembers } };
+  const to = typeof request?.to === 'object' ? `@${new Date(texts['time'] ?? '').toISOString()}` : request?.to;
+  const command = request && {
+    words: 'group reset',
+    args: [name],
+    options: { to, shift: request.shift, topic: scope, evict: evictMembers },
+  };
   const scopes = [...topicsOf(group), ...(only === undefined ? [] : [nameOf(only)])].map((each) => [each, each]);
   const field = { value: texts[way] ?? '', onChange: (text: string) => setTexts({ ...texts, [way]: text }) };
   const destroys = { name, loses: lossOf(plan) };
@@ -90,7 +97,7 @@ export function ResetOffsets({ group, only }: { readonly group: GroupProgress; r
     way === 'time' && h(TextField, { ...field, label: 'First record at or after', type: 'datetime-local', hint: 'In your time zone.' }),
     way === 'offset' && h(TextField, { ...field, label: 'Next offset to read', hint: 'A whole number, 0 or more.' }),
     way === 'shift' && h(TextField, { ...field, label: 'Records to skip', hint: 'A whole number. -100 goes back by 100.' }),
-    wish && loaded(preview, table),
+    request && loaded(preview, table),
     members > 0 &&
       h(CheckField, { label: `Make its ${plural(members, 'member')} rejoin and start there`, value: evictMembers, onChange: setEvict }),
   );

@@ -7,12 +7,12 @@ import { href } from '../frame/address.ts';
 import { useLive } from '../frame/live.ts';
 import { groupColumn, lagColumns, lagTime } from '../groups/lag.ts';
 import { Chart, column, Sparkline } from '../parts/chart.ts';
-import { Finding, Silent } from '../parts/finding.ts';
+import { Finding, UnreachableBrokers } from '../parts/finding.ts';
 import { byteRate, bytes, count } from '../parts/format.ts';
 import { Card, Page } from '../parts/layout.ts';
 import { Empty } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
-import { Answers } from './answers.ts';
+import { SummaryCards } from './summary-cards.ts';
 
 const tones = { notice: 'info', degraded: 'warn', unavailable: 'bad' } as const;
 
@@ -30,7 +30,7 @@ export function OverviewPage() {
   return h(
     Page,
     { title: 'Overview' },
-    h(Answers, { health, activity }),
+    h(SummaryCards, { health, activity }),
     health.data?.findings.map(finding),
     activity.data && figures(activity.data),
     health.data && h(Card, { title: 'Brokers' }, h(BrokerTable, { brokers: health.data.brokers })),
@@ -53,7 +53,7 @@ function figures({ history, furthestBehind, busiest, silent, groups }: Overview)
   const all = (section: string) => h('a', { href: href([section]) }, `All ${section}`);
   const traffic = [column('Produced', history, 1), column('Fetched', history, 2)];
   return [
-    h(Silent, { brokers: silent }),
+    h(UnreachableBrokers, { brokers: silent }),
     h(
       'div',
       { class: 'columns' },

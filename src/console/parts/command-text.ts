@@ -1,5 +1,5 @@
 /** A command line as text that a POSIX shell reads back exactly. */
-import { shellArgument } from '../../base/shown.ts';
+import { shellArgument } from '../../base/format-value.ts';
 
 type Value = string | number;
 

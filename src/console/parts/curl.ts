@@ -1,5 +1,5 @@
 /** The `curl` command for actions that the CLI does not support. */
-import { shellArgument } from '../../base/shown.ts';
+import { shellArgument } from '../../base/format-value.ts';
 import type { Query } from '../frame/address.ts';
 import { authorization, urlOf } from '../frame/api.ts';
 import { session } from '../frame/session.ts';

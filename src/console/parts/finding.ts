@@ -20,7 +20,7 @@ export function Finding({ tone, message, remedy, children }: FindingProps) {
 }
 
 /** Lists the brokers that did not answer a survey. */
-export function Silent({ brokers }: { readonly brokers: readonly number[] }) {
+export function UnreachableBrokers({ brokers }: { readonly brokers: readonly number[] }) {
   if (brokers.length === 0) return null;
   return h(
     Notice,

@@ -2,12 +2,12 @@
 
 type Figure = number | null | undefined;
 
-const whole = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
+const integerFormat = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
 const short = new Intl.NumberFormat('en-US', { notation: 'compact', maximumSignificantDigits: 3 });
 const known = (format: (value: number) => string) => (value: Figure) => (value === undefined || value === null ? '–' : format(value));
 
 /** `1,234,567`. */
-export const count = known((value) => whole.format(value));
+export const count = known((value) => integerFormat.format(value));
 
 /** `1.23M`. */
 export const compact = known((value) => short.format(Math.round(value * 100) / 100));

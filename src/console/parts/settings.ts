@@ -1,7 +1,7 @@
 /** Shows and edits the settings of a topic, a broker or the cluster, with the source of each value. */
 import { type ComponentType, h } from 'preact';
 import { useState } from 'preact/hooks';
-import { unquoted } from '../../base/shown.ts';
+import { unquoted } from '../../base/format-value.ts';
 import type { ConfigDescription, DescribedConfig } from '../../http/api/admin/configs.ts';
 import { api, path } from '../frame/api.ts';
 import { useGet } from '../frame/load.ts';

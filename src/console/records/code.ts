@@ -1,7 +1,7 @@
 /** Shows untrusted text. Invisible characters are escaped, and only a limited part is drawn. */
 import { type ComponentChildren, Fragment, h } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { printable } from '../../base/shown.ts';
+import { printable } from '../../base/format-value.ts';
 import { count } from '../parts/format.ts';
 import { Button } from '../parts/layout.ts';
 import { tokensOf } from './json-text.ts';

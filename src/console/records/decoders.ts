@@ -6,7 +6,7 @@ import { api, path } from '../frame/api.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { Choice, FileField, TextField } from '../parts/fields.ts';
 import { cleaned, guessType } from '../schemas/schema-text.ts';
-import { hasTexts, keptList } from '../topics/choices.ts';
+import { hasTexts, storedList } from '../topics/choices.ts';
 import { textOfFile } from './file-text.ts';
 import { type PartName, partNames } from './record.ts';
 
@@ -17,7 +17,7 @@ interface Decoder {
   readonly message: string;
 }
 
-const decoders = keptList<Decoder>('decoders', hasTexts('topic', 'part', 'schema', 'message'));
+const decoders = storedList<Decoder>('decoders', hasTexts('topic', 'part', 'schema', 'message'));
 
 type GivenSchemas = { readonly [Part in PartName as `${Part}Schema`]?: GivenSchema };
 

@@ -1,7 +1,7 @@
 /** One record in full, in a row of the table or on a page of its own. */
 import { h } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { printable } from '../../base/shown.ts';
+import { printable } from '../../base/format-value.ts';
 import { href } from '../frame/address.ts';
 import { useLoad } from '../frame/load.ts';
 import { session } from '../frame/session.ts';
@@ -22,8 +22,8 @@ import {
   failureOf,
   formatNames,
   type Header,
-  type HeldRecord,
   isDeadLetterHeader,
+  type LoadedRecord,
   type PartName,
 } from './record.ts';
 import { search } from './search.ts';
@@ -40,13 +40,13 @@ const MAX_HEADER_LENGTH = 2_000;
 /** Matches the style sheet's breakpoint. A cell that spans hidden columns would make them reappear. */
 export const isNarrow = (): boolean => matchMedia('(max-width: 760px)').matches;
 
-interface Place {
+interface RecordPosition {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
 }
 
-export function RecordPage({ topic, partition, offset }: Readonly<Record<keyof Place, string>>) {
+export function RecordPage({ topic, partition, offset }: Readonly<Record<keyof RecordPosition, string>>) {
   const parent = { label: topic, href: href(['topics', topic], { tab: 'records', from: 'offset', at: offset, partition }) };
   const command = { words: 'consume', args: [topic], options: { partition, from: offset, max: 1, 'until-end': true, format: 'json' } };
   return h(
@@ -57,17 +57,17 @@ export function RecordPage({ topic, partition, offset }: Readonly<Record<keyof P
   );
 }
 
-export function RecordDetail({ topic, partition, offset }: Place) {
-  const asked = { partition: [partition], offset, untilOffset: offset + 1, limit: 1, withBytes: true };
-  const loading = useLoad((signal) => search(topic, asked, signal), [topic, partition, offset]);
+export function RecordDetail({ topic, partition, offset }: RecordPosition) {
+  const request = { partition: [partition], offset, untilOffset: offset + 1, limit: 1, withBytes: true };
+  const loading = useLoad((signal) => search(topic, request, signal), [topic, partition, offset]);
   return loaded(loading, ({ records: [record] }) =>
     record === undefined
       ? h(Empty, { title: 'There is no record at this offset.' }, 'It was deleted or compacted away, or is not written yet.')
-      : h(WholeRecord, { record }),
+      : h(FullRecord, { record }),
   );
 }
 
-function WholeRecord({ record }: { readonly record: HeldRecord }) {
+function FullRecord({ record }: { readonly record: LoadedRecord }) {
   const { topic, partition, offset, timestamp, size } = record;
   const link = href(['topics', topic, partition, offset]);
   const isDeadLetter = deadLetterOf(record) !== undefined;
@@ -93,7 +93,7 @@ function WholeRecord({ record }: { readonly record: HeldRecord }) {
   );
 }
 
-function DeadLetter({ record }: { readonly record: HeldRecord }) {
+function DeadLetter({ record }: { readonly record: LoadedRecord }) {
   const { topic = '', partition = '', offset = '', group = '', attempts, stack } = deadLetterOf(record) ?? {};
   const origin = h(
     'a',
@@ -117,7 +117,7 @@ function DeadLetter({ record }: { readonly record: HeldRecord }) {
   );
 }
 
-function PartView({ record, name }: { readonly record: HeldRecord; readonly name: PartName }) {
+function PartView({ record, name }: { readonly record: LoadedRecord; readonly name: PartName }) {
   const part = record[name];
   const title = name === 'key' ? 'Key' : 'Value';
   const base64 = part.base64 ?? '';

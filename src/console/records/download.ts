@@ -15,7 +15,7 @@ import { filtersOf, startOf, type View } from './view.ts';
 interface DownloadProps {
   readonly topic: string;
   readonly view: View;
-  readonly asked: Search;
+  readonly query: Search;
   readonly found: Found;
 }
 
@@ -24,13 +24,13 @@ const hints: Readonly<Record<string, string>> = {
   csv: 'For spreadsheets. No cell is evaluated as a formula.',
 };
 
-export function DownloadRecords({ topic, view, asked, found }: DownloadProps) {
+export function DownloadRecords({ topic, view, query, found }: DownloadProps) {
   const [format, setFormat] = useState('jsonl');
   const [scope, setScope] = useState('shown');
   // Newer records may have arrived. Reversing the cursor that follows the shown records finds them again.
-  const start = view.from === '' && asked.cursor === undefined ? { cursor: found.newer.replace(/^n/, 'o') } : {};
+  const start = view.from === '' && query.cursor === undefined ? { cursor: found.newer.replace(/^n/, 'o') } : {};
   const which =
-    scope === 'shown' ? { ...asked, ...start, limit: found.records.length } : { ...startOf(view, Date.now()), ...filtersOf(view) };
+    scope === 'shown' ? { ...query, ...start, limit: found.records.length } : { ...startOf(view, Date.now()), ...filtersOf(view) };
   const body = { ...which, ...decodersOf(topic), format };
   const [to, name] = [path`api/topics/${topic}/records/download`, `${topic}.${format}`];
   const run = async () => {

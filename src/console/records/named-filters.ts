@@ -6,13 +6,13 @@ import { ActionDialog } from '../parts/action.ts';
 import { closeDialog, openDialog } from '../parts/dialog.ts';
 import { TextField } from '../parts/fields.ts';
 import { Button } from '../parts/layout.ts';
-import { hasTexts, keptList } from '../topics/choices.ts';
+import { hasTexts, storedList } from '../topics/choices.ts';
 import { isFiltered, type View } from './view.ts';
 
 type Filter = Pick<View, 'key' | 'text' | 'filter'>;
 type Named = Filter & { readonly name: string };
 
-const named = keptList<Named>('filters', hasTexts('name', 'key', 'text', 'filter'));
+const named = storedList<Named>('filters', hasTexts('name', 'key', 'text', 'filter'));
 
 const filterOf = ({ key, text, filter }: Filter): Filter => ({ key, text, filter });
 const isSame = (one: Filter, other: Filter) => one.key === other.key && one.text === other.text && one.filter === other.filter;

@@ -1,12 +1,12 @@
 /** Records as rows of one line each. A row opens to show its record in full. */
 import { Fragment, h } from 'preact';
 import { useState } from 'preact/hooks';
-import { printable } from '../../base/shown.ts';
+import { printable } from '../../base/format-value.ts';
 import { bytes, time } from '../parts/format.ts';
 import { coloured, visible } from './code.ts';
 import { isNarrow, RecordDetail } from './detail.ts';
 import { toHex } from './hex.ts';
-import { bytesOf, failureOf, type HeldRecord, type Part } from './record.ts';
+import { bytesOf, failureOf, type LoadedRecord, type Part } from './record.ts';
 import { TIME_ZONE } from './view.ts';
 
 /** The most characters of a key or value that a row shows. */
@@ -19,7 +19,7 @@ export function preview({ format, text, isJson }: Part) {
   return (isJson ? coloured : visible)(text.slice(0, PREVIEW));
 }
 
-export function RecordTable({ records }: { readonly records: readonly HeldRecord[] }) {
+export function RecordTable({ records }: { readonly records: readonly LoadedRecord[] }) {
   const heading = (title: string, look: string) => h('th', { scope: 'col', class: look }, title);
   const head = h(
     'tr',
@@ -34,7 +34,7 @@ export function RecordTable({ records }: { readonly records: readonly HeldRecord
   return h('table', { class: 'records', 'aria-label': 'records' }, h('thead', null, head), h('tbody', null, rows));
 }
 
-function RecordRow({ record }: { readonly record: HeldRecord }) {
+function RecordRow({ record }: { readonly record: LoadedRecord }) {
   const [isOpen, setOpen] = useState(false);
   const { topic, partition, offset, timestamp, key, value, size } = record;
   const failure = failureOf(record);

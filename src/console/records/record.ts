@@ -19,7 +19,7 @@ export interface Part {
 
 export type Header = ShownRecord['headers'][number];
 
-export interface HeldRecord extends Pick<ShownRecord, 'topic' | 'partition' | 'offset' | 'timestamp' | 'headers' | 'size'> {
+export interface LoadedRecord extends Pick<ShownRecord, 'topic' | 'partition' | 'offset' | 'timestamp' | 'headers' | 'size'> {
   readonly key: Part;
   readonly value: Part;
 }
@@ -35,7 +35,7 @@ export const formatNames: Readonly<Record<ShownFormat, string>> = {
 };
 
 /** `json` is one record of the API. */
-export function recordOf(json: string): HeldRecord {
+export function recordOf(json: string): LoadedRecord {
   const shown: ShownRecord = JSON.parse(json);
   const members = membersOf(json);
   const part = (name: PartName): Part => {
@@ -50,7 +50,7 @@ export function recordOf(json: string): HeldRecord {
 }
 
 /** `json` is an API response with the member `records`. */
-export function recordsOf(json: string): HeldRecord[] {
+export function recordsOf(json: string): LoadedRecord[] {
   return partsOf(membersOf(json).get('records') ?? '[]').map(({ text }) => recordOf(text));
 }
 
@@ -73,7 +73,7 @@ const cut = (text: string | null): string => (text ?? '').slice(0, 4_000).toWell
 type DeadLetterField = 'topic' | 'partition' | 'offset' | 'group' | 'attempts' | 'error' | 'message' | 'stack';
 
 /** Returns the details that the SDK's `run` added to a record that it gave up on, or undefined if the record is not a dead letter. */
-export function deadLetterOf({ headers }: HeldRecord): Partial<Record<DeadLetterField, string>> | undefined {
+export function deadLetterOf({ headers }: LoadedRecord): Partial<Record<DeadLetterField, string>> | undefined {
   const told = Object.fromEntries(headers.filter(isDeadLetterHeader).map(({ key, value }) => [key.slice(DEAD_LETTER.length), cut(value)]));
   return 'topic' in told ? told : undefined;
 }
@@ -82,12 +82,12 @@ export function deadLetterOf({ headers }: HeldRecord): Partial<Record<DeadLetter
 const FOREIGN_ORIGIN = /^(?:__connect\.errors\.|(?:kafka_dlt-|kafka_|x-)original-)topic$/;
 const FOREIGN_FAILURE = /^(?:__connect\.errors\.exception\.|(?:kafka_dlt-|kafka_|x-)exception-)message$/;
 
-export function hasOrigin({ headers }: HeldRecord): boolean {
+export function hasOrigin({ headers }: LoadedRecord): boolean {
   return headers.some(({ key }) => key === `${DEAD_LETTER}topic` || FOREIGN_ORIGIN.test(key));
 }
 
 /** Returns a text like `RangeError: the total is below 0`, or '' if the record is not a dead letter. */
-export function failureOf(record: HeldRecord): string {
+export function failureOf(record: LoadedRecord): string {
   const { error, message = cut(record.headers.findLast(({ key }) => FOREIGN_FAILURE.test(key))?.value ?? null) } =
     deadLetterOf(record) ?? {};
   return [error, message].filter(Boolean).join(': ');

@@ -2,7 +2,7 @@
 import { type ComponentChildren, Fragment, h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Scanned, Search } from '../../http/api/records/shapes.ts';
-import { go, hrefWith, useAddress } from '../frame/address.ts';
+import { hrefWith, navigate, useAddress } from '../frame/address.ts';
 import { path } from '../frame/api.ts';
 import { useLoad } from '../frame/load.ts';
 import { session } from '../frame/session.ts';
@@ -33,7 +33,7 @@ export function Records({ topic, partitions }: { readonly topic: string; readonl
   const view = viewOf(query);
   const isLive = query.has('live');
   const cursor = query.get('cursor') ?? undefined;
-  const onMode = (mode: string) => go(hrefWith({ live: mode, cursor: undefined }));
+  const onMode = (mode: string) => navigate(hrefWith({ live: mode, cursor: undefined }));
   const hasDecoder = Object.keys(decodersOf(topic)).length > 0;
   return h(
     Fragment,
@@ -56,12 +56,12 @@ function searchFor(view: View, cursor: string | undefined): Search {
 function StoredRecords({ topic, view, cursor }: ViewProps & { readonly cursor: string | undefined }) {
   const loading = useLoad(
     async (signal) => {
-      const asked = searchFor(view, cursor);
-      return { asked, found: await search(topic, asked, signal) };
+      const query = searchFor(view, cursor);
+      return { query, found: await search(topic, query, signal) };
     },
     [topic, JSON.stringify(view), cursor],
   );
-  return loaded(loading, ({ asked, found }) => {
+  return loaded(loading, ({ query, found }) => {
     const { records, scanned, stoppedBy } = found;
     const isStopped = stoppedBy === 'time' || stoppedBy === 'bytes';
     const where = isFiltered(view) ? ` among ${count(scanned.records)} (${bytes(scanned.bytes)})` : '';
@@ -75,11 +75,11 @@ function StoredRecords({ topic, view, cursor }: ViewProps & { readonly cursor: s
         h(Button, { look: 'small primary', onClick: () => openDialog(h(Redrive, { topic, view })) }, 'Bring back…'),
       session().hasDownloads &&
         records.length > 0 &&
-        h(Button, { look: 'small', onClick: () => openDialog(h(DownloadRecords, { topic, view, asked, found })) }, 'Download'),
+        h(Button, { look: 'small', onClick: () => openDialog(h(DownloadRecords, { topic, view, query, found })) }, 'Download'),
       h(Pager, { found }),
     ];
     const command = isFiltered(view)
-      ? curlLine(path`api/topics/${topic}/records`, { query: asked as Record<string, string> })
+      ? curlLine(path`api/topics/${topic}/records`, { query: query as Record<string, string> })
       : consumeCommand(topic, view, false, hasSchemas(found));
     return [
       h(FilterErrors, { scanned }),
@@ -109,7 +109,7 @@ function Results(props: { readonly summary: ComponentChildren; readonly tools: C
 
 function Pager({ found: { older, newer, hasNewer } }: { readonly found: Found }) {
   const button = (text: string, cursor: string | null) =>
-    h(Button, { look: 'small', disabled: cursor === null, onClick: () => go(hrefWith({ cursor: cursor ?? undefined })) }, text);
+    h(Button, { look: 'small', disabled: cursor === null, onClick: () => navigate(hrefWith({ cursor: cursor ?? undefined })) }, text);
   return h(Fragment, null, button('Newer', hasNewer ? newer : null), button('Older', older));
 }
 

@@ -1,8 +1,8 @@
 /** Redrives dead letters. It previews the records and their destinations, then sends exactly those records. */
 import { Fragment, h } from 'preact';
 import { useState } from 'preact/hooks';
-import { printable } from '../../base/shown.ts';
-import type { RedriveAnswer, RedrivePreview, RedriveProgress } from '../../http/api/records/shapes.ts';
+import { printable } from '../../base/format-value.ts';
+import type { RedrivePreview, RedriveProgress, RedriveResponse } from '../../http/api/records/shapes.ts';
 import { ApiError, api, path, request } from '../frame/api.ts';
 import { afterTyping, useLoad } from '../frame/load.ts';
 import { ActionDialog } from '../parts/action.ts';
@@ -12,13 +12,13 @@ import { count, plural } from '../parts/format.ts';
 import { loaded, Notice } from '../parts/states.ts';
 import { decodersOf } from './decoders.ts';
 import { membersOf, partsOf } from './json-text.ts';
-import { failureOf, type HeldRecord, recordOf } from './record.ts';
+import { failureOf, type LoadedRecord, recordOf } from './record.ts';
 import { preview } from './record-table.ts';
 import { filtersOf, isFiltered, startOf, type View } from './view.ts';
 
 const TYPING_MS = 300;
 
-type Preview = Omit<RedrivePreview, 'sample'> & { readonly sample: readonly HeldRecord[] };
+type Preview = Omit<RedrivePreview, 'sample'> & { readonly sample: readonly LoadedRecord[] };
 
 async function previewOf(topic: string, body: object, signal: AbortSignal): Promise<Preview> {
   const text = await (await request('POST', path`api/topics/${topic}/redrive/preview`, { body, signal })).text();
@@ -44,7 +44,7 @@ export function Redrive({ topic, view }: { readonly topic: string; readonly view
   const [runPath, body] = [path`api/topics/${topic}/redrive`, { plan: stopped?.plan ?? plan?.plan }];
   const run = async () => {
     try {
-      const { sent } = await api<RedriveAnswer>('POST', runPath, { body });
+      const { sent } = await api<RedriveResponse>('POST', runPath, { body });
       return `Sent ${plural(sent + (stopped?.sent ?? 0), 'record')} back.`;
     } catch (error) {
       const progress = error instanceof ApiError && 'plan' in error.body ? (error.body as unknown as RedriveProgress) : undefined;

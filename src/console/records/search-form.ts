@@ -1,7 +1,7 @@
 /** The form that selects which records are shown. Submitting it changes the URL. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import { go, hrefWith } from '../frame/address.ts';
+import { hrefWith, navigate } from '../frame/address.ts';
 import { asError } from '../frame/api.ts';
 import { reload } from '../frame/load.ts';
 import { CheckField, SelectField, TextField } from '../parts/fields.ts';
@@ -28,7 +28,7 @@ export function SearchForm({ view, partitions, isLive, children }: FormProps) {
       const to = hrefWith({ ...pinned({ ...draft, ...changes }, Date.now()), cursor: undefined });
       setTyped({ asked, fields: {} });
       if (to === hrefWith({})) reload();
-      else go(to);
+      else navigate(to);
     } catch (error) {
       setTyped({ asked, fields: { ...fields, ...changes }, problem: asError(error).message });
     }

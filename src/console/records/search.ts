@@ -1,13 +1,13 @@
 /** Searching a topic's records. */
-import type { Search, SearchAnswer } from '../../http/api/records/shapes.ts';
+import type { Search, SearchResponse } from '../../http/api/records/shapes.ts';
 import { path, request } from '../frame/api.ts';
 import { decodersOf } from './decoders.ts';
-import { type HeldRecord, recordsOf } from './record.ts';
+import { type LoadedRecord, recordsOf } from './record.ts';
 
-export type Found = Omit<SearchAnswer, 'records'> & { readonly records: readonly HeldRecord[] };
+export type Found = Omit<SearchResponse, 'records'> & { readonly records: readonly LoadedRecord[] };
 
-export async function search(topic: string, asked: Search, signal: AbortSignal): Promise<Found> {
-  const body = { ...asked, ...decodersOf(topic) };
+export async function search(topic: string, query: Search, signal: AbortSignal): Promise<Found> {
+  const body = { ...query, ...decodersOf(topic) };
   const text = await (await request('POST', path`api/topics/${topic}/records/search`, { body, signal })).text();
   return { ...JSON.parse(text), records: recordsOf(text) };
 }

@@ -1,7 +1,7 @@
 /** Produces one record, either new or based on an existing record. */
 import { Fragment, h } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { ProduceAnswer } from '../../http/api/records/shapes.ts';
+import type { ProduceResponse } from '../../http/api/records/shapes.ts';
 import { api, path } from '../frame/api.ts';
 import { useLoad } from '../frame/load.ts';
 import { ActionDialog } from '../parts/action.ts';
@@ -23,14 +23,14 @@ import {
   problemOf,
   produceCommand,
 } from './draft.ts';
-import { deadLetterOf, formatNames, type Header, type HeldRecord, isDeadLetterHeader } from './record.ts';
+import { deadLetterOf, formatNames, type Header, isDeadLetterHeader, type LoadedRecord } from './record.ts';
 
 const MAX_EDITED_HEADERS = 50;
 
 interface SendProps {
   readonly topic: string;
   /** The record to start from, with its bytes. */
-  readonly like?: HeldRecord;
+  readonly like?: LoadedRecord;
 }
 
 /** A dead letter is sent to its original topic, without its failure headers. */
@@ -63,7 +63,7 @@ export function SendRecord(props: SendProps) {
   const to = path`api/topics/${draft.topic}/records`;
   const isReady = draft.topic !== '' && problemOf(draft.key) === undefined && problemOf(draft.value) === undefined;
   const run = async () => {
-    const { records } = await api<ProduceAnswer>('POST', to, { raw: { type: 'application/json', data: bodyOf(draft) } });
+    const { records } = await api<ProduceResponse>('POST', to, { raw: { type: 'application/json', data: bodyOf(draft) } });
     return `Sent to ${draft.topic}, partition ${records[0]?.partition}, offset ${count(records[0]?.offset)}.`;
   };
   const command = isReady ? (produceCommand(draft) ?? curlLine(to, { json: bodyOf(draft) })) : undefined;

@@ -7,14 +7,14 @@ import { changes, type Loading } from '../frame/load.ts';
 import { useStore } from '../frame/store.ts';
 import { decodersOf } from './decoders.ts';
 import { membersOf } from './json-text.ts';
-import { type HeldRecord, recordsOf } from './record.ts';
+import { type LoadedRecord, recordsOf } from './record.ts';
 import { filtersOf, type View } from './view.ts';
 
 export const MAX_KEPT = 100;
 /** No user can read faster. Above this rate, the broker skips to the end of the topic. */
 const MAX_PER_SECOND = 100;
 
-type Tail = Pick<TailUpdate, 'skipped' | 'scanned'> & { readonly records: readonly HeldRecord[] };
+type Tail = Pick<TailUpdate, 'skipped' | 'scanned'> & { readonly records: readonly LoadedRecord[] };
 
 /** Returns the newest records first. It resumes at its position after a pause or a lost connection. */
 export function useTail(topic: string, view: View, isPaused: boolean): Loading<Tail> {

@@ -1,7 +1,7 @@
 /** Producing the records of a file. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ProduceAnswer } from '../../http/api/records/shapes.ts';
+import type { ProduceResponse } from '../../http/api/records/shapes.ts';
 import { api, path } from '../frame/api.ts';
 import { session } from '../frame/session.ts';
 import { ActionDialog } from '../parts/action.ts';
@@ -38,7 +38,7 @@ export function UploadFile({ topic }: { readonly topic: string }) {
   const query = { keyColumn: type === CSV ? keyColumn.trim() : undefined, valueSchema: hasSchema ? 'latest' : undefined };
   const run = async () => {
     const data = file === undefined || type === RAW ? (file ?? '') : await inUtf8(file);
-    const { sent } = await api<ProduceAnswer>('POST', to, { query, raw: { type, data } });
+    const { sent } = await api<ProduceResponse>('POST', to, { query, raw: { type, data } });
     return `Sent ${plural(sent, 'record')} to ${topic}.`;
   };
   const name = file?.name ?? 'FILE';

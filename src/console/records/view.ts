@@ -1,5 +1,5 @@
 /** Describes which records are shown. The view is stored in the URL, and the search and the command line are derived from it. */
-import { localTime, readTime } from '../../base/typed-time.ts';
+import { localTime, readTime } from '../../base/parse-time.ts';
 import type { Search } from '../../http/api/records/shapes.ts';
 import type { Command } from '../parts/command-text.ts';
 

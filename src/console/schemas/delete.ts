@@ -1,7 +1,7 @@
 /** Deletes a subject or one version: first a soft delete, then a permanent one. */
 import { h } from 'preact';
-import { printable } from '../../base/shown.ts';
-import { go, href } from '../frame/address.ts';
+import { printable } from '../../base/format-value.ts';
+import { href, navigate } from '../frame/address.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { plural } from '../parts/format.ts';
 import { remove } from './registry.ts';
@@ -24,7 +24,7 @@ export function DeleteSchema({ subject, versions, version, isPermanent }: Delete
     : `This hides ${what} from producers and from compatibility checks. Records written with it stay readable.`;
   const run = async () => {
     await remove(subject, version, isPermanent);
-    if (isPermanent) go(href(version === undefined || versions.length === 1 ? ['schemas'] : ['schemas', subject]));
+    if (isPermanent) navigate(href(version === undefined || versions.length === 1 ? ['schemas'] : ['schemas', subject]));
     return `Deleted ${what}${isPermanent ? ' permanently' : ''}.`;
   };
   return h(ActionDialog, {

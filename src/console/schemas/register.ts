@@ -1,8 +1,8 @@
 /** Registers a schema. The schema is checked as the user types, and each difference is shown with the consumers that it breaks. */
 import { Fragment, h } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { printable } from '../../base/shown.ts';
-import { go, href } from '../frame/address.ts';
+import { printable } from '../../base/format-value.ts';
+import { href, navigate } from '../frame/address.ts';
 import { afterTyping, type Loading, useLoad } from '../frame/load.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { Dialog } from '../parts/dialog.ts';
@@ -48,7 +48,7 @@ function RegisterForm({ given, latest }: { readonly given: string | undefined; r
   };
   const run = async () => {
     const { version, id } = await register(subject, schema);
-    go(href(['schemas', subject], { version }));
+    navigate(href(['schemas', subject], { version }));
     return `${printable(subject)} has this schema as version ${version}, with the id ${id}.`;
   };
   const command = {
@@ -91,14 +91,14 @@ function Checked({ verdict }: { readonly verdict: Loading<Verdict | undefined> }
   return loaded(verdict, (found) => {
     if (found === undefined || found.is_compatible) return h(Notice, { tone: 'good' }, 'The schema is valid and compatible.');
     if (found.differences.length === 0) return h(Notice, { tone: 'bad' }, found.messages.map(printable).join('\n'));
-    const groups = [...Map.groupBy(found.differences, whomItBreaks)].map(([whom, differences]) =>
+    const groups = [...Map.groupBy(found.differences, affectedClients)].map(([whom, differences]) =>
       h(Fragment, null, h('strong', null, whom), h('ul', null, differences.map(differenceItem))),
     );
     return h(Notice, { tone: 'bad' }, groups);
   });
 }
 
-function whomItBreaks({ direction, version }: Difference): string {
+function affectedClients({ direction, version }: Difference): string {
   return direction === 'backward'
     ? `Consumers with this schema cannot read records written with version ${version}.`
     : `Consumers with version ${version} cannot read records written with this schema.`;

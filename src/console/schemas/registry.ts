@@ -36,11 +36,11 @@ type Stored = Omit<Version, 'schemaType' | 'references'> & { readonly schemaType
 const headers = { 'confluent-accept-unknown-properties': 'true' };
 const ALL_CONTEXTS = ':*:';
 
-const whole = (stored: Stored): Version => ({ schemaType: 'AVRO', references: [], ...stored });
+const withDefaults = (stored: Stored): Version => ({ schemaType: 'AVRO', references: [], ...stored });
 
-export async function unlessMissing<T>(answer: Promise<T>): Promise<T | undefined> {
+export async function unlessMissing<T>(response: Promise<T>): Promise<T | undefined> {
   try {
-    return await answer;
+    return await response;
   } catch (error) {
     if (error instanceof ApiError && error.status === 404) return undefined;
     throw error;
@@ -62,7 +62,7 @@ export async function listSubjects(signal: AbortSignal): Promise<SubjectRow[]> {
     // If the schemas are too large for one response, only the names are listed.
     list<Stored>('schemas', 'latestOnly').catch(() => []),
   ]);
-  const [gone, latest] = [new Set(deleted), new Map(versions.map((each) => [each.subject, whole(each)]))];
+  const [gone, latest] = [new Set(deleted), new Map(versions.map((each) => [each.subject, withDefaults(each)]))];
   return subjects.map((subject) => ({ subject, isDeleted: gone.has(subject), latest: latest.get(subject) }));
 }
 
@@ -73,7 +73,7 @@ export function listVersions(subject: string, signal: AbortSignal): Promise<numb
 
 export async function getVersion(subject: string, version: number | 'latest', signal: AbortSignal): Promise<Version> {
   const query = { deleted: version !== 'latest' };
-  return whole(await api<Stored>('GET', path`subjects/${subject}/versions/${version}`, { query, headers, signal }));
+  return withDefaults(await api<Stored>('GET', path`subjects/${subject}/versions/${version}`, { query, headers, signal }));
 }
 
 /** The latest versions of a topic's subjects. */
@@ -83,17 +83,17 @@ export async function schemasOf(topic: string, signal: AbortSignal): Promise<Rec
   return { key, value };
 }
 
-type Place = Pick<Version, 'subject' | 'version'>;
+type SubjectVersion = Pick<Version, 'subject' | 'version'>;
 
 /** The versions that have this id, in the context of `subject`. */
-export function usesOf(id: number, subject: string, signal: AbortSignal): Promise<Place[]> {
+export function usesOf(id: number, subject: string, signal: AbortSignal): Promise<SubjectVersion[]> {
   return api('GET', path`schemas/ids/${id}/versions`, { query: { subject }, signal });
 }
 
 /** The most referrers that are looked up. Each takes one call. */
 const MAX_REFERRERS = 50;
 
-export async function referrersOf({ subject, version }: Place, signal: AbortSignal) {
+export async function referrersOf({ subject, version }: SubjectVersion, signal: AbortSignal) {
   const ids = await api<number[]>('GET', path`subjects/${subject}/versions/${version}/referencedby`, { signal });
   const places = await Promise.all(ids.slice(0, MAX_REFERRERS).map((id) => usesOf(id, subject, signal)));
   return { places: places.flat(), more: Math.max(0, ids.length - MAX_REFERRERS) };
@@ -113,10 +113,10 @@ export type SettingKind = 'config' | 'mode';
 export const settingPath = (kind: SettingKind, subject: string) => (subject === '' ? kind : path`${kind}/${subject}`);
 
 export async function getSetting(kind: SettingKind, subject: string, signal: AbortSignal): Promise<Setting> {
-  const ask = (defaultToGlobal: boolean) =>
+  const request = (defaultToGlobal: boolean) =>
     api<{ compatibilityLevel?: string; mode?: string }>('GET', settingPath(kind, subject), { query: { defaultToGlobal }, signal });
-  const own = await unlessMissing(ask(false));
-  const { compatibilityLevel, mode } = own ?? (await ask(true));
+  const own = await unlessMissing(request(false));
+  const { compatibilityLevel, mode } = own ?? (await request(true));
   return { value: compatibilityLevel ?? mode ?? '', isInherited: own === undefined };
 }
 

@@ -1,6 +1,7 @@
 /** Formats schemas for display and cleans up pasted schemas. */
+
+import { quoted } from '../../base/format-value.ts';
 import { lineDiff } from '../../base/line-diff.ts';
-import { quoted } from '../../base/shown.ts';
 import { indented, isJson } from '../records/json-text.ts';
 
 export type SchemaType = 'AVRO' | 'JSON' | 'PROTOBUF';

@@ -1,7 +1,7 @@
 /** The compatibility level and the mode, for one subject or globally. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import { printable } from '../../base/shown.ts';
+import { printable } from '../../base/format-value.ts';
 import { useLoad } from '../frame/load.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { curlLine } from '../parts/curl.ts';

@@ -1,6 +1,6 @@
 /** One subject: its versions, one of them in full, and what changed. */
 import { type ComponentChildren, Fragment, h } from 'preact';
-import { printable } from '../../base/shown.ts';
+import { printable } from '../../base/format-value.ts';
 import { href, useParameter } from '../frame/address.ts';
 import { api, path } from '../frame/api.ts';
 import { useLoad } from '../frame/load.ts';

@@ -1,6 +1,6 @@
 /** The list of subjects. */
 import { h } from 'preact';
-import { printable } from '../../base/shown.ts';
+import { printable } from '../../base/format-value.ts';
 import { href, useParameter } from '../frame/address.ts';
 import { useLoad } from '../frame/load.ts';
 import { session } from '../frame/session.ts';

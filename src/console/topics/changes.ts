@@ -3,7 +3,7 @@ import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import { SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
 import type { TopicDescription } from '../../http/api/admin/topics.ts';
-import { go, href } from '../frame/address.ts';
+import { href, navigate } from '../frame/address.ts';
 import { api, path } from '../frame/api.ts';
 import { useGet } from '../frame/load.ts';
 import { ActionDialog } from '../parts/action.ts';
@@ -130,7 +130,7 @@ export function DeleteTopic({ name }: NameProps) {
   const loses = partitions ? `This permanently deletes ${name}, with ${what}. ${schemas}${unknownNote(partitions)}` : waiting;
   const run = async () => {
     await api('DELETE', path`api/topics/${name}`);
-    go(href(['topics']));
+    navigate(href(['topics']));
     return `Deleted ${name}.`;
   };
   const command = { words: 'topic delete', args: [name] };

@@ -1,7 +1,7 @@
 /** Creates a topic, either from scratch or with the settings of another topic. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import { go, href } from '../frame/address.ts';
+import { href, navigate } from '../frame/address.ts';
 import { api } from '../frame/api.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { TextField } from '../parts/fields.ts';
@@ -25,7 +25,7 @@ export function CreateTopic({ like }: { readonly like?: Shape }) {
   const run = async () => {
     const counts = { partitions: partitions ? Number(partitions) : undefined, replicas: replicas ? Number(replicas) : undefined };
     await api('POST', 'api/topics', { body: { name, ...counts, configs: settings } });
-    go(href(['topics', name]));
+    navigate(href(['topics', name]));
     return `Created ${name}.`;
   };
   const command = { words: 'topic create', args: [name || 'NAME'], options: { partitions, replicas, config: settingLines(settings) } };

@@ -1,5 +1,5 @@
 /** Settings as `key=value` lines, typed or pasted from a properties file. */
-import { quoted, unquoted } from '../../base/shown.ts';
+import { quoted, unquoted } from '../../base/format-value.ts';
 
 export function settingLines(settings: Readonly<Record<string, string>>): string[] {
   return Object.entries(settings).map(([key, value]) => `${key}=${value}`);

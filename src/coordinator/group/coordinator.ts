@@ -17,16 +17,16 @@ import type { OpenTransaction, Participant } from '../transaction/participant.ts
 import type { Assignment } from './assignors/assignment.ts';
 import { assignWith } from './assignors/assignors.ts';
 import { ClientAssignments } from './assignors/client-assignment.ts';
-import { ClassicGuests } from './classic/adapter.ts';
+import { ClassicAdapter } from './classic/adapter.ts';
 import { joinAnyRecords } from './classic/conversion.ts';
 import type { ClassicGroupSettings } from './classic/group.ts';
 import { ClassicGroups } from './classic/groups.ts';
 import { entriesOf } from './classic/records.ts';
 import { type Join, releaseRecords, removeRecords, subscribeRecords } from './members/membership.ts';
-import { reconcileTogether } from './members/reconciliation.ts';
+import { reconcileBatch } from './members/reconciliation.ts';
 import { type MemberConnection, MemberSession } from './members/session.ts';
 import type { PatternMatches } from './members/topic-pattern.ts';
-import { PatternSight } from './members/topic-visibility.ts';
+import { TopicVisibility } from './members/topic-visibility.ts';
 import { CommitQueue } from './offsets/commit-queue.ts';
 import { OffsetsLogReader } from './offsets/log-reader.ts';
 import { catchUpRecords, expireTombstones, withLogRecord } from './offsets/log-records.ts';
@@ -78,7 +78,7 @@ export class GroupCoordinator implements Participant {
   /** The open transactions from the last listing, by producer id, with the time that each was first listed. */
   #listed = new Map<number, { readonly serial: number; readonly sinceMs: number }>();
   readonly #clientAssignments: ClientAssignments;
-  readonly #sight: PatternSight | undefined;
+  readonly #visibility: TopicVisibility | undefined;
   /** The ACLs that the groups were last reconciled with. */
   #acls: unknown;
   #loaded: StateMachineRuntime<GroupsImage, GroupRecord, GroupsDelta> | undefined;
@@ -120,7 +120,7 @@ export class GroupCoordinator implements Participant {
     this.partition = options.partition;
     const { environment, log } = options;
     this.#watch = new ImageWatch(environment);
-    const guests = new ClassicGuests({
+    const adapter = new ClassicAdapter({
       ...{ random: environment, wallClockMs: options.wallClockMs, metadata: () => options.metadata.image },
       refusesDowngrade: () => options.classic().refusesDowngrade === true,
       join: (join, connection) => this.join(join, connection),
@@ -128,18 +128,18 @@ export class GroupCoordinator implements Participant {
       decide: (groupId, decide) => this.#decide(groupId, decide),
     });
     this.classic = new ClassicGroups({
-      ...{ environment, log, wallClockMs: options.wallClockMs, settings: options.classic, guests },
+      ...{ environment, log, wallClockMs: options.wallClockMs, settings: options.classic, adapter },
       newest: () => this.#runtime.newest,
       write: (records) => this.#write(records),
       confirmed: () => this.confirmed(),
     });
-    const sight = new PatternSight({
+    const visibility = new TopicVisibility({
       sessionOf: (groupId, memberId) => this.#sessionOf(groupId, memberId),
       connectionOf: (groupId, memberId) =>
         this.#joining.get(sessionKey(groupId, memberId)) ?? this.#sessionOf(groupId, memberId)?.connection,
       rights: () => options.metadata.image.security.acls,
     });
-    this.#sight = options.hidesTopics ? sight : undefined;
+    this.#visibility = options.hidesTopics ? visibility : undefined;
     this.#commits = new CommitQueue({ run: (operation) => this.run(operation), nowMs: options.wallClockMs, classic: this.classic });
     this.#clientAssignments = new ClientAssignments({
       scheduler: environment,
@@ -148,9 +148,9 @@ export class GroupCoordinator implements Participant {
           .filter(({ memberId, subscription }) => subscription.assignor === 'client' && this.#sessionOf(groupId, memberId)?.isConnected)
           .map(({ memberId }) => memberId)
           .sort(),
-      ask: (groupId, memberId, task) => this.#sessionOf(groupId, memberId)?.connection?.ask(task),
-      decided: (groupId, why) => {
-        if (why !== undefined) log.warn('group.client-assignor-failed', { group: groupId, why });
+      requestAssignment: (groupId, memberId, task) => this.#sessionOf(groupId, memberId)?.connection?.requestAssignment(task),
+      decided: (groupId, reason) => {
+        if (reason !== undefined) log.warn('group.client-assignor-failed', { group: groupId, why: reason });
         this.#reconcileSoon(groupId);
       },
     });
@@ -204,7 +204,7 @@ export class GroupCoordinator implements Participant {
   /** Adds or reconnects a member. The connection then receives the member's assignments. For errors, see {@link joinAnyRecords}. */
   async join(join: Join, connection: MemberConnection): Promise<void> {
     const { groupId, member } = join;
-    if (join.epoch > 0 && this.#sessionOf(groupId, member.memberId)?.isSentAway === true)
+    if (join.epoch > 0 && this.#sessionOf(groupId, member.memberId)?.isExpelled === true)
       throw new FlotillaError(
         'FENCED_MEMBER_EPOCH',
         `Member ${member.memberId} was evicted from group ${groupId}. Drop all partitions and join again.`,
@@ -243,8 +243,8 @@ export class GroupCoordinator implements Participant {
   }
 
   /** Called for each message from the member. */
-  heard(groupId: string, memberId: string): void {
-    this.#sessionOf(groupId, memberId)?.heard();
+  recordHeartbeat(groupId: string, memberId: string): void {
+    this.#sessionOf(groupId, memberId)?.recordHeartbeat();
   }
 
   disconnected(groupId: string, memberId: string, connection: MemberConnection): void {
@@ -265,7 +265,7 @@ export class GroupCoordinator implements Participant {
   }
 
   computed(groupId: string, memberId: string, groupEpoch: number, assignment: Assignment): void {
-    this.#clientAssignments.answered(groupId, memberId, groupEpoch, assignment);
+    this.#clientAssignments.handleResponse(groupId, memberId, groupEpoch, assignment);
   }
 
   async leave(groupId: string, memberId: string): Promise<void> {
@@ -332,7 +332,7 @@ export class GroupCoordinator implements Participant {
 
   /** Handles changes of topics, partitions and rights. */
   follow({ image: { security }, createdTopics, deletedTopics, addedPartitions }: MetadataDelta): void {
-    if (this.active && this.#sight !== undefined && security.acls !== this.#acls) this.#reconcileAll();
+    if (this.active && this.#visibility !== undefined && security.acls !== this.#acls) this.#reconcileAll();
     this.#acls = security.acls;
     for (const groupId of this.#ahead) this.#reconcileSoon(groupId);
     this.#ahead.clear();
@@ -410,15 +410,15 @@ export class GroupCoordinator implements Participant {
       groupId,
       memberId,
     });
-    const gaveUp = (why: string): void => {
+    const onExpired = (reason: string): void => {
       // The removal would commit after the join, whose answer promises the member a whole session. If the join fails, this is called again.
       if (this.#joining.has(sessionKey(groupId, memberId))) return;
-      this.#options.log.info('group.member-removed', { group: groupId, member: memberId, client: member.clientId, why });
+      this.#options.log.info('group.member-removed', { group: groupId, member: memberId, client: member.clientId, why: reason });
       this.leave(groupId, memberId).catch((error: unknown) =>
         this.#options.log.info('group.member-removal-failed', { group: groupId, reason: messageOf(error) }),
       );
     };
-    const session = new MemberSession({ environment: this.#options.environment, member, gaveUp });
+    const session = new MemberSession({ environment: this.#options.environment, member, onExpired });
     this.#sessions.set(sessionKey(groupId, memberId), session);
     return session;
   }
@@ -460,7 +460,7 @@ export class GroupCoordinator implements Participant {
         const looked = await this.run((image) => {
           const groups = groupIds.map((groupId) => image.groups.get(groupId));
           for (const group of groups) if (group !== undefined && group.metadataIndex > metadata.image.index) this.#ahead.add(group.groupId);
-          return reconcileTogether(groups, { patterns, sight: this.#sight, assign, metadata: metadata.image }, MAX_OPERATION_BYTES);
+          return reconcileBatch(groups, { patterns, visibility: this.#visibility, assign, metadata: metadata.image }, MAX_OPERATION_BYTES);
         });
         for (const groupId of groupIds.slice(looked)) this.#due.add(groupId);
       } catch (error) {

@@ -5,7 +5,7 @@
 import { must } from '../../base/assert.ts';
 import type { Environment, Logger, Timer } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { slicesOf } from '../../base/slices.ts';
 import type { ReplicaOwner } from '../../raft/types.ts';
 import type { ProducerIdentity } from '../../record/marker.ts';
@@ -19,22 +19,22 @@ import {
   abortOngoing,
   addPartitions,
   alreadyCommitted,
-  type Circumstances,
   completion,
   type Decision,
+  type DecisionContext,
   type EndRequest,
   endTransaction,
   type InitRequest,
   initProducer,
 } from './decisions.ts';
-import { Endings, type WriteMarker } from './endings.ts';
 import { TransactionsImage } from './image.ts';
 import { transactionsMachine } from './machine.ts';
+import { MarkerWriter, type WriteMarker } from './marker-writer.ts';
 import type { TransactionRecord } from './records.ts';
 import { isEnding, isOpen, type Transaction } from './transaction.ts';
 
 /** The number of ids that expiry looks at in one turn of the event loop. */
-const EXPIRED_TOGETHER = 200;
+const EXPIRY_BATCH_SIZE = 200;
 /** A completion waits this long to share the entry of the producer's next request. */
 const COMPLETION_DELAY_MS = 200;
 const RETRY_MS = 100;
@@ -57,7 +57,7 @@ export interface TransactionCoordinatorOptions {
 }
 
 /** The limits and resources of a request. */
-export interface RequestTerms {
+export interface RequestOptions {
   /** Monotonic. The request fails with CONCURRENT_TRANSACTIONS if the previous transaction's markers are not written by then. */
   readonly deadlineMs: number;
   /** Fires when the caller has given up. A request that waits is then dropped, with ABORTED. */
@@ -75,7 +75,7 @@ export interface ObservedTransaction {
   readonly awaited: ReadonlySet<PartitionKey> | undefined;
 }
 
-type Decide<Answer> = (known: Transaction | undefined, at: Circumstances, image: TransactionsImage) => Decision<Answer>;
+type Decide<Answer> = (known: Transaction | undefined, at: DecisionContext, image: TransactionsImage) => Decision<Answer>;
 
 /**
  * Every request can throw NOT_COORDINATOR (the outcome is unknown), THROTTLING_QUOTA_EXCEEDED, REQUEST_TIMED_OUT, or the errors of its
@@ -84,7 +84,7 @@ type Decide<Answer> = (known: Transaction | undefined, at: Circumstances, image:
 export class TransactionCoordinator {
   readonly #options: TransactionCoordinatorOptions;
   readonly #queue: DecisionQueue;
-  readonly #endings: Endings;
+  readonly #markerWriter: MarkerWriter;
   /** One timer per open transaction, for its timeout or its delayed completion. */
   readonly #timers = new Map<string, Timer>();
   /** Never fires. The runtime rejects pending operations when it loses leadership, and nothing here gives up earlier. */
@@ -115,7 +115,7 @@ export class TransactionCoordinator {
       newest: () => (this.active ? this.#runtime.newest : undefined),
       write: (records) => this.#runtime.run(() => ({ records, response: undefined }), this.#signal),
     });
-    this.#endings = new Endings(options.environment, options.writeMarker, (id) =>
+    this.#markerWriter = new MarkerWriter(options.environment, options.writeMarker, (id) =>
       this.#later(id, COMPLETION_DELAY_MS, () => ({ records: [], answer: undefined })),
     );
   }
@@ -140,8 +140,8 @@ export class TransactionCoordinator {
   }
 
   /** Also throws POLICY_VIOLATION, for a new id that there is no room for. */
-  initProducer(request: InitRequest, terms: RequestTerms): Promise<ProducerIdentity> {
-    return this.#ask(request.transactionalId, terms, (known, at, image) => {
+  initProducer(request: InitRequest, options: RequestOptions): Promise<ProducerIdentity> {
+    return this.#execute(request.transactionalId, options, (known, at, image) => {
       if (known !== undefined || image.bytes < this.#options.maxBytes) return initProducer(known, request, at);
       throw new FlotillaError(
         'POLICY_VIOLATION',
@@ -151,21 +151,21 @@ export class TransactionCoordinator {
   }
 
   /** Resolves with the transaction's serial. */
-  addPartitions(request: AddRequest, terms: RequestTerms): Promise<number> {
-    return this.#ask(request.transactionalId, terms, (known, at) => addPartitions(known, request, at));
+  addPartitions(request: AddRequest, options: RequestOptions): Promise<number> {
+    return this.#execute(request.transactionalId, options, (known, at) => addPartitions(known, request, at));
   }
 
   /** Resolves once the outcome has committed. */
-  end(request: EndRequest, terms: RequestTerms): Promise<ProducerIdentity> {
-    return this.#ask(request.transactionalId, terms, (known, at) => endTransaction(known, request, at));
+  end(request: EndRequest, options: RequestOptions): Promise<ProducerIdentity> {
+    return this.#execute(request.transactionalId, options, (known, at) => endTransaction(known, request, at));
   }
 
   /**
    * Aborts a transaction for an operator. With `epoch`, aborts only a transaction of that epoch. Throws TRANSACTIONAL_ID_NOT_FOUND or
    * INVALID_TXN_STATE.
    */
-  abort(transactionalId: string, terms: RequestTerms, epoch?: number): Promise<boolean> {
-    return this.#ask(transactionalId, terms, (known, at) => {
+  abort(transactionalId: string, options: RequestOptions, epoch?: number): Promise<boolean> {
+    return this.#execute(transactionalId, options, (known, at) => {
       if (known === undefined) throw notFound(transactionalId);
       if (known.state === 'committing') throw alreadyCommitted(transactionalId);
       return abortOngoing(epoch === undefined || epoch === known.epoch ? known : undefined, 'operator', at);
@@ -175,7 +175,8 @@ export class TransactionCoordinator {
   /** Resolves when readers can see how the id's last transaction ended, or after about a second. */
   async untilVisible(transactionalId: string): Promise<void> {
     const known = this.#runtime.newest.open.get(transactionalId);
-    if (this.active && known !== undefined && isEnding(known) && !this.#hasAllMarkers(known)) await this.#endings.wait(transactionalId);
+    if (this.active && known !== undefined && isEnding(known) && !this.#hasAllMarkers(known))
+      await this.#markerWriter.wait(transactionalId);
   }
 
   /** Linearizable. */
@@ -186,13 +187,13 @@ export class TransactionCoordinator {
   observe(stored: Transaction): ObservedTransaction {
     const transaction = this.#completed(stored);
     const ageMs = isOpen(transaction) ? Math.max(0, this.#nowMs() - transaction.startedAtMs) : undefined;
-    return { transaction, ageMs, awaited: this.#endings.awaited(transaction) };
+    return { transaction, ageMs, awaited: this.#markerWriter.awaited(transaction) };
   }
 
   /** Removes the ids that have not been used since `beforeMs`. Stops early if this broker stops coordinating. */
   async expire(beforeMs: number): Promise<void> {
     const isDue = (known: Transaction | undefined) => known !== undefined && !isOpen(known) && known.updatedAtMs <= beforeMs;
-    for await (const slice of slicesOf(this.#runtime.state.values(), this.#options.environment, EXPIRED_TOGETHER)) {
+    for await (const slice of slicesOf(this.#runtime.state.values(), this.#options.environment, EXPIRY_BATCH_SIZE)) {
       if (!this.active) return;
       const due = slice.filter(isDue).map(({ transactionalId }) => ({ type: 'removed', transactionalId }) as const);
       if (due.length > 0)
@@ -206,17 +207,17 @@ export class TransactionCoordinator {
   }
 
   /** Repeats the decision until it has everything that it needs. */
-  async #ask<Answer>(id: string, terms: RequestTerms, decide: Decide<Answer>): Promise<Answer> {
+  async #execute<Answer>(id: string, options: RequestOptions, decide: Decide<Answer>): Promise<Answer> {
     let newProducerId: number | undefined;
     for (;;) {
       const decision = await this.#queue.decide((image) => this.#decide(image, id, decide, newProducerId));
       if (decision.ends !== undefined) this.#ended(id, decision.ends);
       if ('answer' in decision) return decision.answer;
-      if (decision.needs === 'producer-id') newProducerId = await must(terms.newProducerId, 'a source of producer ids')();
-      else if (this.#options.environment.monotonicMs() < terms.deadlineMs) await this.untilVisible(id);
+      if (decision.needs === 'producer-id') newProducerId = await must(options.newProducerId, 'a source of producer ids')();
+      else if (this.#options.environment.monotonicMs() < options.deadlineMs) await this.untilVisible(id);
       else throw new FlotillaError('CONCURRENT_TRANSACTIONS', `The last transaction of ${quoted(id)} is still being ended. Try again.`);
       // A late InitProducer would fence the caller's retry.
-      if (terms.signal?.aborted) throw new FlotillaError('ABORTED', `The caller aborted its request for ${quoted(id)}.`);
+      if (options.signal?.aborted) throw new FlotillaError('ABORTED', `The caller aborted its request for ${quoted(id)}.`);
     }
   }
 
@@ -237,7 +238,7 @@ export class TransactionCoordinator {
   }
 
   #hasAllMarkers(transaction: Transaction): boolean {
-    return isEnding(transaction) && this.#endings.awaited(transaction)?.size === 0;
+    return isEnding(transaction) && this.#markerWriter.awaited(transaction)?.size === 0;
   }
 
   #ended(transactionalId: string, how: 'commit' | AbortCause): void {
@@ -252,8 +253,8 @@ export class TransactionCoordinator {
       const known = this.#runtime.state.open.get(id);
       this.#timers.get(id)?.cancel();
       this.#timers.delete(id);
-      if (known !== undefined && isEnding(known)) this.#endings.begin(known);
-      else this.#endings.forget(id);
+      if (known !== undefined && isEnding(known)) this.#markerWriter.begin(known);
+      else this.#markerWriter.forget(id);
       if (known?.state === 'ongoing') this.#watch(known);
     }
   }
@@ -269,7 +270,7 @@ export class TransactionCoordinator {
   /** Schedules a decision of the coordinator itself. It is retried until the id's status changes or another broker coordinates. */
   #later(id: string, delayMs: number, decide: Decide<unknown>): void {
     const timer = this.#options.environment.after(delayMs, () =>
-      this.#ask(id, { deadlineMs: 0 }, decide).catch((error: unknown) => {
+      this.#execute(id, { deadlineMs: 0 }, decide).catch((error: unknown) => {
         if (!(error instanceof FlotillaError)) throw error;
         if (this.#timers.get(id) === timer) this.#later(id, RETRY_MS, decide);
       }),
@@ -280,7 +281,7 @@ export class TransactionCoordinator {
   #resign(): void {
     for (const timer of this.#timers.values()) timer.cancel();
     this.#timers.clear();
-    this.#endings.clear();
+    this.#markerWriter.clear();
   }
 
   #nowMs(): number {

@@ -3,7 +3,7 @@
  * may arrive twice or late. The rules follow KIP-98, KIP-360, KIP-588 and KIP-890.
  */
 import { FlotillaError } from '../../base/errors.ts';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { nextSerial, type ProducerIdentity, type TransactionOutcome } from '../../record/marker.ts';
 import type { PartitionKey } from '../group/state/partition-key.ts';
 import type { TransactionalProducer } from './participant.ts';
@@ -17,15 +17,15 @@ export const MAX_PARTITIONS = 20_000;
 export type AbortCause = 'producer' | 'timeout' | 'fenced' | 'operator';
 
 /** What a request needs before it can be answered: the id's markers must be written, or the coordinator must get a new producer id. */
-export type Need = 'markers' | 'producer-id';
+export type Prerequisite = 'markers' | 'producer-id';
 
 export type Decision<Answer> = {
   readonly records: readonly TransactionRecord[];
   /** Set if the records end a transaction. */
   readonly ends?: 'commit' | AbortCause;
-} & ({ readonly answer: Answer } | { readonly needs: Need });
+} & ({ readonly answer: Answer } | { readonly needs: Prerequisite });
 
-export interface Circumstances {
+export interface DecisionContext {
   /** Milliseconds since the epoch. */
   readonly nowMs: number;
   /** An unused producer id. Undefined until a decision needs one. */
@@ -57,10 +57,10 @@ const NEEDS_MARKERS = { records: [], needs: 'markers' } as const;
 const NEEDS_PRODUCER_ID = { records: [], needs: 'producer-id' } as const;
 
 /** Gives the id to a producer, once the previous producer's transaction has ended in all partitions. Throws PRODUCER_FENCED. */
-export function initProducer(known: Transaction | undefined, request: InitRequest, at: Circumstances): Decision<ProducerIdentity> {
+export function initProducer(known: Transaction | undefined, request: InitRequest, at: DecisionContext): Decision<ProducerIdentity> {
   const { transactionalId, timeoutMs, current: previous } = request;
   const fresh = { transactionalId, timeoutMs, previous, state: 'empty', startedAtMs: 0, updatedAtMs: at.nowMs } as const;
-  if (known === undefined) return handOut({ ...fresh, producerId: 0, epoch: LAST_EPOCH, serial: 0 }, at);
+  if (known === undefined) return assignIdentity({ ...fresh, producerId: 0, epoch: LAST_EPOCH, serial: 0 }, at);
   const isRepeated = previous !== undefined && isSame(previous, known.previous);
   if (previous !== undefined && !isRepeated && !owns(previous, known)) throw fenced(transactionalId);
   if (isEnding(known)) return NEEDS_MARKERS;
@@ -68,14 +68,14 @@ export function initProducer(known: Transaction | undefined, request: InitReques
     const records = [statusRecord(known, at, { state: 'aborting', epoch: known.epoch + 1, previous })];
     return { records, ends: previous === undefined ? 'fenced' : 'producer', needs: 'markers' };
   }
-  return handOut({ ...known, ...fresh, epoch: isRepeated ? known.epoch : known.epoch + 1 }, at);
+  return assignIdentity({ ...known, ...fresh, epoch: isRepeated ? known.epoch : known.epoch + 1 }, at);
 }
 
 /**
  * Answers with the transaction's serial. The first partition begins the transaction. Throws the errors of {@link ownedBy},
  * INVALID_TXN_STATE or INVALID_REQUEST.
  */
-export function addPartitions(known: Transaction | undefined, request: AddRequest, at: Circumstances): Decision<number> {
+export function addPartitions(known: Transaction | undefined, request: AddRequest, at: DecisionContext): Decision<number> {
   const transaction = ownedBy(known, request);
   const { transactionalId, metadataIndex } = request;
   const isOngoing = transaction.state === 'ongoing';
@@ -93,22 +93,22 @@ export function addPartitions(known: Transaction | undefined, request: AddReques
 }
 
 /** Answers with the identity that the producer uses next. Throws the errors of {@link ownedBy}, or INVALID_TXN_STATE. */
-export function endTransaction(known: Transaction | undefined, request: EndRequest, at: Circumstances): Decision<ProducerIdentity> {
+export function endTransaction(known: Transaction | undefined, request: EndRequest, at: DecisionContext): Decision<ProducerIdentity> {
   const { transactionalId, outcome, raisesEpoch, producerId, epoch } = request;
   if (known !== undefined && isSame(request, known.previous) && outcomeOf(known) === outcome)
-    return raisesEpoch ? carryOn(known, [], at) : { records: [], answer: { producerId, epoch } };
+    return raisesEpoch ? respondWithIdentity(known, [], at) : { records: [], answer: { producerId, epoch } };
   if (known !== undefined && isSame(request, known.previous) && outcomeOf(known) === 'commit') throw alreadyCommitted(transactionalId);
   const transaction = ownedBy(known, request);
   const raised = raisesEpoch ? { epoch: epoch + 1, previous: { producerId, epoch } } : {};
   if (transaction.state === 'ongoing') {
     const record = statusRecord(transaction, at, { state: outcome === 'commit' ? 'committing' : 'aborting', ...raised });
-    return { ...carryOn(record.status, [record], at), ends: outcome === 'commit' ? 'commit' : 'producer' };
+    return { ...respondWithIdentity(record.status, [record], at), ends: outcome === 'commit' ? 'commit' : 'producer' };
   }
   if (raisesEpoch && outcome === 'abort') {
     if (isEnding(transaction)) return NEEDS_MARKERS;
     // The transaction's first write may still be in flight. The new epoch rejects it.
     const record = statusRecord(transaction, at, { state: 'aborted', ...raised });
-    return carryOn(record.status, [record], at);
+    return respondWithIdentity(record.status, [record], at);
   }
   // A producer that keeps its epoch repeats its request with that epoch.
   const before = raisesEpoch ? undefined : outcomeOf(transaction);
@@ -119,7 +119,7 @@ export function endTransaction(known: Transaction | undefined, request: EndReque
 }
 
 /** Aborts on the coordinator's initiative. The owner may continue afterwards. Answers with whether a transaction was ongoing. */
-export function abortOngoing(known: Transaction | undefined, cause: AbortCause, at: Circumstances): Decision<boolean> {
+export function abortOngoing(known: Transaction | undefined, cause: AbortCause, at: DecisionContext): Decision<boolean> {
   if (known?.state !== 'ongoing') return { records: [], answer: false };
   const { producerId, epoch } = known;
   const record = statusRecord(known, at, { state: 'aborting', epoch: epoch + 1, previous: { producerId, epoch } });
@@ -152,14 +152,18 @@ function ownedBy(known: Transaction | undefined, producer: TransactionalProducer
 }
 
 /** Answers with the identity of `status`, which `records` lead to. */
-function carryOn(status: TransactionStatus, records: readonly TransactionRecord[], at: Circumstances): Decision<ProducerIdentity> {
+function respondWithIdentity(
+  status: TransactionStatus,
+  records: readonly TransactionRecord[],
+  at: DecisionContext,
+): Decision<ProducerIdentity> {
   if (status.epoch < LAST_EPOCH) return { records, answer: { producerId: status.producerId, epoch: status.epoch } };
   // The markers still need the old producer id.
-  return isEnding(status) ? { records, needs: 'markers' } : handOut(status, at);
+  return isEnding(status) ? { records, needs: 'markers' } : assignIdentity(status, at);
 }
 
 /** A producer whose epochs are used up gets a new id. */
-function handOut(status: TransactionStatus, { newProducerId }: Circumstances): Decision<ProducerIdentity> {
+function assignIdentity(status: TransactionStatus, { newProducerId }: DecisionContext): Decision<ProducerIdentity> {
   const isUsedUp = status.epoch >= LAST_EPOCH;
   const producerId = isUsedUp ? newProducerId : status.producerId;
   if (producerId === undefined) return NEEDS_PRODUCER_ID;
@@ -167,7 +171,7 @@ function handOut(status: TransactionStatus, { newProducerId }: Circumstances): D
   return { records: [{ type: 'status', status: { ...status, ...answer } }], answer };
 }
 
-function statusRecord(before: TransactionStatus, { nowMs }: Pick<Circumstances, 'nowMs'>, change: Partial<TransactionStatus>) {
+function statusRecord(before: TransactionStatus, { nowMs }: Pick<DecisionContext, 'nowMs'>, change: Partial<TransactionStatus>) {
   return { type: 'status', status: { ...before, ...change, updatedAtMs: nowMs } } as const;
 }
 

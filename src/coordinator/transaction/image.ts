@@ -13,7 +13,7 @@ import { isOpen, type Transaction, type TransactionStatus } from './transaction.
 
 const NO_PARTITIONS = PersistentMap.empty<PartitionKey, true>();
 /** When this many idle ids are objects, they are all encoded. */
-const ENCODED_TOGETHER = 128;
+const ENCODE_BATCH_SIZE = 128;
 const textEncoder = new TextEncoder();
 
 type ById = PersistentMap<string, Transaction>;
@@ -99,7 +99,7 @@ export class TransactionsImage {
       );
     }
     const changed = this.#changed.with(id, withoutPartitions(status));
-    return changed.size < ENCODED_TOGETHER
+    return changed.size < ENCODE_BATCH_SIZE
       ? new TransactionsImage(this.#encoded, changed, this.open.without(id), size)
       : new TransactionsImage(withRecords(this.#encoded, changed.values()), PersistentMap.empty(), this.open.without(id), size);
   }

@@ -8,7 +8,7 @@ export interface TransactionalProducer extends ProducerIdentity {
 }
 
 /** The request that a participant sends to the coordinator before it accepts the first write of a transaction. */
-export interface Enlistment extends TransactionalProducer {
+export interface AddOrVerifyPartition extends TransactionalProducer {
   readonly partition: PartitionKey;
   /**
    * If true, the coordinator adds the partition, and begins a transaction if none is open (KIP-890). If false, the producer must have added

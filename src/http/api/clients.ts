@@ -4,10 +4,10 @@ import { FlotillaError } from '../../base/errors.ts';
 import { DRAIN_MS } from '../../broker/access/brokers/on-behalf.ts';
 import type { Caller } from '../../broker/access/caller.ts';
 import { isSecured } from '../../broker/config/security.ts';
-import type { ServedOperations } from '../../broker/operations/served.ts';
+import type { BrokerOperations } from '../../broker/operations/broker-operations.ts';
 import { checkSchemasLevel } from '../../broker/schemas/level.ts';
 import { Client } from '../../client/index.ts';
-import { MAX_LOOKED_INTO_BYTES } from '../../record/cleaning.ts';
+import { MAX_INSPECTED_BYTES } from '../../record/cleaning.ts';
 
 export const MAX_CLIENTS = 1_024;
 const IDLE_MS = 60_000;
@@ -23,11 +23,11 @@ interface Entry {
 }
 
 export class Clients {
-  readonly #served: ServedOperations;
+  readonly #served: BrokerOperations;
   /** The least recently used comes first. */
   readonly #entries = new Map<string, Entry>();
 
-  constructor(served: ServedOperations) {
+  constructor(served: BrokerOperations) {
     this.#served = served;
     served.stopping.addEventListener('abort', () => {
       for (const [key, entry] of this.#entries) this.#close(key, entry, DRAIN_MS);
@@ -56,7 +56,7 @@ export class Clients {
     if (stopping.aborted) throw new FlotillaError('BROKER_NOT_AVAILABLE', 'This broker is stopping. Ask another one.');
     // An older broker would treat a call on behalf of a user as a broker's own call, which has every permission.
     if (isSecured(config.security)) checkSchemasLevel(metadata.image, 'On a cluster with security, the REST API');
-    if (this.#entries.size >= MAX_CLIENTS) this.#makeRoom();
+    if (this.#entries.size >= MAX_CLIENTS) this.#evictUnused();
     const { bootstrap, connect } = callerChannels.of(caller);
     const platform = {
       environment,
@@ -65,12 +65,12 @@ export class Clients {
       crc32c,
       cryptography,
       confidential: true,
-      maxDecompressedBytes: MAX_LOOKED_INTO_BYTES,
+      maxDecompressedBytes: MAX_INSPECTED_BYTES,
     };
     return { opened: Client.open(platform, { bootstrap, clientId: caller.clientId }), leases: 0, idle: undefined };
   }
 
-  #makeRoom(): void {
+  #evictUnused(): void {
     const unused = [...this.#entries].find(([, { leases }]) => leases === 0);
     if (unused === undefined)
       throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `This broker already serves ${MAX_CLIENTS} callers over HTTP. Try again.`);

@@ -76,11 +76,11 @@ export interface HttpEndpoint<
   /** The shape of a JSON body. An empty body counts as `{}`. */
   readonly body?: Body;
   /** The media types of a body that the handler reads itself, from `exchange`. `body` then only describes the JSON one. */
-  readonly takes?: readonly string[];
-  /** The shape of the JSON response. If neither this nor `gives` is set, the status is 204. */
-  readonly answer?: Answer;
+  readonly consumes?: readonly string[];
+  /** The shape of the JSON response. If neither this nor `produces` is set, the status is 204. */
+  readonly response?: Answer;
   /** The media types of the `Content` that the handler may return. */
-  readonly gives?: readonly string[];
+  readonly produces?: readonly string[];
   /** The status on success. Default: 200. */
   readonly status?: number;
   /** The meanings of other success statuses. For these, the handler returns a `Content` with a body of the same shape. */

@@ -1,8 +1,8 @@
 /** Validates a request's parameters and JSON body against their shapes, and describes what is wrong with them. */
 import * as v from 'valibot';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { quoted } from '../../base/format-value.ts';
 import { nearest } from '../../base/nearest.ts';
-import { quoted } from '../../base/shown.ts';
 import { HttpError } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 
@@ -57,17 +57,17 @@ export function parseJson(text: string, what: string): unknown {
 export function checked<Shape extends v.GenericSchema>(shape: Shape, value: unknown, what: string): v.InferOutput<Shape> {
   const result = v.safeParse(shape, value, { abortEarly: true });
   if (result.success) return result.output;
-  throw new FlotillaError('INVALID_REQUEST', complaint(result.issues[0], what));
+  throw new FlotillaError('INVALID_REQUEST', issueMessage(result.issues[0], what));
 }
 
-const MAX_COMPLAINT = 300;
+const MAX_ISSUE_LENGTH = 300;
 
-function complaint(issue: v.BaseIssue<unknown>, what: string): string {
+function issueMessage(issue: v.BaseIssue<unknown>, what: string): string {
   const path = v.getDotPath(issue);
   if (issue.expected === 'never') return `${what} has the unknown field ${quoted(path ?? '')}. Remove it.`;
   if (issue.received === 'undefined') return path === null ? `${what} is missing.` : `${what} lacks the field ${path}.`;
-  const place = path === null ? '' : ` at ${path.slice(0, MAX_COMPLAINT)}`;
-  return `${what} is wrong${place}. ${issue.message.slice(0, MAX_COMPLAINT).replace(/\.?$/, '.')}`;
+  const place = path === null ? '' : ` at ${path.slice(0, MAX_ISSUE_LENGTH)}`;
+  return `${what} is wrong${place}. ${issue.message.slice(0, MAX_ISSUE_LENGTH).replace(/\.?$/, '.')}`;
 }
 
 /** Text that is not a valid number or boolean stays text, so that its shape rejects it. */

@@ -5,8 +5,8 @@
 import type { Environment } from '../../base/environment.ts';
 import type { FlotillaError } from '../../base/errors.ts';
 import type { Caller } from '../../broker/access/caller.ts';
+import type { BrokerOperations } from '../../broker/operations/broker-operations.ts';
 import { failureOf } from '../../broker/operations/failures.ts';
-import type { ServedOperations } from '../../broker/operations/served.ts';
 import type { FoundSchema } from '../../registry/types.ts';
 import type { SchemaName } from '../../schema/framing.ts';
 
@@ -36,7 +36,7 @@ export interface CallerView {
   findSchema(name: SchemaName, subject: string, signal: AbortSignal): Promise<FoundSchema | undefined>;
 }
 
-export function localBroker({ broker, stopping }: ServedOperations): LocalBroker {
+export function localBroker({ broker, stopping }: BrokerOperations): LocalBroker {
   const { nodeId, security, http } = broker.config;
   return {
     id: nodeId,
@@ -52,10 +52,10 @@ export function localBroker({ broker, stopping }: ServedOperations): LocalBroker
   };
 }
 
-export function callerView({ broker, callerChannels, schemas }: ServedOperations, caller: Caller): CallerView {
+export function callerView({ broker, callerChannels, schemas }: BrokerOperations, caller: Caller): CallerView {
   return {
     bootstrap: () => callerChannels.of(caller).bootstrap,
-    mayProduce: (topic) => broker.rights.allows(caller, 'produce', topic),
+    mayProduce: (topic) => broker.authorizer.allows(caller, 'produce', topic),
     findSchema: (name, subject, signal) => schemas.find(name, subject, { caller, signal, timeoutMs: 0, forwarded: false }),
   };
 }

@@ -76,7 +76,7 @@ export function openApiEndpoint(all: () => readonly Endpoint[]): Endpoint {
     path: '/api/openapi.json',
     tag: 'Cluster',
     summary: 'Describe this API in OpenAPI 3.1',
-    answer: v.looseObject({ openapi: v.string() }),
+    response: v.looseObject({ openapi: v.string() }),
     handle: async () => {
       text ??= JSON.stringify(await describe(all()));
       return new Content(JSON_TYPE, text);
@@ -130,19 +130,19 @@ function operationOf({ id, tag, summary, description, successor, path, input = {
 }
 
 function httpOperation(declared: HttpEndpoint, convert: Convert): Operation {
-  const { body, takes = [], answer, gives = [], otherStatuses = {} } = declared;
+  const { body, consumes = [], response, produces = [], otherStatuses = {} } = declared;
   const contents = (shape: v.GenericSchema | undefined, others: readonly string[]): Contents => ({
     ...(shape && { [JSON_TYPE]: { schema: convert(shape) } }),
     ...Object.fromEntries(others.filter((type) => type !== JSON_TYPE || shape === undefined).map((type) => [type, {}])),
   });
   const operation = operationOf(declared, convert);
-  const isEmpty = answer === undefined && gives.length === 0;
-  const success = isEmpty ? { description: 'Done.' } : { description: 'The answer.', content: contents(answer, gives) };
+  const isEmpty = response === undefined && produces.length === 0;
+  const success = isEmpty ? { description: 'Done.' } : { description: 'The answer.', content: contents(response, produces) };
   const others = Object.entries(otherStatuses).map(([status, description]) => [status, { ...success, description }]);
-  const requestBody = { required: body === undefined || !v.is(body, {}), content: contents(body, takes) };
+  const requestBody = { required: body === undefined || !v.is(body, {}), content: contents(body, consumes) };
   return {
     ...operation,
-    ...((body !== undefined || takes.length > 0) && { requestBody }),
+    ...((body !== undefined || consumes.length > 0) && { requestBody }),
     responses: { [declared.status ?? (isEmpty ? 204 : 200)]: success, ...Object.fromEntries(others), ...operation.responses },
   };
 }

@@ -1,8 +1,8 @@
 /** Handles one REST API request: finds its endpoint, reads its input, runs it as the caller, and sends the response. */
 import * as v from 'valibot';
-import type { ServedOperations } from '../../broker/operations/served.ts';
+import type { BrokerOperations } from '../../broker/operations/broker-operations.ts';
 import type { Exchange } from '../exchange.ts';
-import type { Visitor } from '../visitor.ts';
+import type { RequestContext } from '../request-context.ts';
 import { Clients } from './clients.ts';
 import { type ApiRequest, Content, type HttpEndpoint } from './endpoint.ts';
 import { endpoints } from './endpoints.ts';
@@ -13,10 +13,10 @@ import { Router, upgradeRequired } from './router.ts';
 const NO_FIELDS = v.strictObject({});
 const router = new Router(endpoints);
 /** Keyed by broker, because one process may run several. */
-const shared = new WeakMap<ServedOperations, { readonly clients: Clients; readonly broker: LocalBroker }>();
+const shared = new WeakMap<BrokerOperations, { readonly clients: Clients; readonly broker: LocalBroker }>();
 
 /** `head` is set for a WebSocket request, and holds the bytes that followed the request. */
-export async function serveApi(exchange: Exchange, { caller, login, served }: Visitor, head: Buffer | undefined): Promise<void> {
+export async function serveApi(exchange: Exchange, { caller, login, served }: RequestContext, head: Buffer | undefined): Promise<void> {
   const { path, search, signal } = exchange;
   const method = head === undefined ? exchange.method : 'WEBSOCKET';
   // Confluent's brokers have the REST proxy's paths below /kafka.
@@ -38,15 +38,15 @@ export async function serveApi(exchange: Exchange, { caller, login, served }: Vi
     signal,
     exchange,
   };
-  if (endpoint.method !== 'WEBSOCKET') await answer(endpoint, request);
+  if (endpoint.method !== 'WEBSOCKET') await respond(endpoint, request);
   else await (await import('./socket.ts')).serveSocket(endpoint, request, head ?? Buffer.alloc(0));
 }
 
-async function answer(endpoint: HttpEndpoint, request: ApiRequest<Record<string, unknown>>): Promise<void> {
+async function respond(endpoint: HttpEndpoint, request: ApiRequest<Record<string, unknown>>): Promise<void> {
   const { exchange } = request;
   // A DELETE must not go ahead if its body says `validateOnly`.
   const shape = endpoint.body ?? (endpoint.method === 'DELETE' ? NO_FIELDS : undefined);
-  const body = shape === undefined || endpoint.takes !== undefined ? undefined : await readJson(exchange, shape);
+  const body = shape === undefined || endpoint.consumes !== undefined ? undefined : await readJson(exchange, shape);
   const result = await endpoint.handle({ ...request, body });
   if (result instanceof Content) {
     const { status, headers, data } = result;
@@ -54,6 +54,6 @@ async function answer(endpoint: HttpEndpoint, request: ApiRequest<Record<string,
       ? exchange.send(status, headers, data)
       : exchange.stream(status, headers, data);
   }
-  if (endpoint.answer === undefined) exchange.send(endpoint.status ?? 204, {});
+  if (endpoint.response === undefined) exchange.send(endpoint.status ?? 204, {});
   else exchange.send(endpoint.status ?? 200, { 'content-type': 'application/json' }, `${JSON.stringify(result)}\n`);
 }

@@ -4,7 +4,7 @@ import { RELEASE } from '../../base/release.ts';
 import { isEncrypted } from '../../port/tls.ts';
 import { endpoint } from './endpoint.ts';
 
-export const sessionAnswer = v.object({
+export const sessionResponse = v.object({
   principal: v.string(),
   mechanism: v.pipe(v.string(), v.description('How the caller logged in: a SASL mechanism, `certificate` or `none`.')),
   brokerId: v.number(),
@@ -23,7 +23,7 @@ export const sessionEndpoints = [
     path: '/api/session',
     tag: 'Cluster',
     summary: "Show the caller's identity and this broker's features",
-    answer: sessionAnswer,
+    response: sessionResponse,
     handle: async ({ caller, login, asCaller, broker, exchange }) => ({
       principal: caller.principal,
       mechanism: login.mechanism,

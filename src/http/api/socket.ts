@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import type { WebSocket } from 'ws';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { errorBody } from '../errors.ts';
-import { clientGone, type Exchange } from '../exchange.ts';
+import { clientDisconnected, type Exchange } from '../exchange.ts';
 import type { ApiRequest, SocketEndpoint } from './endpoint.ts';
 
 /** The largest message from a client. */
@@ -41,7 +41,7 @@ export async function serveSocket(endpoint: SocketEndpoint, request: ApiRequest<
   exchange.request.socket.on('data', alive).on('drain', alive);
   holdPartialMessages(raw, exchange);
   raw.on('error', (error) => exchange.abort(new FlotillaError('INVALID_REQUEST', `The WebSocket failed: ${sentenceOf(error)}`)));
-  raw.on('close', () => exchange.abort(clientGone()));
+  raw.on('close', () => exchange.abort(clientDisconnected()));
   try {
     await endpoint.handle({ ...request, socket: { raw, send: (message) => send(raw, message, signal) } });
     signal.throwIfAborted();
@@ -106,7 +106,7 @@ function send(raw: WebSocket, message: object, signal: AbortSignal): Promise<voi
     signal.addEventListener('abort', aborted, { once: true });
     raw.send(JSON.stringify(message), (error) => {
       signal.removeEventListener('abort', aborted);
-      if (error) reject(clientGone());
+      if (error) reject(clientDisconnected());
       else resolve();
     });
   });

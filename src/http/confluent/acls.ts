@@ -58,7 +58,7 @@ export const aclEndpoints = [
     path: '/acls',
     summary: 'List the ACLs that match',
     input: filter,
-    answer: collection('KafkaAclList', acl),
+    response: collection('KafkaAclList', acl),
     handle: async (view, { input }) => {
       const acls = await view.admin.acls.list(filterOf(input), view.call);
       return view.list(
@@ -91,7 +91,7 @@ export const aclEndpoints = [
     path: '/acls',
     summary: 'Delete the ACLs that match',
     input: { ...v.entriesFromList(fieldNames, v.optional(filled)), ...v.entriesFromList(listed, filled) },
-    answer: v.object({ data: v.array(acl) }),
+    response: v.object({ data: v.array(acl) }),
     handle: async (view, { input }) => {
       const wanted = filterOf(input);
       // The SDK refuses an empty filter. Here the caller has written ANY four times.

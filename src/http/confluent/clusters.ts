@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { byId } from '../../admin/brokers.ts';
 import type { BrokerInfo } from '../../client/index.ts';
-import { whole } from '../api/admin/shapes.ts';
+import { integer } from '../api/admin/shapes.ts';
 import { endpoint } from '../api/endpoint.ts';
 import { clusterEndpoint, collection, found, maybeText, related, resource, TAG, View } from './resource.ts';
 
@@ -19,7 +19,7 @@ const broker = resource('KafkaBroker', {
   partition_replicas: related,
 });
 
-export const brokerInput = { broker_id: whole(0) };
+export const brokerInput = { broker_id: integer(0) };
 
 async function clusterData(view: View) {
   const { controllerId } = await view.admin.metadata(view.call);
@@ -69,19 +69,19 @@ export const clusterEndpoints = [
     path: '/v3/clusters',
     tag: TAG,
     summary: 'List the one cluster',
-    answer: collection('KafkaClusterList', cluster),
+    response: collection('KafkaClusterList', cluster),
     handle: async ({ client, broker: { clusterId }, exchange }) => {
       const view = new View(clusterId, client.admin, exchange);
       return view.list('KafkaClusterList', [await clusterData(view)]);
     },
   }),
-  clusterEndpoint({ id: 'GetCluster', method: 'GET', path: '', summary: 'Get the cluster', answer: cluster, handle: clusterData }),
+  clusterEndpoint({ id: 'GetCluster', method: 'GET', path: '', summary: 'Get the cluster', response: cluster, handle: clusterData }),
   clusterEndpoint({
     id: 'ListBrokers',
     method: 'GET',
     path: '/brokers',
     summary: 'List the live brokers',
-    answer: collection('KafkaBrokerList', broker),
+    response: collection('KafkaBrokerList', broker),
     handle: async (view) =>
       view.list(
         'KafkaBrokerList',
@@ -94,7 +94,7 @@ export const clusterEndpoints = [
     path: '/brokers/{broker_id}',
     summary: 'Get a broker',
     input: brokerInput,
-    answer: broker,
+    response: broker,
     handle: async (view, { input }) => brokerData(view, await findBroker(view, input.broker_id)),
   }),
 ];

@@ -6,7 +6,7 @@ import type { ConfigOwner, DescribedConfig, DescribedConfigSource } from '../../
 import { givenSettings, listOf } from '../api/admin/shapes.ts';
 import type { Endpoint } from '../api/endpoint.ts';
 import { brokerInput, findBroker, liveBrokers } from './clusters.ts';
-import { askEach } from './each.ts';
+import { queryEach } from './each.ts';
 import { badRequest, clusterEndpoint, collection, found, maybeText, resource, type View } from './resource.ts';
 
 /** The answer is written in one piece, and has about 20 kB for each topic. */
@@ -90,7 +90,7 @@ function endpointsOf(kind: keyof typeof shapes, path: string, ofOwner: v.ObjectE
       id: `List${kind}Configs`,
       method: 'GET',
       summary: `List the settings of ${whose}`,
-      answer: collection(`Kafka${kind}ConfigList`, shapes[kind]),
+      response: collection(`Kafka${kind}ConfigList`, shapes[kind]),
       handle: async (view, { input }) => view.list(`Kafka${kind}ConfigList` as const, await configsOf(view, await ownerOf(view, input))),
     }),
     clusterEndpoint({
@@ -110,7 +110,7 @@ function endpointsOf(kind: keyof typeof shapes, path: string, ofOwner: v.ObjectE
       id: `Get${kind}Config`,
       method: 'GET',
       summary: `Get a setting of ${whose}`,
-      answer: shapes[kind],
+      response: shapes[kind],
       handle: async (view, { input }) => {
         const configs = await configsOf(view, await ownerOf(view, input as OwnerInput));
         return found(
@@ -146,12 +146,12 @@ export const configEndpoints = [
     method: 'GET',
     path: '/topics/-/configs',
     summary: 'List the settings of all topics',
-    answer: collection('KafkaTopicConfigList', shapes.Topic as v.GenericSchema),
+    response: collection('KafkaTopicConfigList', shapes.Topic as v.GenericSchema),
     handle: async (view) => {
       const topics = await view.admin.listTopics(view.call);
       if (topics.length > MAX_TOPICS)
         throw badRequest(`This path serves ${MAX_TOPICS} topics at most. Ask for each, or use /api/definitions.`);
-      return view.list('KafkaTopicConfigList', (await askEach(topics, ({ name }) => configsOf(view, { topic: name }))).flat());
+      return view.list('KafkaTopicConfigList', (await queryEach(topics, ({ name }) => configsOf(view, { topic: name }))).flat());
     },
   }),
   clusterEndpoint({
@@ -159,9 +159,9 @@ export const configEndpoints = [
     method: 'GET',
     path: '/brokers/-/configs',
     summary: 'List the settings of all live brokers',
-    answer: collection('KafkaBrokerConfigList', shapes.Broker as v.GenericSchema),
+    response: collection('KafkaBrokerConfigList', shapes.Broker as v.GenericSchema),
     handle: async (view) => {
-      const configs = await askEach(await liveBrokers(view), ({ brokerId }) => configsOf(view, { brokerId }));
+      const configs = await queryEach(await liveBrokers(view), ({ brokerId }) => configsOf(view, { brokerId }));
       return view.list('KafkaBrokerConfigList', configs.flat());
     },
   }),

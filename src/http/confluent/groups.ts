@@ -1,13 +1,13 @@
 /** Consumer groups, their consumers, assignments and lags. */
 import * as v from 'valibot';
 import type { GroupDescription, GroupMember } from '../../client/index.ts';
-import { whole } from '../api/admin/shapes.ts';
-import { askEach } from './each.ts';
+import { integer } from '../api/admin/shapes.ts';
+import { queryEach } from './each.ts';
 import { clusterEndpoint, collection, found, maybeText, related, resource, type View } from './resource.ts';
 
 const ofGroup = { consumer_group_id: v.string() };
 const ofConsumer = { ...ofGroup, consumer_id: v.string() };
-const ofPartition = { topic_name: v.string(), partition_id: whole(0) };
+const ofPartition = { topic_name: v.string(), partition_id: integer(0) };
 const names = { instance_id: maybeText, client_id: v.string() };
 
 const group = resource('KafkaConsumerGroup', {
@@ -163,10 +163,10 @@ export const groupEndpoints = [
     method: 'GET',
     path: '/consumer-groups',
     summary: 'List the consumer groups',
-    answer: collection('KafkaConsumerGroupList', group),
+    response: collection('KafkaConsumerGroupList', group),
     handle: async (view) => {
       const { groups } = view.admin;
-      const data = await askEach(await groups.list(view.call), async (each) =>
+      const data = await queryEach(await groups.list(view.call), async (each) =>
         groupData(view, await groups.describe(each.group, view.call)),
       );
       return view.list('KafkaConsumerGroupList', data);
@@ -178,7 +178,7 @@ export const groupEndpoints = [
     path: GROUP,
     summary: 'Get a consumer group',
     input: ofGroup,
-    answer: group,
+    response: group,
     handle: async (view, { input }) => groupData(view, await view.admin.groups.describe(input.consumer_group_id, view.call)),
   }),
   clusterEndpoint({
@@ -187,7 +187,7 @@ export const groupEndpoints = [
     path: `${GROUP}/consumers`,
     summary: 'List the consumers of a group',
     input: ofGroup,
-    answer: collection('KafkaConsumerList', consumer),
+    response: collection('KafkaConsumerList', consumer),
     handle: async (view, { input }) => {
       const { group, members } = await view.admin.groups.describe(input.consumer_group_id, view.call);
       return view.list(
@@ -202,7 +202,7 @@ export const groupEndpoints = [
     path: CONSUMER,
     summary: 'Get a consumer',
     input: ofConsumer,
-    answer: consumer,
+    response: consumer,
     handle: async (view, { input }) => consumerData(view, input.consumer_group_id, await findMember(view, input)),
   }),
   clusterEndpoint({
@@ -211,7 +211,7 @@ export const groupEndpoints = [
     path: `${CONSUMER}/assignments`,
     summary: 'List the partitions of a consumer',
     input: ofConsumer,
-    answer: collection('KafkaConsumerAssignmentList', assignment),
+    response: collection('KafkaConsumerAssignmentList', assignment),
     handle: async (view, { input }) => view.list('KafkaConsumerAssignmentList', await assignmentsOf(view, input)),
   }),
   clusterEndpoint({
@@ -220,7 +220,7 @@ export const groupEndpoints = [
     path: `${CONSUMER}/assignments/${PARTITION}`,
     summary: 'Get a partition of a consumer',
     input: { ...ofConsumer, ...ofPartition },
-    answer: assignment,
+    response: assignment,
     handle: async (view, { input }) => ofThisPartition(await assignmentsOf(view, input), input, 'assignment'),
   }),
   clusterEndpoint({
@@ -229,7 +229,7 @@ export const groupEndpoints = [
     path: `${GROUP}/lags`,
     summary: 'List the lags of a group',
     input: ofGroup,
-    answer: collection('KafkaConsumerLagList', lag),
+    response: collection('KafkaConsumerLagList', lag),
     handle: async (view, { input }) => view.list('KafkaConsumerLagList', await lagsOf(view, input.consumer_group_id)),
   }),
   clusterEndpoint({
@@ -238,7 +238,7 @@ export const groupEndpoints = [
     path: `${GROUP}/lags/${PARTITION}`,
     summary: 'Get the lag of a group in a partition',
     input: { ...ofGroup, ...ofPartition },
-    answer: lag,
+    response: lag,
     handle: async (view, { input }) => ofThisPartition(await lagsOf(view, input.consumer_group_id), input, 'committed offset'),
   }),
   clusterEndpoint({
@@ -247,7 +247,7 @@ export const groupEndpoints = [
     path: `${GROUP}/lag-summary`,
     summary: 'Get the largest and the total lag of a group',
     input: ofGroup,
-    answer: lagSummary,
+    response: lagSummary,
     handle: (view, { input }) => lagSummaryOf(view, input.consumer_group_id),
   }),
 ];

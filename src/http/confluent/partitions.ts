@@ -1,15 +1,15 @@
 /** Partitions, their offsets, replicas and reassignments. */
 import * as v from 'valibot';
 import type { OngoingReassignment, PartitionInfo } from '../../client/index.ts';
-import { whole } from '../api/admin/shapes.ts';
+import { integer } from '../api/admin/shapes.ts';
 import { brokerInput, findBroker } from './clusters.ts';
-import { askEach } from './each.ts';
+import { queryEach } from './each.ts';
 import { clusterEndpoint, collection, found, related, resource, type View } from './resource.ts';
 
-const place = { topic_name: v.string(), partition_id: whole(0) };
-const partition = resource('KafkaPartition', { ...place, leader: v.optional(related), replicas: related, reassignment: related });
+const partitionPath = { topic_name: v.string(), partition_id: integer(0) };
+const partition = resource('KafkaPartition', { ...partitionPath, leader: v.optional(related), replicas: related, reassignment: related });
 const replica = resource('KafkaReplica', {
-  ...place,
+  ...partitionPath,
   broker_id: v.number(),
   is_leader: v.boolean(),
   is_in_sync: v.boolean(),
@@ -17,7 +17,7 @@ const replica = resource('KafkaReplica', {
 });
 const replicaList = collection('KafkaReplicaList', replica);
 const reassignment = resource('KafkaReassignment', {
-  ...place,
+  ...partitionPath,
   adding_replicas: v.array(v.number()),
   removing_replicas: v.array(v.number()),
   replicas: related,
@@ -77,7 +77,7 @@ export const partitionEndpoints = [
     path: '/topics/{topic_name}/partitions',
     summary: 'List the partitions of a topic',
     input: { topic_name: v.string() },
-    answer: collection('KafkaPartitionList', partition),
+    response: collection('KafkaPartitionList', partition),
     handle: async (view, { input }) => {
       const { name, partitions } = await view.admin.describeTopic(input.topic_name, view.call);
       return view.list(
@@ -91,8 +91,8 @@ export const partitionEndpoints = [
     method: 'GET',
     path: PARTITION,
     summary: 'Get a partition',
-    input: place,
-    answer: partition,
+    input: partitionPath,
+    response: partition,
     handle: async (view, { input }) => partitionData(view, input.topic_name, await findPartition(view, input)),
   }),
   clusterEndpoint({
@@ -100,8 +100,8 @@ export const partitionEndpoints = [
     method: 'GET',
     path: `${PARTITION}/offset`,
     summary: 'Get the earliest and the latest offset of a partition',
-    input: place,
-    answer: resource('KafkaPartitionWithOffsets', { ...place, earliest_offset: v.number(), latest_offset: v.number() }),
+    input: partitionPath,
+    response: resource('KafkaPartitionWithOffsets', { ...partitionPath, earliest_offset: v.number(), latest_offset: v.number() }),
     handle: async (view, { input: { topic_name: topic, partition_id: partition } }) => {
       const queries = (['beginning', 'end'] as const).map((at) => ({ topic, partition, at }));
       const [earliest_offset = 0, latest_offset = 0] = await view.admin.listOffsets(queries, view.call);
@@ -118,8 +118,8 @@ export const partitionEndpoints = [
     method: 'GET',
     path: `${PARTITION}/replicas`,
     summary: 'List the replicas of a partition',
-    input: place,
-    answer: replicaList,
+    input: partitionPath,
+    response: replicaList,
     handle: async (view, { input }) =>
       view.list('KafkaReplicaList', replicasData(view, input.topic_name, await findPartition(view, input))),
   }),
@@ -128,8 +128,8 @@ export const partitionEndpoints = [
     method: 'GET',
     path: `${PARTITION}/replicas/{broker_id}`,
     summary: 'Get a replica',
-    input: { ...place, ...brokerInput },
-    answer: replica,
+    input: { ...partitionPath, ...brokerInput },
+    response: replica,
     handle: async (view, { input }) => {
       const all = replicasData(view, input.topic_name, await findPartition(view, input));
       return found(
@@ -144,14 +144,14 @@ export const partitionEndpoints = [
     path: '/brokers/{broker_id}/partition-replicas',
     summary: 'List the replicas on a broker',
     input: brokerInput,
-    answer: replicaList,
+    response: replicaList,
     handle: async (view, { input }) => {
       const { admin, call } = view;
       const { brokerId } = await findBroker(view, input.broker_id);
       const held = (await admin.listTopics(call)).filter(({ partitions }) =>
         partitions.some(({ replicas }) => replicas.includes(brokerId)),
       );
-      const ofTopics = await askEach(held, async ({ name }) => {
+      const ofTopics = await queryEach(held, async ({ name }) => {
         const { partitions } = await admin.describeTopic(name, call);
         return partitions.flatMap((each) => replicasData(view, name, each)).filter(({ broker_id }) => broker_id === brokerId);
       });
@@ -163,7 +163,7 @@ export const partitionEndpoints = [
     method: 'GET',
     path: '/topics/-/partitions/-/reassignment',
     summary: 'List all reassignments',
-    answer: reassignmentList,
+    response: reassignmentList,
     handle: async (view) => view.list('KafkaReassignmentList', await reassignments(view, [])),
   }),
   clusterEndpoint({
@@ -172,7 +172,7 @@ export const partitionEndpoints = [
     path: '/topics/{topic_name}/partitions/-/reassignment',
     summary: 'List the reassignments of a topic',
     input: { topic_name: v.string() },
-    answer: reassignmentList,
+    response: reassignmentList,
     handle: async (view, { input }) => view.list('KafkaReassignmentList', await reassignments(view, [input.topic_name])),
   }),
   clusterEndpoint({
@@ -180,8 +180,8 @@ export const partitionEndpoints = [
     method: 'GET',
     path: `${PARTITION}/reassignment`,
     summary: 'Get the reassignment of a partition',
-    input: place,
-    answer: reassignment,
+    input: partitionPath,
+    response: reassignment,
     handle: async (view, { input }) => {
       const all = await reassignments(view, [input.topic_name]);
       return found(

@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { type RecordPart, subjectOf } from '../../schema/framing.ts';
 import { schemaTypes } from '../../schema/types.ts';
-import { listOf, whole } from '../api/admin/shapes.ts';
+import { integer, listOf } from '../api/admin/shapes.ts';
 import { type Encode, encoders, schemaEncoder } from '../api/records/encoding.ts';
 import type { Gateway } from '../api/records/gateway.ts';
 import type { Outgoing } from '../api/records/sender.ts';
@@ -21,14 +21,14 @@ const part = v.strictObject({
   type: v.nullish(type),
   subject: v.nullish(v.string()),
   subject_name_strategy: v.nullish(v.picklist(['TOPIC_NAME', 'RECORD_NAME', 'TOPIC_RECORD_NAME'])),
-  schema_id: v.nullish(whole(0)),
-  schema_version: v.nullish(whole(1)),
+  schema_id: v.nullish(integer(0)),
+  schema_version: v.nullish(integer(1)),
   schema: v.nullish(v.string()),
   data: v.optional(v.unknown()),
 });
 
 export const produceRequest = v.strictObject({
-  partition_id: v.nullish(whole(0)),
+  partition_id: v.nullish(integer(0)),
   headers: v.nullish(listOf(v.strictObject({ name: v.string(), value: v.nullish(v.string()) })), []),
   key: v.nullish(part),
   value: v.nullish(part),

@@ -6,13 +6,13 @@ import { listOf } from '../api/admin/shapes.ts';
 import { Content } from '../api/endpoint.ts';
 import { checked } from '../api/input.ts';
 import { MAX_JSON_BYTES, parseExact } from '../api/records/exact-json.ts';
-import { type Gateway, nextTurn, Turn } from '../api/records/gateway.ts';
+import { type Gateway, nextTurn, TimeSlice } from '../api/records/gateway.ts';
 import { inRounds, isRefusal, type Outcome, senderOf, sizeOf } from '../api/records/sender.ts';
 import { confluentErrorBody, HttpError } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { objectsOf } from './concatenated.ts';
 import { type ProduceRequest, partReport, produceRequest, type ReadRecord, RecordReader } from './record-reader.ts';
-import { badRequest, clusterEndpoint, inConfluentsTerms, type View } from './resource.ts';
+import { badRequest, clusterEndpoint, toConfluentError, type View } from './resource.ts';
 
 /** Yield to the event loop after this many records. */
 const SLICE_RECORDS = 500;
@@ -61,7 +61,7 @@ class Delivery {
   /** Stops early at a size limit, because a schema's defaults can turn a short item into a large record. */
   async #readSome<Item>(items: readonly Item[], requestOf: (item: Item) => ProduceRequest): Promise<(ReadRecord | FlotillaError)[]> {
     const records: (ReadRecord | FlotillaError)[] = [];
-    const turn = new Turn(this.#gateway.signal);
+    const turn = new TimeSlice(this.#gateway.signal);
     let bytes = 0;
     for (const item of items) {
       const record = await this.#read(() => requestOf(item));
@@ -105,7 +105,7 @@ class Delivery {
 }
 
 function failureOf(error: FlotillaError): Report {
-  return confluentErrorBody(inConfluentsTerms(error));
+  return confluentErrorBody(toConfluentError(error));
 }
 
 function requestOf(bytes: Buffer): ProduceRequest {
@@ -145,8 +145,8 @@ export const recordEndpoints = [
     takesAnyCluster: true,
     input,
     body: produceRequest,
-    takes: [JSON_TYPE],
-    answer: v.union([v.object({ error_code: v.literal(200), ...delivered.entries }), failed]),
+    consumes: [JSON_TYPE],
+    response: v.union([v.object({ error_code: v.literal(200), ...delivered.entries }), failed]),
     handle: async (view, request) => {
       const objects = objectsOf(request.exchange.chunks(), MAX_JSON_BYTES);
       const first = await objects.next();
@@ -162,8 +162,8 @@ export const recordEndpoints = [
     takesAnyCluster: true,
     input,
     body: batch,
-    takes: [JSON_TYPE],
-    answer: v.object({
+    consumes: [JSON_TYPE],
+    response: v.object({
       successes: v.array(v.object({ id, ...delivered.entries })),
       failures: v.array(v.object({ id, ...failed.entries })),
     }),

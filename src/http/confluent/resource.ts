@@ -98,12 +98,12 @@ export function clusterEndpoint<
     input: { cluster_id: v.string(), ...declared.input } as unknown as Input,
     handle: async (request) => {
       const { clusterId } = request.broker;
-      const asked = (request.input as { readonly cluster_id?: string }).cluster_id;
-      if (asked !== clusterId && !declared.takesAnyCluster) throw notFound(`cluster ${asked}. This one is ${clusterId}`);
+      const requestedId = (request.input as { readonly cluster_id?: string }).cluster_id;
+      if (requestedId !== clusterId && !declared.takesAnyCluster) throw notFound(`cluster ${requestedId}. This one is ${clusterId}`);
       try {
         return await declared.handle(new View(clusterId, request.client.admin, request.exchange), request);
       } catch (error) {
-        throw error instanceof FlotillaError ? inConfluentsTerms(error) : error;
+        throw error instanceof FlotillaError ? toConfluentError(error) : error;
       }
     },
   });
@@ -122,7 +122,7 @@ export function found<Item>(item: Item | undefined, what: string): Item {
 const unknownTopic: readonly ErrorCode[] = ['UNKNOWN_TOPIC_OR_PARTITION', 'UNKNOWN_TOPIC_ID'];
 
 /** Confluent has codes of its own for an unknown topic, and for a request that a broker refuses. */
-export function inConfluentsTerms(error: FlotillaError): FlotillaError {
+export function toConfluentError(error: FlotillaError): FlotillaError {
   const { code, message } = error;
   if (error instanceof HttpError) return error;
   if (unknownTopic.includes(code)) return new HttpError(404, code, message, { details: { error_code: 40403 } });

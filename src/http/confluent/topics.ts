@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { FlotillaError } from '../../base/errors.ts';
 import { isInternal } from '../../base/internal-topics.ts';
-import { listOf, whole } from '../api/admin/shapes.ts';
+import { integer, listOf } from '../api/admin/shapes.ts';
 import { summaryOf, type TopicSummary } from '../api/admin/topics.ts';
 import { Content } from '../api/endpoint.ts';
 import { configValue } from './configs.ts';
@@ -23,7 +23,7 @@ const input = { topic_name: v.string() };
 
 /** Generated clients send 0 for a number that was not set, and Kafka has -1 for the default. */
 const countOrDefault = v.pipe(
-  v.nullish(whole(-1), -1),
+  v.nullish(integer(-1), -1),
   v.transform((count) => (count > 0 ? count : undefined)),
 );
 
@@ -51,7 +51,7 @@ export const topicEndpoints = [
     method: 'GET',
     path: '/topics',
     summary: 'List the topics',
-    answer: collection('KafkaTopicList', topic),
+    response: collection('KafkaTopicList', topic),
     handle: async (view) => {
       const topics = (await view.admin.listTopics(view.call)).sort((a, b) => (a.name < b.name ? -1 : 1));
       return view.list(
@@ -73,7 +73,7 @@ export const topicEndpoints = [
       configs: v.nullish(listOf(v.strictObject({ name: v.string(), value: configValue })), []),
       validate_only: v.nullish(v.boolean(), false),
     }),
-    answer: topic,
+    response: topic,
     status: 201,
     otherStatuses: { 200: 'With `validate_only`: the topic could be created.' },
     handle: async (view, { body, exchange }) => {
@@ -94,7 +94,7 @@ export const topicEndpoints = [
     path: '/topics/{topic_name}',
     summary: 'Get a topic',
     input,
-    answer: topic,
+    response: topic,
     handle: (view, { input }) => describe(view, input.topic_name),
   }),
   clusterEndpoint({
@@ -103,8 +103,8 @@ export const topicEndpoints = [
     path: '/topics/{topic_name}',
     summary: 'Add partitions to a topic',
     input,
-    body: v.strictObject({ partitions_count: whole(1) }),
-    answer: topic,
+    body: v.strictObject({ partitions_count: integer(1) }),
+    response: topic,
     handle: async (view, { input: { topic_name: name }, body: { partitions_count: count } }) => {
       const before = await describe(view, name);
       if (before.partitions_count === count) throw new FlotillaError('INVALID_PARTITIONS', `${name} has ${count} partitions already.`);

@@ -15,7 +15,7 @@ export const addOffsetsToTxn = defineApi({
   flexibleSince: 3,
   request: struct({ transactionalId: string, producerId: int64, producerEpoch: int16, groupId: string }),
   response: struct({ throttleTimeMs: from(0, int32), errorCode: int16 }),
-  answer: async ({ transactionalId, producerId, producerEpoch: epoch, groupId }, call) => {
+  handle: async ({ transactionalId, producerId, producerEpoch: epoch, groupId }, call) => {
     await call.operations.transactions.addGroup({ transactionalId, producerId, epoch }, groupId, coordinatorCall(call));
     return { errorCode: NO_ERROR };
   },

@@ -30,21 +30,21 @@ export const addPartitionsToTxn = defineApi({
   flexibleSince: 3,
   request,
   response,
-  answer: async (asked, call) => {
+  handle: async (requested, call) => {
     const { transactions, broker } = call.operations;
     const producer = {
-      transactionalId: asked.v3AndBelowTransactionalId,
-      producerId: asked.v3AndBelowProducerId,
-      epoch: asked.v3AndBelowProducerEpoch,
+      transactionalId: requested.v3AndBelowTransactionalId,
+      producerId: requested.v3AndBelowProducerId,
+      epoch: requested.v3AndBelowProducerEpoch,
     };
-    const named = asked.v3AndBelowTopics.flatMap(({ name, partitions }) => partitions.map((partition) => ({ topic: name, partition })));
+    const named = requested.v3AndBelowTopics.flatMap(({ name, partitions }) => partitions.map((partition) => ({ topic: name, partition })));
     const errors = await transactions.addPartitions(producer, named, coordinatorCall(call));
-    return results(asked, (at) => {
+    return results(requested, (at) => {
       const error = errors[at];
       return error === undefined ? NO_ERROR : coordinatorCode(kafkaError(broker, error), call.version >= FENCED_SINCE);
     });
   },
-  refuse: (error, asked, { version }) => results(asked, () => coordinatorCode(error, version >= FENCED_SINCE)),
+  refuse: (error, requested, { version }) => results(requested, () => coordinatorCode(error, version >= FENCED_SINCE)),
 });
 
 /** `codeOf` gets a partition's position among all partitions of the request. */

@@ -20,7 +20,7 @@ export const alterClientQuotas = defineApi({
     throttleTimeMs: from(0, int32),
     entries: array(struct({ errorCode: int16, errorMessage: nullable(string), entity: quotaEntity })),
   }),
-  answer: async ({ entries, validateOnly }, call) => {
+  handle: async ({ entries, validateOnly }, call) => {
     const items = entries.map(({ entity, ops }) => {
       const values = ops.map(({ key, value, remove }) => ({ key, value: remove ? undefined : value }));
       return orRefusal(() => ({ entity: entityOf(entity), values }));

@@ -19,7 +19,7 @@ export const alterConfigs = defineApi({
     validateOnly: boolean,
   }),
   response: struct({ throttleTimeMs: from(0, int32), responses: array(resourceResult) }),
-  answer: async ({ resources, validateOnly }, call) => ({
+  handle: async ({ resources, validateOnly }, call) => ({
     responses: await alteredResources(
       resources,
       ({ resourceType, configs }, named) => {

@@ -25,7 +25,7 @@ export const alterPartitionReassignments = defineApi({
     errorMessage: nullable(string),
     responses: array(struct({ name: string, partitions: array(partitionResult) })),
   }),
-  answer: async ({ timeoutMs, allowReplicationFactorChange, topics }, call) => {
+  handle: async ({ timeoutMs, allowReplicationFactorChange, topics }, call) => {
     const wanted = topics.flatMap(({ name: topic, partitions }) =>
       partitions.map(({ partitionIndex, replicas }) => ({ topic, partition: partitionIndex, brokers: replicas ?? undefined })),
     );

@@ -18,8 +18,8 @@ export const alterReplicaLogDirs = defineApi({
     throttleTimeMs: from(0, int32),
     results: array(struct({ topicName: string, partitions: array(struct({ partitionIndex: int32, errorCode: int16 })) })),
   }),
-  answer: ({ dirs }, { operations: { broker }, caller }) => {
-    broker.rights.require(caller, 'move-replicas');
+  handle: ({ dirs }, { operations: { broker }, caller }) => {
+    broker.authorizer.require(caller, 'move-replicas');
     const here = broker.config.dataDirectory;
     const replicas = [...broker.partitions.all()];
     const isHere = (topic: string, partition: number) => replicas.some((each) => each.topic === topic && each.partition === partition);

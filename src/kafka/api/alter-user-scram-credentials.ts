@@ -25,10 +25,10 @@ export const alterUserScramCredentials = defineApi({
     throttleTimeMs: from(0, int32),
     results: array(struct({ user: string, errorCode: int16, errorMessage: nullable(string) })),
   }),
-  answer: async (asked, call) => {
-    const users = usersOf(asked);
-    const deletions = Map.groupBy(asked.deletions, ({ name }) => name);
-    const upsertions = Map.groupBy(asked.upsertions, ({ name }) => name);
+  handle: async (requested, call) => {
+    const users = usersOf(requested);
+    const deletions = Map.groupBy(requested.deletions, ({ name }) => name);
+    const upsertions = Map.groupBy(requested.upsertions, ({ name }) => name);
     const changeOf = (name: string) => ({
       name,
       set: (upsertions.get(name) ?? []).map((password) => ({ ...password, mechanism: mechanismOf(password) })),
@@ -38,7 +38,7 @@ export const alterUserScramCredentials = defineApi({
     const { result } = await alterUsers(call.operations, call, { items, allOrNothing: false });
     return { results: users.map((user, at) => ({ user, ...outcomeOf(refusalOf(result[at])) })) };
   },
-  refuse: ({ errorCode, errorMessage }, asked) => ({ results: usersOf(asked).map((user) => ({ user, errorCode, errorMessage })) }),
+  refuse: ({ errorCode, errorMessage }, requested) => ({ results: usersOf(requested).map((user) => ({ user, errorCode, errorMessage })) }),
 });
 
 function usersOf({ deletions, upsertions }: Read<typeof request>): string[] {

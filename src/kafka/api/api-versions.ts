@@ -34,7 +34,7 @@ export const apiVersions = defineApi({
     finalizedFeatures: tagged(2, 3, array(struct({ name: string, maxVersionLevel: int16, minVersionLevel: int16 }))),
     zkMigrationReady: tagged(3, 3, boolean),
   }),
-  answer: (request, call) => {
+  handle: (request, call) => {
     const { version } = call;
     const { image } = call.operations.broker.metadata;
     if (version > apiVersions.versions[1]) return { errorCode: UNSUPPORTED_VERSION, apiKeys: servedVersions(call) };

@@ -4,7 +4,7 @@ import { checkNamedGroup } from '../../broker/operations/group-input.ts';
 import type { DescribedGroup } from '../../broker/operations/groups.ts';
 import { byNamedTopic } from '../../broker/operations/named-partitions.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
-import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
+import { AUTHORIZED_OPERATIONS_OMITTED, authorizedOperations } from '../authorized-operations.ts';
 import { groupError, ofGroup } from '../groups/errors.ts';
 import type { PartitionKey } from '../groups/partitions.ts';
 import { inSlices } from '../groups/slices.ts';
@@ -44,7 +44,14 @@ const group = struct({
   authorizedOperations: int32,
 });
 
-const NOTHING = { groupState: '', groupEpoch: 0, assignmentEpoch: 0, assignorName: '', members: [], authorizedOperations: NOT_ASKED };
+const NOTHING = {
+  groupState: '',
+  groupEpoch: 0,
+  assignmentEpoch: 0,
+  assignorName: '',
+  members: [],
+  authorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
+};
 
 export const consumerGroupDescribe = defineApi({
   key: 69,
@@ -53,7 +60,7 @@ export const consumerGroupDescribe = defineApi({
   flexibleSince: 0,
   request: struct({ groupIds: array(string), includeAuthorizedOperations: boolean }),
   response: struct({ throttleTimeMs: from(0, int32), groups: array(group) }),
-  answer: async ({ groupIds, includeAuthorizedOperations }, call) => {
+  handle: async ({ groupIds, includeAuthorizedOperations }, call) => {
     return { groups: await inSlices(call, groupIds, (groupId) => describedGroup(groupId, includeAuthorizedOperations, call)) };
   },
   refuse: (error, { groupIds }) => {
@@ -65,7 +72,7 @@ export const consumerGroupDescribe = defineApi({
 async function describedGroup(groupId: string, includesOperations: boolean, call: KafkaCall): Promise<Written<typeof group>> {
   const { broker, groups } = call.operations;
   try {
-    broker.rights.check(call.caller, 'describe-group', groupId);
+    broker.authorizer.check(call.caller, 'describe-group', groupId);
     checkNamedGroup(groupId);
     const described = await groups.describeGroup(groupId, call);
     if (typeOf(described) !== 'consumer') throw new FlotillaError('GROUP_ID_NOT_FOUND', `Group ${groupId} is not a consumer group.`);
@@ -77,7 +84,7 @@ async function describedGroup(groupId: string, includesOperations: boolean, call
     const { epoch, assignmentEpoch, assignor } = described.group;
     return {
       ...{ errorCode: 0, errorMessage: null, groupId, groupState: stateOf(described) },
-      authorizedOperations: includesOperations ? authorizedOperations(call, 'group', groupId) : NOT_ASKED,
+      authorizedOperations: includesOperations ? authorizedOperations(call, 'group', groupId) : AUTHORIZED_OPERATIONS_OMITTED,
       ...{
         groupEpoch: epoch,
         assignmentEpoch,

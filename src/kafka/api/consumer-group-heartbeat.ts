@@ -39,22 +39,23 @@ export const consumerGroupHeartbeat = defineApi({
     heartbeatIntervalMs: int32,
     assignment: nullable(struct({ topicPartitions })),
   }),
-  answer: async (asked, call) => {
-    const { groupId, memberEpoch, rebalanceTimeoutMs } = asked;
+  handle: async (requested, call) => {
+    const { groupId, memberEpoch, rebalanceTimeoutMs } = requested;
     const { heartbeatMembers } = call.operations;
-    const memberId = asked.memberId === '' && call.version === 0 && memberEpoch === 0 ? heartbeatMembers.mintMemberId() : asked.memberId;
+    const memberId =
+      requested.memberId === '' && call.version === 0 && memberEpoch === 0 ? heartbeatMembers.mintMemberId() : requested.memberId;
     const given = {
-      ...{ groupId, memberId, epoch: memberEpoch, instanceId: asked.instanceId ?? '', rack: asked.rackId ?? undefined },
+      ...{ groupId, memberId, epoch: memberEpoch, instanceId: requested.instanceId ?? '', rack: requested.rackId ?? undefined },
       rebalanceTimeoutMs: rebalanceTimeoutMs === UNCHANGED ? undefined : rebalanceTimeoutMs,
-      ...{ topics: asked.subscribedTopicNames ?? undefined, pattern: asked.subscribedTopicRegex ?? undefined },
+      ...{ topics: requested.subscribedTopicNames ?? undefined, pattern: requested.subscribedTopicRegex ?? undefined },
       ...{
-        assignor: asked.serverAssignor ?? undefined,
-        held: asked.topicPartitions === null ? undefined : heldOf(asked.topicPartitions),
+        assignor: requested.serverAssignor ?? undefined,
+        held: requested.topicPartitions === null ? undefined : ownedOf(requested.topicPartitions),
       },
     };
-    const news = await heartbeatMembers.heartbeat(given, call);
-    if (news === undefined) return { errorCode: 0, errorMessage: null, memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: null };
-    const { epoch, heartbeatIntervalMs, assigned } = news;
+    const result = await heartbeatMembers.heartbeat(given, call);
+    if (result === undefined) return { errorCode: 0, errorMessage: null, memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: null };
+    const { epoch, heartbeatIntervalMs, assigned } = result;
     const assignment = assigned === undefined ? null : { topicPartitions: assignedOf(assigned) };
     return { errorCode: 0, errorMessage: null, memberId, memberEpoch: epoch, heartbeatIntervalMs, assignment };
   },
@@ -65,7 +66,7 @@ export const consumerGroupHeartbeat = defineApi({
 });
 
 /** Like {@link assignedOf}, ignores the metadata. A previous coordinator may have assigned a topic that this broker does not know yet. */
-function heldOf(topics: Read<typeof topicPartitions>): ReadonlySet<PartitionKey> {
+function ownedOf(topics: Read<typeof topicPartitions>): ReadonlySet<PartitionKey> {
   return new Set(topics.flatMap(({ topicId, partitions }) => partitions.map((partition) => partitionKey(topicId as TopicId, partition))));
 }
 

@@ -14,7 +14,7 @@ export const createAcls = defineApi({
   flexibleSince: 2,
   request: struct({ creations: array(aclCreation) }),
   response: struct({ throttleTimeMs: from(0, int32), results: array(struct({ errorCode: int16, errorMessage: nullable(string) })) }),
-  answer: async ({ creations }, call) => {
+  handle: async ({ creations }, call) => {
     checkAuthorizer(call);
     const items = creations.map((creation) => orRefusal(() => aclOf(creation)));
     const { result } = await create(call.operations, call, { items, allOrNothing: false });

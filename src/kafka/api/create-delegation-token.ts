@@ -32,15 +32,19 @@ export const createDelegationToken = defineApi({
     hmac: bytes,
     throttleTimeMs: from(0, int32),
   }),
-  answer: async (asked, call) => {
-    const wanted = { owner: ownerOf(asked, call), renewers: asked.renewers.map(principalOf), maxLifetimeMs: asked.maxLifetimeMs };
+  handle: async (requested, call) => {
+    const wanted = {
+      owner: ownerOf(requested, call),
+      renewers: requested.renewers.map(principalOf),
+      maxLifetimeMs: requested.maxLifetimeMs,
+    };
     const token = await call.operations.delegationTokens.create(call, wanted);
     const times = { issueTimestampMs: token.issuedMs, expiryTimestampMs: token.expiresMs, maxTimestampMs: token.maxExpiresMs };
     return { errorCode: NO_ERROR, ...holderFields(token), ...times, tokenId: token.tokenId, hmac: token.hmac };
   },
-  refuse: ({ errorCode }, asked, call) => ({
+  refuse: ({ errorCode }, requested, call) => ({
     errorCode,
-    ...holderFields({ owner: ownerOf(asked, call), requester: call.caller.principal }),
+    ...holderFields({ owner: ownerOf(requested, call), requester: call.caller.principal }),
     issueTimestampMs: NO_TIME,
     expiryTimestampMs: NO_TIME,
     maxTimestampMs: NO_TIME,

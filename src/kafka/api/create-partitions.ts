@@ -19,7 +19,7 @@ export const createPartitions = defineApi({
     throttleTimeMs: from(0, int32),
     results: array(struct({ name: string, errorCode: int16, errorMessage: nullable(string) })),
   }),
-  answer: async ({ topics, timeoutMs, validateOnly }, call) => {
+  handle: async ({ topics, timeoutMs, validateOnly }, call) => {
     const wanted = topics.map(({ name, count, assignments }) => ({
       name,
       count,

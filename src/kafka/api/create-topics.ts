@@ -3,7 +3,7 @@ import { ErrorCodes } from '../../base/errors.ts';
 import { createTopics as create } from '../../broker/operations/create-topics.ts';
 import { defineApi } from '../api.ts';
 import { outcomeOf } from '../errors.ts';
-import { toldOf } from '../settings.ts';
+import { configFieldsOf } from '../settings.ts';
 import { boolean, int8, int16, int32, string, uuid } from '../wire/primitives.ts';
 import { array, from, nullable, struct, tagged } from '../wire/schema.ts';
 
@@ -35,7 +35,7 @@ export const createTopics = defineApi({
   flexibleSince: 5,
   request: struct({ topics: array(topic), timeoutMs: int32, validateOnly: boolean }),
   response: struct({ throttleTimeMs: from(0, int32), topics: array(result) }),
-  answer: async ({ topics, timeoutMs, validateOnly }, call) => {
+  handle: async ({ topics, timeoutMs, validateOnly }, call) => {
     const wanted = topics.map(({ name, numPartitions, replicationFactor, assignments, configs }) => ({
       name,
       partitions: numPartitions,
@@ -51,7 +51,7 @@ export const createTopics = defineApi({
         ...{ name, ...outcomeOf(error), topicId },
         ...(error === undefined && configs === undefined
           ? { topicConfigErrorCode: ErrorCodes.TOPIC_AUTHORIZATION_FAILED.code }
-          : { numPartitions: partitions, replicationFactor: replicas, configs: configs?.map(toldOf) }),
+          : { numPartitions: partitions, replicationFactor: replicas, configs: configs?.map(configFieldsOf) }),
       })),
     };
   },

@@ -30,7 +30,7 @@ export const deleteAcls = defineApi({
     throttleTimeMs: from(0, int32),
     filterResults: array(struct({ errorCode: int16, errorMessage: nullable(string), matchingAcls: array(acl) })),
   }),
-  answer: async ({ filters }, call) => {
+  handle: async ({ filters }, call) => {
     checkAuthorizer(call);
     const items = filters.map((filter) => orRefusal(() => filterOf(filter)));
     const { result } = await remove(call.operations, call, { items, allOrNothing: false });

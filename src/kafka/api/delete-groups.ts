@@ -16,7 +16,7 @@ export const deleteGroups = defineApi({
   flexibleSince: 2,
   request: struct({ groupsNames: array(string) }),
   response: struct({ throttleTimeMs: from(0, int32), results: array(result) }),
-  answer: async ({ groupsNames }, call) => ({
+  handle: async ({ groupsNames }, call) => ({
     results: await inSlices(call, [...new Set(groupsNames)], (groupId) => deleted(groupId, call)),
   }),
   refuse: (error, { groupsNames }) => {

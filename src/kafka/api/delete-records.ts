@@ -1,5 +1,5 @@
 /** DeleteRecords: advances the start offsets of partitions. */
-import { obeyedTopic } from '../../broker/config/dynamic-config.ts';
+import { effectiveTopicConfig } from '../../broker/config/dynamic-config.ts';
 import { deleteRecords as deleteBefore } from '../../broker/operations/delete-records.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { kafkaError, NO_ERROR } from '../errors.ts';
@@ -24,8 +24,8 @@ export const deleteRecords = defineApi({
     throttleTimeMs: from(0, int32),
     topics: array(struct({ name: string, partitions: array(partitionResponse) })),
   }),
-  answer: async ({ topics, timeoutMs }, call) => {
-    const answers = topics.map(async ({ name, partitions }) => ({
+  handle: async ({ topics, timeoutMs }, call) => {
+    const responses = topics.map(async ({ name, partitions }) => ({
       name,
       partitions: await Promise.all(
         partitions.map(({ partitionIndex, offset }) =>
@@ -33,7 +33,7 @@ export const deleteRecords = defineApi({
         ),
       ),
     }));
-    return { topics: await Promise.all(answers) };
+    return { topics: await Promise.all(responses) };
   },
   refuse: ({ errorCode }, { topics }) => ({
     topics: topics.map(({ name, partitions }) => ({
@@ -63,8 +63,8 @@ async function deleted(
  * rely on that. Flotilla's own API allows it.
  */
 function isOnlyCompacted(name: string, { operations: { broker }, caller }: KafkaCall): boolean {
-  broker.rights.check(caller, 'delete-records', name);
+  broker.authorizer.check(caller, 'delete-records', name);
   const topic = broker.metadata.image.topics.get(broker.partitions.topicIdOf(name));
-  const { compacts, deletes } = obeyedTopic(topic?.configs ?? new Map(), broker.config.topicDefaults).config;
+  const { compacts, deletes } = effectiveTopicConfig(topic?.configs ?? new Map(), broker.config.topicDefaults).config;
   return compacts && !deletes;
 }

@@ -17,7 +17,7 @@ const result = struct({
   errorMessage: from(5, nullable(string)),
 });
 
-interface Asked {
+interface RequestedTopic {
   readonly name: string | null;
   readonly topicId: string;
 }
@@ -33,14 +33,14 @@ export const deleteTopics = defineApi({
     timeoutMs: int32,
   }),
   response: struct({ throttleTimeMs: from(0, int32), responses: array(result) }),
-  answer: async ({ topicNames, topics, timeoutMs }, call) => {
-    const terms: Call = { ...call, timeoutMs: Math.max(timeoutMs, 0) };
-    const asked: readonly Asked[] = [...topicNames.map((name) => ({ name, topicId: NO_UUID })), ...topics];
-    const each = Map.groupBy(asked, ({ name, topicId }) => `${name ?? ''}/${topicId}`);
+  handle: async ({ topicNames, topics, timeoutMs }, call) => {
+    const timedCall: Call = { ...call, timeoutMs: Math.max(timeoutMs, 0) };
+    const requested: readonly RequestedTopic[] = [...topicNames.map((name) => ({ name, topicId: NO_UUID })), ...topics];
+    const each = Map.groupBy(requested, ({ name, topicId }) => `${name ?? ''}/${topicId}`);
     const responses = Array.from(each.values(), ([first, ...others]) => {
-      const topic = first as Asked;
+      const topic = first as RequestedTopic;
       const errorMessage = problemOf(topic, others.length > 0);
-      return errorMessage === undefined ? deleted(topic, terms, call) : { ...topic, errorCode: INVALID_REQUEST, errorMessage };
+      return errorMessage === undefined ? deleted(topic, timedCall, call) : { ...topic, errorCode: INVALID_REQUEST, errorMessage };
     });
     return { responses: await Promise.all(responses) };
   },
@@ -50,19 +50,19 @@ export const deleteTopics = defineApi({
 });
 
 /** Returns undefined if the entry is valid. */
-function problemOf({ name, topicId }: Asked, isTwice: boolean): string | undefined {
+function problemOf({ name, topicId }: RequestedTopic, isTwice: boolean): string | undefined {
   if (name === null && topicId === NO_UUID) return 'Neither topic name nor id were specified.';
   if (name !== null && topicId !== NO_UUID) return 'You may not specify both topic name and topic id.';
   if (isTwice) return name === null ? 'Duplicate topic id.' : 'Duplicate topic name.';
   return undefined;
 }
 
-async function deleted(topic: Asked, terms: Call, { operations }: KafkaCall): Promise<Written<typeof result>> {
+async function deleted(topic: RequestedTopic, timedCall: Call, { operations }: KafkaCall): Promise<Written<typeof result>> {
   const { broker } = operations;
-  const asked = topic.topicId === NO_UUID ? undefined : (topic.topicId as TopicId);
-  const name = topic.name ?? (asked && broker.metadata.image.topics.get(asked)?.name) ?? null;
+  const requested = topic.topicId === NO_UUID ? undefined : (topic.topicId as TopicId);
+  const name = topic.name ?? (requested && broker.metadata.image.topics.get(requested)?.name) ?? null;
   try {
-    const { topicId } = await deleteTopic(operations, terms, { name: topic.name ?? '', topicId: asked });
+    const { topicId } = await deleteTopic(operations, timedCall, { name: topic.name ?? '', topicId: requested });
     return { name, topicId, errorCode: NO_ERROR, errorMessage: null };
   } catch (error) {
     const { errorCode, errorMessage } = kafkaError(broker, error);

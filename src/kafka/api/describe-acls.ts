@@ -26,7 +26,7 @@ export const describeAcls = defineApi({
       }),
     ),
   }),
-  answer: (request, call) => {
+  handle: (request, call) => {
     checkAuthorizer(call);
     const filter = orRefusal(() => filterOf(request));
     const acls = listAcls(call.operations.broker, call.caller, filter);

@@ -27,7 +27,7 @@ export const describeClientQuotas = defineApi({
     errorMessage: nullable(string),
     entries: nullable(array(struct({ entity: quotaEntity, values: array(struct({ key: string, value: float64 })) }))),
   }),
-  answer: (filter, { operations, caller }) => {
+  handle: (filter, { operations, caller }) => {
     const quotas = listQuotas(operations.broker, caller);
     const selects = selectorOf(filter);
     const entries = quotas

@@ -1,6 +1,6 @@
 /** DescribeCluster: the brokers, and the broker that clients should send changes to. */
 import { defineApi, type KafkaCall } from '../api.ts';
-import { clusterOperations, NOT_ASKED } from '../authorized-operations.ts';
+import { AUTHORIZED_OPERATIONS_OMITTED, clusterOperations } from '../authorized-operations.ts';
 import { controllerNode, registeredNode } from '../brokers.ts';
 import { boolean, int8, int16, int32, string } from '../wire/primitives.ts';
 import { array, from, nullable, struct } from '../wire/schema.ts';
@@ -30,9 +30,9 @@ export const describeCluster = defineApi({
     clusterId: string,
     controllerId: from(0, int32, -1),
     brokers: array(struct({ brokerId: int32, host: string, port: int32, rack: nullable(string), isFenced: from(2, boolean) })),
-    clusterAuthorizedOperations: from(0, int32, NOT_ASKED),
+    clusterAuthorizedOperations: from(0, int32, AUTHORIZED_OPERATIONS_OMITTED),
   }),
-  answer: ({ endpointType, includeFencedBrokers, includeClusterAuthorizedOperations }, call) => {
+  handle: ({ endpointType, includeFencedBrokers, includeClusterAuthorizedOperations }, call) => {
     if (endpointType !== BROKERS) {
       const errorCode = endpointType === CONTROLLERS ? MISMATCHED_ENDPOINT_TYPE : UNSUPPORTED_ENDPOINT_TYPE;
       return { errorCode, errorMessage: 'This is a broker endpoint. Use --bootstrap-server.', clusterId: '', brokers: [] };
@@ -42,7 +42,7 @@ export const describeCluster = defineApi({
       clusterId: call.operations.broker.metadata.image.clusterId ?? '',
       controllerId: controllerNode(call),
       brokers: knownBrokers(call, includeFencedBrokers),
-      clusterAuthorizedOperations: includeClusterAuthorizedOperations ? clusterOperations(call) : NOT_ASKED,
+      clusterAuthorizedOperations: includeClusterAuthorizedOperations ? clusterOperations(call) : AUTHORIZED_OPERATIONS_OMITTED,
     };
   },
   refuse: ({ errorCode, errorMessage }) => ({ errorCode, errorMessage, clusterId: '', brokers: [] }),

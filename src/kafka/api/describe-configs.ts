@@ -6,7 +6,7 @@ import type { DescribedSetting } from '../../broker/operations/other-brokers.ts'
 import { defineApi, type KafkaCall } from '../api.ts';
 import { asRootLogger, LOG_LEVEL_KEY } from '../broker-loggers.ts';
 import { NO_ERROR, outcomeOf } from '../errors.ts';
-import { ResourceType, resourceOf, sourceNumber, toldOf, typeNumber, withoutSettings } from '../settings.ts';
+import { configFieldsOf, ResourceType, resourceOf, sourceNumber, typeNumber, withoutSettings } from '../settings.ts';
 import type { Read, Written } from '../wire/codec.ts';
 import { LongArray, longArray } from '../wire/long-array.ts';
 import { boolean, int8, int16, int32, string } from '../wire/primitives.ts';
@@ -53,10 +53,10 @@ export const describeConfigs = defineApi({
   flexibleSince: FLEXIBLE_SINCE,
   request,
   response: struct({ throttleTimeMs: from(0, int32), results: longArray(result) }),
-  answer: async (asked, call) => {
+  handle: async (requested, call) => {
     const results = new LongArray(result, { number: call.version, flexible: call.version >= FLEXIBLE_SINCE });
-    for await (const slice of slicesOf(asked.resources, call.operations.broker.environment, SLICE_RESOURCES)) {
-      results.add(await Promise.all(slice.map((each) => described(each, asked, call))));
+    for await (const slice of slicesOf(requested.resources, call.operations.broker.environment, SLICE_RESOURCES)) {
+      results.add(await Promise.all(slice.map((each) => described(each, requested, call))));
       call.signal?.throwIfAborted();
       if (results.bytes > MAX_RESPONSE_BYTES) throw new FlotillaError('INVALID_REQUEST', TOO_LARGE);
     }
@@ -68,20 +68,20 @@ export const describeConfigs = defineApi({
 });
 
 async function described(
-  asked: Read<typeof resource>,
+  requested: Read<typeof resource>,
   { includeSynonyms, includeDocumentation }: Read<typeof request>,
   call: KafkaCall,
 ): Promise<Written<typeof result>> {
-  const { resourceType, resourceName, configurationKeys: keys } = asked;
-  const known = resourceOf(asked);
+  const { resourceType, resourceName, configurationKeys: keys } = requested;
+  const known = resourceOf(requested);
   const named = { resourceType, resourceName };
   // There are no client metrics subscriptions, so the result is empty and not an error.
   if (resourceType === ResourceType.clientMetrics) return { ...named, ...DESCRIBED, configs: [] };
-  if (known === undefined) return { ...named, errorCode: INVALID_REQUEST, errorMessage: withoutSettings(asked), configs: [] };
+  if (known === undefined) return { ...named, errorCode: INVALID_REQUEST, errorMessage: withoutSettings(requested), configs: [] };
   const isLogger = resourceType === ResourceType.brokerLogger;
   const [outcome] = await describeResources(call.operations, call, [{ ...known, keys: isLogger ? [LOG_LEVEL_KEY] : keys }]);
   const configOf = (setting: DescribedSetting): Written<typeof config> => ({
-    ...toldOf(setting),
+    ...configFieldsOf(setting),
     synonyms: includeSynonyms ? setting.synonyms.map((each) => synonymOf(each, setting)) : [],
     configType: typeNumber(setting.type),
     documentation: includeDocumentation ? setting.doc : null,

@@ -29,7 +29,7 @@ export const describeDelegationToken = defineApi({
     ),
     throttleTimeMs: from(0, int32),
   }),
-  answer: ({ owners }, { operations, caller }) => ({
+  handle: ({ owners }, { operations, caller }) => ({
     errorCode: NO_ERROR,
     tokens: operations.delegationTokens.describe(caller, owners?.map(principalOf)).map((token) => ({
       ...holderFields(token),

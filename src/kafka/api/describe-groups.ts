@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { DescribedGroup } from '../../broker/operations/groups.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
-import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
+import { AUTHORIZED_OPERATIONS_OMITTED, authorizedOperations } from '../authorized-operations.ts';
 import { groupError, ofGroup } from '../groups/errors.ts';
 import { inSlices } from '../groups/slices.ts';
 import { hostOf, protocolTypeOf, stateOf, typeOf } from '../groups/views.ts';
@@ -30,7 +30,7 @@ const group = struct({
   protocolType: string,
   protocolData: string,
   members: array(member),
-  authorizedOperations: from(3, int32, NOT_ASKED),
+  authorizedOperations: from(3, int32, AUTHORIZED_OPERATIONS_OMITTED),
 });
 
 const NOTHING = { groupState: '', protocolType: '', protocolData: '', members: [] } as const;
@@ -43,7 +43,7 @@ export const describeGroups = defineApi({
   flexibleSince: 5,
   request: struct({ groups: array(string), includeAuthorizedOperations: from(3, boolean) }),
   response: struct({ throttleTimeMs: from(1, int32), groups: array(group) }),
-  answer: async ({ groups, includeAuthorizedOperations }, call) => ({
+  handle: async ({ groups, includeAuthorizedOperations }, call) => ({
     groups: await inSlices(call, groups, async (groupId) => {
       const described = await describedGroup(groupId, call);
       if (!includeAuthorizedOperations || described.errorCode !== 0) return described;

@@ -23,9 +23,9 @@ export const describeLogDirs = defineApi({
   flexibleSince: 2,
   request: struct({ topics: nullable(array(struct({ topic: string, partitions: array(int32) }))) }),
   response: struct({ throttleTimeMs: from(0, int32), errorCode: from(3, int16), results: array(directory) }),
-  answer: ({ topics }, { operations, caller }) => {
-    const asked = topics?.flatMap(({ topic, partitions }) => partitions.map((number) => ({ topic, partition: number })));
-    const { path, totalBytes, usableBytes, replicas } = describeLogDir(operations, caller, asked ?? null);
+  handle: ({ topics }, { operations, caller }) => {
+    const requested = topics?.flatMap(({ topic, partitions }) => partitions.map((number) => ({ topic, partition: number })));
+    const { path, totalBytes, usableBytes, replicas } = describeLogDir(operations, caller, requested ?? null);
     const byTopic = Map.groupBy(replicas, ({ topic }) => topic);
     const shown = Array.from(byTopic, ([name, some]) => ({
       name,

@@ -31,15 +31,15 @@ export const describeProducers = defineApi({
   flexibleSince: 0,
   request: struct({ topics: array(struct({ name: string, partitionIndexes: array(int32) })) }),
   response: struct({ throttleTimeMs: from(0, int32), topics: array(struct({ name: string, partitions: array(partition) })) }),
-  answer: async ({ topics }, call) => ({
+  handle: async ({ topics }, call) => ({
     topics: await Promise.all(
       topics.map(async ({ name, partitionIndexes }) => {
-        const asked = partitionIndexes.map((number) => ({ topic: name, partition: number }));
+        const requested = partitionIndexes.map((number) => ({ topic: name, partition: number }));
         const partitions: Written<typeof partition>[] = [];
         for (const { partition: partitionIndex, error, producers = [] } of await activeProducers(
           call.operations.broker,
           call.caller,
-          asked,
+          requested,
         ))
           partitions.push({ partitionIndex, ...outcomeOf(error), activeProducers: await encoded(producers, call) });
         return { name, partitions };

@@ -45,11 +45,13 @@ export const describeQuorum = defineApi({
   flexibleSince: 0,
   request: struct({ topics: array(struct({ topicName: string, partitions: array(struct({ partitionIndex: int32 })) })) }),
   response,
-  answer: async ({ topics }, call) => {
-    call.operations.broker.rights.check(call.caller, 'describe-quorum');
-    const [asked] = topics;
+  handle: async ({ topics }, call) => {
+    call.operations.broker.authorizer.check(call.caller, 'describe-quorum');
+    const [requested] = topics;
     const isKnown =
-      topics.length === 1 && asked?.topicName === METADATA_LOG && asked.partitions.every(({ partitionIndex }) => partitionIndex === 0);
+      topics.length === 1 &&
+      requested?.topicName === METADATA_LOG &&
+      requested.partitions.every(({ partitionIndex }) => partitionIndex === 0);
     if (isKnown) return quorumOf(call);
     const errorMessage = `Only the quorum of ${METADATA_LOG}-0 can be described.`;
     const unknown = topics.map(({ topicName, partitions }) => ({

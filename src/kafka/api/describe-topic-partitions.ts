@@ -1,9 +1,9 @@
 /** DescribeTopicPartitions: a page of topics and their partitions, with a cursor for the next page. */
 import { FlotillaError } from '../../base/errors.ts';
 import { isInternal } from '../../base/internal-topics.ts';
-import { topicAsked, visibleTopics } from '../../broker/operations/topic-names.ts';
+import { requestedTopic, visibleTopics } from '../../broker/operations/topic-names.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
-import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
+import { AUTHORIZED_OPERATIONS_OMITTED, authorizedOperations } from '../authorized-operations.ts';
 import { outcomeOf } from '../errors.ts';
 import { partitionView } from '../partition-view.ts';
 import type { Read, Written } from '../wire/codec.ts';
@@ -33,7 +33,7 @@ const topic = struct({
   topicId: from(0, uuid),
   isInternal: from(0, boolean),
   partitions: array(partition),
-  topicAuthorizedOperations: from(0, int32, NOT_ASKED),
+  topicAuthorizedOperations: from(0, int32, AUTHORIZED_OPERATIONS_OMITTED),
 });
 
 const request = struct({
@@ -49,16 +49,16 @@ export const describeTopicPartitions = defineApi({
   flexibleSince: 0,
   request,
   response: struct({ throttleTimeMs: from(0, int32), topics: array(topic), nextCursor: from(0, nullable(cursor), null) }),
-  answer: (asked, call) => {
-    const limit = Math.min(Math.max(asked.responsePartitionLimit, 1), MAX_PARTITIONS);
-    const first = asked.cursor;
+  handle: (requested, call) => {
+    const limit = Math.min(Math.max(requested.responsePartitionLimit, 1), MAX_PARTITIONS);
+    const first = requested.cursor;
     const topics: Written<typeof topic>[] = [];
     let left = limit;
-    for (const named of namedTopics(asked, call)) {
+    for (const named of namedTopics(requested, call)) {
       const { name, topic: known, error } = named;
       if (left === 0) return { topics, nextCursor: { topicName: name, partitionIndex: 0 } };
       const topicAuthorizedOperations =
-        error?.code === 'TOPIC_AUTHORIZATION_FAILED' ? NOT_ASKED : authorizedOperations(call, 'topic', name);
+        error?.code === 'TOPIC_AUTHORIZATION_FAILED' ? AUTHORIZED_OPERATIONS_OMITTED : authorizedOperations(call, 'topic', name);
       if (known === undefined) {
         topics.push({ name, errorCode: outcomeOf(error).errorCode, partitions: [], topicAuthorizedOperations });
         continue;
@@ -81,15 +81,15 @@ export const describeTopicPartitions = defineApi({
 
 /** The topics in name order, starting at the cursor. An empty list means all topics. Errors: INVALID_REQUEST. */
 function namedTopics({ topics, cursor: first }: Read<typeof request>, { operations: { broker }, caller }: KafkaCall) {
-  const asked = topics.length > 0 ? new Set(topics.map(({ name }) => name)) : undefined;
-  if (first !== null && asked?.has(first.topicName) === false) {
+  const requested = topics.length > 0 ? new Set(topics.map(({ name }) => name)) : undefined;
+  if (first !== null && requested?.has(first.topicName) === false) {
     throw new FlotillaError('INVALID_REQUEST', `The cursor is at ${first.topicName}, which is not one of the requested topics.`);
   }
   if (first !== null && first.partitionIndex < 0)
     throw new FlotillaError('INVALID_REQUEST', `The cursor is at partition ${first.partitionIndex}, which is less than 0.`);
-  const names = asked ?? visibleTopics(broker, caller).map(({ name }) => name);
+  const names = requested ?? visibleTopics(broker, caller).map(({ name }) => name);
   return [...names]
     .filter((name) => first === null || name >= first.topicName)
     .sort()
-    .map((name) => topicAsked(broker, caller, name));
+    .map((name) => requestedTopic(broker, caller, name));
 }

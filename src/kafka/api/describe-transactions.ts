@@ -26,7 +26,7 @@ export const describeTransactions = defineApi({
   flexibleSince: 0,
   request: struct({ transactionalIds: array(string) }),
   response: struct({ throttleTimeMs: from(0, int32), transactionStates: array(description) }),
-  answer: async ({ transactionalIds }, call) => ({
+  handle: async ({ transactionalIds }, call) => ({
     transactionStates: await Promise.all(transactionalIds.map((id) => described(id, call))),
   }),
   refuse: (error, { transactionalIds }) => ({ transactionStates: transactionalIds.map((id) => failed(id, error)) }),

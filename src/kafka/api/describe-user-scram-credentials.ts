@@ -1,7 +1,7 @@
 /** DescribeUserScramCredentials: the mechanisms and iterations of users, never a salt or a key. */
 import { FlotillaError } from '../../base/errors.ts';
-import { quoted } from '../../base/shown.ts';
-import { doubledKeys } from '../../broker/operations/security/change.ts';
+import { quoted } from '../../base/format-value.ts';
+import { duplicateKeys } from '../../broker/operations/security/change.ts';
 import { listUsers, noSuchUser } from '../../broker/operations/security/users.ts';
 import { kafkaNumbers } from '../../security/kafka-numbers.ts';
 import { defineApi } from '../api.ts';
@@ -28,14 +28,14 @@ export const describeUserScramCredentials = defineApi({
       }),
     ),
   }),
-  answer: ({ users }, { operations, caller }) => {
+  handle: ({ users }, { operations, caller }) => {
     const known = new Map(listUsers(operations.broker, caller).map(({ name, mechanisms }) => [name, mechanisms]));
     const names = users?.length ? users.map(({ name }) => name) : [...known.keys()];
-    const doubled = doubledKeys(names, (name) => name);
+    const doubled = duplicateKeys(names, (name) => name);
     const results = [...new Set(names)].map((user) => {
       const mechanisms = known.get(user);
       if (doubled.has(user) || mechanisms === undefined)
-        return { user, ...outcomeOf(doubled.has(user) ? namedTwice(user) : noSuchUser(user)), credentialInfos: [] };
+        return { user, ...outcomeOf(doubled.has(user) ? duplicateUserError(user) : noSuchUser(user)), credentialInfos: [] };
       const credentialInfos = mechanisms.map((each) => ({ ...each, mechanism: kafkaNumbers.mechanism.numberOf(each.mechanism) }));
       return { user, ...outcomeOf(undefined), credentialInfos };
     });
@@ -48,6 +48,6 @@ export const describeUserScramCredentials = defineApi({
   }),
 });
 
-function namedTwice(user: string): FlotillaError {
+function duplicateUserError(user: string): FlotillaError {
   return new FlotillaError('DUPLICATE_RESOURCE', `The request names user ${quoted(user)} twice. Name it once.`);
 }

@@ -26,11 +26,11 @@ export const electLeaders = defineApi({
     errorCode: from(1, int16),
     replicaElectionResults: array(struct({ topic: string, partitionResult: array(partitionResult) })),
   }),
-  answer: async ({ electionType, topicPartitions, timeoutMs }, call) => {
+  handle: async ({ electionType, topicPartitions, timeoutMs }, call) => {
     const election = elections[electionType];
     if (election === undefined) throw new FlotillaError('INVALID_REQUEST', `There is no election of type ${electionType}.`);
-    const asked = topicPartitions?.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })));
-    const outcomes = await elect(call.operations, { ...call, timeoutMs: Math.max(timeoutMs, 0) }, election, asked);
+    const requested = topicPartitions?.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })));
+    const outcomes = await elect(call.operations, { ...call, timeoutMs: Math.max(timeoutMs, 0) }, election, requested);
     return {
       errorCode: NO_ERROR,
       replicaElectionResults: Array.from(

@@ -22,7 +22,7 @@ export const endTxn = defineApi({
     producerId: from(NEW_EPOCH_SINCE, int64, -1),
     producerEpoch: from(NEW_EPOCH_SINCE, int16, -1),
   }),
-  answer: async ({ transactionalId, producerId, producerEpoch: epoch, committed }, call) => {
+  handle: async ({ transactionalId, producerId, producerEpoch: epoch, committed }, call) => {
     const next = await call.operations.transactions.end(
       { transactionalId, producerId, epoch },
       { outcome: committed ? 'commit' : 'abort', raisesEpoch: call.version >= NEW_EPOCH_SINCE, awaitsMarkers: false },

@@ -12,7 +12,7 @@ export const expireDelegationToken = defineApi({
   flexibleSince: 2,
   request: struct({ hmac: bytes, expiryTimePeriodMs: int64 }),
   response: expiryResponse,
-  answer: async ({ hmac, expiryTimePeriodMs }, call) => ({
+  handle: async ({ hmac, expiryTimePeriodMs }, call) => ({
     errorCode: NO_ERROR,
     expiryTimestampMs: await call.operations.delegationTokens.expire(call, hmac, expiryTimePeriodMs),
   }),

@@ -8,7 +8,7 @@ import { emptyBatch } from '../../record/batch.ts';
 import type { Crc32c } from '../../record/types.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { type KafkaError, kafkaError, NO_ERROR } from '../errors.ts';
-import { FetchSessions, type SessionPosition, type SessionRequest, type Told } from '../fetch-session.ts';
+import { FetchSessions, type SentState, type SessionPosition, type SessionRequest } from '../fetch-session.ts';
 import { isolationOf } from '../isolation.ts';
 import { leaderIdAndEpoch, NamedLeaders, nodeEndpoints } from '../leaders.ts';
 import type { Read, Written } from '../wire/codec.ts';
@@ -92,26 +92,26 @@ export const fetch = defineApi({
     responses: array(topicResponse),
     nodeEndpoints: tagged(0, 16, nodeEndpoints),
   }),
-  answer: async (asked, call) => {
-    const { session, operations, version, patience } = call;
+  handle: async (requested, call) => {
+    const { session, operations, version, longPollSignal } = call;
     const sessions = session.kept(FetchSessions<Position>, () => new FetchSessions(operations.broker.environment));
-    const { errorCode, sessionId, positions, tells } = sessions.open(sessionRequestOf(asked, version));
+    const { errorCode, sessionId, positions, mustInclude } = sessions.open(sessionRequestOf(requested, version));
     if (errorCode !== NO_ERROR) return { errorCode, responses: [] };
     const fetches = session.kept(Fetches, () => new Fetches(operations.broker, session.throttle));
-    const isolation = isolationOf(asked.isolationLevel);
+    const isolation = isolationOf(requested.isolationLevel);
     const { partitions, release } = await fetches.fetch(positions, {
-      ...asked,
-      maxBytes: session.isShortOfMemory ? Math.min(asked.maxBytes, SMALL_FETCH_BYTES) : asked.maxBytes,
+      ...requested,
+      maxBytes: session.isShortOfMemory ? Math.min(requested.maxBytes, SMALL_FETCH_BYTES) : requested.maxBytes,
       isolation,
-      rack: asked.rackId,
+      rack: requested.rackId,
       caller: call.caller,
       leaderOnly: version < FOLLOWERS_SINCE,
-      signal: patience(),
+      signal: longPollSignal(),
     });
-    call.afterAnswer(release);
+    call.afterResponse(release);
     const leaders = new NamedLeaders(call);
     const views = partitions.map((fetched) => ({ position: fetched.position, view: partitionView(fetched, isolation, leaders, call) }));
-    const responses = byTopic(views.filter(({ position, view }) => tells(position, toldOf(view))));
+    const responses = byTopic(views.filter(({ position, view }) => mustInclude(position, sentStateOf(view))));
     return { sessionId, responses, nodeEndpoints: leaders.endpoints };
   },
   refuse: (error, { topics }) => ({
@@ -123,12 +123,12 @@ export const fetch = defineApi({
   }),
 });
 
-function sessionRequestOf(asked: Read<typeof request>, version: number): SessionRequest<Position> {
-  const { sessionId, sessionEpoch, forgottenTopicsData } = asked;
+function sessionRequestOf(requested: Read<typeof request>, version: number): SessionRequest<Position> {
+  const { sessionId, sessionEpoch, forgottenTopicsData } = requested;
   const forgotten = forgottenTopicsData.flatMap(({ topic: name, topicId, partitions }) =>
     partitions.map((partition) => ({ name, topicId, partition })),
   );
-  return { sessionId, sessionEpoch, positions: positionsOf(asked), forgotten, byId: version >= IDS_SINCE };
+  return { sessionId, sessionEpoch, positions: positionsOf(requested), forgotten, byId: version >= IDS_SINCE };
 }
 
 function positionsOf({ topics }: Read<typeof request>): readonly Position[] {
@@ -145,7 +145,7 @@ function positionsOf({ topics }: Read<typeof request>): readonly Position[] {
 
 type View = Written<typeof partitionResponse>;
 
-function toldOf(view: View): Told {
+function sentStateOf(view: View): SentState {
   const {
     errorCode,
     highWatermark,
@@ -155,8 +155,8 @@ function toldOf(view: View): Told {
     records: chunks,
     divergingEpoch,
   } = view;
-  const isNews = (chunks ?? []).length > 0 || preferredReadReplica !== -1 || divergingEpoch !== undefined;
-  return { errorCode, highWatermark, lastStableOffset, logStartOffset, isNews };
+  const mustRespond = (chunks ?? []).length > 0 || preferredReadReplica !== -1 || divergingEpoch !== undefined;
+  return { errorCode, highWatermark, lastStableOffset, logStartOffset, mustRespond };
 }
 
 /** Keeps the order of the partitions, because clients rely on it. */

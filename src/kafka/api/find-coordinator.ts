@@ -1,6 +1,6 @@
 /** FindCoordinator: which broker coordinates a group or a transactional id. */
 import { FlotillaError } from '../../base/errors.ts';
-import { inTime } from '../../broker/operations/call.ts';
+import { withCallTimeout } from '../../broker/operations/call.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { brokerNode } from '../brokers.ts';
 import { kafkaError } from '../errors.ts';
@@ -10,7 +10,7 @@ import { int8, int16, int32, string } from '../wire/primitives.ts';
 import { array, between, from, nullable, struct, until } from '../wire/schema.ts';
 
 /** Shorter than the usual request timeouts, because clients retry and have other work to do. */
-const PATIENCE_MS = 5_000;
+const FIND_TIMEOUT_MS = 5_000;
 
 const REQUEST_TIMED_OUT = 7;
 const COORDINATOR_NOT_AVAILABLE = 15;
@@ -44,7 +44,7 @@ export const findCoordinator = defineApi({
     port: until(3, int32),
     coordinators: from(4, array(coordinator)),
   }),
-  answer: async ({ key, keyType, coordinatorKeys }, call) => {
+  handle: async ({ key, keyType, coordinatorKeys }, call) => {
     if (call.version >= 4) return { coordinators: await Promise.all(coordinatorKeys.map((each) => found(keyType, each, call))) };
     return found(keyType, key, call);
   },
@@ -61,8 +61,8 @@ async function found(keyType: number, key: string, call: KafkaCall): Promise<Wri
     if (kind === undefined)
       throw new FlotillaError('INVALID_REQUEST', `Key type ${keyType} is not known. Use 0 (group) or 1 (transaction).`);
     const coordinators = kind === 'group' ? groups : transactions;
-    const terms = { signal: call.signal, timeoutMs: PATIENCE_MS };
-    const { brokerId } = await inTime(broker, terms, `finding the coordinator of ${kind} ${key}`, () =>
+    const callOptions = { signal: call.signal, timeoutMs: FIND_TIMEOUT_MS };
+    const { brokerId } = await withCallTimeout(broker, callOptions, `finding the coordinator of ${kind} ${key}`, () =>
       coordinators.findCoordinator(key, call),
     );
     const node = brokerNode(broker.metadata.image, call.caller.listener, brokerId);

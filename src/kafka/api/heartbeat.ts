@@ -11,7 +11,7 @@ export const heartbeat = defineApi({
   flexibleSince: 4,
   request: struct({ groupId: string, generationId: int32, memberId: string, groupInstanceId: from(3, nullable(string)) }),
   response: struct({ throttleTimeMs: from(1, int32), errorCode: int16 }),
-  answer: async ({ groupId, generationId, memberId, groupInstanceId }, call) => {
+  handle: async ({ groupId, generationId, memberId, groupInstanceId }, call) => {
     const beat = { groupId, generation: generationId, memberId, instanceId: groupInstanceId ?? '' };
     await call.operations.classicGroups.heartbeat(beat, call);
     return { errorCode: 0 };

@@ -27,13 +27,13 @@ export const incrementalAlterConfigs = defineApi({
     validateOnly: boolean,
   }),
   response: struct({ throttleTimeMs: from(0, int32), responses: array(resourceResult) }),
-  answer: async ({ resources, validateOnly }, call) => ({
+  handle: async ({ resources, validateOnly }, call) => ({
     responses: await alteredResources(
       resources,
       ({ resourceType, configs }, named) => {
         const changes = configs.map(({ name: key, configOperation, value }) => ({ key, operation: operationOf(configOperation), value }));
         if (resourceType !== ResourceType.brokerLogger) return { ...named, changes };
-        call.operations.broker.rights.check(call.caller, 'alter-broker-configs');
+        call.operations.broker.authorizer.check(call.caller, 'alter-broker-configs');
         return { ...named, changes: changes.map(asLevelChange) };
       },
       (known) => alterResources(call.operations, call, known, { validateOnly }),

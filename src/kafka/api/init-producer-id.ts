@@ -21,7 +21,7 @@ export const initProducerId = defineApi({
     producerEpoch: from(3, int16, -1),
   }),
   response: struct({ throttleTimeMs: from(0, int32), errorCode: int16, producerId: int64, producerEpoch: int16 }),
-  answer: async ({ transactionalId, transactionTimeoutMs: timeoutMs, producerId, producerEpoch }, call) => {
+  handle: async ({ transactionalId, transactionTimeoutMs: timeoutMs, producerId, producerEpoch }, call) => {
     if (producerId < 0 !== producerEpoch < 0)
       throw new FlotillaError(
         'INVALID_REQUEST',

@@ -41,18 +41,22 @@ export const joinGroup = defineApi({
     memberId: string,
     members: array(struct({ memberId: string, groupInstanceId: from(5, nullable(string)), metadata: bytes })),
   }),
-  answer: async ({ groupInstanceId, reason: _reason, ...asked }, call) => {
+  handle: async ({ groupInstanceId, reason: _reason, ...requested }, call) => {
     const { version, operations } = call;
     const join = {
-      ...asked,
+      ...requested,
       instanceId: groupInstanceId ?? '',
       requireKnownMemberId: version >= KNOWN_IDS,
       canSkipAssignment: version >= SKIPPED_ASSIGNMENTS,
     };
     try {
       const { generation, protocol, members, ...joined } = await operations.classicGroups.joinGroup(join, call);
-      const told = members.map(({ memberId, instanceId, metadata }) => ({ memberId, groupInstanceId: instanceId || null, metadata }));
-      return { ...joined, errorCode: 0, generationId: generation, protocolName: protocol, members: told };
+      const responseMembers = members.map(({ memberId, instanceId, metadata }) => ({
+        memberId,
+        groupInstanceId: instanceId || null,
+        metadata,
+      }));
+      return { ...joined, errorCode: 0, generationId: generation, protocolName: protocol, members: responseMembers };
     } catch (error) {
       if (!(error instanceof MemberIdRequiredError)) throw error;
       const { errorCode } = groupError(operations.broker, error);

@@ -21,16 +21,16 @@ export const leaveGroup = defineApi({
     errorCode: int16,
     members: from(3, array(struct({ memberId: string, groupInstanceId: nullable(string), errorCode: int16 }))),
   }),
-  answer: async ({ groupId, memberId, members }, call) => {
+  handle: async ({ groupId, memberId, members }, call) => {
     const { broker, classicGroups } = call.operations;
     const leaving = call.version >= SEVERAL ? members : [{ memberId, groupInstanceId: null }];
     const identities = leaving.map((member) => ({ memberId: member.memberId, instanceId: member.groupInstanceId ?? '' }));
     const departures = await classicGroups.leaveGroup({ groupId, members: identities }, call);
-    const told = departures.map((gone) => ({
+    const responseMembers = departures.map((gone) => ({
       ...{ memberId: gone.memberId, groupInstanceId: gone.instanceId || null },
       errorCode: gone.error === undefined ? 0 : groupError(broker, gone.error).errorCode,
     }));
-    return { errorCode: call.version >= SEVERAL ? 0 : (told[0]?.errorCode ?? 0), members: told };
+    return { errorCode: call.version >= SEVERAL ? 0 : (responseMembers[0]?.errorCode ?? 0), members: responseMembers };
   },
   refuse: (error) => ({ errorCode: ofGroup(error).errorCode }),
 });

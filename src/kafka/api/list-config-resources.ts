@@ -22,14 +22,16 @@ export const listConfigResources = defineApi({
     errorCode: int16,
     configResources: array(struct({ resourceName: string, resourceType: from(1, int8, ResourceType.clientMetrics) })),
   }),
-  answer: ({ resourceTypes }, call) => {
-    call.operations.broker.rights.require(call.caller, 'describe-broker-configs');
-    const asked = call.version === 0 ? [ResourceType.clientMetrics] : resourceTypes.length === 0 ? kinds : resourceTypes;
-    const unknown = asked.find((type) => !kinds.includes(type));
+  handle: ({ resourceTypes }, call) => {
+    call.operations.broker.authorizer.require(call.caller, 'describe-broker-configs');
+    const requested = call.version === 0 ? [ResourceType.clientMetrics] : resourceTypes.length === 0 ? kinds : resourceTypes;
+    const unknown = requested.find((type) => !kinds.includes(type));
     if (unknown !== undefined) throw new FlotillaError('UNSUPPORTED_VERSION', `Resources of type ${unknown} have no settings.`);
     return {
       errorCode: 0,
-      configResources: asked.flatMap((resourceType) => namesOf(resourceType, call).map((resourceName) => ({ resourceName, resourceType }))),
+      configResources: requested.flatMap((resourceType) =>
+        namesOf(resourceType, call).map((resourceName) => ({ resourceName, resourceType })),
+      ),
     };
   },
   refuse: ({ errorCode }) => ({ errorCode, configResources: [] }),

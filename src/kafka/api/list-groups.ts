@@ -20,7 +20,7 @@ export const listGroups = defineApi({
     errorCode: int16,
     groups: array(struct({ groupId: string, protocolType: string, groupState: from(4, string), groupType: from(5, string) })),
   }),
-  answer: async ({ statesFilter, typesFilter }, call) => {
+  handle: async ({ statesFilter, typesFilter }, call) => {
     const isWanted = [filterOf(statesFilter), filterOf(typesFilter)] as const;
     const listed = await call.operations.groups.listGroups(call);
     const groups = listed.map((each) => ({

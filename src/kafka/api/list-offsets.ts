@@ -42,12 +42,12 @@ export const listOffsets = defineApi({
     throttleTimeMs: from(2, int32),
     topics: array(struct({ name: string, partitions: array(partitionResponse) })),
   }),
-  answer: async ({ topics, timeoutMs, isolationLevel }, call) => {
-    const answers = topics.map(async ({ name, partitions }) => ({
+  handle: async ({ topics, timeoutMs, isolationLevel }, call) => {
+    const responses = topics.map(async ({ name, partitions }) => ({
       name,
       partitions: await Promise.all(partitions.map((partition) => listed(name, partition, { timeoutMs, isolationLevel }, call))),
     }));
-    return { topics: await Promise.all(answers) };
+    return { topics: await Promise.all(responses) };
   },
   refuse: ({ errorCode }, { topics }) => ({
     topics: topics.map(({ name, partitions }) => ({
@@ -64,18 +64,18 @@ async function listed(
   { operations: { broker }, caller, signal, version }: KafkaCall,
 ): Promise<Written<typeof partitionResponse>> {
   try {
-    broker.rights.check(caller, 'list-offsets', topic);
+    broker.authorizer.check(caller, 'list-offsets', topic);
     const topicId = broker.partitions.topicIdOf(topic);
     broker.partitions.find(topicId, partitionIndex).checkReader(currentLeaderEpoch, false);
     // Flotilla has no tiered storage, so neither offset exists.
     if (ofTieredStorage.has(timestamp)) return failed(partitionIndex, NO_ERROR);
     const query = { topicId, partition: partitionIndex, timestamp: timestamp === EARLIEST_LOCAL ? EARLIEST_TIMESTAMP : timestamp };
-    const terms = { caller, timeoutMs: Math.max(0, timeoutMs), signal: signal as AbortSignal };
+    const callOptions = { caller, timeoutMs: Math.max(0, timeoutMs), signal: signal as AbortSignal };
     const {
       offset = -1,
       timestamp: found = -1,
       leaderEpoch,
-    } = await listOffset(broker, { ...query, isolation: isolationOf(isolationLevel) }, terms);
+    } = await listOffset(broker, { ...query, isolation: isolationOf(isolationLevel) }, callOptions);
     return { partitionIndex, errorCode: NO_ERROR, timestamp: found, offset, leaderEpoch: offset === -1 ? -1 : leaderEpoch };
   } catch (error) {
     const { errorCode, cause } = kafkaError(broker, error);

@@ -27,10 +27,10 @@ export const listPartitionReassignments = defineApi({
     errorMessage: nullable(string),
     topics: array(struct({ name: string, partitions: array(partition) })),
   }),
-  answer: ({ topics }, { operations, caller }) => {
-    const asked = topics && new Map(topics.map(({ name, partitionIndexes }) => [name, partitionIndexes]));
+  handle: ({ topics }, { operations, caller }) => {
+    const requested = topics && new Map(topics.map(({ name, partitionIndexes }) => [name, partitionIndexes]));
     const ongoing = listReassignments(operations.broker, caller).filter(
-      (each) => asked === null || asked.get(each.topic)?.includes(each.partition) === true,
+      (each) => requested === null || requested.get(each.topic)?.includes(each.partition) === true,
     );
     const byTopic = Map.groupBy(ongoing, ({ topic }) => topic);
     return { ...outcomeOf(undefined), topics: Array.from(byTopic, ([name, some]) => ({ name, partitions: some.map(partitionOf) })) };

@@ -29,7 +29,7 @@ export const listTransactions = defineApi({
     unknownStateFilters: array(string),
     transactionStates: longArray(listing),
   }),
-  answer: async ({ stateFilters, producerIdFilters, durationFilter, transactionalIdPattern: pattern }, call) => {
+  handle: async ({ stateFilters, producerIdFilters, durationFilter, transactionalIdPattern: pattern }, call) => {
     const matches = transactionFilter({ producerIds: producerIdFilters, openForMs: durationFilter, pattern: pattern ?? '' });
     const states = new Set(stateFilters);
     const openOnly = durationFilter >= 0 || (states.size > 0 && !idleStateNames.some((name) => states.has(name)));

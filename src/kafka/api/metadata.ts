@@ -3,11 +3,11 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { isInternal } from '../../base/internal-topics.ts';
 import { autoCreateTopics } from '../../broker/operations/auto-create.ts';
-import { topicAsked, visibleTopics } from '../../broker/operations/topic-names.ts';
+import { requestedTopic, visibleTopics } from '../../broker/operations/topic-names.ts';
 import { type NamedTopic, topicNamed } from '../../broker/operations/topics.ts';
 import type { PartitionImage, TopicImage } from '../../metadata/image.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
-import { authorizedOperations, clusterOperations, NOT_ASKED } from '../authorized-operations.ts';
+import { AUTHORIZED_OPERATIONS_OMITTED, authorizedOperations, clusterOperations } from '../authorized-operations.ts';
 import { controllerNode, liveBrokers, registeredNode } from '../brokers.ts';
 import { NO_ERROR, outcomeOf } from '../errors.ts';
 import { partitionView } from '../partition-view.ts';
@@ -35,7 +35,7 @@ const topic = struct({
   topicId: from(10, uuid),
   isInternal: from(1, boolean),
   partitions: array(partition),
-  topicAuthorizedOperations: from(8, int32, NOT_ASKED),
+  topicAuthorizedOperations: from(8, int32, AUTHORIZED_OPERATIONS_OMITTED),
 });
 
 const request = struct({
@@ -57,15 +57,15 @@ export const metadata = defineApi({
     clusterId: from(2, nullable(string)),
     controllerId: from(1, int32, -1),
     topics: array(topic),
-    clusterAuthorizedOperations: between(8, 10, int32, NOT_ASKED),
+    clusterAuthorizedOperations: between(8, 10, int32, AUTHORIZED_OPERATIONS_OMITTED),
     errorCode: from(13, int16),
   }),
-  answer: async (asked, call) => ({
-    topics: await topicsOf(asked, call),
+  handle: async (requested, call) => ({
+    topics: await topicsOf(requested, call),
     brokers: liveBrokers(call),
     clusterId: call.operations.broker.metadata.image.clusterId ?? null,
     controllerId: controllerNode(call),
-    clusterAuthorizedOperations: asked.includeClusterAuthorizedOperations ? clusterOperations(call) : NOT_ASKED,
+    clusterAuthorizedOperations: requested.includeClusterAuthorizedOperations ? clusterOperations(call) : AUTHORIZED_OPERATIONS_OMITTED,
   }),
   refuse: ({ errorCode }, { topics }) => ({
     errorCode,
@@ -74,12 +74,12 @@ export const metadata = defineApi({
   }),
 });
 
-type Asked = Read<typeof request>;
+type MetadataRequest = Read<typeof request>;
 type TopicView = Written<typeof topic>;
 
 /** All topics are requested with an empty list in version 0, and with null in later versions. Errors: INVALID_REQUEST. */
 async function topicsOf(
-  { topics, allowAutoTopicCreation, includeTopicAuthorizedOperations }: Asked,
+  { topics, allowAutoTopicCreation, includeTopicAuthorizedOperations }: MetadataRequest,
   call: KafkaCall,
 ): Promise<readonly TopicView[]> {
   const { broker } = call.operations;
@@ -93,7 +93,7 @@ async function topicsOf(
   const ids = new Set(topics.filter(isById).map(({ topicId }) => topicId));
   const named = allowAutoTopicCreation
     ? await autoCreateTopics(call.operations, call, names)
-    : names.map((name) => topicAsked(broker, call.caller, name));
+    : names.map((name) => requestedTopic(broker, call.caller, name));
   return [...named.map((each) => namedView(each, view)), ...Array.from(ids, (topicId) => topicById(topicId, call, view))];
 }
 
@@ -102,7 +102,7 @@ function namedView({ name, topic: image, error }: NamedTopic, view: (image: Topi
 }
 
 function topicById(topicId: string, { operations: { broker }, caller }: KafkaCall, view: (image: TopicImage) => TopicView): TopicView {
-  const refusal = broker.rights.refusal(caller, 'describe-topic', { topicId: topicId as TopicId });
+  const refusal = broker.authorizer.refusal(caller, 'describe-topic', { topicId: topicId as TopicId });
   if (refusal !== undefined) return { name: null, topicId, errorCode: refusal.number, partitions: [] };
   const known = broker.metadata.image.topics.get(topicId as TopicId);
   const named = known && topicNamed(broker, known.name);
@@ -117,7 +117,7 @@ function topicView({ name, topicId, partitions }: TopicImage, call: KafkaCall, i
       const shown = partitionView(image, call);
       return { errorCode: shown.leaderId === -1 ? leaderError(image, call) : NO_ERROR, ...shown };
     }),
-    topicAuthorizedOperations: includesOperations ? authorizedOperations(call, 'topic', name) : NOT_ASKED,
+    topicAuthorizedOperations: includesOperations ? authorizedOperations(call, 'topic', name) : AUTHORIZED_OPERATIONS_OMITTED,
   };
 }
 

@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { groupError, ofGroup } from '../groups/errors.ts';
-import { askedPartition, refusedTopics, unknownPartition } from '../groups/partitions.ts';
+import { refusedTopics, requestedPartition, unknownPartition } from '../groups/partitions.ts';
 import type { Read } from '../wire/codec.ts';
 import { int16, int32, NO_UUID, string } from '../wire/primitives.ts';
 import { array, from, struct } from '../wire/schema.ts';
@@ -20,8 +20,8 @@ export const offsetDelete = defineApi({
     throttleTimeMs: from(0, int32),
     topics: array(struct({ name: string, partitions: array(struct({ partitionIndex: int32, errorCode: int16 })) })),
   }),
-  answer: async ({ groupId, topics }, call) => {
-    call.operations.broker.rights.check(call.caller, 'delete-offsets', groupId);
+  handle: async ({ groupId, topics }, call) => {
+    call.operations.broker.authorizer.check(call.caller, 'delete-offsets', groupId);
     return { errorCode: 0, topics: await Promise.all(topics.map((each) => forgotten(groupId, each, call))) };
   },
   refuse: (error) => ({ errorCode: ofGroup(error).errorCode, topics: [] }),
@@ -29,10 +29,10 @@ export const offsetDelete = defineApi({
 
 /** Handles each topic separately, so that a topic that is still consumed does not affect the others. */
 async function forgotten(groupId: string, { name, partitions }: Read<typeof topic>, call: KafkaCall) {
-  const asked = { name, topicId: NO_UUID };
-  const refusal = refusedTopics(call, 'change-topic-offsets', [asked]).get(asked);
+  const requested = { name, topicId: NO_UUID };
+  const refusal = refusedTopics(call, 'change-topic-offsets', [requested]).get(requested);
   if (refusal !== undefined) return { name, partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: refusal })) };
-  const keys = partitions.map(({ partitionIndex }) => askedPartition(call, asked, partitionIndex));
+  const keys = partitions.map(({ partitionIndex }) => requestedPartition(call, requested, partitionIndex));
   const errorCode = await codeOf(
     call,
     call.operations.groups.deleteOffsets(
@@ -45,7 +45,7 @@ async function forgotten(groupId: string, { name, partitions }: Read<typeof topi
     name,
     partitions: partitions.map(({ partitionIndex }, at) => ({
       partitionIndex,
-      errorCode: keys[at] === undefined ? unknownPartition(call, asked) : errorCode,
+      errorCode: keys[at] === undefined ? unknownPartition(call, requested) : errorCode,
     })),
   };
 }

@@ -3,7 +3,7 @@ import type { GroupOperations } from '../../broker/operations/groups.ts';
 import { byNamedTopic } from '../../broker/operations/named-partitions.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { groupError, ofGroup } from '../groups/errors.ts';
-import { askedPartition, refusedTopics, UNKNOWN_TOPIC_ID, unknownPartition } from '../groups/partitions.ts';
+import { refusedTopics, requestedPartition, UNKNOWN_TOPIC_ID, unknownPartition } from '../groups/partitions.ts';
 import { inSlices } from '../groups/slices.ts';
 import type { Read, Written } from '../wire/codec.ts';
 import { boolean, int16, int32, int64, NO_UUID, string, uuid } from '../wire/primitives.ts';
@@ -13,7 +13,7 @@ const UNSTABLE_OFFSET_COMMIT = 88;
 
 type Committed = Awaited<ReturnType<GroupOperations['fetchOffsets']>>['committed'][number][1];
 
-const askedGroup = struct({
+const groupRequest = struct({
   groupId: string,
   memberId: from(9, nullable(string)),
   memberEpoch: from(9, int32, -1),
@@ -43,7 +43,7 @@ export const offsetFetch = defineApi({
   request: struct({
     groupId: until(7, string),
     topics: until(7, nullable(array(struct({ name: string, partitionIndexes: array(int32) })), 2), []),
-    groups: from(8, array(askedGroup)),
+    groups: from(8, array(groupRequest)),
     requireStable: from(7, boolean),
   }),
   response: struct({
@@ -52,10 +52,10 @@ export const offsetFetch = defineApi({
     errorCode: between(2, 7, int16),
     groups: from(8, array(group)),
   }),
-  answer: async ({ groupId, topics, groups, requireStable }, call) => {
-    if (call.version >= 8) return { groups: await inSlices(call, groups, (asked) => answered(asked, requireStable, call)) };
+  handle: async ({ groupId, topics, groups, requireStable }, call) => {
+    if (call.version >= 8) return { groups: await inSlices(call, groups, (requested) => groupResponse(requested, requireStable, call)) };
     const named = topics?.map((topic) => ({ ...topic, topicId: NO_UUID })) ?? null;
-    return answered({ groupId, memberId: null, memberEpoch: -1, topics: named }, requireStable, call);
+    return groupResponse({ groupId, memberId: null, memberEpoch: -1, topics: named }, requireStable, call);
   },
   refuse: (error, { groups }) => {
     const { errorCode } = ofGroup(error);
@@ -63,15 +63,19 @@ export const offsetFetch = defineApi({
   },
 });
 
-async function answered(asked: Read<typeof askedGroup>, requireStable: boolean, call: KafkaCall): Promise<Written<typeof group>> {
-  const { groupId } = asked;
+async function groupResponse(
+  requested: Read<typeof groupRequest>,
+  requireStable: boolean,
+  call: KafkaCall,
+): Promise<Written<typeof group>> {
+  const { groupId } = requested;
   const { broker } = call.operations;
   try {
-    return { groupId, topics: await topicsOf(asked, requireStable, call), errorCode: 0 };
+    return { groupId, topics: await topicsOf(requested, requireStable, call), errorCode: 0 };
   } catch (error) {
     const { errorCode } = groupError(broker, error);
     // Version 1 has error fields only per partition.
-    const topics = call.version > 1 ? [] : (asked.topics ?? []);
+    const topics = call.version > 1 ? [] : (requested.topics ?? []);
     const failed = topics.map(({ name, partitionIndexes }) => ({
       name,
       partitions: partitionIndexes.map((index) => none(index, errorCode)),
@@ -81,22 +85,22 @@ async function answered(asked: Read<typeof askedGroup>, requireStable: boolean, 
 }
 
 async function topicsOf(
-  { groupId, topics, memberId, memberEpoch }: Read<typeof askedGroup>,
+  { groupId, topics, memberId, memberEpoch }: Read<typeof groupRequest>,
   requireStable: boolean,
   call: KafkaCall,
 ): Promise<Written<typeof group>['topics']> {
   const { groups, broker } = call.operations;
-  broker.rights.check(call.caller, 'fetch-offsets', groupId);
+  broker.authorizer.check(call.caller, 'fetch-offsets', groupId);
   const refused = refusedTopics(call, 'see-topic-offsets', topics ?? []);
   const allowed = (topics ?? []).filter((topic) => !refused.has(topic));
-  const keys = allowed.flatMap((topic) => topic.partitionIndexes.flatMap((index) => askedPartition(call, topic, index) ?? []));
+  const keys = allowed.flatMap((topic) => topic.partitionIndexes.flatMap((index) => requestedPartition(call, topic, index) ?? []));
   const { committed, pending } = await groups.fetchOffsets(
     groupId,
     keys,
     call,
     memberId === null ? undefined : { memberId, epoch: memberEpoch },
   );
-  const isUnstable = (key: ReturnType<typeof askedPartition>) => requireStable && key !== undefined && pending.has(key);
+  const isUnstable = (key: ReturnType<typeof requestedPartition>) => requireStable && key !== undefined && pending.has(key);
   if (topics === null)
     return byNamedTopic(
       broker.metadata.image,
@@ -111,7 +115,7 @@ async function topicsOf(
     partitions: topic.partitionIndexes.map((index) => {
       const refusal = refused.get(topic);
       if (refusal !== undefined) return none(index, refusal);
-      const key = askedPartition(call, topic, index);
+      const key = requestedPartition(call, topic, index);
       if (isUnstable(key)) return none(index, UNSTABLE_OFFSET_COMMIT);
       const offset = key && offsets.get(key);
       if (offset !== undefined) return viewOf(index, offset);

@@ -22,12 +22,12 @@ export const offsetForLeaderEpoch = defineApi({
     throttleTimeMs: from(0, int32),
     topics: array(struct({ topic: string, partitions: array(partitionResponse) })),
   }),
-  answer: async ({ topics }, call) => {
-    const answers = topics.map(async ({ topic, partitions }) => ({
+  handle: async ({ topics }, call) => {
+    const responses = topics.map(async ({ topic, partitions }) => ({
       topic,
       partitions: await Promise.all(partitions.map((partition) => endOf(topic, partition, call))),
     }));
-    return { topics: await Promise.all(answers) };
+    return { topics: await Promise.all(responses) };
   },
   refuse: ({ errorCode }, { topics }) => ({
     topics: topics.map(({ topic, partitions }) => ({ topic, partitions: partitions.map(({ partition }) => failed(partition, errorCode)) })),
@@ -40,7 +40,7 @@ async function endOf(
   { operations: { broker }, caller }: KafkaCall,
 ): Promise<Written<typeof partitionResponse>> {
   try {
-    broker.rights.require(caller, 'list-offsets', topic);
+    broker.authorizer.require(caller, 'list-offsets', topic);
     const found = broker.partitions.find(broker.partitions.topicIdOf(topic), partition);
     const end = await endOfEpoch(found, leaderEpoch, currentLeaderEpoch);
     return { ...failed(partition, NO_ERROR), ...end };

@@ -3,7 +3,7 @@
 import { release } from '../../base/counted-buffers.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
-import { topicTarget } from '../../broker/access/rights/rights.ts';
+import { topicTarget } from '../../broker/access/authorization/broker-authorizer.ts';
 import type { AppendRequest } from '../../broker/operations/append.ts';
 import type { Acks } from '../../broker/partition/partition.ts';
 import { RefusedRecordsError } from '../../broker/partition/refused-records.ts';
@@ -59,7 +59,7 @@ export const produce = defineApi({
     throttleTimeMs: from(1, int32),
     nodeEndpoints: tagged(0, 10, nodeEndpoints),
   }),
-  answer: async ({ acks, timeoutMs, transactionalId, topicData }, call) => {
+  handle: async ({ acks, timeoutMs, transactionalId, topicData }, call) => {
     const leaders = new NamedLeaders(call);
     // Start all appends, in request order, before awaiting any.
     const appending = topicData.map(({ name, topicId, partitionData: all }) => {
@@ -84,21 +84,21 @@ export const produce = defineApi({
   }),
 });
 
-type Terms = Pick<Read<typeof request>, 'acks' | 'timeoutMs' | 'transactionalId'> & Pick<AppendRequest, 'topic'>;
+type ProduceParams = Pick<Read<typeof request>, 'acks' | 'timeoutMs' | 'transactionalId'> & Pick<AppendRequest, 'topic'>;
 
 async function appended(
   { index, records: chunks }: Read<typeof partitionData>,
-  terms: Terms,
+  params: ProduceParams,
   leaders: NamedLeaders,
   { session, operations, version, caller }: KafkaCall,
 ): Promise<Written<typeof partitionResponse>> {
   try {
-    const { topic, timeoutMs } = terms;
-    const transactionalId = terms.transactionalId ?? '';
-    const { rights } = operations.broker;
-    const acks = acksOf(terms);
+    const { topic, timeoutMs } = params;
+    const transactionalId = params.transactionalId ?? '';
+    const { authorizer } = operations.broker;
+    const acks = acksOf(params);
     // Check the right first, because records in an old format are unpacked before they are appended.
-    if (rights.isEnforced) rights.check(caller, 'produce', topicTarget(topic));
+    if (authorizer.isEnforced) authorizer.check(caller, 'produce', topicTarget(topic));
     const batch = batchOf(chunks, version, operations.broker);
     const request = {
       topic,
@@ -116,13 +116,13 @@ async function appended(
     return { index, errorCode: NO_ERROR, baseOffset, logAppendTimeMs, logStartOffset };
   } catch (error) {
     const known = kafkaError(operations.broker, error);
-    const told = terms.transactionalId === null ? known : { ...known, errorCode: produceCode(known, version) };
-    return { ...failed(index, told), currentLeader: leaders.of(known) };
+    const reported = params.transactionalId === null ? known : { ...known, errorCode: produceCode(known, version) };
+    return { ...failed(index, reported), currentLeader: leaders.of(known) };
   }
 }
 
 /** Errors: INVALID_REQUIRED_ACKS. */
-function acksOf({ acks: number }: Terms): Acks {
+function acksOf({ acks: number }: ProduceParams): Acks {
   const acks = acksByNumber.get(number);
   if (acks !== undefined) return acks;
   throw new FlotillaError('INVALID_REQUIRED_ACKS', `acks=${number} is not known. Use -1 (all), 1 (the leader) or 0 (none).`);

@@ -12,7 +12,7 @@ export const renewDelegationToken = defineApi({
   flexibleSince: 2,
   request: struct({ hmac: bytes, renewPeriodMs: int64 }),
   response: expiryResponse,
-  answer: async ({ hmac, renewPeriodMs }, call) => ({
+  handle: async ({ hmac, renewPeriodMs }, call) => ({
     errorCode: NO_ERROR,
     expiryTimestampMs: await call.operations.delegationTokens.renew(call, hmac, renewPeriodMs),
   }),

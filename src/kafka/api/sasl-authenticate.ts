@@ -13,7 +13,7 @@ export const saslAuthenticate = defineApi({
   flexibleSince: 2,
   request: struct({ authBytes: bytes }),
   response: struct({ errorCode: int16, errorMessage: nullable(string), authBytes: bytes, sessionLifetimeMs: from(1, int64) }),
-  answer: async ({ authBytes }, { session }) => {
+  handle: async ({ authBytes }, { session }) => {
     try {
       const { reply, lifetimeMs } = await session.login.authenticate(authBytes);
       return { errorCode: NO_ERROR, errorMessage: null, authBytes: reply, sessionLifetimeMs: lifetimeMs };

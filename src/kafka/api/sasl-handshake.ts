@@ -12,7 +12,7 @@ export const saslHandshake = defineApi({
   flexibleSince: undefined,
   request: struct({ mechanism: string }),
   response: struct({ errorCode: int16, mechanisms: array(string) }),
-  answer: async ({ mechanism }, { session: { login }, version }) => {
+  handle: async ({ mechanism }, { session: { login }, version }) => {
     await login.handshake(mechanism, version === 0);
     return { errorCode: NO_ERROR, mechanisms: login.mechanisms };
   },

@@ -29,7 +29,7 @@ export const syncGroup = defineApi({
     protocolName: from(5, nullable(string)),
     assignment: bytes,
   }),
-  answer: async ({ groupId, generationId, memberId, groupInstanceId, protocolType, protocolName, assignments }, call) => {
+  handle: async ({ groupId, generationId, memberId, groupInstanceId, protocolType, protocolName, assignments }, call) => {
     if (call.version >= NAMED_PROTOCOLS && (protocolType === null || protocolName === null))
       throw new FlotillaError('INCONSISTENT_GROUP_PROTOCOL', 'A member must send its protocol_type and protocol_name.');
     const sync = {

@@ -1,6 +1,6 @@
 /** TxnOffsetCommit: offsets of a group that count once the transaction commits. */
 import { defineApi } from '../api.ts';
-import { answerTo, commit } from '../groups/commits.ts';
+import { commit, responseTo } from '../groups/commits.ts';
 import { coordinatorCall } from '../transactions/coordinator-call.ts';
 import { offsetsCode } from '../transactions/errors.ts';
 import { int16, int32, int64, string, uuid } from '../wire/primitives.ts';
@@ -37,11 +37,11 @@ export const txnOffsetCommit = defineApi({
       struct({ name: until(5, string), topicId: from(6, uuid), partitions: array(struct({ partitionIndex: int32, errorCode: int16 })) }),
     ),
   }),
-  answer: (asked, call) => {
-    const { transactionalId, producerId, producerEpoch: epoch } = asked;
-    call.operations.broker.rights.check(call.caller, 'transact', transactionalId);
+  handle: (requested, call) => {
+    const { transactionalId, producerId, producerEpoch: epoch } = requested;
+    call.operations.broker.authorizer.check(call.caller, 'transact', transactionalId);
     const transaction = { transactionalId, producerId, epoch, adds: call.version >= ADDS_SINCE };
-    return commit(asked, coordinatorCall(call), (error) => offsetsCode(error, call.version), transaction);
+    return commit(requested, coordinatorCall(call), (error) => offsetsCode(error, call.version), transaction);
   },
-  refuse: (error, asked, { version }) => answerTo(asked, () => offsetsCode(error, version)),
+  refuse: (error, requested, { version }) => responseTo(requested, () => offsetsCode(error, version)),
 });

@@ -13,7 +13,7 @@ export const unregisterBroker = defineApi({
   flexibleSince: 0,
   request: struct({ brokerId: int32 }),
   response: struct({ throttleTimeMs: from(0, int32), errorCode: int16, errorMessage: nullable(string) }),
-  answer: async ({ brokerId }, call) => {
+  handle: async ({ brokerId }, call) => {
     const operation = { type: 'changeBrokerState', brokerId: brokerId as BrokerId, state: 'decommissioning', force: false } as const;
     await operate(call.operations, call, operation, { validateOnly: false });
     return outcomeOf(undefined);

@@ -30,8 +30,8 @@ export const updateFeatures = defineApi({
     errorMessage: nullable(string),
     results: until(1, array(struct({ feature: string, errorCode: int16, errorMessage: nullable(string) }))),
   }),
-  answer: async ({ timeoutMs, featureUpdates, validateOnly }, call) => {
-    call.operations.broker.rights.check(call.caller, 'raise-feature-level');
+  handle: async ({ timeoutMs, featureUpdates, validateOnly }, call) => {
+    call.operations.broker.authorizer.check(call.caller, 'raise-feature-level');
     const raised = featureUpdates.find(({ feature }) => feature === CLUSTER_FEATURE);
     for (const each of featureUpdates) check(each, raised?.maxVersionLevel ?? 0, call);
     if (raised !== undefined) {

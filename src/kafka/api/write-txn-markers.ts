@@ -30,19 +30,19 @@ export const writeTxnMarkers = defineApi({
   flexibleSince: 1,
   request: struct({ markers: array(marker) }),
   response: struct({ markers: array(struct({ producerId: int64, topics: array(topicResult) })) }),
-  answer: async ({ markers }, call) => {
-    call.operations.broker.rights.check(call.caller, 'abort-by-partition');
-    const answers = markers.map(async (asked) => {
-      const topics = asked.topics.map(async ({ name, partitionIndexes }) => {
+  handle: async ({ markers }, call) => {
+    call.operations.broker.authorizer.check(call.caller, 'abort-by-partition');
+    const responses = markers.map(async (requested) => {
+      const topics = requested.topics.map(async ({ name, partitionIndexes }) => {
         const partitions = partitionIndexes.map(async (partition) => ({
           partitionIndex: partition,
-          errorCode: await aborted(asked, { topic: name, partition }, call),
+          errorCode: await aborted(requested, { topic: name, partition }, call),
         }));
         return { name, partitions: await Promise.all(partitions) };
       });
-      return { producerId: asked.producerId, topics: await Promise.all(topics) };
+      return { producerId: requested.producerId, topics: await Promise.all(topics) };
     });
-    return { markers: await Promise.all(answers) };
+    return { markers: await Promise.all(responses) };
   },
   refuse: (error, { markers }) => ({
     markers: markers.map(({ producerId, topics }) => ({
@@ -55,11 +55,14 @@ export const writeTxnMarkers = defineApi({
   }),
 });
 
-async function aborted(asked: Read<typeof marker>, where: PartitionName, call: KafkaCall): Promise<number> {
+async function aborted(requested: Read<typeof marker>, where: PartitionName, call: KafkaCall): Promise<number> {
   const { transactions, broker } = call.operations;
   try {
-    if (asked.transactionResult) throw new FlotillaError('INVALID_REQUEST', 'Only its producer can commit a transaction.');
-    await transactions.abortByPartition({ ...where, producerId: asked.producerId, epoch: asked.producerEpoch }, coordinatorCall(call));
+    if (requested.transactionResult) throw new FlotillaError('INVALID_REQUEST', 'Only its producer can commit a transaction.');
+    await transactions.abortByPartition(
+      { ...where, producerId: requested.producerId, epoch: requested.producerEpoch },
+      coordinatorCall(call),
+    );
     return NO_ERROR;
   } catch (error) {
     return codeOf(kafkaError(broker, error));

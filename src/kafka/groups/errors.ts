@@ -7,7 +7,7 @@ import { type KafkaError, kafkaError } from '../errors.ts';
  * Problems of a broker or its cluster. Members give up on most of these codes, even the retriable ones, and on COORDINATOR_NOT_AVAILABLE
  * when they fetch offsets. NOT_COORDINATOR makes every client find the coordinator and retry, whatever the request was.
  */
-const troubles: ReadonlySet<ErrorCode> = new Set([
+const brokerErrors: ReadonlySet<ErrorCode> = new Set([
   'UNKNOWN_SERVER_ERROR',
   'NOT_LEADER_OR_FOLLOWER',
   'REQUEST_TIMED_OUT',
@@ -28,5 +28,5 @@ export function groupError(broker: { readonly log: Logger; readonly fatal: (erro
 }
 
 export function ofGroup(error: KafkaError): KafkaError {
-  return troubles.has(error.cause.code) ? { ...error, errorCode: ErrorCodes.NOT_COORDINATOR.code } : error;
+  return brokerErrors.has(error.cause.code) ? { ...error, errorCode: ErrorCodes.NOT_COORDINATOR.code } : error;
 }

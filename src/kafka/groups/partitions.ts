@@ -1,12 +1,12 @@
 /** Topics in group requests. Older versions use names, and newer versions use ids. */
 import type { TopicId } from '../../base/ids.ts';
-import type { Action } from '../../broker/access/rights/actions.ts';
+import type { Action } from '../../broker/access/authorization/actions.ts';
 import { keyOf } from '../../broker/operations/named-partitions.ts';
 import type { KafkaCall } from '../api.ts';
 import { NO_UUID } from '../wire/primitives.ts';
 
 /** One of the two fields is empty, depending on the version. */
-export interface AskedTopic {
+export interface RequestedTopic {
   readonly name: string;
   readonly topicId: string;
 }
@@ -17,7 +17,11 @@ const UNKNOWN_TOPIC_OR_PARTITION = 3;
 export const UNKNOWN_TOPIC_ID = 100;
 
 /** Returns undefined if the topic or partition does not exist. */
-export function askedPartition({ operations }: KafkaCall, { name, topicId }: AskedTopic, partition: number): PartitionKey | undefined {
+export function requestedPartition(
+  { operations }: KafkaCall,
+  { name, topicId }: RequestedTopic,
+  partition: number,
+): PartitionKey | undefined {
   return keyOf(operations.broker.metadata.image, topicId === NO_UUID ? { name } : { topicId }, partition);
 }
 
@@ -25,23 +29,23 @@ export function askedPartition({ operations }: KafkaCall, { name, topicId }: Ask
  * Returns the error codes of the topics on which the caller may not perform the action. Operations know topics only by id, but a name must
  * be refused even if no topic has it.
  */
-export function refusedTopics<T extends AskedTopic>(
+export function refusedTopics<T extends RequestedTopic>(
   { operations, caller }: KafkaCall,
   action: Action,
   topics: readonly T[],
 ): ReadonlyMap<T, number> {
-  const { rights } = operations.broker;
+  const { authorizer } = operations.broker;
   const refused = new Map<T, number>();
   for (const topic of topics) {
     const target = topic.topicId === NO_UUID ? topic.name : { topicId: topic.topicId as TopicId };
-    const refusal = rights.allows(caller, action, target) ? undefined : rights.refusal(caller, action, target);
+    const refusal = authorizer.allows(caller, action, target) ? undefined : authorizer.refusal(caller, action, target);
     if (refusal !== undefined) refused.set(topic, refusal.number);
   }
   return refused;
 }
 
 /** The error code for a partition that does not exist. */
-export function unknownPartition(call: KafkaCall, topic: AskedTopic): number {
+export function unknownPartition(call: KafkaCall, topic: RequestedTopic): number {
   const isById = topic.topicId !== NO_UUID;
-  return isById && askedPartition(call, topic, 0) === undefined ? UNKNOWN_TOPIC_ID : UNKNOWN_TOPIC_OR_PARTITION;
+  return isById && requestedPartition(call, topic, 0) === undefined ? UNKNOWN_TOPIC_ID : UNKNOWN_TOPIC_OR_PARTITION;
 }

@@ -5,9 +5,9 @@ import type { KafkaCall } from '../api.ts';
 export const SLICE_GROUPS = 100;
 
 /** Answers a slice of the items at a time, each in its own turn of the event loop. The answers are in the order of the items. */
-export async function inSlices<T, R>({ operations }: KafkaCall, items: readonly T[], answer: (item: T) => Promise<R>): Promise<R[]> {
-  const answers: R[] = [];
+export async function inSlices<T, R>({ operations }: KafkaCall, items: readonly T[], response: (item: T) => Promise<R>): Promise<R[]> {
+  const responses: R[] = [];
   for await (const slice of slicesOf(items, operations.broker.environment, SLICE_GROUPS))
-    answers.push(...(await Promise.all(slice.map((item) => answer(item)))));
-  return answers;
+    responses.push(...(await Promise.all(slice.map((item) => response(item)))));
+  return responses;
 }

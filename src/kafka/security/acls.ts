@@ -34,7 +34,7 @@ export const aclCreation = struct({
 
 /** Errors: SECURITY_DISABLED, as from a Kafka broker without an authorizer. Tools take that to mean that no ACLs are enforced. */
 export function checkAuthorizer({ operations }: KafkaCall): void {
-  if (operations.broker.rights.isEnforced) return;
+  if (operations.broker.authorizer.isEnforced) return;
   const advice = 'Set authorizer.class.name=StandardAuthorizer. You can prepare ACLs beforehand with flotilla acl.';
   throw new FlotillaError('SECURITY_DISABLED', `No authorizer is configured on this broker. ${advice}`);
 }

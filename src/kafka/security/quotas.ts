@@ -1,6 +1,6 @@
 /** Quota entities in Kafka's message format. */
 import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import type { QuotaEntity } from '../../security/quota.ts';
 import type { Read } from '../wire/codec.ts';
 import { string } from '../wire/primitives.ts';

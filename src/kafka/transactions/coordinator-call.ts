@@ -2,8 +2,8 @@
 import type { KafkaCall } from '../api.ts';
 
 /** A request blocks all others on its connection, so it gives up well before the client's own timeout. The client then retries. */
-const PATIENCE_MS = 5_000;
+const COORDINATOR_TIMEOUT_MS = 5_000;
 
 export function coordinatorCall(call: KafkaCall): KafkaCall {
-  return { ...call, timeoutMs: PATIENCE_MS };
+  return { ...call, timeoutMs: COORDINATOR_TIMEOUT_MS };
 }

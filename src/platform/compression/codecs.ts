@@ -2,12 +2,12 @@ import * as zlib from 'node:zlib';
 import { FlotillaError } from '../../base/errors.ts';
 import { type BackgroundCompression, tooLarge } from '../../record/compression.ts';
 import type { Compression } from '../../record/types.ts';
-import { firstZstdFrameSize, statedZstdSize, zstdInJavaScript } from '../../record/zstd/frames.ts';
+import { declaredZstdSize, firstZstdFrameSize, zstdInJavaScript } from '../../record/zstd/frames.ts';
 
 export const gzipCompression: Compression = {
   name: 'gzip',
   compress: (bytes) => zlib.gzipSync(bytes),
-  decompress: (bytes, maxBytes) => bounded(maxBytes, () => zlib.gunzipSync(bytes, outputOptions(statedGzipSize(bytes), maxBytes))),
+  decompress: (bytes, maxBytes) => bounded(maxBytes, () => zlib.gunzipSync(bytes, outputOptions(declaredGzipSize(bytes), maxBytes))),
 };
 
 /** Undefined if Node has no zstd (before 22.15). */
@@ -19,7 +19,7 @@ export const zstdCompression: Compression | undefined =
         // Node's decoder stops after the first frame without an error.
         decompress: (bytes, maxBytes) =>
           firstZstdFrameSize(bytes) === bytes.length
-            ? bounded(maxBytes, () => zlib.zstdDecompressSync(bytes, outputOptions(statedZstdSize(bytes), maxBytes)))
+            ? bounded(maxBytes, () => zlib.zstdDecompressSync(bytes, outputOptions(declaredZstdSize(bytes), maxBytes)))
             : zstdInJavaScript.decompress(bytes, maxBytes),
       }
     : undefined;
@@ -78,7 +78,7 @@ function outputOptions(statedBytes: number | undefined, maxBytes: number) {
 }
 
 /** A gzip member ends with its decompressed size. */
-function statedGzipSize(bytes: Uint8Array): number | undefined {
+function declaredGzipSize(bytes: Uint8Array): number | undefined {
   return bytes.length < 4 ? undefined : new DataView(bytes.buffer, bytes.byteOffset).getUint32(bytes.length - 4, true);
 }
 

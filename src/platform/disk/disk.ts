@@ -152,9 +152,9 @@ class NodeFile implements DiskFile {
     return (await fstat(this.#fd)).size;
   }
 
-  read(position: number, length: number, room?: Uint8Array): Promise<Uint8Array> {
+  read(position: number, length: number, buffer?: Uint8Array): Promise<Uint8Array> {
     // Avoid Buffer's pool, because the caller may hold the bytes for a long time.
-    const bytes = room === undefined ? new Uint8Array(length) : room.subarray(0, length);
+    const bytes = buffer === undefined ? new Uint8Array(length) : buffer.subarray(0, length);
     return new Promise((resolve, reject) => {
       const readFrom = (done: number): void => {
         fs.read(this.#fd, bytes, done, length - done, position + done, (error, count) => {

@@ -76,8 +76,8 @@ async function lockOrExplain(directory: string, path: string): Promise<KernelLoc
   } catch (error) {
     // If the directory itself is not writable, the system error explains why.
     await fs.access(directory, fs.constants.W_OK);
-    const why = `${directory} can't be locked, because ${path} can't be written: ${sentenceOf(error)}`;
-    throw new FlotillaError('DATA_DIRECTORY', `${why} Make this user the owner of all files in the directory.`, { cause: error });
+    const reason = `${directory} can't be locked, because ${path} can't be written: ${sentenceOf(error)}`;
+    throw new FlotillaError('DATA_DIRECTORY', `${reason} Make this user the owner of all files in the directory.`, { cause: error });
   }
 }
 

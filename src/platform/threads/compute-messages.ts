@@ -1,5 +1,5 @@
 /** The messages between compute.ts and its worker threads (compute-worker.ts). */
-import type { CleaningOptions, Inspection, InspectionOptions, Noted } from '../../base/compute.ts';
+import type { CleaningOptions, Inspection, InspectionOptions, OffsetMapResult } from '../../base/compute.ts';
 
 export type ComputeRequest =
   | { readonly type: 'begin'; readonly options: CleaningOptions }
@@ -8,8 +8,8 @@ export type ComputeRequest =
   | { readonly type: 'inspect'; readonly bytes: Uint8Array; readonly options: InspectionOptions };
 
 /** The worker sends one answer per request, in request order. */
-export interface ComputeAnswer {
-  readonly noted?: Noted;
+export interface ComputeResponse {
+  readonly noted?: OffsetMapResult;
   readonly inspection?: Inspection;
   readonly bytes?: Uint8Array;
   /** `number` is the numeric code of a FlotillaError. */

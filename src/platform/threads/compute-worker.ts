@@ -3,27 +3,27 @@ import { parentPort } from 'node:worker_threads';
 import { must } from '../../base/assert.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { readBatchHeader } from '../../record/batch.ts';
-import { BatchCleaning } from '../../record/cleaning.ts';
+import { BatchCleaner } from '../../record/cleaning.ts';
 import { CompressionTable } from '../../record/compression.ts';
 import { inspectBatch } from '../../record/inspection.ts';
 import { nodeCompressions } from '../compression/codecs.ts';
 import { nativeCompressions } from '../compression/native.ts';
 import { nativeCrc32c } from '../crc32c.ts';
-import { type ComputeAnswer, type ComputeRequest, transferable } from './compute-messages.ts';
-import { yieldToOthers } from './priority.ts';
+import { type ComputeRequest, type ComputeResponse, transferable } from './compute-messages.ts';
+import { lowerThreadPriority } from './priority.ts';
 
 const codecs = { compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]), crc32c: nativeCrc32c };
 const port = must(parentPort ?? undefined, 'this module must run in a worker thread');
-let cleaning: BatchCleaning | undefined;
+let cleaning: BatchCleaner | undefined;
 
-function answer(request: ComputeRequest): ComputeAnswer {
+function response(request: ComputeRequest): ComputeResponse {
   switch (request.type) {
     case 'inspect':
       return { inspection: inspectBatch(request.bytes, readBatchHeader(request.bytes), codecs, request.options) };
     case 'begin':
       // Producers wait for inspections, but nobody waits for the thread that cleans.
-      yieldToOthers();
-      cleaning = new BatchCleaning(codecs, request.options);
+      lowerThreadPriority();
+      cleaning = new BatchCleaner(codecs, request.options);
       return {};
     case 'note':
       return { noted: must(cleaning, 'a cleaning must have begun').note(request.bytes) };
@@ -37,7 +37,7 @@ function answer(request: ComputeRequest): ComputeAnswer {
 
 port.on('message', (request: ComputeRequest) => {
   try {
-    const answered = answer(request);
+    const answered = response(request);
     port.postMessage(answered, answered.bytes === undefined ? [] : [answered.bytes.buffer as ArrayBuffer]);
   } catch (error) {
     port.postMessage({ error: { number: error instanceof FlotillaError ? error.number : undefined, message: messageOf(error) } });

@@ -1,11 +1,11 @@
 /** Implements {@link Compute} with a worker thread for cleanings and one for inspections. Each starts on first use, and after it dies. */
 import { assert } from '../../base/assert.ts';
-import type { Cleaning, CleaningOptions, Compute, Inspection, InspectionOptions, Noted } from '../../base/compute.ts';
+import type { Cleaning, CleaningOptions, Compute, Inspection, InspectionOptions, OffsetMapResult } from '../../base/compute.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import { type ComputeAnswer, type ComputeRequest, transferable } from './compute-messages.ts';
+import { type ComputeRequest, type ComputeResponse, transferable } from './compute-messages.ts';
 import { Thread } from './worker-thread.ts';
 
-type ComputeThread = Thread<ComputeRequest, ComputeAnswer>;
+type ComputeThread = Thread<ComputeRequest, ComputeResponse>;
 
 export class WorkerCompute implements Compute {
   readonly #path: URL;
@@ -23,11 +23,11 @@ export class WorkerCompute implements Compute {
     if (this.#cleaner?.dead !== false) this.#cleaner = new Thread(this.#path, 'compute');
     const thread = this.#cleaner;
     // If this fails, for example for lack of memory, the thread ends and the next call rejects.
-    thread.ask({ type: 'begin', options }).catch((error: Error) => thread.end(error));
+    thread.request({ type: 'begin', options }).catch((error: Error) => thread.end(error));
     return {
-      note: async (bytes) => (await thread.ask(...moving({ type: 'note', bytes }))).noted as Noted,
-      clean: async (bytes) => (await thread.ask(...moving({ type: 'clean', bytes }))).bytes as Uint8Array,
-      end: () => void thread.ask({ type: 'end' }).catch(() => {}),
+      note: async (bytes) => (await thread.request(...moving({ type: 'note', bytes }))).noted as OffsetMapResult,
+      clean: async (bytes) => (await thread.request(...moving({ type: 'clean', bytes }))).bytes as Uint8Array,
+      end: () => void thread.request({ type: 'end' }).catch(() => {}),
     };
   }
 
@@ -35,7 +35,7 @@ export class WorkerCompute implements Compute {
     try {
       if (this.#closed) throw stopping();
       if (this.#inspector?.dead !== false) this.#inspector = new Thread(this.#path, 'compute');
-      return (await this.#inspector.ask(...moving({ type: 'inspect', bytes, options }))).inspection as Inspection;
+      return (await this.#inspector.request(...moving({ type: 'inspect', bytes, options }))).inspection as Inspection;
     } catch (error) {
       if (error instanceof FlotillaError && error.code !== 'CLOSED') throw error;
       const message = `The record batch could not be checked, so it was not appended: ${sentenceOf(error)} Send it again.`;

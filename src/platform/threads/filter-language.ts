@@ -6,7 +6,7 @@
  */
 import { type ASTNode, Environment, type ParseResult, serialize } from '@marcbachmann/cel-js';
 import { messageOf } from '../../base/errors.ts';
-import type { FilterAnswer, FilterJob } from './filter-messages.ts';
+import type { FilterJob, FilterResponse } from './filter-messages.ts';
 
 const MAX_SUM_LENGTH = 1_000_000;
 const REFUSED = new Set(['join', 'split', 'bytes', 'hex', 'base64', 'json']);
@@ -46,7 +46,7 @@ interface FilteredRecord {
   readonly timestamp: number;
 }
 
-export function runFilter({ expression, records }: FilterJob): FilterAnswer {
+export function runFilter({ expression, records }: FilterJob): FilterResponse {
   let program: ParseResult;
   try {
     program = compile(expression);

@@ -16,4 +16,4 @@ export interface FilterResult {
 }
 
 /** `invalid` is the reason why the expression cannot be used at all. */
-export type FilterAnswer = 'ready' | FilterResult | { readonly invalid: string };
+export type FilterResponse = 'ready' | FilterResult | { readonly invalid: string };

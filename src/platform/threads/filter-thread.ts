@@ -4,7 +4,7 @@
  */
 import { Worker } from 'node:worker_threads';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
-import type { FilterAnswer, FilterJob, FilterResult } from './filter-messages.ts';
+import type { FilterJob, FilterResponse, FilterResult } from './filter-messages.ts';
 
 const HEAP_MIB = { maxOldGenerationSizeMb: 128, maxYoungGenerationSizeMb: 8 };
 /** The worker's module is next to this one in the compiled output too. */
@@ -78,7 +78,7 @@ export class FilterThread {
   #start(): void {
     const worker = new Worker(WORKER, { resourceLimits: HEAP_MIB, name: 'filters' });
     this.#worker = worker;
-    worker.on('message', (answer: FilterAnswer) => this.#worker === worker && this.#answered(answer));
+    worker.on('message', (response: FilterResponse) => this.#worker === worker && this.#handleResponse(response));
     worker.on('error', (error: NodeJS.ErrnoException) => {
       if (this.#worker !== worker) return;
       if (error.code === 'ERR_WORKER_OUT_OF_MEMORY' && this.#running !== undefined) this.#failJob('needs too much memory');
@@ -87,23 +87,23 @@ export class FilterThread {
     this.#after(START_MS, () => this.#failAll('its thread did not start'));
   }
 
-  #answered(answer: FilterAnswer): void {
-    if (answer === 'ready') this.#isReady = true;
-    else if ('invalid' in answer) this.#running?.reject(new FlotillaError('INVALID_REQUEST', answer.invalid));
-    else this.#running?.resolve(answer);
+  #handleResponse(response: FilterResponse): void {
+    if (response === 'ready') this.#isReady = true;
+    else if ('invalid' in response) this.#running?.reject(new FlotillaError('INVALID_REQUEST', response.invalid));
+    else this.#running?.resolve(response);
     this.#running = undefined;
     this.#next();
   }
 
   /** Fails the running job. The other jobs continue in a new thread. */
-  #failJob(why: string): void {
-    this.#running?.reject(new FlotillaError('INVALID_REQUEST', `The filter ${why}, and was stopped. Make it simpler.`));
+  #failJob(reason: string): void {
+    this.#running?.reject(new FlotillaError('INVALID_REQUEST', `The filter ${reason}, and was stopped. Make it simpler.`));
     this.#end();
     this.#next();
   }
 
-  #failAll(why: string): void {
-    const error = new FlotillaError('BROKER_NOT_AVAILABLE', `The broker can't run filters now: ${sentenceOf(why)} Try again.`);
+  #failAll(reason: string): void {
+    const error = new FlotillaError('BROKER_NOT_AVAILABLE', `The broker can't run filters now: ${sentenceOf(reason)} Try again.`);
     for (const waiting of [this.#running, ...this.#waiting.splice(0)]) waiting?.reject(error);
     this.#end();
   }

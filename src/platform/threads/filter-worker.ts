@@ -3,13 +3,13 @@ import { constants } from 'node:os';
 import { parentPort } from 'node:worker_threads';
 import { must } from '../../base/assert.ts';
 import { runFilter } from './filter-language.ts';
-import type { FilterAnswer, FilterJob } from './filter-messages.ts';
-import { yieldToOthers } from './priority.ts';
+import type { FilterJob, FilterResponse } from './filter-messages.ts';
+import { lowerThreadPriority } from './priority.ts';
 
 const port = must(parentPort ?? undefined, 'this module must run in a worker thread');
 
 // At the lowest priority, a busy machine would make every filter too slow.
-yieldToOthers(constants.priority.PRIORITY_BELOW_NORMAL);
+lowerThreadPriority(constants.priority.PRIORITY_BELOW_NORMAL);
 
 port.on('message', (job: FilterJob) => port.postMessage(runFilter(job)));
-port.postMessage('ready' satisfies FilterAnswer);
+port.postMessage('ready' satisfies FilterResponse);

@@ -24,9 +24,9 @@ export function threadedCryptography(path = WORKER): Cryptography & { close(): P
   const start = (): Thread => {
     const worker = new Worker(path, { resourceLimits: HEAP_MIB, name: 'passwords' });
     const started: Thread = { worker, waiting: [] };
-    const end = (why: string) => {
+    const end = (reason: string) => {
       if (thread === started) thread = undefined;
-      for (const { reject } of started.waiting.splice(0)) reject(unavailable(why));
+      for (const { reject } of started.waiting.splice(0)) reject(unavailable(reason));
     };
     worker.on('message', (salted: Uint8Array) => started.waiting.shift()?.resolve(salted));
     worker.on('error', (error) => end(messageOf(error)));
@@ -38,11 +38,11 @@ export function threadedCryptography(path = WORKER): Cryptography & { close(): P
     async saltPassword(name, password, salt, iterations) {
       if (isClosed) throw unavailable('it is stopping');
       thread ??= start();
-      const answer = Promise.withResolvers<Uint8Array>();
+      const response = Promise.withResolvers<Uint8Array>();
       // Copy the salt, because a view would be sent with its whole buffer.
       thread.worker.postMessage([name, password, Uint8Array.from(salt), iterations]);
-      thread.waiting.push(answer);
-      return answer.promise;
+      thread.waiting.push(response);
+      return response.promise;
     },
     async close() {
       isClosed = true;
@@ -51,6 +51,6 @@ export function threadedCryptography(path = WORKER): Cryptography & { close(): P
   };
 }
 
-function unavailable(why: string): FlotillaError {
-  return new FlotillaError('BROKER_NOT_AVAILABLE', `The broker can't check passwords now: ${sentenceOf(why)} Try again.`);
+function unavailable(reason: string): FlotillaError {
+  return new FlotillaError('BROKER_NOT_AVAILABLE', `The broker can't check passwords now: ${sentenceOf(reason)} Try again.`);
 }

@@ -4,12 +4,12 @@ import { parentPort } from 'node:worker_threads';
 import { must } from '../../base/assert.ts';
 import type { Cryptography } from '../../base/cryptography.ts';
 import { nodeCryptography } from '../cryptography.ts';
-import { yieldToOthers } from './priority.ts';
+import { lowerThreadPriority } from './priority.ts';
 
 const port = must(parentPort ?? undefined, 'this module must run in a worker thread');
 
 // Clients wait for this thread. At the lowest priority, their logins would time out on a busy machine.
-yieldToOthers(constants.priority.PRIORITY_BELOW_NORMAL);
+lowerThreadPriority(constants.priority.PRIORITY_BELOW_NORMAL);
 
 // Copy the result, because it may be a view of Node's buffer pool.
 port.on('message', async (request: Parameters<Cryptography['saltPassword']>) => {

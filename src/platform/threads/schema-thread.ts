@@ -1,30 +1,30 @@
 /** Parses and compares large schemas in a worker thread, which starts on first use and ends when it has been idle. */
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import type { SchemaAnswer, SchemaQuestion, SchemaWorker } from '../../schema/questions.ts';
-import { Thread, type ThreadAnswer } from './worker-thread.ts';
+import type { SchemaRequest, SchemaResponse, SchemaWorker } from '../../schema/worker-requests.ts';
+import { Thread, type ThreadResponse } from './worker-thread.ts';
 
 /** Each holds up to 4 MB of text. */
-export const MAX_WAITING_QUESTIONS = 32;
+export const MAX_WAITING_REQUESTS = 32;
 /** Large schemas are rare, and the thread holds tens of MB. */
 const IDLE_MS = 60_000;
 /** The worker's module is next to this one in the compiled output too. */
 const WORKER = new URL(`./schema-worker.${import.meta.url.endsWith('.ts') ? 'ts' : 'js'}`, import.meta.url);
 
 export class SchemaThread implements SchemaWorker {
-  #thread: Thread<SchemaQuestion, SchemaAnswer & ThreadAnswer> | undefined;
+  #thread: Thread<SchemaRequest, SchemaResponse & ThreadResponse> | undefined;
   #idle: NodeJS.Timeout | undefined;
   #waiting = 0;
   #isClosed = false;
 
-  async ask(question: SchemaQuestion): Promise<SchemaAnswer> {
-    if (this.#waiting >= MAX_WAITING_QUESTIONS)
+  async request(request: SchemaRequest): Promise<SchemaResponse> {
+    if (this.#waiting >= MAX_WAITING_REQUESTS)
       throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', 'Too many large schemas are waiting on this broker. Try again later.');
     clearTimeout(this.#idle);
     this.#waiting++;
     try {
       if (this.#isClosed) throw stopping();
       if (this.#thread?.dead !== false) this.#thread = new Thread(WORKER, 'schemas');
-      return await this.#thread.ask(question);
+      return await this.#thread.request(request);
     } catch (error) {
       if (error instanceof FlotillaError && error.code === 'INVALID_SCHEMA') throw error;
       throw new FlotillaError('BROKER_NOT_AVAILABLE', `The schema could not be examined: ${sentenceOf(error)} Try again.`, {

@@ -4,9 +4,9 @@ import { parentPort } from 'node:worker_threads';
 import { must } from '../../base/assert.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { loadFormat } from '../../schema/formats.ts';
-import { answerQuestion, type NumberedSource, type SchemaQuestion } from '../../schema/questions.ts';
 import type { ParsedSchema, SchemaFormat } from '../../schema/types.ts';
-import { yieldToOthers } from './priority.ts';
+import { handleSchemaRequest, type NumberedSource, type SchemaRequest } from '../../schema/worker-requests.ts';
+import { lowerThreadPriority } from './priority.ts';
 
 /** A new schema and the version that it is compared with. */
 const MAX_KEPT = 2;
@@ -23,20 +23,20 @@ function parsed(format: SchemaFormat, { serial, source }: NumberedSource): Parse
   return schema;
 }
 
-async function answer(question: SchemaQuestion): Promise<void> {
+async function response(request: SchemaRequest): Promise<void> {
   try {
-    const format = await loadFormat(question.schema.type);
-    port.postMessage(answerQuestion(question, (schema) => parsed(format, schema)));
+    const format = await loadFormat(request.schema.type);
+    port.postMessage(handleSchemaRequest(request, (schema) => parsed(format, schema)));
   } catch (error) {
     port.postMessage({ error: { number: error instanceof FlotillaError ? error.number : undefined, message: messageOf(error) } });
   }
 }
 
 // Clients wait for this thread. At the lowest priority, their requests would time out on a busy machine.
-yieldToOthers(constants.priority.PRIORITY_BELOW_NORMAL);
+lowerThreadPriority(constants.priority.PRIORITY_BELOW_NORMAL);
 
 // Answers must keep the order of the questions, although a format may have to be loaded first.
 let previous = Promise.resolve();
-port.on('message', (question: SchemaQuestion) => {
-  previous = previous.then(() => answer(question));
+port.on('message', (request: SchemaRequest) => {
+  previous = previous.then(() => response(request));
 });

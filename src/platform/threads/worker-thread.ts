@@ -3,23 +3,23 @@ import { Worker } from 'node:worker_threads';
 import { FlotillaError } from '../../base/errors.ts';
 
 /** A request takes seconds at most, so a worker that takes this long is hung. */
-const ANSWER_MS = 60_000;
+const RESPONSE_TIMEOUT_MS = 60_000;
 /** How long to wait for the thread to terminate. */
 const CLOSE_MS = 1_000;
 /** Heap limits of the worker, in MiB. Buffers and the key map are outside the heap. */
 const HEAP_MIB = { maxOldGenerationSizeMb: 256, maxYoungGenerationSizeMb: 8 };
 
-export interface ThreadAnswer {
+export interface ThreadResponse {
   /** `number` is the numeric code of a FlotillaError. */
   readonly error?: { readonly number: number | undefined; readonly message: string };
 }
 
 interface Waiting<Answer> {
-  resolve(answer: Answer): void;
+  resolve(response: Answer): void;
   reject(error: Error): void;
 }
 
-export class Thread<Request, Answer extends ThreadAnswer> {
+export class Thread<Request, Answer extends ThreadResponse> {
   readonly #worker: Worker;
   /** In request order, which is also the order of the answers. */
   readonly #waiting: Waiting<Answer>[] = [];
@@ -29,19 +29,19 @@ export class Thread<Request, Answer extends ThreadAnswer> {
   constructor(path: URL, name: string) {
     this.#worker = new Worker(path, { resourceLimits: HEAP_MIB, name });
     this.#worker.unref();
-    this.#worker.on('message', (answer: Answer) => this.#answered(answer));
+    this.#worker.on('message', (response: Answer) => this.#handleResponse(response));
     this.#worker.on('messageerror', (error) => void this.end(error));
     this.#worker.on('error', (error) => void this.end(error instanceof Error ? error : new Error(String(error))));
     this.#worker.on('exit', (code) => void this.end(new Error(`The worker thread exited with code ${code}.`)));
   }
 
-  ask(request: Request, transfer: readonly ArrayBuffer[] = []): Promise<Answer> {
+  request(request: Request, transfer: readonly ArrayBuffer[] = []): Promise<Answer> {
     if (this.dead) return Promise.reject(new Error('The worker thread has ended.'));
     return new Promise((resolve, reject) => {
       this.#worker.postMessage(request, transfer);
       // Queue only after sending. A request that fails to send gets no answer, and would otherwise receive the next request's.
       this.#waiting.push({ resolve, reject });
-      this.#timer ??= this.#patience();
+      this.#timer ??= this.#startTimeout();
     });
   }
 
@@ -58,17 +58,17 @@ export class Thread<Request, Answer extends ThreadAnswer> {
     clearTimeout(timer);
   }
 
-  #answered(answer: Answer): void {
+  #handleResponse(response: Answer): void {
     clearTimeout(this.#timer);
     const waiting = this.#waiting.shift();
-    this.#timer = this.#waiting.length > 0 ? this.#patience() : undefined;
-    const { error } = answer;
-    if (error === undefined) waiting?.resolve(answer);
+    this.#timer = this.#waiting.length > 0 ? this.#startTimeout() : undefined;
+    const { error } = response;
+    if (error === undefined) waiting?.resolve(response);
     else waiting?.reject(error.number === undefined ? new Error(error.message) : FlotillaError.fromNumber(error.number, error.message));
   }
 
-  #patience(): NodeJS.Timeout {
-    const late = () => void this.end(new Error(`The worker thread did not answer within ${ANSWER_MS} ms.`));
-    return setTimeout(late, ANSWER_MS).unref();
+  #startTimeout(): NodeJS.Timeout {
+    const late = () => void this.end(new Error(`The worker thread did not answer within ${RESPONSE_TIMEOUT_MS} ms.`));
+    return setTimeout(late, RESPONSE_TIMEOUT_MS).unref();
   }
 }

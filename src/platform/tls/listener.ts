@@ -81,21 +81,21 @@ export class ListenerTls {
    * Checks the files for changes. They are read by path, so a swapped symbolic link is detected too. A change is applied once two
    * consecutive checks find the same content, so that a key and its certificate can be written one after the other. Never rejects.
    */
-  async look(): Promise<void> {
+  async reloadIfChanged(): Promise<void> {
     const found = await readSources(this.#settings).catch(messageOf);
     if (!isSame(found, this.#seen)) {
       this.#seen = found;
       this.#dueMs = 0;
     } else if (Date.now() >= this.#dueMs) {
       this.#dueMs = Number.POSITIVE_INFINITY;
-      const problem = typeof found === 'string' ? found : this.#takeUp(found);
+      const problem = typeof found === 'string' ? found : this.#reload(found);
       if (problem !== undefined && problem !== this.#problem) this.#log.warn('certificates.not-loaded', { listener: this.#name, problem });
       this.#problem = problem;
     }
   }
 
   /** Loads the new certificates. Returns the reason if that fails. */
-  #takeUp(sources: Sources): string | undefined {
+  #reload(sources: Sources): string | undefined {
     try {
       const loaded = load(this.#settings, sources);
       const [own] = loaded.chain;

@@ -4,8 +4,8 @@
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { FlotillaError } from '../../base/errors.ts';
+import { shellWord } from '../../base/format-value.ts';
 import type { Secret } from '../../base/secret.ts';
-import { shellWord } from '../../base/shown.ts';
 import { type PemBlock, pemBlocks } from './pem.ts';
 import { isPkcs12, readPkcs12, type StoreContent } from './pkcs12.ts';
 

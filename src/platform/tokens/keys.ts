@@ -62,8 +62,12 @@ export class IssuerKeys {
       return this.#keys;
     } catch (error) {
       if (!this.#isDown && !closing.aborted) {
-        const why = messageOf(error instanceof TypeError ? (error.cause ?? error) : error);
-        this.#log.warn('oauth.keys-not-fetched', { issuer: this.#rules.issuer, why, advice: 'Check sasl.oauthbearer.jwks.endpoint.url.' });
+        const reason = messageOf(error instanceof TypeError ? (error.cause ?? error) : error);
+        this.#log.warn('oauth.keys-not-fetched', {
+          issuer: this.#rules.issuer,
+          why: reason,
+          advice: 'Check sasl.oauthbearer.jwks.endpoint.url.',
+        });
       }
       this.#isDown = true;
       throw unreachable();

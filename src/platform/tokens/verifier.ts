@@ -2,7 +2,7 @@
 import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
 import type { Logger } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import type { TokenRules, TokenVerdict, TokenVerifier } from '../../base/token-verifier.ts';
+import type { TokenRules, TokenVerification, TokenVerifier } from '../../base/token-verifier.ts';
 import { IssuerKeys, type KeySet } from './keys.ts';
 
 /** Excludes `none` and HMAC, because anyone who knows the public keys could sign with those. */
@@ -22,7 +22,7 @@ export class JwtVerifier implements TokenVerifier {
     log.warn('oauth.audience-not-checked', { issuer: rules.issuer, advice });
   }
 
-  async verify(token: string, nowMs: number): Promise<TokenVerdict> {
+  async verify(token: string, nowMs: number): Promise<TokenVerification> {
     const { issuer, subjectClaim, clockSkewMs } = this.#rules;
     try {
       const claims = await this.#claimsOf(token, {

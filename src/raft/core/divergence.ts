@@ -12,13 +12,13 @@ const HEARTBEATS_PER_CHECK = 10;
  * damaged, and it may be the leader's. The log that a majority of the voters has is therefore taken as correct, and every replica with a
  * different log is notified, including the leader. Nothing is decided until a majority agrees.
  */
-export class Divergence {
+export class DivergenceDetector {
   readonly #id: ReplicaId;
   readonly #log: RaftLog;
   #heartbeats = 0;
   /** The leader's chain at the index being compared. */
   #own: LogCheck | undefined;
-  readonly #answers = new Map<ReplicaId, LogCheck>();
+  readonly #responses = new Map<ReplicaId, LogCheck>();
   readonly #verdicts = new Map<ReplicaId, LogCheck>();
   /** The majority's chain, if the leader's differs from it. */
   damage: LogCheck | undefined;
@@ -29,7 +29,7 @@ export class Divergence {
   }
 
   /** Returns the check for the next heartbeat. While answers differ, it repeats the same index until a majority agrees. */
-  ask(now: boolean): LogCheck | undefined {
+  nextCheck(now: boolean): LogCheck | undefined {
     if (this.isDisputed) return this.#own;
     this.#heartbeats = (this.#heartbeats + 1) % HEARTBEATS_PER_CHECK;
     if (!now && this.#heartbeats !== 0) return undefined;
@@ -41,7 +41,7 @@ export class Divergence {
   get isDisputed(): boolean {
     const own = this.#own;
     if (own === undefined) return false;
-    for (const answer of this.#answers.values()) if (!isSame(answer, own)) return true;
+    for (const response of this.#responses.values()) if (!isSame(response, own)) return true;
     return false;
   }
 
@@ -51,9 +51,9 @@ export class Divergence {
   }
 
   /** Clears the verdict on a follower that starts again with an empty log. */
-  acquit(follower: ReplicaId): void {
+  clearVerdict(follower: ReplicaId): void {
     this.#verdicts.delete(follower);
-    this.#answers.delete(follower);
+    this.#responses.delete(follower);
   }
 
   /**
@@ -61,32 +61,32 @@ export class Divergence {
    * continue its log. Both logs have an entry with the same term at that index, committed or not, so they should be identical up to it (Log
    * Matching, paper 5.3).
    */
-  answered(follower: ReplicaId, answer: LogCheck, quorum: Quorum): void {
-    if (answer.index !== this.#own?.index) {
-      const own = checkAt(this.#log, answer.index);
-      if (this.isDisputed || own === undefined || isSame(own, answer)) return;
+  handleResponse(follower: ReplicaId, response: LogCheck, quorum: Quorum): void {
+    if (response.index !== this.#own?.index) {
+      const own = checkAt(this.#log, response.index);
+      if (this.isDisputed || own === undefined || isSame(own, response)) return;
       this.#begin(own);
     }
-    this.#answers.set(follower, answer);
+    this.#responses.set(follower, response);
     if (this.isDisputed) this.#decide(quorum);
   }
 
   #begin(own: LogCheck | undefined): void {
     this.#own = own;
-    this.#answers.clear();
-    if (own !== undefined) this.#answers.set(this.#id, own);
+    this.#responses.clear();
+    if (own !== undefined) this.#responses.set(this.#id, own);
   }
 
   #decide(quorum: Quorum): void {
-    const answers = this.#answers;
+    const responses = this.#responses;
     const has = (id: ReplicaId, check: LogCheck) => {
-      const answer = answers.get(id);
-      return answer !== undefined && isSame(answer, check);
+      const response = responses.get(id);
+      return response !== undefined && isSame(response, check);
     };
-    const right = [...answers.values()].find((check) => quorum.reached((id) => (has(id, check) ? 1 : 0)) === 1);
+    const right = [...responses.values()].find((check) => quorum.reached((id) => (has(id, check) ? 1 : 0)) === 1);
     if (right === undefined) return;
-    for (const [id, answer] of answers) {
-      if (isSame(answer, right)) continue;
+    for (const [id, response] of responses) {
+      if (isSame(response, right)) continue;
       if (id === this.#id) this.damage = right;
       else this.#verdicts.set(id, right);
     }

@@ -56,14 +56,14 @@ export class Campaign {
   /** Voters that refused only because their log is more up to date. */
   #ahead: readonly LogEnd[] = NOBODY_AHEAD;
 
-  answered(by: ReplicaId, granted: boolean): void {
+  recordVote(by: ReplicaId, granted: boolean): void {
     this.#votes ??= new Map();
     if (!this.#votes.has(by)) this.#votes.set(by, granted);
   }
 
   isAhead(voter: LogEnd): void {
     if (this.#votes?.has(voter.by) !== true) this.#ahead = [...this.#ahead, voter];
-    this.answered(voter.by, false);
+    this.recordVote(voter.by, false);
   }
 
   result(quorum: Quorum): VoteResult {
@@ -71,7 +71,7 @@ export class Campaign {
   }
 
   /** If only this replica's log kept it from winning, returns the voter with the most up-to-date log. */
-  heldUpBy(quorum: Quorum): ReplicaId | undefined {
+  blockedBy(quorum: Quorum): ReplicaId | undefined {
     if (this.#ahead.length === 0 || this.result(quorum) === 'won') return undefined;
     const granted = new Map(this.#votes);
     for (const { by } of this.#ahead) granted.set(by, true);
@@ -115,8 +115,8 @@ interface Voter {
  * Grants the vote if the voter is free and the candidate's log is at least as up to date as its own (paper 5.4.1). If a pre-vote is refused
  * only because of the log, the response says where the voter's log ends.
  */
-export function answerTo(request: VoteRequest, { id, term, free, log, hearsLeader }: Voter): VoteResponse {
-  const response = refusal(id, request, term);
+export function voteResponse(request: VoteRequest, { id, term, free, log, hearsLeader }: Voter): VoteResponse {
+  const response = voteRejection(id, request, term);
   if (!free) return response;
   // A granted pre-vote carries the requested term, which no replica has entered yet.
   if (log.isUpToDate(request.lastIndex, request.lastTerm)) return { ...response, term: request.pre ? request.term : term, granted: true };
@@ -125,6 +125,6 @@ export function answerTo(request: VoteRequest, { id, term, free, log, hearsLeade
 }
 
 /** Builds a refusal. A `lastIndex` of 0 means that it says nothing about the log. */
-export function refusal(from: ReplicaId, { from: to, pre }: VoteRequest, term: number): VoteResponse {
+export function voteRejection(from: ReplicaId, { from: to, pre }: VoteRequest, term: number): VoteResponse {
   return { type: 'voteResponse', from, to, term, pre, granted: false, lastIndex: 0, lastTerm: 0 };
 }

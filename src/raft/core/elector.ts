@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import type { ReplicaId } from '../../base/ids.ts';
-import { answerTo, Campaign, ElectionTimer, voteRequests } from './election.ts';
+import { Campaign, ElectionTimer, voteRequests, voteResponse } from './election.ts';
 import type { Follower } from './follower.ts';
 import type { RaftLog } from './log.ts';
 import type { NextReady } from './next-ready.ts';
@@ -64,7 +64,7 @@ export class Elector {
     this.leader = 0;
     this.#campaign = new Campaign();
     this.#pull.end();
-    this.#campaign.answered(this.#id, true);
+    this.#campaign.recordVote(this.#id, true);
     this.#requestVotes(true, false);
     this.#countVotes();
   }
@@ -87,13 +87,13 @@ export class Elector {
 
   /** Campaigns immediately, at the leader's request. */
   takeOver(): void {
-    if (this.role !== 'leader' && this.role !== 'candidate' && this.#log.mayLead(this.#id)) this.#campaignForReal(true);
+    if (this.role !== 'leader' && this.role !== 'candidate' && this.#log.mayLead(this.#id)) this.#becomeCandidate(true);
   }
 
   /** Handles a change of the durable state, which may now include this replica's own vote. Returns true if the replica is elected. */
   persisted({ durableTerm, durableVote }: PersistQueue): boolean {
     if (this.role !== 'candidate' || durableTerm !== this.term || durableVote !== this.#id) return false;
-    this.#campaign.answered(this.#id, true);
+    this.#campaign.recordVote(this.#id, true);
     return this.#countVotes();
   }
 
@@ -144,7 +144,7 @@ export class Elector {
 
   /** Handles an election timeout by campaigning. If only its log prevented the last campaign from winning, it pulls a newer log instead. */
   #timeOut(): void {
-    const source = this.#campaign.heldUpBy(this.quorum);
+    const source = this.#campaign.blockedBy(this.quorum);
     if (source === undefined) this.campaign();
     else {
       this.#campaign = new Campaign();
@@ -166,7 +166,7 @@ export class Elector {
   }
 
   /** Starts a real election in the next term, either after winning a pre-vote or immediately at the leader's request. */
-  #campaignForReal(transfer: boolean): void {
+  #becomeCandidate(transfer: boolean): void {
     this.role = 'candidate';
     this.term++;
     this.vote = this.#id;
@@ -188,10 +188,10 @@ export class Elector {
     const { from, pre } = message;
     const isFree = this.vote === from || (this.vote === 0 && this.leader === 0) || (pre && message.term > this.term);
     const free = isFree && from !== this.#follower.contradicted;
-    const response = answerTo(message, { id: this.#id, term: this.term, free, log: this.#log, hearsLeader: this.hearsLeader });
+    const response = voteResponse(message, { id: this.#id, term: this.term, free, log: this.#log, hearsLeader: this.hearsLeader });
     const { granted } = response;
     if (pre) {
-      if (granted) this.#giveWay(from);
+      if (granted) this.#yieldTo(from);
       this.#next.messages.push(response);
       return;
     }
@@ -208,7 +208,7 @@ export class Elector {
    * Two pre-candidates that grant each other's pre-vote would both vote for themselves in the same term. To avoid a split vote, the one
    * that comes later in the configuration waits.
    */
-  #giveWay(to: ReplicaId): void {
+  #yieldTo(to: ReplicaId): void {
     const { voters } = this.quorum;
     if (this.role === 'preCandidate' && voters.indexOf(to) < voters.indexOf(this.#id)) this.becomeFollower(this.term);
   }
@@ -219,7 +219,7 @@ export class Elector {
     if (message.pre && message.granted && message.term !== this.term + 1) return false;
     const { from, granted, lastIndex, lastTerm } = message;
     if (lastIndex > 0) this.#campaign.isAhead({ by: from, lastIndex, lastTerm });
-    else this.#campaign.answered(from, granted);
+    else this.#campaign.recordVote(from, granted);
     return this.#countVotes();
   }
 
@@ -227,7 +227,7 @@ export class Elector {
   #countVotes(): boolean {
     const result = this.#campaign.result(this.quorum);
     if (result === 'lost') this.becomeFollower(this.term);
-    else if (result === 'won' && this.role === 'preCandidate') this.#campaignForReal(false);
+    else if (result === 'won' && this.role === 'preCandidate') this.#becomeCandidate(false);
     else return result === 'won';
     return false;
   }

@@ -8,7 +8,7 @@ import type { PersistQueue } from './persistence.ts';
 import type { AppendRequest, AppendResponse, HeartbeatRequest, LogCheck, LogPosition } from './types.ts';
 
 /** After this many appends (one per heartbeat) that do not continue the log, the replica stops waiting for the leader's verdict. */
-const PATIENCE = 20;
+const MAX_REJECTED_APPENDS = 20;
 
 /** Handles entries from a leader. Makes the local log match the leader's (paper 5.3), and responds once that is durable. */
 export class Follower {
@@ -23,7 +23,7 @@ export class Follower {
   /** The last leader whose log contradicted this one. It gets no vote from this replica until an append from a leader succeeds. */
   contradicted: ReplicaId | 0 = 0;
   /** The first refused entry of a leader's own term, and how many times that leader's entries failed to continue this log. */
-  #refused = { term: 0, index: 0, times: 0 };
+  #rejections = { term: 0, index: 0, times: 0 };
   /** See RaftCore.damage. */
   damage: LogCheck | undefined;
   /** See RaftOptions.probation. */
@@ -48,7 +48,7 @@ export class Follower {
       return;
     }
     if (ownTerm !== prevTerm) {
-      this.#noteRefused(message);
+      this.#recordRejection(message);
       const hintIndex = log.lastIndexUpTo(prevIndex, prevTerm);
       this.reject(from, term, prevIndex, hintIndex);
       return;
@@ -71,16 +71,16 @@ export class Follower {
    */
   #contradict(message: AppendRequest): void {
     this.contradicted = message.from;
-    this.#noteRefused(message);
+    this.#recordRejection(message);
     // If the leader has that part of its log in memory, it compares the logs and learns which replicas to count. Wait for that.
-    const mayBeCompared = this.divergedIndex > this.#log.commitIndex && ++this.#refused.times < PATIENCE;
-    if (mayBeCompared || this.#refused.term !== message.term || this.#refused.index > message.commit) return;
+    const mayBeCompared = this.divergedIndex > this.#log.commitIndex && ++this.#rejections.times < MAX_REJECTED_APPENDS;
+    if (mayBeCompared || this.#rejections.term !== message.term || this.#rejections.index > message.commit) return;
     this.damage = { index: Math.min(this.divergedIndex, this.#log.lastIndex), chainHigh: 0, chainLow: 0 };
   }
 
-  #noteRefused({ term, entries }: AppendRequest): void {
-    const own = this.#refused.term === term ? undefined : entries.find((entry) => entry.term === term);
-    if (own !== undefined) this.#refused = { term, index: own.index, times: 0 };
+  #recordRejection({ term, entries }: AppendRequest): void {
+    const own = this.#rejections.term === term ? undefined : entries.find((entry) => entry.term === term);
+    if (own !== undefined) this.#rejections = { term, index: own.index, times: 0 };
   }
 
   /**
@@ -108,11 +108,11 @@ export class Follower {
     const isWhole =
       this.probation === 0 && commit === lastIndex && commitIndex === lastIndex && durableIndex === lastIndex && this.#persistence.isEmpty;
     if (quiesce && isWhole && this.divergedIndex === 0 && !differs) return true;
-    this.answerHeartbeat(from, term, readContext, quiesce, own);
+    this.respondToHeartbeat(from, term, readContext, quiesce, own);
     return false;
   }
 
-  answerHeartbeat(to: ReplicaId, term: number, readContext: number, awake: boolean, check?: LogCheck): void {
+  respondToHeartbeat(to: ReplicaId, term: number, readContext: number, awake: boolean, check?: LogCheck): void {
     const confirmed = this.probation === 0 ? readContext : 0;
     this.#next.messages.push({ type: 'heartbeatResponse', from: this.#id, to, term, readContext: confirmed, awake, check });
   }
@@ -183,7 +183,7 @@ export class Follower {
   }
 
   /** Sends the response once the state that it reports is durable. */
-  #respond(to: ReplicaId, term: number, answer: Omit<AppendResponse, 'type' | 'from' | 'to' | 'term' | 'probation'>): void {
-    this.#next.afterPersisted({ type: 'appendResponse', from: this.#id, to, term, ...answer, probation: this.probation });
+  #respond(to: ReplicaId, term: number, response: Omit<AppendResponse, 'type' | 'from' | 'to' | 'term' | 'probation'>): void {
+    this.#next.afterPersisted({ type: 'appendResponse', from: this.#id, to, term, ...response, probation: this.probation });
   }
 }

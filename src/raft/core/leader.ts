@@ -2,7 +2,7 @@ import { assert } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { ReplicaId } from '../../base/ids.ts';
 import { membersOf } from './configuration.ts';
-import { Divergence } from './divergence.ts';
+import { DivergenceDetector } from './divergence.ts';
 import { ENTRY_HEADER_BYTES, type Entry, EntryKind } from './entry.ts';
 import { entrySize } from './entry-codec.ts';
 import type { RaftLog } from './log.ts';
@@ -28,14 +28,14 @@ export class Leader {
   readonly #next: NextReady;
   readonly #reads = new ReadRounds();
   readonly #progress = new Map<ReplicaId, Progress>();
-  readonly #divergence: Divergence;
+  readonly #divergence: DivergenceDetector;
   #configuration: Configuration;
   #quorum: Quorum;
   /** True if there may be something new to send. */
   #dirty = true;
-  #tellsCommit: boolean;
+  #broadcastsCommit: boolean;
   /** True if a follower has not heard of a commit, and no message in flight will tell it. */
-  owesCommit = false;
+  hasUnsentCommit = false;
   #uncommittedBytes = 0;
   #heartbeatElapsed = 0;
   /** The commit index at the last tick, and at the one before that. */
@@ -52,10 +52,10 @@ export class Leader {
   constructor(term: number, options: RaftOptions, log: RaftLog, next: NextReady, configuration: Configuration) {
     this.#term = term;
     this.#options = options;
-    this.#tellsCommit = options.tellsCommitsLate !== true;
+    this.#broadcastsCommit = options.tellsCommitsLate !== true;
     this.#log = log;
     this.#next = next;
-    this.#divergence = new Divergence(options.id, log);
+    this.#divergence = new DivergenceDetector(options.id, log);
     this.#configuration = configuration;
     this.#quorum = new Quorum(configuration);
     this.setConfiguration(configuration);
@@ -78,9 +78,9 @@ export class Leader {
   }
   /** The first index that some follower has not acknowledged. */
   get firstUnacknowledged(): number {
-    let least = this.#log.lastIndex;
-    for (const { matchIndex } of this.#progress.values()) least = Math.min(least, matchIndex);
-    return least + 1;
+    let minIndex = this.#log.lastIndex;
+    for (const { matchIndex } of this.#progress.values()) minIndex = Math.min(minIndex, matchIndex);
+    return minIndex + 1;
   }
   get followers(): readonly Progress[] {
     return [...this.#progress.values()];
@@ -143,7 +143,7 @@ export class Leader {
     if (disksStall) {
       this.#stalledTicks = 0;
       this.#checkElapsed = 0;
-    } else if (!this.#quorum.isAlone(this.#options.id)) {
+    } else if (!this.#quorum.isSingleVoter(this.#options.id)) {
       if (this.#log.commitIndex === this.#log.lastIndex) this.#stalledTicks = 0;
       else if (!this.#installs()) this.#stalledTicks++;
       if (this.#stalledTicks > electionTicks) return 'stepDown';
@@ -197,7 +197,7 @@ export class Leader {
     // A late response, sent before the follower learned that its probation is over.
     if (probation === progress.lastProbation) return false;
     progress.begin(probation, this.#log.lastIndex + 1);
-    this.#divergence.acquit(progress.replicaId);
+    this.#divergence.clearVerdict(progress.replicaId);
     this.#dirty = true;
     return false;
   }
@@ -270,8 +270,8 @@ export class Leader {
   /**
    * Called when this replica is no longer a voter. Announces the commit index and tells the most up-to-date voter to campaign immediately.
    */
-  abdicate(): void {
-    this.tellCommit();
+  handOffLeadership(): void {
+    this.broadcastCommit();
     this.flush();
     let successor: Progress | undefined;
     for (const progress of this.#progress.values()) {
@@ -290,14 +290,14 @@ export class Leader {
     }
     if (!this.#dirty) return;
     this.#dirty = false;
-    this.owesCommit = false;
+    this.hasUnsentCommit = false;
     for (const progress of this.#progress.values()) this.#replicate(progress);
-    this.#tellsCommit = this.#options.tellsCommitsLate !== true;
+    this.#broadcastsCommit = this.#options.tellsCommitsLate !== true;
   }
 
   /** Announces the commit index to the followers that have nothing in flight. */
-  tellCommit(): void {
-    this.#tellsCommit = true;
+  broadcastCommit(): void {
+    this.#broadcastsCommit = true;
     this.#dirty = true;
   }
 
@@ -353,15 +353,15 @@ export class Leader {
     const log = this.#log;
     while (!progress.blocked && (progress.state === 'probe' || progress.nextIndex <= log.lastIndex)) {
       if (progress.nextIndex < log.firstSendableIndex) {
-        this.#wantEntries(progress);
+        this.#requestEntries(progress);
         return;
       }
       if (!this.#sendAppend(progress, log.from(progress.nextIndex, this.#options.maxAppendBytes))) return;
     }
     // A follower with nothing in flight would otherwise learn of the commit only at the next heartbeat.
     if (progress.state !== 'replicate' || progress.inflight.count > 0 || progress.commitSent >= log.commitIndex) return;
-    if (this.#tellsCommit) this.#sendAppend(progress, []);
-    else this.owesCommit = true;
+    if (this.#broadcastsCommit) this.#sendAppend(progress, []);
+    else this.hasUnsentCommit = true;
   }
 
   /** Returns false if the term of the preceding entry is no longer known. */
@@ -388,20 +388,20 @@ export class Leader {
     return true;
   }
 
-  #wantEntries(progress: Progress): void {
+  #requestEntries(progress: Progress): void {
     if (progress.nextIndex < this.#log.firstReplicableIndex) {
-      this.#wantSnapshot(progress);
+      this.#requestSnapshot(progress);
       return;
     }
     progress.reading = true;
     // Read as much as may be in flight, so that a follower that is far behind catches up in a few large reads.
     const { maxAppendBytes, maxInflightBytes } = this.#options;
-    const room = Math.min(MAX_READ_BYTES, maxInflightBytes - progress.inflight.bytes);
-    const maxBytes = progress.state === 'probe' ? maxAppendBytes : Math.max(maxAppendBytes, room);
+    const availableBytes = Math.min(MAX_READ_BYTES, maxInflightBytes - progress.inflight.bytes);
+    const maxBytes = progress.state === 'probe' ? maxAppendBytes : Math.max(maxAppendBytes, availableBytes);
     this.#next.reads.push({ to: progress.replicaId, fromIndex: progress.nextIndex, maxBytes });
   }
 
-  #wantSnapshot(progress: Progress): void {
+  #requestSnapshot(progress: Progress): void {
     progress.awaitSnapshot();
     this.#next.snapshots.push({ to: progress.replicaId });
   }
@@ -425,7 +425,7 @@ export class Leader {
   #broadcastHeartbeat(quiesce = false): void {
     this.#heartbeatElapsed = 0;
     const readContext = this.#reads.openRound;
-    const check = this.#divergence.ask(quiesce);
+    const check = this.#divergence.nextCheck(quiesce);
     const head = { type: 'heartbeat', from: this.#options.id, term: this.#term, readContext, quiesce } as const;
     for (const progress of this.#progress.values()) {
       const isDue = quiesce ? !this.#isAway(progress) : readContext > 0 || progress.isDue;
@@ -433,14 +433,14 @@ export class Leader {
       if (!isDue) continue;
       const commit = Math.min(progress.matchIndex, this.#log.commitIndex);
       const verdict = this.#divergence.verdictOn(progress.replicaId);
-      const asked = check !== undefined && progress.matchIndex >= check.index ? check : undefined;
+      const sentCheck = check !== undefined && progress.matchIndex >= check.index ? check : undefined;
       const over = progress.over(this.#log.commitIndex);
-      if (over > 0) progress.toldOver = true;
+      if (over > 0) progress.probationEndSent = true;
       this.#next.messages.push({
         ...head,
         to: progress.replicaId,
         commit,
-        check: verdict ?? asked,
+        check: verdict ?? sentCheck,
         verdict: verdict !== undefined,
         over,
       });
@@ -454,8 +454,8 @@ export class Leader {
     if (this.#idleTicks < ticks) return false;
     for (const progress of this.#progress.values()) if (!progress.answered && !this.#isAway(progress)) return false;
     // A member may have gone offline since it answered.
-    const isThere = (progress: Progress | undefined) => progress?.answered === true && !this.#isAway(progress);
-    return this.#quorum.reached((id) => (id === this.#options.id || isThere(this.#progress.get(id)) ? 1 : 0)) === 1;
+    const isResponsive = (progress: Progress | undefined) => progress?.answered === true && !this.#isAway(progress);
+    return this.#quorum.reached((id) => (id === this.#options.id || isResponsive(this.#progress.get(id)) ? 1 : 0)) === 1;
   }
 
   /** Reports whether the member is unreachable, so that the group may quiesce without it. */
@@ -479,8 +479,8 @@ export class Leader {
     return true;
   }
 
-  #compare(progress: Progress, answer: LogCheck): void {
-    this.#divergence.answered(progress.replicaId, answer, this.#quorum);
+  #compare(progress: Progress, response: LogCheck): void {
+    this.#divergence.handleResponse(progress.replicaId, response, this.#quorum);
     for (const other of this.#progress.values()) other.damaged = this.#divergence.verdictOn(other.replicaId) !== undefined;
   }
 
@@ -489,7 +489,7 @@ export class Leader {
     const active = this.#quorum.reached((id) => (id === this.#options.id || this.#progress.get(id)?.active === true ? 1 : 0)) === 1;
     for (const progress of this.#progress.values()) {
       progress.active = false;
-      if (progress.state === 'snapshot' && progress.snapshotFailed) this.#wantSnapshot(progress);
+      if (progress.state === 'snapshot' && progress.snapshotFailed) this.#requestSnapshot(progress);
       if (!progress.reading) continue;
       // The host has not answered for an election timeout, so ask again.
       progress.reading = false;

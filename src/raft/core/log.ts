@@ -37,9 +37,9 @@ export class RaftLog {
   #windowBytes = 0;
   #commitIndex: number;
   #durableIndex: number;
-  #handedIndex: number;
+  #persistingIndex: number;
   #truncatedTo: number | undefined;
-  #surfacedIndex: number;
+  #applyingIndex: number;
   #releasedIndex: number;
 
   /** `configuration` is the last one up to the base, with the index of its entry. Index 0 means the group's initial configuration. */
@@ -55,8 +55,8 @@ export class RaftLog {
     this.#commitIndex = Math.max(commitHint, base.index);
     assert(this.#commitIndex <= this.lastIndex, 'the log lost entries that were committed', { commit: commitHint, last: this.lastIndex });
     this.#durableIndex = this.lastIndex;
-    this.#handedIndex = this.lastIndex;
-    this.#surfacedIndex = base.index;
+    this.#persistingIndex = this.lastIndex;
+    this.#applyingIndex = base.index;
     this.#releasedIndex = base.index;
     this.#configurations.commitTo(this.#commitIndex);
   }
@@ -183,7 +183,7 @@ export class RaftLog {
     this.#durableIndex = Math.min(this.#durableIndex, index);
     // Report the truncation even for entries that were not handed out yet, because the owner learns of a leader's proposals before that.
     this.#truncatedTo = Math.min(this.#truncatedTo ?? index, index);
-    this.#handedIndex = Math.min(this.#handedIndex, index);
+    this.#persistingIndex = Math.min(this.#persistingIndex, index);
   }
 
   commitTo(index: number): void {
@@ -193,19 +193,19 @@ export class RaftLog {
   }
 
   durableTo(index: number): void {
-    assert(index <= this.#handedIndex, 'what is durable was handed out', { index, handed: this.#handedIndex });
+    assert(index <= this.#persistingIndex, 'what is durable was handed out', { index, handed: this.#persistingIndex });
     this.#durableIndex = Math.max(this.#durableIndex, index);
   }
 
-  get hasUnhanded(): boolean {
-    return this.#handedIndex < this.lastIndex || this.#truncatedTo !== undefined;
+  get hasNextUnstable(): boolean {
+    return this.#persistingIndex < this.lastIndex || this.#truncatedTo !== undefined;
   }
 
   /** Returns what has not yet been given to the write-ahead log: a truncation, then entries. */
-  hand(): { truncateTo: number | undefined; entries: Entry[] } {
-    const entries = this.from(this.#handedIndex + 1, Number.POSITIVE_INFINITY);
+  takeUnstable(): { truncateTo: number | undefined; entries: Entry[] } {
+    const entries = this.from(this.#persistingIndex + 1, Number.POSITIVE_INFINITY);
     const truncateTo = this.#truncatedTo;
-    this.#handedIndex = this.lastIndex;
+    this.#persistingIndex = this.lastIndex;
     this.#truncatedTo = undefined;
     return { truncateTo, entries };
   }
@@ -215,15 +215,15 @@ export class RaftLog {
     this.#firstReplicableIndex = Math.max(this.#firstReplicableIndex, index);
   }
 
-  get hasUnsurfaced(): boolean {
-    return this.#surfacedIndex < this.#commitIndex;
+  get hasNextCommitted(): boolean {
+    return this.#applyingIndex < this.#commitIndex;
   }
 
   /** Returns the entries committed since the last call. */
-  surface(): Entry[] {
+  takeCommitted(): Entry[] {
     const entries: Entry[] = [];
-    for (let index = this.#surfacedIndex + 1; index <= this.#commitIndex; index++) entries.push(this.get(index) as Entry);
-    this.#surfacedIndex = this.#commitIndex;
+    for (let index = this.#applyingIndex + 1; index <= this.#commitIndex; index++) entries.push(this.get(index) as Entry);
+    this.#applyingIndex = this.#commitIndex;
     return entries;
   }
 
@@ -232,7 +232,7 @@ export class RaftLog {
    * `neededFrom` on, for followers.
    */
   release(index: number, neededFrom: number, keepBytes = DEFAULT_WINDOW_BYTES): Entry[] {
-    this.#releasedIndex = Math.max(this.#releasedIndex, Math.min(index, this.#surfacedIndex, this.#durableIndex));
+    this.#releasedIndex = Math.max(this.#releasedIndex, Math.min(index, this.#applyingIndex, this.#durableIndex));
     const dropped: Entry[] = [];
     for (let at = this.firstWindowIndex; at <= this.#releasedIndex; at++) {
       if (at >= neededFrom && this.#windowBytes <= keepBytes) break;

@@ -1,11 +1,11 @@
-import type { EntriesWanted, Message, ReadState, Ready, SnapshotWanted } from './types.ts';
+import type { EntriesReadRequest, Message, ReadState, Ready, SnapshotSendRequest } from './types.ts';
 
 /** Collects the output for the next Ready, apart from the log. */
 export class NextReady {
   messages: Message[] = [];
   afterPersist: Message[] = [];
-  reads: EntriesWanted[] = [];
-  snapshots: SnapshotWanted[] = [];
+  reads: EntriesReadRequest[] = [];
+  snapshots: SnapshotSendRequest[] = [];
   readStates: ReadState[] = [];
 
   get isEmpty(): boolean {

@@ -33,7 +33,7 @@ export class PersistQueue {
   }
 
   /** Reports whether this term or vote has not yet been handed to the host. */
-  isNews(term: number, vote: ReplicaId | 0): boolean {
+  hasChanged(term: number, vote: ReplicaId | 0): boolean {
     return term !== this.#hardState.term || vote !== this.#hardState.vote;
   }
 
@@ -42,13 +42,13 @@ export class PersistQueue {
    * empty.
    */
   take(log: RaftLog, term: number, vote: ReplicaId | 0, waiting: boolean): PersistUnit | undefined {
-    const { truncateTo, entries } = log.hand();
+    const { truncateTo, entries } = log.takeUnstable();
     // The commit index may cover only entries that are already durable. The log may write a unit in several frames, and a crash may leave
     // only the first of them.
     const commit = Math.max(this.#hardState.commit, Math.min(log.commitIndex, log.durableIndex));
     // The commit index is written along with entries. It is not worth a write of its own.
     const commitMoved = entries.length > 0 && commit !== this.#hardState.commit;
-    const hardState = this.isNews(term, vote) || commitMoved ? { term, vote, commit } : undefined;
+    const hardState = this.hasChanged(term, vote) || commitMoved ? { term, vote, commit } : undefined;
     const empty = hardState === undefined && truncateTo === undefined && entries.length === 0;
     if (empty && (this.isEmpty || !waiting)) return undefined;
     if (hardState !== undefined) this.#hardState = hardState;

@@ -7,7 +7,7 @@ const SILENT_AFTER = 5;
  * A silent replica gets only one in this many heartbeats, because all of them would slow a broker that is opening thousands of replicas.
  * The replica contacts the leader once it is open.
  */
-const SELDOM = 10;
+const SILENT_HEARTBEAT_EVERY = 10;
 
 /** A leader's view of a follower. */
 export interface FollowerProgress {
@@ -58,7 +58,7 @@ export class Progress implements FollowerProgress {
    */
   mark = 0;
   /** True once the follower has been told that its probation is over. */
-  toldOver = false;
+  probationEndSent = false;
   /** The number of the last probation that ended, or 0 if none has. */
   lastProbation = 0;
   /** True while the host is reading entries from below the window for this follower. */
@@ -87,9 +87,9 @@ export class Progress implements FollowerProgress {
     return this.unanswered >= SILENT_AFTER;
   }
 
-  /** True if the follower gets the current heartbeat. A silent follower gets one in {@link SELDOM}. */
+  /** True if the follower gets the current heartbeat. A silent follower gets one in {@link SILENT_HEARTBEAT_EVERY}. */
   get isDue(): boolean {
-    return !this.silent || this.unanswered % SELDOM === 0;
+    return !this.silent || this.unanswered % SILENT_HEARTBEAT_EVERY === 0;
   }
 
   lose(): void {
@@ -99,7 +99,7 @@ export class Progress implements FollowerProgress {
   /** Called when the group wakes. A silent follower gets the next heartbeat. */
   wake(): void {
     this.active = true;
-    if (this.silent) this.unanswered = SELDOM;
+    if (this.silent) this.unanswered = SILENT_HEARTBEAT_EVERY;
   }
 
   /** Records that the follower has everything up to `index`. Returns false if that was already known. */
@@ -144,7 +144,7 @@ export class Progress implements FollowerProgress {
   begin(probation: number, mark: number): void {
     this.probation = probation;
     this.mark = mark;
-    this.toldOver = false;
+    this.probationEndSent = false;
     this.damaged = false;
     this.matchIndex = 0;
     if (this.state !== 'snapshot') this.probe();
@@ -152,7 +152,7 @@ export class Progress implements FollowerProgress {
 
   /** Handles a response that says the follower is not on probation. Returns true, and counts it, only if the leader ended the probation. */
   end(): boolean {
-    if (!this.toldOver) return false;
+    if (!this.probationEndSent) return false;
     this.lastProbation = this.probation;
     this.probation = 0;
     return true;

@@ -37,7 +37,7 @@ export class Pull {
   /** Asks `source` for everything after the local commit index. The source's log also has the entries up to that index. */
   begin(source: ReplicaId, term: number): void {
     this.#source = source;
-    this.#ask(term, this.#log.commitIndex);
+    this.#request(term, this.#log.commitIndex);
   }
 
   end(): void {
@@ -47,7 +47,7 @@ export class Pull {
   /** Asks for the entries after a page. Returns false if that was the last page. */
   continue(message: PullResponse, term: number): boolean {
     if (!isAhead(message, this.#log)) return false;
-    this.#ask(term, message.prevIndex + message.entries.length);
+    this.#request(term, message.prevIndex + message.entries.length);
     return true;
   }
 
@@ -81,7 +81,7 @@ export class Pull {
     this.#send(to, term, prevIndex, entries);
   }
 
-  #ask(term: number, prevIndex: number): void {
+  #request(term: number, prevIndex: number): void {
     const { id } = this.#options;
     const prevTerm = this.#log.termAt(prevIndex) ?? 0;
     if (this.#source !== 0) this.#next.messages.push({ type: 'pull', from: id, to: this.#source, term, prevIndex, prevTerm });

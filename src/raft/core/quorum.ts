@@ -33,7 +33,7 @@ export class Quorum {
   }
 
   /** Reports whether `id` is the only voter. */
-  isAlone(id: ReplicaId): boolean {
+  isSingleVoter(id: ReplicaId): boolean {
     return this.#incoming.length === 1 && this.#incoming[0] === id && this.#outgoing.every((voter) => voter === id);
   }
 

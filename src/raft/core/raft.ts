@@ -2,7 +2,7 @@ import { assert, unreachable } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { ReplicaId } from '../../base/ids.ts';
 import { proposalOf } from './configuration.ts';
-import { refusal } from './election.ts';
+import { voteRejection } from './election.ts';
 import { Elector } from './elector.ts';
 import type { Entry } from './entry.ts';
 import { entryOf } from './entry-codec.ts';
@@ -14,7 +14,7 @@ import { NextReady } from './next-ready.ts';
 import { PersistQueue } from './persistence.ts';
 import type { FollowerProgress } from './progress.ts';
 import { Pull } from './pull.ts';
-import { Standing } from './standing.ts';
+import { SoftStateTracker } from './soft-state.ts';
 import type { Configuration, HeartbeatRequest, LogCheck, Message, Proposal, RaftOptions, Ready, Role } from './types.ts';
 
 /**
@@ -36,7 +36,7 @@ export class RaftCore {
   #quiesced = false;
   readonly #pull: Pull;
   readonly #elector: Elector;
-  readonly #standing: Standing;
+  readonly #softState: SoftStateTracker;
 
   constructor(options: RaftOptions) {
     const { hardState, log, electionTicks, heartbeatTicks } = options;
@@ -52,7 +52,7 @@ export class RaftCore {
     this.#follower = new Follower(options.id, this.#log, this.#persistence, this.#next, options.probation ?? 0);
     this.#pull = new Pull(options, this.#log, this.#next);
     this.#elector = new Elector(options, this.#log, this.#next, this.#follower, this.#pull);
-    this.#standing = new Standing(this);
+    this.#softState = new SoftStateTracker(this);
   }
 
   get id(): ReplicaId {
@@ -96,9 +96,9 @@ export class RaftCore {
   get configurationIndex(): number {
     return this.#log.configurationIndex;
   }
-  /** True if this leader's followers have yet to hear of a commit. The host must call {@link tellCommit} soon. */
-  get owesCommit(): boolean {
-    return this.#leader?.owesCommit ?? false;
+  /** True if this leader's followers have yet to hear of a commit. The host must call {@link broadcastCommit} soon. */
+  get hasUnsentCommit(): boolean {
+    return this.#leader?.hasUnsentCommit ?? false;
   }
   /** True if this replica is the leader and the no-op of its term has committed (hazard B21). */
   get isReady(): boolean {
@@ -154,7 +154,7 @@ export class RaftCore {
     this.#quiesced = false;
     this.#leader?.wake();
     if (this.#leader === undefined && this.#elector.leader !== by)
-      this.#follower.answerHeartbeat(this.#elector.leader as ReplicaId, this.#elector.term, 0, true);
+      this.#follower.respondToHeartbeat(this.#elector.leader as ReplicaId, this.#elector.term, 0, true);
   }
 
   /** Handles a message from a peer. Ignores stale messages and those addressed to another replica. */
@@ -168,9 +168,9 @@ export class RaftCore {
     }
     if (message.type === 'vote') this.#leader?.isMissedBy(message.from);
     if (this.#isDisruptive(message)) return;
-    if (message.term > this.#elector.term) this.#meetHigherTerm(message);
+    if (message.term > this.#elector.term) this.#handleHigherTerm(message);
     else if (message.term < this.#elector.term && !holdsInAnyTerm(message)) {
-      this.#meetLowerTerm(message);
+      this.#handleLowerTerm(message);
       return;
     }
     switch (message.type) {
@@ -186,7 +186,7 @@ export class RaftCore {
         this.#elector.handleVote(message);
         break;
       case 'voteResponse':
-        if (this.#elector.handleVoteResponse(message)) this.#lead();
+        if (this.#elector.handleVoteResponse(message)) this.#becomeLeader();
         break;
       case 'pull':
         this.#pull.serve(message, this.#elector.term);
@@ -201,7 +201,7 @@ export class RaftCore {
         break;
       case 'heartbeatResponse':
         this.#leader?.handleHeartbeatResponse(message);
-        this.#standAside(this.#leader?.damage);
+        this.#stepDownIfDamaged(this.#leader?.damage);
         break;
       case 'timeoutNow':
         this.#elector.takeOver();
@@ -209,7 +209,7 @@ export class RaftCore {
       default:
         unreachable(message);
     }
-    this.#standAside(this.damage);
+    this.#stepDownIfDamaged(this.damage);
   }
 
   /**
@@ -297,7 +297,7 @@ export class RaftCore {
     this.#log.durableTo(durable);
     this.#leader?.persisted();
     this.#membersCommitted();
-    if (this.#elector.persisted(this.#persistence)) this.#lead();
+    if (this.#elector.persisted(this.#persistence)) this.#becomeLeader();
   }
 
   /** Supplies the entries that `Ready.reads` requested. Pass an empty array if they could not be read. */
@@ -354,18 +354,18 @@ export class RaftCore {
   }
 
   /** Announces the commit index to followers that are not being sent anything else. */
-  tellCommit(): void {
-    this.#leader?.tellCommit();
+  broadcastCommit(): void {
+    this.#leader?.broadcastCommit();
   }
 
   hasReady(): boolean {
     return (
       !this.#next.isEmpty ||
-      this.#log.hasUnhanded ||
-      this.#log.hasUnsurfaced ||
+      this.#log.hasNextUnstable ||
+      this.#log.hasNextCommitted ||
       (this.#leader?.hasWork ?? false) ||
-      this.#persistence.isNews(this.#elector.term, this.#elector.vote) ||
-      this.#standing.isNews(this)
+      this.#persistence.hasChanged(this.#elector.term, this.#elector.vote) ||
+      this.#softState.hasChanged(this)
     );
   }
 
@@ -374,8 +374,8 @@ export class RaftCore {
     this.#leader?.flush();
     const persist = this.#persistence.take(this.#log, this.#elector.term, this.#elector.vote, this.#next.afterPersist.length > 0);
     const { messages, afterPersist, reads, snapshots, readStates } = this.#next.take(persist !== undefined);
-    const committed = this.#log.surface();
-    return { persist, messages, afterPersist, reads, snapshots, readStates, committed, softState: this.#standing.take(this) };
+    const committed = this.#log.takeCommitted();
+    return { persist, messages, afterPersist, reads, snapshots, readStates, committed, softState: this.#softState.take(this) };
   }
 
   // Terms and roles
@@ -386,19 +386,19 @@ export class RaftCore {
     return message.type === 'pull' && this.#elector.hearsLeader;
   }
 
-  #meetHigherTerm(message: Message): void {
+  #handleHigherTerm(message: Message): void {
     // A pre-vote carries a term that no replica has entered yet, and a granted response repeats that term.
     if (message.type === 'vote' && message.pre) return;
     if (message.type === 'voteResponse' && message.pre && message.granted) return;
     this.#becomeFollower(message.term);
   }
 
-  #meetLowerTerm(message: Message): void {
+  #handleLowerTerm(message: Message): void {
     if (message.type === 'append' || message.type === 'heartbeat') {
       // A leader of an old term must learn the new term. Otherwise a replica whose term has advanced could never rejoin.
       this.#follower.reject(message.from, this.#elector.term, 0, 0);
     } else if (message.type === 'vote' && message.pre) {
-      this.#next.messages.push(refusal(this.#id, message, this.#elector.term));
+      this.#next.messages.push(voteRejection(this.#id, message, this.#elector.term));
     }
   }
 
@@ -407,7 +407,7 @@ export class RaftCore {
     this.#leader = undefined;
   }
 
-  #lead(): void {
+  #becomeLeader(): void {
     this.#elector.becomeLeader();
     this.#leader = new Leader(this.#elector.term, this.#options, this.#log, this.#next, this.configuration);
     this.#appendOwn(this.#leader, NOOP);
@@ -447,7 +447,7 @@ export class RaftCore {
     if (leader?.isReady !== true || this.configurationIndex > this.commitIndex) return;
     if (isJoint(this.configuration)) this.#appendOwn(leader, proposalOf(leave(this.configuration)));
     else if (!this.#elector.quorum.has(this.#id)) {
-      leader.abdicate();
+      leader.handOffLeadership();
       this.#becomeFollower(this.#elector.term);
     }
   }
@@ -468,7 +468,7 @@ export class RaftCore {
     this.#quiesced = this.#follower.handleHeartbeat(message);
   }
 
-  #standAside(damage: LogCheck | undefined): void {
+  #stepDownIfDamaged(damage: LogCheck | undefined): void {
     if (damage === undefined) return;
     this.#follower.damage = damage;
     this.#becomeFollower(this.#elector.term);

@@ -179,12 +179,12 @@ export interface Ready {
   /** Newly committed entries, consecutive, from memory. */
   readonly committed: readonly Entry[];
   /** Replicas that need entries that are no longer in memory. The host reads them from segments and calls `supplyEntries`. */
-  readonly reads: readonly EntriesWanted[];
+  readonly reads: readonly EntriesReadRequest[];
   /**
    * Followers or pulling candidates that need entries from before the log's start. The host sends them a snapshot, and calls `snapshotDone`
    * whether or not it succeeds.
    */
-  readonly snapshots: readonly SnapshotWanted[];
+  readonly snapshots: readonly SnapshotSendRequest[];
   /** Confirmed ReadIndex requests. Serve each one when the applied index reaches its index. */
   readonly readStates: readonly ReadState[];
   /** Set if the role, term or leader has changed since the last Ready. */
@@ -199,13 +199,13 @@ export interface PersistUnit {
   readonly entries: readonly Entry[];
 }
 
-export interface EntriesWanted {
+export interface EntriesReadRequest {
   readonly to: ReplicaId;
   readonly fromIndex: number;
   readonly maxBytes: number;
 }
 
-export interface SnapshotWanted {
+export interface SnapshotSendRequest {
   readonly to: ReplicaId;
 }
 
@@ -263,7 +263,10 @@ export interface RaftOptions {
    * majority. The host wakes the group when the broker returns. Called only inside tick. Default: no broker is offline.
    */
   readonly isAway?: (broker: BrokerId) => boolean;
-  /** If true, followers learn of a commit with the next entries, or when the host calls `tellCommit`. By default they learn immediately. */
+  /**
+   * If true, followers learn of a commit with the next entries, or when the host calls `broadcastCommit`. By default they learn
+   * immediately.
+   */
   readonly tellsCommitsLate?: boolean;
   /** Returns a uniformly random 32-bit integer. Called only inside tick and step, so that a replay draws the same numbers. */
   readonly uint32: () => number;

@@ -51,7 +51,7 @@ export function firstZstdFrameSize(bytes: Uint8Array): number | undefined {
 }
 
 /** Returns the decompressed size that the frame at the start of the bytes states, if it states one. */
-export function statedZstdSize(bytes: Uint8Array): number | undefined {
+export function declaredZstdSize(bytes: Uint8Array): number | undefined {
   return readFrameHeader(new ByteReader(bytes.subarray(4))).size;
 }
 

@@ -1,24 +1,24 @@
 /** The input of an endpoint, and helpers that endpoints share. */
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { named, Refusal } from '../errors.ts';
 import { type Fields, integerOf } from '../fields.ts';
-import type { Among, State, Version } from '../log/state.ts';
+import type { DeletedFilter, State, Version } from '../log/state.ts';
 import type { Decision } from '../log/writer.ts';
 import { DEFAULT_CONTEXT, inContext, isContext, splitSubject } from '../names.ts';
 import { LATEST, type Md5 } from '../schemas/content.ts';
 import type { Matcher } from '../schemas/matcher.ts';
 import type { Parser } from '../schemas/parser.ts';
-import { modeInForce } from '../settings.ts';
-import type { IdLedger, RegistryAnswer } from '../types.ts';
-import type { Rights } from './rights.ts';
+import { effectiveMode } from '../settings.ts';
+import type { RegistryResponse, SchemaIdStore } from '../types.ts';
+import type { RegistryAuthorizer } from './authorizer.ts';
 
 export interface Call {
   readonly state: State;
   readonly parser: Parser;
   readonly matcher: Matcher;
   readonly md5: Md5;
-  readonly ids: Pick<IdLedger, 'last'>;
-  readonly rights: Rights;
+  readonly ids: Pick<SchemaIdStore, 'last'>;
+  readonly authorizer: RegistryAuthorizer;
   /** The context from the prefix `/contexts/{context}`, if there is one. */
   readonly context: string | undefined;
   /**
@@ -34,9 +34,9 @@ export interface Call {
   readonly acceptsUnknownProperties: boolean;
 }
 
-export type Change = Decision<RegistryAnswer>;
+export type Change = Decision<RegistryResponse>;
 
-export function ok(value: unknown): RegistryAnswer {
+export function ok(value: unknown): RegistryResponse {
   return { status: 200, body: JSON.stringify(value) };
 }
 
@@ -45,7 +45,7 @@ export function flag({ query }: Call, name: string): boolean {
   return query.get(name)?.toLowerCase() === 'true';
 }
 
-export function amongOf(call: Call): Among {
+export function deletedFilterOf(call: Call): DeletedFilter {
   return flag(call, 'deleted') ? 'all' : 'live';
 }
 
@@ -67,7 +67,7 @@ export function versionNumberOf({ parameter }: Call): number {
 }
 
 /** The version in the path. */
-export function versionOf(call: Call, among: Among, subjects: Iterable<string> = [call.subject]): Version {
+export function versionOf(call: Call, among: DeletedFilter, subjects: Iterable<string> = [call.subject]): Version {
   const number = versionNumberOf(call);
   for (const subject of subjects) {
     const version = call.state.version(subject, number, number === LATEST ? 'live' : among);
@@ -81,10 +81,10 @@ export function versionOf(call: Call, among: Among, subjects: Iterable<string> =
  * Yields the subject. If it names no context, also yields the readable subjects with the same name in other contexts, because Confluent
  * searches those too.
  */
-export function* namesakes(
-  { state, rights }: Call,
+export function* sameNameSubjects(
+  { state, authorizer }: Call,
   subject: string,
-  isShown = (other: string) => rights.mayRead(other),
+  isShown = (other: string) => authorizer.mayRead(other),
 ): Generator<string> {
   yield subject;
   if (splitSubject(subject).context !== DEFAULT_CONTEXT) return;
@@ -94,7 +94,7 @@ export function* namesakes(
   }
 }
 
-export function requireSubject({ state, subject }: Call, among: Among): void {
+export function requireSubject({ state, subject }: Call, among: DeletedFilter): void {
   if (!state.hasSubject(subject, among)) throw new Refusal('SUBJECT_NOT_FOUND', `Subject ${named(subject)} not found.`);
 }
 
@@ -103,7 +103,7 @@ export function versionNotFound({ subject, parameter }: Call): Refusal {
 }
 
 export function requireWritable({ state, subject }: Call): void {
-  const mode = modeInForce(state.modes, subject);
+  const mode = effectiveMode(state.modes, subject);
   if (mode.startsWith('READONLY'))
     throw new Refusal('NOT_PERMITTED', `${scopeShown(subject)} is in read-only mode (${mode}). Set the mode to READWRITE first.`);
 }

@@ -1,11 +1,11 @@
 /** Deletes versions, subjects and contexts. A permanent delete is possible only after a soft delete. */
 import { named, Refusal } from '../errors.ts';
 import type { Entry } from '../log/records.ts';
-import type { Among, Version } from '../log/state.ts';
+import type { DeletedFilter, Version } from '../log/state.ts';
 import { contextOf, DEFAULT_CONTEXT, isInScope } from '../names.ts';
 import { type Call, type Change, flag, ok, requireSubject, requireWritable, scopeShown, versionNotFound, versionNumberOf } from './call.ts';
 
-const MOST_NAMED = 10;
+const MAX_NAMED = 10;
 
 export function deleteVersion(call: Call): Change {
   const { state, subject } = call;
@@ -55,15 +55,15 @@ export function deleteContext({ state, subject: scope }: Call): Change {
 }
 
 /** References among the versions themselves don't count. */
-export function requireUnreferenced({ state, rights }: Call, versions: readonly Version[], among: Among): void {
+export function requireUnreferenced({ state, authorizer }: Call, versions: readonly Version[], among: DeletedFilter): void {
   const leaving = new Set(versions);
   for (const version of versions) {
     const referrers = state.referringTo(version, among).filter((referrer) => !leaving.has(referrer));
     if (referrers.length === 0) continue;
-    const shown = rights.readable(referrers).slice(0, MOST_NAMED);
+    const shown = authorizer.readable(referrers).slice(0, MAX_NAMED);
     const names = shown.map((referrer) => `version ${referrer.version} of ${named(referrer.subject)}`);
     if (shown.length < referrers.length) names.push(`${referrers.length - shown.length} not shown here`);
-    const what = rights.mayRead(version.subject) ? `version ${version.version} of ${named(version.subject)}` : 'a version';
+    const what = authorizer.mayRead(version.subject) ? `version ${version.version} of ${named(version.subject)}` : 'a version';
     throw new Refusal('STILL_REFERENCED', `Other schemas refer to ${what}: ${names.join(', ')}. Delete those first.`);
   }
 }

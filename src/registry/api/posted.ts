@@ -3,20 +3,20 @@ import { MAX_SCHEMA_LENGTH, schemaTypes } from '../../schema/types.ts';
 import { named, Refusal } from '../errors.ts';
 import type { Version } from '../log/state.ts';
 import { contextOf, qualified } from '../names.ts';
-import { compare, type Verdict } from '../schemas/compatibility.ts';
+import { type CompatibilityResult, compare } from '../schemas/compatibility.ts';
 import { type Content, LATEST, readContent } from '../schemas/content.ts';
-import type { Wanted } from '../schemas/matcher.ts';
+import type { SchemaQuery } from '../schemas/matcher.ts';
 import { mergeMetadata, withoutVersion } from '../schemas/metadata.ts';
 import { asOutcome } from '../schemas/parser.ts';
 import { resolve } from '../schemas/references.ts';
 import { checkRuleSet, mergeRuleSets } from '../schemas/rules.ts';
-import { configInForce } from '../settings.ts';
+import { effectiveConfig } from '../settings.ts';
 import { retagged, type TagChanges } from '../tags/tags.ts';
-import type { RegistryAnswer } from '../types.ts';
-import { amongOf, type Call, flag, namesakes, ok, requireSubject, versionNotFound, versionNumberOf } from './call.ts';
+import type { RegistryResponse } from '../types.ts';
+import { type Call, deletedFilterOf, flag, ok, requireSubject, sameNameSubjects, versionNotFound, versionNumberOf } from './call.ts';
 import { versionView } from './views.ts';
 
-export interface Posted extends Wanted {
+export interface PostedSchema extends SchemaQuery {
   /** The versions that it refers to directly. */
   readonly targets: readonly Version[];
 }
@@ -38,26 +38,26 @@ export function checkLength({ schema }: Content): void {
  * Parses the schema with its references, which the caller must be allowed to read. A reference to the latest version gets that version's
  * number.
  */
-export async function parsePosted(call: Call, given: Content): Promise<Posted> {
-  const { state, subject, rights, parser } = call;
+export async function parsePosted(call: Call, given: Content): Promise<PostedSchema> {
+  const { state, subject, authorizer, parser } = call;
   if (given.schema.trim() === '') throw new Refusal('INVALID_SCHEMA', 'The schema is empty. Send {"schema": "…"}.');
   const context = contextOf(subject);
   for (const reference of given.references) {
     const referenced = qualified(reference.subject, context);
-    const target = rights.mayRead(referenced)
+    const target = authorizer.mayRead(referenced)
       ? undefined
       : state.version(referenced, reference.version, reference.version > 0 ? 'all' : 'live');
-    if (target === undefined || !rights.reaches(state, target)) rights.require('read', referenced);
+    if (target === undefined || !authorizer.reaches(state, target)) authorizer.require('read', referenced);
   }
   const resolved = resolve(state, given, context);
-  for (const version of resolved.all) rights.requireVersion(state, version, 'a subject that the references lead to');
+  for (const version of resolved.all) authorizer.requireVersion(state, version, 'a subject that the references lead to');
   const references = given.references.map((reference, at) => ({ ...reference, version: resolved.direct[at]?.version ?? LATEST }));
   const content = { ...given, references };
-  const normalize = flag(call, 'normalize') || configInForce(state.configs, subject).normalize === true;
+  const normalize = flag(call, 'normalize') || effectiveConfig(state.configs, subject).normalize === true;
   return { content, parsed: await parser.posted(content, resolved), normalize, targets: resolved.direct };
 }
 
-export async function withTags(call: Call, posted: Posted, changes: TagChanges): Promise<Posted> {
+export async function withTags(call: Call, posted: PostedSchema, changes: TagChanges): Promise<PostedSchema> {
   return parsePosted(call, { ...posted.content, schema: await retagged(posted.parsed.parsed, changes) });
 }
 
@@ -66,7 +66,7 @@ export async function withTags(call: Call, posted: Posted, changes: TagChanges):
  * latest version's), and the overrides.
  */
 export function completed({ state, subject }: Call, content: Content): Content {
-  const config = configInForce(state.configs, subject);
+  const config = effectiveConfig(state.configs, subject);
   const latest = state.version(subject, LATEST, 'live')?.content;
   const metadata = content.metadata ?? (latest?.metadata && withoutVersion(latest.metadata));
   return {
@@ -77,17 +77,17 @@ export function completed({ state, subject }: Call, content: Content): Content {
 }
 
 /** Matches the schema as it was sent, or else as it would be stored. */
-export async function findPosted(call: Call, versions: readonly Version[], posted: Posted): Promise<Version | undefined> {
+export async function findPosted(call: Call, versions: readonly Version[], posted: PostedSchema): Promise<Version | undefined> {
   const { state, matcher } = call;
   const found = await matcher.find(state, versions, posted);
   return found ?? matcher.find(state, versions, { ...posted, content: completed(call, posted.content) });
 }
 
-export async function lookUp(call: Call): Promise<RegistryAnswer> {
+export async function lookUp(call: Call): Promise<RegistryResponse> {
   const content = postedContent(call);
-  for (const subject of namesakes(call, call.subject)) {
+  for (const subject of sameNameSubjects(call, call.subject)) {
     const there = { ...call, subject };
-    const versions = call.state.versions(subject, amongOf(call));
+    const versions = call.state.versions(subject, deletedFilterOf(call));
     if (versions.length === 0) continue;
     const posted = await parsePosted(there, content).catch((error: unknown) => {
       if (subject === call.subject || !(error instanceof Refusal)) throw error;
@@ -95,40 +95,40 @@ export async function lookUp(call: Call): Promise<RegistryAnswer> {
     const found = posted && (await findPosted(there, versions, posted));
     if (found !== undefined) return ok(await versionView(call, found));
   }
-  requireSubject(call, amongOf(call));
+  requireSubject(call, deletedFilterOf(call));
   throw new Refusal('SCHEMA_NOT_FOUND', `Schema not found in the subject ${named(call.subject)}.`);
 }
 
 /** Rejects a new schema that has a flaw. A schema that is already stored may have one. */
-export function flawless(posted: Posted): Posted {
+export function requireValid(posted: PostedSchema): PostedSchema {
   if (posted.parsed.flaw !== undefined) throw new Refusal('INVALID_SCHEMA', `The schema is not valid. ${posted.parsed.flaw}`);
   return posted;
 }
 
-export function verdictOn(call: Call, { parsed, content }: Posted, earlier: readonly Version[]): Promise<Verdict> {
+export function compatibilityOf(call: Call, { parsed, content }: PostedSchema, earlier: readonly Version[]): Promise<CompatibilityResult> {
   const { state, parser, subject } = call;
   const { metadata } = completed(call, content);
-  return compare({ state, parser, config: configInForce(state.configs, subject), parsed, metadata, earlier });
+  return compare({ state, parser, config: effectiveConfig(state.configs, subject), parsed, metadata, earlier });
 }
 
-export function checkAgainstSubject(call: Call): Promise<RegistryAnswer> {
+export function checkAgainstSubject(call: Call): Promise<RegistryResponse> {
   return check(call, call.state.versions(call.subject, 'live'));
 }
 
 /** Every schema is compatible with the latest version of a subject that has none. */
-export function checkAgainstVersion(call: Call): Promise<RegistryAnswer> {
+export function checkAgainstVersion(call: Call): Promise<RegistryResponse> {
   const number = versionNumberOf(call);
   const version = call.state.version(call.subject, number, 'live');
   if (version === undefined && number !== LATEST) throw versionNotFound(call);
   return check(call, version === undefined ? [] : [version]);
 }
 
-async function check(call: Call, earlier: readonly Version[]): Promise<RegistryAnswer> {
+async function check(call: Call, earlier: readonly Version[]): Promise<RegistryResponse> {
   const isVerbose = flag(call, 'verbose');
-  const posted = await parsePosted(call, postedContent(call)).then(flawless).catch(asOutcome);
+  const posted = await parsePosted(call, postedContent(call)).then(requireValid).catch(asOutcome);
   if (posted instanceof Refusal && !isVerbose) throw posted;
   const { messages, differences } =
-    posted instanceof Refusal ? { messages: [posted.message], differences: [] } : await verdictOn(call, posted, earlier);
+    posted instanceof Refusal ? { messages: [posted.message], differences: [] } : await compatibilityOf(call, posted, earlier);
   const details = isVerbose ? { messages, differences: call.acceptsUnknownProperties ? differences : undefined } : {};
   return ok({ is_compatible: messages.length === 0, ...details });
 }

@@ -6,15 +6,25 @@ import type { Version } from '../log/state.ts';
 import { checkSubject, contextOf, inContext } from '../names.ts';
 import { type Content, contentFields, guidOf, isSameContent, LATEST } from '../schemas/content.ts';
 import { propertyOf, VERSION_PROPERTY, withVersion } from '../schemas/metadata.ts';
-import { configInForce, modeInForce } from '../settings.ts';
+import { effectiveConfig, effectiveMode } from '../settings.ts';
 import { readTagged, tagsIn } from '../tags/tags.ts';
-import type { RegistryAnswer } from '../types.ts';
+import type { RegistryResponse } from '../types.ts';
 import { type Call, type Change, flag, ok, requireWritable, scopeShown } from './call.ts';
-import { checkLength, completed, findPosted, flawless, type Posted, parsePosted, postedContent, verdictOn, withTags } from './posted.ts';
+import {
+  checkLength,
+  compatibilityOf,
+  completed,
+  findPosted,
+  type PostedSchema,
+  parsePosted,
+  postedContent,
+  requireValid,
+  withTags,
+} from './posted.ts';
 import { shownContent } from './views.ts';
 
 export interface Registration {
-  readonly posted: Posted;
+  readonly posted: PostedSchema;
   /** Only for an import. */
   readonly id: number | undefined;
   /** The number that the version must get. `LATEST`: the next one, unless the latest version has this schema. */
@@ -22,9 +32,9 @@ export interface Registration {
 }
 
 /** Returns undefined if the subject does not have the schema. This check lets most registrations skip the write queue. */
-export async function findRegistered(call: Call): Promise<RegistryAnswer | undefined> {
+export async function findRegistered(call: Call): Promise<RegistryResponse | undefined> {
   const existing = await findExisting(call, await readRegistration(call));
-  return existing && answerWith(call, existing);
+  return existing && respondWith(call, existing);
 }
 
 export async function register(call: Call): Promise<Change> {
@@ -34,17 +44,17 @@ export async function register(call: Call): Promise<Change> {
 export async function decideRegistration(call: Call, registration: Registration): Promise<Change> {
   const { state, subject } = call;
   const existing = await findExisting(call, registration);
-  if (existing !== undefined) return { entries: [], answer: await answerWith(call, existing) };
+  if (existing !== undefined) return { entries: [], answer: await respondWith(call, existing) };
   checkSubject(subject);
   requireWritable(call);
   const { id } = registration;
-  const mode = modeInForce(state.modes, subject);
+  const mode = effectiveMode(state.modes, subject);
   if ((id === undefined) !== (mode === 'READWRITE')) {
     const rule = id === undefined ? `is in ${mode} mode, so a schema needs an id` : 'is not in import mode, so the registry chooses the id';
     throw new Refusal('NOT_PERMITTED', `${scopeShown(subject)} ${rule}.`);
   }
   const added = id === undefined ? await newVersion(call, registration) : await importedVersion(call, registration, id);
-  return { entries: entriesFor(call, added), answer: await answerWith(call, added) };
+  return { entries: entriesFor(call, added), answer: await respondWith(call, added) };
 }
 
 async function readRegistration(call: Call): Promise<Registration> {
@@ -55,7 +65,7 @@ async function readRegistration(call: Call): Promise<Registration> {
   const latest = call.state.version(call.subject, LATEST, 'live');
   // A request without a schema changes only the metadata or the rules.
   if (latest !== undefined && content.schema.trim() === '') {
-    call.rights.require('read', call.subject);
+    call.authorizer.require('read', call.subject);
     content = { ...latest.content, metadata: content.metadata, ruleSet: content.ruleSet };
   }
   let posted = await parsePosted(call, content);
@@ -71,30 +81,30 @@ function findExisting(call: Call, { posted, id, version }: Registration): Promis
   const live = state.versions(subject, 'live');
   const numbered = version === LATEST ? live.slice(-1) : live.filter((each) => (version ?? each.version) === each.version);
   const candidates = numbered.filter((each) => (id ?? each.id) === each.id);
-  const config = configInForce(state.configs, subject);
+  const config = effectiveConfig(state.configs, subject);
   const isAmended = config.defaultMetadata ?? config.overrideMetadata ?? config.defaultRuleSet ?? config.overrideRuleSet;
   // A version from before the defaults and overrides were set lacks them, so it is not what this request would store.
   if (isAmended && id === undefined) return matcher.find(state, candidates, { ...posted, content: completed(call, posted.content) });
   return findPosted(call, candidates, posted);
 }
 
-async function newVersion(call: Call, { posted, version: asked }: Registration): Promise<Version> {
+async function newVersion(call: Call, { posted, version: request }: Registration): Promise<Version> {
   const { state, subject } = call;
-  const terms = completed(call, flawless(posted).content);
+  const completedContent = completed(call, requireValid(posted).content);
   const number = successor(state.lastVersion(subject), 'version numbers');
-  if (asked !== undefined && asked !== LATEST && asked !== number)
-    throw new Refusal('INVALID_SCHEMA', `The next version of ${named(subject)} is ${number}, not ${asked}.`);
+  if (request !== undefined && request !== LATEST && request !== number)
+    throw new Refusal('INVALID_SCHEMA', `The next version of ${named(subject)} is ${number}, not ${request}.`);
   const deleted = posted.targets.find((target) => state.isDeleted(target));
   if (deleted !== undefined)
     throw new Refusal('INVALID_SCHEMA', `The schema refers to version ${deleted.version} of ${named(deleted.subject)}, which is deleted.`);
-  if (flag(call, 'force')) call.rights.require('alter', subject);
+  if (flag(call, 'force')) call.authorizer.require('alter', subject);
   else await requireCompatible(call, posted);
 
   const inherited = posted.content.metadata ?? state.version(subject, LATEST, 'live')?.content.metadata;
-  const isNumbered = asked !== undefined || propertyOf(inherited, VERSION_PROPERTY) !== undefined;
+  const isNumbered = request !== undefined || propertyOf(inherited, VERSION_PROPERTY) !== undefined;
   const content = {
-    ...terms,
-    metadata: isNumbered ? withVersion(terms.metadata, number) : terms.metadata,
+    ...completedContent,
+    metadata: isNumbered ? withVersion(completedContent.metadata, number) : completedContent.metadata,
     schema: await posted.parsed.text(posted.normalize ? 'normalized' : 'canonical'),
   };
   // The canonical text can be longer than the one that was sent, and must parse again.
@@ -106,26 +116,26 @@ async function newVersion(call: Call, { posted, version: asked }: Registration):
   return versionWith(call, number, twin?.id ?? successor(Math.max(state.lastId(context), call.ids.last(context)), 'ids'), content);
 }
 
-async function requireCompatible(call: Call, posted: Posted): Promise<void> {
+async function requireCompatible(call: Call, posted: PostedSchema): Promise<void> {
   const { state, subject } = call;
-  const { differences, messages } = await verdictOn(call, posted, state.versions(subject, 'live'));
+  const { differences, messages } = await compatibilityOf(call, posted, state.versions(subject, 'live'));
   if (messages.length === 0) return;
-  const level = configInForce(state.configs, subject).compatibilityLevel;
+  const level = effectiveConfig(state.configs, subject).compatibilityLevel;
   const message = `The schema is incompatible with an earlier schema of the subject ${named(subject)}, whose level is ${level}.`;
   throw new Refusal('INCOMPATIBLE', [message, ...messages].join('\n'), call.acceptsUnknownProperties ? { differences } : {});
 }
 
 /** The text is stored unchanged, which preserves its GUID. */
-async function importedVersion(call: Call, { posted, version: asked }: Registration, id: number): Promise<Version> {
+async function importedVersion(call: Call, { posted, version: request }: Registration, id: number): Promise<Version> {
   const { state, subject, matcher } = call;
   const context = contextOf(subject);
-  const number = asked === undefined || asked === LATEST ? successor(state.lastVersion(subject), 'version numbers') : asked;
+  const number = request === undefined || request === LATEST ? successor(state.lastVersion(subject), 'version numbers') : request;
   const taken = state.version(subject, number, 'all');
   if (taken !== undefined && taken.id !== id)
     throw new Refusal('ID_DIFFERS', `Version ${number} of ${named(subject)} has the id ${taken.id}, not ${id}.`);
   const [holder] = state.withId(context, id);
   // All subjects of a context share its ids, so rights on one subject are not enough to choose one.
-  if (holder === undefined) call.rights.require('alter', inContext(context));
+  if (holder === undefined) call.authorizer.require('alter', inContext(context));
   else if ((await matcher.find(state, [holder], posted)) === undefined)
     throw new Refusal('NOT_PERMITTED', `The id ${id} belongs to another schema and cannot be overwritten.`);
   return versionWith(call, number, id, holder?.content ?? posted.content);
@@ -164,11 +174,11 @@ function entriesFor({ state }: Call, { subject, context, version, id, content }:
 }
 
 /** Old clients know only `id`. Clients that send metadata or rules are newer, and need to see what the registry added to them. */
-async function answerWith(call: Call, stored: Version): Promise<RegistryAnswer> {
+async function respondWith(call: Call, stored: Version): Promise<RegistryResponse> {
   const { id, version, guid, content } = stored;
   if (!call.acceptsUnknownProperties && content.metadata === undefined && content.ruleSet === undefined) return ok({ id });
   // Confluent's Python client caches this response for its deserializer, which can read only the descriptor form that the client sent.
   const isDescriptor = content.schemaType === 'PROTOBUF' && /^[\w+/=-]+$/.test(call.body.text('schema') ?? '');
-  const asked = isDescriptor ? { ...call, query: new URLSearchParams([...call.query, ['format', 'serialized']]) } : call;
-  return ok({ id, version, guid: call.acceptsUnknownProperties ? guid : undefined, ...contentFields(await shownContent(asked, stored)) });
+  const request = isDescriptor ? { ...call, query: new URLSearchParams([...call.query, ['format', 'serialized']]) } : call;
+  return ok({ id, version, guid: call.acceptsUnknownProperties ? guid : undefined, ...contentFields(await shownContent(request, stored)) });
 }

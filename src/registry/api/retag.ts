@@ -9,8 +9,8 @@ import { parsePosted, withTags } from './posted.ts';
 import { decideRegistration } from './register.ts';
 
 export async function retag(call: Call): Promise<Change> {
-  const { body, rights, subject } = call;
-  rights.require('read', subject);
+  const { body, authorizer, subject } = call;
+  authorizer.require('read', subject);
   const { content } = versionOf(call, 'live');
   const metadata = readMetadata(body.object('metadata')) ?? withoutVersion(content.metadata);
   const changes = { add: readTagged(body.objects('tagsToAdd')), remove: readTagged(body.objects('tagsToRemove')) };

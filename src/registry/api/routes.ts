@@ -1,11 +1,12 @@
 /** Confluent's paths, each with its handler, its required permission, and how fresh the state must be. */
+
+import { quoted } from '../../base/format-value.ts';
 import { RELEASE } from '../../base/release.ts';
-import { quoted } from '../../base/shown.ts';
 import { schemaTypes } from '../../schema/types.ts';
 import { Refusal } from '../errors.ts';
 import type { Freshness } from '../log/reader.ts';
 import { inContext, qualified } from '../names.ts';
-import type { RegistryAnswer, SubjectRight } from '../types.ts';
+import type { RegistryResponse, SubjectPermission } from '../types.ts';
 import type { Call, Change } from './call.ts';
 import { deleteContext, deleteSubject, deleteVersion } from './deletion.ts';
 import { checkAgainstSubject, checkAgainstVersion, lookUp } from './posted.ts';
@@ -17,7 +18,7 @@ import { getByMetadata, getVersion, getVersionText, listContexts, listReferrers,
 
 export interface Endpoint {
   /** The permission that the caller needs on the subject or scope in the path. If not set, the endpoint checks permissions itself. */
-  readonly right?: SubjectRight;
+  readonly right?: SubjectPermission;
   /** If true, `read` also runs for a caller who lacks `right`. It then serves only a version that the caller's schemas refer to. */
   readonly servesReferences?: boolean;
   /** Default: `known`. */
@@ -25,7 +26,7 @@ export interface Endpoint {
   /** An answer that needs no state. */
   readonly fixed?: (clusterId: string) => unknown;
   /** If it returns undefined, `write` runs next. */
-  readonly read?: (call: Call) => RegistryAnswer | undefined | Promise<RegistryAnswer | undefined>;
+  readonly read?: (call: Call) => RegistryResponse | undefined | Promise<RegistryResponse | undefined>;
   readonly write?: (call: Call) => Change | Promise<Change>;
 }
 

@@ -1,5 +1,5 @@
 /** `/schemas`: lookup by id, lookup by GUID, and the list of all schemas. */
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { Refusal } from '../errors.ts';
 import { integerOf } from '../fields.ts';
 import type { Version } from '../log/state.ts';
@@ -7,52 +7,52 @@ import { contextOf, hasPrefix, isContext, qualified } from '../names.ts';
 import { uuidOf } from '../schemas/content.ts';
 import { rulesOf } from '../schemas/rules.ts';
 import { aliasTarget } from '../settings.ts';
-import type { RegistryAnswer } from '../types.ts';
-import { amongOf, type Call, flag, namesakes, ok, paged } from './call.ts';
+import type { RegistryResponse } from '../types.ts';
+import { type Call, deletedFilterOf, flag, ok, paged, sameNameSubjects } from './call.ts';
 import { prefixOf } from './subjects.ts';
-import { placeOf, plainView, schemaView, textAnswer } from './views.ts';
+import { placeOf, plainView, schemaView, textResponse } from './views.ts';
 
 /** The longest list, in UTF-16 code units. */
 const MAX_LIST_LENGTH = 16_000_000;
 
-export async function getById(call: Call): Promise<RegistryAnswer> {
+export async function getById(call: Call): Promise<RegistryResponse> {
   const version = firstReadable(call, withId(call));
   const place = call.query.has('subject') && call.acceptsUnknownProperties ? { subject: version.subject, version: version.version } : {};
   const maxId = flag(call, 'fetchMaxId') ? call.state.lastId(version.context) : undefined;
   return ok({ ...place, ...(await schemaView(call, version)), maxId });
 }
 
-export function getTextById(call: Call): Promise<RegistryAnswer> {
-  return textAnswer(call, firstReadable(call, withId(call)));
+export function getTextById(call: Call): Promise<RegistryResponse> {
+  return textResponse(call, firstReadable(call, withId(call)));
 }
 
-export function listSubjectsOfId(call: Call): RegistryAnswer {
+export function listSubjectsOfId(call: Call): RegistryResponse {
   return ok(paged(call, [...new Set(usesOfId(call).map(({ subject }) => subject))]));
 }
 
-export function listVersionsOfId(call: Call): RegistryAnswer {
+export function listVersionsOfId(call: Call): RegistryResponse {
   return ok(paged(call, usesOfId(call)).map(({ subject, version }) => ({ subject, version })));
 }
 
-export async function getByGuid(call: Call): Promise<RegistryAnswer> {
+export async function getByGuid(call: Call): Promise<RegistryResponse> {
   // Only clients that know GUIDs ask for one.
   return ok(await schemaView({ ...call, acceptsUnknownProperties: true }, firstReadable(call, withGuid(call))));
 }
 
-export function listIdsOfGuid(call: Call): RegistryAnswer {
+export function listIdsOfGuid(call: Call): RegistryResponse {
   const ids = new Map(allReadable(call, [...withGuid(call)]).map(({ context, id }) => [context, id]));
   return ok([...ids.keys()].sort().map((context) => ({ context, id: ids.get(context) })));
 }
 
-export async function listSchemas(call: Call): Promise<RegistryAnswer> {
-  const { state, rights, query } = call;
+export async function listSchemas(call: Call): Promise<RegistryResponse> {
+  const { state, authorizer, query } = call;
   const prefix = prefixOf(call);
   const aliases = flag(call, 'aliases') ? aliasesByTarget(call, prefix) : new Map<string, string[]>();
   const ruleType = query.get('ruleType');
   const all = state
-    .subjects(amongOf(call))
-    .filter((subject) => (hasPrefix(subject, prefix) || aliases.has(subject)) && rights.mayRead(subject))
-    .flatMap((subject) => state.versions(subject, amongOf(call)).slice(flag(call, 'latestOnly') ? -1 : 0))
+    .subjects(deletedFilterOf(call))
+    .filter((subject) => (hasPrefix(subject, prefix) || aliases.has(subject)) && authorizer.mayRead(subject))
+    .flatMap((subject) => state.versions(subject, deletedFilterOf(call)).slice(flag(call, 'latestOnly') ? -1 : 0))
     .filter(({ content }) => !ruleType || rulesOf(content.ruleSet).some(({ type }) => type === ruleType));
   const views: string[] = [];
   let length = 0;
@@ -68,9 +68,11 @@ export async function listSchemas(call: Call): Promise<RegistryAnswer> {
   return { status: 200, body: `[${views.join()}]` };
 }
 
-function aliasesByTarget({ state, rights }: Call, prefix: string): Map<string, string[]> {
+function aliasesByTarget({ state, authorizer }: Call, prefix: string): Map<string, string[]> {
   const targetOf = (subject: string) => aliasTarget(state.configs, subject);
-  const aliases = [...state.configs.keys()].filter((each) => targetOf(each) !== each && hasPrefix(each, prefix) && rights.mayRead(each));
+  const aliases = [...state.configs.keys()].filter(
+    (each) => targetOf(each) !== each && hasPrefix(each, prefix) && authorizer.mayRead(each),
+  );
   return Map.groupBy(aliases.sort(), targetOf);
 }
 
@@ -81,7 +83,7 @@ function* withId(call: Call): Generator<Version> {
   if (id === undefined) return;
   const hint = aliasTarget(state.configs, qualified(query.get('subject') ?? '', call.context));
   let own: Version | undefined;
-  for (const subject of isContext(hint) ? [] : namesakes(call, hint)) {
+  for (const subject of isContext(hint) ? [] : sameNameSubjects(call, hint)) {
     own = state.versions(subject, 'all').findLast((version) => version.id === id);
     if (own !== undefined) break;
   }
@@ -100,14 +102,14 @@ function usesOfId(call: Call): Version[] {
 
 function allReadable(call: Call, versions: readonly Version[]): Version[] {
   firstReadable(call, versions);
-  return call.rights.readable(versions);
+  return call.authorizer.readable(versions);
 }
 
 /** A caller may read a schema if it may read any subject that has the schema, or a schema that refers to it. */
-function firstReadable({ state, rights, parameter }: Call, versions: Iterable<Version>): Version {
+function firstReadable({ state, authorizer, parameter }: Call, versions: Iterable<Version>): Version {
   let found: Version | undefined;
-  for (found of versions) if (rights.mayRead(found.subject) || rights.reaches(state, found)) break;
+  for (found of versions) if (authorizer.mayRead(found.subject) || authorizer.reaches(state, found)) break;
   if (found === undefined) throw new Refusal('SCHEMA_NOT_FOUND', `Schema ${quoted(parameter)} not found.`);
-  rights.requireVersion(state, found, 'any subject that has this schema');
+  authorizer.requireVersion(state, found, 'any subject that has this schema');
   return found;
 }

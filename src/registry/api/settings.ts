@@ -3,14 +3,14 @@ import { Refusal } from '../errors.ts';
 import type { Entry } from '../log/records.ts';
 import { ALL_CONTEXTS, checkScope, checkSubject, contextOf, isContext, isInScope, qualified } from '../names.ts';
 import { checkRuleSet } from '../schemas/rules.ts';
-import { type Config, configFields, configInForce, type Mode, modeInForce, modes, onlySet } from '../settings.ts';
-import type { RegistryAnswer } from '../types.ts';
+import { type Config, configFields, effectiveConfig, effectiveMode, type Mode, modes, onlySet } from '../settings.ts';
+import type { RegistryResponse } from '../types.ts';
 import { type Call, type Change, flag, ok, requireWritable, scopeShown } from './call.ts';
 import { removalOf, requireUnreferenced } from './deletion.ts';
 
-export function getConfig(call: Call): RegistryAnswer {
+export function getConfig(call: Call): RegistryResponse {
   const { state, subject } = call;
-  const config = flag(call, 'defaultToGlobal') ? configInForce(state.configs, subject) : ownConfig(call);
+  const config = flag(call, 'defaultToGlobal') ? effectiveConfig(state.configs, subject) : ownConfig(call);
   if (config === undefined)
     throw new Refusal('NO_SUBJECT_CONFIG', `${hasNo(call, 'configuration')} Add defaultToGlobal=true for the one in force.`);
   return ok(config);
@@ -43,8 +43,8 @@ export function deleteConfig(call: Call): Change {
   return { entries: state.configs.has(subject) ? [{ type: 'CONFIG', subject, value: undefined }] : [], answer: ok(config) };
 }
 
-export function getMode(call: Call): RegistryAnswer {
-  const mode = flag(call, 'defaultToGlobal') ? modeInForce(call.state.modes, call.subject) : ownMode(call);
+export function getMode(call: Call): RegistryResponse {
+  const mode = flag(call, 'defaultToGlobal') ? effectiveMode(call.state.modes, call.subject) : ownMode(call);
   if (mode === undefined) throw new Refusal('NO_SUBJECT_MODE', `${hasNo(call, 'mode')} Add defaultToGlobal=true for the one in force.`);
   return ok({ mode });
 }
@@ -55,27 +55,27 @@ export function putMode(call: Call): Change {
   const { body } = call;
   const mode = body.has('mode') ? body.choice('mode', modes, 'INVALID_MODE') : body.missing('mode', 'INVALID_MODE');
   if (mode === 'FORWARD' && subject !== ALL_CONTEXTS) throw new Refusal('INVALID_MODE', `Only ${ALL_CONTEXTS} can have the mode FORWARD.`);
-  const startsImport = mode === 'IMPORT' && modeInForce(state.modes, subject) !== 'IMPORT' && !flag(call, 'force');
+  const startsImport = mode === 'IMPORT' && effectiveMode(state.modes, subject) !== 'IMPORT' && !flag(call, 'force');
   return { entries: [...(startsImport ? roomForImport(call) : []), { type: 'MODE', subject, value: mode }], answer: ok({ mode }) };
 }
 
 export function deleteMode(call: Call): Change {
-  const { state, subject: scope, rights } = call;
+  const { state, subject: scope, authorizer } = call;
   const mode = ownMode(call);
   const isRecursive = flag(call, 'recursive');
   if (mode === undefined && !isRecursive) throw new Refusal('SUBJECT_NOT_FOUND', hasNo(call, 'mode'));
   const scopes = [...state.modes.keys()].filter((each) => each === scope || (isRecursive && isContext(scope) && isInScope(each, scope)));
-  for (const each of scopes) rights.requireUnnamed('alter', each, 'every subject that has a mode of its own');
+  for (const each of scopes) authorizer.requireUnnamed('alter', each, 'every subject that has a mode of its own');
   return { entries: scopes.map((subject) => ({ type: 'MODE', subject, value: undefined })), answer: ok({ mode }) };
 }
 
 /** An import needs a scope without live versions, and removes the soft-deleted ones. */
 function roomForImport(call: Call): Entry[] {
-  const { state, subject: scope, rights } = call;
+  const { state, subject: scope, authorizer } = call;
   const subjects = state.subjects('all').filter((subject) => isInScope(subject, scope));
   if (subjects.some((subject) => state.hasSubject(subject, 'live')))
     throw new Refusal('NOT_PERMITTED', `${scopeShown(scope)} has schemas, so it cannot start an import. Add force=true to keep them.`);
-  for (const subject of subjects) rights.requireUnnamed('alter', subject, 'every soft-deleted subject, which an import removes');
+  for (const subject of subjects) authorizer.requireUnnamed('alter', subject, 'every soft-deleted subject, which an import removes');
   const versions = subjects.flatMap((subject) => state.versions(subject, 'all'));
   requireUnreferenced(call, versions, 'all');
   return removalOf(call, versions);
@@ -85,11 +85,11 @@ function roomForImport(call: Call): Entry[] {
 function ownConfig({ state, subject }: Call): Config | undefined {
   const own = state.configs.get(subject);
   if (own === undefined && !hasDefaults(subject)) return undefined;
-  return { ...own, compatibilityLevel: configInForce(state.configs, subject).compatibilityLevel };
+  return { ...own, compatibilityLevel: effectiveConfig(state.configs, subject).compatibilityLevel };
 }
 
 function ownMode({ state, subject }: Call): Mode | undefined {
-  return state.modes.get(subject) ?? (hasDefaults(subject) ? modeInForce(state.modes, subject) : undefined);
+  return state.modes.get(subject) ?? (hasDefaults(subject) ? effectiveMode(state.modes, subject) : undefined);
 }
 
 function hasDefaults(scope: string): boolean {

@@ -4,9 +4,9 @@ import type { Version } from '../log/state.ts';
 import { ANY_CONTEXT, contextOf, DEFAULT_CONTEXT, hasPrefix, inContext } from '../names.ts';
 import { LATEST } from '../schemas/content.ts';
 import { propertyOf } from '../schemas/metadata.ts';
-import type { RegistryAnswer } from '../types.ts';
-import { amongOf, type Call, flag, namesakes, ok, paged, requireSubject, versionNumberOf, versionOf } from './call.ts';
-import { textAnswer, versionView } from './views.ts';
+import type { RegistryResponse } from '../types.ts';
+import { type Call, deletedFilterOf, flag, ok, paged, requireSubject, sameNameSubjects, versionNumberOf, versionOf } from './call.ts';
+import { textResponse, versionView } from './views.ts';
 
 /** `subjectPrefix`, in the context of the path. */
 export function prefixOf({ query, context }: Call): string {
@@ -14,70 +14,70 @@ export function prefixOf({ query, context }: Call): string {
   return context === undefined || prefix.startsWith(':.') || prefix.startsWith(ANY_CONTEXT) ? prefix : `:${context}:${prefix}`;
 }
 
-export function listSubjects(call: Call): RegistryAnswer {
-  const { state, rights } = call;
+export function listSubjects(call: Call): RegistryResponse {
+  const { state, authorizer } = call;
   const prefix = prefixOf(call);
   const subjects = flag(call, 'deletedOnly')
     ? state.subjects('all').filter((subject) => !state.hasSubject(subject, 'live'))
-    : state.subjects(amongOf(call));
-  const shown = subjects.filter((subject) => hasPrefix(subject, prefix) && rights.mayRead(subject));
+    : state.subjects(deletedFilterOf(call));
+  const shown = subjects.filter((subject) => hasPrefix(subject, prefix) && authorizer.mayRead(subject));
   return ok(paged(call, shown));
 }
 
-export function listVersions(call: Call): RegistryAnswer {
+export function listVersions(call: Call): RegistryResponse {
   const { state, subject } = call;
   const [isNegative, isOnlyDeleted] = [flag(call, 'deletedAsNegative'), flag(call, 'deletedOnly')];
-  const among = isNegative || isOnlyDeleted ? 'all' : amongOf(call);
+  const among = isNegative || isOnlyDeleted ? 'all' : deletedFilterOf(call);
   requireSubject(call, among);
   const versions = state.versions(subject, among).filter((version) => isNegative || !isOnlyDeleted || state.isDeleted(version));
   return ok(paged(call, versions).map((each) => (isNegative && state.isDeleted(each) ? -each.version : each.version)));
 }
 
-export async function getVersion(call: Call): Promise<RegistryAnswer> {
+export async function getVersion(call: Call): Promise<RegistryResponse> {
   return ok(await versionView(call, readableVersion(call)));
 }
 
-export function getVersionText(call: Call): Promise<RegistryAnswer> {
-  return textAnswer(call, readableVersion(call));
+export function getVersionText(call: Call): Promise<RegistryResponse> {
+  return textResponse(call, readableVersion(call));
 }
 
 /** A caller without the right on the subject gets the same refusal whether or not the version exists. */
 function readableVersion(call: Call): Version {
-  const { state, rights, subject } = call;
-  if (rights.mayRead(subject)) return versionOf(call, amongOf(call), namesakes(call, subject));
+  const { state, authorizer, subject } = call;
+  if (authorizer.mayRead(subject)) return versionOf(call, deletedFilterOf(call), sameNameSubjects(call, subject));
   const number = versionNumberOf(call);
-  for (const each of namesakes(call, subject, () => true)) {
-    const version = state.version(each, number, number === LATEST ? 'live' : amongOf(call));
-    if (version !== undefined && rights.reaches(state, version)) return version;
+  for (const each of sameNameSubjects(call, subject, () => true)) {
+    const version = state.version(each, number, number === LATEST ? 'live' : deletedFilterOf(call));
+    if (version !== undefined && authorizer.reaches(state, version)) return version;
   }
-  throw rights.denial(subject);
+  throw authorizer.denial(subject);
 }
 
-export function listReferrers(call: Call): RegistryAnswer {
-  const referrers = call.state.referringTo(versionOf(call, 'all', namesakes(call, call.subject)), amongOf(call));
-  const ids = [...new Set(call.rights.readable(referrers).map(({ id }) => id))].sort((one, other) => one - other);
+export function listReferrers(call: Call): RegistryResponse {
+  const referrers = call.state.referringTo(versionOf(call, 'all', sameNameSubjects(call, call.subject)), deletedFilterOf(call));
+  const ids = [...new Set(call.authorizer.readable(referrers).map(({ id }) => id))].sort((one, other) => one - other);
   return ok(paged(call, ids));
 }
 
 /** The latest version whose metadata has each `key` with its `value`. */
-export async function getByMetadata(call: Call): Promise<RegistryAnswer> {
+export async function getByMetadata(call: Call): Promise<RegistryResponse> {
   const { state, subject, query } = call;
-  requireSubject(call, amongOf(call));
+  requireSubject(call, deletedFilterOf(call));
   const values = query.getAll('value');
   const keys = query.getAll('key').slice(0, values.length);
   const version = state
-    .versions(subject, amongOf(call))
+    .versions(subject, deletedFilterOf(call))
     .findLast(({ content: { metadata } }) => metadata !== undefined && keys.every((key, at) => propertyOf(metadata, key) === values[at]));
   if (version === undefined) throw new Refusal('SCHEMA_NOT_FOUND', `Schema not found: no version of ${named(subject)} has this metadata.`);
   return ok(await versionView(call, version));
 }
 
 /** A context is hidden if the caller may read none of its subjects. */
-export function listContexts(call: Call): RegistryAnswer {
-  const { state, rights, query } = call;
+export function listContexts(call: Call): RegistryResponse {
+  const { state, authorizer, query } = call;
   const subjects = Map.groupBy(state.subjects('all'), contextOf);
   const isShown = (context: string) =>
-    context === DEFAULT_CONTEXT || (subjects.get(context) ?? [inContext(context)]).some((scope) => rights.mayRead(scope));
+    context === DEFAULT_CONTEXT || (subjects.get(context) ?? [inContext(context)]).some((scope) => authorizer.mayRead(scope));
   const shown = state.contexts().filter((context) => context.startsWith(query.get('contextPrefix') ?? '') && isShown(context));
   return ok(paged(call, shown));
 }

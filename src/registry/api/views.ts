@@ -6,7 +6,7 @@ import { type Content, contentFields } from '../schemas/content.ts';
 import { asOutcome } from '../schemas/parser.ts';
 import { resolve } from '../schemas/references.ts';
 import { type Tagged, tagsIn } from '../tags/tags.ts';
-import type { RegistryAnswer } from '../types.ts';
+import type { RegistryResponse } from '../types.ts';
 import type { Call } from './call.ts';
 
 export async function versionView(call: Call, version: Version): Promise<object> {
@@ -28,7 +28,7 @@ export function plainView({ state, acceptsUnknownProperties }: Call, version: Ve
 }
 
 /** Only the text, which is not JSON for Protobuf. */
-export async function textAnswer(call: Call, version: Version): Promise<RegistryAnswer> {
+export async function textResponse(call: Call, version: Version): Promise<RegistryResponse> {
   return { status: 200, body: (await shownContent(call, version)).schema };
 }
 
@@ -52,10 +52,10 @@ async function foundTags({ state, parser, query }: Call, version: Version): Prom
   return all.filter(({ tags }) => wanted.includes('*') || tags.some((tag) => wanted.includes(tag)));
 }
 
-async function formatted({ state, parser, rights }: Call, version: Version, format: string): Promise<string | undefined> {
+async function formatted({ state, parser, authorizer }: Call, version: Version, format: string): Promise<string | undefined> {
   // This form reveals the content of the references.
   if (format === 'resolved')
     for (const target of resolve(state, version.content, version.context).all)
-      rights.requireVersion(state, target, 'a subject that this schema refers to');
+      authorizer.requireVersion(state, target, 'a subject that this schema refers to');
   return (await parser.stored(state, version)).formatted(format);
 }

@@ -24,13 +24,13 @@ export type Freshness = 'fresh' | 'known' | 'recent';
 
 const RECENT_MS = 1_000;
 /** A log that returns no page for this long counts as unreachable. */
-const PATIENCE_MS = 1_000;
+const UNREACHABLE_AFTER_MS = 1_000;
 /** A request that needs the log fails after this long without a page. */
 export const TIMEOUT_MS = 15_000;
 /** The longest pause after which a first read may continue. */
 const MAX_PAUSE_MS = 60_000;
 /** Raft shares the event loop. */
-const RECORDS_A_TURN = 500;
+const RECORDS_PER_TURN = 500;
 
 type Waiter = (failure?: unknown) => void;
 
@@ -66,29 +66,29 @@ export class Reader {
     return this.answer('fresh', signal, (state) => ({ state, position: this.#position }));
   }
 
-  /** Runs `ask` on a state that is fresh enough. A miss (undefined or a Refusal) is returned only from a fresh state. */
-  async answer<T>(freshness: Freshness, signal: AbortSignal, ask: (state: State) => T | Promise<T>): Promise<T> {
+  /** Runs `query` on a state that is fresh enough. A miss (undefined or a Refusal) is returned only from a fresh state. */
+  async answer<T>(freshness: Freshness, signal: AbortSignal, query: (state: State) => T | Promise<T>): Promise<T> {
     if (freshness === 'recent' && this.#isRecent()) {
-      const hit = await this.#hit(ask);
+      const hit = await this.#hit(query);
       if (hit !== undefined) return hit;
     }
     if (freshness === 'fresh' || !this.#isWhole) await this.#wait(signal, TIMEOUT_MS);
     else if (!(await this.tryCatchUp(signal))) {
-      const hit = await this.#hit(ask);
+      const hit = await this.#hit(query);
       if (hit !== undefined) return hit;
       await this.#wait(signal, TIMEOUT_MS);
     }
     // The next read may have started over already.
     while (!this.#isWhole) await this.#wait(signal, TIMEOUT_MS);
-    return ask(this.#state);
+    return query(this.#state);
   }
 
   /** Reads to the end. Returns false if the log is unreachable. */
   async tryCatchUp(signal: AbortSignal): Promise<boolean> {
     // While the log is unreachable, only one request at a time waits for it.
-    if (this.#running !== undefined && this.#gaveUpAt > this.#pageAt && this.#now() - this.#gaveUpAt < PATIENCE_MS) return false;
+    if (this.#running !== undefined && this.#gaveUpAt > this.#pageAt && this.#now() - this.#gaveUpAt < UNREACHABLE_AFTER_MS) return false;
     try {
-      await this.#wait(signal, PATIENCE_MS);
+      await this.#wait(signal, UNREACHABLE_AFTER_MS);
       return true;
     } catch (error) {
       if (!(error instanceof FlotillaError)) throw error;
@@ -107,9 +107,9 @@ export class Reader {
     return this.#now() - this.#confirmedAt < RECENT_MS;
   }
 
-  async #hit<T>(ask: (state: State) => T | Promise<T>): Promise<T | undefined> {
+  async #hit<T>(query: (state: State) => T | Promise<T>): Promise<T | undefined> {
     try {
-      return this.#isWhole ? await ask(this.#state) : undefined;
+      return this.#isWhole ? await query(this.#state) : undefined;
     } catch (error) {
       if (error instanceof Refusal) return undefined;
       throw error;
@@ -160,7 +160,7 @@ export class Reader {
   async #readToEnd(signal: AbortSignal): Promise<undefined> {
     const [startedAt, appends] = [this.#now(), this.#appends];
     // Gaps are normal in a first read, so after a long pause it cannot detect whether it missed a tombstone.
-    if (!this.#isWhole && startedAt - this.#pageAt > MAX_PAUSE_MS) this.#startOver();
+    if (!this.#isWhole && startedAt - this.#pageAt > MAX_PAUSE_MS) this.#reset();
     for (;;) {
       const page = await this.#options.log.read(this.#position, signal);
       this.#pageAt = this.#now();
@@ -175,14 +175,14 @@ export class Reader {
 
   /** Returns false if the page is unusable and the log must be read from the beginning. */
   async #take({ records, next, startOffset }: LogPage): Promise<boolean> {
-    if (next.topicId !== this.#position.topicId) this.#startOver(startOffset);
+    if (next.topicId !== this.#position.topicId) this.#reset(startOffset);
     else if (startOffset > this.#state.startOffset || (this.#isWhole && records.length !== next.offset - this.#position.offset)) {
       // Records were deleted, or compaction has overtaken this reader and the gap may have held a tombstone.
-      this.#startOver();
+      this.#reset();
       return false;
     }
     for (const [at, record] of records.entries()) {
-      if (at > 0 && at % RECORDS_A_TURN === 0) await this.#nextTurn();
+      if (at > 0 && at % RECORDS_PER_TURN === 0) await this.#nextTurn();
       this.#apply(record);
       this.watcher?.(record);
     }
@@ -190,7 +190,7 @@ export class Reader {
     return true;
   }
 
-  #startOver(startOffset = 0): void {
+  #reset(startOffset = 0): void {
     this.#state = new State(this.#options.md5, startOffset);
     this.#position = NO_LOG;
     this.#isWhole = false;

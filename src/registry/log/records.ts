@@ -22,7 +22,7 @@
  */
 import { fromBase64 } from '../../base/base64.ts';
 import { hex } from '../../base/bytes.ts';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { Refusal } from '../errors.ts';
 import { Fields } from '../fields.ts';
 import { type Content, contentFields, readContent, uuidOf } from '../schemas/content.ts';

@@ -24,7 +24,7 @@ export interface Place {
 }
 
 /** Whether soft-deleted versions count. */
-export type Among = 'live' | 'all';
+export type DeletedFilter = 'live' | 'all';
 
 export class State {
   readonly configs = new Map<string, Config>();
@@ -69,21 +69,21 @@ export class State {
   }
 
   /** Sorted. */
-  subjects(among: Among): string[] {
+  subjects(among: DeletedFilter): string[] {
     return [...this.#subjects.keys()].filter((subject) => this.hasSubject(subject, among)).sort();
   }
 
-  hasSubject(subject: string, among: Among): boolean {
+  hasSubject(subject: string, among: DeletedFilter): boolean {
     for (const version of this.#subjects.get(subject)?.values() ?? []) if (this.#counts(version, among)) return true;
     return false;
   }
 
   /** The oldest first. */
-  versions(subject: string, among: Among): Version[] {
+  versions(subject: string, among: DeletedFilter): Version[] {
     return [...this.#only(this.#subjects.get(subject)?.values(), among)].sort((one, other) => one.version - other.version);
   }
 
-  version(subject: string, number: number, among: Among): Version | undefined {
+  version(subject: string, number: number, among: DeletedFilter): Version | undefined {
     if (number === LATEST) return this.versions(subject, among).at(-1);
     const version = this.#subjects.get(subject)?.get(number);
     return version !== undefined && this.#counts(version, among) ? version : undefined;
@@ -99,7 +99,7 @@ export class State {
     return this.#only(this.#byGuid.get(guid), 'all');
   }
 
-  referringTo({ subject, version }: Version, among: Among): Version[] {
+  referringTo({ subject, version }: Version, among: DeletedFilter): Version[] {
     return [...this.#only(this.#byReference.get(`${version} ${subject}`), among)];
   }
 
@@ -189,11 +189,11 @@ export class State {
     put(this.#otherSpellings, key, spellings.size > 0 ? spellings : undefined);
   }
 
-  *#only(versions: Iterable<Version> | undefined, among: Among): Generator<Version> {
+  *#only(versions: Iterable<Version> | undefined, among: DeletedFilter): Generator<Version> {
     for (const version of versions ?? []) if (this.#counts(version, among)) yield version;
   }
 
-  #counts(version: Version, among: Among): boolean {
+  #counts(version: Version, among: DeletedFilter): boolean {
     const deletedAt = this.#deletedAt(version);
     if (deletedAt === undefined) return true;
     return (

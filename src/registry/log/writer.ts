@@ -2,7 +2,7 @@
 import type { Scheduler } from '../../base/environment.ts';
 import { Refusal } from '../errors.ts';
 import { contextOf } from '../names.ts';
-import type { IdLedger, LogPage, LogPosition, LogRecord, SchemaId, SchemaLog } from '../types.ts';
+import type { LogPage, LogPosition, LogRecord, SchemaId, SchemaIdStore, SchemaLog } from '../types.ts';
 import { type Reader, TIMEOUT_MS, timedOut } from './reader.ts';
 import { type Entry, encodeEntry } from './records.ts';
 import type { State } from './state.ts';
@@ -22,14 +22,14 @@ const MAX_ATTEMPTS = 200;
 
 export class Writer {
   readonly #log: SchemaLog;
-  readonly #ids: IdLedger;
+  readonly #ids: SchemaIdStore;
   readonly #reader: Reader;
   readonly #scheduler: Scheduler;
   /** The first one is writing. Calling an entry gives it its turn. */
   readonly #queue = new Set<() => void>();
   #waitingLength = 0;
 
-  constructor(log: SchemaLog, ids: IdLedger, reader: Reader, scheduler: Scheduler) {
+  constructor(log: SchemaLog, ids: SchemaIdStore, reader: Reader, scheduler: Scheduler) {
     this.#ids = ids;
     this.#log = log;
     this.#reader = reader;

@@ -2,11 +2,11 @@
 import type { CompareOptions, Difference } from '../../schema/types.ts';
 import { Refusal } from '../errors.ts';
 import type { State, Version } from '../log/state.ts';
-import type { ConfigInForce } from '../settings.ts';
-import type { ExaminedSchema } from './examined.ts';
+import type { EffectiveConfig } from '../settings.ts';
 import { type Metadata, propertyOf } from './metadata.ts';
 import { asOutcome, type Parser } from './parser.ts';
 import { reservedFieldMessages } from './reserved-fields.ts';
+import type { ValidatedSchema } from './validated.ts';
 
 /** `backward`: the new schema reads what an old one wrote. `forward`: an old schema reads what the new one writes. */
 export type Direction = 'backward' | 'forward';
@@ -17,7 +17,7 @@ export interface VersionDifference extends Difference {
   readonly direction: Direction;
 }
 
-export interface Verdict {
+export interface CompatibilityResult {
   readonly differences: readonly VersionDifference[];
   /** One for each difference and each misuse of a reserved field, and one more if there are too many. Empty if the schema is compatible. */
   readonly messages: readonly string[];
@@ -26,8 +26,8 @@ export interface Verdict {
 export interface Comparison {
   readonly state: State;
   readonly parser: Parser;
-  readonly config: ConfigInForce;
-  readonly parsed: ExaminedSchema;
+  readonly config: EffectiveConfig;
+  readonly parsed: ValidatedSchema;
   readonly metadata: Metadata | undefined;
   /** The oldest first. */
   readonly earlier: readonly Version[];
@@ -36,7 +36,7 @@ export interface Comparison {
 export const MAX_DIFFERENCES = 1_000;
 const MAX_DIFFERENCES_LENGTH = 1_000_000;
 
-export async function compare(comparison: Comparison): Promise<Verdict> {
+export async function compare(comparison: Comparison): Promise<CompatibilityResult> {
   const { state, parser, config, parsed } = comparison;
   const level = config.compatibilityLevel;
   const directions = (['backward', 'forward'] as const).filter((each) => level.startsWith('FULL') || level.startsWith(each.toUpperCase()));
@@ -71,8 +71,8 @@ function versionsToCheck({ config, metadata, earlier }: Comparison): Version[] {
 }
 
 async function differencesOf(
-  parsed: ExaminedSchema,
-  old: ExaminedSchema | Refusal,
+  parsed: ValidatedSchema,
+  old: ValidatedSchema | Refusal,
   direction: Direction,
   options: CompareOptions,
 ): Promise<readonly Difference[]> {

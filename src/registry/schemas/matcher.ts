@@ -7,13 +7,13 @@ import { Refusal } from '../errors.ts';
 import type { State, Version } from '../log/state.ts';
 import { qualified } from '../names.ts';
 import { type Content, isSameJson, type Md5, type Reference } from './content.ts';
-import type { ExaminedSchema } from './examined.ts';
 import { propertyOf, VERSION_PROPERTY, withoutVersion } from './metadata.ts';
 import { asOutcome, type Parser } from './parser.ts';
+import type { ValidatedSchema } from './validated.ts';
 
-export interface Wanted {
+export interface SchemaQuery {
   readonly content: Content;
-  readonly parsed: ExaminedSchema;
+  readonly parsed: ValidatedSchema;
   readonly normalize: boolean;
 }
 
@@ -33,9 +33,9 @@ export class Matcher {
   }
 
   /** The last of `versions` that matches. */
-  async find(state: State, versions: readonly Version[], { content, parsed, normalize }: Wanted): Promise<Version | undefined> {
+  async find(state: State, versions: readonly Version[], { content, parsed, normalize }: SchemaQuery): Promise<Version | undefined> {
     const form = normalize ? 'normalized' : 'canonical';
-    const candidates = versions.filter((version) => hasSameTerms(version.content, content)).reverse();
+    const candidates = versions.filter((version) => hasSameAttributes(version.content, content)).reverse();
     const text = await parsed.text(form);
     const exact = candidates.find((version) => version.content.schema === text && hasReferences(version, content.references));
     if (exact !== undefined) return exact;
@@ -61,7 +61,7 @@ export class Matcher {
     return digest;
   }
 
-  async #parse(state: State, version: Version, isInlined: boolean): Promise<ExaminedSchema> {
+  async #parse(state: State, version: Version, isInlined: boolean): Promise<ValidatedSchema> {
     const parsed = await this.#parser.stored(state, version);
     if (!isInlined) return parsed;
     const schema = (await parsed.formatted('resolved')) ?? '';
@@ -74,7 +74,7 @@ export class Matcher {
 }
 
 /** Compares the type, the rules and the metadata. A version number in the metadata counts only if both have one. */
-function hasSameTerms(one: Content, other: Content): boolean {
+function hasSameAttributes(one: Content, other: Content): boolean {
   if (one.schemaType !== other.schemaType || !isSameJson(one.ruleSet ?? {}, other.ruleSet ?? {})) return false;
   if (one.metadata === other.metadata) return true;
   const [first, second] = [one, other].map(({ metadata }) => propertyOf(metadata, VERSION_PROPERTY));

@@ -1,25 +1,25 @@
 /** Parses schemas when they are first needed, and keeps the most recently used. */
 import type { Clock, Scheduler } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { loadFormat } from '../../schema/formats.ts';
-import type { SchemaWorker } from '../../schema/questions.ts';
 import { type SchemaSource, schemaTypes } from '../../schema/types.ts';
+import type { SchemaWorker } from '../../schema/worker-requests.ts';
 import { Refusal } from '../errors.ts';
 import type { State, Version } from '../log/state.ts';
 import type { Content } from './content.ts';
-import { ExaminedSchema, MAX_LENGTH_ON_LOOP } from './examined.ts';
 import { MAX_TOTAL_LENGTH, type Resolved, resolve } from './references.ts';
+import { MAX_LENGTH_ON_LOOP, ValidatedSchema } from './validated.ts';
 
 const MAX_CACHED = 1_000;
 /** After this much continuous work, yield to Raft and other requests. */
 const SLICE_MS = 10;
 
 /** Shared by all parsers, because they may share a worker. */
-let lastExamined = 0;
+let lastValidated = 0;
 
 interface Cached {
-  readonly outcome: Promise<ExaminedSchema | Refusal>;
+  readonly outcome: Promise<ValidatedSchema | Refusal>;
   readonly length: number;
 }
 
@@ -41,12 +41,12 @@ export class Parser {
   }
 
   /** Throws an INVALID_SCHEMA Refusal. */
-  async stored(state: State, { content, context }: Version): Promise<ExaminedSchema> {
+  async stored(state: State, { content, context }: Version): Promise<ValidatedSchema> {
     return this.#parse(content, resolve(state, content, context), String(this.#serialOf(content)));
   }
 
   /** Throws an INVALID_SCHEMA Refusal. */
-  posted(content: Content, resolved: Resolved): Promise<ExaminedSchema> {
+  posted(content: Content, resolved: Resolved): Promise<ValidatedSchema> {
     return this.#parse(content, resolved, JSON.stringify([content.schemaType, content.references]) + content.schema);
   }
 
@@ -67,9 +67,9 @@ export class Parser {
     }
   }
 
-  async #parse({ schemaType }: Content, { source, all, links, length }: Resolved, own: string): Promise<ExaminedSchema> {
+  async #parse({ schemaType }: Content, { source, all, links, length }: Resolved, own: string): Promise<ValidatedSchema> {
     const key = `${all.map(({ content }) => this.#serialOf(content)).join()} ${links.join()} ${own}`;
-    const outcome = this.#cache.get(key)?.outcome ?? this.#examine(schemaType, source, length).catch(asOutcome);
+    const outcome = this.#cache.get(key)?.outcome ?? this.#validate(schemaType, source, length).catch(asOutcome);
     this.#keep(key, { outcome, length: Math.max(length, key.length) });
     const examined = await outcome.catch((error: unknown) => {
       // The worker failed, which says nothing about the schema.
@@ -80,13 +80,13 @@ export class Parser {
     return examined;
   }
 
-  async #examine(schemaType: string, source: SchemaSource, length: number): Promise<ExaminedSchema> {
+  async #validate(schemaType: string, source: SchemaSource, length: number): Promise<ValidatedSchema> {
     const type = schemaTypes.find((each) => each === schemaType);
     if (type === undefined) throw new Refusal('INVALID_SCHEMA', `Flotilla cannot parse schemas of the type ${quoted(schemaType)}.`);
     const worker = length > MAX_LENGTH_ON_LOOP ? this.#worker : undefined;
-    return ExaminedSchema.of({
-      ...{ format: await loadFormat(type), serial: ++lastExamined, source, work: (task) => this.work(task) },
-      worker: worker && { ask: (question) => worker.ask(question).catch(asRefusal) },
+    return ValidatedSchema.of({
+      ...{ format: await loadFormat(type), serial: ++lastValidated, source, work: (task) => this.work(task) },
+      worker: worker && { request: (request) => worker.request(request).catch(asRefusal) },
     });
   }
 

@@ -1,5 +1,5 @@
 /** Follows a schema's references to the versions that they name. */
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { MAX_DEPTH, type SchemaSource } from '../../schema/types.ts';
 import { named, Refusal } from '../errors.ts';
 import type { State, Version } from '../log/state.ts';

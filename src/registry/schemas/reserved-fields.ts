@@ -1,14 +1,14 @@
 /** `validateFields`: a schema may not use the field names that its metadata reserves, or stop reserving one. */
-import { quoted } from '../../base/shown.ts';
-import type { ExaminedSchema } from './examined.ts';
+import { quoted } from '../../base/format-value.ts';
 import { type Metadata, propertyOf } from './metadata.ts';
+import type { ValidatedSchema } from './validated.ts';
 
 /** Its value is a comma-separated list of names. */
 const RESERVED_PROPERTY = 'confluent:reserved';
 
 /** Returns a sentence for each violation. `previous` is the metadata of the latest earlier version. */
 export async function reservedFieldMessages(
-  schema: ExaminedSchema,
+  schema: ValidatedSchema,
   metadata: Metadata | undefined,
   previous: Metadata | undefined,
 ): Promise<string[]> {
@@ -25,7 +25,7 @@ function reservedIn(metadata: Metadata | undefined): Set<string> {
   return new Set((propertyOf(metadata, RESERVED_PROPERTY) ?? '').split(',').flatMap((name) => name.trim() || []));
 }
 
-async function topLevelFields(schema: ExaminedSchema): Promise<string[]> {
+async function topLevelFields(schema: ValidatedSchema): Promise<string[]> {
   if (schema.type === 'PROTOBUF') {
     const { protobufFieldNames } = await import('../tags/protobuf-sites.ts');
     return protobufFieldNames((await schema.formatted('serialized')) ?? '');

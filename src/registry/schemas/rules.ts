@@ -1,5 +1,5 @@
 /** A schema's `ruleSet`. The registry only stores and returns rules. Clients run them. */
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { Refusal } from '../errors.ts';
 import { type Fields, withoutEmpty } from '../fields.ts';
 

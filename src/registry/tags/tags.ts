@@ -1,5 +1,5 @@
 /** Tags inside a schema's text. Rules use them to choose fields, such as those to encrypt. */
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import type { ParsedSchema } from '../../schema/types.ts';
 import { Refusal } from '../errors.ts';
 import type { Fields } from '../fields.ts';

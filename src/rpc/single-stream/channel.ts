@@ -1,6 +1,6 @@
 /** Channels that give some streams their own connection. All other calls go through grpc-js. */
 import type { Message } from '@bufbuild/protobuf';
-import { type Dialing, dialingWith } from '../client-tls.ts';
+import { type DialOptions, dialOptions } from '../client-tls.ts';
 import { GrpcChannel } from '../grpc-channel.ts';
 import type { ClientTls, Connect, RpcChannel, StreamReceiver } from '../types.ts';
 import { CallerStream } from './caller-stream.ts';
@@ -11,7 +11,7 @@ import { RAFT_GREETING, RECORDS_GREETING } from './greeting.ts';
 export const MAX_OWN_CONNECTIONS = 4;
 
 /** A channel for Raft's streams, which open one at a time. `address` is `host:port`. */
-export function singleStreamChannel(address: string, dialing: Dialing = {}): RpcChannel {
+export function singleStreamChannel(address: string, dialing: DialOptions = {}): RpcChannel {
   const grpc = new GrpcChannel(address, dialing);
   const streams = new Set<CallerStream>();
   let dialer = Dialer.to(address, dialing, RAFT_GREETING);
@@ -48,11 +48,11 @@ export function singleStreamChannel(address: string, dialing: Dialing = {}): Rpc
  * @throws INVALID_CONFIG if the certificates or the key cannot be used
  */
 export function clientConnect(tls: ClientTls | undefined): Connect {
-  const dialing = tls === undefined ? {} : dialingWith(tls);
+  const dialing = tls === undefined ? {} : dialOptions(tls);
   return (address) => clientChannel(address, dialing);
 }
 
-function clientChannel(address: string, dialing: Dialing): RpcChannel {
+function clientChannel(address: string, dialing: DialOptions): RpcChannel {
   const grpc = new GrpcChannel(address, dialing);
   const streams = new Set<CallerStream>();
   let isClosed = false;

@@ -172,8 +172,8 @@ export class Connection {
     if (this.#socket.writable) this.#socket.write(frame);
   }
 
-  #lost(why: string): void {
-    this.#fail(outOfReach(this.#peer, why));
+  #lost(reason: string): void {
+    this.#fail(unreachable(this.#peer, reason));
   }
 
   #fail(error: Error): void {
@@ -194,6 +194,6 @@ function serialize(codec: MessageCodec, message: Message): Buffer | FlotillaErro
   }
 }
 
-export function outOfReach(peer: string, why: string): FlotillaError {
-  return new FlotillaError('NETWORK_EXCEPTION', `${peer} can't be reached: ${sentenceOf(why)}`);
+export function unreachable(peer: string, reason: string): FlotillaError {
+  return new FlotillaError('NETWORK_EXCEPTION', `${peer} can't be reached: ${sentenceOf(reason)}`);
 }

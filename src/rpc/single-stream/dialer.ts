@@ -4,10 +4,10 @@
  */
 import { connect, type Socket } from 'node:net';
 import type { FlotillaError } from '../../base/errors.ts';
-import { type Dialing, handshakeFailure, startTls } from '../client-tls.ts';
+import { type DialOptions, handshakeFailure, startTls } from '../client-tls.ts';
 import { CONNECT_TIMEOUT_MS } from '../grpc-channel.ts';
-import { FirstWord } from '../grpc-first-word.ts';
-import { outOfReach } from './connection.ts';
+import { FirstBytesTimeout } from '../grpc-first-bytes.ts';
+import { unreachable } from './connection.ts';
 import type { Greeting } from './greeting.ts';
 
 export interface Dialed {
@@ -20,11 +20,11 @@ export class Dialer {
   readonly greeting: Greeting;
   readonly #address: string;
   readonly #target: { readonly host: string; readonly port: number };
-  readonly #dialing: Dialing;
-  readonly #firstWord = new FirstWord();
+  readonly #dialing: DialOptions;
+  readonly #firstBytes = new FirstBytesTimeout();
   #pending: { readonly socket: Socket; waiter: Dialed } | undefined;
 
-  private constructor(address: string, host: string, port: number, dialing: Dialing, greeting: Greeting) {
+  private constructor(address: string, host: string, port: number, dialing: DialOptions, greeting: Greeting) {
     this.greeting = greeting;
     this.#dialing = dialing;
     this.#address = address;
@@ -32,14 +32,14 @@ export class Dialer {
   }
 
   /** Returns undefined if the address is not `host:port`. */
-  static to(address: string, dialing: Dialing, greeting: Greeting): Dialer | undefined {
+  static to(address: string, dialing: DialOptions, greeting: Greeting): Dialer | undefined {
     const [, host, port] = /^\[?([\w.:%-]+?)\]?:(\d+)$/.exec(address) ?? [];
     return host !== undefined && Number(port) < 2 ** 16 ? new Dialer(address, host, Number(port), dialing, greeting) : undefined;
   }
 
   /** Calls one method of `waiter`, once. An earlier waiter that is still pending fails. */
   dial(waiter: Dialed): void {
-    this.#pending?.waiter.failed(outOfReach(this.#address, 'it has not answered yet'));
+    this.#pending?.waiter.failed(unreachable(this.#address, 'it has not answered yet'));
     this.#pending = { socket: this.#pending?.socket ?? this.#connect(), waiter };
   }
 
@@ -49,14 +49,14 @@ export class Dialer {
 
   #connect(): Socket {
     const plain = connect({ ...this.#target, noDelay: true, timeout: CONNECT_TIMEOUT_MS });
-    let why = 'it does not answer';
+    let reason = 'it does not answer';
     let refusal: FlotillaError | undefined;
     const broke = (error: NodeJS.ErrnoException): void => {
-      why = error.message || String(error.code);
+      reason = error.message || String(error.code);
     };
     const closed = (): void => {
       const error = refusal && (this.#dialing.handshakeFailed?.(refusal) ?? refusal);
-      this.#take(plain)?.failed(error ?? outOfReach(this.#address, why));
+      this.#take(plain)?.failed(error ?? unreachable(this.#address, reason));
     };
     plain.on('error', broke).once('close', closed);
     plain.once('timeout', () => plain.destroy());
@@ -80,7 +80,7 @@ export class Dialer {
   /** `socket` is either `plain` or the TLS socket on top of it, which sends the greeting after its handshake. */
   #greet(plain: Socket, socket: Socket): void {
     socket.write(this.greeting.ofCaller);
-    this.#firstWord.await(socket);
+    this.#firstBytes.await(socket);
     socket.once('data', (first: Buffer) => {
       socket.pause().unshift(first);
       this.#take(plain)?.answered(socket);

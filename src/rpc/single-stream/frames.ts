@@ -96,13 +96,13 @@ export class FrameDecoder {
   /** @throws FlotillaError CORRUPT_MESSAGE or MESSAGE_TOO_LARGE, after which the connection must be closed */
   add(bytes: Buffer): void {
     for (let at = 0; at < bytes.length; ) {
-      if (!this.#header.isWhole) {
+      if (!this.#header.isComplete) {
         at = this.#header.fill(bytes, at, bytes.length);
-        if (!this.#header.isWhole) return;
+        if (!this.#header.isComplete) return;
         this.#beginFrame();
       }
       at = this.#control === undefined ? this.#readData(bytes, at) : this.#control.fill(bytes, at, bytes.length);
-      if (this.#control?.isWhole ?? this.#dataLeft === 0) this.#endFrame();
+      if (this.#control?.isComplete ?? this.#dataLeft === 0) this.#endFrame();
     }
   }
 
@@ -137,11 +137,11 @@ export class FrameDecoder {
     this.#dataLeft -= end - from;
     for (let at = from; at < end; ) {
       at = this.#prefix.fill(bytes, at, end);
-      if (!this.#prefix.isWhole) break;
+      if (!this.#prefix.isComplete) break;
       const message = this.#message ?? new Field(messageLength(this.#prefix.bytes));
       at = message.fill(bytes, at, end);
-      this.#message = message.isWhole ? undefined : message;
-      if (!message.isWhole) break;
+      this.#message = message.isComplete ? undefined : message;
+      if (!message.isComplete) break;
       this.#prefix.filled = 0;
       if (message.bytes.length >= MIN_COUNTED_BYTES) countReferences(message.bytes);
       this.#receiver.message(message.bytes);
@@ -159,7 +159,7 @@ class Field {
     this.bytes = length < POOLED_BYTES ? Buffer.allocUnsafe(length) : Buffer.allocUnsafeSlow(length);
   }
 
-  get isWhole(): boolean {
+  get isComplete(): boolean {
     return this.filled === this.bytes.length;
   }
 

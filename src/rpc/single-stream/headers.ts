@@ -33,10 +33,10 @@ export function decodeHeaders(block: Buffer): Headers {
   const string = (): string => {
     let length = take(1).readUint8();
     if (length > LONG) throw malformed('a compressed header');
-    for (let factor = 1, goesOn = length === LONG; goesOn; factor *= 0x80) {
+    for (let factor = 1, hasMore = length === LONG; hasMore; factor *= 0x80) {
       const byte = take(1).readUint8();
       length += (byte & 0x7f) * factor;
-      goesOn = byte >= 0x80;
+      hasMore = byte >= 0x80;
     }
     return take(length).toString();
   };

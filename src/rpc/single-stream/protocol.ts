@@ -76,7 +76,7 @@ class ServedStream implements RpcStream<Message> {
     this.#connection = new Connection(socket, this.#peer, {
       headers: (headers) => this.#guard(() => this.#open(headers)),
       message: (bytes) => this.#deliver(() => this.#receive(bytes)),
-      ended: () => this.#deliver(() => this.#tellClosed(undefined)),
+      ended: () => this.#deliver(() => this.#notifyClosed(undefined)),
       drained: () => this.#guard(() => this.#receiver?.drained()),
       failed: (error) => {
         options.log.debug('grpc.session-failed', { listener: options.listener, error: error.message });
@@ -155,10 +155,10 @@ class ServedStream implements RpcStream<Message> {
     this.#connection.close();
     this.#abort.abort();
     // Deferred, so that it does not run inside the handler's own call to `end`.
-    queueMicrotask(() => this.#tellClosed(error));
+    queueMicrotask(() => this.#notifyClosed(error));
   }
 
-  #tellClosed(error: Error | undefined): void {
+  #notifyClosed(error: Error | undefined): void {
     const receiver = this.#receiver;
     this.#receiver = undefined;
     this.#guard(() => receiver?.closed(error));

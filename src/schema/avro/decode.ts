@@ -11,7 +11,7 @@ const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const floatBytes = new Uint8Array(8);
 const floatView = new DataView(floatBytes.buffer);
 
-class Misfit {
+class Mismatch {
   readonly reason: string;
   path = '';
   constructor(reason: string) {
@@ -26,7 +26,7 @@ export function decode(type: AvroType, body: Uint8Array, keeps: boolean): { read
     const value = decoder.value(type, 0);
     return decoder.left === 0 ? { value } : { mismatch: `$: the value ends after ${body.length - decoder.left} of ${body.length} bytes.` };
   } catch (error) {
-    if (!(error instanceof Misfit)) throw error;
+    if (!(error instanceof Mismatch)) throw error;
     return { mismatch: `$${error.path}: ${error.reason}.` };
   }
 }
@@ -48,19 +48,19 @@ class Decoder {
   }
 
   value(type: AvroType, depth: number): unknown {
-    if (--this.#valuesLeft < 0) throw new Misfit(`the body holds more than ${FREE_VALUES} values plus ${VALUES_PER_BYTE} for each byte`);
-    if (depth > MAX_DEPTH) throw new Misfit(`the value is nested deeper than ${MAX_DEPTH} levels`);
+    if (--this.#valuesLeft < 0) throw new Mismatch(`the body holds more than ${FREE_VALUES} values plus ${VALUES_PER_BYTE} for each byte`);
+    if (depth > MAX_DEPTH) throw new Mismatch(`the value is nested deeper than ${MAX_DEPTH} levels`);
     switch (type.kind) {
       case 'null':
         return null;
       case 'boolean': {
         const byte = this.#byte();
-        if (byte > 1) throw new Misfit(`a boolean is 0 or 1, not ${byte}`);
+        if (byte > 1) throw new Mismatch(`a boolean is 0 or 1, not ${byte}`);
         return byte === 1;
       }
       case 'int': {
         const value = this.#long();
-        if (typeof value !== 'number' || (value | 0) !== value) throw new Misfit(`${value} is out of the range of an int`);
+        if (typeof value !== 'number' || (value | 0) !== value) throw new Mismatch(`${value} is out of the range of an int`);
         return value;
       }
       case 'long':
@@ -106,7 +106,7 @@ class Decoder {
         const value = this.#member(step, type.element, depth);
         if (this.#keeps) put(collection, step, value);
       }
-      if (end !== undefined && end !== this.#at) throw new Misfit(`a block of the ${type.kind} does not have the size that it states`);
+      if (end !== undefined && end !== this.#at) throw new Mismatch(`a block of the ${type.kind} does not have the size that it states`);
     }
     return collection;
   }
@@ -115,7 +115,7 @@ class Decoder {
     try {
       return this.value(type, depth);
     } catch (error) {
-      if (error instanceof Misfit) error.path = stepText(step) + error.path;
+      if (error instanceof Mismatch) error.path = stepText(step) + error.path;
       throw error;
     }
   }
@@ -129,13 +129,13 @@ class Decoder {
   #choice<T>(choices: readonly T[], type: AvroType): T {
     const index = this.#long();
     const choice = choices[Number(index)];
-    if (choice === undefined) throw new Misfit(`${described(type)} has no entry number ${index}`);
+    if (choice === undefined) throw new Mismatch(`${described(type)} has no entry number ${index}`);
     return choice;
   }
 
   #byte(): number {
     const byte = this.#bytes[this.#at++];
-    if (byte === undefined) throw new Misfit('the body ends too early');
+    if (byte === undefined) throw new Mismatch('the body ends too early');
     return byte;
   }
 
@@ -155,18 +155,18 @@ class Decoder {
       const value = (zigzag >> 1n) ^ -(zigzag & 1n);
       return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
     }
-    throw new Misfit('a number has more than 64 bits');
+    throw new Mismatch('a number has more than 64 bits');
   }
 
   #length(): number {
     const length = Number(this.#long());
-    if (length < 0) throw new Misfit(`a length is negative: ${length}`);
+    if (length < 0) throw new Mismatch(`a length is negative: ${length}`);
     return length;
   }
 
   /** Returns where the skipped bytes begin. */
   #skip(length: number): number {
-    if (length > this.left) throw new Misfit(`the body ends too early: ${length} bytes are needed, and ${this.left} are left`);
+    if (length > this.left) throw new Mismatch(`the body ends too early: ${length} bytes are needed, and ${this.left} are left`);
     this.#at += length;
     return this.#at - length;
   }
@@ -191,7 +191,7 @@ class Decoder {
     try {
       return utf8.decode(bytes.subarray(at, this.#at));
     } catch {
-      throw new Misfit('the string is not UTF-8');
+      throw new Mismatch('the string is not UTF-8');
     }
   }
 

@@ -1,6 +1,6 @@
 /** Writes a JSON value in Avro's binary encoding. */
 import { FlotillaError } from '../../base/errors.ts';
-import { quoted, shown } from '../../base/shown.ts';
+import { formatValue, quoted } from '../../base/format-value.ts';
 import { type JsonNode, plainOf, stepText } from '../json-text.ts';
 import { MAX_DEPTH } from '../types.ts';
 import { ByteWriter } from './byte-writer.ts';
@@ -14,9 +14,10 @@ const STEPS_PER_DETOUR = 10;
 const NOT_FINITE = new Set<unknown>(['NaN', 'Infinity', '-Infinity']);
 
 /**
- * Trying a union's branches produces many misfits, so they are returned instead of thrown, and their text is built only when it is shown.
+ * Trying a union's branches produces many mismatches, so they are returned instead of thrown, and their text is built only when it is
+ * shown.
  */
-interface Misfit {
+interface Mismatch {
   readonly steps: (string | number)[];
   readonly reason: () => string;
 }
@@ -36,7 +37,7 @@ export function encode(type: AvroType, value: unknown): Uint8Array {
 }
 
 /** Describes the first default that does not fit its field, if there is one. */
-export function defaultFlaw(defaults: ReadonlyMap<Field, string>): string | undefined {
+export function defaultProblem(defaults: ReadonlyMap<Field, string>): string | undefined {
   const encoder = new Encoder('check-default');
   for (const [field, path] of defaults) {
     const found = encoder.write(field.type, defaultValue(field), 0);
@@ -54,11 +55,11 @@ class Encoder {
     this.#mode = mode;
   }
 
-  write(type: AvroType, value: unknown, depth: number): Misfit | undefined {
+  write(type: AvroType, value: unknown, depth: number): Mismatch | undefined {
     this.#steps += typeof value === 'string' || value instanceof Uint8Array ? 1 + value.length / CHARACTERS_PER_STEP : 1;
     if (this.#steps > MAX_STEPS)
-      return misfit(() => `the value takes more than ${MAX_STEPS} steps to encode. Make it smaller, or name the branches of its unions`);
-    if (depth > MAX_DEPTH) return misfit(() => `the value is nested deeper than ${MAX_DEPTH} levels`);
+      return mismatch(() => `the value takes more than ${MAX_STEPS} steps to encode. Make it smaller, or name the branches of its unions`);
+    if (depth > MAX_DEPTH) return mismatch(() => `the value is nested deeper than ${MAX_DEPTH} levels`);
     if (type.kind === 'union') return this.#union(type, value, depth);
     if (type.kind === 'record' && isPlainObject(value)) return this.#record(type, value, depth + 1);
     if (type.kind === 'map' && isPlainObject(value)) return this.#map(type.element, value, depth + 1);
@@ -112,13 +113,13 @@ class Encoder {
     return typeof big === 'bigint' && BigInt.asIntN(kind === 'int' ? 32 : 64, big) === big ? big : undefined;
   }
 
-  #record(type: RecordType, value: Record<string, unknown>, depth: number): Misfit | undefined {
+  #record(type: RecordType, value: Record<string, unknown>, depth: number): Mismatch | undefined {
     const keys = this.#mode === 'value' ? this.#keys(value) : [];
     const unknown = keys.find((key) => !type.fields.has(key) && value[key] !== undefined);
     if (unknown !== undefined)
       return within(
         unknown,
-        misfit(() => `${described(type)} has no such field, only ${listed([...type.fields.keys()])}`),
+        mismatch(() => `${described(type)} has no such field, only ${listed([...type.fields.keys()])}`),
       );
     for (const field of type.fields.values()) {
       const given = Object.hasOwn(value, field.name) ? value[field.name] : undefined;
@@ -128,18 +129,18 @@ class Encoder {
     return undefined;
   }
 
-  #default(field: Field, depth: number): Misfit | undefined {
-    if (field.default === undefined) return misfit(() => `the field is missing and has no default. Give ${expected(field.type)}`);
+  #default(field: Field, depth: number): Mismatch | undefined {
+    if (field.default === undefined) return mismatch(() => `the field is missing and has no default. Give ${expected(field.type)}`);
     const mode = this.#mode;
     if (mode !== 'value') this.#steps += STEPS_PER_DETOUR;
     if (mode === 'value') this.#mode = 'default';
     const found = this.write(field.type, defaultValue(field), depth);
     this.#mode = mode;
     if (found === undefined || mode !== 'value') return found;
-    return misfit(() => `the field is missing, and its default cannot be written: ${found.reason()}`);
+    return mismatch(() => `the field is missing, and its default cannot be written: ${found.reason()}`);
   }
 
-  #array(element: AvroType, items: readonly unknown[], depth: number): Misfit | undefined {
+  #array(element: AvroType, items: readonly unknown[], depth: number): Mismatch | undefined {
     if (items.length > 0) this.out.long(items.length);
     for (let at = 0; at < items.length; at++) {
       const found = this.write(element, items[at], depth);
@@ -149,7 +150,7 @@ class Encoder {
     return undefined;
   }
 
-  #map(element: AvroType, value: Record<string, unknown>, depth: number): Misfit | undefined {
+  #map(element: AvroType, value: Record<string, unknown>, depth: number): Mismatch | undefined {
     const keys = this.#keys(value).filter((key) => value[key] !== undefined);
     if (keys.length > 0) this.out.long(keys.length);
     for (const key of keys) {
@@ -167,14 +168,14 @@ class Encoder {
     return keys;
   }
 
-  #union(union: UnionType, value: unknown, depth: number): Misfit | undefined {
+  #union(union: UnionType, value: unknown, depth: number): Mismatch | undefined {
     const start = this.out.length;
-    const attempt = (position: number, content: unknown): Misfit | undefined => {
+    const attempt = (position: number, content: unknown): Mismatch | undefined => {
       this.out.length = start;
       this.out.long(position);
       return this.write(union.branches[position] as AvroType, content, depth);
     };
-    let furthest: Misfit | undefined;
+    let furthest: Mismatch | undefined;
     if (this.#mode === 'value' && isPlainObject(value)) {
       const [label, another] = this.#keys(value);
       const position = label === undefined || another !== undefined ? undefined : union.positions.get(label);
@@ -251,18 +252,18 @@ function expected(type: AvroType): string {
   }
 }
 
-function unexpected(type: AvroType, value: unknown): Misfit {
-  return misfit(() => {
+function unexpected(type: AvroType, value: unknown): Mismatch {
+  return mismatch(() => {
     const isBroken = typeof value === 'string' && !value.isWellFormed();
-    return `expected ${expected(type)}, got ${isBroken ? 'a string with half of a surrogate pair' : shown(value)}`;
+    return `expected ${expected(type)}, got ${isBroken ? 'a string with half of a surrogate pair' : formatValue(value)}`;
   });
 }
 
-function misfit(reason: () => string): Misfit {
+function mismatch(reason: () => string): Mismatch {
   return { steps: [], reason };
 }
 
-function within(step: string | number, found: Misfit): Misfit {
+function within(step: string | number, found: Mismatch): Mismatch {
   found.steps.push(step);
   return found;
 }

@@ -4,7 +4,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { Difference, ParsedSchema, SchemaCodec, SchemaFormat } from '../types.ts';
 import { avroDifferences } from './compare.ts';
 import { decode } from './decode.ts';
-import { defaultFlaw, encode } from './encode.ts';
+import { defaultProblem, encode } from './encode.ts';
 import type { AvroType, NamedType } from './model.ts';
 import { type AvroSchema, parseAvro } from './parse.ts';
 import { printAvro } from './print.ts';
@@ -23,7 +23,7 @@ class ParsedAvro implements ParsedSchema {
     this.#root = root;
     this.#imported = imported;
     this.canonical = printAvro(root, imported);
-    this.flaw = nameFlaw ?? defaultFlaw(defaults);
+    this.flaw = nameFlaw ?? defaultProblem(defaults);
   }
 
   get normalized(): string {

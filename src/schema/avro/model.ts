@@ -103,9 +103,9 @@ export function described(type: AvroType): string {
   return isNamed(type) ? `${type.kind} ${type.fullName}` : type.kind;
 }
 
-const MOST_LISTED = 10;
+const MAX_LISTED = 10;
 
 export function listed<T>(items: readonly T[], text: (item: T) => string = String): string {
-  const more = items.length > MOST_LISTED ? ` and ${items.length - MOST_LISTED} more` : '';
-  return items.length === 0 ? 'nothing' : items.slice(0, MOST_LISTED).map(text).join(', ') + more;
+  const more = items.length > MAX_LISTED ? ` and ${items.length - MAX_LISTED} more` : '';
+  return items.length === 0 ? 'nothing' : items.slice(0, MAX_LISTED).map(text).join(', ') + more;
 }

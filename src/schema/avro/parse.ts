@@ -1,6 +1,6 @@
 /** Parses an Avro schema and its references into types. */
 import { FlotillaError } from '../../base/errors.ts';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { type JsonNode, JsonNumber, type JsonObject, normalizedJson, parseJson, printJson } from '../json-text.ts';
 import { referencedSources, withinReference } from '../references.ts';
 import { MAX_DEPTH, type SchemaSource } from '../types.ts';
@@ -39,13 +39,13 @@ const ORDERS = ['ascending', 'descending', 'ignore'];
 const NO_PROPERTIES: JsonObject = new Map();
 const PRIMITIVES = new Map<string, PrimitiveType>(primitives.map((kind) => [kind, { kind, properties: NO_PROPERTIES }]));
 
-interface Place {
+interface Location {
   readonly path: string;
   readonly namespace: string;
   readonly depth: number;
 }
 
-const TOP: Place = { path: '', namespace: '', depth: 0 };
+const TOP: Location = { path: '', namespace: '', depth: 0 };
 
 interface Definition {
   readonly type: NamedType;
@@ -72,7 +72,7 @@ class TypeParser {
     this.#definitions = definitions;
   }
 
-  type(node: JsonNode | undefined, place: Place): AvroType {
+  type(node: JsonNode | undefined, place: Location): AvroType {
     const { path } = place;
     if (typeof node === 'string') return PRIMITIVES.get(node) ?? this.#lookUp(node, place);
     if (Array.isArray(node)) return this.#union(node, place);
@@ -89,7 +89,7 @@ class TypeParser {
     return { kind, element: this.type(node.get(key), below(place, key)), properties: propertiesOf(node, TYPE_KEYS) };
   }
 
-  #lookUp(name: string, { path, namespace }: Place): NamedType {
+  #lookUp(name: string, { path, namespace }: Location): NamedType {
     const found = this.#definitions.get(nameOf(name, namespace, path).fullName) ?? this.#definitions.get(name);
     if (found !== undefined) return found.type;
     if (name === 'object') return refuse(path, `Avro has no type 'object'. If this is a JSON Schema, give it the schema type JSON`);
@@ -97,7 +97,7 @@ class TypeParser {
     return refuse(path, `the type ${quoted(name)} is unknown. ${advice}`);
   }
 
-  #union(nodes: readonly JsonNode[], place: Place): UnionType {
+  #union(nodes: readonly JsonNode[], place: Location): UnionType {
     const positions = new Map<string, number>();
     const byShape = new Map<Shape, number[]>();
     const branches = nodes.map((node, at) => {
@@ -114,7 +114,7 @@ class TypeParser {
     return { kind: 'union', branches, positions, byShape };
   }
 
-  #named(kind: 'record' | 'error' | 'enum' | 'fixed', node: JsonObject, place: Place): NamedType {
+  #named(kind: 'record' | 'error' | 'enum' | 'fixed', node: JsonObject, place: Location): NamedType {
     const { path } = place;
     const written = textOf(node, 'name') ?? refuse(path, `the ${kind} needs a "name"`);
     const name = nameOf(written, textOf(node, 'namespace') ?? place.namespace, path);
@@ -164,7 +164,7 @@ class TypeParser {
     return { symbols, positions, default: fallback };
   }
 
-  #field(node: JsonNode, place: Place): Field {
+  #field(node: JsonNode, place: Location): Field {
     const { path } = place;
     if (!(node instanceof Map)) return refuse(path, 'a field is an object with a "name" and a "type"');
     const name = textOf(node, 'name') ?? refuse(path, 'the field needs a "name"');
@@ -192,7 +192,7 @@ class TypeParser {
   }
 }
 
-function below(place: Place, step: string): Place {
+function below(place: Location, step: string): Location {
   if (place.depth >= MAX_DEPTH) throw new FlotillaError('INVALID_SCHEMA', `The schema is nested deeper than ${MAX_DEPTH} levels.`);
   return { path: `${place.path}/${step}`, namespace: place.namespace, depth: place.depth + 1 };
 }

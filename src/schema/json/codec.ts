@@ -1,12 +1,12 @@
 /** The codec for JSON Schema. A body is JSON in UTF-8. */
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import { printable, quoted, shown } from '../../base/shown.ts';
+import { formatValue, printable, quoted } from '../../base/format-value.ts';
 import { stepText } from '../json-text.ts';
 import { MAX_DEPTH, type SchemaCodec, type ValueIssue } from '../types.ts';
 import type { Schema } from './model.ts';
 import { issuesOf, Undecided } from './validate.ts';
 
-const MOST_ISSUES = 100;
+const MAX_ISSUES = 100;
 /** A step takes about 100 ns. A small body gets few steps, because a batch holds many bodies. */
 const FREE_STEPS = 20_000;
 const STEPS_PER_BYTE = 100;
@@ -29,7 +29,7 @@ export function jsonCodec(schema: Schema): SchemaCodec {
     },
     toJson: (body) => accepted(checkBody(schema, body)).value,
     fromJson: (value) => encoder.encode(accepted(checkValue(schema, value, 1)).text),
-    issues: (value) => checkValue(schema, value, MOST_ISSUES).issues,
+    issues: (value) => checkValue(schema, value, MAX_ISSUES).issues,
   };
 }
 
@@ -44,25 +44,25 @@ function checkBody(schema: Schema, body: Uint8Array): Checked {
 }
 
 /** Checks the text that a reader would get, in which a Date is a string and an undefined property is absent. */
-function checkValue(schema: Schema, value: unknown, most: number): Checked {
+function checkValue(schema: Schema, value: unknown, maxIssues: number): Checked {
   let text: string | undefined;
   try {
     text = JSON.stringify(value, refuseLoss);
   } catch (error) {
     return refused(`the value is not JSON: ${(error as Error).message.split('\n')[0]}`);
   }
-  return text === undefined ? refused(`the value is not JSON: it is ${shown(value)}`) : checkText(schema, text, most);
+  return text === undefined ? refused(`the value is not JSON: it is ${formatValue(value)}`) : checkText(schema, text, maxIssues);
 }
 
 /** `JSON.stringify` would write these as null or {}. */
 function refuseLoss(key: string, value: unknown): unknown {
   const isLost =
     typeof value === 'number' ? !Number.isFinite(value) : value instanceof Map || value instanceof Set || value instanceof Promise;
-  if (isLost || typeof value === 'bigint') throw new TypeError(`${key === '' ? 'it' : quoted(key)} is ${shown(value)}`);
+  if (isLost || typeof value === 'bigint') throw new TypeError(`${key === '' ? 'it' : quoted(key)} is ${formatValue(value)}`);
   return value;
 }
 
-function checkText(schema: Schema, text: string, most: number): Checked {
+function checkText(schema: Schema, text: string, maxIssues: number): Checked {
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -74,7 +74,7 @@ function checkText(schema: Schema, text: string, most: number): Checked {
   const spendOnPattern = meterOf(2 * ceiling, "against its schema's patterns");
   try {
     checkBounds(value, 0);
-    return { value, text, issues: issuesOf(schema, value, most, { spend, spendOnPattern }) };
+    return { value, text, issues: issuesOf(schema, value, maxIssues, { spend, spendOnPattern }) };
   } catch (error) {
     if (!(error instanceof Undecided)) throw error;
     return refused(error.message);

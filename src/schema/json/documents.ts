@@ -1,7 +1,7 @@
 /** Resolves a `$ref`, first in its own document and then in the references. Nothing is fetched, and no two schemas share a lookup table. */
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { type JsonNode, type JsonObject, parseJson } from '../json-text.ts';
 import { referencedSources, withinReference } from '../references.ts';
 import { MAX_DEPTH, type SchemaSource } from '../types.ts';

@@ -1,7 +1,7 @@
 /** The patterns of a schema. They run on RE2, which takes linear time. JavaScript's own engine can take exponential time. */
 import type { RE2JS } from 're2js';
 import { FlotillaError } from '../../base/errors.ts';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 
 /** The limit for all patterns of one schema, in RE2 instructions. `a{1000}` has a thousand. Compiling takes about 4 µs per instruction. */
 const MAX_SIZE = 50_000;
@@ -16,14 +16,14 @@ interface Program {
   readonly mustMatch: boolean;
 }
 
-interface Room {
+interface SizeBudget {
   left: number;
 }
 
 /** Holds each pattern of a schema once. */
 export class Patterns {
   readonly #bySource = new Map<string, Pattern>();
-  readonly #room: Room = { left: MAX_SIZE };
+  readonly #budget: SizeBudget = { left: MAX_SIZE };
   readonly #re2: LoadRe2;
 
   constructor(re2: LoadRe2) {
@@ -31,7 +31,7 @@ export class Patterns {
   }
 
   of(source: string): Pattern {
-    const pattern = this.#bySource.get(source) ?? new Pattern(source, this.#room, this.#re2());
+    const pattern = this.#bySource.get(source) ?? new Pattern(source, this.#budget, this.#re2());
     this.#bySource.set(source, pattern);
     return pattern;
   }
@@ -50,14 +50,14 @@ export class Patterns {
 /** Compiled on first use. */
 export class Pattern {
   readonly source: string;
-  readonly #room: Room;
+  readonly #budget: SizeBudget;
   readonly #re2: typeof RE2JS;
   #compiled: readonly Program[] | string | undefined;
 
-  constructor(source: string, room: Room, re2: typeof RE2JS) {
+  constructor(source: string, budget: SizeBudget, re2: typeof RE2JS) {
     this.source = source;
     this.#re2 = re2;
-    this.#room = room;
+    this.#budget = budget;
   }
 
   /** The reason why the pattern cannot run, if there is one. */
@@ -86,8 +86,8 @@ export class Pattern {
     if (this.source.length > MAX_LENGTH) return `it is longer than ${MAX_LENGTH} characters`;
     const tokens = this.source.match(TOKEN) ?? [];
     const size = sizeOf(tokens, /\(\?[a-z]*i/.test(this.source));
-    if (size > this.#room.left) return 'the patterns of the schema are too large together. Use maxLength instead of large counts';
-    this.#room.left -= size;
+    if (size > this.#budget.left) return 'the patterns of the schema are too large together. Use maxLength instead of large counts';
+    this.#budget.left -= size;
     try {
       return withoutLookaheads(tokens).map(({ source, mustMatch }) => ({
         regex: this.#re2.compile(translated(this.#re2, source)),

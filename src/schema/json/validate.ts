@@ -1,7 +1,7 @@
 /**
  * Checks a JSON value against a schema. It interprets the schema and counts its steps, so it needs no compiling and can stop at a limit.
  */
-import { quoted, shown } from '../../base/shown.ts';
+import { formatValue, quoted } from '../../base/format-value.ts';
 import type { ValueIssue } from '../types.ts';
 import { type Schema, TYPES, typeNames, typeOf, type Union } from './model.ts';
 import type { Pattern } from './pattern.ts';
@@ -35,13 +35,13 @@ class Validator {
   readonly issues: ValueIssue[] = [];
   readonly #meter: Meter;
   readonly #path: (string | number)[] = [];
-  readonly #most: number;
+  readonly #maxIssues: number;
   /** While a branch is being tried, the first issue ends the walk and no message is built. */
   #isTrying = false;
   #nesting = 0;
 
   constructor(most: number, meter: Meter) {
-    this.#most = most;
+    this.#maxIssues = most;
     this.#meter = meter;
   }
 
@@ -50,18 +50,18 @@ class Validator {
     const type = typeOf(value);
     if ((schema.types & type) === 0)
       return this.#fail(() =>
-        schema.types === 0 ? 'the schema does not allow it' : `expected ${typeNames(schema.types)}, got ${shown(value)}`,
+        schema.types === 0 ? 'the schema does not allow it' : `expected ${typeNames(schema.types)}, got ${formatValue(value)}`,
       );
     if (++this.#nesting > MAX_NESTING) throw new Undecided(`the value leads through more than ${MAX_NESTING} nested schemas`);
     const rest = type === TYPES.object ? schema.unevaluatedProperties : type === TYPES.array ? schema.unevaluatedItems : undefined;
     const seen = rest === undefined ? outer : new Set<string | number>();
-    const goesOn =
+    const shouldContinue =
       this.#values(schema, value) &&
       this.#ownKeywords(schema, value, seen) &&
       this.#combined(schema, value, seen) &&
       (rest === undefined || this.#unevaluated(rest, value as object, seen, outer));
     this.#nesting--;
-    return goesOn;
+    return shouldContinue;
   }
 
   #ownKeywords(schema: Schema, value: unknown, seen: Evaluated): boolean {
@@ -74,7 +74,7 @@ class Validator {
 
   #values({ values }: Schema, value: unknown): boolean {
     if (values === undefined || values.has(this.#keyOf(value))) return true;
-    return this.#fail(() => `expected ${values.size === 1 ? '' : 'one of '}${someOf(values.keys())}, got ${shown(value)}`);
+    return this.#fail(() => `expected ${values.size === 1 ? '' : 'one of '}${someOf(values.keys())}, got ${formatValue(value)}`);
   }
 
   #number({ minimum, maximum, exclusiveMinimum, exclusiveMaximum, multipleOf }: Schema, value: number): boolean {
@@ -202,7 +202,7 @@ class Validator {
     // If only one branch accepts this type, its issues are more informative.
     const [only, another] = branches.filter((branch) => ((branch.refs?.[0] ?? branch).types & typeOf(value)) !== 0);
     if (only !== undefined && another === undefined) return this.check(only, value, seen);
-    return this.#fail(() => `${shown(value)} fits none of the ${branches.length} branches of "${keyword}"`);
+    return this.#fail(() => `${formatValue(value)} fits none of the ${branches.length} branches of "${keyword}"`);
   }
 
   #fits(schema: Schema, value: unknown, outer: Evaluated): boolean {
@@ -220,9 +220,9 @@ class Validator {
   #member(schema: Schema, step: string | number, value: unknown, seen: Evaluated): boolean {
     seen?.add(step);
     this.#path.push(step);
-    const goesOn = this.check(schema, value, undefined);
+    const shouldContinue = this.check(schema, value, undefined);
     this.#path.pop();
-    return goesOn;
+    return shouldContinue;
   }
 
   #matches(pattern: Pattern, text: string): boolean {
@@ -256,7 +256,7 @@ class Validator {
   #fail(message: () => string, step?: string | number): boolean {
     if (this.#isTrying) return false;
     this.issues.push({ path: step === undefined ? [...this.#path] : [...this.#path, step], message: message() });
-    return this.issues.length < this.#most;
+    return this.issues.length < this.#maxIssues;
   }
 }
 

@@ -5,7 +5,7 @@ import {
   FieldDescriptorProto_Label as Label,
   FieldDescriptorProto_Type as Type,
 } from '@bufbuild/protobuf/wkt';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { jsonNameOf, MAX_ENUM_NUMBER, MAX_FIELD_NUMBER } from './proto-file.ts';
 import { isPackable, nameOfType, scalarTypes } from './scalars.ts';
 import { type Definition, type Field, isField, isIdentifier, isMapEntry, type Named, oneofIndexOf, type Symbols } from './symbols.ts';

@@ -2,7 +2,7 @@
 import type { DescFile, DescMessage, Registry } from '@bufbuild/protobuf';
 import { concat } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import type { SchemaCodec } from '../types.ts';
 import { decodeJson, encodeJson } from './json.ts';
 import { indexesOf, nestedAt, readIndexes, writeIndexes } from './message-indexes.ts';

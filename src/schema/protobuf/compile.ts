@@ -2,7 +2,7 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { base64Decode } from '@bufbuild/protobuf/wire';
 import { Edition, type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { MAX_DEPTH, MAX_SCHEMA_LENGTH, type SchemaSource } from '../types.ts';
 import { check } from './checks.ts';
 import { link } from './linker.ts';

@@ -1,6 +1,6 @@
 /** Replaces the type names of a file by full names, and finds the short names that mean the same. */
 import { FieldDescriptorProto_Type as Type } from '@bufbuild/protobuf/wkt';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { MAX_SCHEMA_LENGTH } from '../types.ts';
 import { jsonNameOf } from './proto-file.ts';
 import { scalarTypes } from './scalars.ts';

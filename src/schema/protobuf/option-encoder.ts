@@ -2,7 +2,7 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { FieldDescriptorProto_Label as Label, FieldDescriptorProto_Type as Type } from '@bufbuild/protobuf/wkt';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { MAX_DEPTH } from '../types.ts';
 import { settleDefault } from './defaults.ts';
 import { type HasOptions, optionsTypeOf } from './option-types.ts';

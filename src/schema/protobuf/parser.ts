@@ -20,7 +20,7 @@ import {
   ServiceDescriptorProtoSchema,
   FieldDescriptorProto_Type as Type,
 } from '@bufbuild/protobuf/wkt';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { parseBracketedOptions, parseOption } from './option-parser.ts';
 import { MAX_ENUM_NUMBER, MAX_FIELD_NUMBER, mapEntryNameOf, type Option, ProtoFile } from './proto-file.ts';
 import { scalarTypes } from './scalars.ts';

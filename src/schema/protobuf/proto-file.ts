@@ -1,7 +1,7 @@
 /** A .proto file in memory: its descriptor, plus the details that a descriptor cannot hold. */
 import type { FileDescriptorProto } from '@bufbuild/protobuf/wkt';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 
 export const MAX_FIELD_NUMBER = 2 ** 29 - 1;
 export const MAX_ENUM_NUMBER = 2 ** 31 - 1;

@@ -1,7 +1,7 @@
 /** Splits the text of a .proto file into tokens, and reads names, numbers, strings and blocks. */
 import { concat } from '../../base/bytes.ts';
 import type { FlotillaError } from '../../base/errors.ts';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { MAX_DEPTH } from '../types.ts';
 import type { ProtoFile } from './proto-file.ts';
 import { integerOf } from './scalars.ts';

@@ -10,7 +10,7 @@ import type {
   ServiceDescriptorProto,
 } from '@bufbuild/protobuf/wkt';
 import { must } from '../../base/assert.ts';
-import { quoted } from '../../base/shown.ts';
+import { quoted } from '../../base/format-value.ts';
 import { MAX_DEPTH } from '../types.ts';
 import type { ProtoFile } from './proto-file.ts';
 

@@ -22,7 +22,7 @@ export interface BrokerFiles {
   readonly groups: string;
 }
 
-export interface BrokerSurroundings {
+export interface BrokerProcessOptions {
   /** Variables to add to this process's environment. */
   readonly environment?: Readonly<Record<string, string>> | undefined;
   /** A wrapper command that execs the command after it. */
@@ -44,22 +44,16 @@ export class BrokerProcess {
   residentBytes = 0;
   readonly #files: BrokerFiles;
   readonly #onEvent: (event: BrokerEvent) => void;
-  readonly #surroundings: BrokerSurroundings;
+  readonly #options: BrokerProcessOptions;
   #child: ChildProcess | undefined;
   #exited: Promise<void> = Promise.resolve();
 
-  constructor(
-    id: number,
-    address: string,
-    files: BrokerFiles,
-    onEvent: (event: BrokerEvent) => void,
-    surroundings: BrokerSurroundings = {},
-  ) {
+  constructor(id: number, address: string, files: BrokerFiles, onEvent: (event: BrokerEvent) => void, options: BrokerProcessOptions = {}) {
     this.id = id;
     this.address = address;
     this.#files = files;
     this.#onEvent = onEvent;
-    this.#surroundings = surroundings;
+    this.#options = options;
   }
 
   get pid(): number | undefined {
@@ -76,7 +70,7 @@ export class BrokerProcess {
     if (this.#child !== undefined) return;
     const { config, pid } = this.#files;
     const replicas = existsSync(this.#files.groups) ? readdirSync(this.#files.groups).length : 0;
-    const { within = [], environment } = this.#surroundings;
+    const { within = [], environment } = this.#options;
     const settings = config === undefined ? ['--supervised', String(this.id)] : ['--config', config];
     const command = [process.execPath, ...brokerHeapFlags(replicas), MAIN, 'start', ...settings];
     const [file = '', ...args] = [...within, ...command];
@@ -141,7 +135,7 @@ export class BrokerProcess {
         resolve();
       } else if (message.type === 'memory') this.residentBytes = message.residentBytes;
       else if (message.type === 'failed') lastWords = message.message;
-      this.#surroundings.onMessage?.(message);
+      this.#options.onMessage?.(message);
     });
     return promise;
   }

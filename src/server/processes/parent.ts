@@ -33,15 +33,15 @@ export class Parent {
   }
 
   ready(): void {
-    this.tell({ type: 'ready' });
-    setInterval(() => this.tell({ type: 'memory', residentBytes: process.memoryUsage.rss() }), MEMORY_INTERVAL_MS).unref();
+    this.send({ type: 'ready' });
+    setInterval(() => this.send({ type: 'memory', residentBytes: process.memoryUsage.rss() }), MEMORY_INTERVAL_MS).unref();
   }
 
   failed(message: string, code?: string): void {
-    this.tell({ type: 'failed', message, code });
+    this.send({ type: 'failed', message, code });
   }
 
-  tell(message: ChildMessage): void {
+  send(message: ChildMessage): void {
     if (process.connected) process.send?.(message, undefined, undefined, () => {}); // Ignore errors: the parent may have just died.
   }
 

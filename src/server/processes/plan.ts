@@ -55,10 +55,10 @@ export function planProcesses(config: BrokerConfig, resources: Resources, found:
   const { nodeId, dataDirectory } = config;
   const wanted = config.processes !== 'auto' ? config.processes : config.roles.broker ? automaticCount(resources) : 1;
   checkOwner(config, found);
-  const asked = Array.from({ length: wanted }, (_, step) => nodeId + step * ID_STEP);
-  const surplus = found.withData.filter((id) => !asked.includes(id));
+  const requestedIds = Array.from({ length: wanted }, (_, step) => nodeId + step * ID_STEP);
+  const surplus = found.withData.filter((id) => !requestedIds.includes(id));
   // A machine whose first process was removed is being retired, so it gets no new processes.
-  const ids = found.removed.includes(nodeId) ? found.withData : [...asked, ...surplus].filter((id) => !found.removed.includes(id));
+  const ids = found.removed.includes(nodeId) ? found.withData : [...requestedIds, ...surplus].filter((id) => !found.removed.includes(id));
   const last = ids.at(-1);
   if (last === undefined) {
     const advice = 'To let them join as new brokers, empty the directory and start again.';
@@ -82,7 +82,7 @@ export function planProcesses(config: BrokerConfig, resources: Resources, found:
       event: 'processes.surplus',
       reason: `broker.processes asks for ${wanted}, but broker ${id} has data here, so it runs too. To remove it permanently, run: flotilla broker decommission ${id} --wait`,
     })),
-    ...asked
+    ...requestedIds
       .filter((id) => found.removed.includes(id))
       .map((id) => ({
         event: 'processes.left-out',

@@ -5,7 +5,7 @@ import type { Endpoint } from '../../broker/config/listeners.ts';
 
 const LAST_PORT = 65_535;
 
-interface Place {
+interface ListenAddress {
   /** The name used in messages. */
   readonly what: string;
   readonly host: string;
@@ -15,13 +15,13 @@ interface Place {
 /** `count` is the number of ports that each listener needs. Throws INVALID_CONFIG. */
 export function checkPorts({ listeners, advertisedListeners, httpListener, voters, nodeId }: BrokerConfig, count: number): void {
   const places = (key: string, endpoints: readonly Endpoint[]) =>
-    endpoints.map(({ name, host, port }): Place => ({ what: `${name} in ${key}`, host, port }));
+    endpoints.map(({ name, host, port }): ListenAddress => ({ what: `${name} in ${key}`, host, port }));
   const bound = [...places('listeners', listeners), ...(httpListener ? [{ what: 'flotilla.http.listener', ...httpListener }] : [])];
-  const told = places('advertised.listeners', advertisedListeners);
+  const advertised = places('advertised.listeners', advertisedListeners);
   const refuse = (why: string): never => {
     throw new FlotillaError('INVALID_CONFIG', `With ${count} broker processes, each listener needs ${count} consecutive ports. ${why}`);
   };
-  for (const group of [bound, told]) {
+  for (const group of [bound, advertised]) {
     for (const place of group) {
       const { what, port } = place;
       if (port === 0) refuse(`Give ${what} a port other than 0.`);
@@ -33,18 +33,20 @@ export function checkPorts({ listeners, advertisedListeners, httpListener, voter
   }
   for (const { brokerId, address } of voters.filter((voter) => voter.brokerId !== nodeId)) {
     const colon = address.lastIndexOf(':');
-    const place = told.find((each) => isInRange({ host: address.slice(0, colon), port: Number(address.slice(colon + 1)) }, each, count));
+    const place = advertised.find((each) =>
+      isInRange({ host: address.slice(0, colon), port: Number(address.slice(colon + 1)) }, each, count),
+    );
     if (place === undefined) continue;
     refuse(`${rangeOf(place, count)}, but controller.quorum.voters has broker ${brokerId} at ${address}. Move one of the two.`);
   }
 }
 
-function rangeOf({ what, port }: Place, count: number): string {
+function rangeOf({ what, port }: ListenAddress, count: number): string {
   return `${what} needs ${port} to ${port + count - 1}`;
 }
 
 /** Reports whether an additional process of `first` would use the port of `other`. */
-function isInRange(other: Omit<Place, 'what'>, first: Place, count: number): boolean {
+function isInRange(other: Omit<ListenAddress, 'what'>, first: ListenAddress, count: number): boolean {
   const hosts = [other.host, first.host].map((host) => host.toLowerCase().replace(/^localhost$/, '127.0.0.1'));
   const shareHost = hosts[0] === hosts[1] || hosts.some((host) => /^(?:0\.0\.0\.0|\[[0:]+\])$/.test(host));
   return shareHost && other.port > first.port && other.port < first.port + count;

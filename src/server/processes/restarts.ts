@@ -9,7 +9,7 @@ export const STEADY_MS = 60_000;
 /** Before a process has ever served, these errors need an operator, so it is not restarted. */
 const SETUP_ERRORS: readonly string[] = ['INVALID_CONFIG', 'LISTENER', 'DATA_DIRECTORY'];
 
-export interface Ending {
+export interface ProcessExit {
   /** True if this one process was stopped with a signal. */
   readonly isClean: boolean;
   /** The code of the error that it exited with, if it reported one. */
@@ -28,7 +28,7 @@ export class Restarts {
   }
 
   /** Returns the milliseconds until the next start, or undefined to give up. */
-  after({ isClean, code, servedMs }: Ending): number | undefined {
+  after({ isClean, code, servedMs }: ProcessExit): number | undefined {
     this.#hasServed ||= servedMs !== undefined;
     if ((servedMs ?? 0) >= STEADY_MS) this.#failures = 0;
     if (isClean) return FIRST_DELAY_MS;

@@ -28,8 +28,8 @@ export async function runSupervised(id: number, parent: Parent, signal: AbortSig
     const config = loadConfig(sources);
     const supervision: Supervision = {
       others: () => others,
-      started: (broker) => void setInterval(() => tellStatus(parent, broker, config), STATUS_MS).unref(),
-      removed: () => parent.tell({ type: 'removed' }),
+      started: (broker) => void setInterval(() => reportStatus(parent, broker, config), STATUS_MS).unref(),
+      removed: () => parent.send({ type: 'removed' }),
     };
     await runBroker({ config, log, parent, signal, supervision });
   } catch (error) {
@@ -37,8 +37,8 @@ export async function runSupervised(id: number, parent: Parent, signal: AbortSig
   }
 }
 
-function tellStatus(parent: Parent, { readiness, metadata }: Broker, { nodeId, machine }: BrokerConfig): void {
+function reportStatus(parent: Parent, { readiness, metadata }: Broker, { nodeId, machine }: BrokerConfig): void {
   const brokers = [...(metadata?.brokers.values() ?? [])];
   const taken = brokers.filter((other) => (other.brokerId - nodeId) % ID_STEP === 0 && other.machine !== machine);
-  parent.tell({ type: 'status', reasons: readiness.reasons, takenIds: taken.map(({ brokerId }) => brokerId) });
+  parent.send({ type: 'status', reasons: readiness.reasons, takenIds: taken.map(({ brokerId }) => brokerId) });
 }

@@ -7,7 +7,7 @@ import { noteRemoved } from './directories.ts';
 import { ProcessFailure } from './failure.ts';
 import type { Plan, PlannedProcess } from './plan.ts';
 import { sourcesOf } from './this-machine.ts';
-import { type MakeChild, makeProcess, Watched } from './watched.ts';
+import { type MakeChild, makeProcess, SupervisedProcess } from './watched.ts';
 
 /** The grace period after shutdown.timeout.ms, by which a broker should have exited. */
 const KILL_AFTER_MS = 1_000;
@@ -25,12 +25,12 @@ export interface SupervisorOptions {
 
 export class Supervisor {
   readonly #options: SupervisorOptions;
-  readonly #running = new Map<number, Watched>();
-  readonly #over = Promise.withResolvers<void>();
+  readonly #running = new Map<number, SupervisedProcess>();
+  readonly #finished = Promise.withResolvers<void>();
   /** New processes, which wait until the first one has joined the cluster. */
   #waiting: readonly PlannedProcess[];
   #wasReady = false;
-  #isOver = false;
+  #isFinished = false;
   #failure: string | undefined;
 
   constructor(options: SupervisorOptions) {
@@ -52,7 +52,7 @@ export class Supervisor {
       for (const watched of this.#running.values()) watched.tick();
       this.#changed();
     }, 1000);
-    await this.#over.promise;
+    await this.#finished.promise;
     clearInterval(ticks);
     await Promise.all([...this.#running.values()].map((watched) => watched.stop(config.shutdownTimeoutMs + KILL_AFTER_MS)));
     if (this.#failure !== undefined) throw new ProcessFailure(this.#failure);
@@ -61,7 +61,7 @@ export class Supervisor {
 
   #start(planned: PlannedProcess): void {
     const { sources, log, makeChild = makeProcess } = this.#options;
-    const watched = new Watched({
+    const watched = new SupervisedProcess({
       planned,
       sources: sourcesOf(sources, planned),
       log,
@@ -77,13 +77,13 @@ export class Supervisor {
   #changed(): void {
     const { config, plan, log, ready } = this.#options;
     const first = this.#running.get(config.nodeId);
-    if (!this.#isOver && first?.takenIds !== undefined) this.#addWaiting(first.takenIds);
-    if (this.#isOver) return;
+    if (!this.#isFinished && first?.takenIds !== undefined) this.#addWaiting(first.takenIds);
+    if (this.#isFinished) return;
     const waiting = this.#waiting.map(({ id }) => ({ id, reasons: ['it is waiting for the first process'] }));
     const others = [...this.#running.values(), ...waiting]
       .filter((each) => each !== first)
       .flatMap(({ id, reasons }) => reasons.map((reason) => `broker ${id}: ${reason}`));
-    first?.tellOthers(others);
+    first?.sendPeerStatus(others);
     if (this.#wasReady || others.length > 0 || (first?.reasons.length ?? 0) > 0) return;
     this.#wasReady = true;
     log.info('machine.ready', { machine: plan.machine, brokers: [...this.#running.keys()] });
@@ -116,7 +116,7 @@ export class Supervisor {
 
   #end(failure?: string): void {
     this.#failure ??= failure;
-    this.#isOver = true;
-    this.#over.resolve();
+    this.#isFinished = true;
+    this.#finished.resolve();
   }
 }

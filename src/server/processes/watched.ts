@@ -7,7 +7,7 @@ import { type BrokerEvent, BrokerProcess } from './broker-process.ts';
 import { ProcessFailure } from './failure.ts';
 import type { ChildMessage } from './parent.ts';
 import type { PlannedProcess } from './plan.ts';
-import { type Ending, Restarts } from './restarts.ts';
+import { type ProcessExit, Restarts } from './restarts.ts';
 
 /** A process that is silent for this many seconds counts as not ready. */
 export const SILENT_SECONDS = 5;
@@ -37,7 +37,7 @@ export interface WatchOptions {
 }
 
 /** The state of one run of a process, from start to exit. */
-interface Life {
+interface RunState {
   readyAtMs?: number;
   code?: string | undefined;
   reasons: readonly string[];
@@ -49,12 +49,12 @@ interface Life {
   silentSeconds?: number;
 }
 
-export class Watched {
+export class SupervisedProcess {
   readonly id: number;
   readonly #options: WatchOptions;
   readonly #child: Child;
   readonly #restarts = new Restarts();
-  #life: Life | undefined;
+  #runState: RunState | undefined;
   #restart: NodeJS.Timeout | undefined;
   #others: readonly string[] = [];
   #isStopping = false;
@@ -65,20 +65,20 @@ export class Watched {
     this.#options = options;
     this.#child = options.makeChild(
       options.planned,
-      (event) => this.#happened(event),
-      (message) => this.#heard(message),
+      (event) => this.#handleEvent(event),
+      (message) => this.#handleMessage(message),
     );
   }
 
   /** The reasons why it is not ready. Empty if it is ready. */
   get reasons(): readonly string[] {
-    if (this.#life === undefined) return ['its process is not running'];
-    return (this.#life.silentSeconds ?? 0) >= SILENT_SECONDS ? ['its process is not responding'] : this.#life.reasons;
+    if (this.#runState === undefined) return ['its process is not running'];
+    return (this.#runState.silentSeconds ?? 0) >= SILENT_SECONDS ? ['its process is not responding'] : this.#runState.reasons;
   }
 
   /** Undefined until the broker has joined, because its metadata may be stale before that. */
   get takenIds(): readonly number[] | undefined {
-    return this.#life?.takenIds;
+    return this.#runState?.takenIds;
   }
 
   start(): void {
@@ -89,7 +89,7 @@ export class Watched {
   }
 
   /** Sends the reasons why other processes are not ready, for its probes to report. */
-  tellOthers(others: readonly string[]): void {
+  sendPeerStatus(others: readonly string[]): void {
     if (others.join() === this.#others.join()) return;
     this.#others = others;
     this.#child.send({ type: 'others', others });
@@ -97,7 +97,7 @@ export class Watched {
 
   /** Call it every second. */
   tick(): void {
-    if (this.#life?.silentSeconds === undefined || ++this.#life.silentSeconds !== HUNG_SECONDS) return;
+    if (this.#runState?.silentSeconds === undefined || ++this.#runState.silentSeconds !== HUNG_SECONDS) return;
     this.#options.log.error('process.hung', { brokerId: this.id, reason: `It was silent for ${HUNG_SECONDS} s and is being killed.` });
     void this.#child.kill();
   }
@@ -108,35 +108,35 @@ export class Watched {
     return this.#child.stop(timeoutMs);
   }
 
-  #heard(message: ChildMessage): void {
-    const life = this.#life;
-    if (life === undefined) return;
-    life.silentSeconds = 0;
-    if (message.type === 'ready') life.readyAtMs = performance.now();
-    else if (message.type === 'failed') life.code = message.code;
+  #handleMessage(message: ChildMessage): void {
+    const runState = this.#runState;
+    if (runState === undefined) return;
+    runState.silentSeconds = 0;
+    if (message.type === 'ready') runState.readyAtMs = performance.now();
+    else if (message.type === 'failed') runState.code = message.code;
     else if (message.type === 'removed') this.#isRemoved = true;
-    else if (message.type === 'status' && life.readyAtMs !== undefined) life.takenIds = message.takenIds;
-    if (message.type === 'status') life.reasons = message.reasons;
+    else if (message.type === 'status' && runState.readyAtMs !== undefined) runState.takenIds = message.takenIds;
+    if (message.type === 'status') runState.reasons = message.reasons;
     this.#options.changed();
   }
 
-  #happened({ what, detail }: BrokerEvent): void {
+  #handleEvent({ what, detail }: BrokerEvent): void {
     if (what === 'started') {
-      this.#life = { reasons: ['its process is starting'] };
+      this.#runState = { reasons: ['its process is starting'] };
       this.#child.send({ type: 'settings', sources: this.#options.sources, others: this.#others });
     } else if (what !== 'serving') this.#ended(what === 'stopped', detail ?? 'it was stopped');
   }
 
   #ended(isClean: boolean, reason: string): void {
-    const { readyAtMs, code } = this.#life ?? {};
-    this.#life = undefined;
+    const { readyAtMs, code } = this.#runState ?? {};
+    this.#runState = undefined;
     if (this.#isRemoved) this.#options.removed();
     else if (!this.#isStopping) this.#restartAfter({ isClean, code, servedMs: readyAtMs && performance.now() - readyAtMs }, reason);
     else if (!isClean) this.#options.failed(`Broker ${this.id} did not stop cleanly: ${reason}`);
     this.#options.changed();
   }
 
-  #restartAfter(ending: Ending, reason: string): void {
+  #restartAfter(ending: ProcessExit, reason: string): void {
     const restartInMs = this.#restarts.after(ending);
     if (restartInMs === undefined) {
       const { failures } = this.#restarts;

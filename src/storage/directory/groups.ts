@@ -110,13 +110,13 @@ export class GroupDirectories {
     return this.#options.disk.exists(this.pathOf(group));
   }
 
-  /** Hands the directory to the group `heir`. It must already be bound to the replica. */
-  async rename(group: GroupKey, heir: GroupKey): Promise<void> {
+  /** Hands the directory to the group `successor`. It must already be bound to the replica. */
+  async rename(group: GroupKey, successor: GroupKey): Promise<void> {
     const { disk, path } = this.#options;
-    if (!(await this.isNamed(heir))) await disk.rename(this.pathOf(group), this.pathOf(heir));
+    if (!(await this.isNamed(successor))) await disk.rename(this.pathOf(group), this.pathOf(successor));
     await disk.syncDirectory(`${path}/groups`);
     this.#groups.delete(group);
-    this.#groups.add(heir);
+    this.#groups.add(successor);
   }
 
   /** Moves the group's directory to quarantine (hazard B24). */

@@ -10,7 +10,7 @@
  */
 import { type Disk, type Random, randomBelow } from '../../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import { type BrokerId, type ClusterId, type DirectoryId, isUuid, mintUuid, type ReplicaId } from '../../base/ids.ts';
+import { type BrokerId, type ClusterId, type DirectoryId, isUuid, type ReplicaId, randomUuid } from '../../base/ids.ts';
 import { publishFile, withFile } from '../disk/files.ts';
 import { newerFormat } from '../newer-format.ts';
 import type { Crc32 } from '../wal/frame.ts';
@@ -94,7 +94,7 @@ const MIN_STEP = 1 << 10;
 const MAX_STEP = 1 << 24;
 
 /** A data directory, and the dependencies for reading and writing its identity. */
-export interface Access {
+export interface DirectoryContext {
   readonly disk: Disk;
   readonly path: string;
   readonly crc32: Crc32;
@@ -106,7 +106,7 @@ export interface Access {
  * Returns the directory's identity, or undefined if it has none.
  * @throws DATA_DIRECTORY if both files are damaged or have a newer version.
  */
-export async function readDirectory(access: Access): Promise<DirectoryIdentity | undefined> {
+export async function readDirectory(access: DirectoryContext): Promise<DirectoryIdentity | undefined> {
   let damage: unknown;
   for (const file of IDENTITY_FILES) {
     try {
@@ -122,7 +122,7 @@ export async function readDirectory(access: Access): Promise<DirectoryIdentity |
 }
 
 /** Reads one of the {@link IDENTITY_FILES}. Returns undefined if it does not exist. Throws like {@link readDirectory}. */
-export async function readIdentityFile({ disk, path, crc32 }: Access, file: string): Promise<DirectoryIdentity | undefined> {
+export async function readIdentityFile({ disk, path, crc32 }: DirectoryContext, file: string): Promise<DirectoryIdentity | undefined> {
   const name = `${path}/${file}`;
   if (!(await disk.exists(name))) return undefined;
   const text = await readText(disk, name);
@@ -142,7 +142,7 @@ export async function readIdentityFile({ disk, path, crc32 }: Access, file: stri
  * @throws DATA_DIRECTORY if the directory belongs to another broker, or to a cluster other than `clusterId`.
  */
 export async function initDirectory(
-  access: Access,
+  access: DirectoryContext,
   options: { readonly brokerId: BrokerId; readonly clusterId?: ClusterId | undefined; readonly random: Random },
 ): Promise<DirectoryIdentity> {
   const existing = await readDirectory(access);
@@ -150,7 +150,7 @@ export async function initDirectory(
     checkOwner(access.path, existing, options.brokerId, options.clusterId);
     return existing;
   }
-  const directoryId = mintUuid(() => options.random.uint32()) as DirectoryId;
+  const directoryId = randomUuid(() => options.random.uint32()) as DirectoryId;
   const identity: DirectoryIdentity = { version: VERSION, directoryId, brokerId: options.brokerId, incarnation: 0 };
   await access.disk.makeDirectory(access.path);
   await access.disk.syncDirectory(parentOf(access.path));
@@ -163,7 +163,7 @@ export async function initDirectory(
  * @throws DATA_DIRECTORY if the directory is not initialised or belongs to another cluster.
  */
 export async function formatDirectory(
-  access: Access,
+  access: DirectoryContext,
   cluster: { readonly clusterId: ClusterId; readonly controllerVoters?: readonly VoterIdentity[] | undefined },
 ): Promise<DirectoryIdentity> {
   const existing = await readDirectory(access);
@@ -183,7 +183,7 @@ export async function formatDirectory(
  * @throws DATA_DIRECTORY if the directory belongs to no cluster or to another broker, or if the id is the original's.
  */
 export async function separateCopy(
-  access: Access,
+  access: DirectoryContext,
   { brokerId, clusterId }: { readonly brokerId: BrokerId; readonly clusterId: ClusterId },
 ): Promise<DirectoryIdentity> {
   const existing = await readDirectory(access);
@@ -223,12 +223,12 @@ export function metadataReplicaOf({ directoryId, controllerVoters, metadataRepli
 }
 
 /** The binding is durable when this resolves. Call it before the replica is created, and before it is deleted. */
-export function bindMetadataReplica(access: Access, metadataReplica: MetadataReplicaBinding): Promise<void> {
+export function bindMetadataReplica(access: DirectoryContext, metadataReplica: MetadataReplicaBinding): Promise<void> {
   return update(access, (identity) => ({ ...identity, metadataReplica }));
 }
 
 /** Assigns this process its incarnation. Call it once, while holding the directory's lock, before contacting any other broker. */
-export async function nextIncarnation(access: Access, random: Random): Promise<DirectoryIdentity> {
+export async function nextIncarnation(access: DirectoryContext, random: Random): Promise<DirectoryIdentity> {
   const existing = await initialised(access);
   const next = { ...existing, ...following(existing, existing.incarnation, random) };
   await publish(access, next);
@@ -245,7 +245,7 @@ export function descendsFrom({ incarnation, earlier = [] }: Pick<DirectoryIdenti
 }
 
 /** Gives this process a new incarnation that succeeds one from a newer copy of the directory, and marks this copy as outdated. */
-export async function succeedNewerCopy(access: Access, newer: number, random: Random): Promise<DirectoryIdentity> {
+export async function succeedNewerCopy(access: DirectoryContext, newer: number, random: Random): Promise<DirectoryIdentity> {
   const existing = await initialised(access);
   const next = { ...existing, ...following(existing, newer, random), outdated: true };
   await publish(access, next);
@@ -253,20 +253,20 @@ export async function succeedNewerCopy(access: Access, newer: number, random: Ra
 }
 
 /** Records which replicas of the outdated copy are its own, so that a restart does not replace them again. */
-export function noteRebuilding(access: Access, firstOwnReplica: ReplicaId): Promise<void> {
+export function markRebuilding(access: DirectoryContext, firstOwnReplica: ReplicaId): Promise<void> {
   return update(access, (identity) => ({ ...identity, outdated: { firstOwnReplica } }));
 }
 
 /** Clears the `outdated` mark, once the replicas of the outdated copy have been dealt with. */
-export function noteUpToDate(access: Access): Promise<void> {
+export function markUpToDate(access: DirectoryContext): Promise<void> {
   return update(access, ({ outdated: _outdated, ...identity }) => identity);
 }
 
 /** The last update of each directory. It never rejects. */
-const updates = new WeakMap<Access, Promise<unknown>>();
+const updates = new WeakMap<DirectoryContext, Promise<unknown>>();
 
 /** Several parts of a running broker change the identity. They take turns, or one would undo the change of another. */
-function update(access: Access, change: (identity: DirectoryIdentity) => DirectoryIdentity): Promise<void> {
+function update(access: DirectoryContext, change: (identity: DirectoryIdentity) => DirectoryIdentity): Promise<void> {
   const done = Promise.resolve(updates.get(access)).then(async () => publish(access, change(await initialised(access))));
   updates.set(access, Promise.allSettled([done]));
   return done;
@@ -277,7 +277,7 @@ function following({ incarnation, earlier = [] }: DirectoryIdentity, former: num
   return { incarnation: Math.max(incarnation, former) + step, earlier: [former, ...earlier].slice(0, MAX_EARLIER) };
 }
 
-async function initialised(access: Access): Promise<DirectoryIdentity> {
+async function initialised(access: DirectoryContext): Promise<DirectoryIdentity> {
   const existing = await readDirectory(access);
   if (existing === undefined) throw new FlotillaError('DATA_DIRECTORY', `${access.path} is not initialised. Format it first.`);
   return existing;
@@ -298,7 +298,7 @@ function checkOwner(path: string, identity: DirectoryIdentity, brokerId: BrokerI
   }
 }
 
-async function publish({ disk, path, crc32, published }: Access, identity: DirectoryIdentity): Promise<void> {
+async function publish({ disk, path, crc32, published }: DirectoryContext, identity: DirectoryIdentity): Promise<void> {
   const text = `${JSON.stringify({ checksum: checksumOf(identity, crc32), identity }, null, 2)}\n`;
   // Write the backup first, so that it is never older than the main file.
   for (const file of [COPY, FILE]) await publishFile(disk, path, file, new TextEncoder().encode(text));

@@ -20,7 +20,7 @@ const SEGMENT = /^\d{20}\.log$/;
  * Call this before anything is written to the directory, even its lock. A Flotilla directory always passes, whatever else it contains.
  * @throws DATA_DIRECTORY if the directory holds the data of a Kafka broker, or cannot be read.
  */
-export async function refuseKafkaDirectory(disk: Disk, path: string): Promise<void> {
+export async function rejectKafkaDirectory(disk: Disk, path: string): Promise<void> {
   const names = await list(disk, path);
   if (names.some((name) => IDENTITY_FILES.includes(name))) return;
   const found = OWN_FILES.find((name) => names.includes(name)) ?? (await findPartition(disk, path, names));

@@ -6,7 +6,7 @@ import type { Disk, DiskFile } from '../../base/environment.ts';
 import { DiskLayer } from './layer.ts';
 
 /** How many files to examine when looking for one to close. */
-const MAX_LOOKS = 64;
+const MAX_EVICTION_SCAN = 64;
 
 export class PooledDisk extends DiskLayer {
   readonly #limit: number;
@@ -36,21 +36,21 @@ export class PooledDisk extends DiskLayer {
 
   /** Syncing a directory opens it, so it counts against the limit. */
   override async syncDirectory(path: string): Promise<void> {
-    await this.#room();
+    await this.#waitForSlot();
     try {
       await this.below.syncDirectory(path);
     } finally {
-      this.#giveBack();
+      this.#releaseSlot();
     }
   }
 
   /** @internal Opens a file once there is room for it. */
   async take(path: string, create: boolean): Promise<DiskFile> {
-    await this.#room();
+    await this.#waitForSlot();
     try {
       return await this.below.open(path, { create });
     } catch (error) {
-      this.#giveBack();
+      this.#releaseSlot();
       throw error;
     }
   }
@@ -73,21 +73,21 @@ export class PooledDisk extends DiskLayer {
     try {
       if (sync) await taken.sync();
     } finally {
-      await taken.close().finally(() => this.#giveBack());
+      await taken.close().finally(() => this.#releaseSlot());
     }
   }
 
-  async #room(): Promise<void> {
-    while (this.#taken >= this.#limit) await (this.#closeOldest() ?? this.#someoneDone());
+  async #waitForSlot(): Promise<void> {
+    while (this.#taken >= this.#limit) await (this.#closeOldest() ?? this.#waitForRelease());
     this.#taken++;
   }
 
-  #giveBack(): void {
+  #releaseSlot(): void {
     this.#taken--;
     this.#wake();
   }
 
-  #someoneDone(): Promise<void> {
+  #waitForRelease(): Promise<void> {
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
@@ -105,11 +105,11 @@ export class PooledDisk extends DiskLayer {
     let spared: PooledFile | undefined;
     let looks = 0;
     for (const file of this.#open) {
-      if (file.isIdle && !file.isDirty) return file.letGo();
+      if (file.isIdle && !file.isDirty) return file.closeHandle();
       if (file.isIdle) spared ??= file;
-      if (++looks >= MAX_LOOKS && spared !== undefined) break;
+      if (++looks >= MAX_EVICTION_SCAN && spared !== undefined) break;
     }
-    return spared?.letGo();
+    return spared?.closeHandle();
   }
 }
 
@@ -161,12 +161,12 @@ class PooledFile implements DiskFile {
     if (this.#users > 0) return;
     for (const resolve of this.#unused.splice(0)) resolve();
     // A user that arrived after close() reopened the file.
-    if (this.#closed) void this.letGo();
+    if (this.#closed) void this.closeHandle();
     this.#pool.idle();
   }
 
   /** Closes the file. The next use reopens it. */
-  letGo(): Promise<void> {
+  closeHandle(): Promise<void> {
     const file = this.#file;
     if (file === undefined) return this.#closing;
     const wasDirty = this.#unsynced;
@@ -182,8 +182,8 @@ class PooledFile implements DiskFile {
     return this.#use((file) => file.size());
   }
 
-  read(position: number, length: number, room?: Uint8Array): Promise<Uint8Array> {
-    return this.#use((file) => file.read(position, length, room));
+  read(position: number, length: number, buffer?: Uint8Array): Promise<Uint8Array> {
+    return this.#use((file) => file.read(position, length, buffer));
   }
 
   write(position: number, buffers: readonly Uint8Array[]): Promise<void> {

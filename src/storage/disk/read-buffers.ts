@@ -11,14 +11,14 @@ export class ReadBuffers {
   readonly #free: ArrayBuffer[] = [];
 
   /** Returns an uninitialized buffer of `length` bytes, or undefined if pooling does not pay for that size. */
-  take(length: number): Uint8Array | undefined {
+  acquire(length: number): Uint8Array | undefined {
     if (length > READ_BUFFER_BYTES || length < READ_BUFFER_BYTES / 2) return undefined;
     return new Uint8Array(this.#free.pop() ?? new ArrayBuffer(READ_BUFFER_BYTES), 0, length);
   }
 
-  /** Returns a buffer to the pool. Call it once per {@link take}, when the bytes are no longer in use. */
-  give(room: Uint8Array): void {
-    const { buffer } = room;
+  /** Returns a buffer to the pool. Call it once per {@link acquire}, when the bytes are no longer in use. */
+  release(pooled: Uint8Array): void {
+    const { buffer } = pooled;
     if (buffer instanceof ArrayBuffer && buffer.byteLength === READ_BUFFER_BYTES && this.#free.length < MAX_FREE_BUFFERS) {
       this.#free.push(buffer);
     }

@@ -24,7 +24,7 @@ export interface ReserveOptions {
 export class ReservedDisk extends DiskLayer {
   readonly openFileLimit: number | undefined;
   readonly #options: ReserveOptions;
-  #isWhole = false;
+  #isComplete = false;
   /** Set from when the reserve is released until writing a new one starts. */
   #released: Promise<boolean> | undefined;
   #preparing: Promise<boolean> | undefined;
@@ -42,7 +42,7 @@ export class ReservedDisk extends DiskLayer {
    * Call it only when there is plenty of free space.
    */
   async prepare(atMostBytes = Number.POSITIVE_INFINITY): Promise<boolean> {
-    if (this.#isWhole || this.#options.bytes === 0) return true;
+    if (this.#isComplete || this.#options.bytes === 0) return true;
     this.#preparing ??= this.#write(atMostBytes)
       .catch((error: unknown) => {
         this.#options.log.warn('disk.reserve-not-written', { path: this.#options.path, error: messageOf(error) });
@@ -86,19 +86,19 @@ export class ReservedDisk extends DiskLayer {
 
   async #giveUp(): Promise<boolean> {
     const { path, directory, bytes, log, released } = this.#options;
-    const isThere = bytes > 0 && (await this.below.exists(path));
+    const exists = bytes > 0 && (await this.below.exists(path));
     log.error('disk.reserve-released', {
       directory,
-      reserve: isThere ? `${bytes} bytes, given up` : 'none left',
+      reserve: exists ? `${bytes} bytes, given up` : 'none left',
       advice: 'The disk is full. Free some space, and service resumes automatically.',
     });
-    this.#isWhole = false;
-    if (isThere) {
+    this.#isComplete = false;
+    if (exists) {
       await this.below.remove(path);
       await this.below.syncDirectory(directory);
     }
     released();
-    return isThere;
+    return exists;
   }
 
   /**
@@ -117,8 +117,8 @@ export class ReservedDisk extends DiskLayer {
       let at = await file.size();
       for (; at < Math.min(bytes, atMostBytes) && !this.#isWanted; at += zeros.length)
         await file.write(at, [zeros.subarray(0, Math.min(zeros.length, bytes - at))]);
-      this.#isWhole = at >= bytes;
-      return this.#isWhole;
+      this.#isComplete = at >= bytes;
+      return this.#isComplete;
     } finally {
       await file.close();
     }
@@ -138,8 +138,8 @@ class ReservedFile implements DiskFile {
     return this.#file.size();
   }
 
-  read(position: number, length: number, room?: Uint8Array): Promise<Uint8Array> {
-    return this.#file.read(position, length, room);
+  read(position: number, length: number, buffer?: Uint8Array): Promise<Uint8Array> {
+    return this.#file.read(position, length, buffer);
   }
 
   write(position: number, buffers: readonly Uint8Array[]): Promise<void> {

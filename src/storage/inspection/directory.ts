@@ -38,14 +38,14 @@ export interface StoredReplica {
   readonly snapshots: readonly SegmentSnapshot[];
 }
 
-export interface Access extends Checksums {
+export interface DirectoryContext extends Checksums {
   readonly disk: Disk;
   /** The data directory. */
   readonly path: string;
 }
 
 /** @throws DATA_DIRECTORY if the path is not a data directory. */
-export async function readStored(access: Access): Promise<StoredDirectory> {
+export async function readStored(access: DirectoryContext): Promise<StoredDirectory> {
   const { disk, path } = access;
   const damage: Damage[] = [];
   const identity = await readIdentity(access, damage);
@@ -79,7 +79,7 @@ export async function readStored(access: Access): Promise<StoredDirectory> {
   return { identity, wal, replicas, aside, quarantine, damage };
 }
 
-async function readIdentity({ disk, path, crc32 }: Access, damage: Damage[]): Promise<DirectoryIdentity | undefined> {
+async function readIdentity({ disk, path, crc32 }: DirectoryContext, damage: Damage[]): Promise<DirectoryIdentity | undefined> {
   let identity: DirectoryIdentity | undefined;
   for (const file of IDENTITY_FILES) {
     try {
@@ -93,7 +93,7 @@ async function readIdentity({ disk, path, crc32 }: Access, damage: Damage[]): Pr
 }
 
 async function readReplica(
-  { disk, crc32 }: Access,
+  { disk, crc32 }: DirectoryContext,
   group: GroupKey,
   directory: string,
   wal: StoredWalGroup | undefined,

@@ -217,7 +217,7 @@ class SegmentReader {
 
   async #entry(row: IndexRow, at: number, previous: LogPosition | undefined, next: SegmentBase | undefined): Promise<StoredEntry> {
     const payload = await this.#payload(row);
-    const wrong = this.#whatIsWrong(row, payload, previous);
+    const wrong = this.#findDamage(row, payload, previous);
     const file = row.file as PayloadFile;
     this.#ends[file] = row.position + row.length;
     this.#timestamp = Math.max(this.#timestamp ?? -1, row.maxTimestamp);
@@ -237,7 +237,7 @@ class SegmentReader {
     return (await this.#payloads[file as PayloadFile]?.at(position, length)) ?? new Uint8Array(0);
   }
 
-  #whatIsWrong(row: IndexRow, payload: Uint8Array, previous: LogPosition | undefined): { in: 'row' | 'payload'; what: string } | undefined {
+  #findDamage(row: IndexRow, payload: Uint8Array, previous: LogPosition | undefined): { in: 'row' | 'payload'; what: string } | undefined {
     const entry = entryOfRow(row, payload);
     if (previous !== undefined && !this.#continues(previous, entry)) return { in: 'row', what: 'does not continue the log before it' };
     const due = this.#ends[row.file as PayloadFile] ?? row.position;

@@ -4,7 +4,7 @@ import { readBatchHeader } from '../../record/batch.ts';
 import { MARKER_BYTES, type Marker, type ProducerIdentity, readMarker } from '../../record/marker.ts';
 
 /** A transaction that has batches in the log and no marker after them. */
-export interface UnendedTransaction extends ProducerIdentity {
+export interface OngoingTransaction extends ProducerIdentity {
   /** The offset of the transaction's first batch that is still stored. */
   readonly firstOffset: number;
 }
@@ -14,7 +14,7 @@ export interface TransactionCounts {
   readonly committed: number;
   readonly aborted: number;
   /** Oldest first. */
-  readonly open: readonly UnendedTransaction[];
+  readonly open: readonly OngoingTransaction[];
 }
 
 /** Returns the marker in a control batch, or undefined if the batch does not have the form that brokers write. */
@@ -32,7 +32,7 @@ export function storedMarker(batch: Uint8Array): Marker | undefined {
 
 export class StoredTransactions {
   readonly #ended = { commit: 0, abort: 0 };
-  readonly #open = new Map<number, UnendedTransaction>();
+  readonly #open = new Map<number, OngoingTransaction>();
 
   /** Undefined if the log has no transactions. */
   get counts(): TransactionCounts | undefined {

@@ -16,7 +16,7 @@ import { type LogWriter, MAX_SEGMENT_ENTRIES } from './writer.ts';
 
 export type CleanBatches = Parameters<PartitionLog['clean']>[1];
 
-export interface LogCleaningOptions {
+export interface LogCleanerOptions {
   readonly context: Pick<LogContext, 'disk' | 'directory' | 'checksums' | 'log' | 'damaged'>;
   readonly segments: SegmentList;
   readonly snapshots: LogSnapshots;
@@ -32,14 +32,14 @@ export interface Cleaned {
   readonly after: number;
 }
 
-export class LogCleaning {
-  readonly #options: LogCleaningOptions;
+export class LogCleaner {
+  readonly #options: LogCleanerOptions;
   /** The generation of the last attempt. A name is never reused, even if its attempt failed. */
   #generation = 0;
   readonly #closed = new AbortController();
   #running: Promise<unknown> | undefined;
 
-  constructor(options: LogCleaningOptions) {
+  constructor(options: LogCleanerOptions) {
     this.#options = options;
   }
 
@@ -150,7 +150,7 @@ export class LogCleaning {
   /** Swaps the segments with exclusive access to the files, so that no snapshot is opened and no segment is dropped meanwhile. */
   #replace(former: readonly Segment[], made: CleanedSegment, last: IndexRow, signal: AbortSignal): Promise<boolean> {
     const { segments, writer, raise } = this.#options;
-    return writer.alone(async () => {
+    return writer.runExclusive(async () => {
       const first = must(former[0], 'something is replaced');
       if (signal.aborted || this.#isGone(first) || this.#inUse(must(former.at(-1), 'something is replaced'))) return false;
       if (last.index >= segments.firstReplicableIndex) await raise(last.index + 1);

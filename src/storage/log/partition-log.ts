@@ -15,7 +15,7 @@ import type { Segment } from '../segment/segment.ts';
 import { LogSnapshots, type LogStart } from '../snapshot/log-snapshots.ts';
 import { chainOf, describeConfiguration, type SegmentSnapshot } from '../snapshot/record.ts';
 import type { BatchRun, CleanableSegment, LogSettings, LogSnapshot, PartitionLog } from '../types.ts';
-import { type CleanBatches, type Cleaned, LogCleaning } from './cleaner.ts';
+import { type CleanBatches, type Cleaned, LogCleaner } from './cleaner.ts';
 import type { LogContext } from './context.ts';
 import { LogReader } from './reader.ts';
 import type { LoadedLog } from './recovery.ts';
@@ -41,7 +41,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   readonly #snapshots: LogSnapshots;
   readonly #reader: LogReader;
   readonly #writer: LogWriter;
-  readonly #cleaning: LogCleaning;
+  readonly #cleaner: LogCleaner;
   #settings: LogSettings;
   #initial: PartitionLog['initial'];
   #terms: readonly TermStart[];
@@ -82,7 +82,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     const freed = (bytes: number): void => {
       this.#sizeBytes -= bytes;
     };
-    this.#cleaning = new LogCleaning({ context, segments, snapshots, writer: this.#writer, raise, freed });
+    this.#cleaner = new LogCleaner({ context, segments, snapshots, writer: this.#writer, raise, freed });
     this.#initial = { base: this.#last, terms: loaded.terms, firstReplicableIndex };
   }
 
@@ -145,7 +145,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   }
 
   get isDue(): boolean {
-    return this.#writer.mustRoll || !this.#tail.isLight;
+    return this.#writer.mustRoll || !this.#tail.isSmall;
   }
 
   get unsyncedBytes(): number {
@@ -206,7 +206,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
 
   /** Opens the snapshot while no segment can be dropped. From then on, its segments are pinned. */
   openSnapshot(): Promise<LogSnapshot | undefined> {
-    return this.#writer.alone(async () =>
+    return this.#writer.runExclusive(async () =>
       this.#closed ? undefined : this.#snapshots.open([...this.#segments], this.#start, this.#settings.stateAlone === true),
     );
   }
@@ -217,7 +217,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     await this.flush();
     // Wait before blocking segment writes, because the write-ahead log may be waiting for them.
     await this.#context.settled();
-    await this.#writer.alone(() => this.#drop(index));
+    await this.#writer.runExclusive(() => this.#drop(index));
     return this.firstReplicableIndex;
   }
 
@@ -262,24 +262,24 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     this.#snapshots.forget(index - 1);
     this.#roll();
     await this.flush();
-    await this.undisturbed(() => this.#snapshots.removeIfDamaged(index - 1));
+    await this.runExclusive(() => this.#snapshots.removeIfDamaged(index - 1));
   }
 
   /** Runs `work` while nothing is written, cleaned or dropped. Skips it if the log is closed. */
-  undisturbed(work: () => Promise<void>): Promise<void> {
-    return this.#writer.alone(async () => {
+  runExclusive(work: () => Promise<void>): Promise<void> {
+    return this.#writer.runExclusive(async () => {
       if (!this.#closed) await work();
     });
   }
 
   cleanable(): readonly CleanableSegment[] {
-    return this.#settings.stateAlone === true ? [] : this.#cleaning.describe(this.nextOffset);
+    return this.#settings.stateAlone === true ? [] : this.#cleaner.describe(this.nextOffset);
   }
 
   async clean(throughIndex: number, clean: CleanBatches, signal: AbortSignal): Promise<Cleaned> {
     assert(this.#settings.stateAlone !== true, "a state machine's log has no records to clean", this.#context.directory);
-    const due = this.#cleaning.segments(this.nextOffset).filter(({ lastIndex }) => lastIndex <= throughIndex);
-    return this.#cleaning.run(due, this.#settings.segmentBytes, clean, signal);
+    const due = this.#cleaner.segments(this.nextOffset).filter(({ lastIndex }) => lastIndex <= throughIndex);
+    return this.#cleaner.run(due, this.#settings.segmentBytes, clean, signal);
   }
 
   get cleanedTo(): number {
@@ -307,7 +307,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   async #close(): Promise<void> {
     if (!this.#closed) {
       this.#closed = true;
-      await this.#cleaning.close();
+      await this.#cleaner.close();
       await this.#writer.close(this.isDue ? this.#last.index : this.#writer.written.index);
     }
     // Retire the segments. Otherwise a late read would reopen their files, and nothing would close them.
@@ -323,7 +323,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
       'NOT_LEADER_OR_FOLLOWER',
       'The log was deleted or replaced on this broker. Refresh metadata and retry.',
     );
-    await this.#cleaning.close();
+    await this.#cleaner.close();
     await this.#writer.stop(error);
     this.#snapshots.releaseAll();
     for (const segment of this.#segments) await segment.retire(error);

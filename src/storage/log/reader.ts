@@ -43,28 +43,28 @@ export class LogReader {
   /** Returns undefined if the segment has no batch at or after the offset. */
   async #readSegment(segment: Segment, offset: number, untilOffset: number, maxBytes: number): Promise<BatchRun | 'replaced' | undefined> {
     const { readBuffers, checksums, damaged: tell } = this.#options.context;
-    let room: Uint8Array | undefined;
+    let buffer: Uint8Array | undefined;
     const take = (length: number) => {
-      room = readBuffers.take(length);
-      return room;
+      buffer = readBuffers.acquire(length);
+      return buffer;
     };
-    const giveBack = (error: unknown) => {
-      if (room !== undefined) readBuffers.give(room);
+    const release = (error: unknown) => {
+      if (buffer !== undefined) readBuffers.release(buffer);
       throw error;
     };
-    const stored = await this.#from(segment, () => segment.readBatches(offset, maxBytes, take).catch(giveBack));
+    const stored = await this.#from(segment, () => segment.readBatches(offset, maxBytes, take).catch(release));
     if (stored === undefined || stored === 'replaced') return stored;
     const { bytes, nextOffset, damaged } = wholeBatches(stored, offset, untilOffset, checksums);
     if (damaged) {
       tell(segment.base.index);
       // Serve the batches before the damaged one. The next read starts at the damage and fails.
-      if (bytes === 0) giveBack(this.#damaged(offset));
+      if (bytes === 0) release(this.#damaged(offset));
     }
     return {
       chunks: bytes === 0 ? [] : [stored.bytes.subarray(0, bytes)],
       bytes,
       nextOffset,
-      release: () => readBuffers.give(stored.bytes),
+      release: () => readBuffers.release(stored.bytes),
     };
   }
 
@@ -115,9 +115,9 @@ export class LogReader {
         offset = nextOffset;
         return visit(header, nextOffset);
       };
-      const goOn = await this.#from(segment, () => segment.visitHeaders(offset, Math.min(segmentEnd, untilOffset), visited));
-      if (goOn === 'replaced') continue;
-      if (!goOn) return;
+      const shouldContinue = await this.#from(segment, () => segment.visitHeaders(offset, Math.min(segmentEnd, untilOffset), visited));
+      if (shouldContinue === 'replaced') continue;
+      if (!shouldContinue) return;
       offset = segmentEnd;
     }
   }

@@ -30,7 +30,7 @@ export interface LoadedLog {
   readonly whole: boolean;
 }
 
-interface Access {
+interface RecoveryContext {
   readonly disk: Disk;
   readonly directory: string;
   readonly checksums: Checksums;
@@ -42,7 +42,7 @@ interface Access {
  * the page cache cannot be trusted after a failed sync (hazard B25). If the write-ahead log was damaged, `synced` is undefined, and every
  * entry that verifies is kept. `isNew` means that the directory was just created.
  */
-export async function loadLog(access: Access, synced: number | undefined, isNew = false): Promise<LoadedLog> {
+export async function loadLog(access: RecoveryContext, synced: number | undefined, isNew = false): Promise<LoadedLog> {
   const { disk, directory, checksums } = access;
   // List the directory only once, because a startup opens thousands of logs.
   const names = isNew ? [] : await withoutAhead(access, await disk.list(directory), synced);
@@ -61,7 +61,7 @@ export async function closeSegments(segments: readonly Segment[]): Promise<void>
   await Promise.allSettled(segments.map((segment) => segment.close()));
 }
 
-interface Found {
+interface FoundFiles {
   readonly names: readonly string[];
   readonly synced: number | undefined;
   readonly snapshot: SegmentSnapshot | undefined;
@@ -69,7 +69,7 @@ interface Found {
   readonly whole: boolean;
 }
 
-async function loadSegments(access: Access, { names, synced, snapshot, segments, ...found }: Found): Promise<LoadedLog> {
+async function loadSegments(access: RecoveryContext, { names, synced, snapshot, segments, ...found }: FoundFiles): Promise<LoadedLog> {
   let whole = found.whole && covers(snapshot, segments);
   const active = segments.at(-1);
   // An emptied log ends where its snapshot ends. A log whose first segments were dropped needs a snapshot that covers them.
@@ -127,7 +127,11 @@ async function loadSegments(access: Access, { names, synced, snapshot, segments,
  * Durably removes the snapshots above `synced`, and returns the remaining names. Those snapshots would not be updated when the log's start
  * moves, yet recovery would use them once their entries are synced again.
  */
-async function withoutAhead({ disk, directory }: Access, names: readonly string[], synced: number | undefined): Promise<readonly string[]> {
+async function withoutAhead(
+  { disk, directory }: RecoveryContext,
+  names: readonly string[],
+  synced: number | undefined,
+): Promise<readonly string[]> {
   if (synced === undefined) return names;
   const ahead = names.filter((name) => (parseSegmentName(name, 'snapshot')?.index ?? 0) - 1 > synced);
   for (const name of ahead) await disk.remove(`${directory}/${name}`);
@@ -137,7 +141,7 @@ async function withoutAhead({ disk, directory }: Access, names: readonly string[
 
 /** Opens the segments in order. Removes those that start above `synced`, and the leftovers of a crash during retention or compaction. */
 async function openSegments(
-  access: Access,
+  access: RecoveryContext,
   names: readonly string[],
   synced: number | undefined,
   firstIndex: number,
@@ -150,7 +154,7 @@ async function openSegments(
   const kept = found.segments.filter(stays);
   let whole = true;
   const segments = kept.map((each, at) => openSegment(access, each, kept[at + 1]?.name));
-  for (const [at, each] of kept.entries()) whole &&= await isWhole(access, each, kept[at + 1]?.name);
+  for (const [at, each] of kept.entries()) whole &&= await isComplete(access, each, kept[at + 1]?.name);
   // A crash left payloads without rows. Remove them, so that the segment starts again with new files.
   for (const name of found.begun) if (synced !== undefined && name.index > synced) await removeFiles(disk, directory, names, name);
   return { segments, whole };
@@ -164,7 +168,11 @@ async function removeFiles(disk: Disk, directory: string, names: readonly string
   }
 }
 
-function openSegment({ disk, directory, checksums }: Access, { name, cleaned }: FoundSegment, next: SegmentName | undefined): Segment {
+function openSegment(
+  { disk, directory, checksums }: RecoveryContext,
+  { name, cleaned }: FoundSegment,
+  next: SegmentName | undefined,
+): Segment {
   if (name.generation === 0)
     return new Segment(disk, directory, checksums, name, { rows: next === undefined ? 0 : next.index - name.index });
   // The best guess for the end of a damaged segment is the start of the next one.
@@ -178,12 +186,16 @@ function openSegment({ disk, directory, checksums }: Access, { name, cleaned }: 
   return new Segment(disk, directory, checksums, name, { rows: cleaned?.rows ?? 0, end: cleaned?.end ?? unknown });
 }
 
-function newSegment({ disk, directory, checksums }: Access, name: SegmentName): Segment {
+function newSegment({ disk, directory, checksums }: RecoveryContext, name: SegmentName): Segment {
   return new Segment(disk, directory, checksums, name, undefined);
 }
 
 /** Whether the segment has all rows up to the start of the next one. */
-async function isWhole({ disk, directory }: Access, { name, cleaned }: FoundSegment, next: SegmentName | undefined): Promise<boolean> {
+async function isComplete(
+  { disk, directory }: RecoveryContext,
+  { name, cleaned }: FoundSegment,
+  next: SegmentName | undefined,
+): Promise<boolean> {
   if (name.generation > 0) return cleaned?.end !== undefined && (next === undefined || cleaned.end.index + 1 === next.index);
   if (next === undefined) return true;
   return (await rowsOf(disk, directory, name)) >= next.index - name.index;
@@ -203,7 +215,7 @@ async function lastPosition(segments: readonly Segment[]): Promise<LogPosition |
   return undefined;
 }
 
-async function totalBytes({ disk, directory }: Access, segments: readonly Segment[], names: readonly string[]): Promise<number> {
+async function totalBytes({ disk, directory }: RecoveryContext, segments: readonly Segment[], names: readonly string[]): Promise<number> {
   // The size of the active segment is known from its rows, which were just read.
   let bytes = (await segments.at(-1)?.payloadBytes()) ?? 0;
   const closed = new Set(segments.slice(0, -1).flatMap(({ name }) => [`${name}.log`, `${name}.control`]));

@@ -27,7 +27,7 @@ export class LogTail {
   }
 
   /** Whether the tail is empty or too small to be worth a file. See {@link areFewNoops}. */
-  get isLight(): boolean {
+  get isSmall(): boolean {
     return areFewNoops(this.#entries);
   }
 

@@ -60,7 +60,7 @@ export class LogWriter {
   #stopped = false;
   /** Set when the log is closed. Resolves once everything written is synced. */
   #ending: Promise<void> | undefined;
-  #hasLetGo = false;
+  #isReleased = false;
 
   constructor(context: LogContext, { segments, tail, snapshots }: LogFiles, last: LogPosition) {
     this.#context = context;
@@ -145,7 +145,7 @@ export class LogWriter {
    * Runs `work` on the files while nothing else is written. The same pass then writes the pending entries. If that write fails, the process
    * ends (hazard B25), but the caller still gets the outcome of `work`. If `work` fails, the pending entries are still written.
    */
-  async alone<T>(work: () => Promise<T>): Promise<T> {
+  async runExclusive<T>(work: () => Promise<T>): Promise<T> {
     while (this.#passing !== undefined) await this.#passing.catch(() => {});
     let outcome: Promise<T> | undefined;
     const pass = this.#pass(async () => {
@@ -167,7 +167,7 @@ export class LogWriter {
     this.#stopped = true;
     this.#ending = this.#end();
     await this.flush(untilIndex);
-    this.#letGo();
+    this.#release();
   }
 
   /**
@@ -183,7 +183,7 @@ export class LogWriter {
   async stop(error: FlotillaError): Promise<void> {
     this.#stopped = true;
     await this.#passing;
-    this.#letGo();
+    this.#release();
     this.#tail.retire(error);
   }
 
@@ -199,9 +199,9 @@ export class LogWriter {
     if (index > 0) this.#context.synced(index);
   }
 
-  #letGo(): void {
-    if (!this.#hasLetGo) this.#context.writer.written(this.#tail.bytes);
-    this.#hasLetGo = true;
+  #release(): void {
+    if (!this.#isReleased) this.#context.writer.written(this.#tail.bytes);
+    this.#isReleased = true;
   }
 
   /** Runs `work`, and then writes the pending entries. */

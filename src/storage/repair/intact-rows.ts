@@ -9,7 +9,7 @@ import type { Crc32 } from '../wal/frame.ts';
 const SCAN_ROWS = 8192;
 
 /** The position of the next payload in each file, and the greatest timestamp before it. */
-export interface Place {
+export interface PayloadPosition {
   readonly ends: Record<PayloadFile, number>;
   timestamp: number;
 }
@@ -38,8 +38,8 @@ export class IntactRows {
   }
 
   /** Returns where an entry belongs in the segment, and the row before it. @throws STORAGE_ERROR if an earlier row is damaged. */
-  async placeOf(index: number): Promise<{ place: Place; previous: IndexRow | undefined }> {
-    const place: Place = { ends: { [PayloadFile.log]: 0, [PayloadFile.control]: 0, [PayloadFile.gone]: 0 }, timestamp: -1 };
+  async positionOf(index: number): Promise<{ place: PayloadPosition; previous: IndexRow | undefined }> {
+    const place: PayloadPosition = { ends: { [PayloadFile.log]: 0, [PayloadFile.control]: 0, [PayloadFile.gone]: 0 }, timestamp: -1 };
     let previous: IndexRow | undefined;
     let seen = this.#base.index;
     await this.#scan(this.#base.index, index - 1, (row) => {

@@ -14,9 +14,9 @@ import { parseSegmentName, type SegmentBase, type SegmentName, segmentName } fro
 import { INDEX_ROW_BYTES, type IndexRow, isHeadOf, PayloadFile, payloadFileOf, putIndexRow, readIndexRow } from '../segment/rows.ts';
 import { decodeSnapshot } from '../snapshot/record.ts';
 import type { LogRepair } from '../types.ts';
-import { IntactRows, type Place } from './intact-rows.ts';
+import { IntactRows, type PayloadPosition } from './intact-rows.ts';
 import { RepairedFiles } from './repaired-files.ts';
-import { isOwn, verifyOwn } from './verify-entries.ts';
+import { matchesRow, verifyEntries } from './verify-entries.ts';
 
 /** The part of the log that repair needs. */
 export interface RepairedLog {
@@ -28,7 +28,7 @@ export interface RepairedLog {
   /** Writes a new snapshot to replace an unreadable one. */
   renewSnapshot(damaged: SegmentBase): Promise<void>;
   /** Runs `work` while nothing is written or dropped. */
-  undisturbed(work: () => Promise<void>): Promise<void>;
+  runExclusive(work: () => Promise<void>): Promise<void>;
 }
 
 export interface SegmentsRepairOptions extends Checksums {
@@ -62,10 +62,10 @@ export class SegmentsRepair implements LogRepair {
     try {
       await checkSegment({ ...this.#options, synced, report }, found.base, found.next, paced);
     } catch (error) {
-      if (this.#isThere(found)) throw error;
+      if (this.#exists(found)) throw error;
     }
     // The segment was dropped or cleaned in the meantime. Check its replacement, if it has one.
-    if (!this.#isThere(found)) return this.check(firstIndex, paced);
+    if (!this.#exists(found)) return this.check(firstIndex, paced);
     const last = found.next === undefined ? synced : found.next.index - 1;
     return damages.filter(({ entries }) => (entries?.[0] ?? 0) <= last);
   }
@@ -87,7 +87,7 @@ export class SegmentsRepair implements LogRepair {
   }
 
   async write(firstIndex: number, entries: readonly Entry[], damagedTo: number): Promise<void> {
-    await this.#options.log.undisturbed(async () => {
+    await this.#options.log.runExclusive(async () => {
       const found = this.#segment(firstIndex);
       if (found?.base.generation === 0) await this.#write(found, entries, damagedTo);
     });
@@ -97,7 +97,7 @@ export class SegmentsRepair implements LogRepair {
     return (this.#segment(firstIndex)?.base.generation ?? 0) > 0;
   }
 
-  #isThere({ base }: Found): boolean {
+  #exists({ base }: Found): boolean {
     return this.#segment(base.index)?.base.generation === base.generation;
   }
 
@@ -118,10 +118,10 @@ export class SegmentsRepair implements LogRepair {
     try {
       const intact = new IntactRows(await files.open('entries'), base, crc32);
       const rows = await intact.between(first.index, last.index);
-      const { place, ...start } = await intact.placeOf(first.index);
+      const { place, ...start } = await intact.positionOf(first.index);
       const previous = start.previous ?? (await this.#endOf(before, base));
       const following = last.index === damagedTo ? await this.#following(intact, next, damagedTo + 1) : undefined;
-      verifyOwn(entries, { rows, previous, following, next, end: log.last }, this.#options);
+      verifyEntries(entries, { rows, previous, following, next, end: log.last }, this.#options);
       for (const entry of entries) await this.#put(files, base, entry, rows, place);
       await files.sync();
       await disk.syncDirectory(directory);
@@ -152,11 +152,17 @@ export class SegmentsRepair implements LogRepair {
     return withFile(disk, path, (file) => new IntactRows(file, next, crc32).at(index));
   }
 
-  async #put(files: RepairedFiles, base: SegmentName, entry: Entry, rows: ReadonlyMap<number, IndexRow>, place: Place): Promise<void> {
+  async #put(
+    files: RepairedFiles,
+    base: SegmentName,
+    entry: Entry,
+    rows: ReadonlyMap<number, IndexRow>,
+    place: PayloadPosition,
+  ): Promise<void> {
     const { crc32 } = this.#options;
     const file = payloadFileOf(entry);
     const own = rows.get(entry.index);
-    const isWhole = own !== undefined && isOwn(own, entry) && isHeadOf(own, entry.payload, crc32);
+    const isWhole = own !== undefined && matchesRow(own, entry) && isHeadOf(own, entry.payload, crc32);
     const position = isWhole ? own.position : place.ends[file];
     if (entry.payload.length > 0) await files.write(file === PayloadFile.log ? 'log' : 'control', position, entry.payload);
     const row = new Uint8Array(INDEX_ROW_BYTES);

@@ -14,7 +14,7 @@ import type { IndexRow } from '../segment/rows.ts';
 const NOTHING = new Uint8Array(0);
 
 /** The intact information that this replica still has about the entries and their neighbours. */
-export interface Surroundings {
+export interface EntryEvidence {
   /** The rows of the entries themselves, by index. */
   readonly rows: ReadonlyMap<number, IndexRow>;
   readonly previous: LogPosition | undefined;
@@ -26,26 +26,31 @@ export interface Surroundings {
 }
 
 /** `entries` must be consecutive. @throws CORRUPT_MESSAGE if an entry is not this replica's, or if there is no evidence either way. */
-export function verifyOwn(entries: readonly Entry[], { rows, previous, following, next, end }: Surroundings, checksums: Checksums): void {
+export function verifyEntries(
+  entries: readonly Entry[],
+  { rows, previous, following, next, end }: EntryEvidence,
+  checksums: Checksums,
+): void {
   const first = must(entries[0], 'there are entries');
   const last = must(entries.at(-1), 'there are entries');
   let before = previous;
   for (const entry of entries) {
     if (before !== undefined && !(before.index + 1 === entry.index && continuesChain(before, entry)))
-      throw foreign(entry, 'the entry before it');
-    if (!payloadIntact(entry, checksums) || !offsetsMatch(entry)) throw foreign(entry, 'its own checksum');
+      throw mismatch(entry, 'the entry before it');
+    if (!payloadIntact(entry, checksums) || !offsetsMatch(entry)) throw mismatch(entry, 'its own checksum');
     before = entry;
   }
   const isEnd = last.index === end.index;
-  if (following !== undefined && !continuesChain(last, { ...following, payload: NOTHING })) throw foreign(last, 'the entry after it');
-  if (isEnd && !sameChain(last, end)) throw foreign(last, 'the end of the log');
-  if (next !== undefined && last.index === next.index - 1 && last.nextOffset !== next.offset) throw foreign(last, 'the next segment');
+  if (following !== undefined && !continuesChain(last, { ...following, payload: NOTHING })) throw mismatch(last, 'the entry after it');
+  if (isEnd && !sameChain(last, end)) throw mismatch(last, 'the end of the log');
+  if (next !== undefined && last.index === next.index - 1 && last.nextOffset !== next.offset) throw mismatch(last, 'the next segment');
   const isAnchored = previous !== undefined || following !== undefined || isEnd;
-  if (!isAnchored && !entries.some((entry) => isOwn(rows.get(entry.index), entry))) throw foreign(first, 'anything that is left here');
+  if (!isAnchored && !entries.some((entry) => matchesRow(rows.get(entry.index), entry)))
+    throw mismatch(first, 'anything that is left here');
 }
 
 /** Whether the row belongs to the entry. */
-export function isOwn(row: IndexRow | undefined, { header }: Entry): boolean {
+export function matchesRow(row: IndexRow | undefined, { header }: Entry): boolean {
   return row?.header.every((byte, at) => byte === header[at]) ?? false;
 }
 
@@ -60,6 +65,6 @@ function offsetsMatch(entry: Entry): boolean {
   return batchBaseOffsetAt(payload, 0) === nextOffset - recordCount && batchNextOffsetAt(payload, 0) === nextOffset;
 }
 
-function foreign({ index }: Entry, what: string): FlotillaError {
+function mismatch({ index }: Entry, what: string): FlotillaError {
   return new FlotillaError('CORRUPT_MESSAGE', `Entry ${index} that a peer sent does not match ${what}.`);
 }

@@ -4,7 +4,7 @@
  */
 import { assert, must } from '../../base/assert.ts';
 import type { Disk, DiskFile } from '../../base/environment.ts';
-import { BATCH_CRC_START, statedCrc } from '../../record/batch.ts';
+import { BATCH_CRC_START, storedCrc } from '../../record/batch.ts';
 import { closeAll } from '../disk/files.ts';
 import { batchBaseOffsetAt, batchLengthAt, batchNextOffsetAt, type Checksums } from '../payload.ts';
 import { ASIDE } from './directory.ts';
@@ -63,7 +63,7 @@ export class CleanedSegment {
       if (batchBaseOffsetAt(left, at) !== row.nextOffset - row.recordCount) continue;
       const length = batchLengthAt(left, at) ?? Number.POSITIVE_INFINITY;
       const batch = left.subarray(at, at + length);
-      const intact = batch.length === length && this.#checksums.crc32c(batch.subarray(BATCH_CRC_START)) >>> 0 === statedCrc(batch);
+      const intact = batch.length === length && this.#checksums.crc32c(batch.subarray(BATCH_CRC_START)) >>> 0 === storedCrc(batch);
       assert(intact && batchNextOffsetAt(batch, 0) === row.nextOffset, 'a compacted batch must be intact and keep its offsets', {
         index: row.index,
       });

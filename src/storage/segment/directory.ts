@@ -40,7 +40,7 @@ export async function findSegments(disk: Disk, directory: string, crc32: Crc32, 
   const segments: FoundSegment[] = [];
   for (const name of [...newest.values()].sort((a, b) => a.index - b.index)) {
     if (name.index <= (segments.at(-1)?.cleaned?.end?.index ?? 0)) continue;
-    segments.push({ name, cleaned: name.generation === 0 ? undefined : await lookInto(disk, directory, name, crc32) });
+    segments.push({ name, cleaned: name.generation === 0 ? undefined : await inspectSegment(disk, directory, name, crc32) });
   }
   const counting = new Set(segments.map((segment) => segmentName(segment.name)));
   const isBegun = ({ index, generation }: SegmentName) => generation === 0 && !newest.has(index);
@@ -63,7 +63,7 @@ export async function rowsOf(disk: Disk, directory: string, name: SegmentName): 
   return Math.floor((await fileSize(disk, `${directory}/${segmentName(name)}.entries`)) / INDEX_ROW_BYTES);
 }
 
-function lookInto(disk: Disk, directory: string, name: SegmentName, crc32: Crc32): Promise<FoundSegment['cleaned']> {
+function inspectSegment(disk: Disk, directory: string, name: SegmentName, crc32: Crc32): Promise<FoundSegment['cleaned']> {
   return withFile(disk, `${directory}/${segmentName(name)}.entries`, async (file) => {
     const rows = Math.floor((await file.size()) / INDEX_ROW_BYTES);
     const last = readIndexRow(await file.read((rows - 1) * INDEX_ROW_BYTES, INDEX_ROW_BYTES), 0, crc32);

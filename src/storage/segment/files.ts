@@ -59,8 +59,8 @@ export class SegmentFiles {
     return `${this.#directory}/${this.name}.${extension}`;
   }
 
-  async read(extension: Extension, position: number, length: number, room?: Uint8Array): Promise<Uint8Array> {
-    return (await this.#file(extension)).read(position, length, room);
+  async read(extension: Extension, position: number, length: number, buffer?: Uint8Array): Promise<Uint8Array> {
+    return (await this.#file(extension)).read(position, length, buffer);
   }
 
   /** Writes without a sync. */

@@ -26,7 +26,7 @@
 
 import { readUint32, readUint64, writeInt32, writeInt64 } from '../../base/big-endian.ts';
 import { ENTRY_HEADER_BYTES, type Entry, EntryKind } from '../../raft/core/entry.ts';
-import { BATCH_CRC_START, BATCH_HEADER_BYTES, statedCrc } from '../../record/batch.ts';
+import { BATCH_CRC_START, BATCH_HEADER_BYTES, storedCrc } from '../../record/batch.ts';
 import { newerFormat } from '../newer-format.ts';
 import { batchMaxTimestampAt, maxTimestampOf } from '../payload.ts';
 import type { Crc32 } from '../wal/frame.ts';
@@ -72,13 +72,13 @@ export function payloadFileOf(entry: Entry): PayloadFile {
 }
 
 /** The position of a row's payload in its file, and the maxTimestamp of the previous row in the segment. */
-interface RowPlace {
+interface RowPosition {
   readonly position: number;
   readonly timestampBefore: number;
 }
 
 /** Returns the row's maxTimestamp. */
-export function putIndexRow(bytes: Uint8Array, at: number, entry: Entry, { position, timestampBefore }: RowPlace, crc32: Crc32): number {
+export function putIndexRow(bytes: Uint8Array, at: number, entry: Entry, { position, timestampBefore }: RowPosition, crc32: Crc32): number {
   bytes.set(entry.header, at);
   const maxTimestamp = Math.max(timestampBefore, maxTimestampOf(entry));
   putRest(bytes, at, { version: ROW_VERSION, file: payloadFileOf(entry), position, maxTimestamp, payload: entry.payload }, crc32);
@@ -93,12 +93,12 @@ export function putSparseRow(
   at: number,
   was: IndexRow,
   payload: Uint8Array,
-  { position, timestampBefore }: RowPlace,
+  { position, timestampBefore }: RowPosition,
   crc32: Crc32,
 ): number {
   bytes.set(was.header, at);
   writeInt32(bytes, at + 4, payload.length);
-  writeInt32(bytes, at + 32, payload.length === 0 ? 0 : statedCrc(payload));
+  writeInt32(bytes, at + 32, payload.length === 0 ? 0 : storedCrc(payload));
   writeInt32(bytes, at, crc32(bytes.subarray(at + 4, at + ENTRY_HEADER_BYTES)));
   const file = payload.length === 0 ? PayloadFile.gone : PayloadFile.log;
   const maxTimestamp = payload.length === 0 ? timestampBefore : Math.max(timestampBefore, batchMaxTimestampAt(payload, 0));

@@ -16,7 +16,7 @@ import type { Disk } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Entry } from '../../raft/core/entry.ts';
 import type { LogPosition } from '../../raft/core/types.ts';
-import { BATCH_CRC_START, BATCH_HEADER_BYTES, statedCrc } from '../../record/batch.ts';
+import { BATCH_CRC_START, BATCH_HEADER_BYTES, storedCrc } from '../../record/batch.ts';
 import { MARKER_BYTES, scannedPartOf } from '../../record/marker.ts';
 import { type Checksums, maxTimestampOf, payloadIntact } from '../payload.ts';
 import { isOfRow, type StoredBatches } from './batches.ts';
@@ -192,10 +192,14 @@ export class Segment {
 
   /**
    * Reads up to `bytes` stored bytes, but at least one batch, starting at the batch that holds `offset`. Returns undefined if no batch here
-   * ends above the offset. `room` may supply the buffer. The bytes are not verified: wholeBatches (batches.ts) determines which may
+   * ends above the offset. `allocate` may supply the buffer. The bytes are not verified: wholeBatches (batches.ts) determines which may
    * be served.
    */
-  async readBatches(offset: number, bytes: number, room: (length: number) => Uint8Array | undefined): Promise<StoredBatches | undefined> {
+  async readBatches(
+    offset: number,
+    bytes: number,
+    allocate: (length: number) => Uint8Array | undefined,
+  ): Promise<StoredBatches | undefined> {
     const block = (await this.#loaded()).blockOfOffset(offset);
     if (block === undefined) return undefined;
     const rows = (await this.#block(block)).filter((row) => isInLog(row) && row.nextOffset > offset);
@@ -204,7 +208,7 @@ export class Segment {
     if (row === undefined) return undefined;
     const end = await this.#logEnd();
     const wanted = Math.min(Math.max(bytes, row.length), end - row.position);
-    const stored = await this.#files.read('log', row.position, wanted, room(wanted));
+    const stored = await this.#files.read('log', row.position, wanted, allocate(wanted));
     return { bytes: stored, rows: await this.#rowsUntil(row.position + wanted, rows, (block + 1) * BLOCK_ROWS) };
   }
 
@@ -250,7 +254,7 @@ export class Segment {
     for (const row of rows) {
       const header = scannedPartOf(bytes.subarray(row.position - start, row.position - start + scannedBytes(row)));
       // A row's checksum covers only the header, so the rest of a marker is checked against the batch's own checksum.
-      const isWhole = header.length < MARKER_BYTES || this.#checksums.crc32c(header.subarray(BATCH_CRC_START)) === statedCrc(header);
+      const isWhole = header.length < MARKER_BYTES || this.#checksums.crc32c(header.subarray(BATCH_CRC_START)) === storedCrc(header);
       if (!isWhole) throw this.#corrupt(`entry ${row.index}`);
       if (!isOfRow(row, header, 0, this.#checksums.crc32)) throw this.#corrupt(`entry ${row.index}`);
       if (!visit(header, row.nextOffset)) return false;

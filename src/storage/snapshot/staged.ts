@@ -199,12 +199,12 @@ function isAfter(last: LogPosition, base: SegmentBase): boolean {
 }
 
 function samePosition(last: LogPosition, snapshot: SegmentSnapshot): boolean {
-  const said = positionOf(snapshot);
+  const declared = positionOf(snapshot);
   return (
-    said !== undefined &&
-    said.term === last.term &&
-    said.nextOffset === last.nextOffset &&
-    said.chainHigh === last.chainHigh &&
-    said.chainLow === last.chainLow
+    declared !== undefined &&
+    declared.term === last.term &&
+    declared.nextOffset === last.nextOffset &&
+    declared.chainHigh === last.chainHigh &&
+    declared.chainLow === last.chainLow
   );
 }

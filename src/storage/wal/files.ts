@@ -82,7 +82,7 @@ export class WalFiles {
   }
 
   /** Switches to a free file under a new generation. */
-  turn(generation: number): void {
+  rotate(generation: number): void {
     const next = must(this.#free.shift(), 'a WAL file is free');
     next.generation = generation;
     this.#used.push(next);

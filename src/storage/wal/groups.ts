@@ -43,7 +43,7 @@ export class WalGroup {
    * Whether all entries that are not durable in segments are in memory, and are so few that recycling moves them instead of syncing the
    * segments. A startup or a broker failure leaves thousands of such groups.
    */
-  get isLight(): boolean {
+  get isSmall(): boolean {
     return this.#released <= this.flushed && areFewNoops(this.#entries);
   }
 

@@ -37,7 +37,7 @@ export interface WalRecovery {
   readonly unprovenFiles: readonly number[];
 }
 
-interface Access {
+interface RecoveryContext {
   readonly disk: Disk;
   readonly path: string;
   readonly fileBytes: number;
@@ -47,7 +47,7 @@ interface Access {
 }
 
 /** Reads the write-ahead log in `path`. Its only change on disk is to remove unfinished files, and void files that are now too small. */
-export async function recoverWal(access: Access): Promise<WalRecovery> {
+export async function recoverWal(access: RecoveryContext): Promise<WalRecovery> {
   const opened = await openFiles(access);
   // The process that created the newest file may have been killed before it synced the directory.
   await access.disk.syncDirectory(access.path);
@@ -87,7 +87,7 @@ export interface StoredWalGroup extends RecoveredGroup {
 }
 
 /** Returns what {@link recoverWal} would find, without changing anything. */
-export async function readWal({ disk, path, checksums }: Pick<Access, 'disk' | 'path' | 'checksums'>): Promise<StoredWal> {
+export async function readWal({ disk, path, checksums }: Pick<RecoveryContext, 'disk' | 'path' | 'checksums'>): Promise<StoredWal> {
   const scans: { name: string; bytes: number; scan: ScannedFile | undefined }[] = [];
   for (const name of walFileNames(await disk.list(path))) {
     const file = await disk.open(`${path}/${name}`, { create: false });
@@ -122,7 +122,7 @@ function describeDamage(event: string, { from, to, index, error }: LogFields): s
   return 'this flush frame does not match its checksum';
 }
 
-async function openFiles({ disk, path, checksums }: Access): Promise<{ file: WalFile; scan: ScannedFile | undefined }[]> {
+async function openFiles({ disk, path, checksums }: RecoveryContext): Promise<{ file: WalFile; scan: ScannedFile | undefined }[]> {
   const opened: { file: WalFile; scan: ScannedFile | undefined }[] = [];
   for (const name of walFileNames(await disk.list(path))) {
     const file = await disk.open(`${path}/${name}`, { create: false, synced: true });

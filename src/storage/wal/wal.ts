@@ -156,7 +156,7 @@ export class Wal implements WriteAheadLog {
     return this.append([{ group: key, hardState, truncateTo: undefined, entries }]);
   }
 
-  markWhole(key: GroupKey): Promise<void> {
+  markIntact(key: GroupKey): Promise<void> {
     const group = this.#group(key);
     group.damaged = false;
     this.#queue.push({ group, kind: RowKind.synced, term: 0, index: group.synced, extra: 0, entries: undefined });

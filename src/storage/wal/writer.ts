@@ -12,7 +12,7 @@ import { assert } from '../../base/assert.ts';
 import type { Environment, Logger, Timer } from '../../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import type { GroupKey } from '../../base/ids.ts';
-import { Latencies } from '../../base/latencies.ts';
+import { LatencyHistogram } from '../../base/latency-histogram.ts';
 import type { Entry } from '../../raft/core/entry.ts';
 import type { WalStatistics } from '../types.ts';
 import type { WalFiles } from './files.ts';
@@ -115,8 +115,8 @@ export class WalWriter {
   #closed = false;
   #flushes = 0;
   #bytes = 0;
-  #fileTurns = 0;
-  readonly #latencies = new Latencies();
+  #rotations = 0;
+  readonly #latencies = new LatencyHistogram();
 
   constructor(options: WalOptions, files: WalFiles, groups: Map<GroupKey, WalGroup>, position: WalPosition) {
     const { settings } = options;
@@ -141,7 +141,7 @@ export class WalWriter {
    * `unprovenFiles` hold nothing else. Call it once, before anything else.
    */
   async start(unproven: ReadonlyMap<WalGroup, readonly Entry[]>, unprovenFiles: readonly number[]): Promise<void> {
-    await this.#turn();
+    await this.#rotate();
     for (const [group, entries] of unproven) {
       if (group.forgotten) {
         this.queue.push({ group, kind: RowKind.forget, term: 0, index: 0, extra: 0, entries: undefined });
@@ -160,7 +160,7 @@ export class WalWriter {
     // may still need more files than the limit.
     this.#voidAt = this.#generation;
     while (this.#files.usedCount >= 2 * this.#options.settings.files && !this.#isDense)
-      if (!(await this.#retireOldest())) await this.#turn();
+      if (!(await this.#retireOldest())) await this.#rotate();
     this.#starting = false;
     // The startup is valid only because of its last frame, so that frame needs a mark even though it has no rows.
     this.#marked = false;
@@ -175,7 +175,7 @@ export class WalWriter {
    */
   async #freeUnproven(generations: readonly number[]): Promise<void> {
     this.#oldestGeneration = this.#files.oldestExcept(generations).generation;
-    if (frameBytes(0, 0) > this.#room(false)) await this.#turn();
+    if (frameBytes(0, 0) > this.#remainingBytes(false)) await this.#rotate();
     else await this.#writeFrame([], false);
     for (const generation of generations) {
       this.#touched.delete(generation);
@@ -228,7 +228,7 @@ export class WalWriter {
   }
 
   get statistics(): WalStatistics {
-    return { flushes: this.#flushes, bytes: this.#bytes, fileTurns: this.#fileTurns, latencies: this.#latencies };
+    return { flushes: this.#flushes, bytes: this.#bytes, fileTurns: this.#rotations, latencies: this.#latencies };
   }
 
   #kick(): void {
@@ -247,12 +247,12 @@ export class WalWriter {
   }
 
   async #flushFrame(): Promise<void> {
-    if (this.#preparing === 'moving' && !(await this.#retireOldest())) await this.#turn();
+    if (this.#preparing === 'moving' && !(await this.#retireOldest())) await this.#rotate();
     if (this.queue.empty) return;
     const { records, bytes } = this.queue.take();
     let rowCount = 0;
     for (const record of records) if (record.group !== undefined) rowCount++;
-    if (frameBytes(rowCount, bytes - rowCount * ROW_BYTES) > this.#room(true)) await this.#turn();
+    if (frameBytes(rowCount, bytes - rowCount * ROW_BYTES) > this.#remainingBytes(true)) await this.#rotate();
     const rows: NewRow[] = [];
     for (const record of records) this.#apply(record, rows);
     await this.#writeFrame(rows, false);
@@ -324,7 +324,7 @@ export class WalWriter {
     await file.writeSynced(this.#position, [bytes]);
     this.#flushStartedMs = 0;
     this.#lastFlushMs = this.#options.environment.monotonicMs();
-    this.#latencies.took(this.#lastFlushMs - startedMs);
+    this.#latencies.record(this.#lastFlushMs - startedMs);
     this.#lsn = frame.lsn;
     this.#checksum = checksum;
     if (!this.#rewriting) this.#durableUpTo = frame.lsn;
@@ -335,18 +335,18 @@ export class WalWriter {
   }
 
   /** Switches to a free file, which starts with every group's HardState. */
-  async #turn(): Promise<void> {
+  async #rotate(): Promise<void> {
     while (this.#files.freeCount === 0) {
       if (this.#failure !== undefined) throw this.#failure;
       const full = this.#files.count >= 2 * this.#options.settings.files;
       if (this.#preparing === 'creating' || (this.#preparing === 'syncing' && full)) await this.#preparation;
       else if (this.#preparing !== 'moving' || !(await this.#retireOldest())) await this.#files.create();
     }
-    this.#files.turn(++this.#generation);
+    this.#files.rotate(++this.#generation);
     this.#highest.set(this.#generation, new Map());
     this.#nonce = this.#options.environment.uint32();
     this.#position = 0;
-    this.#fileTurns++;
+    this.#rotations++;
     const rows: NewRow[] = [];
     for (const group of this.#groups.values()) headRows(group, rows);
     const limit = Math.max(1, Math.floor(this.#maxFrameBytes / (2 * ROW_BYTES)) - 1);
@@ -387,7 +387,7 @@ export class WalWriter {
       for (const group of groups) {
         // A sync for an earlier file has often covered this one too.
         const isCovered = group.flushed >= (this.#highest.get(generation)?.get(group) ?? Number.POSITIVE_INFINITY);
-        if (!group.forgotten && !group.isLight && !isCovered) await this.#options.flushSegments(group.key);
+        if (!group.forgotten && !group.isSmall && !isCovered) await this.#options.flushSegments(group.key);
       }
     };
     await Promise.all(Array.from({ length: Math.min(MAX_SYNCS, Math.ceil(touched.size / GROUPS_PER_SYNC)) }, run));
@@ -416,7 +416,7 @@ export class WalWriter {
     do {
       const { records, bytes } = moves.take();
       moved += bytes;
-      if (frameBytes(records.length, bytes - records.length * ROW_BYTES) > this.#room(false)) return false;
+      if (frameBytes(records.length, bytes - records.length * ROW_BYTES) > this.#remainingBytes(false)) return false;
       const rows: NewRow[] = [];
       for (const record of records) this.#apply(record, rows);
       // Declare the file void in the frame with its last moved entries. Then either all of them are durable, or the old file is still
@@ -434,7 +434,7 @@ export class WalWriter {
   }
 
   /** Returns the bytes left in the current file. With `keepReserve`, excludes the space reserved for {@link #retireOldest}. */
-  #room(keepReserve: boolean): number {
+  #remainingBytes(keepReserve: boolean): number {
     const { size } = this.#files.current;
     return size - this.#position - (keepReserve ? Math.min(Math.max(size / 16, MIN_RESERVE_BYTES), size / 4) : 0);
   }

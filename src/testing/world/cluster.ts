@@ -87,7 +87,7 @@ export class SimCluster {
   /** Called for each frame that a broker accepts from another broker's process. */
   onHeard: (from: VirtualEnvironment, lane: Lane, frame: Uint8Array) => void = () => {};
   /** For each broker, when the last machine with a copy of its disk was removed. */
-  readonly #rivalsUntilMs = new Map<number, number>();
+  readonly #duplicatesUntilMs = new Map<number, number>();
 
   constructor(options: SimClusterOptions) {
     this.#options = options;
@@ -154,7 +154,7 @@ export class SimCluster {
       },
       connect: this.network.connectFrom(host, environment),
       createTransport: (options) => {
-        if (!machine.apart && !this.mayTakePart(machine, options.identity)) throw new TakenAway();
+        if (!machine.apart && !this.mayTakePart(machine, options.identity)) throw new StoppedBeforeJoin();
         machine.incarnation = options.identity.incarnation;
         machine.takesPart = true;
         return this.#watched(machine, new RpcPeerTransport(options));
@@ -201,10 +201,11 @@ export class SimCluster {
   #endedItself(machine: SimMachine, error: Error): void {
     const stalled = machine.disk.isStalled;
     this.#kill(machine);
-    if (isOfRemoval(error)) this.#retire(machine);
+    if (isRemovalError(error)) this.#retire(machine);
     // A long disk stall also stops the process (hazard B38). That is valid only if the disk really is stalled.
-    else if (isOfDisk(error) || (isOfStall(error) && stalled)) this.onDiskFailure(machine.id, error);
-    else if (error instanceof TakenAway || (isOfRival(error) && this.#hadRival(machine))) this.onRefused(machine, error);
+    else if (isDiskFault(error) || (isStallError(error) && stalled)) this.onDiskFailure(machine.id, error);
+    else if (error instanceof StoppedBeforeJoin || (isDuplicateProcessError(error) && this.#hadDuplicate(machine)))
+      this.onRefused(machine, error);
     else this.failures.push(error);
   }
 
@@ -257,13 +258,13 @@ export class SimCluster {
   discard(copy: SimMachine): void {
     this.#kill(copy);
     this.copies.delete(copy);
-    if (!copy.apart) this.#rivalsUntilMs.set(copy.id, this.time.nowMs);
+    if (!copy.apart) this.#duplicatesUntilMs.set(copy.id, this.time.nowMs);
   }
 
   /** Returns true if another process ran on a copy of the same disk during this process's lifetime. */
-  #hadRival(machine: SimMachine): boolean {
+  #hadDuplicate(machine: SimMachine): boolean {
     if (machine.apart) return false;
-    if (this.copies.has(machine) || (this.#rivalsUntilMs.get(machine.id) ?? -1) >= machine.startedMs) return true;
+    if (this.copies.has(machine) || (this.#duplicatesUntilMs.get(machine.id) ?? -1) >= machine.startedMs) return true;
     return [...this.copies].some(({ id, apart }) => id === machine.id && !apart);
   }
 
@@ -361,24 +362,24 @@ export interface CopyOptions {
 }
 
 /** A process was stopped before it joined the cluster. See {@link SimCluster.mayTakePart}. */
-class TakenAway extends Error {
-  override readonly name = 'TakenAway';
+class StoppedBeforeJoin extends Error {
+  override readonly name = 'StoppedBeforeJoin';
 }
 
 /** Returns true if the error was caused by an injected disk error. */
-export function isOfDisk(error: unknown): boolean {
+export function isDiskFault(error: unknown): boolean {
   for (let at = error; at instanceof Error; at = at.cause) if (/\b(?:EIO|ENOSPC): injected/.test(at.message)) return true;
   return false;
 }
 
-function isOfRemoval(error: Error): boolean {
+function isRemovalError(error: Error): boolean {
   return error instanceof FlotillaError && error.code === 'DATA_DIRECTORY' && error.message.includes('was removed from the cluster');
 }
 
-function isOfRival(error: Error): boolean {
+function isDuplicateProcessError(error: Error): boolean {
   return error instanceof FlotillaError && error.code === 'DUPLICATE_BROKER_REGISTRATION';
 }
 
-function isOfStall(error: Error): boolean {
+function isStallError(error: Error): boolean {
   return error instanceof FlotillaError && error.code === 'STORAGE_ERROR' && error.message.includes('disk has not finished a flush');
 }

@@ -11,11 +11,11 @@ export class DiskContent {
   /** Marks the pages that are not shared and can be modified in place. */
   #own: boolean[] = [];
 
-  /** Returns a copy of the available bytes in the range, in `room` if it is given. */
-  read(position: number, length: number, room?: Uint8Array): Uint8Array {
+  /** Returns a copy of the available bytes in the range, in `buffer` if it is given. */
+  read(position: number, length: number, buffer?: Uint8Array): Uint8Array {
     const end = Math.min(position + length, this.size);
-    if (end <= position) return room?.subarray(0, 0) ?? new Uint8Array(0);
-    const bytes = room?.subarray(0, end - position).fill(0) ?? new Uint8Array(end - position);
+    if (end <= position) return buffer?.subarray(0, 0) ?? new Uint8Array(0);
+    const bytes = buffer?.subarray(0, end - position).fill(0) ?? new Uint8Array(end - position);
     for (let at = position; at < end; ) {
       const page = Math.floor(at / PAGE_BYTES);
       const from = at - page * PAGE_BYTES;

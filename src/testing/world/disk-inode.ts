@@ -8,7 +8,7 @@ export const SECTOR_BYTES = 512;
 export const newestInode = (): number => inodes;
 
 /** Called for each byte range that has become durable. */
-export type Told = (position: number, length: number) => void;
+export type OnDurable = (position: number, length: number) => void;
 
 let inodes = 0;
 
@@ -30,9 +30,9 @@ export class Inode {
     return this.#seen.size;
   }
 
-  /** Returns a copy of the available bytes in the range, in `room` if it is given. */
-  read(position: number, length: number, room?: Uint8Array): Uint8Array {
-    return this.#seen.read(position, length, room);
+  /** Returns a copy of the available bytes in the range, in `buffer` if it is given. */
+  read(position: number, length: number, buffer?: Uint8Array): Uint8Array {
+    return this.#seen.read(position, length, buffer);
   }
 
   /** Applies a change, which reads see immediately. The caller must never modify its bytes. */
@@ -47,7 +47,7 @@ export class Inode {
   }
 
   /** Completes a sync that covers the first `changes` changes. A failed sync leaves them marked clean but not durable (fsyncgate). */
-  synced(changes: number, failed: boolean, durable: Told): void {
+  synced(changes: number, failed: boolean, durable: OnDurable): void {
     let covered = 0;
     while (covered < this.#pending.length && (this.#pending[covered]?.number ?? 0) <= changes) covered++;
     for (const { change } of this.#pending.splice(0, covered)) if (!failed) this.#keep(change, durable);
@@ -59,35 +59,35 @@ export class Inode {
   }
 
   /** Applies a crash. Each pending change survives completely or not at all, or a write survives in a random subset of its sectors. */
-  settle(random: Random, durable: Told): void {
+  settle(random: Random, durable: OnDurable): void {
     this.#surviving(this.#durable, random, SECTOR_BYTES, durable);
     this.#pending = [];
     this.#seen.copy(this.#durable);
   }
 
   /**
-   * Returns a new inode with a state that a crash could leave now. `tell` receives the copy, and its result receives the unsynced ranges
-   * that survived.
+   * Returns a new inode with a state that a crash could leave now. `listenerFor` receives the copy, and its result receives the unsynced
+   * ranges that survived.
    */
-  settledCopy(random: Random, sectorBytes: number, tell: (copy: Inode) => Told = () => () => {}): Inode {
+  settledCopy(random: Random, sectorBytes: number, listenerFor: (copy: Inode) => OnDurable = () => () => {}): Inode {
     const copy = new Inode(this.directory);
     copy.#durable.copy(this.#durable);
-    this.#surviving(copy.#durable, random, sectorBytes, tell(copy));
+    this.#surviving(copy.#durable, random, sectorBytes, listenerFor(copy));
     copy.#seen.copy(copy.#durable);
     return copy;
   }
 
   /** Returns a new inode that durably holds what reads see now. */
-  seenCopy(tell: (copy: Inode) => Told): Inode {
+  seenCopy(listenerFor: (copy: Inode) => OnDurable): Inode {
     const copy = new Inode(this.directory);
     copy.#durable.copy(this.#seen);
     copy.#seen.copy(this.#seen);
-    const durable = tell(copy);
+    const durable = listenerFor(copy);
     for (const { change } of this.#pending) if ('bytes' in change) durable(change.position, change.bytes.length);
     return copy;
   }
 
-  #surviving(content: DiskContent, random: Random, sectorBytes: number, durable: Told): void {
+  #surviving(content: DiskContent, random: Random, sectorBytes: number, durable: OnDurable): void {
     for (const { change } of this.#pending) {
       const choice = randomBelow(random, 3);
       if (choice === 0) continue;
@@ -101,7 +101,7 @@ export class Inode {
     }
   }
 
-  #keep(change: Change, durable: Told): void {
+  #keep(change: Change, durable: OnDurable): void {
     this.#durable.apply(change);
     if ('bytes' in change) durable(change.position, change.bytes.length);
   }

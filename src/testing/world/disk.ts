@@ -42,8 +42,8 @@ export interface DiskOperation {
  * The outcome of an operation. 'crash' cuts the power while it is in flight. A system error code makes it fail. 'misdirect' silently writes
  * to the wrong position. Undefined lets it succeed.
  */
-export type Fate = 'crash' | 'EIO' | 'ENOSPC' | 'misdirect' | undefined;
-export type Intercept = (operation: DiskOperation) => Fate;
+export type DiskOutcome = 'crash' | 'EIO' | 'ENOSPC' | 'misdirect' | undefined;
+export type Intercept = (operation: DiskOperation) => DiskOutcome;
 
 /** The capacity of a disk without a `fill` fault. */
 const CAPACITY_BYTES = 2 ** 40;
@@ -56,7 +56,7 @@ export class SimDisk implements Disk {
   /** Returns the milliseconds that an operation takes. With 0, it completes in the next turn. */
   latencyMs: (operation: DiskOperation) => number = () => 0;
   /** If true, each read or write randomly takes effect at its start or its end, so concurrent operations are unordered. */
-  disorderly = false;
+  reorders = false;
   /** Called for each range of a file that has become durable. */
   onDurable: ((path: string, inode: Inode, position: number, length: number) => void) | undefined;
   operations = 0;
@@ -76,7 +76,7 @@ export class SimDisk implements Disk {
   #life = 0;
   readonly #faults = new Set<Intercept>();
   readonly #slowness = new Set<() => number>();
-  readonly #fillings = new Set<{ readonly capacity: number; told(): void }>();
+  readonly #fillings = new Set<{ readonly capacity: number; onFull(): void }>();
   readonly #stalls = new Set<{ held(): void }>();
   /** Completions that a stall holds back. */
   #held: (() => void)[] = [];
@@ -123,8 +123,8 @@ export class SimDisk implements Disk {
   copyFrom(original: SimDisk, unsynced: boolean): void {
     const names = unsynced ? original.#names : original.#namesAfterPowerCut(this.#random);
     this.#take(names, (inode, path) => {
-      const tell = (copy: Inode) => (position: number, length: number) => this.onDurable?.(path, copy, position, length);
-      return unsynced ? inode.seenCopy(tell) : inode.settledCopy(this.#random, SECTOR_BYTES, tell);
+      const onDurable = (copy: Inode) => (position: number, length: number) => this.onDurable?.(path, copy, position, length);
+      return unsynced ? inode.seenCopy(onDurable) : inode.settledCopy(this.#random, SECTOR_BYTES, onDurable);
     });
   }
 
@@ -176,11 +176,11 @@ export class SimDisk implements Disk {
   }
 
   /**
-   * Simulates a file system with only `freeBytes` left, until the returned function is called. `told` is called for each operation that
+   * Simulates a file system with only `freeBytes` left, until the returned function is called. `onFull` is called for each operation that
    * fails.
    */
-  fill(freeBytes: number, told: () => void = () => {}): () => void {
-    const filling = { capacity: this.usedBytes + freeBytes, told };
+  fill(freeBytes: number, onFull: () => void = () => {}): () => void {
+    const filling = { capacity: this.usedBytes + freeBytes, onFull };
     this.#fillings.add(filling);
     return () => void this.#fillings.delete(filling);
   }
@@ -325,30 +325,30 @@ export class SimDisk implements Disk {
   run<T>(
     operation: Omit<DiskOperation, 'number'>,
     life: number,
-    effect: ((fate: Fate) => T) | undefined,
-    completion?: (fate: Fate) => void,
+    effect: ((outcome: DiskOutcome) => T) | undefined,
+    completion?: (outcome: DiskOutcome) => void,
   ): Promise<T> {
     if (this.off || life !== this.#life) return new Promise(() => {});
     const numbered = { ...operation, number: ++this.operations };
-    const fate = this.#fateOf(numbered);
-    const late = this.disorderly && (operation.kind === 'read' || operation.kind === 'write') && randomBelow(this.#random, 2) === 0;
+    const outcome = this.#outcomeOf(numbered);
+    const late = this.reorders && (operation.kind === 'read' || operation.kind === 'write') && randomBelow(this.#random, 2) === 0;
     return new Promise((resolve, reject) => {
       let result: T;
       try {
-        if (!late) result = effect?.(fate) as T;
+        if (!late) result = effect?.(outcome) as T;
       } catch (error) {
         this.#complete(numbered, life, () => reject(error));
         return;
       }
-      if (fate === 'crash') {
+      if (outcome === 'crash') {
         this.crash();
         return;
       }
       this.#complete(numbered, life, () => {
-        if (late) result = effect?.(fate) as T;
-        completion?.(fate);
-        if (fate === undefined || fate === 'misdirect') resolve(result);
-        else reject(systemError(fate, `injected, ${operation.kind} of ${operation.path}`));
+        if (late) result = effect?.(outcome) as T;
+        completion?.(outcome);
+        if (outcome === undefined || outcome === 'misdirect') resolve(result);
+        else reject(systemError(outcome, `injected, ${operation.kind} of ${operation.path}`));
       });
     });
   }
@@ -362,23 +362,23 @@ export class SimDisk implements Disk {
     // A failed operation has no effect, but a power cut may happen after the effect.
     const applied =
       effect &&
-      ((fate: Fate) => {
-        if (fate === undefined || fate === 'crash') return effect();
+      ((outcome: DiskOutcome) => {
+        if (outcome === undefined || outcome === 'crash') return effect();
         return undefined as T;
       });
-    return this.run({ kind, path, growth }, this.#life, applied, (fate) => fate === undefined && completion?.());
+    return this.run({ kind, path, growth }, this.#life, applied, (outcome) => outcome === undefined && completion?.());
   }
 
-  #fateOf(operation: DiskOperation): Fate {
+  #outcomeOf(operation: DiskOperation): DiskOutcome {
     if (operation.growth > 0) {
-      for (const { capacity, told } of this.#fillings) {
+      for (const { capacity, onFull } of this.#fillings) {
         if (this.usedBytes + operation.growth <= capacity) continue;
-        told();
+        onFull();
         return 'ENOSPC';
       }
     }
-    const fate = this.intercept?.(operation);
-    if (fate !== undefined || this.#faults.size === 0) return fate;
+    const outcome = this.intercept?.(operation);
+    if (outcome !== undefined || this.#faults.size === 0) return outcome;
     for (const fault of this.#faults) {
       const met = fault(operation);
       if (met !== undefined) return met;
@@ -439,8 +439,8 @@ class SimFile implements DiskFile {
     return this.#run('size', 0, () => this.#inode.size);
   }
 
-  read(position: number, length: number, room?: Uint8Array): Promise<Uint8Array> {
-    return this.#run('read', 0, () => this.#inode.read(position, length, room));
+  read(position: number, length: number, buffer?: Uint8Array): Promise<Uint8Array> {
+    return this.#run('read', 0, () => this.#inode.read(position, length, buffer));
   }
 
   write(position: number, buffers: readonly Uint8Array[]): Promise<void> {
@@ -450,9 +450,9 @@ class SimFile implements DiskFile {
     return this.#run(
       'write',
       growth,
-      (fate) => {
+      (outcome) => {
         this.#disk.bytesWritten += bytes.length;
-        this.#inode.change(this.#placed(position, bytes, fate));
+        this.#inode.change(this.#placed(position, bytes, outcome));
       },
       () => assert(areStill(buffers, bytes), 'a buffer must not change while its write is in flight (B42)', this.path),
     );
@@ -460,8 +460,8 @@ class SimFile implements DiskFile {
 
   sync(): Promise<void> {
     const covered = this.#inode.changes;
-    return this.#run('sync', 0, undefined, (fate) => {
-      this.#inode.synced(covered, fate !== undefined, (position, length) =>
+    return this.#run('sync', 0, undefined, (outcome) => {
+      this.#inode.synced(covered, outcome !== undefined, (position, length) =>
         this.#disk.onDurable?.(this.path, this.#inode, position, length),
       );
     });
@@ -474,8 +474,8 @@ class SimFile implements DiskFile {
   }
 
   truncate(length: number): Promise<void> {
-    return this.#run('truncate', Math.max(0, length - this.#inode.size), (fate) => {
-      if (fate === undefined || fate === 'crash') this.#inode.change({ truncateTo: length });
+    return this.#run('truncate', Math.max(0, length - this.#inode.size), (outcome) => {
+      if (outcome === undefined || outcome === 'crash') this.#inode.change({ truncateTo: length });
     });
   }
 
@@ -492,9 +492,9 @@ class SimFile implements DiskFile {
   }
 
   /** A failed write is applied partially. A misdirected write goes to another position in its file. */
-  #placed(position: number, bytes: Uint8Array, fate: Fate): { position: number; bytes: Uint8Array } {
-    if (fate === 'EIO' || fate === 'ENOSPC') return { position, bytes: bytes.subarray(0, this.#disk.draw(bytes.length + 1)) };
-    if (fate !== 'misdirect') return { position, bytes };
+  #placed(position: number, bytes: Uint8Array, outcome: DiskOutcome): { position: number; bytes: Uint8Array } {
+    if (outcome === 'EIO' || outcome === 'ENOSPC') return { position, bytes: bytes.subarray(0, this.#disk.draw(bytes.length + 1)) };
+    if (outcome !== 'misdirect') return { position, bytes };
     const sectors = Math.max(1, Math.ceil(this.#inode.size / SECTOR_BYTES));
     return { position: this.#disk.draw(sectors) * SECTOR_BYTES + (position % SECTOR_BYTES), bytes };
   }
@@ -502,8 +502,8 @@ class SimFile implements DiskFile {
   async #run<T>(
     kind: DiskOperation['kind'],
     growth: number,
-    effect: ((fate: Fate) => T) | undefined,
-    completion?: (fate: Fate) => void,
+    effect: ((outcome: DiskOutcome) => T) | undefined,
+    completion?: (outcome: DiskOutcome) => void,
   ): Promise<T> {
     assert(!this.#closed, 'the file is open', { kind, path: this.path });
     this.#inFlight++;

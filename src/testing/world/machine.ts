@@ -1,5 +1,5 @@
 import type { Broker } from '../../broker/broker.ts';
-import type { ServedOperations } from '../../broker/operations/served.ts';
+import type { BrokerOperations } from '../../broker/operations/broker-operations.ts';
 import { MemoryStateStore } from '../../storage/memory-state-store.ts';
 import { SimDisk } from './disk.ts';
 import type { SeededRandom } from './random.ts';
@@ -38,13 +38,13 @@ export class SimMachine {
   disk: SimDisk;
   stores: DiskContent['stores'] = new Map();
   /** True if the disk may return data that differs from what was written. */
-  rots = false;
+  hasBitRot = false;
   /** True if the disk was replaced by an empty or an older one. */
   wiped = false;
   environment: VirtualEnvironment | undefined;
   broker: Broker | undefined;
   /** The operations that the broker serves to clients that do not use gRPC. */
-  operations: Promise<ServedOperations> | undefined;
+  operations: Promise<BrokerOperations> | undefined;
   /** The entries of `controller.quorum.voters` that this machine's process was started with. */
   voters: readonly string[] = [];
   /** When the process started. */
@@ -73,11 +73,11 @@ export class SimMachine {
 
   /** Replaces the disk with an empty one. */
   wipe(born: (disk: SimDisk) => void = () => {}): void {
-    const { latencyMs, disorderly } = this.disk;
-    const disk = Object.assign(this.#newDisk(), { latencyMs, disorderly });
+    const { latencyMs, reorders } = this.disk;
+    const disk = Object.assign(this.#newDisk(), { latencyMs, reorders });
     born(disk);
     this.replaceDisk({ disk, stores: new Map() });
-    this.rots = false;
+    this.hasBitRot = false;
     this.wiped = true;
   }
 
@@ -87,8 +87,8 @@ export class SimMachine {
    * still empty.
    */
   copyOf(original: SimMachine, unsynced: boolean, born: (disk: SimDisk) => void = () => {}): DiskContent {
-    const { latencyMs, disorderly } = original.disk;
-    const disk = Object.assign(this.#newDisk(), { latencyMs, disorderly });
+    const { latencyMs, reorders } = original.disk;
+    const disk = Object.assign(this.#newDisk(), { latencyMs, reorders });
     born(disk);
     disk.copyFrom(original.disk, unsynced);
     return { disk, stores: new Map([...original.stores].map(([path, store]) => [path, copyOfStore(store)])) };

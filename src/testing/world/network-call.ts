@@ -32,7 +32,7 @@ export interface CallNetwork {
   /** Returns the `address:port` that a server sees for a caller on that host. */
   peerOf(host: string): string;
   /** Records a broken connection that a server has not noticed yet. @returns A function that notifies the server once. */
-  untold(server: VirtualEnvironment, broken: () => void): () => void;
+  deferBreak(server: VirtualEnvironment, broken: () => void): () => void;
 }
 
 export class SimChannel implements RpcChannel {
@@ -149,9 +149,9 @@ export class SimChannel implements RpcChannel {
     };
     pipe.onBreak = (reason) => {
       const error = new FlotillaError('NETWORK_EXCEPTION', `The connection to ${this.address} broke: ${sentenceOf(reason)}`);
-      pipe.tell('down', () => closeClient(error));
-      const told = this.#network.untold(pipe.serverEnvironment, () => server.broken(error));
-      pipe.tell('up', told);
+      pipe.notifyBroken('down', () => closeClient(error));
+      const notify = this.#network.deferBreak(pipe.serverEnvironment, () => server.broken(error));
+      pipe.notifyBroken('up', notify);
     };
     return {
       send: (message, sent) => {

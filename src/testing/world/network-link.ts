@@ -7,7 +7,7 @@ export interface LinkFault {
   /** The bandwidth in bytes per millisecond, shared by all connections. */
   readonly bytesPerMs?: number;
   /** Called for each delivery that the fault delays. */
-  readonly bite?: () => void;
+  readonly onDelay?: () => void;
 }
 
 /** The network's behavior without faults. TCP turns a lost packet into a delay, so loss is modeled as delay. */
@@ -39,7 +39,7 @@ export class Link {
   readonly #faults = new Set<LinkFault>();
   #freeAtMs = 0;
   /** The number of deliveries that were delayed or lost for a reason other than normal latency. */
-  hindered = 0;
+  disrupted = 0;
 
   constructor(network: LinkNetwork, from: string, to: string) {
     this.#network = network;
@@ -67,9 +67,9 @@ export class Link {
     this.#freeAtMs = 0;
   }
 
-  swallowed(): void {
-    this.hindered++;
-    for (const { blocked, bite } of this.#faults) if (blocked === true) bite?.();
+  recordLoss(): void {
+    this.disrupted++;
+    for (const { blocked, onDelay } of this.#faults) if (blocked === true) onDelay?.();
   }
 
   /** Returns how long it takes to deliver this many bytes, starting now. */
@@ -78,16 +78,16 @@ export class Link {
     let delay = random.between(shape.minDelayMs, shape.maxDelayMs);
     for (let again = RETRANSMISSION_MS; shape.loss > 0 && random.chance(shape.loss); again *= 2) {
       delay += again;
-      this.hindered++;
+      this.disrupted++;
     }
-    if (this.#faults.size > 0) this.hindered++;
-    for (const { extraMs, bytesPerMs, bite } of this.#faults) {
+    if (this.#faults.size > 0) this.disrupted++;
+    for (const { extraMs, bytesPerMs, onDelay } of this.#faults) {
       if (extraMs !== undefined) delay += extraMs();
       if (bytesPerMs !== undefined) {
         this.#freeAtMs = Math.min(Math.max(this.#freeAtMs, nowMs) + bytes / bytesPerMs, nowMs + MAX_BACKLOG_MS);
         delay += this.#freeAtMs - nowMs;
       }
-      bite?.();
+      onDelay?.();
     }
     return delay;
   }

@@ -27,7 +27,7 @@ export interface PipeNetwork {
   closed(pipe: Pipe): void;
 }
 
-interface Parcel {
+interface Packet {
   readonly bytes: number;
   readonly deliver: () => void;
 }
@@ -36,7 +36,7 @@ interface Parcel {
 class Lane {
   readonly link: Link;
   readonly receiver: VirtualEnvironment;
-  queue: Parcel[] = [];
+  queue: Packet[] = [];
   moving = false;
   /** True while the receiver is not reading. */
   held = false;
@@ -110,7 +110,7 @@ export class Pipe {
   }
 
   /** Notifies one end that the connection broke. This takes one link delay, or the keepalive time if nothing gets through. */
-  tell(direction: Direction, task: () => void): void {
+  notifyBroken(direction: Direction, task: () => void): void {
     const { link, receiver } = this.lanes[direction];
     const { time } = this.network;
     time.schedule(this.#silenced || link.isBlocked ? KEEPALIVE_MS : link.delayMs(time.nowMs, 0), task, receiver);
@@ -147,17 +147,17 @@ export class Pipe {
   #move(lane: Lane): void {
     if (lane.moving || lane.held || !this.#open || lane.queue.length === 0 || this.#silenced) return;
     if (lane.link.isBlocked) {
-      lane.link.swallowed();
+      lane.link.recordLoss();
       this.stalled = true;
       this.#watch();
       return;
     }
     lane.moving = true;
     // All queued data travels together, like the content of a socket buffer.
-    const parcels = lane.queue;
+    const packets = lane.queue;
     lane.queue = [];
     let bytes = 0;
-    for (const parcel of parcels) bytes += parcel.bytes;
+    for (const packet of packets) bytes += packet.bytes;
     const { time } = this.network;
     time.schedule(
       lane.link.delayMs(time.nowMs, bytes),
@@ -165,16 +165,16 @@ export class Pipe {
         lane.moving = false;
         // Data that was in flight when the connection went silent is lost.
         if (this.#silenced) return;
-        for (let at = 0; at < parcels.length; at++) {
+        for (let at = 0; at < packets.length; at++) {
           if (!this.#open || lane.receiver.killed) return;
           if (lane.held) {
-            lane.queue = parcels.slice(at).concat(lane.queue);
+            lane.queue = packets.slice(at).concat(lane.queue);
             return;
           }
-          const parcel = parcels[at] as Parcel;
+          const packet = packets[at] as Packet;
           const full = lane.buffered >= STREAM_BUFFER_BYTES;
-          lane.buffered -= parcel.bytes;
-          parcel.deliver();
+          lane.buffered -= packet.bytes;
+          packet.deliver();
           if (full && lane.buffered < STREAM_BUFFER_BYTES) lane.onDrain();
         }
         this.#move(lane);

@@ -31,7 +31,7 @@ export class SimNetwork implements LinkNetwork, PipeNetwork, CallNetwork {
   readonly #numbers = new Map<string, number>();
   #pipes = new Set<Pipe>();
   /** The servers that have not yet noticed the end of a connection, keyed by the function that notifies them. */
-  readonly #untold = new Map<() => void, VirtualEnvironment>();
+  readonly #deferredBreaks = new Map<() => void, VirtualEnvironment>();
 
   constructor(time: VirtualTime, random: SeededRandom) {
     this.time = time;
@@ -61,18 +61,18 @@ export class SimNetwork implements LinkNetwork, PipeNetwork, CallNetwork {
         for (const address of addresses.values()) if (this.#served.get(address)?.environment === environment) this.#served.delete(address);
         for (const pipe of pipes()) pipe.break('the server closed');
         // The server's own end of each connection closes immediately, regardless of the other end.
-        for (const [tell, server] of this.#untold) if (server === environment) tell();
+        for (const [notify, server] of this.#deferredBreaks) if (server === environment) notify();
       },
     };
   }
 
   /** Records a broken connection that a server has not noticed yet. @returns A function that notifies the server once. */
-  untold(server: VirtualEnvironment, broken: () => void): () => void {
-    const tell = () => {
-      if (this.#untold.delete(tell)) broken();
+  deferBreak(server: VirtualEnvironment, broken: () => void): () => void {
+    const notify = () => {
+      if (this.#deferredBreaks.delete(notify)) broken();
     };
-    this.#untold.set(tell, server);
-    return tell;
+    this.#deferredBreaks.set(notify, server);
+    return notify;
   }
 
   /** Resets the sockets of a process that died. */
@@ -132,7 +132,7 @@ export class SimNetwork implements LinkNetwork, PipeNetwork, CallNetwork {
   /** Breaks the connections between two hosts, and returns their number. */
   reset(a: string, b: string): number {
     const broken = [...this.#pipes].filter((pipe) => pipe.joins(a, b));
-    this.link(a, b).hindered++;
+    this.link(a, b).disrupted++;
     for (const pipe of broken) pipe.break('connection reset');
     return broken.length;
   }
@@ -140,7 +140,7 @@ export class SimNetwork implements LinkNetwork, PipeNetwork, CallNetwork {
   /** Silences the existing connections between two hosts permanently, and returns their number. New connections work. */
   silence(a: string, b: string): number {
     const silenced = [...this.#pipes].filter((pipe) => pipe.joins(a, b));
-    this.link(a, b).hindered++;
+    this.link(a, b).disrupted++;
     for (const pipe of silenced) pipe.silence();
     return silenced.length;
   }

@@ -56,7 +56,7 @@ export class VirtualTime {
   }
 
   /** From now on, time advances only with events. */
-  stand(): void {
+  stopRealTime(): void {
     this.#now = this.nowMs;
     this.sinceLastEventMs = undefined;
   }
@@ -94,7 +94,7 @@ export class VirtualTime {
     return new Promise((resolve, reject) => {
       const turn = () => {
         try {
-          const result = this.runEvents(done, until, EVENTS_A_MACROTASK);
+          const result = this.runEvents(done, until, EVENTS_PER_MACROTASK);
           if (result === undefined) nodeEnvironment.nextTurn(turn);
           else resolve(result);
         } catch (error) {
@@ -244,7 +244,7 @@ function before(a: Event, b: Event): boolean {
 }
 
 /** How many events run before the loop yields to the real event loop. */
-const EVENTS_A_MACROTASK = 2_000;
+const EVENTS_PER_MACROTASK = 2_000;
 
 /**
  * Runs all pending promise continuations. Call it only from a macrotask, because it does nothing inside a microtask. A `setImmediate` after
@@ -283,7 +283,7 @@ export class VirtualEnvironment implements Environment {
     this.random = random;
   }
 
-  static alone(seed = 1): VirtualEnvironment {
+  static standalone(seed = 1): VirtualEnvironment {
     return new VirtualEnvironment(new VirtualTime(), new SeededRandom(seed));
   }
 

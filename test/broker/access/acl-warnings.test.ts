@@ -1,6 +1,6 @@
 /** The cached list of ACLs without effect follows both the ACLs and the users. */
 import { expect, it } from 'vitest';
-import { Rights } from '../../../src/broker/access/rights/rights.ts';
+import { BrokerAuthorizer } from '../../../src/broker/access/authorization/broker-authorizer.ts';
 import type { Acl } from '../../../src/security/acl.ts';
 import { LoginRig } from './login-rig.ts';
 
@@ -11,7 +11,7 @@ const aclOf = (principal: string): Acl => ({
 
 it('the problems are found again when only the ACLs change, and when only the users change', async () => {
   const rig = new LoginRig();
-  const rights = new Rights({
+  const rights = new BrokerAuthorizer({
     security: rig.config.security,
     metadata: rig.metadata,
     environment: rig.environment,

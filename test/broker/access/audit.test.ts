@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type LogFields, silentLogger } from '../../../src/base/environment.ts';
-import { Audit, MAX_TEXT, MAX_WAITING_CHANGES } from '../../../src/broker/access/rights/audit.ts';
-import { MAX_REPEATED } from '../../../src/broker/access/rights/audit-repeats.ts';
+import { Audit, MAX_TEXT, MAX_WAITING_CHANGES } from '../../../src/broker/access/authorization/audit.ts';
+import { MAX_REPEATED } from '../../../src/broker/access/authorization/audit-repeats.ts';
 import { loadConfig } from '../../../src/broker/config/config.ts';
 import type { Acl } from '../../../src/security/acl.ts';
 import { BROKER } from '../../../src/security/principal.ts';
@@ -97,7 +97,7 @@ describe('the audit log', () => {
     for (let n = 0; n < MAX_WAITING_CHANGES + 2 + 7; n++) audit.changed(ann, 'acl-created', {});
     wait(2);
     expect(lines.filter(({ event }) => event === 'audit.left-out')).toEqual([{ event: 'audit.left-out', brokerId: 1, count: 12 }]);
-    expect(audit.leftOut).toBe(12);
+    expect(audit.dropped).toBe(12);
   });
 
   it('reports how many events a full disk lost once there is space again', () => {

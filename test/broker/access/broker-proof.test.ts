@@ -23,27 +23,27 @@ describe('the proof of the secret', () => {
   it('is valid only at the process that answered the request', () => {
     const [callee, restarted] = [proofWith(), proofWith()];
     const request = proofWith().request(two);
-    const authorization = request.authorization(callee.answer(request.headers, broker(2))) ?? '';
+    const authorization = request.authorization(callee.respond(request.headers, broker(2))) ?? '';
     expect([callee.accepts(authorization), restarted.accepts(authorization)]).toEqual([true, false]);
     expect(JSON.stringify([request.headers, authorization])).not.toContain(SECRET);
   });
 
   it('rejects an answer that was made for another request', () => {
     const caller = proofWith();
-    const earlier = proofWith().answer(caller.request(two).headers, broker(2));
+    const earlier = proofWith().respond(caller.request(two).headers, broker(2));
     expect(caller.request(two).authorization(earlier)).toBeUndefined();
   });
 
   it('is not given to a caller without the secret', () => {
     for (const headers of [{}, proofWith('the secret of somebody else').request(two).headers])
-      expect(() => proofWith().answer(headers, broker(2))).toThrow(/different secrets/);
+      expect(() => proofWith().respond(headers, broker(2))).toThrow(/different secrets/);
   });
 
   it('cannot be relayed to a different broker', () => {
     const { headers } = proofWith().request(two);
-    expect(() => proofWith().answer(headers, broker(3))).toThrow(/Broker 3 answers where broker 2 is expected/);
+    expect(() => proofWith().respond(headers, broker(3))).toThrow(/Broker 3 answers where broker 2 is expected/);
     // Broker 3 may have taken over the address.
-    expect(proofWith().answer(headers, { ...broker(3), addresses: [two.address] }).proof).not.toBe('');
+    expect(proofWith().respond(headers, { ...broker(3), addresses: [two.address] }).proof).not.toBe('');
   });
 });
 

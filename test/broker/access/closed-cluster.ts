@@ -4,7 +4,7 @@ import type { LogFields, Logger } from '../../../src/base/environment.ts';
 import { Client } from '../../../src/client/client.ts';
 import { AUTHORIZATION_HEADER, type RpcChannel } from '../../../src/rpc/types.ts';
 import { hostOf, SimCluster } from '../../../src/testing/world/cluster.ts';
-import { stopAll } from '../../sim/books.ts';
+import { stopAll } from '../../sim/resource-leaks.ts';
 
 export type Settings = Readonly<Record<string, string | number>>;
 

@@ -2,13 +2,13 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { type ErrorCode, FlotillaError } from '../../../src/base/errors.ts';
 import { type TopicId, topicIdToBytes } from '../../../src/base/ids.ts';
-import { type Action, actions } from '../../../src/broker/access/rights/actions.ts';
-import { Rights } from '../../../src/broker/access/rights/rights.ts';
-import { isBetweenBrokers, Switchboard } from '../../../src/broker/rpc/switchboard.ts';
+import { type Action, actions } from '../../../src/broker/access/authorization/actions.ts';
+import { BrokerAuthorizer } from '../../../src/broker/access/authorization/broker-authorizer.ts';
+import { Dispatcher, isBetweenBrokers } from '../../../src/broker/rpc/dispatcher.ts';
 import { Logins } from '../../../src/gen/flotilla/v1/login_pb.ts';
 import { apis } from '../../../src/kafka/apis.ts';
-import { GuardedCluster, textOfAnswer } from './guarded-cluster.ts';
-import { cases, exceptions, type RightsCase, type Subject } from './rights-cases.ts';
+import { type AuthorizationCase, cases, exceptions, type Subject } from './authorization-cases.ts';
+import { GuardedCluster, textOfResponse } from './guarded-cluster.ts';
 
 let cluster: GuardedCluster;
 beforeAll(async () => {
@@ -27,7 +27,7 @@ const refusals: Readonly<Record<string, ErrorCode>> = {
 
 /** Returns all error codes anywhere in a response. */
 function codesOf(answer: unknown): readonly ErrorCode[] {
-  const numbers = Array.from(textOfAnswer(answer).matchAll(/"(?:errorCode|partitionErrorCode|code)":(-?[1-9]\d*)/g), ([, number]) =>
+  const numbers = Array.from(textOfResponse(answer).matchAll(/"(?:errorCode|partitionErrorCode|code)":(-?[1-9]\d*)/g), ([, number]) =>
     Number(number),
   );
   return [...new Set(numbers)].map((number) => FlotillaError.fromNumber(number, '').code);
@@ -45,7 +45,7 @@ function absent(number: number): Subject {
   return { name, topicId, bytes: topicIdToBytes(topicId), groupId: name, transactionalId: name, producerId: 0 };
 }
 
-async function subjectOf({ creates, needs }: RightsCase, number: number): Promise<Subject> {
+async function subjectOf({ creates, needs }: AuthorizationCase, number: number): Promise<Subject> {
   if (creates) return absent(number);
   const topic = await cluster.topic(needs.includes('alter topic') ? `growing-${number}` : 'orders');
   const groupId = `billing-${number}.`;
@@ -60,7 +60,7 @@ function grant(needs: readonly string[], { name, groupId, transactionalId }: Sub
   return cluster.grant(...needs.map((right) => `${right} ${names[right.split(' ')[1] ?? ''] ?? ''}`.trim()));
 }
 
-async function expectRefused(one: RightsCase, subject: Subject, missing: string, number: number): Promise<void> {
+async function expectRefused(one: AuthorizationCase, subject: Subject, missing: string, number: number): Promise<void> {
   const type = missing.split(' ')[1] ?? '';
   await grant(
     one.needs.filter((right) => right !== missing),
@@ -68,7 +68,7 @@ async function expectRefused(one: RightsCase, subject: Subject, missing: string,
   );
   const before = ends();
   const answer = await one.ask(cluster, subject);
-  const text = textOfAnswer(answer);
+  const text = textOfResponse(answer);
   expect(codesOf(answer), text).toEqual(one.lists === undefined ? [refusals[type]] : []);
   expect(ends()).toBe(before);
   expect(text).not.toMatch(/hidden-|a note|86400123/);
@@ -78,18 +78,18 @@ async function expectRefused(one: RightsCase, subject: Subject, missing: string,
   const field = type === 'topic' ? 'name' : 'groupId';
   const other = absent(number)[field];
   const ofAbsent = await one.ask(cluster, { ...subject, [field]: other });
-  expect(textOfAnswer(ofAbsent).replaceAll(other, subject[field])).toBe(text);
+  expect(textOfResponse(ofAbsent).replaceAll(other, subject[field])).toBe(text);
 }
 
 it.each(cases.map((one, number) => ({ ...one, number })))('$protocol $api needs $needs', async ({ number, ...one }) => {
   const subject = await subjectOf(one, number);
   for (const missing of one.needs) await expectRefused(one, subject, missing, number);
   await grant(one.needs, subject);
-  const spies = (['require', 'refusal', 'check', 'allows'] as const).map((method) => vi.spyOn(Rights.prototype, method));
+  const spies = (['require', 'refusal', 'check', 'allows'] as const).map((method) => vi.spyOn(BrokerAuthorizer.prototype, method));
   const answer = await one.ask(cluster, subject);
   const asked = spies.flatMap((spy) => spy.mock.calls.map(([, action]) => action as Action));
   for (const spy of spies) spy.mockRestore();
-  const text = textOfAnswer(answer);
+  const text = textOfResponse(answer);
   expect(codesOf(answer), text).toEqual(one.gets === undefined ? [] : [one.gets]);
   expect(text).not.toContain('hidden-topic');
   if (one.lists !== undefined) expect(text).toContain(subject[one.lists]);
@@ -99,7 +99,7 @@ it.each(cases.map((one, number) => ({ ...one, number })))('$protocol $api needs 
 });
 
 it('every API and method has a test case or a listed exception, and the table of actions names no others', () => {
-  const { unary, streams } = new Switchboard({ monotonicMs: () => 0 });
+  const { unary, streams } = new Dispatcher({ monotonicMs: () => 0 });
   const methods = [...[...unary.values(), ...streams.values()].map(({ method }) => method), ...Logins.methods];
   const forClients = methods.filter((method) => !isBetweenBrokers(method));
   const served = new Set([...Array.from(apis.values(), ({ name }) => `kafka ${name}`), ...forClients.map(({ name }) => `grpc ${name}`)]);

@@ -1,9 +1,9 @@
 /** Simulated brokers with an authorizer. Bob is a super user, and Alice has the rights that a test gives her. */
 import { create, type DescMethod, type MessageInitShape, type MessageShape } from '@bufbuild/protobuf';
 import { type TopicId, topicIdToBytes } from '../../../src/base/ids.ts';
+import type { BrokerOperations } from '../../../src/broker/operations/broker-operations.ts';
 import type { Call } from '../../../src/broker/operations/call.ts';
 import { createAcls, deleteAcls } from '../../../src/broker/operations/security/acls.ts';
-import type { ServedOperations } from '../../../src/broker/operations/served.ts';
 import { createTopic } from '../../../src/broker/operations/topics.ts';
 import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { saslAuthenticate } from '../../../src/kafka/api/sasl-authenticate.ts';
@@ -41,7 +41,7 @@ export function aclOf(text: string): Acl {
 }
 
 /** Converts a response, including its bigints and bytes, to searchable text. */
-export function textOfAnswer(answer: unknown): string {
+export function textOfResponse(answer: unknown): string {
   return JSON.stringify(answer, function (this: Record<string, unknown>, key, value) {
     if (this[key] instanceof Uint8Array) return Buffer.from(this[key]).toString('latin1');
     return typeof value === 'bigint' ? String(value) : value;
@@ -50,14 +50,14 @@ export function textOfAnswer(answer: unknown): string {
 
 export class GuardedCluster extends ClosedCluster {
   /** The operations of broker 1. */
-  served!: ServedOperations;
+  served!: BrokerOperations;
   /** Alice's connection to broker 1. */
   kafka!: KafkaCaller;
   #channel!: RpcChannel;
 
   static async open(brokers = 1): Promise<GuardedCluster> {
     const guarded = await new GuardedCluster(brokers, () => GUARDED).start();
-    guarded.served = await guarded.settle(guarded.cluster.machine(1).operations as Promise<ServedOperations>);
+    guarded.served = await guarded.settle(guarded.cluster.machine(1).operations as Promise<BrokerOperations>);
     guarded.kafka = await guarded.logIn();
     guarded.#channel = guarded.channel(1);
     return guarded;

@@ -34,7 +34,7 @@ describe.each(ORDERS)('SASL listeners, used in the order %j', (order) => {
       verify: async (token: string) => (token === issuer ? { subject: 'erin', expiresMs: 1e13 } : { refused: 'it names another issuer' }),
       close() {},
     });
-    const audit = { login() {}, loginFate() {} };
+    const audit = { login() {}, loginEvent() {} };
     const { config, environment } = rig;
     const logins = new Logins({ security: config.security, environment, cryptography: nodeCryptography, audit, openTokenVerifier });
     logins.follow(rig.metadata);

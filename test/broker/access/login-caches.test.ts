@@ -1,8 +1,8 @@
 /** What a broker remembers of one login must not answer for another that differs from it in a single part. */
 import { describe, expect, it } from 'vitest';
+import { BoundedMap } from '../../../src/broker/access/logins/bounded-map.ts';
 import { FailedLogins, FREE_FAILURES } from '../../../src/broker/access/logins/failed-logins.ts';
 import type { Origin } from '../../../src/broker/access/logins/logins.ts';
-import { Memory } from '../../../src/broker/access/logins/memory.ts';
 import { Decoys } from '../../../src/broker/access/logins/password-decoys.ts';
 import { nodeCryptography } from '../../../src/platform/cryptography.ts';
 import type { ScramCredential, ScramMechanism } from '../../../src/security/credential.ts';
@@ -98,7 +98,7 @@ it('a successful login spares only its own name at its own network the delay, an
 });
 
 it('a full cache keeps the entries that were set last, however many have passed through it', () => {
-  const memory = new Memory<number>(3);
+  const memory = new BoundedMap<number>(3);
   for (let n = 0; n < 10; n++) {
     memory.set('renewed', n);
     memory.set(`${n}`, n);

@@ -2,9 +2,9 @@
 import { toBase64 } from '../../../src/base/base64.ts';
 import type { Cryptography } from '../../../src/base/cryptography.ts';
 import type { ClusterId } from '../../../src/base/ids.ts';
-import type { TokenVerdict } from '../../../src/base/token-verifier.ts';
+import type { TokenVerification } from '../../../src/base/token-verifier.ts';
+import type { AuditedLogin } from '../../../src/broker/access/authorization/audit.ts';
 import { Logins, type Origin } from '../../../src/broker/access/logins/logins.ts';
-import type { AuditedLogin } from '../../../src/broker/access/rights/audit.ts';
 import { type BrokerConfig, loadConfig } from '../../../src/broker/config/config.ts';
 import { applySecurityRecord } from '../../../src/metadata/security-apply.ts';
 import type { SecurityRecord } from '../../../src/metadata/security-records.ts';
@@ -45,7 +45,7 @@ export class LoginRig {
   /** The hash and the iterations of each password that the broker has salted. */
   readonly salted: string[] = [];
   /** The issuer's verdict on each bearer token. If the value is an error, it is thrown. */
-  readonly bearers = new Map<string, TokenVerdict | Error>();
+  readonly bearers = new Map<string, TokenVerification | Error>();
 
   /** `settings` replace those of {@link SASL_SETTINGS} with the same key. */
   constructor(settings: readonly string[] = [], { isServing = true, base = SASL_SETTINGS } = {}) {
@@ -66,7 +66,7 @@ export class LoginRig {
       cryptography: { ...nodeCryptography, saltPassword },
       audit: {
         login: (login) => void this.audited.push(login),
-        loginFate: (fate, { principal }) => void this.fates.push(`${fate} ${principal}`),
+        loginEvent: (fate, { principal }) => void this.fates.push(`${fate} ${principal}`),
       },
       openTokenVerifier: async () => ({ verify, close() {} }),
     });

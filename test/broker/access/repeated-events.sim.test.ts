@@ -1,11 +1,11 @@
 /** Which audit events and warnings count as repeats, and that the limits on them have all their room again after a flood. */
 import { describe, expect, it } from 'vitest';
 import { type LogFields, silentLogger } from '../../../src/base/environment.ts';
+import { Audit, MAX_WAITING_CHANGES } from '../../../src/broker/access/authorization/audit.ts';
+import { MAX_REPEATED, REPEATS_EVERY_MS, Repeats } from '../../../src/broker/access/authorization/audit-repeats.ts';
 import { RefusalLog } from '../../../src/broker/access/brokers/refusals.ts';
-import { Audit, MAX_WAITING_CHANGES } from '../../../src/broker/access/rights/audit.ts';
-import { MAX_REPEATED, REPEATS_EVERY_MS, Repeats } from '../../../src/broker/access/rights/audit-repeats.ts';
 import { loadConfig } from '../../../src/broker/config/config.ts';
-import { Heard } from '../../port/speaking.ts';
+import { Received } from '../../port/echo-protocol.ts';
 import { ManualEnvironment } from '../manual-environment.ts';
 
 const ann = { principal: 'User:ann', host: '10.0.0.1', listener: 'CLIENT' };
@@ -35,7 +35,7 @@ describe('the audit log', () => {
   it('logs each renewal and expiry that differs from another in one field, and no repeat', () => {
     const { audit, lines } = auditOf(100);
     const fates = (['renewed', 'expired'] as const).flatMap((fate) => callers.map((caller) => [fate, caller] as const));
-    for (const [fate, caller] of [...fates, ...fates]) audit.loginFate(fate, caller);
+    for (const [fate, caller] of [...fates, ...fates]) audit.loginEvent(fate, caller);
     expect(lines).toMatchObject(fates.map(([fate, caller]) => ({ event: `audit.login-${fate}`, ...caller })));
   });
 
@@ -55,7 +55,7 @@ describe('the audit log', () => {
       for (let n = 0; n < MAX_WAITING_CHANGES + perSecond; n++) audit.changed({ ...ann, clientId: '' }, 'acl-created', {});
       for (let second = 0; second < 5; second++) environment.advance(1000);
     }
-    expect([lines.length, audit.leftOut]).toEqual([2 * (MAX_WAITING_CHANGES + perSecond), 0]);
+    expect([lines.length, audit.dropped]).toEqual([2 * (MAX_WAITING_CHANGES + perSecond), 0]);
   });
 });
 
@@ -68,7 +68,7 @@ it('the table of repeats takes the same number of events in every flood, whether
     for (const key of added.slice(0, 10)) repeats.repeat(key);
     for (let minute = 0; minute < 2; minute++) {
       nowMs += REPEATS_EVERY_MS;
-      repeats.tellDue(nowMs, () => true);
+      repeats.emitDue(nowMs, () => true);
     }
     expect([added.length, repeats.isEmpty]).toEqual([MAX_REPEATED, true]);
   }
@@ -76,7 +76,7 @@ it('the table of repeats takes the same number of events in every flood, whether
 
 describe('warnings about refused brokers', () => {
   it('are repeats only if the event and all fields are the same', () => {
-    const log = new Heard();
+    const log = new Received();
     const refusals = new RefusalLog(new ManualEnvironment(), log);
     const fields = { host: '10.0.0.1', listener: 'A', reason: 'no proof' };
     const others = [{}, { host: '10.0.0.2' }, { listener: 'B' }, { reason: 'no certificate' }];
@@ -89,7 +89,7 @@ describe('warnings about refused brokers', () => {
   });
 
   it('are limited to 16 in every minute', () => {
-    const [environment, log] = [new ManualEnvironment(), new Heard()];
+    const [environment, log] = [new ManualEnvironment(), new Received()];
     const refusals = new RefusalLog(environment, log);
     for (let minute = 0; minute < 3; minute++) {
       for (let n = 0; n < 50; n++) refusals.warn('broker.not-accepted', { host: `10.0.${minute}.${n}` });

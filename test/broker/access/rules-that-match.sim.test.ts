@@ -1,8 +1,8 @@
 /** Tests that a rule means the same to whoever adds it, checks it and enforces it, and that the last administrator stays one. */
 import { expect, onTestFinished, test } from 'vitest';
+import type { BrokerOperations } from '../../../src/broker/operations/broker-operations.ts';
 import { createAcls, deleteAcls } from '../../../src/broker/operations/security/acls.ts';
 import { alterUsers, type UserChange } from '../../../src/broker/operations/security/users.ts';
-import type { ServedOperations } from '../../../src/broker/operations/served.ts';
 import { createTopic } from '../../../src/broker/operations/topics.ts';
 import { applyRecords } from '../../../src/metadata/apply.ts';
 import type { MetadataStore } from '../../../src/metadata/view.ts';
@@ -24,7 +24,7 @@ test('a name with colons is a user to the SDK, and a principal that no login giv
     ]),
   );
   expect(await guarded.settle(acls.check({ ...ORDERS, principal: ACCOUNT }))).toMatchObject({ allowed: false });
-  expect(guarded.served.broker.rights.allows(callAs(`User:${ACCOUNT}`).caller, 'produce', 'orders')).toBe(false);
+  expect(guarded.served.broker.authorizer.allows(callAs(`User:${ACCOUNT}`).caller, 'produce', 'orders')).toBe(false);
   expect(await guarded.settle(acls.list({ principal: ACCOUNT }))).toMatchObject([{ principal: `User:${ACCOUNT}` }]);
   expect(await guarded.settle(acls.delete({ principal: ACCOUNT }))).toHaveLength(1);
 
@@ -89,7 +89,7 @@ async function withStoredUsers(settings: Settings) {
     ...{ 'sasl.enabled.mechanisms': 'SCRAM-SHA-512', ...settings },
   });
   await closed.ready(1);
-  const served = await closed.settle(closed.cluster.machine(1).operations as Promise<ServedOperations>);
+  const served = await closed.settle(closed.cluster.machine(1).operations as Promise<BrokerOperations>);
   const outcome = (change: Promise<unknown>) =>
     closed.settle(
       change.then(

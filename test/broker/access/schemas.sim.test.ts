@@ -11,7 +11,7 @@ import { ReadSchemasRequestSchema, SchemaPeers } from '../../../src/gen/flotilla
 import { Clients } from '../../../src/http/api/clients.ts';
 import { SCHEMAS_LEVEL } from '../../../src/metadata/records.ts';
 import type { RpcChannel } from '../../../src/rpc/types.ts';
-import { askRegistry, recordSchema } from '../schemas/schema-world.ts';
+import { recordSchema, requestRegistry } from '../schemas/schema-world.ts';
 import { ALICE, basic } from './closed-cluster.ts';
 import { aclOf, asBob, GuardedCluster } from './guarded-cluster.ts';
 
@@ -19,7 +19,7 @@ let guarded: GuardedCluster;
 beforeAll(async () => {
   guarded = await GuardedCluster.open(3);
   for (const name of ['orders', 'secrets'])
-    await guarded.settle(askRegistry(guarded.cluster, 1, 'POST', `/subjects/${name}-value/versions`, recordSchema(name), asBob));
+    await guarded.settle(requestRegistry(guarded.cluster, 1, 'POST', `/subjects/${name}-value/versions`, recordSchema(name), asBob));
 });
 afterAll(() => guarded[Symbol.asyncDispose]());
 
@@ -59,7 +59,7 @@ test('lists and decoding leave out what the caller may not see', async () => {
   const find = (id: number) => guarded.settle(guarded.served.schemas.find({ id }, 'orders-value', { ...asBob, caller: alice }));
   expect([(await find(1))?.id, await find(2)]).toEqual([1, undefined]);
   for (const name of ['orders', 'secrets'])
-    await guarded.settle(askRegistry(guarded.cluster, 1, 'DELETE', `/subjects/${name}-value`, undefined, asBob));
+    await guarded.settle(requestRegistry(guarded.cluster, 1, 'DELETE', `/subjects/${name}-value`, undefined, asBob));
   expect([(await find(1))?.id, await find(2)], 'once their subjects are deleted').toEqual([1, undefined]);
 });
 

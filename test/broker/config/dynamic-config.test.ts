@@ -3,7 +3,13 @@ import { describe, expect, it } from 'vitest';
 import { type LogFields, type Logger, silentLogger } from '../../../src/base/environment.ts';
 import type { BrokerId, TopicId } from '../../../src/base/ids.ts';
 import { type BrokerConfig, loadConfig } from '../../../src/broker/config/config.ts';
-import { checkDynamic, DynamicConfig, obeyed, obeyedTopic, validateDynamicConfig } from '../../../src/broker/config/dynamic-config.ts';
+import {
+  checkDynamic,
+  DynamicConfig,
+  effectiveConfig,
+  effectiveTopicConfig,
+  validateDynamicConfig,
+} from '../../../src/broker/config/dynamic-config.ts';
 import { brokerKeys } from '../../../src/broker/config/keys.ts';
 import type { ConfigKey } from '../../../src/broker/config/value.ts';
 import { applyRecords, emptyImage } from '../../../src/metadata/apply.ts';
@@ -61,10 +67,10 @@ describe('changing a setting while brokers run', () => {
     const companion: Values = row.key === 'broker.session.timeout.ms' ? { 'broker.heartbeat.interval.ms': '50' } : {};
     const after = configsOf({ ...set, ...companion });
     validateDynamicConfig(file, imageOf(before), { ...set, ...companion }, after);
-    const { config, ignored } = obeyed(file, after);
+    const { config, ignored } = effectiveConfig(file, after);
     expect(ignored).toEqual([]);
     const { settings: _now, ...now } = config;
-    const { settings: _then, ...then } = obeyed(file, configsOf(companion)).config;
+    const { settings: _then, ...then } = effectiveConfig(file, configsOf(companion)).config;
     expect(now).not.toEqual(then);
     expect(settingOf(config, row.key)).toBe(`${value} (cluster)`);
   });
@@ -90,11 +96,11 @@ describe('the order of sources', () => {
     const sources = { file: { 'node.id': 7, [key]: 2 }, environment: { FLOTILLA_NUM_PARTITIONS: '3' }, set: [`${key}=4`] };
     const own = loadConfig(sources);
     const seen = [
-      obeyed(file, configsOf({})),
-      obeyed(own, configsOf({})),
-      obeyed(own, configsOf({ [key]: '5' })),
-      obeyed(own, configsOf({ [key]: '5' }, { [key]: '6' })),
-      obeyed(own, configsOf({ [key]: '5' }, { [key]: '6' }, 8)),
+      effectiveConfig(file, configsOf({})),
+      effectiveConfig(own, configsOf({})),
+      effectiveConfig(own, configsOf({ [key]: '5' })),
+      effectiveConfig(own, configsOf({ [key]: '5' }, { [key]: '6' })),
+      effectiveConfig(own, configsOf({ [key]: '5' }, { [key]: '6' }, 8)),
     ].map(({ config }) => [config.numPartitions, settingOf(config, key)]);
     expect(seen).toEqual([
       [1, '1 (default)'],
@@ -107,7 +113,7 @@ describe('the order of sources', () => {
 
   it('puts a dynamic log.retention.ms before log.retention.hours from the broker’s own configuration', () => {
     const own = loadConfig({ set: ['node.id=7', 'log.retention.hours=1'] });
-    expect(obeyed(own, configsOf({ 'log.retention.ms': '1d' })).config.topicDefaults.retentionMs).toBe(86_400_000);
+    expect(effectiveConfig(own, configsOf({ 'log.retention.ms': '1d' })).config.topicDefaults.retentionMs).toBe(86_400_000);
   });
 
   it('holds for any values, and invalid values never crash a broker', () => {
@@ -116,7 +122,7 @@ describe('the order of sources', () => {
     const layer = fc.dictionary(keys, values, { maxKeys: 8 });
     fc.assert(
       fc.property(layer, layer, (cluster, broker) => {
-        const { config, ignored } = obeyed(file, configsOf(cluster, broker));
+        const { config, ignored } = effectiveConfig(file, configsOf(cluster, broker));
         const left = ({ key, value }: { key: string; value: string }) => ignored.some((each) => each.key === key && each.value === value);
         for (const { key } of dynamicRows) {
           const layers: readonly (readonly [string, string | undefined])[] = [
@@ -137,7 +143,7 @@ describe('the order of sources', () => {
 
 describe('a value that conflicts with a broker’s own configuration', () => {
   it('is ignored on that broker, and all other values apply', () => {
-    const { config, ignored } = obeyed(file, configsOf({ 'broker.heartbeat.interval.ms': '4s', 'num.partitions': '6' }));
+    const { config, ignored } = effectiveConfig(file, configsOf({ 'broker.heartbeat.interval.ms': '4s', 'num.partitions': '6' }));
     expect([config.numPartitions, config.heartbeatIntervalMs]).toEqual([6, 500]);
     const reason = expect.stringContaining('broker.session.timeout.ms');
     expect(ignored).toEqual([{ key: 'broker.heartbeat.interval.ms', value: '4s', reason }]);
@@ -145,13 +151,13 @@ describe('a value that conflicts with a broker’s own configuration', () => {
 
   it('is cut to the largest batch that the write-ahead log of that broker can hold', () => {
     const small = loadConfig({ set: ['node.id=7', 'flotilla.wal.file.bytes=4MiB'] });
-    expect(obeyed(small, configsOf({ 'message.max.bytes': '8MiB' })).config.topicDefaults.maxMessageBytes).toBe(2 * 2 ** 20);
+    expect(effectiveConfig(small, configsOf({ 'message.max.bytes': '8MiB' })).config.topicDefaults.maxMessageBytes).toBe(2 * 2 ** 20);
   });
 
   it('applies if another dynamic value resolves the conflict', () => {
     const heartbeat = { 'broker.heartbeat.interval.ms': '4s' };
-    expect(obeyed(file, configsOf(heartbeat)).ignored).toHaveLength(1);
-    const { config, ignored } = obeyed(file, configsOf(heartbeat, { 'broker.session.timeout.ms': '9s' }));
+    expect(effectiveConfig(file, configsOf(heartbeat)).ignored).toHaveLength(1);
+    const { config, ignored } = effectiveConfig(file, configsOf(heartbeat, { 'broker.session.timeout.ms': '9s' }));
     expect([config.heartbeatIntervalMs, config.sessionTimeoutMs, ignored]).toEqual([4_000, 9_000, []]);
   });
 });
@@ -187,7 +193,7 @@ describe('the controller', () => {
     const zero = configsOf({ 'log.retention.ms': '0' });
     expect(refuse({ 'log.retention.ms': '0' })).toThrow(/log\.retention\.ms=0 deletes all records/);
     expect(refuse({ 'num.partitions': '2' }, configsOf({ 'log.retention.ms': '0', 'num.partitions': '2' }), zero)).not.toThrow();
-    expect(obeyed(file, zero)).toMatchObject({ ignored: [], config: { topicDefaults: { retentionMs: 0 } } });
+    expect(effectiveConfig(file, zero)).toMatchObject({ ignored: [], config: { topicDefaults: { retentionMs: 0 } } });
   });
 
   it('validates only newly set keys, since a newer release may have set keys that this one does not know', () => {
@@ -204,7 +210,7 @@ describe('a topic', () => {
       ['retention.ms', '-1'],
       ['of.a.newer.release', '1'],
     ]);
-    const { config, ignored } = obeyedTopic(configs, defaults);
+    const { config, ignored } = effectiveTopicConfig(configs, defaults);
     expect(config).toEqual({ ...defaults, retentionMs: -1 });
     expect(ignored.map(({ key }) => key)).toEqual(['min.compaction.lag.ms', 'of.a.newer.release']);
   });

@@ -1,9 +1,9 @@
 /** Tests Kafka's topic settings, as its clients know them. */
 import { describe, expect, it } from 'vitest';
 import { loadConfig, topicRows, validateTopicConfig, withoutUnknown } from '../../../src/broker/config/config.ts';
-import { obeyedTopic } from '../../../src/broker/config/dynamic-config.ts';
-import { idleTopicKeys } from '../../../src/broker/config/idle-topic-keys.ts';
+import { effectiveTopicConfig } from '../../../src/broker/config/dynamic-config.ts';
 import { kafkaRanges } from '../../../src/broker/config/kafka-ranges.ts';
+import { noEffectTopicKeys } from '../../../src/broker/config/no-effect-topic-keys.ts';
 import { checkValuesLevel } from '../../../src/broker/config/parity-values.ts';
 import { plainValue, settingType } from '../../../src/broker/config/setting-type.ts';
 import { readSettings, rowOf } from '../../../src/broker/config/sources.ts';
@@ -51,7 +51,7 @@ const kafkas: readonly (readonly [string, string, string])[] = [
 ];
 
 const defaults = loadConfig({ set: ['node.id=1'] }).topicDefaults;
-const rows = [...topicRows, ...idleTopicKeys];
+const rows = [...topicRows, ...noEffectTopicKeys];
 const take = (key: string, value: string) => validateTopicConfig(new Map([[key, value]]), defaults);
 
 describe('each of Kafka’s settings', () => {
@@ -66,9 +66,9 @@ describe('each of Kafka’s settings', () => {
 
   it('is known, and every setting without effect is one of them and has an explanation', () => {
     const keys = kafkas.map(([key]) => key);
-    expect(idleTopicKeys.map(({ key }) => key).filter((key) => !keys.includes(key))).toEqual([]);
-    expect(idleTopicKeys).toHaveLength(keys.length - topicRows.length + 2);
-    for (const { noEffect } of idleTopicKeys) expect(noEffect).toMatch(/^[A-Zl].*[^.]\.$/);
+    expect(noEffectTopicKeys.map(({ key }) => key).filter((key) => !keys.includes(key))).toEqual([]);
+    expect(noEffectTopicKeys).toHaveLength(keys.length - topicRows.length + 2);
+    for (const { noEffect } of noEffectTopicKeys) expect(noEffect).toMatch(/^[A-Zl].*[^.]\.$/);
   });
 });
 
@@ -113,7 +113,7 @@ describe('a setting that only a newer release knows', () => {
   ]);
 
   it('is ignored by a broker that does not know it, and the other settings still apply', () => {
-    const { config, ignored } = obeyedTopic(configs, defaults);
+    const { config, ignored } = effectiveTopicConfig(configs, defaults);
     expect(config).toEqual({ ...defaults, retentionMs: 5 });
     expect(ignored.map(({ key }) => key)).toEqual(['of.a.newer.release']);
   });

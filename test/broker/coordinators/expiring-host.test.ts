@@ -46,7 +46,7 @@ test('nothing expires while the clock is not trusted, and a new interval applies
   await environment.run(100);
   expect(events).toEqual([]);
   Object.assign(state, { nowMs: 9, intervalMs: 10 });
-  host.retime();
+  host.reschedule();
   await environment.run(10);
   expect(events).toEqual(['deposed', '2 at 9']);
   await host.stop();

@@ -147,12 +147,12 @@ describe('a key', () => {
 
 describe('the coordinator of a key', () => {
   it('is known from the metadata, or from a local replica if that is newer', async () => {
-    expect(host.whoCoordinates(SECOND)).toBeUndefined();
+    expect(host.coordinatorOf(SECOND)).toBeUndefined();
     createTopic();
-    expect([host.whoCoordinates(FIRST), host.whoCoordinates(SECOND)]).toEqual([undefined, { brokerId: 2, leaderEpoch: 5 }]);
+    expect([host.coordinatorOf(FIRST), host.coordinatorOf(SECOND)]).toEqual([undefined, { brokerId: 2, leaderEpoch: 5 }]);
     const { replica } = await open();
     log.elect(replica);
-    expect(host.whoCoordinates(FIRST)).toEqual({ brokerId: 1, leaderEpoch: 1 });
+    expect(host.coordinatorOf(FIRST)).toEqual({ brokerId: 1, leaderEpoch: 1 });
     publish({
       type: 'partitionLeader',
       topicId: metadata.image.topicIds.get(TOPIC) as TopicId,
@@ -160,7 +160,7 @@ describe('the coordinator of a key', () => {
       leader: 3 as BrokerId,
       leaderEpoch: 2,
     });
-    expect(host.whoCoordinates(FIRST)).toEqual({ brokerId: 3, leaderEpoch: 2 });
+    expect(host.coordinatorOf(FIRST)).toEqual({ brokerId: 3, leaderEpoch: 2 });
   });
 
   it('is attached to every NOT_COORDINATOR error, wherever it was thrown, and to no other error', () => {

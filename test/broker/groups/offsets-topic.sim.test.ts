@@ -58,7 +58,7 @@ test('the topic is not created below the feature level for groups, since older b
     voters: [],
     config: () => ({}) as never,
     requestTimeoutMs: () => 1,
-    isKeeper: () => false,
+    leadsFirstPartition: () => false,
   });
   await expect(topic.ready()).rejects.toMatchObject({
     code: 'UNSUPPORTED_VERSION',
@@ -93,7 +93,7 @@ test('if creating the topic fails, all waiting callers get an error and the next
     voters: [],
     config: () => ({ topicPartitions: 1, topicReplicas: 5 }) as GroupConfig,
     requestTimeoutMs: () => 1_000,
-    isKeeper: () => false,
+    leadsFirstPartition: () => false,
   });
   const both = Promise.allSettled([topic.ready(), topic.ready()]);
   answer.reject(new FlotillaError('NOT_CONTROLLER', 'ask another'));

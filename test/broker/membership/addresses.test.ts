@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId } from '../../../src/base/ids.ts';
-import { addressOf, allAddresses, controllerAddresses, followPeers, type Here } from '../../../src/broker/membership/controllers.ts';
+import { addressOf, allAddresses, controllerAddresses, followPeers, type LocalBroker } from '../../../src/broker/membership/controllers.ts';
 import { applyRecords } from '../../../src/metadata/apply.ts';
 import type { MetadataRecord } from '../../../src/metadata/records.ts';
 import { MetadataStore } from '../../../src/metadata/view.ts';
@@ -21,7 +21,7 @@ function world(...records: MetadataRecord[]) {
   const metadata = new MetadataStore();
   const publish = (...more: MetadataRecord[]) => metadata.publish(applyRecords(metadata.image, metadata.image.index + 1, more));
   publish({ type: 'featureLevel', level: 3 }, { type: 'setControllers', replicas: [replica(2), replica(4)] }, ...records);
-  const here: Here = {
+  const here: LocalBroker = {
     nodeId: 1 as BrokerId,
     voters: [1, 2, 3].map((id) => ({ brokerId: id as BrokerId, address: `file-${id}:1` })),
     bootstrapServers: ['server:1'],

@@ -2,9 +2,9 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { BrokerId, ClusterId } from '../../../src/base/ids.ts';
 import { claimBroker } from '../../../src/broker/membership/claim.ts';
-import type { DirectoryIdentity } from '../../../src/controller/forming.ts';
+import type { DirectoryIdentity } from '../../../src/controller/formation.ts';
 import { crc32 } from '../../../src/platform/crc32.ts';
-import { type Access, formatDirectory, initDirectory, readDirectory } from '../../../src/storage/directory/identity.ts';
+import { type DirectoryContext, formatDirectory, initDirectory, readDirectory } from '../../../src/storage/directory/identity.ts';
 import { SimDisk } from '../../../src/testing/world/disk.ts';
 import { seeded, TestEnvironment } from '../../storage/fixture.ts';
 
@@ -12,7 +12,7 @@ const clusterId = 'c'.repeat(32) as ClusterId;
 
 describe('claiming a broker id', () => {
   const random = seeded(1);
-  let access: Access;
+  let access: DirectoryContext;
   /** The identity that responds at each address. */
   let answers: Map<string, Partial<DirectoryIdentity>>;
   let asked: string[];

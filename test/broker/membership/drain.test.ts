@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { type BrokerId, METADATA_GROUP, type ReplicaId } from '../../../src/base/ids.ts';
-import { DRAIN_INTERVAL_MS, Drain, takesLeaderships } from '../../../src/broker/membership/drain.ts';
-import { handOverAll } from '../../../src/broker/membership/hand-over.ts';
+import { acceptsLeaderships, DRAIN_INTERVAL_MS, Drain } from '../../../src/broker/membership/drain.ts';
+import { transferAllLeaderships } from '../../../src/broker/membership/leader-transfer.ts';
 import { applyRecords } from '../../../src/metadata/apply.ts';
 import type { BrokerState } from '../../../src/metadata/image.ts';
 import { MetadataStore } from '../../../src/metadata/view.ts';
@@ -44,7 +44,7 @@ function drainingBroker() {
     brokerId: 1 as BrokerId,
     environment,
     log: silentLogger,
-    takes: takesLeaderships(metadata),
+    takes: acceptsLeaderships(metadata),
     sharesMachine: () => false,
   };
   const drain = new Drain({ ...options, metadata });
@@ -131,7 +131,7 @@ it.each(['is reluctant', 'drains'])('a stopping broker prefers a willing broker 
   const { moved, reluctant, options, state } = drainingBroker();
   if (how === 'drains') state(2, 'draining');
   else reluctant.add(2);
-  expect(await handOverAll(options, 5_000)).toBe(0);
+  expect(await transferAllLeaderships(options, 5_000)).toBe(0);
   expect(moved.map(([, to]) => to)).toEqual([3, 3]);
 });
 
@@ -141,7 +141,7 @@ it('a stopping broker hands over even to reluctant or draining brokers if there 
   reluctant.add(3);
   partition.syncBrokers = [1] as BrokerId[];
   metadataGroup.syncBrokers = [1, 3] as BrokerId[];
-  const done = handOverAll(options, 5_000);
+  const done = transferAllLeaderships(options, 5_000);
   await pass(0);
   expect(moved).toEqual([[METADATA_GROUP, 3]]);
   // The follower catches up in time.
@@ -154,6 +154,6 @@ it('a stopping broker hands over even to reluctant or draining brokers if there 
 it('a stopping broker does not wait if no other broker is alive', async () => {
   const { options, moved } = drainingBroker();
   const host = { ...options.host, isAlive: () => false } as unknown as RaftHost;
-  expect(await handOverAll({ ...options, host }, 5_000)).toBe(2);
+  expect(await transferAllLeaderships({ ...options, host }, 5_000)).toBe(2);
   expect(moved).toEqual([]);
 });

@@ -48,7 +48,7 @@ class Directory {
     const config = loadConfig({ set: ['node.id=4', 'controller.quorum.voters=1@a:1'] });
     const quorum = new MetadataQuorum({
       config,
-      here: { ...config, peerAddress: 'd:1' },
+      localBroker: { ...config, peerAddress: 'd:1' },
       cluster: { clusterId: 'c'.repeat(32) as ClusterId, voters: [1, 2, 3].map((id) => replica(id, id)) },
       access: this.access,
       directoryId,

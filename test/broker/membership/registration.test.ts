@@ -221,7 +221,7 @@ it('sends heartbeats at its interval, applies a new interval at once, and backs 
   await settled();
   expect(await beats(10_000)).toBe(10);
   interval.ms = 5_000;
-  registration.retime();
+  registration.reschedule();
   await settled();
   expect(await beats(10_000)).toBe(2);
   refusals.push(...Array.from({ length: 100 }, () => new FlotillaError('NOT_CONTROLLER', 'ask another')));

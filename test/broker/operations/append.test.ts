@@ -2,7 +2,7 @@
 import { beforeEach, expect, it } from 'vitest';
 import { type AppendRequest, Appends } from '../../../src/broker/operations/append.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
-import type { Enlistment } from '../../../src/coordinator/transaction/participant.ts';
+import type { AddOrVerifyPartition } from '../../../src/coordinator/transaction/participant.ts';
 import { ANONYMOUS } from '../../../src/security/principal.ts';
 import { batch, openPartition } from '../batches.ts';
 import { FakeReplica, topicId } from '../fake-replica.ts';
@@ -60,9 +60,9 @@ it('stops counting a batch that is refused, whether at once or by its partition'
 
 it('asks the coordinator about a transactional batch, and counts the batch while it is held', async () => {
   const context = contextOf([partition], environment, ['queued.max.request.bytes=1MiB']);
-  const asked: Enlistment[] = [];
+  const asked: AddOrVerifyPartition[] = [];
   const answer = Promise.withResolvers<number>();
-  const enlist = (enlistment: Enlistment) => {
+  const enlist = (enlistment: AddOrVerifyPartition) => {
     asked.push(enlistment);
     return answer.promise;
   };

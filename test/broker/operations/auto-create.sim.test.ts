@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { autoCreateTopics } from '../../../src/broker/operations/auto-create.ts';
 import { operate } from '../../../src/broker/operations/cluster.ts';
-import { codeOf, ServedWorld } from './served-world.ts';
+import { codeOf, OperationsWorld } from './operations-world.ts';
 
-let world: ServedWorld;
+let world: OperationsWorld;
 beforeAll(async () => {
-  world = await ServedWorld.start({ 'num.partitions': 2 });
+  world = await OperationsWorld.start({ 'num.partitions': 2 });
 });
 afterAll(() => world[Symbol.asyncDispose]());
 

@@ -5,16 +5,16 @@ import { FlotillaError } from '../../../src/base/errors.ts';
 import type { GroupCoordinators } from '../../../src/broker/groups/coordinators.ts';
 import type { OffsetsTopic } from '../../../src/broker/groups/offsets-topic.ts';
 import type { Call } from '../../../src/broker/operations/call.ts';
-import { ClassicGroupOperations, type GivenClassicJoin } from '../../../src/broker/operations/classic-groups.ts';
+import { ClassicGroupOperations, type ClassicJoinInput } from '../../../src/broker/operations/classic-groups.ts';
 import { MAX_MEMBER_BYTES } from '../../../src/broker/operations/classic-input.ts';
 import { GroupOperations } from '../../../src/broker/operations/groups.ts';
-import type { ClassicJoined } from '../../../src/coordinator/group/classic/requests.ts';
+import type { JoinGroupResult } from '../../../src/coordinator/group/classic/requests.ts';
 import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { ANONYMOUS } from '../../../src/security/principal.ts';
 import { consumerAssignment, consumerSubscription } from '../../coordinator/group/classic/consumer-bytes.ts';
 import { neverAborted, outcome } from '../../rsm/fakes.ts';
 import { topicId } from '../fake-replica.ts';
-import { CoordinatedHere } from '../groups/coordinated-here.ts';
+import { LocalCoordinator } from '../groups/local-coordinator.ts';
 import { settled } from '../manual-environment.ts';
 
 const caller = { principal: ANONYMOUS, host: '10.0.0.1', clientId: 'billing-1', listener: 'external' };
@@ -22,19 +22,19 @@ const call: Call = { caller, signal: neverAborted, timeoutMs: 0, forwarded: fals
 const key = partitionKey(topicId, 1);
 const offset = { key, offset: 7n, leaderEpoch: -1, metadata: '', acknowledged: [], rewind: true };
 
-let here: CoordinatedHere;
+let here: LocalCoordinator;
 let classic: ClassicGroupOperations;
 let groups: GroupOperations;
 
 beforeEach(async () => {
-  here = new CoordinatedHere();
+  here = new LocalCoordinator();
   const options = { context: here.context, coordinators: here.coordinators, topic: {} as OffsetsTopic };
   classic = new ClassicGroupOperations(options);
   groups = new GroupOperations(options);
   await here.lead();
 });
 
-const first: GivenClassicJoin = {
+const first: ClassicJoinInput = {
   ...{ groupId: 'g', memberId: '', instanceId: '', sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 60_000 },
   ...{ protocolType: 'consumer', protocols: [{ name: 'range', metadata: consumerSubscription(['topic-1']) }] },
   ...{ requireKnownMemberId: false, canSkipAssignment: false },
@@ -46,7 +46,7 @@ const codeOf = async (promise: Promise<unknown>) => {
 };
 
 /** Starts one member with the given assignment. Default: both partitions of the topic. */
-async function working(join: Partial<GivenClassicJoin> = {}, assignment = consumerAssignment({ 'topic-1': [0, 1] })) {
+async function working(join: Partial<ClassicJoinInput> = {}, assignment = consumerAssignment({ 'topic-1': [0, 1] })) {
   const joining = classic.joinGroup({ ...first, ...join }, call);
   await settled();
   await here.environment.advance(500);
@@ -55,7 +55,7 @@ async function working(join: Partial<GivenClassicJoin> = {}, assignment = consum
   return joined;
 }
 
-const identity = ({ memberId, generation, protocolType, protocol }: ClassicJoined) => {
+const identity = ({ memberId, generation, protocolType, protocol }: JoinGroupResult) => {
   return { groupId: 'g', instanceId: '', memberId, generation, protocolType, protocol };
 };
 
@@ -135,7 +135,7 @@ describe('a commit', () => {
 });
 
 describe('input from members', () => {
-  test.each<[string, Partial<GivenClassicJoin>, string]>([
+  test.each<[string, Partial<ClassicJoinInput>, string]>([
     ['an empty group id is refused', { groupId: '' }, 'INVALID_GROUP_ID'],
     ['a session timeout that is too short is refused', { sessionTimeoutMs: 5_999 }, 'INVALID_SESSION_TIMEOUT'],
     ['a session timeout that is too long is refused', { sessionTimeoutMs: 1_800_001 }, 'INVALID_SESSION_TIMEOUT'],
@@ -167,7 +167,7 @@ describe('input from members', () => {
 });
 
 test('below feature level 4, members get a retriable error, and the log says once how to raise the level', async () => {
-  here = new CoordinatedHere();
+  here = new LocalCoordinator();
   const warned: LogFields[] = [];
   const log = { ...here.context.log, warn: (_event: string, fields: LogFields = {}) => void warned.push(fields) };
   const metadata = { ...here.context.metadata, image: { ...here.context.metadata.image, featureLevel: 3 } };

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { idleTopicKeys } from '../../../src/broker/config/idle-topic-keys.ts';
+import { noEffectTopicKeys } from '../../../src/broker/config/no-effect-topic-keys.ts';
 import {
   alterResources,
   type ConfigResource,
@@ -7,11 +7,11 @@ import {
   replaceResources,
   type SettingChange,
 } from '../../../src/broker/operations/config-resources.ts';
-import { codeOf, ServedWorld, told } from './served-world.ts';
+import { codeOf, OperationsWorld, outcomeText } from './operations-world.ts';
 
-let world: ServedWorld;
+let world: OperationsWorld;
 beforeAll(async () => {
-  world = await ServedWorld.start({ 'log.retention.hours': 5 });
+  world = await OperationsWorld.start({ 'log.retention.hours': 5 });
 });
 afterAll(() => world[Symbol.asyncDispose]());
 
@@ -52,7 +52,7 @@ describe('settings of a topic', () => {
     await world.sim.createTopic('orders', { 'retention.ms': '7d' });
     const orders = topic('orders');
     expect(
-      told(
+      outcomeText(
         await alter(orders, [
           ['set', 'segment.bytes', '1048576'],
           ['delete', 'retention.ms'],
@@ -69,7 +69,7 @@ describe('settings of a topic', () => {
         ]),
       ),
     ).toBe('INVALID_CONFIG');
-    expect(told(await alter(orders, [['delete', 'segment.bytes']], { validateOnly: true }))).toBe('done');
+    expect(outcomeText(await alter(orders, [['delete', 'segment.bytes']], { validateOnly: true }))).toBe('done');
     expect(await setOf(orders)).toEqual(['segment.bytes=1048576']);
   });
 
@@ -82,7 +82,7 @@ describe('settings of a topic', () => {
     expect(await setOf(lists)).toEqual(['cleanup.policy=delete,compact']);
     await alter(lists, [['subtract', key, 'delete, nothing']]);
     expect(await setOf(lists)).toEqual(['cleanup.policy=compact']);
-    expect(told(await alter(lists, [['append', 'retention.ms', '1']]))).toMatch(/^INVALID_CONFIG: retention\.ms is not a list/);
+    expect(outcomeText(await alter(lists, [['append', 'retention.ms', '1']]))).toMatch(/^INVALID_CONFIG: retention\.ms is not a list/);
     expect(codeOf(await alter(lists, [['append', 'retention', '1']]))).toBe('INVALID_CONFIG');
   });
 
@@ -102,7 +102,7 @@ describe('settings of a topic', () => {
         outcomes.map(({ served, changes }) => alterResources(served, call, [{ ...topic('shared'), changes }], { validateOnly: false })),
       ),
     );
-    expect(all.flat().map(told)).toEqual(given.map(() => 'done'));
+    expect(all.flat().map(outcomeText)).toEqual(given.map(() => 'done'));
     const { configs = [] } = await describedOf(topic('shared'), [key]);
     expect(configs[0]?.plainValue?.split(',').sort()).toEqual([...given].sort());
   });
@@ -110,9 +110,9 @@ describe('settings of a topic', () => {
   it('are replaced as a whole', async () => {
     await world.sim.createTopic('replaced', { 'retention.ms': '7d', 'segment.bytes': '2MiB' });
     const replaced = topic('replaced');
-    expect(told(await replace(replaced, { 'flush.ms': '5' }, true))).toBe('done');
+    expect(outcomeText(await replace(replaced, { 'flush.ms': '5' }, true))).toBe('done');
     expect(await setOf(replaced)).toEqual(['segment.bytes=2097152', 'retention.ms=604800000']);
-    expect(told(await replace(replaced, { 'flush.ms': '5', 'retention.ms': '8' }))).toBe('done');
+    expect(outcomeText(await replace(replaced, { 'flush.ms': '5', 'retention.ms': '8' }))).toBe('done');
     expect(await setOf(replaced)).toEqual(['retention.ms=8', 'flush.ms=5']);
     expect(codeOf(await replace(replaced, { 'retention.ms': null }))).toBe('INVALID_REQUEST');
   });
@@ -135,7 +135,7 @@ describe('settings of a topic', () => {
     expect(described['cleanup.policy']).toMatchObject({ plainValue: 'delete', type: 'list', source: 'default' });
     expect(described['max.compaction.lag.ms']?.plainValue).toBe('9223372036854775807');
     expect(described['flush.messages']).toMatchObject({ plainValue: '1', source: 'topic', problem: undefined });
-    for (const { key, noEffect } of idleTopicKeys) expect(described[key]?.noEffect).toBe(noEffect);
+    for (const { key, noEffect } of noEffectTopicKeys) expect(described[key]?.noEffect).toBe(noEffect);
     expect((await describedOf(topic('told'), ['segment.ms'])).configs?.map(({ key }) => key)).toEqual(['segment.ms']);
   });
 
@@ -151,8 +151,8 @@ describe('settings of brokers', () => {
   it('apply to the cluster if the name is empty, and are described in Kafka’s order', async () => {
     const key = 'log.cleaner.backoff.ms';
     expect(await setOf(cluster)).toEqual([]);
-    expect(told(await alter(cluster, [['set', key, '20000']]))).toBe('done');
-    expect(told(await alter(broker(2), [['set', key, '30s']]))).toBe('done');
+    expect(outcomeText(await alter(cluster, [['set', key, '20000']]))).toBe('done');
+    expect(outcomeText(await alter(broker(2), [['set', key, '30s']]))).toBe('done');
     expect(await setOf(cluster)).toEqual([`${key}=20000`]);
     const { configs = [] } = await describedOf(broker(2), [key], 2);
     expect(configs).toMatchObject([
@@ -168,7 +168,7 @@ describe('settings of brokers', () => {
     ]);
     // Another broker also reports the effective value.
     expect((await describedOf(broker(2), [key], 1)).configs).toMatchObject([{ plainValue: '30000', source: 'broker', type: 'long' }]);
-    expect(told(await replace(broker(2), {}))).toBe('done');
+    expect(outcomeText(await replace(broker(2), {}))).toBe('done');
     expect(await setOf(broker(2))).toEqual([]);
   });
 
@@ -192,6 +192,8 @@ describe('settings of brokers', () => {
     const changes = [{ operation: 'set' as const, key: 'num.partitions', value: '6' }];
     const twice = [1, 2].map(() => ({ ...cluster, changes }));
     const outcomes = await world.ask(1, (served, call) => alterResources(served, call, twice, { validateOnly: false }));
-    expect(outcomes.map(told)).toEqual(Array(2).fill('INVALID_REQUEST: The request names the cluster more than once. Name it once.'));
+    expect(outcomes.map(outcomeText)).toEqual(
+      Array(2).fill('INVALID_REQUEST: The request names the cluster more than once. Name it once.'),
+    );
   });
 });

@@ -5,11 +5,11 @@ import {
   type PartitionsToCreate,
   type TopicToCreate,
 } from '../../../src/broker/operations/create-topics.ts';
-import { codeOf, ServedWorld, told } from './served-world.ts';
+import { codeOf, OperationsWorld, outcomeText } from './operations-world.ts';
 
-let world: ServedWorld;
+let world: OperationsWorld;
 beforeAll(async () => {
-  world = await ServedWorld.start({ 'num.partitions': 2, 'default.replication.factor': 3 });
+  world = await OperationsWorld.start({ 'num.partitions': 2, 'default.replication.factor': 3 });
 });
 afterAll(() => world[Symbol.asyncDispose]());
 
@@ -103,14 +103,14 @@ describe('topics', () => {
       for (const [at, [topic, code]] of cases.entries()) {
         const [refused, fine] = await create([topic, wanted(`beside-${at}`)], validateOnly, 3);
         expect([topic.name, refused && codeOf(refused)]).toEqual([topic.name, code]);
-        expect(fine && told(fine)).toBe('done');
+        expect(fine && outcomeText(fine)).toBe('done');
       }
     }
   });
 
   it('that are named twice are not created', async () => {
     const results = await create([wanted('double'), wanted('double'), wanted('single')]);
-    expect(results.map(told)).toEqual(['INVALID_REQUEST: The request names double more than once. Name it once.', 'done']);
+    expect(results.map(outcomeText)).toEqual(['INVALID_REQUEST: The request names double more than once. Name it once.', 'done']);
     expect(await placesOf('double')).toEqual([]);
   });
 
@@ -128,14 +128,14 @@ describe('topics', () => {
 describe('partitions', () => {
   it('are added on the requested brokers, or on brokers that the cluster chooses', async () => {
     await create([wanted('growing', { partitions: 1, replicas: 2 })]);
-    expect((await grow([{ name: 'growing', count: 2, assignments: undefined }])).map(told)).toEqual(['done']);
+    expect((await grow([{ name: 'growing', count: 2, assignments: undefined }])).map(outcomeText)).toEqual(['done']);
     const assignments = [
       [3, 1],
       [1, 2],
     ];
-    expect((await grow([{ name: 'growing', count: 4, assignments }], true)).map(told)).toEqual(['done']);
+    expect((await grow([{ name: 'growing', count: 4, assignments }], true)).map(outcomeText)).toEqual(['done']);
     expect(await placesOf('growing')).toHaveLength(2);
-    expect((await grow([{ name: 'growing', count: 4, assignments }])).map(told)).toEqual(['done']);
+    expect((await grow([{ name: 'growing', count: 4, assignments }])).map(outcomeText)).toEqual(['done']);
     expect((await placesOf('growing')).slice(2)).toEqual(assignments);
   });
 

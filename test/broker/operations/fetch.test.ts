@@ -1,9 +1,9 @@
 /** Tests reading partitions on request (fetch.ts). */
 import { beforeEach, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
+import { OLD_DATA_BYTES, RETRY_INTERVAL_MS } from '../../../src/broker/operations/catch-up-reads.ts';
 import type { BrokerContext } from '../../../src/broker/operations/context.ts';
-import { type Fetched, Fetches, type FetchPosition, type FetchTerms } from '../../../src/broker/operations/fetch.ts';
-import { OLD_DATA_BYTES, PACE_MS } from '../../../src/broker/operations/old-reads.ts';
+import { type Fetched, Fetches, type FetchParams, type FetchPosition } from '../../../src/broker/operations/fetch.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import { batch, openPartition } from '../batches.ts';
 import { FakeReplica, topicId } from '../fake-replica.ts';
@@ -44,7 +44,7 @@ interface Asked {
   release: () => void;
 }
 
-async function ask(positions: readonly FetchPosition[], terms: Partial<FetchTerms> = {}): Promise<Asked> {
+async function ask(positions: readonly FetchPosition[], terms: Partial<FetchParams> = {}): Promise<Asked> {
   const { signal } = new AbortController();
   const all = {
     maxWaitMs: 500,
@@ -169,8 +169,8 @@ it('delays reads of old data while producers are waiting', async () => {
   context.produceLoad.began(0);
   const held = await ask([at(0)]);
   expect(bytesOf(held)).toBe('pending');
-  for (let ms = 0; ms < 500 && held.fetched === 'pending'; ms += PACE_MS) {
-    environment.advance(PACE_MS);
+  for (let ms = 0; ms < 500 && held.fetched === 'pending'; ms += RETRY_INTERVAL_MS) {
+    environment.advance(RETRY_INTERVAL_MS);
     await settled();
   }
   expect(bytesOf(held)).toEqual([2]);

@@ -6,8 +6,8 @@ import {
   checkedOffsets,
   checkedSubscription,
   checkGroupId,
-  type GivenMember,
-  type GivenOffset,
+  type MemberInput,
+  type OffsetInput,
 } from '../../../src/broker/operations/group-input.ts';
 import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { details, subscription } from '../../coordinator/group/fixtures.ts';
@@ -15,7 +15,7 @@ import { refusalOf } from '../../refusal.ts';
 
 const config = loadConfig({ set: ['node.id=1', 'offset.metadata.max.bytes=10'] }).groups;
 const key = partitionKey('0'.repeat(32) as TopicId, 1);
-const plain: GivenOffset = { key, offset: 5n, leaderEpoch: -1, metadata: '', acknowledged: [], rewind: false };
+const plain: OffsetInput = { key, offset: 5n, leaderEpoch: -1, metadata: '', acknowledged: [], rewind: false };
 const ranges = (...pairs: [first: bigint, last: bigint][]) => ({ acknowledged: pairs.map(([first, last]) => ({ first, last })) });
 
 test('a member’s assignor data is copied out of the message that it came in', () => {
@@ -50,7 +50,7 @@ describe('offsets to commit', () => {
     ]);
   });
 
-  it.each<[what: string, given: Partial<GivenOffset>, refusal: string]>([
+  it.each<[what: string, given: Partial<OffsetInput>, refusal: string]>([
     ['a position below 0', { offset: -1n }, 'INVALID_REQUEST: -1 is not a valid offset.'],
     ['a position beyond the safe integer range', { offset: 2n ** 53n + 1n }, 'INVALID_REQUEST: 9007199254740993 is not a valid offset.'],
     [
@@ -83,7 +83,7 @@ describe('a member', () => {
   const given = details('m', ['a']);
 
   it('gets the timeouts that it asks for, within limits, or the defaults', () => {
-    const timeouts = (asked: Partial<GivenMember>) => {
+    const timeouts = (asked: Partial<MemberInput>) => {
       const { rebalanceTimeoutMs, sessionTimeoutMs } = checkedMember({ ...given, ...asked }, config);
       return [rebalanceTimeoutMs, sessionTimeoutMs];
     };
@@ -91,7 +91,7 @@ describe('a member', () => {
     expect(timeouts({ rebalanceTimeoutMs: 4_000_000_000, sessionTimeoutMs: 1_000 })).toEqual([86_400_000, 1_000]);
   });
 
-  it.each<[what: string, given: Partial<GivenMember>, refusal: string]>([
+  it.each<[what: string, given: Partial<MemberInput>, refusal: string]>([
     ['an id', { memberId: '' }, 'INVALID_REQUEST: member_id is empty. A member must generate its own id, such as a UUID.'],
     ['a subscription', { subscription: undefined }, 'INVALID_REQUEST: A member must join with a subscription.'],
     [

@@ -4,19 +4,19 @@ import { messageOf } from '../../../src/base/errors.ts';
 import { GroupMember, type MemberMessage } from '../../../src/broker/operations/group-member.ts';
 import { ANONYMOUS } from '../../../src/security/principal.ts';
 import { details, subscription } from '../../coordinator/group/fixtures.ts';
-import { CoordinatedHere } from '../groups/coordinated-here.ts';
+import { LocalCoordinator } from '../groups/local-coordinator.ts';
 import { settled } from '../manual-environment.ts';
 
 const caller = { principal: ANONYMOUS, host: '10.0.0.1', clientId: '', listener: 'external' };
 
-let here: CoordinatedHere;
+let here: LocalCoordinator;
 let told: string[];
 let failures: unknown[];
 let member: GroupMember;
 let said: number;
 
 beforeEach(async () => {
-  here = new CoordinatedHere();
+  here = new LocalCoordinator();
   await here.lead();
   told = [];
   failures = [];
@@ -27,11 +27,11 @@ function connect(): GroupMember {
   const { coordinators, context } = here;
   said = 0;
   const connected: GroupMember = new GroupMember(
-    { coordinators, config: () => context.config.groups, rights: context.rights, caller, host: '10.0.0.1:4242' },
+    { coordinators, config: () => context.config.groups, authorizer: context.authorizer, caller, host: '10.0.0.1:4242' },
     {
-      answered: () => told.push(`answered ${connected.answered}`),
-      assigned: (assignment) => told.push(`assigned ${assignment?.partitions.size} at ${connected.answered}`),
-      asked: () => told.push('asked'),
+      acknowledge: () => told.push(`answered ${connected.acknowledgedSequence}`),
+      assigned: (assignment) => told.push(`assigned ${assignment?.partitions.size} at ${connected.acknowledgedSequence}`),
+      requestAssignment: () => told.push('asked'),
       left: () => told.push('left'),
       failed: (error) => {
         failures.push(error);
@@ -45,7 +45,7 @@ function connect(): GroupMember {
 const join = { groupId: 'g', member: details('m', ['none']), epoch: 0, held: [] };
 
 async function say(...messages: readonly Omit<MemberMessage, 'sequence'>[]): Promise<void> {
-  for (const message of messages) member.hear({ ...message, sequence: ++said });
+  for (const message of messages) member.receive({ ...message, sequence: ++said });
   await settled();
 }
 /** Commits all pending entries. */
@@ -64,7 +64,7 @@ describe('a member whose join is not committed yet', () => {
 
   it('ends up with the last subscription that it sent', async () => {
     await say({ join }, { subscription: subscription(['other']) }, { subscription: subscription(['topic-1']) }, {});
-    expect([told, member.isOver]).toEqual([[], false]);
+    expect([told, member.isClosed]).toEqual([[], false]);
     await commitAll();
     expect(members().map((each) => each.subscription.topics)).toEqual([['topic-1']]);
     expect([told.filter((each) => each.startsWith('answered')), told.at(-1)]).toEqual([['answered 1', 'answered 4'], 'assigned 2 at 4']);
@@ -92,7 +92,7 @@ it.each<[what: string, messages: Omit<MemberMessage, 'sequence'>[], message: str
 ])('a member that %s gets an error and no further messages', async (_what, messages, message) => {
   await say(...messages);
   await say({}, { join });
-  expect([told, member.isOver]).toEqual([[message], true]);
+  expect([told, member.isClosed]).toEqual([[message], true]);
 });
 
 describe('a member that has joined', () => {
@@ -113,7 +113,7 @@ describe('a member that has joined', () => {
 
   it('is redirected to the new coordinator when this broker stops coordinating', () => {
     here.log.elect(here.log.member(2));
-    expect([failures, member.isOver]).toEqual([
+    expect([failures, member.isClosed]).toEqual([
       [expect.objectContaining({ code: 'NOT_COORDINATOR', leader: { brokerId: 2, leaderEpoch: 2 } })],
       true,
     ]);

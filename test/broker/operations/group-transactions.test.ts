@@ -5,11 +5,11 @@ import type { OffsetsTopic } from '../../../src/broker/groups/offsets-topic.ts';
 import type { Call } from '../../../src/broker/operations/call.ts';
 import { GroupOperations } from '../../../src/broker/operations/groups.ts';
 import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
-import type { Enlistment } from '../../../src/coordinator/transaction/participant.ts';
+import type { AddOrVerifyPartition } from '../../../src/coordinator/transaction/participant.ts';
 import { ANONYMOUS } from '../../../src/security/principal.ts';
 import { neverAborted, outcome } from '../../rsm/fakes.ts';
 import { topicId } from '../fake-replica.ts';
-import { CoordinatedHere } from '../groups/coordinated-here.ts';
+import { LocalCoordinator } from '../groups/local-coordinator.ts';
 import { settled } from '../manual-environment.ts';
 
 const caller = { principal: ANONYMOUS, host: '10.0.0.1', clientId: '', listener: 'external' };
@@ -18,13 +18,13 @@ const [first, second] = [0, 1].map((partition) => partitionKey(topicId, partitio
 const transaction = { transactionalId: 't', producerId: 7, epoch: 2, adds: true };
 const marker = { producerId: 7, epoch: 2, serial: 5, outcome: 'commit' } as const;
 
-const enlist = vi.fn<(enlistment: Enlistment) => Promise<number>>();
-let here: CoordinatedHere;
+const enlist = vi.fn<(enlistment: AddOrVerifyPartition) => Promise<number>>();
+let here: LocalCoordinator;
 let groups: GroupOperations;
 
 beforeEach(async () => {
   enlist.mockReset().mockResolvedValue(marker.serial);
-  here = new CoordinatedHere();
+  here = new LocalCoordinator();
   const context = Object.create(here.context, { transactions: { value: { enlist } } });
   groups = new GroupOperations({ context, coordinators: here.coordinators, topic: {} as OffsetsTopic });
   await here.lead();
@@ -59,7 +59,7 @@ test('a write is refused if the coordinator refuses it, or if the marker overtak
 
 test('a write needs the right to the transactional id, also when it joins an open transaction', async () => {
   await commit(3n);
-  const required = vi.spyOn(here.context.rights, 'require');
+  const required = vi.spyOn(here.context.authorizer, 'require');
   await commit(4n);
   expect(required).toHaveBeenCalledWith(caller, 'transact', 't');
   required.mockRestore();

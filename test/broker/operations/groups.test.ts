@@ -4,7 +4,7 @@ import type { BrokerId, TopicId } from '../../../src/base/ids.ts';
 import { OFFSETS_TOPIC } from '../../../src/base/internal-topics.ts';
 import type { OffsetsTopic } from '../../../src/broker/groups/offsets-topic.ts';
 import type { Call } from '../../../src/broker/operations/call.ts';
-import type { GivenOffset } from '../../../src/broker/operations/group-input.ts';
+import type { OffsetInput } from '../../../src/broker/operations/group-input.ts';
 import type { GroupMember, MemberProtocol } from '../../../src/broker/operations/group-member.ts';
 import { GroupOperations } from '../../../src/broker/operations/groups.ts';
 import { numberOf, type PartitionKey, partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
@@ -12,19 +12,19 @@ import { ANONYMOUS } from '../../../src/security/principal.ts';
 import { details, subscription } from '../../coordinator/group/fixtures.ts';
 import { neverAborted } from '../../rsm/fakes.ts';
 import { topicId } from '../fake-replica.ts';
-import { CoordinatedHere } from '../groups/coordinated-here.ts';
+import { LocalCoordinator } from '../groups/local-coordinator.ts';
 import { settled } from '../manual-environment.ts';
 
 const caller = { principal: ANONYMOUS, host: '10.0.0.1', clientId: '', listener: 'external' };
 const call: Call = { caller, signal: neverAborted, timeoutMs: 0, forwarded: false };
 const [first, second] = [0, 1].map((partition) => partitionKey(topicId, partition)) as [PartitionKey, PartitionKey];
 
-let here: CoordinatedHere;
+let here: LocalCoordinator;
 let groups: GroupOperations;
 let made: number;
 
 beforeEach(async () => {
-  here = new CoordinatedHere();
+  here = new LocalCoordinator();
   made = 0;
   const ready = async () => void made++;
   groups = new GroupOperations({ context: here.context, coordinators: here.coordinators, topic: { ready } as unknown as OffsetsTopic });
@@ -40,16 +40,16 @@ class Worker implements MemberProtocol {
   constructor(memberId: string, assignor = '') {
     const member = details(memberId, ['topic-1'], { subscription: subscription(['topic-1'], { assignor }) });
     this.member = groups.member(caller, '10.0.0.1:4242', this);
-    this.member.hear({ sequence: 1, join: { groupId: 'g', member, epoch: 0, held: [] } });
+    this.member.receive({ sequence: 1, join: { groupId: 'g', member, epoch: 0, held: [] } });
   }
 
-  answered(): void {}
+  acknowledge(): void {}
   assigned(assignment: Parameters<MemberProtocol['assigned']>[0]): void {
     if (assignment === undefined) return;
     this.#revision = assignment.revision;
     this.told.push([...assignment.partitions].map(numberOf).join());
   }
-  asked(): void {
+  requestAssignment(): void {
     this.told.push('task');
   }
   left(): void {
@@ -61,19 +61,19 @@ class Worker implements MemberProtocol {
 
   /** Reports all partitions that the member holds now. */
   async holds(...partitions: readonly PartitionKey[]): Promise<void> {
-    this.member.hear({ sequence: ++this.#sequence, held: { revision: this.#revision, partitions } });
+    this.member.receive({ sequence: ++this.#sequence, held: { revision: this.#revision, partitions } });
     await settled();
   }
 
   async leave(): Promise<void> {
-    this.member.hear({ sequence: ++this.#sequence, leave: { returning: false } });
+    this.member.receive({ sequence: ++this.#sequence, leave: { returning: false } });
     await settled();
   }
 }
 
-const offsets = (...given: readonly (readonly [PartitionKey, number])[]): GivenOffset[] =>
+const offsets = (...given: readonly (readonly [PartitionKey, number])[]): OffsetInput[] =>
   given.map(([key, offset]) => ({ key, offset: BigInt(offset), leaderEpoch: -1, metadata: '', acknowledged: [], rewind: false }));
-const commit = (given: readonly GivenOffset[], more: Partial<Call> = {}, member = { memberId: '', memberEpoch: 0 }) =>
+const commit = (given: readonly OffsetInput[], more: Partial<Call> = {}, member = { memberId: '', memberEpoch: 0 }) =>
   groups.commitOffsets({ groupId: 'g', ...member, offsets: given }, { ...call, ...more });
 const committed = async (...wanted: readonly PartitionKey[]) =>
   (await groups.fetchOffsets('g', wanted, call)).committed.map(([key, { offset }]) => [numberOf(key), offset]);

@@ -28,11 +28,7 @@ function healthOf(
   const broker = { assignedReplicas: { all: () => assigned }, config: { nodeId: 1 } } as unknown as BrokerContext;
   const get = (group: string) => (group === METADATA_GROUP ? undefined : replicas[Number(group)]);
   const damageOf = (group: string) => (group === 'rotten' ? 'an entry rotted' : undefined);
-  return [...replicaHealth(broker, { get, damageOf } as never)].map(({ trouble, standing }) => [
-    trouble?.kind,
-    standing?.leader,
-    standing?.lag,
-  ]);
+  return [...replicaHealth(broker, { get, damageOf } as never)].map(({ problem, status }) => [problem?.kind, status?.leader, status?.lag]);
 }
 
 it('an unhealthy replica is reported with the kind of problem, and with its leader if it takes part in the group', () => {

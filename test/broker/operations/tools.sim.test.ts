@@ -8,11 +8,11 @@ import type { PartitionName } from '../../../src/broker/operations/outcomes.ts';
 import { describeQuorum } from '../../../src/broker/operations/quorum.ts';
 import { type PartitionToReassign, reassignEach } from '../../../src/broker/operations/reassign-each.ts';
 import { call, oneOfThree } from './one-of-three.ts';
-import { codeOf, ServedWorld, told } from './served-world.ts';
+import { codeOf, OperationsWorld, outcomeText } from './operations-world.ts';
 
-let world: ServedWorld;
+let world: OperationsWorld;
 beforeAll(async () => {
-  world = await ServedWorld.start();
+  world = await OperationsWorld.start();
 });
 afterAll(() => world[Symbol.asyncDispose]());
 
@@ -20,7 +20,7 @@ async function createTopic(name: string, ...places: number[][]): Promise<Partiti
   const assignments = places.map((brokers, partition) => ({ partition, brokers }));
   const topic = { name, partitions: -1, replicas: -1, assignments, configs: [] };
   const [created] = await world.ask(1, (served, call) => createTopics(served, call, [topic], { validateOnly: false }));
-  expect(created && told(created)).toBe('done');
+  expect(created && outcomeText(created)).toBe('done');
   await world.sim.cluster.time.run(1_000);
   return { topic: name, partition: 0 };
 }
@@ -45,7 +45,7 @@ describe('an election', () => {
     await world.sim.settle(world.sim.client.admin.transferLeader('elected', 0, 3));
     // Wait until the metadata shows the new leader.
     await world.sim.cluster.time.run(500);
-    expect((await elect(1, 'preferred', [elected])).map(told)).toEqual(['done']);
+    expect((await elect(1, 'preferred', [elected])).map(outcomeText)).toEqual(['done']);
     expect((await imageOf(elected))?.leader).toBe(2);
     const missing = [
       { topic: 'nowhere', partition: 0 },
@@ -63,7 +63,7 @@ describe('an election', () => {
     const lost = await createTopic('lost', [3]);
     expect((await elect(1, 'unclean', [lost])).map(codeOf)).toEqual(['ELECTION_NOT_NEEDED']);
     const [refused] = await electLeaders(oneOfThree([0]), call, 'unclean', [{ topic: 'orders', partition: 0 }]);
-    expect(refused && told(refused)).toMatch(/^ELIGIBLE_LEADERS_NOT_AVAILABLE: .*flotilla partition recover orders\/0/);
+    expect(refused && outcomeText(refused)).toMatch(/^ELIGIBLE_LEADERS_NOT_AVAILABLE: .*flotilla partition recover orders\/0/);
   });
 
   it('fails if the preferred leader is down', async () => {
@@ -94,8 +94,8 @@ it('a reassignment in progress can be cancelled', async () => {
     world.ask(1, (served, call) => reassignEach(served, call, [{ ...kept, brokers }], { keepReplicationFactor: false }));
   // The controller still counts broker 3 as alive, but its new replica cannot catch up.
   world.sim.cluster.powerCut(3);
-  expect((await move([1, 3])).map(told)).toEqual(['done']);
-  expect((await move(undefined)).map(told)).toEqual(['done']);
+  expect((await move([1, 3])).map(outcomeText)).toEqual(['done']);
+  expect((await move(undefined)).map(outcomeText)).toEqual(['done']);
   await world.sim.settle(world.sim.cluster.start(3));
   await world.sim.cluster.time.run(10_000);
   expect(await imageOf(kept)).toMatchObject({ target: undefined, replicas: [{ brokerId: 1 }, { brokerId: 2 }] });

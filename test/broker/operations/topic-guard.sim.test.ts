@@ -3,13 +3,13 @@ import { create } from '@bufbuild/protobuf';
 import { expect, test } from 'vitest';
 import type { TopicId } from '../../../src/base/ids.ts';
 import { autoCreateTopics } from '../../../src/broker/operations/auto-create.ts';
+import type { BrokerOperations } from '../../../src/broker/operations/broker-operations.ts';
 import { operate } from '../../../src/broker/operations/cluster.ts';
 import { alterResources, replaceResources } from '../../../src/broker/operations/config-resources.ts';
 import { createPartitions, createTopics } from '../../../src/broker/operations/create-topics.ts';
-import type { ServedOperations } from '../../../src/broker/operations/served.ts';
 import { Admin, DeleteTopicRequestSchema } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import { hostOf } from '../../../src/testing/world/cluster.ts';
-import { anybody, askRegistry, recordSchema } from '../schemas/schema-world.ts';
+import { anonymousCall, recordSchema, requestRegistry } from '../schemas/schema-world.ts';
 import { SimWorld } from '../sim-world.ts';
 
 const SCHEMAS = '_schemas';
@@ -21,8 +21,8 @@ const SMALL = { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.pa
 async function start(settings = {}, brokers = 1) {
   const world = await SimWorld.start({ brokers, settings: { ...SMALL, ...settings } });
   const { admin } = world.client;
-  const served = () => world.settle(world.cluster.machine(1).operations as Promise<ServedOperations>);
-  const ask = (method: string, url: string, body?: object) => world.settle(askRegistry(world.cluster, 1, method, url, body));
+  const served = () => world.settle(world.cluster.machine(1).operations as Promise<BrokerOperations>);
+  const ask = (method: string, url: string, body?: object) => world.settle(requestRegistry(world.cluster, 1, method, url, body));
   const register = async (name: string, subject = name) => (await ask('POST', `/subjects/${subject}/versions`, recordSchema(name))).body.id;
   const protect = async (isOn: boolean) => {
     const key = 'flotilla.unprotected.topics';
@@ -77,15 +77,17 @@ test("the operations of Kafka's protocol are refused too", async () => {
   const codeOf = async (outcomes: Promise<readonly { readonly error?: { readonly code: string } | undefined }[]>) =>
     (await world.settle(outcomes))[0]?.error?.code;
   const placed = { name: SCHEMAS, partitions: -1, replicas: -1, assignments: [{ partition: 0, brokers: [1] }], configs: [] };
-  expect(await codeOf(autoCreateTopics(served, anybody, [SCHEMAS]))).toMatch(/INVALID_(CONFIG|PARTITIONS)/);
-  expect(await codeOf(createTopics(served, anybody, [placed], now))).toBe('INVALID_CONFIG');
+  expect(await codeOf(autoCreateTopics(served, anonymousCall, [SCHEMAS]))).toMatch(/INVALID_(CONFIG|PARTITIONS)/);
+  expect(await codeOf(createTopics(served, anonymousCall, [placed], now))).toBe('INVALID_CONFIG');
   await rig.register('A');
-  expect(await codeOf(createTopics(served, anybody, [placed], now))).toBe('TOPIC_ALREADY_EXISTS');
-  expect(await codeOf(createPartitions(served, anybody, [{ name: SCHEMAS, count: 2, assignments: [[1]] }], now))).toMatch(/INVALID_TOPIC/);
+  expect(await codeOf(createTopics(served, anonymousCall, [placed], now))).toBe('TOPIC_ALREADY_EXISTS');
+  expect(await codeOf(createPartitions(served, anonymousCall, [{ name: SCHEMAS, count: 2, assignments: [[1]] }], now))).toMatch(
+    /INVALID_TOPIC/,
+  );
   const topic = { type: 'topic', name: SCHEMAS } as const;
   const changes = [{ key: 'cleanup.policy', operation: 'append', value: 'delete' }] as const;
-  expect(await codeOf(alterResources(served, anybody, [{ ...topic, changes }], now))).toBe('INVALID_CONFIG');
-  expect(await codeOf(replaceResources(served, anybody, [{ ...topic, configs: [] }], now))).toBe('INVALID_CONFIG');
+  expect(await codeOf(alterResources(served, anonymousCall, [{ ...topic, changes }], now))).toBe('INVALID_CONFIG');
+  expect(await codeOf(replaceResources(served, anonymousCall, [{ ...topic, configs: [] }], now))).toBe('INVALID_CONFIG');
 });
 
 test.each([OFFSETS, '__transaction_state'])('%s cannot be made, purged, compacted or made to expire, even unprotected', async (name) => {
@@ -99,8 +101,8 @@ test.each([OFFSETS, '__transaction_state'])('%s cannot be made, purged, compacte
     configs: {},
     partitions: [[served.broker.config.nodeId]],
   } as const;
-  await world.refused(operate(served, anybody, placed, { validateOnly: false }), 'INVALID_TOPIC_EXCEPTION', /first needed/);
-  await world.settle((name === OFFSETS ? served.groups : served.transactions).findCoordinator('a', anybody));
+  await world.refused(operate(served, anonymousCall, placed, { validateOnly: false }), 'INVALID_TOPIC_EXCEPTION', /first needed/);
+  await world.settle((name === OFFSETS ? served.groups : served.transactions).findCoordinator('a', anonymousCall));
   await world.refused(
     admin.deleteRecords([{ topic: name, partition: 0, before: 'end' }]),
     'INVALID_TOPIC_EXCEPTION',

@@ -3,7 +3,7 @@ import type { Partition } from '../../../src/broker/partition/partition.ts';
 import { nodeCompressions } from '../../../src/platform/compression/codecs.ts';
 import { nativeCompressions } from '../../../src/platform/compression/native.ts';
 import { EntryKind } from '../../../src/raft/core/entry.ts';
-import { stampBatch, statedCrc } from '../../../src/record/batch.ts';
+import { stampBatch, storedCrc } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { crc32c } from '../../../src/record/crc32c.ts';
 import { batch, openPartition, outcome } from '../batches.ts';
@@ -110,7 +110,7 @@ describe('read and listOffsets', () => {
       // As a follower gets them, because a leader takes only what it can read.
       for (const [at, payload] of [builder(10, 30, 20), builder(40, 50, 60)].entries()) {
         stampBatch(payload, 3 * at, 1);
-        fake.receive(1, { kind: EntryKind.batch, payload, recordCount: 3, payloadChecksum: statedCrc(payload) });
+        fake.receive(1, { kind: EntryKind.batch, payload, recordCount: 3, payloadChecksum: storedCrc(payload) });
       }
       fake.commitTo(2);
       const ask = async (timestamp: number) => {

@@ -18,7 +18,7 @@ it('open transactions have all their room again after commits, aborts and a trun
   let [offset, nextId] = [0, 0];
   const fill = () => {
     const producerIds: number[] = [];
-    while (state.hasRoom && producerIds.length <= MAX_OPEN_TRANSACTIONS) {
+    while (state.hasCapacity && producerIds.length <= MAX_OPEN_TRANSACTIONS) {
       producerIds.push(++nextId);
       state.begin({ producerId: nextId, epoch: 0, firstOffset: offset++, sinceMs: 0 });
     }

@@ -11,7 +11,7 @@ import { MetadataStore } from '../../../src/metadata/view.ts';
 import type { RaftHost, ReplicaOptions } from '../../../src/raft/types.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
 import { crc32c } from '../../../src/record/crc32c.ts';
-import type { Heir } from '../../../src/storage/types.ts';
+import type { SuccessorGroup } from '../../../src/storage/types.ts';
 import { defaults } from '../batches.ts';
 import { FakeReplica, topicId } from '../fake-replica.ts';
 import { ManualEnvironment } from '../manual-environment.ts';
@@ -72,7 +72,7 @@ function mockHost({ damaged = false, notWhole = false, rotted = false, refusals 
       refuse();
       removed.push(group);
     },
-    inherit: async (former: GroupKey, { group, term }: Heir) => {
+    inherit: async (former: GroupKey, { group, term }: SuccessorGroup) => {
       refuse();
       handed.push([former, group, term]);
     },
@@ -82,7 +82,7 @@ function mockHost({ damaged = false, notWhole = false, rotted = false, refusals 
       return true;
     },
     // Damaged data cannot be repaired here.
-    untilWhole: async () => false,
+    untilRepaired: async () => false,
   } as unknown as RaftHost;
   return { host, opened, replicas, closed, removed, handed, fakes };
 }

@@ -2,8 +2,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { TopicConfig } from '../../../src/broker/config/config.ts';
-import type { Enlist } from '../../../src/broker/partition/held-batches.ts';
 import { type Isolation, LATEST_TIMESTAMP, MAX_TIMESTAMP, type Partition } from '../../../src/broker/partition/partition.ts';
+import type { Enlist } from '../../../src/broker/partition/pending-batches.ts';
 import { MAX_OPEN_TRANSACTIONS } from '../../../src/broker/partition/transaction-state.ts';
 import { isControlBatch, producerEpochOf, producerIdOf } from '../../../src/record/batch.ts';
 import { readMarker, type TransactionOutcome } from '../../../src/record/marker.ts';

@@ -16,11 +16,11 @@ import {
 } from '../../../src/gen/flotilla/v1/group_pb.ts';
 import type { FakeGroup } from '../../rsm/fakes.ts';
 import { topicId } from '../fake-replica.ts';
-import { CoordinatedHere } from '../groups/coordinated-here.ts';
+import { LocalCoordinator } from '../groups/local-coordinator.ts';
 import { call } from '../handlers.ts';
 import { type ManualEnvironment, settled } from '../manual-environment.ts';
 
-let here: CoordinatedHere;
+let here: LocalCoordinator;
 let environment: ManualEnvironment;
 let log: FakeGroup;
 let former: HostedMachine;
@@ -28,7 +28,7 @@ let coordinators: GroupCoordinators;
 let handlers: ReadonlyMap<string, (request: unknown) => Promise<unknown>>;
 
 beforeEach(async () => {
-  here = new CoordinatedHere();
+  here = new LocalCoordinator();
   ({ environment, log, coordinators } = here);
   former = await here.lead();
   const { unary } = groupHandlers(here.context, new GroupOperations({ context: here.context, coordinators, topic: {} as OffsetsTopic }));

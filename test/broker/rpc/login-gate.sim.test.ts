@@ -103,7 +103,7 @@ describe('a stream whose login is being checked', () => {
     };
     const environment = new ManualEnvironment();
     const checked = Promise.withResolvers<Login>();
-    const streams = new LoginStreams({ watch, tellFate: (fate) => void events.push(fate) }, environment);
+    const streams = new LoginStreams({ watch, auditLoginEvent: (fate) => void events.push(fate) }, environment);
     const context = { ...call, headers: { [LOGIN_ID_HEADER]: 'id' }, signal: over.signal };
     const stream = streams.open(handler, responder, context, checked.promise);
     const send = (...texts: string[]) => {

@@ -36,7 +36,7 @@ beforeEach(() => {
   config = { sessionTimeoutMs: 45_000, heartbeatIntervalMs: 2_000 };
   const coordinator = {
     join: () => joined.promise,
-    heard: () => void heard++,
+    recordHeartbeat: () => void heard++,
     disconnected: () => void asked.push('disconnected'),
     subscribe: async (_group: string, _member: string, { topics }: { topics: Iterable<string> }) =>
       void asked.push(`subscribe ${[...topics].join()}`),
@@ -58,14 +58,14 @@ beforeEach(() => {
   const member = {
     coordinators: { of: () => coordinator, redirected: (_groupId: string, error: unknown) => error },
     config: () => config as GroupConfig,
-    rights: contextOf([], new ManualEnvironment()).rights,
+    authorizer: contextOf([], new ManualEnvironment()).authorizer,
     caller: callerOf(call),
     host: 'here',
   };
   const options = {
     open: (protocol: MemberProtocol) => new GroupMember(member, protocol),
     image: () => new MetadataStore().image,
-    answerError: (error: unknown) => toWireError(error as FlotillaError, new MetadataStore().image, ''),
+    errorForClient: (error: unknown) => toWireError(error as FlotillaError, new MetadataStore().image, ''),
   };
   stream = new MemberStream(options, responder);
 });

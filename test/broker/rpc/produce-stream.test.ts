@@ -104,7 +104,7 @@ describe('the produce stream', () => {
     fakes[0]!.commitTo(1);
     await settled();
     expect([cutOff!.sent, resultsOf(ended!).length, ended!.ended]).toEqual([[], 1, true]);
-    expect(context.produceLoad.inHand).toBe(false);
+    expect(context.produceLoad.hasInFlight).toBe(false);
   });
 
   it('returns a separate error for each bad batch', async () => {
@@ -178,7 +178,7 @@ describe('the produce stream', () => {
     }
     const codes = resultsOf(stream).map(({ error }) => error?.code);
     expect(new Set(codes)).toEqual(new Set([ErrorCodes.CORRUPT_MESSAGE.code, ErrorCodes.REQUEST_TIMED_OUT.code]));
-    expect([codes.length, context.produceLoad.pendingBytes, context.produceLoad.inHand]).toEqual([10, 0, false]);
+    expect([codes.length, context.produceLoad.pendingBytes, context.produceLoad.hasInFlight]).toEqual([10, 0, false]);
   });
 
   it('builds a batch of plain records', async () => {

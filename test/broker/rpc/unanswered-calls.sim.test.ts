@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MAX_UNANSWERED, TransactionLink } from '../../../src/broker/rpc/transaction-link.ts';
+import { MAX_IN_FLIGHT, TransactionLink } from '../../../src/broker/rpc/transaction-link.ts';
 import { PEER_CALL_MS } from '../../../src/broker/transactions/peer.ts';
 import type { ExchangeRequest } from '../../../src/gen/flotilla/v1/transaction_peers_pb.ts';
 import type { RpcChannel } from '../../../src/rpc/types.ts';
@@ -21,12 +21,12 @@ it('a transaction link has all its room after calls that were answered, late or 
     const count = ({ code = 'answered' } = {}) => {
       counts[code] = (counts[code] ?? 0) + 1;
     };
-    for (let call = 0; call <= MAX_UNANSWERED; call++) peer.abort('pay', 0).then(() => count(), count);
+    for (let call = 0; call <= MAX_IN_FLIGHT; call++) peer.abort('pay', 0).then(() => count(), count);
     await end();
     await settled();
     return counts;
   };
-  const all = (outcome: string) => ({ [outcome]: MAX_UNANSWERED, THROTTLING_QUOTA_EXCEEDED: 1 });
+  const all = (outcome: string) => ({ [outcome]: MAX_IN_FLIGHT, THROTTLING_QUOTA_EXCEEDED: 1 });
 
   expect(await overfill(() => link.close('Closed.'))).toEqual(all('NETWORK_EXCEPTION'));
   expect(sent.length).toBe(0);

@@ -1,13 +1,13 @@
 /** Tests the registries of three brokers on one `_schemas` topic. They have no leader of their own, but agree on one order. */
 import { expect, test } from 'vitest';
 import { pause } from '../../../src/base/pause.ts';
-import type { ServedOperations } from '../../../src/broker/operations/served.ts';
+import type { BrokerOperations } from '../../../src/broker/operations/broker-operations.ts';
 import { LocalLeader } from '../../../src/broker/schemas/leader.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { hostOf } from '../../../src/testing/world/cluster.ts';
 import { SEED } from '../../seeds.ts';
 import { SimWorld } from '../sim-world.ts';
-import { askRegistry, recordSchema } from './schema-world.ts';
+import { recordSchema, requestRegistry } from './schema-world.ts';
 
 const SCHEMAS = { name: '_schemas', topicId: new Uint8Array() };
 const UNPROTECTED = { 'flotilla.unprotected.topics': '_schemas' };
@@ -15,9 +15,11 @@ const UNPROTECTED = { 'flotilla.unprotected.topics': '_schemas' };
 test('the first schema creates a compacted topic with three replicas, and reading creates no topic', async () => {
   await using world = await SimWorld.start();
   const { cluster, client } = world;
-  expect(await world.settle(askRegistry(cluster, 2, 'GET', '/subjects'))).toEqual({ status: 200, body: [] });
+  expect(await world.settle(requestRegistry(cluster, 2, 'GET', '/subjects'))).toEqual({ status: 200, body: [] });
   expect(await world.settle(client.admin.listTopics({ internal: true }))).toEqual([]);
-  expect(await world.settle(askRegistry(cluster, 2, 'POST', '/subjects/a/versions', recordSchema('A')))).toMatchObject({ body: { id: 1 } });
+  expect(await world.settle(requestRegistry(cluster, 2, 'POST', '/subjects/a/versions', recordSchema('A')))).toMatchObject({
+    body: { id: 1 },
+  });
   const { partitions, configs } = await world.settle(client.admin.describeTopic('_schemas'));
   expect(configs).toMatchObject({ 'cleanup.policy': 'compact' });
   expect(partitions.map(({ replicas }) => replicas.length)).toEqual([3]);
@@ -29,20 +31,22 @@ test('a broker that is cut off never says that a schema does not exist', async (
   const [away, other] = [3, 1];
   const heal = cluster.network.isolate(hostOf(away));
   await cluster.time.run(15_000);
-  expect(await world.settle(askRegistry(cluster, other, 'POST', '/subjects/a/versions', recordSchema('A')))).toMatchObject({ status: 200 });
-  const answer = await world.settle(askRegistry(cluster, away, 'GET', '/schemas/ids/1').catch(() => ({ status: 504 })));
+  expect(await world.settle(requestRegistry(cluster, other, 'POST', '/subjects/a/versions', recordSchema('A')))).toMatchObject({
+    status: 200,
+  });
+  const answer = await world.settle(requestRegistry(cluster, away, 'GET', '/schemas/ids/1').catch(() => ({ status: 504 })));
   expect(answer.status).toBeGreaterThanOrEqual(500);
   heal();
   await cluster.time.run(5_000);
-  expect(await world.settle(askRegistry(cluster, away, 'GET', '/schemas/ids/1'))).toMatchObject({ status: 200 });
+  expect(await world.settle(requestRegistry(cluster, away, 'GET', '/schemas/ids/1'))).toMatchObject({ status: 200 });
 });
 
 test('a leader that is cut off acknowledges no append', async () => {
   await using world = await SimWorld.start();
   const { cluster } = world;
-  await world.settle(askRegistry(cluster, 1, 'POST', '/subjects/a/versions', recordSchema('A')));
+  await world.settle(requestRegistry(cluster, 1, 'POST', '/subjects/a/versions', recordSchema('A')));
   const leader = await world.leaderOf(SCHEMAS);
-  const { broker } = await (cluster.machine(leader).operations as Promise<ServedOperations>);
+  const { broker } = await (cluster.machine(leader).operations as Promise<BrokerOperations>);
   const topicId = broker.metadata.image.topicIds.get(SCHEMAS.name)!;
   const end = { topicId, offset: broker.partitions.find(topicId, 0).logEndOffset };
   const builder = new BatchBuilder({ crc32c: broker.crc32c });
@@ -57,11 +61,11 @@ test('a leader that is cut off acknowledges no append', async () => {
 test('a _schemas that was created again is read from its beginning', async () => {
   await using world = await SimWorld.start({ settings: UNPROTECTED });
   const { cluster, client } = world;
-  await world.settle(askRegistry(cluster, 1, 'POST', '/subjects/old/versions', recordSchema('A')));
+  await world.settle(requestRegistry(cluster, 1, 'POST', '/subjects/old/versions', recordSchema('A')));
   await world.settle(client.admin.deleteTopic(SCHEMAS.name));
   await cluster.time.run(100);
-  await world.settle(askRegistry(cluster, 2, 'POST', '/subjects/new/versions', recordSchema('B')));
-  expect(await world.settle(askRegistry(cluster, 1, 'GET', '/subjects'))).toEqual({ status: 200, body: ['new'] });
+  await world.settle(requestRegistry(cluster, 2, 'POST', '/subjects/new/versions', recordSchema('B')));
+  expect(await world.settle(requestRegistry(cluster, 1, 'GET', '/subjects'))).toEqual({ status: 200, body: ['new'] });
 });
 
 test('concurrent registrations during leader failures give each schema one id that all brokers know', async () => {
@@ -73,15 +77,17 @@ test('concurrent registrations during leader failures give each schema one id th
   const writer = async (broker: number) => {
     for (let n = 0; n < 12; n++) {
       const name = `S${broker}_${n}`;
-      const answer = await askRegistry(cluster, broker, 'POST', `/subjects/${name}/versions`, recordSchema(name)).catch(() => undefined);
+      const answer = await requestRegistry(cluster, broker, 'POST', `/subjects/${name}/versions`, recordSchema(name)).catch(
+        () => undefined,
+      );
       if (answer?.status !== 200) continue;
       ids.set(name, answer.body.id);
-      const seen = await askRegistry(cluster, (broker % 3) + 1, 'GET', `/subjects/${name}/versions/latest`).catch(() => undefined);
+      const seen = await requestRegistry(cluster, (broker % 3) + 1, 'GET', `/subjects/${name}/versions/latest`).catch(() => undefined);
       expect(seen?.status).not.toBe(404);
       await pause(environment, environment.uint32() % 300, signal);
     }
   };
-  await world.settle(askRegistry(cluster, 1, 'PUT', '/config', { compatibility: 'FULL' }));
+  await world.settle(requestRegistry(cluster, 1, 'PUT', '/config', { compatibility: 'FULL' }));
   const writing = Promise.all([1, 2, 3, 1, 2, 3].map(writer));
   for (let round = 0; round < 3; round++) {
     await cluster.time.run(400);
@@ -94,7 +100,7 @@ test('concurrent registrations during leader failures give each schema one id th
   expect([...ids.values()].sort((a, b) => a - b)).toEqual(Array.from({ length: 36 }, (_, at) => at + 1));
   await world.restartAll();
   for (const [name, id] of ids) {
-    const { body } = await world.settle(askRegistry(cluster, (id % 3) + 1, 'GET', `/subjects/${name}/versions/latest`));
+    const { body } = await world.settle(requestRegistry(cluster, (id % 3) + 1, 'GET', `/subjects/${name}/versions/latest`));
     expect(body).toMatchObject({ id, version: 1 });
   }
 });
@@ -105,7 +111,7 @@ test.each([
 ])('a _schemas with %s refuses schemas, and the error says what to do', async (_, spec, message) => {
   await using world = await SimWorld.start({ settings: UNPROTECTED });
   await world.settle(world.client.admin.createTopic({ name: '_schemas', ...spec }));
-  const { status, body } = await world.settle(askRegistry(world.cluster, 1, 'POST', '/subjects/a/versions', recordSchema('A')));
+  const { status, body } = await world.settle(requestRegistry(world.cluster, 1, 'POST', '/subjects/a/versions', recordSchema('A')));
   expect([status, body.message]).toEqual([500, expect.stringMatching(message)]);
 });
 

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { RecordToSend } from '../../../src/client/index.ts';
 import { frame } from '../../../src/schema/framing.ts';
 import { SimWorld, type Topic } from '../sim-world.ts';
-import { askRegistry, recordSchema } from './schema-world.ts';
+import { recordSchema, requestRegistry } from './schema-world.ts';
 
 let world: SimWorld;
 beforeAll(async () => {
@@ -19,7 +19,7 @@ const checked = (name: string, level: string) => world.createTopic(name, { 'flot
 async function register(topic: Topic, part: string, name: string): Promise<number> {
   const elsewhere = ((await world.leaderOf(topic)) % 3) + 1;
   const url = `/subjects/${topic.name}-${part}/versions`;
-  return (await world.settle(askRegistry(world.cluster, elsewhere, 'POST', url, recordSchema(name)))).body.id;
+  return (await world.settle(requestRegistry(world.cluster, elsewhere, 'POST', url, recordSchema(name)))).body.id;
 }
 
 async function send({ name }: Topic, ...records: RecordToSend[]): Promise<number[]> {
@@ -67,7 +67,7 @@ test('keys are checked once they have a subject, and a deleted version is refuse
   await world.refused(send(topic, { key: 'plain', value }), 'INVALID_RECORD', /its key names no schema/);
   await world.refused(send(topic, { key: value, value }), 'INVALID_RECORD', /not a version of subject keyed-key/);
   expect(await world.settle(send(topic, { key, value }, { value }))).toEqual([1, 2]);
-  await world.settle(askRegistry(world.cluster, ((await world.leaderOf(topic)) % 3) + 1, 'DELETE', '/subjects/keyed-value'));
+  await world.settle(requestRegistry(world.cluster, ((await world.leaderOf(topic)) % 3) + 1, 'DELETE', '/subjects/keyed-value'));
   await world.cluster.time.run(5_000);
   await world.refused(send(topic, { key, value }), 'INVALID_RECORD', /not a version of subject keyed-value/);
 });

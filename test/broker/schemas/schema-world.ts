@@ -1,6 +1,7 @@
 /** Simulated brokers that tests call through their schema registries. */
+
+import type { BrokerOperations } from '../../../src/broker/operations/broker-operations.ts';
 import type { Call } from '../../../src/broker/operations/call.ts';
-import type { ServedOperations } from '../../../src/broker/operations/served.ts';
 import { loadFormat } from '../../../src/schema/formats.ts';
 import type { SimCluster } from '../../../src/testing/world/cluster.ts';
 
@@ -8,7 +9,7 @@ import type { SimCluster } from '../../../src/testing/world/cluster.ts';
 await import('../../../src/registry/registry.ts');
 await loadFormat('AVRO');
 
-export const anybody: Call = {
+export const anonymousCall: Call = {
   caller: { principal: 'User:ANONYMOUS', host: '10.0.0.9', clientId: '', listener: 'CLIENT' },
   ...{ signal: undefined, timeoutMs: 0, forwarded: false },
 };
@@ -17,8 +18,15 @@ export function recordSchema(name: string, fields: object[] = [{ name: 'n', type
   return { schema: JSON.stringify({ type: 'record', name, fields }) };
 }
 
-export async function askRegistry(cluster: SimCluster, broker: number, method: string, url: string, body?: object, call = anybody) {
-  const served = await (cluster.machine(broker).operations as Promise<ServedOperations>);
+export async function requestRegistry(
+  cluster: SimCluster,
+  broker: number,
+  method: string,
+  url: string,
+  body?: object,
+  call = anonymousCall,
+) {
+  const served = await (cluster.machine(broker).operations as Promise<BrokerOperations>);
   const request = { method, url, body: body === undefined ? '' : JSON.stringify(body), acceptsUnknownProperties: false };
   const answer = await served.schemas.call(request, call);
   return { status: answer.status, body: JSON.parse(answer.body || 'null') };

@@ -5,7 +5,7 @@ import { TRANSACTIONS_LEVEL } from '../../../src/metadata/records.ts';
 
 it("below the feature level a producer is refused, even if an ordinary topic has the coordinators' name", async () => {
   const operations = new TransactionOperations({
-    context: { rights: { require() {} }, metadata: { image: { featureLevel: TRANSACTIONS_LEVEL - 1 } } },
+    context: { authorizer: { require() {} }, metadata: { image: { featureLevel: TRANSACTIONS_LEVEL - 1 } } },
     topic: { ready: async () => ({}) },
     coordinators: { found: () => ({ brokerId: 1 }) },
   } as never);

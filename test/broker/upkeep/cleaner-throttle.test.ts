@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { CleanerThrottle, MAX_REST_MS, SHARE_WHILE_WRITTEN } from '../../../src/broker/upkeep/cleaner-throttle.ts';
+import { CleanerThrottle, MAX_PAUSE_MS, SHARE_WHILE_WRITTEN } from '../../../src/broker/upkeep/cleaner-throttle.ts';
 import { ManualEnvironment, settled } from '../manual-environment.ts';
 
 const FAST = 2 ** 50;
@@ -38,7 +38,7 @@ describe('the cleaner throttle', () => {
 
   function work(on: CleanerThrottle, ms: number, bytes = 1): Promise<number> {
     environment.advance(ms);
-    return restOf(on.rest(bytes, stop.signal));
+    return restOf(on.pause(bytes, stop.signal));
   }
 
   it('does not pause while there are no writes', async () => {
@@ -65,7 +65,7 @@ describe('the cleaner throttle', () => {
     const pace = throttle();
     written++;
     environment.advance(10);
-    const resting = restOf(pace.rest(1, stop.signal));
+    const resting = restOf(pace.pause(1, stop.signal));
     written++;
     expect(await resting).toBe(70);
     expect(await work(pace, 10)).toBe(70);
@@ -111,7 +111,7 @@ describe('the cleaner throttle', () => {
   it('caps a pause, however long the work took', async () => {
     const pace = throttle();
     written++;
-    expect(await work(pace, 60_000)).toBe(MAX_REST_MS);
+    expect(await work(pace, 60_000)).toBe(MAX_PAUSE_MS);
   });
 
   it('counts a pause for the byte rate towards the time share too', async () => {
@@ -126,7 +126,7 @@ describe('the cleaner throttle', () => {
   it('applies a rate that changes during a pause', async () => {
     let bytesPerSecond = 10;
     const pace = throttle(() => bytesPerSecond);
-    const resting = pace.rest(1_000, stop.signal);
+    const resting = pace.pause(1_000, stop.signal);
     environment.advance(500);
     bytesPerSecond = 2_000;
     // The throttle checks the rate every second. By then 990 bytes are left, at 2,000 bytes per second.
@@ -137,7 +137,7 @@ describe('the cleaner throttle', () => {
     const pace = throttle();
     written++;
     environment.advance(100);
-    const resting = pace.rest(1, stop.signal);
+    const resting = pace.pause(1, stop.signal);
     stop.abort();
     await resting;
     written++;

@@ -91,7 +91,7 @@ describe('the scrubber', () => {
     await pass(10 * INTERVAL_MS);
     expect(read).toEqual(all);
     settings.intervalMs = 20 * INTERVAL_MS;
-    scrubber.retime();
+    scrubber.reschedule();
     await pass(10 * INTERVAL_MS);
     expect(read).toEqual([...all, ...all]);
     await scrubber.stop();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { localTime, type OffsetAt } from '../../../src/base/typed-time.ts';
+import { localTime, type OffsetAt } from '../../../src/base/parse-time.ts';
 import { timeOf } from '../../../src/cli/arguments/times.ts';
 
 const HOUR = 3_600_000;

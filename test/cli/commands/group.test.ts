@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { localTime } from '../../../src/base/typed-time.ts';
+import { localTime } from '../../../src/base/parse-time.ts';
 import type { GroupMember, GroupOffset } from '../../../src/client/index.ts';
 import { consumerGroup, FakeCluster, flotilla } from '../fake.ts';
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
-import { UnreachableBrokerError } from '../../../src/client/cluster/reach.ts';
+import { UnreachableBrokerError } from '../../../src/client/cluster/reachability.ts';
 import type { BrokerAnswer, BrokerReport, ClusterHealth, HealthFinding } from '../../../src/client/index.ts';
 import { FakeCluster, flotilla } from '../fake.ts';
 import { useVirtualClock } from '../virtual-clock.ts';

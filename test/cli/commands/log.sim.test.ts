@@ -9,7 +9,7 @@ import { nodeEnvironment } from '../../../src/platform/environment.ts';
 import { LOG_ORIGIN } from '../../../src/raft/core/chain.ts';
 import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
 import { makeEntry } from '../../../src/raft/core/entry-codec.ts';
-import { BatchAttribute, BatchField, readBatchHeader, stampMaxTimestamp, statedCrc } from '../../../src/record/batch.ts';
+import { BatchAttribute, BatchField, readBatchHeader, stampMaxTimestamp, storedCrc } from '../../../src/record/batch.ts';
 import { initDirectory } from '../../../src/storage/directory/identity.ts';
 import { openStorage } from '../../../src/storage/storage.ts';
 import { TransactionalLog } from '../../record/transactional-log.ts';
@@ -206,7 +206,7 @@ describe('a log with transactions', () => {
       const previous = entries.at(-1) ?? LOG_ORIGIN;
       const { recordCount } = readBatchHeader(payload);
       const place = { index: previous.index + 1, term: 1, nextOffset: previous.nextOffset + recordCount, previous };
-      entries.push(makeEntry({ ...place, kind: EntryKind.batch, recordCount, payload, payloadChecksum: statedCrc(payload) }));
+      entries.push(makeEntry({ ...place, kind: EntryKind.batch, recordCount, payload, payloadChecksum: storedCrc(payload) }));
     }
     const access = { disk: new NodeDisk(), path: directory, ...checksums, environment: nodeEnvironment, log: silentLogger };
     const storage = await openStorage({ ...access, failed: (error) => expect.fail(error.message) });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { localTime } from '../../../src/base/typed-time.ts';
+import { localTime } from '../../../src/base/parse-time.ts';
 import { FakeCluster, flotilla, ordersWith } from '../fake.ts';
 
 describe('topic', () => {

@@ -9,7 +9,7 @@ import { Admin as Service } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import { BrokerState } from '../../../src/gen/flotilla/v1/common_pb.ts';
 import { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { Groups } from '../../../src/gen/flotilla/v1/group_pb.ts';
-import { ScriptedBrokers, type Told } from '../scripted-brokers.ts';
+import { ScriptedBrokers, type ScriptedMessage } from '../scripted-brokers.ts';
 
 const ID = 'ab'.repeat(16);
 const topicId = topicIdToBytes(ID as TopicId);
@@ -63,7 +63,7 @@ interface Case<M extends DescMethod = DescMethod> {
   readonly call: (admin: Admin) => Promise<unknown>;
   readonly method: M;
   readonly asks: JsonValue;
-  readonly answer?: Told<MessageShape<M['output']>>;
+  readonly answer?: ScriptedMessage<MessageShape<M['output']>>;
   readonly result?: unknown;
 }
 const given = <M extends DescMethod>(each: Case<M>) => each as unknown as Case;

@@ -31,7 +31,7 @@ it('retain() closes the channels to other addresses, and forgets that they answe
   for (const address of ['b1:9400', 'b2:9400']) await brokers.settle(channels.get(address).unary(metadata, request, options));
   const before = channels.get('b1:9400');
   channels.retain(new Set(['b2:9400']));
-  expect([closed, channels.hasAnswered('b1:9400'), channels.hasAnswered('b2:9400')]).toEqual([['b1:9400'], false, true]);
+  expect([closed, channels.hasResponded('b1:9400'), channels.hasResponded('b2:9400')]).toEqual([['b1:9400'], false, true]);
   expect(channels.get('b1:9400')).not.toBe(before);
 });
 
@@ -60,18 +60,18 @@ it('calls in flight fail as retriable if their address is dropped, and with CLOS
   await expect(left).rejects.toMatchObject({ code: 'CLOSED' });
 });
 
-it('callAfresh() uses its own channel and closes it afterwards', async () => {
+it('callOnNewChannel() uses its own channel and closes it afterwards', async () => {
   channels.get('b1:9400');
-  await brokers.settle(channels.callAfresh('b1:9400', metadata, request, options));
+  await brokers.settle(channels.callOnNewChannel('b1:9400', metadata, request, options));
   expect(closed).toEqual(['b1:9400']);
   brokers.answer(metadata, () => {
     throw new FlotillaError('NETWORK_EXCEPTION', 'gone');
   });
-  await expect(brokers.settle(channels.callAfresh('b1:9400', metadata, request, options))).rejects.toThrow('gone');
+  await expect(brokers.settle(channels.callOnNewChannel('b1:9400', metadata, request, options))).rejects.toThrow('gone');
   expect(closed).toHaveLength(2);
 });
 
-describe('hasAnswered()', () => {
+describe('hasResponded()', () => {
   it.each<[string, boolean, () => object]>([
     ['a response', true, () => ({})],
     ['an error from the broker', true, () => Promise.reject(new FlotillaError('NOT_CONTROLLER', 'no'))],
@@ -85,7 +85,7 @@ describe('hasAnswered()', () => {
         .unary(metadata, request, options)
         .catch(() => {}),
     );
-    expect(channels.hasAnswered('b1:9400')).toBe(isHeard);
+    expect(channels.hasResponded('b1:9400')).toBe(isHeard);
   });
 
   it('is true after a stream message, and all stream events reach the receiver', () => {
@@ -98,9 +98,9 @@ describe('hasAnswered()', () => {
     channels.get('b1:9400').stream(Data.method.fetch, receiver, {});
     const stream = brokers.stream(Data.method.fetch);
     stream.drained();
-    expect(channels.hasAnswered('b1:9400')).toBe(false);
+    expect(channels.hasResponded('b1:9400')).toBe(false);
     stream.say({});
-    expect(channels.hasAnswered('b1:9400')).toBe(true);
+    expect(channels.hasResponded('b1:9400')).toBe(true);
     stream.breakOff(new Error('reset'));
     expect(told).toEqual(['drained', 'message', 'closed reset']);
   });

@@ -6,7 +6,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { create } from '@bufbuild/protobuf';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
-import { failureOf, isAnswer, neverConnected } from '../../../src/client/cluster/connection-failure.ts';
+import { failureOf, isFromPeer, neverConnected } from '../../../src/client/cluster/connection-failure.ts';
 import { Data, ProduceRequestSchema } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { CONNECT_TIMEOUT_MS, grpcConnect } from '../../../src/rpc/grpc-channel.ts';
 
@@ -64,7 +64,7 @@ describe('nothing was sent', () => {
     const error = await errorOf(await start());
     expect(failureOf(error)).toEqual({ reason, mayBeCut });
     expect(neverConnected(error)).toBe(true);
-    expect(isAnswer(error)).toBe(false);
+    expect(isFromPeer(error)).toBe(false);
   });
 });
 
@@ -80,5 +80,5 @@ it('a request may have been sent if the broker reports a connection failure of i
 });
 
 it('a refusal from a broker counts as an answer', () => {
-  expect(isAnswer(new FlotillaError('BROKER_NOT_AVAILABLE', 'it starts'))).toBe(true);
+  expect(isFromPeer(new FlotillaError('BROKER_NOT_AVAILABLE', 'it starts'))).toBe(true);
 });

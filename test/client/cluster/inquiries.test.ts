@@ -4,7 +4,7 @@ import type { LogFields } from '../../../src/base/environment.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { Channels } from '../../../src/client/cluster/channels.ts';
 import { MetadataCache } from '../../../src/client/cluster/metadata-cache.ts';
-import { Reach, type UnreachableBrokerError } from '../../../src/client/cluster/reach.ts';
+import { Reachability, type UnreachableBrokerError } from '../../../src/client/cluster/reachability.ts';
 import { Admin } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import { logLine } from '../log-line.ts';
 import { ScriptedBrokers } from '../scripted-brokers.ts';
@@ -14,7 +14,7 @@ const { method } = Admin;
 const address = (broker: number) => `b${broker}:9400`;
 
 let brokers: ScriptedBrokers;
-let reach: Reach;
+let reach: Reachability;
 let closing: AbortController;
 let warned: string[];
 /** The failure of an attempt at each broker's address. A broker without an entry answers. */
@@ -44,14 +44,14 @@ beforeEach(async () => {
   const metadata = new MetadataCache(environment, channels, [address(1), address(8)], closing.signal);
   await brokers.settle(metadata.refresh());
   const log = { debug() {}, info() {}, error() {}, warn: (event: string, fields?: LogFields) => void warned.push(logLine(event, fields)) };
-  reach = new Reach({ environment, channels, metadata, log, closing: closing.signal });
+  reach = new Reachability({ environment, channels, metadata, log, closing: closing.signal });
 });
 
 /** Tries the addresses repeatedly, as their users would. Returns the milliseconds until they are considered wrong. */
 async function foundAfter(withinMs: number, ...asked: number[]): Promise<number | undefined> {
   const startMs = brokers.time.nowMs;
   while (brokers.time.nowMs - startMs < withinMs) {
-    if (reach.wrong(...asked.map(address)) !== undefined) return brokers.time.nowMs - startMs;
+    if (reach.unreachableError(...asked.map(address)) !== undefined) return brokers.time.nowMs - startMs;
     await brokers.time.run(100);
   }
   return undefined;
@@ -64,7 +64,7 @@ it('an address is wrong, and logged once, if its broker runs but it does not ans
   const afterMs = await foundAfter(20_000, 2);
   expect(afterMs).toBeGreaterThanOrEqual(4_500);
   expect(afterMs).toBeLessThan(6_000);
-  expect(reach.wrong(address(2))).toMatchObject({
+  expect(reach.unreachableError(address(2))).toMatchObject({
     code: 'NETWORK_EXCEPTION',
     retriable: false,
     what: saying(2),
@@ -87,7 +87,7 @@ describe('an address is not wrong', () => {
   });
 
   it('until a full wait has passed since its broker was last down', async () => {
-    reach.wrong(address(2));
+    reach.unreachableError(address(2));
     await brokers.time.run(3_000);
     running.delete(2);
     await brokers.time.run(1_000);
@@ -96,7 +96,7 @@ describe('an address is not wrong', () => {
   });
 
   it('once it has answered', async () => {
-    reach.wrong(address(2));
+    reach.unreachableError(address(2));
     await brokers.time.run(3_000);
     failures.delete(2);
     expect(await foundAfter(20_000, 2)).toBeUndefined();
@@ -107,14 +107,14 @@ describe('an address is not wrong', () => {
     for (const broker of [2, 8]) failures.set(broker, 'it did not answer in time');
     expect(await foundAfter(20_000, 8)).toBeUndefined();
     expect(await foundAfter(20_000, 2)).toBeDefined();
-    expect(reach.wrong(address(2))?.what).toBe(saying(2, 'no answer'));
+    expect(reach.unreachableError(address(2))?.what).toBe(saying(2, 'no answer'));
     failures.set(8, `${address(8)} refused the connection`);
     expect(await foundAfter(20_000, 8)).toBeDefined();
   });
 
   it('if it is empty or belongs to no known broker', async () => {
     expect(await foundAfter(10_000, 99)).toBeUndefined();
-    expect(reach.wrong('')).toBeUndefined();
+    expect(reach.unreachableError('')).toBeUndefined();
   });
 });
 
@@ -125,7 +125,7 @@ it('a set of addresses is wrong only if all of them are', async () => {
 
 it('detects all wrong addresses, checking at most five at a time', async () => {
   const others = [2, 3, 4, 5, 6, 7, 8];
-  for (const broker of others) reach.wrong(address(broker));
+  for (const broker of others) reach.unreachableError(address(broker));
   await brokers.time.run(600);
   expect(new Set(brokers.calls('DescribeConfigs').map(({ request }) => JSON.stringify(request))).size).toBe(5);
   expect(await foundAfter(30_000, ...others)).toBeLessThan(15_000);
@@ -168,7 +168,7 @@ describe('a report, which cannot wait,', () => {
 });
 
 it('checks stop when the client closes', async () => {
-  reach.wrong(address(2));
+  reach.unreachableError(address(2));
   await brokers.time.run(1_000);
   closing.abort(new FlotillaError('CLOSED', 'the client is closed'));
   await brokers.time.run(1);

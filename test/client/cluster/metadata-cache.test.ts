@@ -437,10 +437,10 @@ it('the other bootstrap addresses are still tried in turn if an isolated broker 
 
 it('calls go first to the broker that answered last, while it is still known', () => {
   apply(led('1@1'), []);
-  metadata.answeredAt('b3:9400');
+  metadata.respondedAt('b3:9400');
   for (let call = 0; call < 4; call++) expect(metadata.addressesForCalls()[0]).toBe('b3:9400');
   expect([...metadata.addressesForCalls()].sort()).toEqual(['b1:9400', 'b2:9400', 'b3:9400']);
-  metadata.answeredAt('gone:1');
+  metadata.respondedAt('gone:1');
   expect(metadata.addressesForCalls()).toHaveLength(3);
   expect([metadata.isBootstrap('b2:9400'), metadata.isBootstrap('b3:9400')]).toEqual([true, false]);
 });

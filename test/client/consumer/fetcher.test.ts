@@ -9,7 +9,7 @@ import { Data, type FetchResult } from '../../../src/gen/flotilla/v1/data_pb.ts'
 import { stampBatch } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { crc32c } from '../../../src/record/crc32c.ts';
-import { ScriptedBrokers, type Told } from '../scripted-brokers.ts';
+import { ScriptedBrokers, type ScriptedMessage } from '../scripted-brokers.ts';
 
 const { fetch, listOffsets } = Data.method;
 
@@ -64,7 +64,7 @@ function batch(from: number, to: number, epoch = 5): Uint8Array {
 }
 
 /** Sends a result for the partition's latest handle and generation. */
-function answer(fields: Told<FetchResult>, broker?: number): void {
+function answer(fields: ScriptedMessage<FetchResult>, broker?: number): void {
   const { partitionHandle, generation } = latest(broker);
   brokers
     .stream(fetch, broker)
@@ -171,12 +171,12 @@ describe('pause and resume', () => {
     expect(await next()).toBe(0);
     await Promise.all([consumer.resume('t'), consumer.pause('t')]);
     give(1, 2);
-    let isThere = false;
+    let exists = false;
     void waiting().then(() => {
-      isThere = true;
+      exists = true;
     });
     await brokers.time.run(5_000);
-    expect(isThere).toBe(false);
+    expect(exists).toBe(false);
   });
 });
 
@@ -437,7 +437,7 @@ describe('a preferred read replica', () => {
 });
 
 describe('an out-of-range position', () => {
-  const outOfRange = (fields: Told<FetchResult> = {}) =>
+  const outOfRange = (fields: ScriptedMessage<FetchResult> = {}) =>
     answer({ error: { code: ErrorCodes.OFFSET_OUT_OF_RANGE.code, message: 'out of range' }, ...fields });
   const failed = async (next: () => Promise<unknown>) => next().catch((error: unknown) => error);
 

@@ -5,7 +5,7 @@ import { Acknowledgements, MAX_RANGES } from '../../../src/client/group/acknowle
 describe('acknowledgements of one partition', () => {
   it('commit the contiguous prefix, and later finished records as ranges', () => {
     const done = new Acknowledgements();
-    for (let offset = 10; offset < 20; offset++) done.handOut(offset);
+    for (let offset = 10; offset < 20; offset++) done.markDelivered(offset);
     for (const offset of [12, 13, 17]) expect(done.acknowledge(offset)).toBe(true);
     expect(done.committable(20)).toBe(10);
     const ranges = [
@@ -22,8 +22,8 @@ describe('acknowledgements of one partition', () => {
 
   it('skip missing offsets, such as markers and compacted records', () => {
     const done = new Acknowledgements();
-    done.handOut(3);
-    done.handOut(9);
+    done.markDelivered(3);
+    done.markDelivered(9);
     done.acknowledge(3);
     expect(done.committable(12)).toBe(9);
     done.acknowledge(9);
@@ -32,7 +32,7 @@ describe('acknowledgements of one partition', () => {
 
   it('report no more ranges than a commit can hold', () => {
     const done = new Acknowledgements();
-    for (let offset = 0; offset < 3 * MAX_RANGES; offset++) done.handOut(offset);
+    for (let offset = 0; offset < 3 * MAX_RANGES; offset++) done.markDelivered(offset);
     for (let offset = 1; offset < 3 * MAX_RANGES; offset += 2) done.acknowledge(offset);
     expect(done.ranges(3 * MAX_RANGES)).toHaveLength(MAX_RANGES);
   });
@@ -53,7 +53,7 @@ describe('acknowledgements of one partition', () => {
           if (gone.has(offset) || done.isDone(offset)) return;
           // A record is delivered twice only if no commit covered it.
           expect(finished.has(offset)).toBe(false);
-          done.handOut(offset);
+          done.markDelivered(offset);
           inHand.push(offset);
         };
         const finish = (at: number) => {

@@ -5,7 +5,7 @@ import { Client } from '../../../src/client/client.ts';
 import type { SubscribeOptions } from '../../../src/client/group/subscribe-options.ts';
 import { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { Groups, type MemberResponse } from '../../../src/gen/flotilla/v1/group_pb.ts';
-import { ScriptedBrokers, type Told } from '../scripted-brokers.ts';
+import { ScriptedBrokers, type ScriptedMessage } from '../scripted-brokers.ts';
 
 const { method } = Groups;
 const HEARTBEAT_MS = 1_000;
@@ -52,7 +52,7 @@ async function joined(options: Partial<SubscribeOptions> = {}) {
 const stream = () => brokers.stream(method.member);
 const sent = () => stream().sent;
 /** Responds as a coordinator that has received all of the member's messages. */
-function answer(fields: Told<MemberResponse> = {}): void {
+function answer(fields: ScriptedMessage<MemberResponse> = {}): void {
   const timing = { heartbeatIntervalMs: HEARTBEAT_MS, sessionTimeoutMs: SESSION_MS };
   stream().say({ sequence: sent().at(-1)?.sequence ?? 0, memberEpoch: 1, ...timing, ...fields });
 }
@@ -223,7 +223,7 @@ describe('heartbeats', () => {
     answer();
     const before = sent().length;
     await brokers.time.runUntil(() => sent().length > before, 5_000);
-    const askedMs = brokers.time.nowMs;
+    const requestedMs = brokers.time.nowMs;
     await brokers.time.run(HEARTBEAT_MS - 100);
     answer();
     brokers.answer(method.findCoordinator, () => {
@@ -231,7 +231,7 @@ describe('heartbeats', () => {
     });
     await brokers.time.runUntil(() => events.length === 2, 20_000);
     expect(events).toEqual(['assigned t0', 'lost t0']);
-    expect(Math.round(brokers.time.nowMs - askedMs)).toBe(SESSION_MS);
+    expect(Math.round(brokers.time.nowMs - requestedMs)).toBe(SESSION_MS);
   });
 });
 

@@ -8,7 +8,7 @@ import { type CommittedOffset, Groups } from '../../../src/gen/flotilla/v1/group
 import { stampBatch } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { crc32c } from '../../../src/record/crc32c.ts';
-import { ScriptedBrokers, type Told } from '../scripted-brokers.ts';
+import { ScriptedBrokers, type ScriptedMessage } from '../scripted-brokers.ts';
 
 export const { method } = Groups;
 export const topicId = new Uint8Array(16).fill(0xa1);
@@ -16,7 +16,7 @@ export const topicId = new Uint8Array(16).fill(0xa1);
 export let brokers: ScriptedBrokers;
 export let client: Client;
 /** The group's committed offsets, by partition. */
-let group: Record<number, Told<CommittedOffset>>;
+let group: Record<number, ScriptedMessage<CommittedOffset>>;
 export let events: string[];
 
 /** Starts new brokers and a new client. Call it before each test. */

@@ -1,6 +1,6 @@
 /** Tests the health assessment case by case, from brokers' reports to findings. */
 import { describe, expect, it } from 'vitest';
-import { UnreachableBrokerError } from '../../../src/client/cluster/reach.ts';
+import { UnreachableBrokerError } from '../../../src/client/cluster/reachability.ts';
 import { MAX_NAMED } from '../../../src/client/health/findings.ts';
 import { assessHealth } from '../../../src/client/health/health.ts';
 import type { PartitionLoad } from '../../../src/client/health/partition-load.ts';

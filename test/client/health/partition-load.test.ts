@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { percent } from '../../../src/base/shown.ts';
+import { percent } from '../../../src/base/format-value.ts';
 import { keyText } from '../../../src/client/health/partition-load.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);

@@ -1,6 +1,6 @@
 /** Tests the texts of health findings, in singular and plural, and the thresholds at which they appear. */
 import { describe, expect, it } from 'vitest';
-import { UnreachableBrokerError } from '../../../src/client/cluster/reach.ts';
+import { UnreachableBrokerError } from '../../../src/client/cluster/reachability.ts';
 import type { HealthFinding } from '../../../src/client/health/findings.ts';
 import { assessHealth, type ClusterHealth } from '../../../src/client/health/health.ts';
 import type { BrokerReport, ReplicaTroubleKind } from '../../../src/client/health/reports.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { LogFields } from '../../../src/base/environment.ts';
-import { meantBy, warnOfUnknownOptions } from '../../../src/client/options/names.ts';
+import { suggestOption, warnOfUnknownOptions } from '../../../src/client/options/names.ts';
 import { Observer } from '../../../src/client/telemetry/observer.ts';
 import { logLine } from '../log-line.ts';
 
@@ -22,7 +22,7 @@ it.each([
   ['constructor', undefined],
   ['x', undefined],
 ])('the suggestion for %s is %s', (name, meant) => {
-  expect(meantBy(name, known)).toBe(meant);
+  expect(suggestOption(name, known)).toBe(meant);
 });
 
 describe('a warning', () => {

@@ -30,11 +30,11 @@ beforeEach(() => {
     stopping: false,
     take: () => {
       const record = queue.shift();
-      record?.source.acknowledgements.handOut(record.offset);
+      record?.source.acknowledgements.markDelivered(record.offset);
       return record;
     },
     changed: () => new Promise((resolve) => (wake = resolve)),
-    bury: async ({ offset }, attempts) => void told.push(`buried ${offset} after ${attempts}`),
+    sendToDeadLetter: async ({ offset }, attempts) => void told.push(`buried ${offset} after ${attempts}`),
     failed: ({ offset }, attempt, error, outcome) => void told.push(`${offset} ${attempt} ${(error as Error).message} ${outcome}`),
     stalled: (handlers) => void told.push(`${handlers} stalled`),
   };
@@ -84,20 +84,20 @@ function run(options: RunOptions = {}): Work {
 
 describe('handlers', () => {
   it('run up to the concurrency limit, and the next starts as soon as one finishes', async () => {
-    const { atWork, end } = run({ concurrency: 3 });
+    const { atWork: running, end } = run({ concurrency: 3 });
     give(['', '', '', '']);
     await time.run(0);
-    expect(atWork).toEqual([0, 1, 2]);
+    expect(running).toEqual([0, 1, 2]);
     await end(1);
-    expect(atWork).toEqual([0, 2, 3]);
+    expect(running).toEqual([0, 2, 3]);
     for (const offset of [0, 2, 3]) await end(offset);
-    expect([atWork, inHand()]).toEqual([[], [0, 0]]);
+    expect([running, inHand()]).toEqual([[], [0, 0]]);
     // Many more records follow one after the other, and some of them fail.
     give(Array(9).fill(''));
     await time.run(0);
     for (let offset = 0; offset < 9; offset++) await end(offset, offset % 3 === 0 ? new Error('no') : undefined);
     await time.run(100);
-    expect(atWork).toEqual([0, 3, 6]);
+    expect(running).toEqual([0, 3, 6]);
   });
 
   it.each([
@@ -177,7 +177,7 @@ describe('a record that fails', () => {
   });
 
   it('and cannot be dead-lettered ends the run with that error, and stays pending', async () => {
-    source.bury = () => Promise.reject(new Error('no such topic'));
+    source.sendToDeadLetter = () => Promise.reject(new Error('no such topic'));
     const work = run({ deadLetter: 'd', retry: { attempts: 1 } });
     give(['a']);
     await time.run(0);

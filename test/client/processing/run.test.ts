@@ -34,14 +34,14 @@ describe('run', () => {
     const { cluster, client, groups } = await filled(400);
     const subscription = client.subscribe(events, { group });
     const byKey = new Map<string, number[]>();
-    let atWork = 0;
+    let running = 0;
     let most = 0;
     let done = 0;
     const handler = async ({ key, value }: Event) => {
-      most = Math.max(most, ++atWork);
+      most = Math.max(most, ++running);
       await sleep(cluster.clientEnvironment, cluster.random.between(1, 20));
       byKey.set(key, [...(byKey.get(key) ?? []), value]);
-      atWork--;
+      running--;
       if (++done === 400) subscription.stop();
     };
     await cluster.settle(subscription.run(handler, { concurrency: 8 }));

@@ -61,21 +61,21 @@ describe('the schedule', () => {
     fc.assert(
       fc.property(fc.array(action, { maxLength: 400 }), fc.integer({ min: 1, max: 5 }), (actions, concurrency) => {
         const schedule = new Schedule<{ readonly lane: number | undefined; readonly number: number }>({ ...limits, concurrency });
-        const atWork: Task<{ lane: number | undefined; number: number }>[] = [];
-        const waiting: typeof atWork = [];
+        const running: Task<{ lane: number | undefined; number: number }>[] = [];
+        const waiting: typeof running = [];
         const finished: { lane: number | undefined; number: number }[] = [];
         let added = 0;
         const begin = () => {
           const task = schedule.begin();
           if (task === undefined) return false;
           const { lane } = task.item;
-          if (lane !== undefined) expect([...atWork, ...waiting].some(({ item }) => item.lane === lane)).toBe(false);
-          atWork.push(task);
-          expect(atWork.length).toBeLessThanOrEqual(concurrency);
+          if (lane !== undefined) expect([...running, ...waiting].some(({ item }) => item.lane === lane)).toBe(false);
+          running.push(task);
+          expect(running.length).toBeLessThanOrEqual(concurrency);
           return true;
         };
         const finish = (at: number) => {
-          const [task] = atWork.splice(at % atWork.length, 1);
+          const [task] = running.splice(at % running.length, 1);
           if (task === undefined) return;
           schedule.finish(task);
           finished.push(task.item);
@@ -90,7 +90,7 @@ describe('the schedule', () => {
           else if (each.kind === 'finish') finish(each.at);
           else if (each.kind === 'resume') resume(each.at);
           else {
-            const [task] = atWork.splice(each.at % atWork.length, 1);
+            const [task] = running.splice(each.at % running.length, 1);
             if (task === undefined) continue;
             schedule.putOff(task);
             waiting.push(task);
@@ -99,7 +99,7 @@ describe('the schedule', () => {
         while (schedule.size > 0) {
           while (waiting.length > 0) resume(0);
           while (begin());
-          expect(atWork.length).toBeGreaterThan(0);
+          expect(running.length).toBeGreaterThan(0);
           finish(0);
         }
         expect(finished.map(({ number }) => number).sort((a, b) => a - b)).toEqual(Array.from({ length: added }, (_, number) => number));

@@ -10,7 +10,7 @@ it('a batch in doubt is sent again before a new producer id, even if a split has
   append(queue);
   send(queue);
   queue.receive(large!, refused('MESSAGE_TOO_LARGE'));
-  queue.streamBroke(owner.streams.get('b1:9400') as ProduceStream, new Error('reset'));
+  queue.streamFailed(owner.streams.get('b1:9400') as ProduceStream, new Error('reset'));
   await owner.brokers.time.run(1_000);
   const halves = send(queue);
   expect(halves).toHaveLength(2);

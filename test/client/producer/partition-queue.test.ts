@@ -1,7 +1,7 @@
 /** Tests a partition's queue response by response: what is sent when, with which sequence numbers, and the outcome of each record. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
-import { UnreachableBrokerError } from '../../../src/client/cluster/reach.ts';
+import { UnreachableBrokerError } from '../../../src/client/cluster/reachability.ts';
 import type { ProducerBatch, RecordMetadata } from '../../../src/client/producer/batch.ts';
 import type { PartitionQueue } from '../../../src/client/producer/partition-queue.ts';
 import { TARGET_BATCH_BYTES } from '../../../src/client/producer/partition-queue.ts';
@@ -221,7 +221,7 @@ describe('a retriable error', () => {
 });
 
 describe('a stream that breaks', () => {
-  const broken = (queue: PartitionQueue, error?: Error) => queue.streamBroke(owner.streams.get('b1:9400')!, error);
+  const broken = (queue: PartitionQueue, error?: Error) => queue.streamFailed(owner.streams.get('b1:9400')!, error);
 
   it('causes batches in flight to be resent with the same sequence numbers', async () => {
     const queue = await owner.queueOf();
@@ -326,7 +326,7 @@ describe('a batch whose response was lost and whose retries are refused a connec
   const lost = async () => {
     const queue = await owner.queueOf();
     const outcomes = append(queue);
-    const broken = (error: Error) => queue.streamBroke(owner.streams.get('b1:9400')!, error);
+    const broken = (error: Error) => queue.streamFailed(owner.streams.get('b1:9400')!, error);
     send(queue);
     broken(new Error('reset'));
     const refuse = async () => {
@@ -401,7 +401,7 @@ describe('a partition that is currently unreachable', () => {
   it('fails unsent records with advice if its leader advertises a wrong address, but waits if it has worked before', async () => {
     const queue = await owner.queueOf({ maxBatchBytes: 1 });
     const outcomes = append(queue, 2);
-    const refusedThere = () => queue.streamBroke(owner.streams.get('b1:9400')!, new Error('b1:9400 refused the connection'));
+    const refusedThere = () => queue.streamFailed(owner.streams.get('b1:9400')!, new Error('b1:9400 refused the connection'));
     send(queue);
     owner.wrong = new UnreachableBrokerError('broker 1 is elsewhere');
     refusedThere();
@@ -543,7 +543,7 @@ it('a queue that is closed during a leader lookup sends nothing afterwards', asy
   const queue = await owner.queueOf();
   append(queue);
   send(queue);
-  queue.streamBroke(owner.streams.get('b1:9400')!, new Error('reset'));
+  queue.streamFailed(owner.streams.get('b1:9400')!, new Error('reset'));
   const { queues } = owner.wireTo('b1:9400');
   queues.clear();
   owner.brokers.answer(Admin.method.metadata, async () => {

@@ -3,7 +3,7 @@ import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { type ErrorCode, ErrorCodes, FlotillaError } from '../../../src/base/errors.ts';
 import { Channels } from '../../../src/client/cluster/channels.ts';
 import { MetadataCache } from '../../../src/client/cluster/metadata-cache.ts';
-import type { UnreachableBrokerError } from '../../../src/client/cluster/reach.ts';
+import type { UnreachableBrokerError } from '../../../src/client/cluster/reachability.ts';
 import type { ProducerBatch, RecordMetadata } from '../../../src/client/producer/batch.ts';
 import { PartitionQueue, type QueueOwner, type QueueSettings } from '../../../src/client/producer/partition-queue.ts';
 import type { ProduceStream } from '../../../src/client/producer/produce-stream.ts';
@@ -71,7 +71,7 @@ export class FakeOwner {
 
   async queueOf(settings: Partial<QueueSettings> = {}, partition = 0): Promise<PartitionQueue> {
     const owner: QueueOwner = {
-      ...{ environment: this.brokers.environment, metadata: this.metadata, reach: { wrong: () => this.wrong } as never },
+      ...{ environment: this.brokers.environment, metadata: this.metadata, reach: { unreachableError: () => this.wrong } as never },
       settings: { ...DEFAULTS, builders: [], ...settings },
       streamTo: (address) => this.#streamTo(address),
       newProducerId: () => this.newProducerId(),

@@ -97,7 +97,7 @@ function clusterOf(brokers: readonly ScriptedBroker[], partitions: number): Clus
   return {
     environment: { monotonicMs: () => 0 },
     channels: { get: channel },
-    metadata: { addressesForCalls: () => ['b:1'], answeredAt() {} },
+    metadata: { addressesForCalls: () => ['b:1'], respondedAt() {} },
     reach: { explain: async (_broker: unknown, error: FlotillaError) => error },
     closing: new AbortController().signal,
   } as unknown as Cluster;

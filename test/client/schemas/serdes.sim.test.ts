@@ -10,7 +10,7 @@ import { optionalPackage } from '../../../src/platform/optional-package.ts';
 import type { Connect } from '../../../src/rpc/types.ts';
 import { frame } from '../../../src/schema/framing.ts';
 import { simulate, TestCluster } from '../../../src/testing/index.ts';
-import { telling } from '../../../src/testing/waiting.ts';
+import { tracked } from '../../../src/testing/waiting.ts';
 import { broken, id, message, order, v1, v2 } from './shop.ts';
 
 const settings = { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 1, 'num.partitions': 1 };
@@ -65,7 +65,7 @@ async function withOutage(code: FlotillaError['code'] = 'NETWORK_EXCEPTION') {
     await cluster.clock.advance('40s');
     registry.failure = undefined;
   };
-  return { registry, end, client: telling(opened, cluster.clock), [Symbol.asyncDispose]: () => cluster.clock.ahead(opened.close()) };
+  return { registry, end, client: tracked(opened, cluster.clock), [Symbol.asyncDispose]: () => cluster.clock.ahead(opened.close()) };
 }
 
 describe('avro', () => {

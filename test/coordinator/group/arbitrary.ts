@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { assignWith } from '../../../src/coordinator/group/assignors/assignors.ts';
 import type { ClientAssignments } from '../../../src/coordinator/group/assignors/client-assignment.ts';
-import { joinAnyRecords, toClassic } from '../../../src/coordinator/group/classic/conversion.ts';
+import { convertToClassicGroup, joinAnyRecords } from '../../../src/coordinator/group/classic/conversion.ts';
 import { ClassicMemberSession } from '../../../src/coordinator/group/classic/member.ts';
 import { assignmentRecords, departureRecords, generationRecords } from '../../../src/coordinator/group/classic/records.ts';
 import { joinRecords, releaseRecords, removeRecords, subscribeRecords } from '../../../src/coordinator/group/members/membership.ts';
@@ -107,7 +107,7 @@ function entryOf(image: GroupsImage, choice: Choice): readonly GroupRecord[] {
   const { image: metadata } = topics.store;
   const protocols = b % 3 === 0 ? [{ name: 'sticky', metadata: consumerSubscription(['topic-1']) }] : undefined;
   const { epoch = 0, held = new Map<PartitionKey, number>() } = group?.members.get(memberId) ?? {};
-  if (kind === 'alone') return toClassic(group, metadata);
+  if (kind === 'alone') return convertToClassicGroup(group, metadata);
   if (kind === 'generation' || kind === 'assignment' || kind === 'departure') {
     if ((group?.members.size ?? 0) > 0) return [];
     if (kind === 'generation') return classicGeneration(group, groupId, choice);

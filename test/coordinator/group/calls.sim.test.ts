@@ -182,7 +182,7 @@ describe('a late call', () => {
     await world.coordinator.leave('g', 'a');
     await world.environment.advance(0);
     const { length } = world.log.log.entries;
-    world.coordinator.heard('g', 'a');
+    world.coordinator.recordHeartbeat('g', 'a');
     await world.coordinator.holds('g', 'a', 1, new Set());
     world.coordinator.disconnected('g', 'a', stream);
     await world.coordinator.leave('g', 'a');

@@ -14,14 +14,14 @@ import { details, Topics } from './fixtures.ts';
 
 /** A member's end of its stream. Records what the member was told, and why the stream ended. */
 export class Stream implements MemberConnection {
-  readonly told: Parameters<MemberConnection['tell']>[0][] = [];
+  readonly told: Parameters<MemberConnection['sendUpdate']>[0][] = [];
   readonly tasks: AssignmentTask[] = [];
   ended: FlotillaError | undefined;
 
-  tell(news: Parameters<MemberConnection['tell']>[0]): void {
+  sendUpdate(news: Parameters<MemberConnection['sendUpdate']>[0]): void {
     this.told.push(news);
   }
-  ask(task: AssignmentTask): void {
+  requestAssignment(task: AssignmentTask): void {
     this.tasks.push(task);
   }
   end(reason: FlotillaError): void {
@@ -101,7 +101,7 @@ export class World {
   /** Advances time while these members send heartbeats. */
   async alive(ms: number, ...memberIds: string[]): Promise<void> {
     for (let passed = 0; passed < ms; passed += 1_000) {
-      for (const memberId of memberIds) this.coordinator.heard('g', memberId);
+      for (const memberId of memberIds) this.coordinator.recordHeartbeat('g', memberId);
       await this.environment.advance(1_000);
     }
   }

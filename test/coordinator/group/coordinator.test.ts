@@ -18,7 +18,7 @@ const GROUP = 'g';
 const STEP_MS = 100;
 const SESSION_TIMEOUT_MS = details('', []).sessionTimeoutMs;
 
-type News = Parameters<MemberConnection['tell']>[0];
+type News = Parameters<MemberConnection['sendUpdate']>[0];
 
 /** A slow member. Messages to it wait until the schedule lets it read them. */
 class SlowMember {
@@ -100,7 +100,7 @@ class World {
     for (let left = ms; left > 0; left -= STEP_MS) {
       for (const member of this.members.values()) {
         if (member.connection === undefined) continue;
-        this.coordinator.heard(GROUP, member.memberId);
+        this.coordinator.recordHeartbeat(GROUP, member.memberId);
         member.heardMs = this.environment.now;
       }
       await this.environment.advance(STEP_MS);
@@ -122,8 +122,8 @@ class World {
 
   async connect(member: SlowMember): Promise<void> {
     const connection: MemberConnection = {
-      tell: (news) => void (member.connection === connection && member.inbox.push(news)),
-      ask: () => undefined,
+      sendUpdate: (news) => void (member.connection === connection && member.inbox.push(news)),
+      requestAssignment: () => undefined,
       end: (reason) => {
         if (member.connection !== connection) return;
         member.connection = undefined;
@@ -257,8 +257,8 @@ describe('a member that opens a new stream while it is asked to assign', () => {
 
   class Stream implements MemberConnection {
     readonly tasks: AssignmentTask[] = [];
-    tell(): void {}
-    ask(task: AssignmentTask): void {
+    sendUpdate(): void {}
+    requestAssignment(task: AssignmentTask): void {
       this.tasks.push(task);
     }
     end(): void {}
@@ -301,8 +301,8 @@ describe('a group under any schedule of members, failovers and topics', () => {
     const topicId = world.topics.create(1, 2);
     const told: string[] = [];
     const connection = (name: string): MemberConnection => ({
-      tell: ({ assigned }) => void (assigned && told.push(`${name}: ${assigned.size}`)),
-      ask: () => undefined,
+      sendUpdate: ({ assigned }) => void (assigned && told.push(`${name}: ${assigned.size}`)),
+      requestAssignment: () => undefined,
       end: () => told.push(`${name}: ended`),
     });
     const join = (name: string, topics: readonly string[], epoch: number) =>

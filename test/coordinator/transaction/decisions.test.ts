@@ -5,9 +5,9 @@ import { partitionKey } from '../../../src/coordinator/group/state/partition-key
 import {
   abortOngoing,
   addPartitions,
-  type Circumstances,
   completion,
   type Decision,
+  type DecisionContext,
   endTransaction,
   initProducer,
   MAX_PARTITIONS,
@@ -64,7 +64,7 @@ class Id {
   }
 
   /** Returns the response, or the error code. */
-  #ask<Answer>(decide: (at: Circumstances) => Decision<Answer>): Answer | string {
+  #ask<Answer>(decide: (at: DecisionContext) => Decision<Answer>): Answer | string {
     const { codec } = transactionsMachine;
     let newProducerId: number | undefined;
     for (let tries = 0; tries < 4; tries++) {

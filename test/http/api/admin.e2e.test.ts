@@ -7,7 +7,7 @@ import type { ClusterDescription, Features } from '../../../src/http/api/admin/c
 import type { ConfigDescription } from '../../../src/http/api/admin/configs.ts';
 import type { Definitions, Imported } from '../../../src/http/api/admin/definitions.ts';
 import { adminEndpoints } from '../../../src/http/api/admin/endpoints.ts';
-import type { GroupDescription, ResetAnswer } from '../../../src/http/api/admin/groups.ts';
+import type { GroupDescription, ResetResponse } from '../../../src/http/api/admin/groups.ts';
 import type { RaftGroupList } from '../../../src/http/api/admin/raft.ts';
 import type { RecoveryPlan } from '../../../src/http/api/admin/recovery.ts';
 import type { ReplicaPlan } from '../../../src/http/api/admin/replicas.ts';
@@ -111,7 +111,7 @@ test.each([
 
 describe('groups', () => {
   const path = `/api/groups/${encodeURIComponent('eu/billing 100%')}`;
-  const reset = async (body: object) => (await api.post<ResetAnswer>(`${path}/reset`, body)).offsets;
+  const reset = async (body: object) => (await api.post<ResetResponse>(`${path}/reset`, body)).offsets;
   const lags = async () => (await api.get<GroupDescription>(path)).partitions.map(({ lag }) => lag);
 
   test('a reset shows before and after, and stays within the log', async () => {

@@ -2,7 +2,7 @@
 import { Ajv2020, type ValidateFunction } from 'ajv/dist/2020.js';
 import type { JsonSchema, OpenApiDocument, Operation } from '../../../src/http/api/openapi.ts';
 
-export interface ApiAnswer<Body> {
+export interface ApiResponse<Body> {
   readonly status: number;
   readonly headers: Headers;
   /** Parsed JSON, or else text. Undefined if the body is empty. */
@@ -47,7 +47,7 @@ export class ApiClient {
   patch = <Body = unknown>(path: string, body?: unknown) => this.#body<Body>('PATCH', path, body);
 
   /** Sends `body` as JSON, and resolves whatever the status is. */
-  async call<Body = unknown>(method: string, path: string, body?: unknown, headers: HeaderValues = {}): Promise<ApiAnswer<Body>> {
+  async call<Body = unknown>(method: string, path: string, body?: unknown, headers: HeaderValues = {}): Promise<ApiResponse<Body>> {
     const json =
       body === undefined ? { headers } : { body: JSON.stringify(body), headers: { 'content-type': 'application/json', ...headers } };
     const response = await this.fetch(path, { method, ...json });

@@ -1,7 +1,7 @@
 /** Small requests that would be expensive for a broker, and clients that would block it. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { SearchAnswer } from '../../../src/http/api/records/shapes.ts';
-import { Caller } from '../../port/speaking.ts';
+import type { SearchResponse } from '../../../src/http/api/records/shapes.ts';
+import { Caller } from '../../port/echo-protocol.ts';
 import { type RecordsRig, startRecordsRig } from './records-rig.ts';
 
 let rig: RecordsRig;
@@ -44,7 +44,7 @@ test('records that a schema makes huge are not decoded, and a page of large ones
   await topic.send({ valueBase64: Buffer.concat([Buffer.of(200, 1, 0, 128, 125), Buffer.alloc(8_000)]).toString('base64') });
   const items = { type: 'array', items: { type: 'record', name: 'Item', fields: nulls } };
   const body = { limit: 1, valueSchema: avro({ name: 'a', type: items }, { name: 'b', type: 'bytes' }) };
-  const { records } = await rig.api.post<SearchAnswer>(`${topic.path}/search`, body);
+  const { records } = await rig.api.post<SearchResponse>(`${topic.path}/search`, body);
   expect(records[0]?.valueProblem).toContain('characters');
 });
 

@@ -1,7 +1,7 @@
 /** The SDK clients that a broker keeps for its HTTP callers. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { Caller } from '../../../src/broker/access/caller.ts';
-import type { ServedOperations } from '../../../src/broker/operations/served.ts';
+import type { BrokerOperations } from '../../../src/broker/operations/broker-operations.ts';
 import { Client } from '../../../src/client/client.ts';
 import { Clients, MAX_CLIENTS } from '../../../src/http/api/clients.ts';
 import { contextOf } from '../../broker/handlers.ts';
@@ -22,7 +22,7 @@ function open() {
   onTestFinished(() => opening.mockRestore());
   const callerChannels = { of: (caller: Caller) => ({ bootstrap: JSON.stringify(caller) }) };
   const served = { broker: contextOf([], environment), callerChannels, stopping: new AbortController().signal };
-  return { clients: new Clients(served as unknown as ServedOperations), environment, openClients, cluster };
+  return { clients: new Clients(served as unknown as BrokerOperations), environment, openClients, cluster };
 }
 
 it.each<Partial<Caller>>([

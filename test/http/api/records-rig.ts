@@ -1,5 +1,5 @@
 /** Shared helpers for the tests of records over HTTP. */
-import type { ProduceAnswer, SearchAnswer } from '../../../src/http/api/records/shapes.ts';
+import type { ProduceResponse, SearchResponse } from '../../../src/http/api/records/shapes.ts';
 import { startWebCluster, type WebClusterOptions } from '../web-cluster.ts';
 import { ApiClient } from './api-client.ts';
 
@@ -27,14 +27,14 @@ export async function startRecordsRig(options?: WebClusterOptions) {
       return {
         name,
         path,
-        send: (body: unknown, query: Query = {}) => api.post<ProduceAnswer>(path + queryOf(query), body),
-        read: (query: Query = {}) => api.get<SearchAnswer>(path + queryOf(query)),
+        send: (body: unknown, query: Query = {}) => api.post<ProduceResponse>(path + queryOf(query), body),
+        read: (query: Query = {}) => api.get<SearchResponse>(path + queryOf(query)),
         /** Sends a raw body. Resolves with the status and the fields of the response. */
         async upload(type: string, body: string | Uint8Array<ArrayBuffer>, query: Query = {}) {
           const response = await api.fetch(path + queryOf(query), { method: 'POST', body, headers: { 'content-type': type } });
           return { status: response.status, ...((await response.json()) as { readonly message?: string }) };
         },
-        values: async () => (await api.get<SearchAnswer>(`${path}?from=beginning&limit=1000`)).records.map(({ value }) => value),
+        values: async () => (await api.get<SearchResponse>(`${path}?from=beginning&limit=1000`)).records.map(({ value }) => value),
       };
     },
   };

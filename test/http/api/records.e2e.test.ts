@@ -4,10 +4,10 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { readJson } from '../../../src/cli/records/json.ts';
 import type {
-  RedriveAnswer,
   RedrivePreview,
   RedriveProgress,
-  SearchAnswer,
+  RedriveResponse,
+  SearchResponse,
   ShownRecord,
   TailUpdate,
 } from '../../../src/http/api/records/shapes.ts';
@@ -124,7 +124,7 @@ describe('produce', () => {
 
     const valueSchema = { type: 'PROTOBUF', schema: PROTO, message: 'Order' };
     await bare.send({ records: [{ value: { id: 5 } }], valueSchema: { ...valueSchema, isBare: true } });
-    const found = await rig.api.post<SearchAnswer>(`${bare.path}/search`, { valueSchema, withBytes: true });
+    const found = await rig.api.post<SearchResponse>(`${bare.path}/search`, { valueSchema, withBytes: true });
     expect(found.records).toMatchObject([{ value: { id: '5' }, valueMessage: 'shop.Order', valueBase64: 'CAU=' }]);
   });
 
@@ -171,7 +171,7 @@ describe('search', () => {
       for (const from of ['beginning', 'end']) {
         const found: ShownRecord[] = [];
         for (let start: Query | undefined = { from }; start !== undefined; ) {
-          const page: SearchAnswer = await topic.read({ ...start, ...limits, text: 'true' });
+          const page: SearchResponse = await topic.read({ ...start, ...limits, text: 'true' });
           found.splice(from === 'end' ? 0 : found.length, 0, ...page.records);
           start = page.stoppedBy === 'end' ? undefined : { cursor: from === 'end' ? page.older! : page.newer };
         }
@@ -271,7 +271,7 @@ test('a download has the matching records: JSON lines go in again exactly, and C
 
 describe('redrive', () => {
   const preview = (topic: string, body: object) => rig.api.post<RedrivePreview>(`/api/topics/${topic}/redrive/preview`, body);
-  const run = (topic: string, plan: string) => rig.api.post<RedriveAnswer>(`/api/topics/${topic}/redrive`, { plan });
+  const run = (topic: string, plan: string) => rig.api.post<RedriveResponse>(`/api/topics/${topic}/redrive`, { plan });
 
   test('sends exactly what the preview showed, to where the headers say', async () => {
     const [letters, home] = await Promise.all([rig.topic(), rig.topic(3)]);

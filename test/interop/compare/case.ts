@@ -6,7 +6,7 @@ type AnyType = Type<unknown, never>;
 type AnyApi = ApiDefinition<AnyType, AnyType> & Api;
 
 /** The cluster that a request is being sent to. */
-export interface Asked {
+export interface CaseContext {
   /** The API version. */
   readonly version: number;
   /** Returns a name that only this run uses. With `each`, the name differs for every version. */
@@ -21,15 +21,15 @@ export interface Case {
   readonly api: AnyApi;
   /** Describes the case, such as `a topic that exists`. */
   readonly what: string;
-  readonly request: (asked: Asked) => unknown;
+  readonly request: (asked: CaseContext) => unknown;
   /** The first version to compare. Default: the first that both clusters support. */
   readonly since?: number;
 }
 
-export function asking<Q extends AnyType, R extends AnyType>(
+export function requestCase<Q extends AnyType, R extends AnyType>(
   api: ApiDefinition<Q, R> & Api,
   what: string,
-  request: (asked: Asked) => Written<Q> | Promise<Written<Q>>,
+  request: (asked: CaseContext) => Written<Q> | Promise<Written<Q>>,
 ): Case {
   return { api: api as unknown as AnyApi, what, request };
 }

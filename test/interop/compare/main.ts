@@ -17,7 +17,7 @@ import { metadata } from '../../../src/kafka/api/metadata.ts';
 import { apis } from '../../../src/kafka/apis.ts';
 import { NO_UUID } from '../../../src/kafka/wire/primitives.ts';
 import { KafkaSocket } from '../kafka-socket.ts';
-import type { Asked, Case } from './case.ts';
+import type { Case, CaseContext } from './case.ts';
 import { cases } from './cases/all.ts';
 import { differences, type Found, reasonFor, table } from './differences.ts';
 import { differing, fieldsOf } from './fields.ts';
@@ -41,10 +41,10 @@ interface Cluster {
 }
 
 /** Longer than any response takes. */
-const PATIENCE_MS = 12_000;
+const TIMEOUT_MS = 12_000;
 
 async function silence(): Promise<never> {
-  await setTimeout(PATIENCE_MS, undefined, { ref: false });
+  await setTimeout(TIMEOUT_MS, undefined, { ref: false });
   throw new Error('no answer');
 }
 
@@ -59,7 +59,7 @@ async function introduce(name: string, address: string): Promise<Cluster> {
 
 /** A new Kafka refuses its first requests for a producer id and for a coordinator, while it prepares them. */
 async function warmUp(socket: KafkaSocket): Promise<void> {
-  for (const until = Date.now() + PATIENCE_MS; Date.now() < until; await setTimeout(200)) {
+  for (const until = Date.now() + TIMEOUT_MS; Date.now() < until; await setTimeout(200)) {
     const producer = await socket.ask(initProducerId, 0, { transactionalId: null, transactionTimeoutMs: 60_000 });
     const coordinator = await socket.ask(findCoordinator, 0, { key: prefix });
     const ofTransactions = await socket.ask(findCoordinator, 1, { key: prefix, keyType: 1 });
@@ -70,7 +70,7 @@ async function warmUp(socket: KafkaSocket): Promise<void> {
 /** Opens a connection for each request, because some requests close it. */
 async function answer({ api, request }: Case, version: number, { address, brokerId }: Cluster): Promise<ReadonlyMap<string, string>> {
   using socket = await KafkaSocket.open(address);
-  const asked: Asked = {
+  const asked: CaseContext = {
     version,
     brokerId,
     topic: (name, { each } = { each: false }) => `${prefix}${name}${each ? `-${version}` : ''}`,

@@ -8,8 +8,8 @@ import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
 import { Secret } from '../../../src/base/secret.ts';
 import type { TlsSettings } from '../../../src/broker/config/security.ts';
+import { Echo, portWith } from '../../port/echo-protocol.ts';
 import { brokerTls, NO_KEYSTORE, settingsOf } from '../../port/secured.ts';
-import { Echo, portWith } from '../../port/speaking.ts';
 import { type TestCertificate, testCertificates } from '../../security/certificates.ts';
 
 const { ca, broker, client, foreign, foreignCa } = await testCertificates();

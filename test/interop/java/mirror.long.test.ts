@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import kafkajs, { type Kafka as Cluster } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { root } from '../../../scripts/steps.ts';
+import { root } from '../../../scripts/repository.ts';
 import { TemporaryDirectory } from '../../processes.ts';
 import { brokers, endCluster, fresh, startCluster } from '../cluster.ts';
 import { connect, connected, Reader } from '../kafkajs/client.ts';

@@ -10,7 +10,7 @@ import { type CryptoKey, exportJWK, generateKeyPair, type JWK, SignJWT } from 'j
 export const AUDIENCE = 'flotilla';
 
 /** How the tokens of one client differ from valid ones. */
-export interface Flaw {
+export interface TokenDefect {
   readonly clockAheadSeconds?: number;
   readonly lifeSeconds?: number;
   readonly issuer?: string;
@@ -30,7 +30,7 @@ async function newKey(kid: string): Promise<SigningKey> {
 
 export class Issuer implements AsyncDisposable {
   /** By client id. */
-  readonly flaws = new Map<string, Flaw>();
+  readonly flaws = new Map<string, TokenDefect>();
   /** The clients that got a token with the newest key. */
   readonly servedWithNewestKey = new Set<string>();
   readonly #keys: SigningKey[] = [];

@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Given } from './applications/contract.ts';
 import { type ClientName, clients } from './clients.ts';
-import type { Flaw } from './issuer.ts';
+import type { TokenDefect } from './issuer.ts';
 import { errorOf, expectAllRead } from './outcomes.ts';
 import { SecureCluster } from './secure-cluster.ts';
 
@@ -31,7 +31,7 @@ test('each client sends and reads with a certificate that a rule maps to its use
 
 type Errors = Readonly<Record<ClientName, RegExp>>;
 
-async function allFail(mechanism: Given['mechanism'], change: Partial<Given>, errors: Errors, flaw: Flaw = {}): Promise<void> {
+async function allFail(mechanism: Given['mechanism'], change: Partial<Given>, errors: Errors, flaw: TokenDefect = {}): Promise<void> {
   await Promise.all(
     clients.map(async (client) => {
       const given = { ...(await cluster.newUser(client, mechanism)), ...change };

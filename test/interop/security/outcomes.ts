@@ -4,17 +4,17 @@ import { expect } from 'vitest';
 import type { Finished, Running } from '../running.ts';
 
 /** Longer than any client retries, so that a hanging client fails the test with its output. */
-const PATIENCE_MS = 90_000;
+const TIMEOUT_MS = 90_000;
 
 export async function finished(application: Running): Promise<Finished> {
-  const timer = setTimeout(() => void application.end(), PATIENCE_MS);
+  const timer = setTimeout(() => void application.end(), TIMEOUT_MS);
   return application.finished.finally(() => clearTimeout(timer));
 }
 
 /** Waits for the condition. Also resolves if the application exits or hangs. */
 export async function untilOrEnded(application: Running, condition: () => boolean): Promise<void> {
-  const patience = AbortSignal.timeout(PATIENCE_MS);
-  while (!(condition() || application.hasEnded || patience.aborted)) await sleep(100);
+  const timeout = AbortSignal.timeout(TIMEOUT_MS);
+  while (!(condition() || application.hasEnded || timeout.aborted)) await sleep(100);
 }
 
 export function readBy({ out }: Running): Set<number> {
@@ -27,7 +27,7 @@ export function missingOf(application: Running, records: number): number {
 }
 
 /** Returns all output except the lines for records. */
-export function complaintsOf({ said }: Running): string {
+export function diagnosticsOf({ said }: Running): string {
   return said.replaceAll(/^read \d+\n/gm, '');
 }
 
@@ -35,13 +35,13 @@ export function complaintsOf({ said }: Running): string {
 export async function expectAllRead(application: Running, records: number): Promise<void> {
   const { code } = await finished(application);
   const outcome = { code, missing: missingOf(application, records) };
-  expect.soft(outcome, `${application.command}: ${complaintsOf(application)}`).toEqual({ code: 0, missing: 0 });
+  expect.soft(outcome, `${application.command}: ${diagnosticsOf(application)}`).toEqual({ code: 0, missing: 0 });
 }
 
 /** Returns the error that the application's client reported. */
 export async function errorOf(application: Running): Promise<string> {
   const { code, out } = await finished(application);
   const error = /^error (.*)/ms.exec(out)?.[1];
-  if (error === undefined) throw new Error(`${application.command} reported no error, exit ${code}: ${complaintsOf(application)}`);
+  if (error === undefined) throw new Error(`${application.command} reported no error, exit ${code}: ${diagnosticsOf(application)}`);
   return error.trim();
 }

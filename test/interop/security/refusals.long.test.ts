@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EXPIRED, TestAuthority } from '../../security/certificates.ts';
 import { ENDLESS, type Given } from './applications/contract.ts';
-import type { Flaw } from './issuer.ts';
+import type { TokenDefect } from './issuer.ts';
 import { errorOf, expectAllRead } from './outcomes.ts';
 import { SecureCluster } from './secure-cluster.ts';
 
@@ -50,7 +50,7 @@ testEach('an expired certificate and a certificate from another authority are re
   for (const cause of ['has expired', 'does not trust']) expect.soft(refusals).toContainEqual(expect.stringContaining(cause));
 });
 
-const badTokens: readonly (readonly [name: string, Flaw, told: string])[] = [
+const badTokens: readonly (readonly [name: string, TokenDefect, told: string])[] = [
   ['an expired token is refused', { clockAheadSeconds: -600, lifeSeconds: 300 }, 'it has expired'],
   ['a token signed by an unknown issuer is refused', { hasUnknownKey: true }, 'it is not signed by the issuer that this broker trusts'],
   ['a token issued a minute in the future is refused', { clockAheadSeconds: 60 }, 'check the clocks of the issuer and the broker'],

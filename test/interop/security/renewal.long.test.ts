@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import type { Running } from '../running.ts';
 import { ENDLESS, type Given } from './applications/contract.ts';
 import { type ClientName, clients } from './clients.ts';
-import { complaintsOf, missingOf, readBy, untilOrEnded } from './outcomes.ts';
+import { diagnosticsOf, missingOf, readBy, untilOrEnded } from './outcomes.ts';
 import { type AuditLine, SecureCluster } from './secure-cluster.ts';
 
 const LOGIN_SECONDS = Number(process.env.INTEROP_LOGIN_SECONDS ?? 60);
@@ -42,7 +42,7 @@ async function expectUndisturbed(started: Started): Promise<void> {
   const records = Math.max(0, ...readBy(application)) + 10;
   await untilOrEnded(application, () => missingOf(application, records) === 0);
   const outcome = { error: /^error .*/m.exec(application.out)?.[0], missing: missingOf(application, records) };
-  expect.soft(outcome, `${nameOf(started)}: ${complaintsOf(application)}`).toEqual({ error: undefined, missing: 0 });
+  expect.soft(outcome, `${nameOf(started)}: ${diagnosticsOf(application)}`).toEqual({ error: undefined, missing: 0 });
 }
 
 function expectRenewed(started: Started, audit: readonly AuditLine[]): void {

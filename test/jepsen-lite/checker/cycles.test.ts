@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { check } from '../checker.ts';
 import type { Transaction } from '../history.ts';
-import { circles, shortestCircle } from './graph.ts';
+import { shortestCycle, stronglyConnectedComponents } from './graph.ts';
 
 /** `x1` means value `1` at offset 1 of log `x`. */
 const logOf = (what: string) => 'xyz'.indexOf(what.charAt(0));
@@ -73,13 +73,13 @@ test('circles are found as by trying all ways', () => {
         return seen;
       });
       const expected = edges.map((_, a) => edges.flatMap((_, b) => (a !== b && reached[a]?.has(b) && reached[b]?.has(a) ? [b] : [])));
-      const found = circles(edges);
+      const found = stronglyConnectedComponents(edges);
       edges.forEach((_, node) => {
         const circle = found.find((members) => members.includes(node)) ?? [];
         expect(circle.filter((each) => each !== node).sort()).toEqual(expected[node]);
       });
       for (const members of found) {
-        const way = shortestCircle(edges, members[0] as number, members);
+        const way = shortestCycle(edges, members[0] as number, members);
         way.forEach((node, at) => {
           expect(edges[node]).toContain(way[(at + 1) % way.length]);
         });

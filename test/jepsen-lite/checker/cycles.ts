@@ -4,7 +4,7 @@
  */
 import type { Transaction } from '../history.ts';
 import type { Findings } from './findings.ts';
-import { circles, shortestCircle } from './graph.ts';
+import { shortestCycle, stronglyConnectedComponents } from './graph.ts';
 
 /** Cycles that Kafka's model allows: those of writes only, and those of writes and reads. */
 export interface Allowed {
@@ -39,11 +39,11 @@ export class Cycles {
     const isTransaction = (node: number) => node < this.#transactions.length;
     return ORDERS.flatMap((order) => {
       const edges = order === 'dependencies' ? dependencies : this.#ordered(dependencies, order === 'real time');
-      return circles(edges).flatMap((nodes) => {
+      return stronglyConnectedComponents(edges).flatMap((nodes) => {
         const members = nodes.filter(isTransaction);
         if (members.some((member) => known.has(member))) return [];
         for (const member of members) known.add(member);
-        const way = shortestCircle(edges, members[0] as number, nodes).filter(isTransaction);
+        const way = shortestCycle(edges, members[0] as number, nodes).filter(isTransaction);
         return [`by ${order}: ${[...way, way[0] as number].map((member) => this.#nameOf(member)).join(' → ')}`];
       });
     });

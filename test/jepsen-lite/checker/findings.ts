@@ -68,13 +68,13 @@ export const MEANING: Readonly<Record<Anomaly, string>> = {
 };
 
 /** Locates an anomaly, so that nearby operations can be shown. */
-export interface Place {
+export interface AnomalyLocation {
   readonly partition?: number;
   readonly offset?: number;
   readonly value?: string;
 }
 
-export interface Evidence extends Place {
+export interface Evidence extends AnomalyLocation {
   readonly anomaly: Anomaly;
   readonly text: string;
 }
@@ -86,7 +86,7 @@ export class Findings {
   readonly counts = Object.fromEntries(ANOMALIES.map((name) => [name, 0])) as Record<Anomaly, number>;
   readonly evidence: Evidence[] = [];
 
-  found(anomaly: Anomaly, text: string, place: Place = {}): void {
+  found(anomaly: Anomaly, text: string, place: AnomalyLocation = {}): void {
     this.counts[anomaly]++;
     if (this.counts[anomaly] <= MOST_EVIDENCE) this.evidence.push({ anomaly, text, ...place });
   }

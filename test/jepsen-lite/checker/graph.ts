@@ -1,5 +1,5 @@
 /** Returns the strongly connected components with more than one node (iterative Tarjan's algorithm). Nodes are numbered from 0. */
-export function circles(edges: readonly (readonly number[])[]): number[][] {
+export function stronglyConnectedComponents(edges: readonly (readonly number[])[]): number[][] {
   const order = new Int32Array(edges.length).fill(-1);
   const lowest = new Int32Array(edges.length);
   const isOpen = new Uint8Array(edges.length);
@@ -39,7 +39,7 @@ export function circles(edges: readonly (readonly number[])[]): number[][] {
 }
 
 /** Returns a shortest cycle through `start` that uses only the nodes in `among`. `start` appears only at the beginning. */
-export function shortestCircle(edges: readonly (readonly number[])[], start: number, among: readonly number[]): number[] {
+export function shortestCycle(edges: readonly (readonly number[])[], start: number, among: readonly number[]): number[] {
   const allowed = new Set(among);
   const from = new Map<number, number>();
   const queue = [start];

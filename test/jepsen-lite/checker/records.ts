@@ -4,7 +4,7 @@
  */
 import type { Poll, ReadBack, Send } from '../history.ts';
 import { Column } from './column.ts';
-import type { Anomaly, Findings, Place } from './findings.ts';
+import type { Anomaly, AnomalyLocation, Findings } from './findings.ts';
 import { countOf, idOf, NAMED, producerOf, Values } from './values.ts';
 
 const OK = 1;
@@ -185,8 +185,8 @@ export class Records {
           if (offset > before) highest.set(partition, offset);
           else this.#found('nonmonotonic-send', id, `got ${partition}@${offset}, and an earlier send ${before}`, { partition, offset });
         }
-        const isThere = this.#isReadBack ? known & LEFT : known & READ;
-        if (isThere === 0) this.#missing(id, (known & READ) !== 0, partition, offset, rules);
+        const exists = this.#isReadBack ? known & LEFT : known & READ;
+        if (exists === 0) this.#missing(id, (known & READ) !== 0, partition, offset, rules);
       }
     }
   }
@@ -206,7 +206,7 @@ export class Records {
     else this.#found('unseen', id, `${where}, and never read`, place);
   }
 
-  #found(anomaly: Anomaly, id: number, text: string, place: Place = {}): void {
+  #found(anomaly: Anomaly, id: number, text: string, place: AnomalyLocation = {}): void {
     const value = this.#values.nameOf(id);
     this.#findings.found(anomaly, `${value} ${text}`, { ...place, value });
   }

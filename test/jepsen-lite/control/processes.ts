@@ -6,7 +6,7 @@ import { setTimeout } from 'node:timers/promises';
 import { isAlive } from '../../../src/platform/process/alive.ts';
 import type { Environment } from '../../faults/preload.ts';
 
-const LOOK_EVERY_MS = 20;
+const POLL_INTERVAL_MS = 20;
 
 interface Started {
   readonly command: readonly string[];
@@ -16,12 +16,12 @@ interface Started {
 
 export class Processes implements AsyncDisposable {
   readonly #started: readonly Started[];
-  #strangers: readonly number[];
+  #adopted: readonly number[];
   #children: readonly ChildProcess[] = [];
 
   /** `pids` must be running processes. */
   constructor(pids: readonly number[]) {
-    this.#strangers = pids;
+    this.#adopted = pids;
     this.#started = pids.map((pid) => ({
       command: stringsOf(`/proc/${pid}/cmdline`),
       directory: readlinkSync(`/proc/${pid}/cwd`),
@@ -31,17 +31,17 @@ export class Processes implements AsyncDisposable {
 
   /** The pids of the running processes. */
   get pids(): readonly number[] {
-    return [...this.#strangers, ...this.#children.flatMap(({ pid }) => (pid === undefined ? [] : [pid]))];
+    return [...this.#adopted, ...this.#children.flatMap(({ pid }) => (pid === undefined ? [] : [pid]))];
   }
 
   /** Sends SIGKILL to all processes at once. Resolves when they are gone. */
   async kill(): Promise<void> {
     const ended = this.#children.map((child) => child.exitCode ?? child.signalCode ?? once(child, 'exit'));
     for (const child of this.#children) child.kill('SIGKILL');
-    for (const pid of this.#strangers) if (isAlive(pid)) process.kill(pid, 'SIGKILL');
+    for (const pid of this.#adopted) if (isAlive(pid)) process.kill(pid, 'SIGKILL');
     await Promise.all(ended);
-    while (this.#strangers.some(isAlive)) await setTimeout(LOOK_EVERY_MS);
-    this.#strangers = [];
+    while (this.#adopted.some(isAlive)) await setTimeout(POLL_INTERVAL_MS);
+    this.#adopted = [];
     this.#children = [];
   }
 

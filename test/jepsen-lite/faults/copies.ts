@@ -16,7 +16,7 @@ const STAYS_MS = 10_000;
 const AFTERMATH_MS = 10_000;
 const BACK_WITHIN_MS = 120_000;
 const STOP_WITHIN_MS = 15_000;
-const LOOK_EVERY_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 /** Small files keep copying fast. */
 const SMALL_FILES = ['flotilla.wal.file.bytes=1MiB'];
@@ -86,12 +86,12 @@ async function cloned(world: World): Promise<void> {
   // A starting broker may still learn of the clone and exit.
   while (original.state !== 'serving' && performance.now() < startedAt + BACK_WITHIN_MS) {
     await cluster.start(frail);
-    await setTimeout(LOOK_EVERY_MS);
+    await setTimeout(POLL_INTERVAL_MS);
   }
   excused();
 }
 
 /** Waits while the condition holds, for at most `ms`. */
 async function during(ms: number, isSo: () => boolean): Promise<void> {
-  for (const deadline = performance.now() + ms; isSo() && performance.now() < deadline; ) await setTimeout(LOOK_EVERY_MS);
+  for (const deadline = performance.now() + ms; isSo() && performance.now() < deadline; ) await setTimeout(POLL_INTERVAL_MS);
 }

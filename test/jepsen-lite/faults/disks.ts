@@ -10,7 +10,7 @@ const STALL_MS = 5_000;
 const STALLED_MS = 12_000;
 /** A broker exits when its disk fails, but it may not notice the failure if it writes nothing. */
 const NOTICED_WITHIN_MS = 5_000;
-const LOOK_EVERY_MS = 50;
+const POLL_INTERVAL_MS = 50;
 const FLIPS = 8;
 const SCRUB_WITHIN_MS = 10_000;
 
@@ -67,7 +67,7 @@ async function failing(
   const excused = brokers.map((id) => cluster.excuse(id));
   const heal = brokers.map((id) => cluster.machine(id).breakDisk(...rules));
   const deadline = performance.now() + ms;
-  while (performance.now() < deadline && !enough()) await setTimeout(LOOK_EVERY_MS);
+  while (performance.now() < deadline && !enough()) await setTimeout(POLL_INTERVAL_MS);
   for (const each of heal) each();
   await Promise.all(brokers.map((id) => cluster.start(id)));
   for (const each of excused) each();
@@ -98,7 +98,7 @@ async function rotted({ cluster, client, frail, random, say }: World): Promise<v
     const brokers = await attempt(client.admin.scrub({ now: false }, { timeoutMs: SCRUB_WITHIN_MS }));
     return brokers?.find(({ brokerId }) => brokerId === frail)?.running === true;
   };
-  while (performance.now() < deadline && (await isScrubbing())) await setTimeout(LOOK_EVERY_MS * 10);
+  while (performance.now() < deadline && (await isScrubbing())) await setTimeout(POLL_INTERVAL_MS * 10);
 }
 
 /** `UUID-PARTITION.GENERATION/OFFSET-INDEX.log`, without most of the digits. */

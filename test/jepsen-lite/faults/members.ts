@@ -9,7 +9,7 @@ const TRANSFERRING_MS = 6_000;
 const MOVED_WITHIN_MS = 30_000;
 /** A partition that is left with two replicas would lose its majority with the next disk failure. */
 const RESTORED_WITHIN_MS = 180_000;
-const LOOK_EVERY_MS = 200;
+const POLL_INTERVAL_MS = 200;
 const REPLICAS = 3;
 const REPLACE_AFTER_MS = 2_000;
 /** Long enough for the controller to notice that a broker is offline, and for its replacement delay to pass. */
@@ -86,7 +86,7 @@ async function moved({ client, workload, say }: World, brokers: () => readonly n
     for (;;) {
       const answer = await attempt(call());
       if (answer !== undefined || performance.now() >= deadline) return answer;
-      await setTimeout(LOOK_EVERY_MS);
+      await setTimeout(POLL_INTERVAL_MS);
     }
   };
   const partitions = (await eventually(() => client.admin.describeTopic(topic, options)))?.partitions ?? [];
@@ -106,7 +106,7 @@ async function left({ client, cluster, say }: World): Promise<void> {
   const leave = () => client.admin.changeBrokerState(spare, 'decommissioning', { timeoutMs: CALL_MS, force: true });
   while (performance.now() < deadline && !hasLeft()) {
     await attempt(leave());
-    await setTimeout(LOOK_EVERY_MS);
+    await setTimeout(POLL_INTERVAL_MS);
   }
   if (hasLeft()) await cluster.wipe(spare);
   else say(`${spare} has not left within ${seconds(MOVED_WITHIN_MS)}`);

@@ -1,6 +1,6 @@
 /** Faults in the links between brokers, and between brokers and clients. */
 import { setTimeout } from 'node:timers/promises';
-import { type Breakage, CLIENTS, type Direction, type LinkMode } from '../proxy.ts';
+import { CLIENTS, type Direction, type LinkFault, type LinkMode } from '../proxy.ts';
 import { anyBroker, type Fault, seconds, shuffled, someTime, type World } from './fault.ts';
 import { MEASURED_MS } from './processes.ts';
 
@@ -97,11 +97,11 @@ function swallowed(world: World, one: number, ms: number): Promise<void> {
   return broken(world, between([one], [...others(world, one), CLIENTS]), { mode: 'swallow' }, ms);
 }
 
-async function broken({ cluster, say }: World, links: readonly Direction[], breakage: Breakage, ms: number): Promise<void> {
-  const { mode, delayMs = 0, jitterMs = 0 } = breakage;
+async function broken({ cluster, say }: World, links: readonly Direction[], linkFault: LinkFault, ms: number): Promise<void> {
+  const { mode, delayMs = 0, jitterMs = 0 } = linkFault;
   const what = mode === 'flow' ? `${seconds(delayMs)} late, and up to ${seconds(jitterMs)} more:` : mode;
   say(`${what} ${links.map(([from, to]) => `${from}→${to}`).join(' ')} for ${seconds(ms)} (${CLIENTS}: clients)`);
-  const heal = cluster.network.break(links, breakage);
+  const heal = cluster.network.break(links, linkFault);
   await setTimeout(ms);
   heal();
 }

@@ -5,7 +5,7 @@ import { anyBroker, type Fault, seconds, type World } from './fault.ts';
 /** The duration of a measured leader failure. It is longer than any client should have to wait for a new leader. */
 export const MEASURED_MS = 6_000;
 const CALL_MS = 5_000;
-const LOOK_EVERY_MS = 50;
+const POLL_INTERVAL_MS = 50;
 /** The number of leaders that `kill-leaders` kills. */
 const LEADERS = 5;
 /** The group whose coordinator is killed if the workload has no group. */
@@ -73,7 +73,7 @@ async function livingLeader({ cluster, workload }: World): Promise<number> {
   const deadline = performance.now() + CALL_MS;
   let leader = await workload.leader();
   while (cluster.broker(leader).pid === undefined && performance.now() < deadline) {
-    await setTimeout(LOOK_EVERY_MS);
+    await setTimeout(POLL_INTERVAL_MS);
     leader = await workload.leader();
   }
   return leader;

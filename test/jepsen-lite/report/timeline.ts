@@ -11,7 +11,7 @@ const UNAVAILABLE_MS = 250;
 const MOST_OUTAGES = 1_000;
 
 /** How often reader lag is sampled. */
-const LOOK_EVERY_MS = 10;
+const POLL_INTERVAL_MS = 10;
 
 /** Latency buckets start at 10 µs, and each is 10% larger than the previous one. */
 const SIZES = 200;
@@ -86,7 +86,7 @@ export class Timeline {
       if (line.outcome === 'ok') for (const sent of line.sends) this.#acknowledged(step, sent, at);
       for (const poll of line.polls) this.#polled(step, poll, read);
     }
-    if (at < this.#lookedAt + LOOK_EVERY_MS) return;
+    if (at < this.#lookedAt + POLL_INTERVAL_MS) return;
     this.#lookedAt = at;
     for (const partition of this.#partitions.values()) step.lagMs = Math.max(step.lagMs, lagOf(partition, at));
   }

@@ -10,7 +10,7 @@ import type { Poll } from '../history.ts';
 import { leaderOf } from './leader.ts';
 import { Recorder } from './recorder.ts';
 import { RECOVER_WITHIN_MS, throughputRecovers } from './recovery.ts';
-import type { Findings, Setting, Workload } from './workload.ts';
+import type { Findings, Workload, WorkloadContext } from './workload.ts';
 
 const PARTITIONS = 3;
 const PRODUCERS = 2;
@@ -34,7 +34,7 @@ const text = new TextDecoder();
 export class CompactionWorkload implements Workload {
   readonly topic = 'jepsen-compacted';
   readonly #client: Client;
-  readonly #setting: Setting;
+  readonly #setting: WorkloadContext;
   readonly #recorder: Recorder;
   readonly #failures: string[] = [];
   readonly #stopProducing = new AbortController();
@@ -43,13 +43,13 @@ export class CompactionWorkload implements Workload {
   #consuming: Promise<void> = Promise.resolve();
   #consumers = 0;
 
-  private constructor(client: Client, setting: Setting) {
+  private constructor(client: Client, setting: WorkloadContext) {
     this.#client = client;
     this.#setting = setting;
     this.#recorder = new Recorder(setting.history);
   }
 
-  static async start(setting: Setting): Promise<CompactionWorkload> {
+  static async start(setting: WorkloadContext): Promise<CompactionWorkload> {
     const client = await connect({ bootstrap: setting.bootstrap, ...setting.login });
     const workload = new CompactionWorkload(client, setting);
     await client.admin.alterBrokerConfigs(undefined, { set: { 'log.cleaner.backoff.ms': String(CLEAN_EVERY_MS) } });

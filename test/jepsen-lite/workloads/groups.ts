@@ -15,7 +15,7 @@ import { type MemberLine, monotonicMs } from './group-member.ts';
 import { leaderOf } from './leader.ts';
 import { Recorder } from './recorder.ts';
 import { RECOVER_WITHIN_MS, recovers, throughputRecovers } from './recovery.ts';
-import type { Findings, Setting, Workload } from './workload.ts';
+import type { Findings, Workload, WorkloadContext } from './workload.ts';
 
 const PARTITIONS = 4;
 const SEND_EVERY_MS = 10;
@@ -42,7 +42,7 @@ export class GroupsWorkload implements Workload {
   readonly topic = 'jepsen-groups';
   readonly group = 'jepsen';
   readonly #client: Client;
-  readonly #setting: Setting;
+  readonly #setting: WorkloadContext;
   readonly #recorder: Recorder;
   readonly #failures: string[] = [];
   readonly #stopProducing = new AbortController();
@@ -56,13 +56,13 @@ export class GroupsWorkload implements Workload {
   #work: Promise<unknown>[] = [];
   #counts = { came: 0, left: 0, died: 0, handled: 0 };
 
-  private constructor(client: Client, setting: Setting) {
+  private constructor(client: Client, setting: WorkloadContext) {
     this.#client = client;
     this.#setting = setting;
     this.#recorder = new Recorder(setting.history);
   }
 
-  static async start(setting: Setting): Promise<GroupsWorkload> {
+  static async start(setting: WorkloadContext): Promise<GroupsWorkload> {
     const client = await connect({ bootstrap: setting.bootstrap, ...setting.login });
     const workload = new GroupsWorkload(client, setting);
     await client.admin.createTopic({ name: workload.topic, partitions: PARTITIONS, replicas: 3 });

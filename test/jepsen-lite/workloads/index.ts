@@ -9,7 +9,7 @@ import { flotillaLog } from './log-client.ts';
 import { MetadataWorkload } from './metadata.ts';
 import { ProcessWorkload } from './process.ts';
 import { TxnWorkload } from './txn.ts';
-import type { Setting, StartWorkload, Workload } from './workload.ts';
+import type { StartWorkload, Workload, WorkloadContext } from './workload.ts';
 
 /** The fault-free period at the start. It is the baseline for the throughput after recovery. */
 const UNDISTURBED_MS = 3_000;
@@ -40,7 +40,7 @@ const workloads: Readonly<Record<string, StartWorkload>> = {
 export const workloadNames: readonly string[] = Object.keys(workloads);
 
 /** Creates the workload's topics, starts it, and resolves when it has run for a while. Throws on an unknown name. */
-export async function startWorkload(name: string, setting: Setting): Promise<Workload> {
+export async function startWorkload(name: string, setting: WorkloadContext): Promise<Workload> {
   const start = workloads[name];
   if (start === undefined) throw new Error(`there is no workload ${name}; there are ${workloadNames.join(', ')}`);
   const workload = await start(setting);

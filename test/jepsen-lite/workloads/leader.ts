@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { Client } from '../../../src/client/index.ts';
 import type { LogClient } from './log-client.ts';
 
-const LOOK_EVERY_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 /** Waits until partition 0 of the topic has a leader, and returns its broker id. */
 export async function leaderOf({ admin }: Client, topic: string): Promise<number> {
@@ -10,7 +10,7 @@ export async function leaderOf({ admin }: Client, topic: string): Promise<number
     const { partitions } = await admin.describeTopic(topic);
     const leader = partitions[0]?.leader;
     if (leader !== undefined) return leader;
-    await setTimeout(LOOK_EVERY_MS);
+    await setTimeout(POLL_INTERVAL_MS);
   }
 }
 
@@ -19,6 +19,6 @@ export async function leaderBy(client: LogClient, topic: string): Promise<number
   for (;;) {
     const leader = await client.leader(topic);
     if (leader !== 0) return leader;
-    await setTimeout(LOOK_EVERY_MS);
+    await setTimeout(POLL_INTERVAL_MS);
   }
 }

@@ -12,7 +12,7 @@ import { leaderBy } from './leader.ts';
 import { flotillaLog, type LogClient, type LogProducer } from './log-client.ts';
 import { Recorder } from './recorder.ts';
 import { RECOVER_WITHIN_MS, recovers, throughputRecovers } from './recovery.ts';
-import type { Findings, Setting, Workload } from './workload.ts';
+import type { Findings, Workload, WorkloadContext } from './workload.ts';
 
 const PARTITIONS = 3;
 const PRODUCERS = 3;
@@ -22,7 +22,7 @@ const MOST_UNANSWERED = 2_000;
 /** Appended to each value, so that files fill up. */
 const PADDING = ` ${'.'.repeat(300)}`;
 const START_OVER_EVERY_MS = 15_000;
-const LOOK_EVERY_MS = 50;
+const POLL_INTERVAL_MS = 50;
 /** The consumer that does the final read-back. */
 const READS_BACK = 99;
 /** The minimum read-back rate in records per millisecond. It extends {@link RECOVER_WITHIN_MS}. */
@@ -63,7 +63,7 @@ export class LogWorkload implements Workload {
   readonly #newestSentAt = new Array<number>(PARTITIONS).fill(0);
   #sent = 0;
 
-  private constructor(client: LogClient, { gaps, history }: Pick<Setting, 'gaps' | 'history'>, load: Load) {
+  private constructor(client: LogClient, { gaps, history }: Pick<WorkloadContext, 'gaps' | 'history'>, load: Load) {
     this.#client = client;
     this.#gaps = gaps;
     this.#recorder = new Recorder(history);
@@ -71,7 +71,7 @@ export class LogWorkload implements Workload {
     this.topic = load.topic ?? 'jepsen';
   }
 
-  static async start(setting: Pick<Setting, 'bootstrap' | 'login' | 'gaps' | 'history'>, load: Load = {}): Promise<LogWorkload> {
+  static async start(setting: Pick<WorkloadContext, 'bootstrap' | 'login' | 'gaps' | 'history'>, load: Load = {}): Promise<LogWorkload> {
     const client = await (load.open ?? flotillaLog)(setting.bootstrap, { login: setting.login });
     const workload = new LogWorkload(client, setting, load);
     await client.createTopic(workload.topic, PARTITIONS);
@@ -88,7 +88,7 @@ export class LogWorkload implements Workload {
   async acknowledges(signal: AbortSignal, where: 'some' | 'all' = 'some'): Promise<void> {
     const from = performance.now();
     const newest = where === 'some' ? Math.max : Math.min;
-    while (!signal.aborted && newest(...this.#newestSentAt) < from) await setTimeout(LOOK_EVERY_MS);
+    while (!signal.aborted && newest(...this.#newestSentAt) < from) await setTimeout(POLL_INTERVAL_MS);
   }
 
   async finish(): Promise<LogFindings> {

@@ -17,7 +17,7 @@ import type { ClientLogin } from '../security.ts';
 import { leaderOf } from './leader.ts';
 import { Recorder } from './recorder.ts';
 import { recovers } from './recovery.ts';
-import type { Findings, Setting, Workload } from './workload.ts';
+import type { Findings, Workload, WorkloadContext } from './workload.ts';
 
 const CLIENTS = 3;
 /** Names that are in use at a time. */
@@ -48,7 +48,7 @@ export class MetadataWorkload implements Workload {
   /** Creates the topic that nemeses target, and does the final checks. */
   readonly #observer: Client;
   readonly #clients: readonly Client[];
-  readonly #setting: Setting;
+  readonly #setting: WorkloadContext;
   readonly #recorder: Recorder;
   readonly #failures: string[] = [];
   readonly #stop = new AbortController();
@@ -59,14 +59,14 @@ export class MetadataWorkload implements Workload {
   #written = 0;
   #answered = 0;
 
-  private constructor(observer: Client, clients: readonly Client[], setting: Setting) {
+  private constructor(observer: Client, clients: readonly Client[], setting: WorkloadContext) {
     this.#observer = observer;
     this.#clients = clients;
     this.#setting = setting;
     this.#recorder = new Recorder(setting.history);
   }
 
-  static async start(setting: Setting): Promise<MetadataWorkload> {
+  static async start(setting: WorkloadContext): Promise<MetadataWorkload> {
     const open = () => connect({ bootstrap: setting.bootstrap, ...setting.login });
     const observer = await open();
     const clients = await Promise.all(Array.from({ length: CLIENTS }, open));

@@ -11,7 +11,7 @@ import { type Observed, Observer } from './observer.ts';
 import { Recorder } from './recorder.ts';
 import { RECOVER_WITHIN_MS, recovers } from './recovery.ts';
 import { Tally } from './tally.ts';
-import type { Clients, ControlledWorkload, Findings, Setting } from './workload.ts';
+import type { Clients, ControlledWorkload, Findings, WorkloadContext } from './workload.ts';
 
 const INPUT: Observed = { topic: 'jepsen-input', partitions: 4 };
 /** The partition count differs from the input's, so that several members write to each partition. */
@@ -29,7 +29,7 @@ const PAUSE_MS = [1_000, 13_000] as const;
 const CHANGES = ['killed', 'paused', 'killed', 'paused', 'left'] as const;
 /** The next change waits at most this long for the group to make progress. */
 const AT_WORK_WITHIN_MS = 20_000;
-const LOOK_EVERY_MS = 100;
+const POLL_INTERVAL_MS = 100;
 /** Consumer numbers in the history. */
 const FOLLOWS = 1;
 const READS_BACK = 2;
@@ -43,7 +43,7 @@ export class ProcessWorkload implements ControlledWorkload {
   readonly hasTransactions = true;
   readonly #client: LogClient;
   readonly #clients: Clients;
-  readonly #setting: Setting;
+  readonly #setting: WorkloadContext;
   readonly #recorder: Recorder;
   readonly #observer: Observer;
   readonly #failures: string[] = [];
@@ -51,14 +51,14 @@ export class ProcessWorkload implements ControlledWorkload {
   readonly #stopFollowing = new AbortController();
   /** The live members, and those among them that are neither paused nor leaving. */
   readonly #members = new Set<Worker>();
-  readonly #atWork = new Set<Worker>();
+  readonly #running = new Set<Worker>();
   readonly #changes = new Tally();
   /** The values seen in the output. */
   readonly #seen = new Set<string>();
   #changing: Promise<unknown> = Promise.resolve();
   #following: Promise<unknown> = Promise.resolve();
 
-  private constructor(client: LogClient, setting: Setting, clients: Clients) {
+  private constructor(client: LogClient, setting: WorkloadContext, clients: Clients) {
     this.#client = client;
     this.#setting = setting;
     this.#clients = clients;
@@ -66,7 +66,7 @@ export class ProcessWorkload implements ControlledWorkload {
     this.#observer = new Observer(this.#spawn(), this.#recorder, this.#failures);
   }
 
-  static async start(setting: Setting, clients: Clients): Promise<ProcessWorkload> {
+  static async start(setting: WorkloadContext, clients: Clients): Promise<ProcessWorkload> {
     const client = await clients.open(setting.bootstrap, { login: setting.login });
     for (const { topic, partitions } of [INPUT, OUTPUT]) await client.createTopic(topic, partitions);
     const workload = new ProcessWorkload(client, setting, clients);
@@ -82,7 +82,7 @@ export class ProcessWorkload implements ControlledWorkload {
   }
 
   async acknowledges(signal: AbortSignal): Promise<void> {
-    for (const before = this.#seen.size; this.#seen.size === before && !signal.aborted; ) await setTimeout(LOOK_EVERY_MS);
+    for (const before = this.#seen.size; this.#seen.size === before && !signal.aborted; ) await setTimeout(POLL_INTERVAL_MS);
   }
 
   async finish(): Promise<Findings> {
@@ -153,31 +153,31 @@ export class ProcessWorkload implements ControlledWorkload {
   async #change(): Promise<void> {
     const { random } = this.#setting;
     const { signal } = this.#stopChanges;
-    const underWay: Promise<void>[] = [];
+    const inFlight: Promise<void>[] = [];
     for (let turn = random.below(CHANGES.length); ; turn++) {
-      while (this.#atWork.size < LEAST_MEMBERS && this.#members.size < MOST_MEMBERS) this.#add();
+      while (this.#running.size < LEAST_MEMBERS && this.#members.size < MOST_MEMBERS) this.#add();
       await this.acknowledges(AbortSignal.any([signal, AbortSignal.timeout(AT_WORK_WITHIN_MS)]));
       await setTimeout(random.between(...CHANGE_EVERY_MS), undefined, { signal }).catch(() => {});
       if (signal.aborted) break;
-      if (this.#atWork.size === 0) continue;
-      const member = random.pick([...this.#atWork]);
+      if (this.#running.size === 0) continue;
+      const member = random.pick([...this.#running]);
       const change = CHANGES[turn % CHANGES.length] ?? 'killed';
       this.#changes.add(change);
-      this.#atWork.delete(member);
-      if (change === 'killed') underWay.push(this.#kill(member));
-      else if (change === 'paused') underWay.push(this.#pause(member, random.between(...PAUSE_MS)));
+      this.#running.delete(member);
+      if (change === 'killed') inFlight.push(this.#kill(member));
+      else if (change === 'paused') inFlight.push(this.#pause(member, random.between(...PAUSE_MS)));
       // Its call of `process` ends when it has left.
       else member.call('close', MEMBER).catch(() => {});
     }
-    await Promise.all(underWay);
-    if (this.#atWork.size === 0) this.#add();
+    await Promise.all(inFlight);
+    if (this.#running.size === 0) this.#add();
   }
 
   #add(): void {
     const member = this.#spawn();
     this.#changes.add('came');
     this.#members.add(member);
-    this.#atWork.add(member);
+    this.#running.add(member);
     void member
       .call('process', MEMBER, INPUT.topic, OUTPUT.topic, this.group, SESSION_MS, TIMEOUT_MS)
       .catch(({ code, message }: WorkerError) => {
@@ -188,7 +188,7 @@ export class ProcessWorkload implements ControlledWorkload {
 
   #kill(member: Worker): Promise<void> {
     this.#members.delete(member);
-    this.#atWork.delete(member);
+    this.#running.delete(member);
     return member.kill();
   }
 
@@ -196,7 +196,7 @@ export class ProcessWorkload implements ControlledWorkload {
     member.signal('SIGSTOP');
     await setTimeout(ms, undefined, { signal: this.#stopChanges.signal }).catch(() => {});
     member.signal('SIGCONT');
-    if (!member.isDead) this.#atWork.add(member);
+    if (!member.isDead) this.#running.add(member);
   }
 
   #spawn(): Worker {

@@ -1,5 +1,5 @@
 import { ANOMALIES, Checker, type Operation, type Verdict } from '../checker.ts';
-import type { Findings, Setting } from './workload.ts';
+import type { Findings, WorkloadContext } from './workload.ts';
 
 export interface Judged extends Omit<Findings, 'failures'> {
   readonly verdict: Verdict;
@@ -7,10 +7,10 @@ export interface Judged extends Omit<Findings, 'failures'> {
 
 /** Passes client operations to the history and the checker as they happen. */
 export class Recorder {
-  readonly #history: Setting['history'];
+  readonly #history: WorkloadContext['history'];
   readonly #checker = new Checker();
 
-  constructor(history: Setting['history']) {
+  constructor(history: WorkloadContext['history']) {
     this.#history = history;
   }
 

@@ -5,7 +5,7 @@ import type { Gaps } from '../gaps.ts';
 export const RECOVER_WITHIN_MS = 30_000;
 /** The required share of the throughput before the first fault. */
 const SHARE = 0.8;
-const LOOK_EVERY_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 /** Waits until nothing is missing. Returns a failure message for whatever is still missing after {@link RECOVER_WITHIN_MS}. */
 export async function recovers(what: string, missing: () => readonly string[] | Promise<readonly string[]>): Promise<string[]> {
@@ -14,7 +14,7 @@ export async function recovers(what: string, missing: () => readonly string[] | 
     const left = await missing();
     if (left.length === 0) return [];
     if (performance.now() > deadline) return [`${what} ${RECOVER_WITHIN_MS / 1000} s after everything was healed: ${left.join(', ')}`];
-    await setTimeout(LOOK_EVERY_MS);
+    await setTimeout(POLL_INTERVAL_MS);
   }
 }
 

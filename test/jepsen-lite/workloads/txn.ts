@@ -13,7 +13,7 @@ import { Recorder } from './recorder.ts';
 import { recovers } from './recovery.ts';
 import { Tally } from './tally.ts';
 import { type Interruption, type Shared, TIMEOUT_MS, TxnSession } from './txn-session.ts';
-import type { Clients, ControlledWorkload, Findings, Setting } from './workload.ts';
+import type { Clients, ControlledWorkload, Findings, WorkloadContext } from './workload.ts';
 
 const PARTITIONS = 4;
 const WORKERS = 2;
@@ -44,7 +44,7 @@ export class TxnWorkload implements ControlledWorkload {
   readonly topic = 'jepsen-txn';
   readonly hasTransactions = true;
   readonly #client: LogClient;
-  readonly #setting: Setting;
+  readonly #setting: WorkloadContext;
   readonly #shared: Shared;
   readonly #observer: Observer;
   readonly #failures: string[] = [];
@@ -58,7 +58,7 @@ export class TxnWorkload implements ControlledWorkload {
   #work: Promise<void>[] = [];
   #sessions = 0;
 
-  private constructor(client: LogClient, setting: Setting, clients: Clients) {
+  private constructor(client: LogClient, setting: WorkloadContext, clients: Clients) {
     this.#client = client;
     this.#setting = setting;
     this.#shared = {
@@ -74,7 +74,7 @@ export class TxnWorkload implements ControlledWorkload {
     this.#observer = new Observer(this.#spawn(), this.#shared.recorder, this.#failures);
   }
 
-  static async start(setting: Setting, clients: Clients): Promise<TxnWorkload> {
+  static async start(setting: WorkloadContext, clients: Clients): Promise<TxnWorkload> {
     const client = await clients.open(setting.bootstrap, { login: setting.login });
     const workload = new TxnWorkload(client, setting, clients);
     await client.createTopic(workload.topic, PARTITIONS);

@@ -9,7 +9,7 @@ import type { Program } from '../workers/worker.ts';
 import type { LogClient } from './log-client.ts';
 
 /** The environment of a workload. */
-export interface Setting {
+export interface WorkloadContext {
   /** `host:port,…` of the brokers, as clients reach them. */
   readonly bootstrap: string;
   /** Not set if the cluster is not secure. */
@@ -70,4 +70,4 @@ export interface FoundAnomaly {
   readonly evidence: readonly string[];
 }
 
-export type StartWorkload = (setting: Setting) => Promise<Workload>;
+export type StartWorkload = (setting: WorkloadContext) => Promise<Workload>;

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { root } from '../../../scripts/steps.ts';
+import { root } from '../../../scripts/repository.ts';
 import { IMAGE, loadImage } from './image.ts';
 
 const CHART = 'deploy/helm/flotilla';

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../../scripts/steps.ts';
+import { root } from '../../../scripts/repository.ts';
 import { hashOf, type Mutation } from './mutations.ts';
 
 /** Source folders whose tests are not all in the test folder of the same name. */
@@ -56,6 +56,6 @@ export function drawn(mutations: readonly Mutation[], most: number, seed: string
 
 /** Groups mutations by the tests that should notice them. The seed decides the order of the groups. */
 export function byTests(mutations: readonly Mutation[], seed: string): ReadonlyMap<string, readonly Mutation[]> {
-  const rooms = Map.groupBy(mutations, ({ file }) => testsOf(file).join());
-  return new Map([...rooms].sort(([a], [b]) => hashOf(`${seed} ${a}`).localeCompare(hashOf(`${seed} ${b}`))));
+  const groups = Map.groupBy(mutations, ({ file }) => testsOf(file).join());
+  return new Map([...groups].sort(([a], [b]) => hashOf(`${seed} ${a}`).localeCompare(hashOf(`${seed} ${b}`))));
 }

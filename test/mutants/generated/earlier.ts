@@ -5,7 +5,7 @@
  */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { root } from '../../../scripts/steps.ts';
+import { root } from '../../../scripts/repository.ts';
 import type { Verdict } from './hunt.ts';
 import { hashOf, type Mutation } from './mutations.ts';
 import { fileOf } from './round.ts';

@@ -53,7 +53,7 @@ export class MutationHunt {
     for (const file of new Set(chosen.map(({ file }) => file))) writeFileSync(join(this.#tree.path, file), mutated.text(file, ids));
     try {
       await this.#reach(chosen);
-      for (const [at, mostMs] of CLASSES_MS.entries()) await this.#hunt(CLASSES_MS[at - 1] ?? -1, mostMs);
+      for (const [at, maxMs] of CLASSES_MS.entries()) await this.#hunt(CLASSES_MS[at - 1] ?? -1, maxMs);
       // A mutation that has not run against all its tests could still be noticed.
       if (this.#options.stop.aborted)
         for (const [id, { kind }] of this.#verdicts) if (kind === 'survived') this.#verdicts.set(id, { kind: 'open' });
@@ -79,11 +79,11 @@ export class MutationHunt {
     progress(`${Object.keys(this.#tests).length} tests reach ${reached.size} of ${chosen.length} mutations`);
   }
 
-  /** Runs the tests that take more than `aboveMs` and at most `mostMs`. If a mutation ends the process, continues in a new one. */
-  async #hunt(aboveMs: number, mostMs: number): Promise<void> {
+  /** Runs the tests that take more than `aboveMs` and at most `maxMs`. If a mutation ends the process, continues in a new one. */
+  async #hunt(aboveMs: number, maxMs: number): Promise<void> {
     const { stop, progress } = this.#options;
     for (;;) {
-      const tests = this.#left(aboveMs, mostMs);
+      const tests = this.#left(aboveMs, maxMs);
       const files = [...new Set(Object.keys(tests).map(fileOf))];
       if (files.length === 0 || stop.aborted) break;
       const { lines, output } = await run(this.#tree.path, { kind: 'hunt', tests, files }, stop);
@@ -94,14 +94,14 @@ export class MutationHunt {
         throw new Error(`These tests did not run a second time: ${files.join(', ')}\n${output.slice(-2000)}`);
     }
     const alive = [...this.#verdicts.values()].filter(({ kind }) => kind === 'survived').length;
-    progress(`after tests of ${mostMs === Number.POSITIVE_INFINITY ? 'any length' : `up to ${mostMs} ms`}: ${alive} left`);
+    progress(`after tests of ${maxMs === Number.POSITIVE_INFINITY ? 'any length' : `up to ${maxMs} ms`}: ${alive} left`);
   }
 
   /** The remaining work: each test with the surviving mutations that it reaches and has not tried yet. */
-  #left(aboveMs: number, mostMs: number): Record<string, Reach> {
+  #left(aboveMs: number, maxMs: number): Record<string, Reach> {
     const tests: Record<string, Reach> = {};
     for (const [name, { ms, hits }] of Object.entries(this.#tests)) {
-      if (ms <= aboveMs || ms > mostMs) continue;
+      if (ms <= aboveMs || ms > maxMs) continue;
       const left = Object.entries(hits).filter(([id]) => this.#verdicts.get(id)?.kind === 'survived' && !this.#tried.has(`${id} ${name}`));
       if (left.length > 0) tests[name] = { ms, hits: Object.fromEntries(left) };
     }

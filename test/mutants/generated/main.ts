@@ -122,8 +122,8 @@ async function main(): Promise<void> {
   setTimeout(() => stop.abort(), Number(values.minutes ?? 1000) * 60_000).unref();
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort());
   const verdicts = new Map<string, Verdict>();
-  const rooms = values.tests === undefined ? byTests(chosen, values.seed) : new Map([[values.tests, chosen]]);
-  for (const [folders, mutations] of rooms) {
+  const groups = values.tests === undefined ? byTests(chosen, values.seed) : new Map([[values.tests, chosen]]);
+  for (const [folders, mutations] of groups) {
     if (stop.signal.aborted) break;
     const tests = folders === '' ? [] : folders.split(',').flatMap(testsBelow);
     say(`${folders || 'no tests'}: ${mutations.length}`);

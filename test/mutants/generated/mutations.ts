@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Instrumenter } from '@stryker-mutator/instrumenter';
-import { root } from '../../../scripts/steps.ts';
+import { root } from '../../../scripts/repository.ts';
 
 export interface Mutation {
   /** The name of the mutation's switch in the code. Valid only in this run. */

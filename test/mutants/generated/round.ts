@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { tool } from '../../../scripts/steps.ts';
+import { tool } from '../../../scripts/repository.ts';
 
 /** A test's duration, and how often it reached each mutation. */
 export interface Reach {

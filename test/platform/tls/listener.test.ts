@@ -6,8 +6,8 @@ import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Secret } from '../../../src/base/secret.ts';
 import type { TlsSettings } from '../../../src/broker/config/security.ts';
 import { ListenerTls } from '../../../src/platform/tls/listener.ts';
+import { Received } from '../../port/echo-protocol.ts';
 import { brokerTls, NO_KEYSTORE, settingsOf } from '../../port/secured.ts';
-import { Heard } from '../../port/speaking.ts';
 import { type TestCertificate, testCertificates } from '../../security/certificates.ts';
 
 const { authority, ca, broker, client, expired, foreignCa } = await testCertificates();
@@ -25,7 +25,7 @@ function fileOf(content: string | Buffer): string {
   return path;
 }
 
-function open(keystore: Keystore, more: Partial<TlsSettings> = {}, log = new Heard()): Promise<ListenerTls> {
+function open(keystore: Keystore, more: Partial<TlsSettings> = {}, log = new Received()): Promise<ListenerTls> {
   return ListenerTls.open('SSL', settingsOf(broker, ca, { keystore: { ...NO_KEYSTORE, ...keystore }, ...more }), log);
 }
 
@@ -85,7 +85,7 @@ describe('a keystore', () => {
   });
 
   test('whose certificate has expired is used, with a warning', async () => {
-    const log = new Heard();
+    const log = new Received();
     await open({ location: fileOf(expired.keystore) }, {}, log);
     expect(log.lines).toMatchObject([['certificate.not-valid', { problem: expect.stringContaining('expired on 2021') }]]);
   });
@@ -93,7 +93,7 @@ describe('a keystore', () => {
 
 describe('changed files', () => {
   async function looks(tls: ListenerTls, times: number): Promise<string | undefined> {
-    for (let look = 0; look < times; look++) await tls.look();
+    for (let look = 0; look < times; look++) await tls.reloadIfChanged();
     return tls.current.chain[0].subject;
   }
 
@@ -119,11 +119,11 @@ describe('changed files', () => {
     ['expired', (path) => writeFileSync(path, expired.keystore)],
     ['does not exist', (path) => rmSync(path)],
   ])('that are invalid ("%s") cause one warning, and the old ones stay in use until they are fixed', async (cause, spoil) => {
-    const log = new Heard();
+    const log = new Received();
     const location = fileOf(broker.keystore);
     const tls = await open({ location }, {}, log);
     spoil(location);
-    await tls.look();
+    await tls.reloadIfChanged();
     expect(log.lines).toEqual([]);
     expect([await looks(tls, 3), tls.problem]).toEqual(['CN=broker', expect.stringContaining(cause)]);
     writeFileSync(location, client.keystore);

@@ -7,7 +7,7 @@ import { SignJWT, UnsecuredJWT } from 'jose';
 import { expect, it, onTestFinished } from 'vitest';
 import type { TokenRules } from '../../../src/base/token-verifier.ts';
 import { JwtVerifier } from '../../../src/platform/tokens/verifier.ts';
-import { Heard } from '../../port/speaking.ts';
+import { Received } from '../../port/echo-protocol.ts';
 import { TemporaryDirectory } from '../../processes.ts';
 import { signingKey } from './issuer.ts';
 
@@ -23,7 +23,7 @@ async function issuer(rules: Partial<TokenRules> = {}, coolDownMs = 0) {
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const jwksUrl = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-  const log = new Heard();
+  const log = new Received();
   const usual = { jwksUrl, jwksRefreshMs: 3_600_000, issuer: 'issuer', audiences: ['flotilla'], subjectClaim: 'sub', clockSkewMs: 30_000 };
   const verifier = new JwtVerifier({ ...usual, audienceClaim: 'aud', ...rules }, log, coolDownMs);
   onTestFinished(() => {

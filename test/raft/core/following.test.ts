@@ -5,12 +5,12 @@ import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
 import { entryOf } from '../../../src/raft/core/entry-codec.ts';
 import type { LogCheck } from '../../../src/raft/core/types.ts';
 import { configurationOf } from '../../sim/core/simulated-replica.ts';
-import { type Asked, OneCore, sent } from './one-core.ts';
+import { OneCore, type ReadyOutput, sent } from './one-core.ts';
 import { makeLog } from './script.ts';
 
 /** Follows replica 2 in term 3. */
 const following = (terms: readonly number[], commit = 0) => new OneCore({ terms, hardState: { term: 3, vote: 0, commit } });
-const answersTo = (asked: Asked) =>
+const answersTo = (asked: ReadyOutput) =>
   sent(asked, 'appendResponse').map(({ rejected, matchIndex, rejectedIndex, hintIndex, hintTerm }) =>
     rejected ? { rejectedIndex, hintIndex, hintTerm } : { matchIndex },
   );

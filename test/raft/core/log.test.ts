@@ -58,20 +58,20 @@ class TwoLogs {
       this.commit = Math.min(entries.length, this.commit + n);
       log.commitTo(this.commit);
     } else if (what === 'hand') {
-      expect(log.hasUnhanded || this.disk.length === entries.length).toBe(true);
-      const unit = log.hand();
+      expect(log.hasNextUnstable || this.disk.length === entries.length).toBe(true);
+      const unit = log.takeUnstable();
       if (unit.truncateTo !== undefined) this.disk.length = Math.min(this.disk.length, unit.truncateTo);
       this.disk.push(...unit.entries);
       expect(this.disk).toEqual(entries);
-      expect(log.hasUnhanded).toBe(false);
+      expect(log.hasNextUnstable).toBe(false);
     } else if (what === 'sync') {
       const handed = this.disk.findIndex((entry, at) => entry !== entries[at]);
       const index = Math.max(0, Math.min(handed === -1 ? this.disk.length : handed, entries.length) - n);
       log.durableTo(index);
       this.durable = Math.max(this.durable, index);
     } else if (what === 'surface') {
-      expect(log.hasUnsurfaced).toBe(this.surfaced < this.commit);
-      expect(log.surface()).toEqual(entries.slice(this.surfaced, this.commit));
+      expect(log.hasNextCommitted).toBe(this.surfaced < this.commit);
+      expect(log.takeCommitted()).toEqual(entries.slice(this.surfaced, this.commit));
       this.surfaced = this.commit;
     } else if (what === 'release') this.#release(n);
     else this.#restart(n);

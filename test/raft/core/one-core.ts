@@ -26,7 +26,7 @@ const PLAIN = {
 } satisfies { [T in Message['type']]: Omit<Of<T>, 'type' | 'from' | 'to' | 'term'> };
 
 /** The combined output of several Readys. */
-export interface Asked extends Pick<Ready, 'messages' | 'committed' | 'reads' | 'snapshots' | 'readStates'> {
+export interface ReadyOutput extends Pick<Ready, 'messages' | 'committed' | 'reads' | 'snapshots' | 'readStates'> {
   readonly units: readonly PersistUnit[];
   readonly told: readonly SoftState[];
 }
@@ -91,7 +91,7 @@ export class OneCore {
   }
 
   /** Delivers a message, by default in the current term, and returns the resulting output. */
-  hear(heard: Heard): Asked {
+  hear(heard: Heard): ReadyOutput {
     this.tell(heard);
     return this.settle();
   }
@@ -102,13 +102,13 @@ export class OneCore {
     core.step({ ...PLAIN[heard.type], to: core.id, term: core.term, ...heard } as unknown as Message);
   }
 
-  tick(times = 1): Asked {
+  tick(times = 1): ReadyOutput {
     for (let i = 0; i < times; i++) this.core.tick();
     return this.settle();
   }
 
   /** Handles all of the core's output, with a disk that completes writes at once. */
-  settle(): Asked {
+  settle(): ReadyOutput {
     const { core } = this;
     const all: Ready[] = [];
     while (core.hasReady()) {
@@ -128,7 +128,7 @@ export class OneCore {
   }
 
   /** Wins an election with all votes. */
-  lead(): Asked {
+  lead(): ReadyOutput {
     const { core } = this;
     core.campaign();
     this.settle();
@@ -141,13 +141,13 @@ export class OneCore {
   }
 
   /** Acknowledges a follower's entries up to an index, by default the last. */
-  acknowledge(from: number, matchIndex = this.core.lastIndex): Asked {
+  acknowledge(from: number, matchIndex = this.core.lastIndex): ReadyOutput {
     return this.hear({ type: 'appendResponse', from, matchIndex });
   }
 }
 
 /** Returns the messages of one type, optionally only those to one replica. */
-export function sent<T extends Message['type']>({ messages }: Pick<Asked, 'messages'>, type: T, to?: number): Of<T>[] {
+export function sent<T extends Message['type']>({ messages }: Pick<ReadyOutput, 'messages'>, type: T, to?: number): Of<T>[] {
   return messages.filter((message): message is Of<T> => message.type === type && (to === undefined || message.to === to));
 }
 

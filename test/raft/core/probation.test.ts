@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { ReplicaId } from '../../../src/base/ids.ts';
-import { type Asked, OneCore, proposalOfBytes, sent } from './one-core.ts';
+import { OneCore, proposalOfBytes, type ReadyOutput, sent } from './one-core.ts';
 import { makeLog } from './script.ts';
 
 const id = (number: number) => number as ReplicaId;
@@ -58,7 +58,7 @@ describe('a replica that lost its data (B03)', () => {
 });
 
 describe('the leader of a replica on probation', () => {
-  const says = (one: OneCore, matchIndex: number, probation = 7): Asked =>
+  const says = (one: OneCore, matchIndex: number, probation = 7): ReadyOutput =>
     one.hear({ type: 'appendResponse', from: 2, matchIndex, probation });
   const leading = () => {
     const one = new OneCore();

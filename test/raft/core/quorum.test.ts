@@ -25,7 +25,7 @@ describe('quorum', () => {
       return new Quorum({ voters: pick(incoming), outgoing: pick(outgoing), learners: [] });
     };
     const cases = [of([1], []), of([1], [1]), of([2], []), of([1, 2], []), of([1], [1, 2]), of([1], [2]), of([1, 2], [1])];
-    expect(cases.map((quorum) => quorum.isAlone(1 as ReplicaId))).toEqual([true, true, false, false, false, false, false]);
+    expect(cases.map((quorum) => quorum.isSingleVoter(1 as ReplicaId))).toEqual([true, true, false, false, false, false, false]);
     expect(cases.map((quorum) => quorum.isJoint)).toEqual([false, true, false, false, true, true, true]);
     const changing = of([1, 2], [2, 3]);
     expect([changing.voters, changing.has(3 as ReplicaId), of([1, 2], []).has(3 as ReplicaId)]).toEqual([[1, 2, 3], true, false]);

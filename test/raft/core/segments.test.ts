@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { ReplicaId } from '../../../src/base/ids.ts';
-import { type Asked, indexesOf, OneCore, proposalOfBytes, sent } from './one-core.ts';
+import { indexesOf, OneCore, proposalOfBytes, type ReadyOutput, sent } from './one-core.ts';
 import { makeLog } from './script.ts';
 
 const id = (number: number) => number as ReplicaId;
@@ -18,7 +18,7 @@ function leading(firstIndex = 1, options: ConstructorParameters<typeof OneCore>[
   return one;
 }
 /** Follower 2 reports that its log ends at `hintIndex`. */
-const lags = (one: OneCore, hintIndex: number): Asked =>
+const lags = (one: OneCore, hintIndex: number): ReadyOutput =>
   one.hear({ type: 'appendResponse', from: 2, rejected: true, rejectedIndex: 8, hintIndex, hintTerm: TERMS[hintIndex - 1] ?? 0 });
 
 describe('a follower that needs entries that are no longer in memory', () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { ByteRate } from '../../../src/base/byte-rate.ts';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { ReplicaId } from '../../../src/base/ids.ts';
+import { ByteRateLimiter } from '../../../src/base/rate-limiter.ts';
 import { CatchUp } from '../../../src/raft/catch-up.ts';
 import type { Entry } from '../../../src/raft/core/entry.ts';
 import type { RaftReplica } from '../../../src/raft/replica.ts';
@@ -60,7 +60,7 @@ function world(given: Partial<Rates>, lateMs = 0) {
     monotonicMs: () => environment.monotonicMs(),
   };
   const settings = { ...FREE, ...given };
-  const throttle = new ByteRate(() => settings.throttledBytesPerSecond);
+  const throttle = new ByteRateLimiter(() => settings.throttledBytesPerSecond);
   const catchUp = new CatchUp({ scheduler, log: silentLogger, settings, throttle });
   const follower = (lag: number, asksOn = true): Follower => {
     const made = new Follower(environment, () => catchUp, lag, asksOn);
@@ -177,7 +177,7 @@ test('stop cancels both the wait for the rate and the retries of failed reads', 
     catchUp.stop();
     const late = follower(10);
     await environment.run(1_000);
-    expect([environment.timers, catchUp.underWay, late.supplies]).toEqual([0, 0, 0]);
+    expect([environment.timers, catchUp.inFlight, late.supplies]).toEqual([0, 0, 0]);
   }
 });
 
@@ -192,7 +192,7 @@ test('failed reads and reads of closed replicas free their capacity, and the oth
   for (let round = 2; round <= 4; round++) {
     for (const each of all) each.ask(catchUp, 10);
     await environment.run(100);
-    expect([failing.supplies, ...others.map(({ supplies }) => supplies), catchUp.underWay]).toEqual([round - 1, round, round, 0]);
+    expect([failing.supplies, ...others.map(({ supplies }) => supplies), catchUp.inFlight]).toEqual([round - 1, round, round, 0]);
     // The core would ask again at once, so the failure is reported to it after a delay.
     await environment.run(500);
     expect(failing.supplies).toBe(round);
@@ -218,7 +218,7 @@ test('each follower of a replica has its own independent read, and a closed repl
   replica.closed = true;
   ask(7);
   await environment.run(100);
-  expect([reads.length, catchUp.underWay]).toEqual([3, 0]);
+  expect([reads.length, catchUp.inFlight]).toEqual([3, 0]);
 });
 
 test('all followers that wait for the rate share one timer', async () => {

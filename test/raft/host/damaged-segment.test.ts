@@ -2,7 +2,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
-import { decodeRepairMessage, type EntriesAnswer, encodeRepairMessage } from '../../../src/raft/repair-codec.ts';
+import { decodeRepairMessage, type EntriesResponse, encodeRepairMessage } from '../../../src/raft/repair-codec.ts';
 import { Repairs } from '../../../src/raft/repairs.ts';
 import type { RaftReplica } from '../../../src/raft/replica.ts';
 import type { LogRepair } from '../../../src/storage/types.ts';
@@ -22,7 +22,7 @@ let damaged: [number, number][];
 let asked: string[];
 let given: string[];
 /** The reason why each broker returns no entries. */
-let has: Map<BrokerId, EntriesAnswer['without']>;
+let has: Map<BrokerId, EntriesResponse['without']>;
 let members: readonly BrokerId[];
 
 beforeEach(() => {
@@ -52,7 +52,7 @@ beforeEach(() => {
         const without = has.get(to);
         // Two at a time.
         const entries = without === undefined ? ENTRIES.slice(want.first - 1, Math.min(want.last, want.first + 1)) : [];
-        const answer: EntriesAnswer = { ...want, type: 'give', from: want.to, to: want.from, entries, without };
+        const answer: EntriesResponse = { ...want, type: 'give', from: want.to, to: want.from, entries, without };
         environment.after(1, () => repairs.frame(to, concat(encodeRepairMessage(answer))));
         return true;
       },
@@ -78,7 +78,7 @@ test('only the damaged ranges are requested, from the leader first, and the dama
   expect(repairs.damageOf(GROUP)).toBe('a.log, byte 90: a bit is off; 6 entries in all');
   expect(repairs.damageOf(groupKey(1))).toBeUndefined();
   [asked, has] = [[], new Map()];
-  const whole = outcome(repairs.untilWhole(GROUP));
+  const whole = outcome(repairs.untilRepaired(GROUP));
   await environment.run(500);
   expect(asked).toEqual([`${leader}: 2-6`, `${leader}: 4-6`, `${leader}: 6-6`, `${leader}: 9-9`]);
   expect([whole.value, repairs.statistics, repairs.damageOf(GROUP)]).toEqual([true, { found: 6, repaired: 6, damaged: 0 }, undefined]);
@@ -89,7 +89,7 @@ test('a replica is irreparable only once all the others report that they no long
   damaged = [[2, 3]];
   has.set(leader, 'gone').set(other, 'notNow');
   repairs.suspect(GROUP, 1);
-  const whole = outcome(repairs.untilWhole(GROUP));
+  const whole = outcome(repairs.untilRepaired(GROUP));
   await environment.run(100);
   expect([given, whole.value]).toEqual([[], undefined]);
   has.set(other, 'gone');

@@ -1,6 +1,6 @@
 import type { Environment } from '../../../src/base/environment.ts';
 import type { DirectoryId, GroupKey } from '../../../src/base/ids.ts';
-import { Latencies } from '../../../src/base/latencies.ts';
+import { LatencyHistogram } from '../../../src/base/latency-histogram.ts';
 import { decodeConfiguration } from '../../../src/raft/core/configuration.ts';
 import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
 import { entrySize } from '../../../src/raft/core/entry-codec.ts';
@@ -44,7 +44,7 @@ class FakeWal implements WriteAheadLog {
   /** Flushes wait until this is undefined again. */
   stalledSince: number | undefined;
   failWith: Error | undefined;
-  readonly statistics = { flushes: 0, bytes: 0, fileTurns: 0, latencies: new Latencies() };
+  readonly statistics = { flushes: 0, bytes: 0, fileTurns: 0, latencies: new LatencyHistogram() };
   pendingBytes = 0;
   #queue: { writes: readonly WalWrite[]; resolve: () => void; reject: (error: Error) => void }[] = [];
   #flushing = false;
@@ -101,7 +101,7 @@ class FakeWal implements WriteAheadLog {
     return this.stalledSince === undefined ? 0 : this.#environment.monotonicMs() - this.stalledSince;
   }
 
-  async markWhole(): Promise<void> {}
+  async markIntact(): Promise<void> {}
   async markDamaged(group: GroupKey): Promise<void> {
     this.#disk.group(group).whole = false;
   }
@@ -249,10 +249,10 @@ export class FakeStorage implements Storage {
   }
   async releaseAside(): Promise<void> {}
   async inheritLog(): Promise<never> {
-    throw new Error('these logs have no heirs');
+    throw new Error('these logs have no successors');
   }
   async abandonLog(): Promise<never> {
-    throw new Error('these logs have no heirs');
+    throw new Error('these logs have no successors');
   }
   repairOf(): undefined {
     return undefined;

@@ -78,8 +78,8 @@ test('each beat sends a heartbeat, which carries the newest message of each grou
 });
 
 test('a peer is asked to wake its groups once', () => {
-  heartbeats.askToWake(peer);
-  heartbeats.askToWake(stranger);
+  heartbeats.requestWake(peer);
+  heartbeats.requestWake(stranger);
   heartbeats.beat({ diskFresh: true, loopFresh: false, hasRoom: true });
   heartbeats.beat({ diskFresh: true, loopFresh: false, hasRoom: true });
   expect(sent.map(({ heartbeat }) => heartbeat.wake)).toEqual([true, false]);

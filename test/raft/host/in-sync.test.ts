@@ -1,12 +1,12 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { BrokerId, ReplicaId } from '../../../src/base/ids.ts';
 import type { RaftCore } from '../../../src/raft/core/raft.ts';
-import { InSync } from '../../../src/raft/in-sync.ts';
+import { InSyncTracker } from '../../../src/raft/in-sync.ts';
 import { brokers, configurationOf, replicaIdOf } from './cluster.ts';
 
 const [leader, second, third] = brokers as [BrokerId, BrokerId, BrokerId];
 
-let inSync: InSync;
+let inSync: InSyncTracker;
 let core: {
   lastIndex: number;
   commitIndex: number;
@@ -15,7 +15,7 @@ let core: {
 let dead: Set<BrokerId>;
 
 beforeEach(() => {
-  inSync = new InSync();
+  inSync = new InSyncTracker();
   core = { lastIndex: 10, commitIndex: 0, followers: new Map([second, third].map((broker) => [broker, { matchIndex: 0 }])) };
   dead = new Set();
 });

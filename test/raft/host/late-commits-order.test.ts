@@ -1,14 +1,14 @@
 import { expect, test, vi } from 'vitest';
 import { LateCommits } from '../../../src/raft/late-commits.ts';
+import type { ReadyLoop } from '../../../src/raft/ready-loop.ts';
 import type { RaftReplica } from '../../../src/raft/replica.ts';
-import type { TurnLoop } from '../../../src/raft/turn-loop.ts';
 import { VirtualEnvironment } from './virtual-environment.ts';
 
-const leader = () => ({ closed: false, core: { lastIndex: 0 }, tellCommit: vi.fn() });
+const leader = () => ({ closed: false, core: { lastIndex: 0 }, broadcastCommit: vi.fn() });
 
 test('a busy group does not hold back the commit of a quiet one', async () => {
   const environment = new VirtualEnvironment();
-  const late = new LateCommits(environment, 5, () => ({ guard: (task) => task() }) as TurnLoop);
+  const late = new LateCommits(environment, 5, () => ({ guard: (task) => task() }) as ReadyLoop);
   const [busy, quiet] = [leader(), leader()];
   for (const replica of [busy, quiet]) late.add(replica as unknown as RaftReplica);
   for (let record = 0; record < 5; record++) {
@@ -16,6 +16,6 @@ test('a busy group does not hold back the commit of a quiet one', async () => {
     busy.core.lastIndex++;
     late.add(busy as unknown as RaftReplica);
   }
-  expect(quiet.tellCommit).toHaveBeenCalledOnce();
-  expect(busy.tellCommit).not.toHaveBeenCalled();
+  expect(quiet.broadcastCommit).toHaveBeenCalledOnce();
+  expect(busy.broadcastCommit).not.toHaveBeenCalled();
 });

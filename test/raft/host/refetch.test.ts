@@ -20,13 +20,13 @@ const segment = {
 /** @param answers The responses of brokers 2 and 3. A broker that is `down` is not asked. */
 function refetch(answers: Readonly<Record<number, 'has' | 'gone' | 'notNow' | 'down'>>) {
   const asked: number[] = [];
-  const ask = async (_replica: unknown, { brokerId }: { brokerId: BrokerId }) => {
+  const request = async (_replica: unknown, { brokerId }: { brokerId: BrokerId }) => {
     asked.push(brokerId);
     const answer = answers[brokerId];
     if (answer === 'has') return { entries: chainOf(3), without: undefined };
     return { entries: [], without: answer === 'gone' ? ('gone' as const) : ('notNow' as const) };
   };
-  const options = { exchange: { ask }, isAlive: (broker: BrokerId) => answers[broker] !== 'down', log: silentLogger };
+  const options = { exchange: { request }, isAlive: (broker: BrokerId) => answers[broker] !== 'down', log: silentLogger };
   return new Refetch(options as unknown as ConstructorParameters<typeof Refetch>[0])
     .refetch(segment, [1, 3])
     .then((outcome) => ({ outcome, asked }));

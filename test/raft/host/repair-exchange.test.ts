@@ -3,7 +3,7 @@ import { concat } from '../../../src/base/bytes.ts';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { BrokerId, ReplicaId } from '../../../src/base/ids.ts';
 import type { Entry } from '../../../src/raft/core/entry.ts';
-import { decodeRepairMessage, type EntriesAnswer, encodeRepairMessage, type RepairMessage } from '../../../src/raft/repair-codec.ts';
+import { decodeRepairMessage, type EntriesResponse, encodeRepairMessage, type RepairMessage } from '../../../src/raft/repair-codec.ts';
 import { RepairExchange } from '../../../src/raft/repair-exchange.ts';
 import type { RaftReplica } from '../../../src/raft/replica.ts';
 import { outcome } from '../../rsm/fakes.ts';
@@ -42,9 +42,9 @@ beforeEach(() => {
   });
 });
 
-const ask = () => outcome(exchange.ask(replica as RaftReplica, member, 2, 4));
-function answer(to: RepairMessage, change: Partial<EntriesAnswer> = {}): void {
-  const given: EntriesAnswer = {
+const ask = () => outcome(exchange.request(replica as RaftReplica, member, 2, 4));
+function answer(to: RepairMessage, change: Partial<EntriesResponse> = {}): void {
+  const given: EntriesResponse = {
     ...to,
     type: 'give',
     from: peer,
@@ -72,7 +72,7 @@ describe('a replica that requests entries', () => {
     expect(second).toEqual({});
     answer(sent[1]!);
     await environment.run(0);
-    expect((second.value as EntriesAnswer).entries.map(({ index }) => index)).toEqual([2, 3, 4]);
+    expect((second.value as EntriesResponse).entries.map(({ index }) => index)).toEqual([2, 3, 4]);
     expect(environment.timers).toBe(0);
   });
 

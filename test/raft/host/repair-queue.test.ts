@@ -45,7 +45,7 @@ beforeEach(() => {
 test('segments of all groups are checked sequentially, and an unreadable one is retried without blocking the others', async () => {
   bad.add('a1');
   for (const index of [1, 2, 2, 3]) for (const group of [0, 1]) repairs.suspect(groupKey(group), index);
-  const whole = [0, 1].map((group) => outcome(repairs.untilWhole(groupKey(group))));
+  const whole = [0, 1].map((group) => outcome(repairs.untilRepaired(groupKey(group))));
   await environment.run(100);
   expect([checked, most]).toEqual([['a1', 'b1', 'a2', 'b2', 'a3', 'b3'], 1]);
   expect(whole.map(({ value }) => value)).toEqual([undefined, true]);
@@ -63,10 +63,10 @@ test('segments of all groups are checked sequentially, and an unreadable one is 
 test('closing a group during a check ends the wait for it, and the reopened group is checked again', async () => {
   repairs.suspect(groupKey(0), 1);
   await environment.run(5);
-  const whole = outcome(repairs.untilWhole(groupKey(0)));
+  const whole = outcome(repairs.untilRepaired(groupKey(0)));
   repairs.forget(groupKey(0), false);
   repairs.suspect(groupKey(0), 1);
-  const successor = outcome(repairs.untilWhole(groupKey(0)));
+  const successor = outcome(repairs.untilRepaired(groupKey(0)));
   await environment.run(6);
   expect([whole.value, successor.value]).toEqual([false, undefined]);
   await environment.run(10);
@@ -76,11 +76,11 @@ test('closing a group during a check ends the wait for it, and the reopened grou
 test('stop ends all checks and waits', async () => {
   bad.add('a1');
   for (const index of [1, 2]) repairs.suspect(groupKey(0), index);
-  const whole = outcome(repairs.untilWhole(groupKey(0)));
+  const whole = outcome(repairs.untilRepaired(groupKey(0)));
   await environment.run(15);
   repairs.stop();
   repairs.suspect(groupKey(1), 1);
   await environment.run(10_000);
-  expect([whole.value, await repairs.untilWhole(groupKey(0)), environment.timers]).toEqual([false, false, 0]);
+  expect([whole.value, await repairs.untilRepaired(groupKey(0)), environment.timers]).toEqual([false, false, 0]);
   expect(checked.length).toBeLessThanOrEqual(2);
 });

@@ -41,7 +41,7 @@ function flip(disk: SimDisk, path: string, count: number, draw: (bound: number) 
 
 async function untilWhole(cluster: StoredCluster, broker: BrokerId): Promise<void> {
   const { host } = cluster.nodes.get(broker)!;
-  expect(await cluster.settle(host.untilWhole(GROUP))).toBe(true);
+  expect(await cluster.settle(host.untilRepaired(GROUP))).toBe(true);
 }
 
 describe('segment corruption', () => {
@@ -166,7 +166,7 @@ describe('segment corruption', () => {
           else await cluster.settle(disk.open(path, { create: false }).then((file) => file.truncate(disk.sizeOf(path) - 72)));
           const bytes = damage === 'gone' ? undefined : disk.bytes(path);
           host.repair(GROUP, firstIndexOf(path));
-          expect(await cluster.settle(host.untilWhole(GROUP))).toBe(false);
+          expect(await cluster.settle(host.untilRepaired(GROUP))).toBe(false);
           expect(cluster.quarantined.map(({ broker }) => broker)).toEqual([victim]);
           expect(cluster.quarantined[0]!.reason).toContain(path);
           expect(host.damageOf(GROUP)).toContain(path);

@@ -16,7 +16,7 @@ function stall(broker: BrokerId): void {
   cluster.node(broker).storage.wal.stalledSince = cluster.environment.monotonicMs();
 }
 
-function goOn(broker: BrokerId): void {
+function proceed(broker: BrokerId): void {
   const { wal } = cluster.node(broker).storage;
   wal.stalledSince = undefined;
   wal.pump();
@@ -72,7 +72,7 @@ test.each([5_000, 10_000, 15_000])('B38: three brokers whose disks all stall for
     writes.propose();
     await cluster.environment.run(100);
   }
-  for (const broker of brokers) goOn(broker);
+  for (const broker of brokers) proceed(broker);
   await cluster.environment.run(500);
   expect(terms()).toEqual(before);
   expect(groups.map((group) => cluster.leader(group))).toEqual(leaders);
@@ -94,7 +94,7 @@ test('B38: if all disks stall without a leader, terms rise by at most one, and l
   const before = groups.map(term);
   await cluster.environment.run(10_000);
   for (const group of groups) expect(term(group) - before[group]!).toBeLessThanOrEqual(1);
-  for (const broker of alive) goOn(broker);
+  for (const broker of alive) proceed(broker);
   await cluster.environment.until(() => groups.every((group) => cluster.leader(group) !== undefined), 'leaders', 2_500);
 });
 
@@ -110,7 +110,7 @@ test('B38: if the leader is dead and one follower stalls, neither follower raise
   const before = led.map((group) => cluster.replica(fresh, group).core.term);
   await cluster.environment.run(10_000);
   for (const broker of [slow, fresh]) expect(led.map((group) => cluster.replica(broker, group).core.term)).toEqual(before);
-  goOn(slow);
+  proceed(slow);
   await cluster.environment.until(() => groups.every((group) => cluster.leader(group) !== undefined), 'leaders', 2_500);
 });
 
@@ -133,7 +133,7 @@ test("B38: if one broker's disk stalls for 5 s, its leaderships move within 3 s 
     writes.propose();
     await cluster.environment.run(100);
   }
-  goOn(slow);
+  proceed(slow);
   await cluster.environment.run(1_000);
   await allAgree();
   for (const group of groups) {
@@ -187,10 +187,10 @@ test('B38: a stalled leader does not hand over while a majority of the disks sta
   cluster.propose(slow, 'a');
   await cluster.environment.run(10_000);
   expect(cluster.replica(slow).leadership).toMatchObject({ role: 'leader', term });
-  goOn(alsoSlow!);
+  proceed(alsoSlow!);
   // Now a successor is available, so the stalled leader hands over.
   await cluster.elected(0, slow);
-  goOn(slow);
+  proceed(slow);
   for (const broker of brokers) await cluster.applied(broker, ['a']);
 });
 
@@ -203,7 +203,7 @@ test('B38: if both followers stall, the leader stays and commits the pending ent
   cluster.propose(leader, 'a');
   await cluster.environment.run(8_000);
   expect(cluster.owner(leader).commands).toEqual([]);
-  for (const broker of others(leader)) goOn(broker);
+  for (const broker of others(leader)) proceed(broker);
   for (const broker of brokers) await cluster.applied(broker, ['a']);
   expect(cluster.replica(leader).leadership).toMatchObject({ role: 'leader', term });
 });
@@ -229,7 +229,7 @@ test('B38: a disk that stalls for too long ends the process with a message, but 
   cluster.pauses.get(slow)!.resume();
   await cluster.environment.run(100);
   expect(cluster.node(slow).fatal).toEqual([]);
-  goOn(slow);
+  proceed(slow);
   await cluster.environment.run(1_000);
   stall(slow);
   await cluster.environment.run(19_900);

@@ -207,7 +207,7 @@ describe('an incoming snapshot', () => {
     const { length } = sent;
     receiver.received(replica(1), LEADER, chunk(second));
     await pass(150);
-    expect([sent.length, world.open, receiver.underWay]).toEqual([length, 0, 0]);
+    expect([sent.length, world.open, receiver.inFlight]).toEqual([length, 0, 0]);
     // The data that was staged earlier is still valid.
     expect(world.discarded).toEqual([]);
   });
@@ -292,7 +292,7 @@ describe('an incoming snapshot', () => {
       receiver.received(replica(1), LEADER, chunk(pulls(sent)[0] as SnapshotPull));
       await settled();
       expect(sent.flatMap(({ message }) => (message.type === 'done' ? [message.failed] : []))).toEqual(installs ? [false] : []);
-      expect([receiver.installed, receiver.underWay, world.open]).toEqual([installs ? 1 : 0, 0, 0]);
+      expect([receiver.installed, receiver.inFlight, world.open]).toEqual([installs ? 1 : 0, 0, 0]);
     }
     expect(world.discarded).toEqual([]);
   });

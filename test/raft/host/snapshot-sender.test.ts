@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { ByteRate } from '../../../src/base/byte-rate.ts';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { BrokerId, ReplicaId } from '../../../src/base/ids.ts';
+import { ByteRateLimiter } from '../../../src/base/rate-limiter.ts';
 import type { RaftReplica } from '../../../src/raft/replica.ts';
 import { defaultRaftHostSettings } from '../../../src/raft/settings.ts';
 import type { SnapshotMessage, SnapshotOffer, SnapshotPull } from '../../../src/raft/snapshot-codec.ts';
@@ -41,9 +41,9 @@ function leader(settings: Partial<typeof SETTINGS> = {}, throttledBytesPerSecond
     environment,
     settings: { ...SETTINGS, ...settings },
     log: silentLogger,
-    throttle: new ByteRate(() => throttledBytesPerSecond),
+    throttle: new ByteRateLimiter(() => throttledBytesPerSecond),
     send: (to, message) => void sent.push({ to, message }),
-    doubted: () => void world.doubted++,
+    onRejected: () => void world.doubted++,
   });
   const openSnapshot = async () => {
     await world.disk;

@@ -213,7 +213,7 @@ export class StoredCluster {
         return await owner.restore();
       } catch (error) {
         const isDamage = error instanceof FlotillaError && error.code === 'STORAGE_ERROR';
-        if (!isDamage || tries === 5 || !(await host.untilWhole(GROUP))) throw error;
+        if (!isDamage || tries === 5 || !(await host.untilRepaired(GROUP))) throw error;
       }
     }
   }

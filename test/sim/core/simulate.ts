@@ -2,13 +2,13 @@ import { FlotillaError } from '../../../src/base/errors.ts';
 import type { ReplicaId } from '../../../src/base/ids.ts';
 import { EntryKind } from '../../../src/raft/core/entry.ts';
 import type { Members } from '../../../src/raft/core/membership.ts';
-import type { EntriesWanted, Message, Role } from '../../../src/raft/core/types.ts';
+import type { EntriesReadRequest, Message, Role } from '../../../src/raft/core/types.ts';
 import { SeededRandom } from '../../../src/testing/world/random.ts';
 import { TraceChecker } from '../../spec/cluster.ts';
 import type { Record } from '../../spec/recorder.ts';
+import { type Action, drawFaultProfile, type FaultProfile } from './fault-profile.ts';
 import { Invariants } from './invariants.ts';
 import { configurationOf, memberOf, SimulatedReplica } from './simulated-replica.ts';
-import { type Action, drawWeather, type Weather } from './weather.ts';
 
 export interface SimulationOptions {
   /** Random actions before the liveness phase. Default 1500. */
@@ -44,10 +44,10 @@ class Simulation {
   readonly #replicas: SimulatedReplica[];
   readonly #voters: number;
   readonly #invariants: Invariants;
-  readonly #weather: Weather;
+  readonly #profile: FaultProfile;
   readonly #totalWeight: number;
   #network: Message[] = [];
-  #reads: { readonly by: SimulatedReplica; readonly core: unknown; readonly wanted: EntriesWanted }[] = [];
+  #reads: { readonly by: SimulatedReplica; readonly core: unknown; readonly wanted: EntriesReadRequest }[] = [];
   #snapshots: { readonly by: SimulatedReplica; readonly core: unknown; readonly to: ReplicaId }[] = [];
   /** Directed links that are cut: `from * 32 + to`. */
   readonly #cut = new Set<number>();
@@ -77,8 +77,8 @@ class Simulation {
     const shared = { quiesceTicks, record };
     this.#replicas = ids.map((id) => new SimulatedReplica(id, configuration, random.fork(), window, shared));
     this.#invariants = new Invariants(this.#replicas);
-    this.#weather = drawWeather(random, voters);
-    this.#totalWeight = this.#weather.weights.reduce((sum, [, weight]) => sum + weight, 0);
+    this.#profile = drawFaultProfile(random, voters);
+    this.#totalWeight = this.#profile.weights.reduce((sum, [, weight]) => sum + weight, 0);
   }
 
   run(steps: number): SimulationResult {
@@ -106,7 +106,7 @@ class Simulation {
 
   #drawAction(): Action {
     let at = this.#random.between(0, this.#totalWeight);
-    for (const [action, weight] of this.#weather.weights) {
+    for (const [action, weight] of this.#profile.weights) {
       at -= weight;
       if (at < 0) return action;
     }
@@ -248,11 +248,11 @@ class Simulation {
   #deliverAny(): void {
     const random = this.#random;
     if (this.#network.length === 0) return;
-    const at = random.chance(this.#weather.reorder) ? random.below(this.#network.length) : 0;
+    const at = random.chance(this.#profile.reorder) ? random.below(this.#network.length) : 0;
     const message = this.#network[at] as Message;
-    if (random.chance(this.#weather.duplication)) this.#network.push(message);
+    if (random.chance(this.#profile.duplication)) this.#network.push(message);
     this.#network.splice(at, 1);
-    if (random.chance(this.#weather.loss) || this.#cut.has(message.from * 32 + message.to)) return;
+    if (random.chance(this.#profile.loss) || this.#cut.has(message.from * 32 + message.to)) return;
     this.#deliver(message);
   }
 

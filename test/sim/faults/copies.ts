@@ -3,7 +3,7 @@ import { Client } from '../../../src/client/client.ts';
 import { sleep } from '../../../src/client/wait.ts';
 import type { SimCluster } from '../../../src/testing/world/cluster.ts';
 import type { SimMachine } from '../../../src/testing/world/machine.ts';
-import { allWhole } from '../convergence.ts';
+import { allIntact } from '../convergence.ts';
 import { saslOf } from '../security.ts';
 import { type Fault, type Occurrence, victimOf } from './fault.ts';
 
@@ -104,7 +104,7 @@ function takeAway({ cluster, random, bite, up, lineages, lose }: Occurrence, cop
 }
 
 /** The interval in milliseconds and the number of checks for all replicas being intact. After that, the fault gives up. */
-const LOOK_MS = 200;
+const POLL_INTERVAL_MS = 200;
 const LOOKS = 100;
 
 function returnOlder(occurrence: Occurrence): void {
@@ -116,7 +116,7 @@ function returnOlder(occurrence: Occurrence): void {
   const look = (looks: number): void => {
     if (looks === 0) return;
     if (!machine.isUp || !canLose(cluster, machine) || !lineages.isKnownToBeBehind(older.disk, id)) {
-      later(occurrence, LOOK_MS, () => look(looks - 1));
+      later(occurrence, POLL_INTERVAL_MS, () => look(looks - 1));
       return;
     }
     cluster.kill(id);
@@ -140,8 +140,8 @@ function returnOlder(occurrence: Occurrence): void {
  * replicas of three.
  */
 export function canLose(cluster: SimCluster, machine: SimMachine): boolean {
-  const isWhole = allWhole(cluster, { without: machine.id, leastVoters: 3 });
-  return isWhole && cluster.machines.every((other) => other === machine || !(other.rots || other.wiped));
+  const isWhole = allIntact(cluster, { without: machine.id, leastVoters: 3 });
+  return isWhole && cluster.machines.every((other) => other === machine || !(other.hasBitRot || other.wiped));
 }
 
 /** The timeout for the second cluster's client, which ends together with that cluster. */

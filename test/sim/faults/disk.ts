@@ -1,4 +1,4 @@
-import type { DiskOperation, Fate } from '../../../src/testing/world/disk.ts';
+import type { DiskOperation, DiskOutcome } from '../../../src/testing/world/disk.ts';
 import type { SimMachine } from '../../../src/testing/world/machine.ts';
 import { type Fault, isOfMinority, type Occurrence, victimOf } from './fault.ts';
 
@@ -56,7 +56,7 @@ function stall({ random, ms, bite, until }: Occurrence, machines: readonly SimMa
   for (const { disk } of machines) until(disk.stall(bite), lastMs);
 }
 
-function fail(occurrence: Occurrence, fate: (operation: DiskOperation) => Fate): void {
+function fail(occurrence: Occurrence, fate: (operation: DiskOperation) => DiskOutcome): void {
   const { bite, until } = occurrence;
   const { disk } = victimOf(occurrence);
   until(
@@ -76,7 +76,7 @@ function fill(occurrence: Occurrence): void {
   until(victimOf(occurrence).disk.fill(random.pick(LEFT_BYTES), bite));
 }
 
-function once(kind: DiskOperation['kind'], code: Fate): (operation: DiskOperation) => Fate {
+function once(kind: DiskOperation['kind'], code: DiskOutcome): (operation: DiskOperation) => DiskOutcome {
   let done = false;
   return (operation) => {
     if (done || operation.kind !== kind) return undefined;
@@ -85,7 +85,7 @@ function once(kind: DiskOperation['kind'], code: Fate): (operation: DiskOperatio
   };
 }
 
-function readsFail({ random }: Occurrence): (operation: DiskOperation) => Fate {
+function readsFail({ random }: Occurrence): (operation: DiskOperation) => DiskOutcome {
   const chance = random.pick([0.1, 1]);
   return ({ kind }) => (kind === 'read' && random.chance(chance) ? 'EIO' : undefined);
 }
@@ -113,7 +113,7 @@ function misdirect(occurrence: Occurrence): void {
       // If the process exits right after a misdirected WAL frame, the damage is indistinguishable from a torn write.
       const met = /\.wal$|directory/.test(operation.path) ? undefined : goesAstray(operation);
       if (met === undefined) return undefined;
-      machine.rots = true;
+      machine.hasBitRot = true;
       bite();
       return met;
     }),
@@ -128,7 +128,7 @@ function rot(occurrence: Occurrence): void {
   if (random.chance(0.1)) rotState(occurrence, machine);
   const files = disk.files().filter((path) => disk.sizeOf(path) > 0 && !isLastCopy(path));
   if (files.length === 0) return;
-  machine.rots = true;
+  machine.hasBitRot = true;
   const path = random.pick(files);
   for (let bytes = random.pick([1, 16, 512]); bytes > 0; bytes--)
     disk.corrupt(path, random.below(disk.sizeOf(path)), 1 + random.below(255));

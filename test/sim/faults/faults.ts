@@ -1,3 +1,4 @@
+import { addressFaults } from './addresses.ts';
 import { copyFaults } from './copies.ts';
 import { diskFaults } from './disk.ts';
 import type { Fault } from './fault.ts';
@@ -5,12 +6,11 @@ import { pauseTwice } from './freezes.ts';
 import { logFaults } from './log.ts';
 import { membershipFaults } from './membership.ts';
 import { networkFaults } from './network.ts';
-import { placeFaults } from './places.ts';
 import { processFaults } from './process.ts';
 import { stepFaults } from './steps.ts';
 
 /** The faults that every world draws from. Their order affects the draws. Add new faults last in their file. Doing so changes all seeds. */
-const drawn = [...processFaults, ...networkFaults, ...diskFaults, ...membershipFaults, ...logFaults, ...placeFaults, ...copyFaults];
+const drawn = [...processFaults, ...networkFaults, ...diskFaults, ...membershipFaults, ...logFaults, ...addressFaults, ...copyFaults];
 
 export const COMMON_FAULTS: readonly string[] = drawn.map(({ name }) => name);
 

@@ -1,5 +1,5 @@
 import { METADATA_GROUP } from '../../../src/base/ids.ts';
-import { isOfDisk } from '../../../src/testing/world/cluster.ts';
+import { isDiskFault } from '../../../src/testing/world/cluster.ts';
 import { type Fault, type Occurrence, victimOf } from './fault.ts';
 
 /** Log maintenance that a broker does by itself, triggered at bad times. */
@@ -26,7 +26,7 @@ function dropLog(occurrence: Occurrence): void {
       if (first > before) bite();
     },
     (error: Error) => {
-      if (!environment.killed && !isOfDisk(error)) cluster.failures.push(error);
+      if (!environment.killed && !isDiskFault(error)) cluster.failures.push(error);
     },
   );
 }

@@ -84,8 +84,8 @@ function others(occurrence: Occurrence, id = -1): string[] {
   return [...otherBrokers(cluster, id), ...clients, ...Array.from(cluster.copies, ({ host }) => host)];
 }
 
-function cut({ cluster, bite, until }: Occurrence, directions: Directions): void {
-  until(cluster.network.impose(directions, { blocked: true, bite }));
+function cut({ cluster, bite: onDelay, until }: Occurrence, directions: Directions): void {
+  until(cluster.network.impose(directions, { blocked: true, onDelay }));
 }
 
 function halves({ cluster, random }: Occurrence): Directions {
@@ -115,18 +115,18 @@ function someLinks(occurrence: Occurrence): Directions {
 
 /** The broker first falls behind, and then becomes the only one that the others can reach. The previous leader is unreachable. */
 function constrained(occurrence: Occurrence): void {
-  const { cluster, random, ms, bite, until } = occurrence;
+  const { cluster, random, ms, bite: onDelay, until } = occurrence;
   if (cluster.machines.length < 3) return;
   const { network } = cluster;
   const [hub = 1, gone = 2] = shuffled(
     cluster.machines.map(({ id }) => id),
     random,
   );
-  const first = network.impose(bothWays(hostOf(hub), otherBrokers(cluster, hub)), { blocked: true, bite });
+  const first = network.impose(bothWays(hostOf(hub), otherBrokers(cluster, hub)), { blocked: true, onDelay });
   until(() => {
     first();
     const star = pairs(cluster, (a, b) => (a !== hub && b !== hub) || a === gone || b === gone);
-    until(network.impose(star, { blocked: true, bite }), (ms * 2) / 3);
+    until(network.impose(star, { blocked: true, onDelay }), (ms * 2) / 3);
   }, ms / 3);
 }
 
@@ -136,23 +136,23 @@ function ofVictim(occurrence: Occurrence): Directions {
 }
 
 function slow(occurrence: Occurrence, most: number): void {
-  const { cluster, random, bite, until } = occurrence;
+  const { cluster, random, bite: onDelay, until } = occurrence;
   for (const direction of ofVictim(occurrence)) {
     const extra = random.between(0, most);
-    until(cluster.network.impose([direction], { extraMs: () => extra, bite }));
+    until(cluster.network.impose([direction], { extraMs: () => extra, onDelay }));
   }
 }
 
 function jitter(occurrence: Occurrence): void {
-  const { cluster, random, bite, until } = occurrence;
+  const { cluster, random, bite: onDelay, until } = occurrence;
   const most = random.pick([20, 200, 1_000]);
-  until(cluster.network.impose(ofVictim(occurrence), { extraMs: () => random.between(0, most), bite }));
+  until(cluster.network.impose(ofVictim(occurrence), { extraMs: () => random.between(0, most), onDelay }));
 }
 
 function narrow(occurrence: Occurrence): void {
-  const { cluster, random, bite, until } = occurrence;
+  const { cluster, random, bite: onDelay, until } = occurrence;
   const bytesPerMs = random.pick([2, 20, 200]);
-  until(cluster.network.impose(ofVictim(occurrence), { bytesPerMs, bite }));
+  until(cluster.network.impose(ofVictim(occurrence), { bytesPerMs, onDelay }));
 }
 
 function connections(occurrence: Occurrence, how: 'reset' | 'silence'): void {

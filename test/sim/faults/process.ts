@@ -1,4 +1,4 @@
-import { allWhole } from '../convergence.ts';
+import { allIntact } from '../convergence.ts';
 import { type Fault, type Occurrence, victimOf } from './fault.ts';
 
 const HOUR_MS = 3_600_000;
@@ -136,11 +136,11 @@ const WHOLE_LOOKS = 100;
 function wipe(occurrence: Occurrence, looks = WHOLE_LOOKS): void {
   const { cluster, random, ms, bite, until, up, lose } = occurrence;
   // Corruption on one disk plus the loss of another would hit two replicas of three.
-  const isBad = cluster.machines.some(({ rots }) => rots);
+  const isBad = cluster.machines.some(({ hasBitRot }) => hasBitRot);
   const candidates = cluster.machines.filter(
-    ({ id, broker, rots }) => broker !== undefined && !cluster.isController(id) && (rots || !isBad),
+    ({ id, broker, hasBitRot }) => broker !== undefined && !cluster.isController(id) && (hasBitRot || !isBad),
   );
-  if (candidates.length > 0 && allWhole(cluster, { leastVoters: 3 })) {
+  if (candidates.length > 0 && allIntact(cluster, { leastVoters: 3 })) {
     const machine = random.pick(candidates);
     const { id } = machine;
     cluster.wipe(id);

@@ -5,7 +5,7 @@
 import type { TransactionOutcome } from '../../../src/record/marker.ts';
 import type { Attempt, Attempts } from './attempts.ts';
 import type { Findings } from './findings.ts';
-import { COMPACTED, type Place } from './shape.ts';
+import { COMPACTED, type TopicPartition } from './shape.ts';
 
 /** The records of one producer up to its next marker. */
 export interface Span {
@@ -29,7 +29,7 @@ export interface LoggedRecord {
 }
 
 export class CommittedLog {
-  readonly place: Place;
+  readonly place: TopicPartition;
   readonly name: string;
   /** By producer id, oldest first. */
   readonly open = new Map<number, Span>();
@@ -48,7 +48,7 @@ export class CommittedLog {
   readonly #newest = new Map<string, number>();
   readonly #ended = new Set<Attempt>();
 
-  constructor(place: Place, attempts: Pick<Attempts, 'ofRecord'>, findings: Findings) {
+  constructor(place: TopicPartition, attempts: Pick<Attempts, 'ofRecord'>, findings: Findings) {
     this.place = place;
     this.name = `${place.topic}-${place.partition}`;
     this.#attempts = attempts;

@@ -14,7 +14,7 @@ import type { TransactionOutcome } from '../../../src/record/marker.ts';
 import type { SeededRandom } from '../../../src/testing/world/random.ts';
 import type { ClusterClient } from '../../kafka/cluster-client.ts';
 import type { Findings } from './findings.ts';
-import type { Producer, Told, Writes } from './producer.ts';
+import type { Producer, ReportedOutcome, Writes } from './producer.ts';
 import type { Outgoing } from './records.ts';
 import { KEPT, WRITTEN } from './shape.ts';
 
@@ -64,7 +64,7 @@ export class KafkaProducer implements Producer {
     this.#options = options;
   }
 
-  async transact(work: (writes: Writes) => Promise<TransactionOutcome>): Promise<Told> {
+  async transact(work: (writes: Writes) => Promise<TransactionOutcome>): Promise<ReportedOutcome> {
     if (this.#needsEpoch && !(await this.#init())) return 'fenced';
     this.#added.clear();
     const writes: Writes = { send: (records) => this.#send(records), commitOffset: (offset) => this.#commitOffset(offset) };

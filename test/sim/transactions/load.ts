@@ -3,40 +3,40 @@ import type { Client } from '../../../src/client/client.ts';
 import { sleep } from '../../../src/client/wait.ts';
 import type { ClusterClient } from '../../kafka/cluster-client.ts';
 import { demandProgress } from '../progress.ts';
+import { expectCode, TransactionContext, type TransactionContextOptions } from './context.ts';
+import { TransactionObserver } from './observer.ts';
 import { Owners } from './owners.ts';
 import { Pipeline } from './pipeline.ts';
-import { askGroupOffset, askStableOffset, fetchFrom, readWithSdk } from './readers.ts';
+import { fetchFrom, fetchGroupOffset, fetchStableOffset, readWithSdk } from './readers.ts';
 import { Reading } from './reading.ts';
 import { drawRecord } from './records.ts';
 import { compareReplicas } from './replica-states.ts';
-import { expectCode, Scene, type SceneOptions } from './scene.ts';
 import { SdkProducer } from './sdk-producer.ts';
-import { COMPACTED, configsOf, type Place, placesOf, WRITTEN } from './shape.ts';
-import { Watch } from './watch.ts';
+import { COMPACTED, configsOf, partitionsOf, type TopicPartition, WRITTEN } from './shape.ts';
 
 /** How long a transaction may stay open beyond its timeout without a fault. Calls between brokers may be waiting on dead connections. */
 const SLACK_MS = 10_000;
 /** The time limit for `client.process` to catch up after all faults are healed. */
 const CATCH_UP_MS = 50_000;
-const LOOK_MS = 100;
+const POLL_INTERVAL_MS = 100;
 /** The maximum time between two transactions of the producer that lives through all faults. */
 const SURVIVOR_MS = 3_000;
 
 export class TransactionLoad {
-  readonly scene: Scene;
-  readonly watch: Watch;
+  readonly scene: TransactionContext;
+  readonly watch: TransactionObserver;
   readonly #stop = new AbortController();
   readonly #pipeline: Pipeline | undefined;
   readonly #ids: readonly string[];
   #work: Promise<unknown>[] = [];
   #checkedMs = 0;
   /** The producer that lives through all faults. `transact` runs one transaction, and says whether it committed. */
-  #survivor: { readonly client: Client; transact(places: readonly Place[]): Promise<boolean> } | undefined;
+  #survivor: { readonly client: Client; transact(places: readonly TopicPartition[]): Promise<boolean> } | undefined;
 
-  constructor(options: Omit<SceneOptions, 'signal'>) {
-    this.scene = new Scene({ ...options, signal: this.#stop.signal });
+  constructor(options: Omit<TransactionContextOptions, 'signal'>) {
+    this.scene = new TransactionContext({ ...options, signal: this.#stop.signal });
     const { cluster, logs, findings, shape } = this.scene;
-    this.watch = new Watch(cluster, logs, findings);
+    this.watch = new TransactionObserver(cluster, logs, findings);
     this.#pipeline = shape.processors > 0 ? new Pipeline(this.scene) : undefined;
     this.#ids = shape.styles.map((style, at) => `${style}-${at}`);
   }
@@ -60,8 +60,8 @@ export class TransactionLoad {
       this.#survive(),
       scene.sdkClient('txn-reader').client.then((client) => this.#readWithSdk(client)),
       this.#repeat('txn-fetcher', this.#fetcher()),
-      this.#repeat('txn-ends', (client) => askStableOffset(scene, client, scene.random.pick(logs))),
-      this.#repeat('txn-offsets', (client) => askGroupOffset(scene, client, scene.random.pick(this.#ids))),
+      this.#repeat('txn-ends', (client) => fetchStableOffset(scene, client, scene.random.pick(logs))),
+      this.#repeat('txn-offsets', (client) => fetchGroupOffset(scene, client, scene.random.pick(this.#ids))),
     ];
     for (const work of this.#work) scene.background(work);
   }
@@ -82,13 +82,13 @@ export class TransactionLoad {
     const owner = { transactionalId: 'probe', isFenced: false };
     const attempt = attempts.begin(owner);
     await client.producer({ transactionalId: owner.transactionalId }).transaction(async (tx) => {
-      const records = placesOf(WRITTEN, shape).map((place) => drawRecord(random, place, attempt.nextRecord()));
+      const records = partitionsOf(WRITTEN, shape).map((place) => drawRecord(random, place, attempt.nextRecord()));
       await Promise.all(records.map(({ topic, ...record }) => tx.send(topic, record)));
       attempt.commits();
     });
     attempt.ended('commit', 'the answer to its producer');
     await client.close();
-    while (logs.some(({ open }) => [...open.values()].some((span) => span.attempt === attempt))) await sleep(environment, LOOK_MS);
+    while (logs.some(({ open }) => [...open.values()].some((span) => span.attempt === attempt))) await sleep(environment, POLL_INTERVAL_MS);
   }
 
   /** Producers begin no further transaction, and readers end. */
@@ -105,8 +105,8 @@ export class TransactionLoad {
   async finish(): Promise<void> {
     const { environment, shape } = this.scene;
     // A producer runs one transaction at a time, so these take turns.
-    const commits = async (place: Place) => (await this.#survivor?.transact([place])) === true;
-    await demandProgress(environment, 'the transactional producer', placesOf(WRITTEN, shape), commits);
+    const commits = async (place: TopicPartition) => (await this.#survivor?.transact([place])) === true;
+    await demandProgress(environment, 'the transactional producer', partitionsOf(WRITTEN, shape), commits);
     await this.#survivor?.client.close();
     await this.#untilNoneIsOpen();
     await this.#pipeline?.finish(CATCH_UP_MS);
@@ -142,12 +142,12 @@ export class TransactionLoad {
 
   async #untilNoneIsOpen(): Promise<void> {
     const { environment, logs } = this.scene;
-    while (logs.some(({ open }) => open.size > 0)) await sleep(environment, LOOK_MS);
+    while (logs.some(({ open }) => open.size > 0)) await sleep(environment, POLL_INTERVAL_MS);
   }
 
   async #askGroupOffsets(): Promise<void> {
     const client = this.scene.kafkaClient('txn-last-offsets');
-    for (const id of this.#ids) while (!(await askGroupOffset(this.scene, client, id))) await client.pause();
+    for (const id of this.#ids) while (!(await fetchGroupOffset(this.scene, client, id))) await client.pause();
     client.kill();
   }
 
@@ -158,7 +158,7 @@ export class TransactionLoad {
     const options = { transactionalId: owner.transactionalId, transactionTimeoutMs: shape.timeoutMs, deliveryTimeoutMs: 5_000 };
     const client = await this.scene.sdkClient('txn-survivor').client;
     let producer = new SdkProducer(client, options);
-    const transact = async (places: readonly Place[]) => {
+    const transact = async (places: readonly TopicPartition[]) => {
       const attempt = attempts.begin(owner);
       const used = producer;
       const told = await used.transact(async (writes) => {
@@ -173,7 +173,7 @@ export class TransactionLoad {
     };
     this.#survivor = { client, transact };
     while (!signal.aborted) {
-      await transact(placesOf(WRITTEN, shape));
+      await transact(partitionsOf(WRITTEN, shape));
       await sleep(environment, random.between(0, SURVIVOR_MS), signal).catch(() => {});
     }
   }
@@ -183,7 +183,7 @@ export class TransactionLoad {
     const { environment, random, signal, shape } = this.scene;
     const producer = client.producer({ deliveryTimeoutMs: 5_000 });
     for (let sent = 0; !signal.aborted; sent++) {
-      const { topic, ...record } = drawRecord(random, random.pick(placesOf(WRITTEN, shape)), `plain-${sent}`);
+      const { topic, ...record } = drawRecord(random, random.pick(partitionsOf(WRITTEN, shape)), `plain-${sent}`);
       await producer.send(topic, record).catch((error: unknown) => expectCode(error, 'REQUEST_TIMED_OUT', 'OUT_OF_ORDER_SEQUENCE_NUMBER'));
       await sleep(environment, random.between(0, 200));
     }

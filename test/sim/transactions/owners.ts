@@ -4,17 +4,17 @@ import { sleep } from '../../../src/client/wait.ts';
 import type { TransactionOutcome } from '../../../src/record/marker.ts';
 import type { VirtualEnvironment } from '../../../src/testing/world/virtual-environment.ts';
 import type { Attempt, Owner } from './attempts.ts';
+import { expectCode, type TransactionContext } from './context.ts';
 import { KafkaProducer } from './kafka-producer.ts';
 import type { Producer, Writes } from './producer.ts';
 import { drawRecord } from './records.ts';
-import { expectCode, type Scene } from './scene.ts';
 import { SdkProducer } from './sdk-producer.ts';
-import { placesOf, type Style, WRITTEN } from './shape.ts';
+import { partitionsOf, type Style, WRITTEN } from './shape.ts';
 
 /** A mishap comes up to this long after its step, so it also hits requests in flight. */
 const MISHAP_MS = 10;
 const MAX_INSTANCES = 3;
-const LOOK_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 interface Instance extends Owner {
   readonly environment: VirtualEnvironment;
@@ -33,13 +33,13 @@ export interface OwnersOptions {
 
 export class Owners {
   readonly transactionalId: string;
-  readonly #scene: Scene;
+  readonly #scene: TransactionContext;
   readonly #style: Style;
   readonly #operator: Client;
   readonly #living = new Set<Instance>();
   #born = 0;
 
-  constructor(scene: Scene, { style, transactionalId, operator }: OwnersOptions) {
+  constructor(scene: TransactionContext, { style, transactionalId, operator }: OwnersOptions) {
     this.#operator = operator;
     this.#scene = scene;
     this.#style = style;
@@ -51,7 +51,7 @@ export class Owners {
     const { environment, random, signal, shape } = this.#scene;
     while (!signal.aborted) {
       this.#start();
-      while (this.#living.size > 0) await sleep(environment, LOOK_MS);
+      while (this.#living.size > 0) await sleep(environment, POLL_INTERVAL_MS);
       // Without a successor, only the timeout ends what the last one left open.
       if (!signal.aborted && random.chance(0.3)) await sleep(environment, random.between(0, 1.5 * shape.timeoutMs));
     }
@@ -65,8 +65,8 @@ export class Owners {
     if (this.#style === 'sdk') {
       const { environment, client } = scene.sdkClient(name);
       const instance = this.#add(environment);
-      const patience = { deliveryTimeoutMs: random.pick([1_000, 5_000, 30_000]), requestTimeoutMs: random.pick([500, 3_000]) };
-      const options = { transactionalId, transactionTimeoutMs: shape.timeoutMs, ...patience };
+      const timeouts = { deliveryTimeoutMs: random.pick([1_000, 5_000, 30_000]), requestTimeoutMs: random.pick([500, 3_000]) };
+      const options = { transactionalId, transactionTimeoutMs: shape.timeoutMs, ...timeouts };
       scene.background(client.then((opened) => this.#live(instance, new SdkProducer(opened, options))));
       return;
     }
@@ -107,7 +107,7 @@ export class Owners {
 
   async #work(instance: Instance, attempt: Attempt, writes: Writes): Promise<TransactionOutcome> {
     const { random, shape } = this.#scene;
-    const places = placesOf(WRITTEN, shape);
+    const places = partitionsOf(WRITTEN, shape);
     instance.holds = true;
     for (const earlier of instance.earlier) earlier.isFenced = true;
     const sends = random.pick([0, 1, 1, 1, 2, 3]);

@@ -5,15 +5,15 @@
 import type { Client } from '../../../src/client/client.ts';
 import { sleep } from '../../../src/client/wait.ts';
 import type { VirtualEnvironment } from '../../../src/testing/world/virtual-environment.ts';
+import type { TransactionContext } from './context.ts';
 import { ExactlyOnce, outputOf } from './exactly-once.ts';
 import { contentOf } from './records.ts';
-import type { Scene } from './scene.ts';
 import { KEPT, OUTPUT } from './shape.ts';
 
 /** The maximum time between two membership changes. */
 const CHANGE_MS = 5_000;
 const SESSION_MS = 2_000;
-const LOOK_MS = 100;
+const POLL_INTERVAL_MS = 100;
 
 interface Member {
   readonly environment: VirtualEnvironment;
@@ -23,12 +23,12 @@ interface Member {
 }
 
 export class Pipeline {
-  readonly #scene: Scene;
+  readonly #scene: TransactionContext;
   readonly #once: ExactlyOnce;
   readonly #members: Member[] = [];
   #born = 0;
 
-  constructor(scene: Scene) {
+  constructor(scene: TransactionContext) {
     this.#scene = scene;
     this.#once = new ExactlyOnce(scene.findings);
     for (const log of scene.logs) {
@@ -57,7 +57,8 @@ export class Pipeline {
   /** Waits until every input has its output. Call this after all faults are healed and the input has stopped. */
   async finish(withinMs: number): Promise<void> {
     const { environment, findings } = this.#scene;
-    for (let left = withinMs; left > 0 && this.#once.missing.length > 0; left -= LOOK_MS) await sleep(environment, LOOK_MS);
+    for (let left = withinMs; left > 0 && this.#once.missing.length > 0; left -= POLL_INTERVAL_MS)
+      await sleep(environment, POLL_INTERVAL_MS);
     const { missing } = this.#once;
     if (missing.length > 0) findings.fail(`process committed no output for ${missing.length} inputs, such as ${missing[0]}`);
     for (const { stop } of this.#members) stop.abort();

@@ -10,10 +10,10 @@ export interface Writes {
 }
 
 /** The outcome that a producer learns. After `fenced`, the producer is unusable. */
-export type Told = TransactionOutcome | 'unknown' | 'fenced';
+export type ReportedOutcome = TransactionOutcome | 'unknown' | 'fenced';
 
 export interface Producer {
   /** Runs one transaction once it holds the transactional id, and asks for the outcome that `work` gives. It aborts if `work` rejects. */
-  transact(work: (writes: Writes) => Promise<TransactionOutcome>): Promise<Told>;
+  transact(work: (writes: Writes) => Promise<TransactionOutcome>): Promise<ReportedOutcome>;
   close(): Promise<void>;
 }

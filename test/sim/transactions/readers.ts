@@ -11,9 +11,9 @@ import { readMarker } from '../../../src/record/marker.ts';
 import { rackOf } from '../../../src/testing/world/cluster.ts';
 import type { ClusterClient } from '../../kafka/cluster-client.ts';
 import type { CommittedLog } from './committed-log.ts';
+import type { TransactionContext } from './context.ts';
 import { Reading } from './reading.ts';
 import { contentOf } from './records.ts';
-import type { Scene } from './scene.ts';
 import { KEPT } from './shape.ts';
 
 type Fetched = Read<typeof fetch.response>['responses'][number]['partitions'][number];
@@ -25,7 +25,7 @@ const UNSTABLE_OFFSET_COMMIT = 88;
 const decoding = { compression: new CompressionTable(), maxBytes: 1 << 20, crc32c: nativeCrc32c };
 
 /** Reads all logs from the start with the SDK. Stops at the signal or, without one, at the last stable offsets. */
-export async function readWithSdk(scene: Scene, client: Client, signal?: AbortSignal): Promise<void> {
+export async function readWithSdk(scene: TransactionContext, client: Client, signal?: AbortSignal): Promise<void> {
   const { cluster, random, logs, findings } = scene;
   const readings = new Map(logs.map((log) => [log.name, { due: log.stableAt(), reading: new Reading(log, 'of the SDK', findings) }]));
   const consumer = client.consumer({
@@ -49,7 +49,7 @@ export async function readWithSdk(scene: Scene, client: Client, signal?: AbortSi
 }
 
 /** Fetches once from a broker, and filters as Kafka's consumer does. Resolves with whether the reader advanced. */
-export async function fetchFrom(scene: Scene, client: ClusterClient, brokerId: number, reading: Reading): Promise<boolean> {
+export async function fetchFrom(scene: TransactionContext, client: ClusterClient, brokerId: number, reading: Reading): Promise<boolean> {
   const { log, position: fetchOffset } = reading;
   const { topic, partition } = log.place;
   const partitions = [{ partition, fetchOffset, partitionMaxBytes: scene.random.pick([300, 3_000, 100_000]) }];
@@ -84,7 +84,7 @@ function take(reading: Reading, { records, abortedTransactions }: Fetched): void
 }
 
 /** ListOffsets is linearizable, so its response must cover everything that committed before the request. */
-export async function askStableOffset({ findings }: Scene, client: ClusterClient, log: CommittedLog): Promise<void> {
+export async function fetchStableOffset({ findings }: TransactionContext, client: ClusterClient, log: CommittedLog): Promise<void> {
   const { topic: name, partition: partitionIndex } = log.place;
   const before = log.stableAt();
   const asked = { replicaId: -1, isolationLevel: READ_COMMITTED, topics: [{ name, partitions: [{ partitionIndex, timestamp: LATEST }] }] };
@@ -96,7 +96,11 @@ export async function askStableOffset({ findings }: Scene, client: ClusterClient
 }
 
 /** Resolves with whether the group's coordinator returned a stable offset. */
-export async function askGroupOffset({ attempts, findings }: Scene, client: ClusterClient, groupId: string): Promise<boolean> {
+export async function fetchGroupOffset(
+  { attempts, findings }: TransactionContext,
+  client: ClusterClient,
+  groupId: string,
+): Promise<boolean> {
   const coordinator = (await client.coordinatorOf(groupId)) ?? -1;
   const judge = attempts.askOffset(groupId);
   const groups = [{ groupId, memberId: null, topics: [{ name: KEPT, partitionIndexes: [0] }] }];

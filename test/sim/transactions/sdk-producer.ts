@@ -8,8 +8,8 @@ import type { ProducerOptions } from '../../../src/client/producer/options.ts';
 import { TransactionOutcomeUnknownError } from '../../../src/client/transaction/errors.ts';
 import type { Transaction } from '../../../src/client/transaction/transaction.ts';
 import type { TransactionOutcome } from '../../../src/record/marker.ts';
-import type { Producer, Told, Writes } from './producer.ts';
-import { expectCode } from './scene.ts';
+import { expectCode } from './context.ts';
+import type { Producer, ReportedOutcome, Writes } from './producer.ts';
 import { KEPT } from './shape.ts';
 
 const ON_PURPOSE = new Error('the workload aborts');
@@ -27,7 +27,7 @@ export class SdkProducer implements Producer {
     this.#group = options.transactionalId;
   }
 
-  async transact(work: (writes: Writes) => Promise<TransactionOutcome>): Promise<Told> {
+  async transact(work: (writes: Writes) => Promise<TransactionOutcome>): Promise<ReportedOutcome> {
     // The SDK takes the id with its first write, and `work` must run after that.
     if (!this.#holds) this.#holds = (await this.#run((tx) => tx.commitOffsets(offsetOf('first-write', 0)))) === 'commit';
     if (this.#isFenced) return 'fenced';
@@ -45,7 +45,7 @@ export class SdkProducer implements Producer {
     return this.#client.close();
   }
 
-  async #run(work: (tx: Transaction) => unknown): Promise<Told> {
+  async #run(work: (tx: Transaction) => unknown): Promise<ReportedOutcome> {
     try {
       await this.#producer.transaction(work);
       return 'commit';
@@ -59,7 +59,7 @@ export class SdkProducer implements Producer {
   }
 }
 
-async function askAgain(unknown: TransactionOutcomeUnknownError): Promise<Told> {
+async function askAgain(unknown: TransactionOutcomeUnknownError): Promise<ReportedOutcome> {
   try {
     return (await unknown.outcome()) === 'committed' ? 'commit' : 'abort';
   } catch (error) {

@@ -29,12 +29,12 @@ export const OUTPUT = 'txn-output';
 /** The topics that the producers write to. */
 export const WRITTEN = [KEPT, COMPACTED, RETAINED] as const;
 
-export interface Place {
+export interface TopicPartition {
   readonly topic: string;
   readonly partition: number;
 }
 
-export function placesOf(topics: readonly string[], { partitions }: TransactionShape): Place[] {
+export function partitionsOf(topics: readonly string[], { partitions }: TransactionShape): TopicPartition[] {
   return topics.flatMap((topic) => Array.from({ length: partitions }, (_, partition) => ({ topic, partition })));
 }
 

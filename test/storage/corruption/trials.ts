@@ -187,7 +187,7 @@ export class Trials {
       }
       if (damages.length === 0) return;
       if (environment.monotonicMs() > end) throw new Error(`still damaged: ${JSON.stringify(damages[0])}`);
-      const canBe = await cluster.settle(host.untilWhole(GROUP));
+      const canBe = await cluster.settle(host.untilRepaired(GROUP));
       if (!canBe && cluster.quarantined.some(({ broker }) => broker === victim)) return this.#replace(victim);
       cluster.propose(1);
       await environment.run(50);

@@ -3,7 +3,7 @@ import { beforeEach, expect, it } from 'vitest';
 import type { BrokerId, ClusterId } from '../../../src/base/ids.ts';
 import { crc32 } from '../../../src/platform/crc32.ts';
 import {
-  type Access,
+  type DirectoryContext,
   formatDirectory,
   initDirectory,
   isNewCopy,
@@ -16,7 +16,7 @@ import { seeded, TestEnvironment } from '../fixture.ts';
 
 const brokerId = 1 as BrokerId;
 const [original, copy, second] = ['a', 'b', 'c'].map((digit) => digit.repeat(32)) as [ClusterId, ClusterId, ClusterId];
-let access: Access;
+let access: DirectoryContext;
 
 beforeEach(async () => {
   access = { disk: new SimDisk(new TestEnvironment(), seeded(2)), path: 'data', crc32 };

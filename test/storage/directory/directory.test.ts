@@ -5,8 +5,8 @@ import {
   descendsFrom,
   formatDirectory,
   initDirectory,
+  markUpToDate,
   nextIncarnation,
-  noteUpToDate,
   readDirectory,
   succeedNewerCopy,
 } from '../../../src/storage/directory/identity.ts';
@@ -63,7 +63,7 @@ describe('data directory', () => {
     expect(descendsFrom(successor, original.incarnation)).toBe(true);
     expect(successor.outdated).toBe(true);
     expect((await nextIncarnation(copied, there)).outdated).toBe(true);
-    await noteUpToDate(copied);
+    await markUpToDate(copied);
     expect((await readDirectory(copied))?.outdated).toBeUndefined();
   });
 

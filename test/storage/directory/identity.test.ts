@@ -3,14 +3,14 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId } from '../../../src/base/ids.ts';
 import { crc32 } from '../../../src/platform/crc32.ts';
 import {
-  type Access,
   bindMetadataReplica,
+  type DirectoryContext,
   formatDirectory,
   initDirectory,
+  markRebuilding,
+  markUpToDate,
   metadataReplicaOf,
   nextIncarnation,
-  noteRebuilding,
-  noteUpToDate,
   readDirectory,
   readIdentityFile,
   separateCopy,
@@ -22,7 +22,7 @@ import { seeded, TestEnvironment } from '../fixture.ts';
 const brokerId = 1 as BrokerId;
 const cluster = (digit: string) => digit.repeat(32) as ClusterId;
 let disk: SimDisk;
-let access: Access;
+let access: DirectoryContext;
 
 beforeEach(() => {
   disk = new SimDisk(new TestEnvironment(), seeded(2));
@@ -182,14 +182,14 @@ describe('the incarnations of a directory', () => {
     expect(after).toMatchObject({ outdated: true, earlier: [before.incarnation + 2 ** 30, 0] });
     expect(after.incarnation).toBeGreaterThan(before.incarnation + 2 ** 30);
     expect((await succeedNewerCopy(access, 5, seeded(3))).incarnation).toBeGreaterThan(after.incarnation);
-    await noteUpToDate(access);
+    await markUpToDate(access);
     expect(await readDirectory(access)).not.toHaveProperty('outdated');
   });
 
   it('keep the progress of a rebuild across a restart, but not if yet another copy has run', async () => {
     await init();
     await succeedNewerCopy(access, 2 ** 30, seeded(3));
-    await noteRebuilding(access, 7 as ReplicaId);
+    await markRebuilding(access, 7 as ReplicaId);
     expect((await nextIncarnation(access, seeded(3))).outdated).toEqual({ firstOwnReplica: 7 });
     expect((await succeedNewerCopy(access, 2 ** 31, seeded(3))).outdated).toBe(true);
   });
@@ -198,7 +198,7 @@ describe('the incarnations of a directory', () => {
     await init();
     await succeedNewerCopy(access, 2 ** 30, seeded(3));
     const metadataReplica = { replicaId: 9 as ReplicaId, held: true, generation: 0 };
-    await Promise.all([bindMetadataReplica(access, metadataReplica), noteUpToDate(access)]);
+    await Promise.all([bindMetadataReplica(access, metadataReplica), markUpToDate(access)]);
     const identity = await readDirectory(access);
     expect([identity?.metadataReplica, identity?.outdated]).toEqual([metadataReplica, undefined]);
   });

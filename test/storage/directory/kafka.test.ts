@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NodeDisk } from '../../../src/platform/disk/disk.ts';
-import { refuseKafkaDirectory } from '../../../src/storage/directory/kafka.ts';
+import { rejectKafkaDirectory } from '../../../src/storage/directory/kafka.ts';
 import { run, TemporaryDirectory } from '../../processes.ts';
 
 const SEGMENT = '00000000000000000000.log';
@@ -20,7 +20,7 @@ function make(...names: string[]): void {
   }
 }
 
-const check = () => refuseKafkaDirectory(new NodeDisk(), directory.path);
+const check = () => rejectKafkaDirectory(new NodeDisk(), directory.path);
 
 describe('a Kafka data directory', () => {
   it.each([
@@ -59,6 +59,6 @@ describe('a directory without Kafka data', () => {
   });
 
   it('passes when it does not exist', async () => {
-    await refuseKafkaDirectory(new NodeDisk(), directory.join('none'));
+    await rejectKafkaDirectory(new NodeDisk(), directory.join('none'));
   });
 });

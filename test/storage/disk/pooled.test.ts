@@ -79,12 +79,12 @@ describe('a disk with a limit on open files', () => {
   it.each([1, 3])('makes further files wait while %i are in use, and resumes them as soon as one is done', async (limit) => {
     const { disk, pooled } = pool(limit);
     const files = await open(pooled, limit + 3);
-    const goOn = disk.stall();
+    const proceed = disk.stall();
     let done = 0;
     const writes = files.map((file) => file.write(0, [Uint8Array.of(1)]).then(() => done++));
     for (let turns = 0; turns < 10; turns++) await new Promise(setImmediate);
     expect([done, pooled.openCount]).toEqual([0, limit]);
-    goOn();
+    proceed();
     await Promise.all(writes);
     expect(done).toBe(limit + 3);
     await Promise.all([pooled.syncDirectory(''), ...files.map((file) => file.sync())]);

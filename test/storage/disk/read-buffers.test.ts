@@ -9,7 +9,7 @@ const MIB = 2 ** 20;
 describe('memory for large reads', () => {
   it('is pooled only for reads of half a MiB to one MiB', () => {
     const buffers = new ReadBuffers();
-    expect([MIB / 2 - 1, MIB / 2, MIB, MIB + 1].map((length) => buffers.take(length)?.length)).toEqual([
+    expect([MIB / 2 - 1, MIB / 2, MIB, MIB + 1].map((length) => buffers.acquire(length)?.length)).toEqual([
       undefined,
       MIB / 2,
       MIB,
@@ -19,11 +19,11 @@ describe('memory for large reads', () => {
 
   it('is reused after it is returned, up to eight buffers, and foreign buffers are ignored', () => {
     const buffers = new ReadBuffers();
-    const take = () => must(buffers.take(MIB), 'room');
+    const take = () => must(buffers.acquire(MIB), 'room');
     const taken = Array.from({ length: 10 }, take);
     expect(new Set(taken.map(({ buffer }) => buffer)).size).toBe(10);
-    buffers.give(new Uint8Array(MIB - 1));
-    for (const room of taken) buffers.give(room);
+    buffers.release(new Uint8Array(MIB - 1));
+    for (const room of taken) buffers.release(room);
     const again = Array.from({ length: 10 }, take);
     const former = new Set(taken.map(({ buffer }) => buffer));
     expect(new Set(again.map(({ buffer }) => buffer)).size).toBe(10);

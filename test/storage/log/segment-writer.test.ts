@@ -96,18 +96,18 @@ describe('logs with something to write', () => {
     ['32 at a time if they are tiny', 10, 32],
   ])('are written %s, and a waiting log is written once, as soon as there is room', async (_, bytes, together) => {
     const { environment, done, log, add, turn } = world();
-    const goOn: (() => void)[] = [];
-    const logs = Array.from({ length: together + 2 }, (_, at) => log(`${at}`, { held: new Promise((resolve) => goOn.push(resolve)) }));
+    const proceed: (() => void)[] = [];
+    const logs = Array.from({ length: together + 2 }, (_, at) => log(`${at}`, { held: new Promise((resolve) => proceed.push(resolve)) }));
     for (const each of logs) add(each, bytes);
     environment.advance(200);
     add(logs.at(-1) as FakeLog, 0);
     environment.advance(200);
     await turn();
     expect(done).toHaveLength(together);
-    goOn[1]?.();
+    proceed[1]?.();
     await turn();
     expect(done).toHaveLength(together + 1);
-    for (const go of goOn) go();
+    for (const go of proceed) go();
     await turn();
     expect(done.splice(0)).toEqual(logs.map(({ name }) => `${name} writes`));
     for (let at = 0; at <= together; at++) add(log(`${at}`, { held: new Promise(() => {}) }), bytes);
@@ -170,9 +170,9 @@ describe('logs with something to write', () => {
 describe('logs with something to drop', () => {
   it('are reclaimed sequentially 200 ms after the first request, including those that ask meanwhile', async () => {
     const { environment, done, writer, log, turn } = world();
-    let goOn = () => {};
+    let proceed = () => {};
     const held = new Promise<void>((resolve) => {
-      goOn = resolve;
+      proceed = resolve;
     });
     const [a, b, c] = [log('a', { held }), log('b'), log('c')];
     for (const each of [a, b, a]) writer.reclaimSoon(each);
@@ -184,7 +184,7 @@ describe('logs with something to drop', () => {
     environment.advance(200);
     await turn();
     expect(done).toEqual(['a reclaims']);
-    goOn();
+    proceed();
     await turn();
     expect(done.splice(0)).toEqual(['a reclaims', 'b reclaims', 'c reclaims']);
     writer.reclaimSoon(b);

@@ -109,15 +109,15 @@ describe('the unwritten tail of a log', () => {
       while (entries.length < count) entries.push(nextEntry(entries.at(-1), { kind: EntryKind.noop }));
       return entries;
     };
-    expect([0, 1, 4, 5].map((count) => tailOf(noops(count)).isLight)).toEqual([true, true, true, false]);
-    expect(tailOf([...noops(1), nextEntry(last(noops(1)))]).isLight).toBe(false);
+    expect([0, 1, 4, 5].map((count) => tailOf(noops(count)).isSmall)).toEqual([true, true, true, false]);
+    expect(tailOf([...noops(1), nextEntry(last(noops(1)))]).isSmall).toBe(false);
   });
 
   it('fails reads with the reason once it is retired, instead of returning nothing', () => {
     const retired = tailOf(waiting);
     const error = new FlotillaError('NOT_LEADER_OR_FOLLOWER', 'deleted');
     retired.retire(error);
-    expect([retired.bytes, retired.lastIndex, retired.isLight]).toEqual([0, undefined, true]);
+    expect([retired.bytes, retired.lastIndex, retired.isSmall]).toEqual([0, undefined, true]);
     for (const read of [
       () => retired.read(start, end, 1),
       () => retired.visitHeaders(start, end, () => true),

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { writeInt64 } from '../../../src/base/big-endian.ts';
 import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
-import { isOwn, type Surroundings, verifyOwn } from '../../../src/storage/repair/verify-entries.ts';
+import { type EntryEvidence, matchesRow, verifyEntries } from '../../../src/storage/repair/verify-entries.ts';
 import { type IndexRow, putIndexRow, readIndexRow } from '../../../src/storage/segment/rows.ts';
 import { chainOf, checksums, nextEntry } from '../fixture.ts';
 
@@ -17,12 +17,13 @@ function rowOf(entry: Entry): IndexRow {
   return readIndexRow(bytes, 0, checksums.crc32) as IndexRow;
 }
 
-const nothing: Surroundings = { rows: new Map(), previous: undefined, following: undefined, next: undefined, end: at(9) };
-const verify = (entries: readonly Entry[], left: Partial<Surroundings>) => () => verifyOwn(entries, { ...nothing, ...left }, checksums);
+const nothing: EntryEvidence = { rows: new Map(), previous: undefined, following: undefined, next: undefined, end: at(9) };
+const verify = (entries: readonly Entry[], left: Partial<EntryEvidence>) => () =>
+  verifyEntries(entries, { ...nothing, ...left }, checksums);
 const sent = log.slice(3, 7);
 
 describe('entries that a peer sent', () => {
-  it.each<[string, readonly Entry[], Partial<Surroundings>]>([
+  it.each<[string, readonly Entry[], Partial<EntryEvidence>]>([
     ['the preceding entry', sent, { previous: at(3) }],
     ['the following entry', sent, { following: rowOf(at(8)) }],
     ['both neighbours', sent, { previous: at(3), following: rowOf(at(8)) }],
@@ -41,7 +42,7 @@ describe('entries that a peer sent', () => {
   longer.payload[26] = 2;
   new DataView(longer.payload.buffer).setUint32(17, checksums.crc32c(longer.payload.subarray(21)));
 
-  it.each<[string, number, readonly Entry[], Partial<Surroundings>]>([
+  it.each<[string, number, readonly Entry[], Partial<EntryEvidence>]>([
     ['the entry before it', 4, sent, { previous: at(2) }],
     ['the entry before it', 4, sent, { previous: { ...at(3), chainHigh: at(3).chainHigh ^ 1 } }],
     ['the entry before it', 7, [at(4), at(5), at(7)], { previous: at(3) }],
@@ -62,6 +63,6 @@ describe('entries that a peer sent', () => {
   });
 
   it('match a row only if it is exactly their own', () => {
-    expect([isOwn(rowOf(at(4)), at(4)), isOwn(rowOf(at(4)), at(5)), isOwn(undefined, at(4))]).toEqual([true, false, false]);
+    expect([matchesRow(rowOf(at(4)), at(4)), matchesRow(rowOf(at(4)), at(5)), matchesRow(undefined, at(4))]).toEqual([true, false, false]);
   });
 });

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { readUint32, writeInt32 } from '../../../src/base/big-endian.ts';
 import { makeEntry } from '../../../src/raft/core/entry-codec.ts';
-import { stampBatch, statedCrc } from '../../../src/record/batch.ts';
+import { stampBatch, storedCrc } from '../../../src/record/batch.ts';
 import { MARKER_BYTES, MarkerBuilder } from '../../../src/record/marker.ts';
 import type { SegmentedLog } from '../../../src/storage/log/partition-log.ts';
 import { type IndexRow, isHeadOf, readIndexRow } from '../../../src/storage/segment/rows.ts';
@@ -51,7 +51,7 @@ it('a scan returns a whole marker, from memory or a segment, and detects corrupt
   const payload = new MarkerBuilder(checksums.crc32c).build({ producerId: 7, epoch: 1, serial: 9, outcome: 'commit' }, 1_000);
   stampBatch(payload, 1, 1);
   const records = nextEntry(undefined, { bytes: MARKER_BYTES });
-  const fields = { index: 2, term: 1, kind: records.kind, nextOffset: 2, recordCount: 1, payloadChecksum: statedCrc(payload) };
+  const fields = { index: 2, term: 1, kind: records.kind, nextOffset: 2, recordCount: 1, payloadChecksum: storedCrc(payload) };
   const entries = [records, makeEntry({ ...fields, payload, previous: records })];
   await storage.wal.append([write(entries, { hardState: { term: 1, vote: 0, commit: 2 } })]);
   log.append(entries);

@@ -72,7 +72,7 @@ async function expectInstalled(opened: OpenedLog, snapshot: LogSnapshot, context
 }
 
 /** Checks that entries after the snapshot are appended normally and survive a restart. */
-async function goesOn(fixture: Fixture, storage: BrokerStorage, { log }: OpenedLog, context: string): Promise<void> {
+async function continues(fixture: Fixture, storage: BrokerStorage, { log }: OpenedLog, context: string): Promise<void> {
   const from = log.lastIndex;
   const rest = committed.slice(from);
   await storage.wal.append([write(rest)]);
@@ -98,7 +98,7 @@ describe('a snapshot from a leader', () => {
     expect(await staging.verify()).toMatchObject({ lastIndex: snapshot.lastIndex, lastTerm: snapshot.lastTerm });
     const opened = await storage.installSnapshot(A, settings, REPLICA);
     await expectInstalled(opened, snapshot, 'installed');
-    await goesOn(fixture, storage, opened, 'went on');
+    await continues(fixture, storage, opened, 'went on');
   });
 
   it('makes reads of the replaced log fail with an error instead of returning nothing', async () => {
@@ -246,7 +246,7 @@ describe('a snapshot from a leader', () => {
         );
       } else {
         await expectInstalled(opened, snapshot, context);
-        await goesOn(fixture, reopened, opened, context);
+        await continues(fixture, reopened, opened, context);
       }
       expect(
         fixture.disk.files().some((name) => name.includes('.installed')),

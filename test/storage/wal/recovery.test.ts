@@ -343,7 +343,7 @@ describe('missing or invalid write-ahead log files', () => {
     await (await log.disk.open('wal/00000001.wal', { create: false })).truncate(FILE_BYTES / 2);
     const { files } = await log.recover();
     await files.create();
-    files.turn(2);
+    files.rotate(2);
     expect(log.disk.files()).toEqual(['wal/00000001.wal', 'wal/00000002.wal']);
     await files.retire(1);
     expect([log.disk.files(), files.freeCount]).toEqual([['wal/00000002.wal'], 0]);

@@ -241,9 +241,9 @@ describe('recycled files', () => {
 
   it('wait for slow segments while new files are created, up to twice the configured number, and then writers wait', async () => {
     const { wal } = await machine.start(SMALL);
-    let goOn = () => {};
+    let proceed = () => {};
     const slow = new Promise<void>((resolve) => {
-      goOn = resolve;
+      proceed = resolve;
     });
     machine.flushSegments = () => slow;
     let written = 0;
@@ -257,7 +257,7 @@ describe('recycled files', () => {
     })();
     for (let turns = 0; turns < 1_000; turns++) await turn();
     expect([walFiles(), written < 100]).toEqual([4, true]);
-    goOn();
+    proceed();
     await writing;
     expect(machine.failures).toEqual([]);
     expect((await machine.afterPowerCut())?.entries).toHaveLength(300);

@@ -72,7 +72,7 @@ describe('a write to the write-ahead log', () => {
       );
     machine.disk.intercept = ({ kind }) => (kind === 'sync' ? 'EIO' : undefined);
     const first = tell('append', wal.append(write(A, [])));
-    const rest = [wal.forget(A), wal.markDamaged(B), wal.markWhole(B), wal.restart(C), wal.rebase(C, 5)].map((done) => tell('more', done));
+    const rest = [wal.forget(A), wal.markDamaged(B), wal.markIntact(B), wal.restart(C), wal.rebase(C, 5)].map((done) => tell('more', done));
     await Promise.all([first, ...rest]);
     machine.disk.intercept = undefined;
     await tell('late', wal.append([]));
@@ -262,7 +262,7 @@ describe('a group of the write-ahead log', () => {
     await wal.append(write(A, [], state(5, 0, 3)));
     expect((await machine.afterPowerCut())?.whole).toBe(false);
     const again = await machine.start();
-    await again.wal.markWhole(A);
+    await again.wal.markIntact(A);
     expect(await machine.afterPowerCut()).toMatchObject({ term: 5, whole: true });
   });
 

@@ -7,7 +7,7 @@ import { principalMapper } from '../../../security/principal-mapping.ts';
 import { listenersForBrokers } from '../../config/broker-listeners.ts';
 import type { BrokerConfig } from '../../config/config.ts';
 import { isSecured } from '../../config/security.ts';
-import { type BrokerProof, CLUSTER_SCHEME, type ProofAnswer, SAME_SECRET } from './proof.ts';
+import { type BrokerProof, CLUSTER_SCHEME, type ProofResponse, SAME_SECRET } from './proof.ts';
 
 export interface BrokerCheckOptions {
   readonly config: BrokerConfig;
@@ -54,10 +54,10 @@ export class BrokerCheck {
   }
 
   /** Serves Raft.Prove. Throws NOT_A_BROKER. */
-  prove({ headers }: CallContext): ProofAnswer {
+  prove({ headers }: CallContext): ProofResponse {
     const { proof, config, addresses } = this.#options;
     if (proof === undefined) throw notABroker(NO_SECRET);
-    return proof.answer(headers, { brokerId: config.nodeId, addresses: addresses() });
+    return proof.respond(headers, { brokerId: config.nodeId, addresses: addresses() });
   }
 
   /** Whether any caller that reaches the listener may act as a broker. */

@@ -19,7 +19,7 @@ import {
 import type { BrokerConfig } from '../../config/config.ts';
 import { brokersAt, listenerAt } from './addresses.ts';
 import { ProvingStream, type WhenProved } from './peer-stream.ts';
-import { type BrokerProof, CLUSTER_SCHEME, type ProofAnswer, SAME_SECRET } from './proof.ts';
+import { type BrokerProof, CLUSTER_SCHEME, type ProofResponse, SAME_SECRET } from './proof.ts';
 import type { RefusalLog } from './refusals.ts';
 
 export interface PeerChannelOptions {
@@ -139,15 +139,15 @@ export class PeerChannel implements RpcChannel {
   #prove(channel: RpcChannel, proof: BrokerProof, done: WhenProved): Pick<RpcStream<never>, 'cancel'> {
     const { config, metadata } = this.#options;
     const request = proof.request({ address: this.address, brokers: brokersAt(this.address, config, metadata.image.brokers) });
-    let answer: ProofAnswer | undefined;
-    const receiver: StreamReceiver<ProofAnswer> = {
+    let response: ProofResponse | undefined;
+    const receiver: StreamReceiver<ProofResponse> = {
       message: (message) => {
-        answer = message;
+        response = message;
       },
       drained: () => {},
       closed: (error) => {
         if (error !== undefined && !(error instanceof FlotillaError && error.code === 'UNSUPPORTED_VERSION')) return done(error);
-        const authorization = answer && request.authorization(answer);
+        const authorization = response && request.authorization(response);
         done(
           authorization ??
             new FlotillaError('NOT_A_BROKER', `The server at that address did not prove that it has the secret. ${SAME_SECRET}`),

@@ -13,7 +13,7 @@ export class ProvingStream<I> implements RpcStream<I> {
   #stream: RpcStream<I> | undefined;
   /** Operations that the owner requested during the proof. `send` returns false meanwhile, so the owner waits after the first message. */
   #early: ((stream: RpcStream<I>) => void)[] = [];
-  #isOver = false;
+  #isClosed = false;
 
   constructor(
     prove: (done: WhenProved) => Pick<RpcStream<never>, 'cancel'>,
@@ -23,8 +23,8 @@ export class ProvingStream<I> implements RpcStream<I> {
     this.#proving = prove((outcome) => {
       const early = this.#early;
       this.#early = [];
-      if (outcome instanceof Error || this.#isOver) {
-        this.#isOver = true;
+      if (outcome instanceof Error || this.#isClosed) {
+        this.#isClosed = true;
         receiver.closed(outcome instanceof Error ? outcome : new FlotillaError('ABORTED', 'The stream was cancelled.'));
         return;
       }
@@ -36,7 +36,7 @@ export class ProvingStream<I> implements RpcStream<I> {
 
   send(message: I, sent?: () => void): boolean {
     if (this.#stream !== undefined) return this.#stream.send(message, sent);
-    if (!this.#isOver) this.#early.push((stream) => stream.send(message, sent));
+    if (!this.#isClosed) this.#early.push((stream) => stream.send(message, sent));
     return false;
   }
 
@@ -48,7 +48,7 @@ export class ProvingStream<I> implements RpcStream<I> {
   }
 
   cancel(): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     (this.#stream ?? this.#proving).cancel();
   }
 }

@@ -26,7 +26,7 @@ export const SAME_SECRET = 'Check that flotilla.cluster.secret is the same on al
 
 type Headers = Readonly<Record<string, string>>;
 
-export interface ProofAnswer {
+export interface ProofResponse {
   readonly challenge: string;
   readonly proof: string;
 }
@@ -41,7 +41,7 @@ export interface ProofRequest {
   /** The headers for Raft.Prove. */
   readonly headers: Headers;
   /** Returns the caller's `authorization`, or undefined if the answer is not a valid proof. */
-  authorization(answer: ProofAnswer): string | undefined;
+  authorization(response: ProofResponse): string | undefined;
 }
 
 export class BrokerProof {
@@ -72,7 +72,7 @@ export class BrokerProof {
   }
 
   /** The callee's side of Raft.Prove. Throws NOT_A_BROKER. */
-  answer(headers: Headers, self: { readonly brokerId: BrokerId; readonly addresses: readonly string[] }): ProofAnswer {
+  respond(headers: Headers, self: { readonly brokerId: BrokerId; readonly addresses: readonly string[] }): ProofResponse {
     const request = headers[REQUEST_HEADER] ?? '';
     const hellos = (headers[HELLO_HEADER] ?? '').split(' ', 2);
     const shared = this.#secrets.find((secret) => this.#isAmong(this.#sign(secret, 'hello', request), hellos));

@@ -8,7 +8,7 @@ const MAX_WARNINGS = 16;
 export class RefusalLog {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #log: Logger;
-  readonly #told = new Set<string>();
+  readonly #logged = new Set<string>();
   #untilMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Pick<Clock, 'monotonicMs'>, log: Logger) {
@@ -19,12 +19,12 @@ export class RefusalLog {
   warn(event: string, fields: LogFields): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs >= this.#untilMs) {
-      this.#told.clear();
+      this.#logged.clear();
       this.#untilMs = nowMs + QUIET_MS;
     }
     const line = JSON.stringify([event, fields]);
-    if (this.#told.has(line) || this.#told.size >= MAX_WARNINGS) return;
-    this.#told.add(line);
+    if (this.#logged.has(line) || this.#logged.size >= MAX_WARNINGS) return;
+    this.#logged.add(line);
     this.#log.warn(event, fields);
   }
 }

@@ -11,17 +11,17 @@ import type { TokenRules, TokenVerifier } from '../../../base/token-verifier.ts'
 import type { MetadataImage } from '../../../metadata/image.ts';
 import { ANONYMOUS, userPrincipal } from '../../../security/principal.ts';
 import type { OAuthSettings, SaslSettings, SecurityConfig } from '../../config/security.ts';
-import type { Audit } from '../rights/audit.ts';
+import type { Audit } from '../authorization/audit.ts';
+import { BoundedMap } from './bounded-map.ts';
 import { FailedLogins } from './failed-logins.ts';
 import { type Attempt, type Login, loginFailed, openRefusal, type Proof, type Refusal, type Verdict, wrongPassword } from './login.ts';
-import { Memory } from './memory.ts';
 import { Passwords } from './passwords.ts';
 
 export interface LoginChecksOptions {
   readonly security: SecurityConfig;
   readonly environment: Environment;
   readonly cryptography: Cryptography;
-  readonly audit: Pick<Audit, 'login' | 'loginFate'>;
+  readonly audit: Pick<Audit, 'login' | 'loginEvent'>;
   /** Required if a listener accepts OAUTHBEARER. */
   readonly openTokenVerifier?: ((rules: TokenRules) => Promise<TokenVerifier>) | undefined;
   /** Throws BROKER_NOT_AVAILABLE. */
@@ -45,9 +45,9 @@ const MAX_REMEMBERED = 10_000;
 /** A valid bearer token is verified again after this time, since the issuer may have withdrawn its key. */
 const BEARER_MEMORY_MS = 60_000;
 /** The clock skew is added to the lifetime of a bearer token with less time left, so that its client has time to renew. */
-const SHORTEST_LIFE_MS = 1_000;
+const MIN_LIFETIME_MS = 1_000;
 /** About 24 days. A broker or client timer that is set for longer fires immediately. */
-const MAX_LIFE_MS = 2 ** 31 - 1;
+const MAX_LIFETIME_MS = 2 ** 31 - 1;
 /** An unauthenticated name is truncated to this length for the tables of {@link FailedLogins}. */
 const MAX_NAME_CHARS = 256;
 
@@ -57,7 +57,7 @@ export class LoginChecks {
   readonly #options: LoginChecksOptions;
   readonly #failed: FailedLogins;
   /** Both maps are keyed by fingerprint. */
-  readonly #good = new Memory<Proof>(MAX_REMEMBERED);
+  readonly #good = new BoundedMap<Proof>(MAX_REMEMBERED);
   readonly #running = new Map<string, Promise<Login>>();
   readonly #verifiers = new Map<OAuthSettings, Promise<TokenVerifier>>();
   readonly #pauses = new Map<Timer, () => void>();
@@ -205,7 +205,7 @@ export class LoginChecks {
       principal,
       mechanism,
       byDelegationToken,
-      lifetimeMs: Number.isFinite(lifetimeMs) ? Math.min(lifetimeMs, MAX_LIFE_MS) : undefined,
+      lifetimeMs: Number.isFinite(lifetimeMs) ? Math.min(lifetimeMs, MAX_LIFETIME_MS) : undefined,
       proof,
     };
   }
@@ -222,7 +222,7 @@ export class LoginChecks {
     const principal = userPrincipal(proof.name);
     if (proof.kind === 'bearer token') {
       const leftMs = proof.expiresMs - nowMs();
-      const lifeMs = leftMs >= SHORTEST_LIFE_MS ? leftMs : leftMs + (oauth?.clockSkewMs ?? 0);
+      const lifeMs = leftMs >= MIN_LIFETIME_MS ? leftMs : leftMs + (oauth?.clockSkewMs ?? 0);
       return lifeMs > 0 ? { principal, lifeMs } : openRefusal('the token is refused, because it has expired; get a new one');
     }
     const isCurrent =

@@ -5,8 +5,8 @@
 import { exponentialMs } from '../../../base/backoff.ts';
 import type { Clock } from '../../../base/environment.ts';
 import { addressBytes } from '../../../security/address.ts';
+import { BoundedMap } from './bounded-map.ts';
 import { tooManyLogins } from './login.ts';
-import { Memory } from './memory.ts';
 
 /** This many failures cause no delay, because users mistype. */
 export const FREE_FAILURES = 5;
@@ -31,9 +31,9 @@ export class FailedLogins {
   readonly #clock: Clock;
   readonly #pause: (ms: number) => Promise<void>;
   /** The time at which all failures of a network will be forgotten, by network. */
-  readonly #cleanAtMs = new Memory<number>(MAX_REMEMBERED);
+  readonly #cleanAtMs = new BoundedMap<number>(MAX_REMEMBERED);
   /** Successful logins, by network and name. */
-  readonly #good = new Memory<true>(MAX_REMEMBERED);
+  readonly #good = new BoundedMap<true>(MAX_REMEMBERED);
   /** The number of waiting logins, for each key that {@link MAX_WAITING} limits. */
   readonly #waiting = new Map<string, number>();
 

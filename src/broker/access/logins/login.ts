@@ -33,7 +33,7 @@ export interface Refusal {
   /** The true reason, for the audit log. */
   readonly reason: string;
   /** The reason that the caller sees. It never depends on whether a user exists. */
-  readonly told: string;
+  readonly clientMessage: string;
 }
 
 export type Verdict = Proof | Refusal;
@@ -47,16 +47,16 @@ export interface Attempt {
 }
 
 export function wrongPassword(reason: string): Refusal {
-  return { reason, told: 'the user name or the password is wrong' };
+  return { reason, clientMessage: 'the user name or the password is wrong' };
 }
 
 /** A refusal whose reason may be shown to the caller. */
 export function openRefusal(reason: string): Refusal {
-  return { reason, told: reason };
+  return { reason, clientMessage: reason };
 }
 
-export function loginFailed({ told }: Refusal): FlotillaError {
-  return new FlotillaError('SASL_AUTHENTICATION_FAILED', `Authentication failed: ${told}.`);
+export function loginFailed({ clientMessage }: Refusal): FlotillaError {
+  return new FlotillaError('SASL_AUTHENTICATION_FAILED', `Authentication failed: ${clientMessage}.`);
 }
 
 export function tooManyLogins(): FlotillaError {

@@ -9,10 +9,10 @@ import { type PrincipalMapper, principalMapper } from '../../../security/princip
 import { bearerToken } from '../../../security/sasl.ts';
 import type { ListenerSecurity, SaslSettings } from '../../config/security.ts';
 import { within } from '../../time/deadline.ts';
-import type { LoginFate } from '../rights/audit.ts';
+import type { LoginEvent } from '../authorization/audit.ts';
+import { BoundedMap } from './bounded-map.ts';
 import { LoginChecks, type LoginChecksOptions, type LoginOutcome } from './checks.ts';
 import { type Attempt, type Login, type Origin, openRefusal } from './login.ts';
-import { Memory } from './memory.ts';
 import { firstStep, type SaslStep, textOf } from './sasl-exchange.ts';
 import { LoginWatches } from './watches.ts';
 
@@ -32,7 +32,7 @@ export class Logins {
   /** Principal mappers for the listeners that request certificates, by listener. */
   readonly #mappers = new Map<string, PrincipalMapper>();
   /** Certificate logins, by listener, address and subject. */
-  readonly #certified = new Memory<Login>(MAX_CERTIFICATES);
+  readonly #certified = new BoundedMap<Login>(MAX_CERTIFICATES);
   #metadata: MetadataView | undefined;
   #unsubscribe: (() => void) | undefined;
 
@@ -131,8 +131,8 @@ export class Logins {
   }
 
   /** Audits the renewal or expiry of the login of an open connection or stream. */
-  tellFate(fate: LoginFate, { host, listener }: Origin, { principal, mechanism }: Login): void {
-    this.#options.audit.loginFate(fate, { principal, host, listener, mechanism });
+  auditLoginEvent(loginEvent: LoginEvent, { host, listener }: Origin, { principal, mechanism }: Login): void {
+    this.#options.audit.loginEvent(loginEvent, { principal, host, listener, mechanism });
   }
 
   async stop(): Promise<void> {

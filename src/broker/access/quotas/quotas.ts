@@ -2,9 +2,10 @@
  * Tracks the quota usage of each user, client id and address on this broker. Usage is paid for afterwards by waiting, so a request of any
  * size gets through. Each connection waits through its `Throttle` (throttle.ts).
  */
-import { ByteRate } from '../../../base/byte-rate.ts';
+
 import type { Clock } from '../../../base/environment.ts';
 import { FlotillaError } from '../../../base/errors.ts';
+import { ByteRateLimiter } from '../../../base/rate-limiter.ts';
 import type { MetadataView } from '../../../metadata/image.ts';
 import { BROKER, principalName } from '../../../security/principal.ts';
 import { entityKey, type Quota, type QuotaKey, quotaKeys } from '../../../security/quota.ts';
@@ -42,13 +43,13 @@ export class Account {
   perSecond: number;
   readonly #burstMs: number;
   readonly #maxDebtMs: number;
-  readonly #rate: ByteRate;
+  readonly #rate: ByteRateLimiter;
 
   constructor(key: QuotaKey, perSecond: number) {
     this.perSecond = perSecond;
     this.#burstMs = BURST_MS[key];
     this.#maxDebtMs = key === 'request_percentage' ? MAX_REQUEST_DEBT_MS : Number.POSITIVE_INFINITY;
-    this.#rate = new ByteRate(() => this.perSecond);
+    this.#rate = new ByteRateLimiter(() => this.perSecond);
   }
 
   /** A negative amount is a refund. */

@@ -1,7 +1,8 @@
 /** Applies `request_percentage` to unary calls. A call has no connection to delay afterwards, so it waits before it runs. */
-import { MAX_RATE_WAIT_MS } from '../../../base/byte-rate.ts';
+
 import { FlotillaError } from '../../../base/errors.ts';
 import { pause } from '../../../base/pause.ts';
+import { MAX_RATE_WAIT_MS } from '../../../base/rate-limiter.ts';
 import type { Caller } from '../caller.ts';
 import { REQUEST_MS, Throttle, type ThrottleContext } from './throttle.ts';
 

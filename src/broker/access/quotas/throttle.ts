@@ -2,8 +2,9 @@
  * Computes how long one connection or stream must wait for its quotas. It waits for the account's debt at the time of its own last use, and
  * ignores later use by others. Connections that share a quota therefore take turns, and none starves.
  */
-import { MAX_RATE_WAIT_MS } from '../../../base/byte-rate.ts';
+
 import type { Environment, Timer } from '../../../base/environment.ts';
+import { MAX_RATE_WAIT_MS } from '../../../base/rate-limiter.ts';
 import type { QuotaKey } from '../../../security/quota.ts';
 import type { Caller } from '../caller.ts';
 import type { Quotas } from './quotas.ts';

@@ -30,8 +30,8 @@ export class AclWarnings {
   }
 
   #warn(): void {
-    const { rights, log } = this.#broker;
-    const problems = rights.problems();
+    const { authorizer, log } = this.#broker;
+    const problems = authorizer.problems();
     const added = [...problems].filter(([key]) => !this.#known.has(key));
     for (const [, { acl, problem }] of added.slice(0, MAX_LOGGED))
       log.warn('acl.matches-nobody', { acl: aclText(acl), count: problems.size, advice: problem });

@@ -1,10 +1,10 @@
 /** Lists, creates, deletes and evaluates ACLs. This also works without an authorizer, so that operators can prepare ACLs. */
 import { FlotillaError } from '../../../base/errors.ts';
-import { quoted } from '../../../base/shown.ts';
+import { quoted } from '../../../base/format-value.ts';
 import { checkChangeCount } from '../../../controller/security.ts';
 import { checkPrincipal } from '../../../controller/security-policy.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
-import { type AccessDecision, type AccessQuestion, type Acl, type AclFilter, CLUSTER_NAME } from '../../../security/acl.ts';
+import { type AccessDecision, type AccessRequest, type Acl, type AclFilter, CLUSTER_NAME } from '../../../security/acl.ts';
 import { selectsAcl } from '../../../security/acl-filter.ts';
 import { addressBytes, plainAddress } from '../../../security/address.ts';
 import type { Caller } from '../../access/caller.ts';
@@ -18,7 +18,7 @@ const MAX_COMPARISONS = 5_000_000;
 
 /** Sorted by resource. Errors: CLUSTER_AUTHORIZATION_FAILED, and `filter` itself if it is an error. */
 export function listAcls(broker: BrokerContext, caller: Caller, filter: AclFilter | FlotillaError): Acl[] {
-  broker.rights.require(caller, 'describe-acls');
+  broker.authorizer.require(caller, 'describe-acls');
   if (filter instanceof FlotillaError) throw filter;
   const selected = [...broker.metadata.image.security.acls].filter(([, acl]) => selectsAcl(filter, acl));
   return selected.sort(([a], [b]) => (a < b ? -1 : 1)).map(([, acl]) => acl);
@@ -29,7 +29,7 @@ export function listAcls(broker: BrokerContext, caller: Caller, filter: AclFilte
  * INVALID_REQUEST.
  */
 export async function createAcls(context: ControllerContext, call: Call, batch: Batch<Acl>): Promise<Changed<Outcomes>> {
-  context.broker.rights.require(call.caller, 'alter-acls');
+  context.broker.authorizer.require(call.caller, 'alter-acls');
   return changeEach(context, call, 'creating ACLs', batch, (acl) => [{ type: 'addAcl', acl }]);
 }
 
@@ -42,7 +42,7 @@ export async function deleteAcls(
   call: Call,
   batch: Batch<AclFilter>,
 ): Promise<Changed<readonly (readonly Acl[] | FlotillaError)[]>> {
-  context.broker.rights.require(call.caller, 'alter-acls');
+  context.broker.authorizer.require(call.caller, 'alter-acls');
   let select: ((filter: AclFilter) => Acl[]) | undefined;
   const { index, result } = await changeEach(context, call, 'deleting ACLs', batch, (filter, security) => {
     select ??= selectorOf(security);
@@ -72,16 +72,17 @@ function selectorOf({ acls }: SecurityImage): (filter: AclFilter) => Acl[] {
 }
 
 /** Anybody may ask about their own access from their own address. Errors: CLUSTER_AUTHORIZATION_FAILED, INVALID_REQUEST. */
-export function checkAccess(broker: BrokerContext, caller: Caller, asked: AccessQuestion | FlotillaError): AccessDecision {
-  const isOwn = !(asked instanceof FlotillaError) && asked.principal === caller.principal && plainAddress(asked.host) === caller.host;
-  if (!isOwn) broker.rights.require(caller, 'describe-acls');
-  if (asked instanceof FlotillaError) throw asked;
-  const { principal, host, resourceType, resourceName } = asked;
+export function checkAccess(broker: BrokerContext, caller: Caller, requested: AccessRequest | FlotillaError): AccessDecision {
+  const isOwn =
+    !(requested instanceof FlotillaError) && requested.principal === caller.principal && plainAddress(requested.host) === caller.host;
+  if (!isOwn) broker.authorizer.require(caller, 'describe-acls');
+  if (requested instanceof FlotillaError) throw requested;
+  const { principal, host, resourceType, resourceName } = requested;
   checkPrincipal(principal);
   if (host !== caller.host && addressBytes(host) === undefined)
     throw new FlotillaError('INVALID_REQUEST', `The host ${quoted(host)} is not an IP address. Use an address such as 10.0.0.7.`);
-  return broker.rights.decideRequest({
-    ...asked,
+  return broker.authorizer.decideRequest({
+    ...requested,
     host: plainAddress(host),
     resourceName: resourceType === 'cluster' ? CLUSTER_NAME : resourceName,
   });

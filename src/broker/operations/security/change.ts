@@ -63,7 +63,7 @@ export function changeSecurity<Result>(
   { what, validateOnly = false }: { readonly what: string; readonly validateOnly?: boolean | undefined },
   plan: (security: SecurityImage) => Plan<Result>,
 ): Promise<Changed<Result>> {
-  const ask = async (controller: Controller, signal: AbortSignal) => {
+  const send = async (controller: Controller, signal: AbortSignal) => {
     const security = await currentSecurity(context, controller, signal);
     const { result, ...change } = plan(security);
     const effective = securityRecords(security, { type: 'changeSecurity', ...change });
@@ -76,7 +76,7 @@ export function changeSecurity<Result>(
     }
     return { index, result };
   };
-  return decide(context, call, { what, validateOnly, ask });
+  return decide(context, call, { what, validateOnly, send });
 }
 
 /** Like {@link changeSecurity}, for items that each produce their own records. `recordsOf` throws to refuse an item. */
@@ -112,7 +112,7 @@ export function refusalOf(outcome: Outcomes[number] | undefined): FlotillaError 
 }
 
 /** The keys that occur in more than one item of a batch. */
-export function doubledKeys<Item>(items: Batch<Item>['items'], keyOf: (item: Item) => string): ReadonlySet<string> {
+export function duplicateKeys<Item>(items: Batch<Item>['items'], keyOf: (item: Item) => string): ReadonlySet<string> {
   const seen = new Set<string>();
   const doubled = new Set<string>();
   for (const item of items) {

@@ -48,7 +48,7 @@ export class DelegationTokens {
     const { broker } = this.#context;
     const { principal: requester } = call.caller;
     const settings = this.#settingsFor(call.caller);
-    if (owner !== requester) broker.rights.require(call.caller, 'create-token-for', owner);
+    if (owner !== requester) broker.authorizer.require(call.caller, 'create-token-for', owner);
     // Read this before any await, because the next metadata update may remove the user.
     const requiredUsers = [owner, requester].map(principalName).filter((user) => broker.metadata.image.security.users.has(user));
     const issuedMs = this.#nowMs();
@@ -87,14 +87,14 @@ export class DelegationTokens {
    */
   describe(caller: Caller, owners: readonly string[] | undefined): IssuedToken[] {
     const settings = this.#settingsFor(caller);
-    const { rights, metadata } = this.#context.broker;
-    const asked = owners && new Set(owners);
+    const { authorizer, metadata } = this.#context.broker;
+    const requested = owners && new Set(owners);
     const isVisible = (token: DelegationToken) =>
       holdersOf(token).includes(caller.principal) ||
-      rights.allows(caller, 'describe-token', token.tokenId) ||
-      rights.allows(caller, 'describe-tokens-of', token.owner);
+      authorizer.allows(caller, 'describe-token', token.tokenId) ||
+      authorizer.allows(caller, 'describe-tokens-of', token.owner);
     return [...metadata.image.security.tokens.values()]
-      .filter((token) => (asked === undefined || holdersOf(token).some((holder) => asked.has(holder))) && isVisible(token))
+      .filter((token) => (requested === undefined || holdersOf(token).some((holder) => requested.has(holder))) && isVisible(token))
       .sort((a, b) => a.issuedMs - b.issuedMs)
       .map((token) => ({ ...token, hmac: this.#hmacOf(token, settings) }));
   }
@@ -159,6 +159,6 @@ function holdersOf({ owner, requester, renewers }: DelegationToken): readonly st
   return [owner, requester, ...renewers];
 }
 
-function atMost(askedMs: number, mostMs: number): number {
-  return askedMs > 0 ? Math.min(askedMs, mostMs) : mostMs;
+function atMost(requestedMs: number, maxMs: number): number {
+  return requestedMs > 0 ? Math.min(requestedMs, maxMs) : maxMs;
 }

@@ -6,8 +6,8 @@ import { SECURITY_LEVEL } from '../../../metadata/records.ts';
 import type { SecurityRecord } from '../../../metadata/security-records.ts';
 import type { SecurityConfig } from '../../config/security.ts';
 import { until } from '../../time/image-wait.ts';
-import { Rounds } from '../../time/rounds.ts';
-import { inTime } from '../call.ts';
+import { PeriodicTask } from '../../time/periodic-task.ts';
+import { withCallTimeout } from '../call.ts';
 import type { ControllerContext } from '../decisions.ts';
 
 const RETRY_MS = 1_000;
@@ -20,7 +20,7 @@ export function awaitsInitialUsers({ initialUsers }: SecurityConfig, { featureLe
 export class InitialUsers {
   readonly #context: ControllerContext;
   readonly #changes: readonly SecurityRecord[];
-  readonly #rounds: Rounds;
+  readonly #task: PeriodicTask;
   #unsubscribe: (() => void) | undefined;
 
   /** Errors: INVALID_CONFIG for a user that the controller would refuse. */
@@ -35,7 +35,7 @@ export class InitialUsers {
     } catch (error) {
       throw new FlotillaError('INVALID_CONFIG', `flotilla.initial.users is not valid. ${messageOf(error)}`);
     }
-    this.#rounds = new Rounds(
+    this.#task = new PeriodicTask(
       environment,
       () => (this.#areDue() ? RETRY_MS : 0),
       () => this.#add(),
@@ -54,8 +54,8 @@ export class InitialUsers {
       const advice = 'The users are added after the upgrade. Run flotilla feature upgrade on a listener that needs no password.';
       log.warn('initial-users.waiting', { featureLevel, needed: SECURITY_LEVEL, advice });
     }
-    this.#rounds.begin();
-    this.#unsubscribe = metadata.subscribe(() => this.#rounds.retime());
+    this.#task.runNow();
+    this.#unsubscribe = metadata.subscribe(() => this.#task.reschedule());
     await this.present(signal);
   }
 
@@ -66,7 +66,7 @@ export class InitialUsers {
 
   stop(): Promise<void> {
     this.#unsubscribe?.();
-    return this.#rounds.stop();
+    return this.#task.stop();
   }
 
   #areDue(): boolean {
@@ -79,11 +79,11 @@ export class InitialUsers {
     const { broker, controller } = this.#context;
     const operation = { type: 'changeSecurity', changes: this.#changes, onlyAsFirstUsers: true } as const;
     try {
-      await inTime(broker, { signal: this.#rounds.signal, timeoutMs: 0 }, 'adding the initial users', ({ signal }) =>
+      await withCallTimeout(broker, { signal: this.#task.signal, timeoutMs: 0 }, 'adding the initial users', ({ signal }) =>
         controller.operate(operation, { validateOnly: false }, signal),
       );
     } catch (error) {
-      if (!this.#rounds.signal.aborted) broker.log.warn('initial-users.failed', { error: messageOf(error) });
+      if (!this.#task.signal.aborted) broker.log.warn('initial-users.failed', { error: messageOf(error) });
     }
   }
 }

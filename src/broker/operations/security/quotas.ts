@@ -1,6 +1,6 @@
 /** Lists and changes quotas. */
 import { FlotillaError } from '../../../base/errors.ts';
-import { quoted } from '../../../base/shown.ts';
+import { quoted } from '../../../base/format-value.ts';
 import { checkQuotaEntity } from '../../../controller/security-policy.ts';
 import { plainAddress } from '../../../security/address.ts';
 import { entityKey, type Quota, type QuotaEntity, quotaKeys } from '../../../security/quota.ts';
@@ -8,7 +8,7 @@ import type { Caller } from '../../access/caller.ts';
 import type { Call } from '../call.ts';
 import type { BrokerContext } from '../context.ts';
 import type { ControllerContext } from '../decisions.ts';
-import { type Batch, type Changed, changeEach, doubledKeys, type Outcomes } from './change.ts';
+import { type Batch, type Changed, changeEach, duplicateKeys, type Outcomes } from './change.ts';
 
 export interface QuotaChange {
   readonly entity: QuotaEntity;
@@ -18,14 +18,14 @@ export interface QuotaChange {
 
 /** Sorted by entity. Errors: CLUSTER_AUTHORIZATION_FAILED. */
 export function listQuotas(broker: BrokerContext, caller: Caller): Quota[] {
-  broker.rights.require(caller, 'describe-quotas');
+  broker.authorizer.require(caller, 'describe-quotas');
   return [...broker.metadata.image.security.quotas].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, quota]) => quota);
 }
 
 /** Errors: CLUSTER_AUTHORIZATION_FAILED, those of changeSecurity. Errors per item: INVALID_REQUEST. */
 export async function alterQuotas(context: ControllerContext, call: Call, batch: Batch<QuotaChange>): Promise<Changed<Outcomes>> {
-  context.broker.rights.require(call.caller, 'alter-quotas');
-  const doubled = doubledKeys(batch.items, ({ entity }) => entityKey(stored(entity)));
+  context.broker.authorizer.require(call.caller, 'alter-quotas');
+  const doubled = duplicateKeys(batch.items, ({ entity }) => entityKey(stored(entity)));
   return changeEach(context, call, 'changing quotas', batch, (change) => {
     const entity = stored(change.entity);
     checkQuotaEntity(entity);

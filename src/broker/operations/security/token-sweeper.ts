@@ -1,8 +1,8 @@
 /** Removes expired delegation tokens from the metadata. Logins already refuse them, so this only frees space. */
 import { messageOf } from '../../../base/errors.ts';
-import { Rounds } from '../../time/rounds.ts';
+import { PeriodicTask } from '../../time/periodic-task.ts';
 import type { TrustedClock } from '../../time/trusted-clock.ts';
-import { inTime } from '../call.ts';
+import { withCallTimeout } from '../call.ts';
 import type { ControllerContext } from '../decisions.ts';
 
 export const SWEEP_INTERVAL_MS = 60_000;
@@ -10,7 +10,7 @@ export const SWEEP_INTERVAL_MS = 60_000;
 export class TokenSweeper {
   readonly #context: ControllerContext;
   readonly #clock: Pick<TrustedClock, 'nowMs'>;
-  readonly #rounds: Rounds;
+  readonly #task: PeriodicTask;
   #unsubscribe: (() => void) | undefined;
 
   constructor(context: ControllerContext, clock: Pick<TrustedClock, 'nowMs'>) {
@@ -18,19 +18,19 @@ export class TokenSweeper {
     this.#context = context;
     this.#clock = clock;
     const intervalMs = () => (metadata.image.security.tokens.size > 0 ? SWEEP_INTERVAL_MS : 0);
-    this.#rounds = new Rounds(environment, intervalMs, () => this.#sweep());
+    this.#task = new PeriodicTask(environment, intervalMs, () => this.#sweep());
   }
 
   start(): void {
-    this.#rounds.start();
+    this.#task.start();
     this.#unsubscribe = this.#context.broker.metadata.subscribe(({ changedSecurity }) => {
-      if (changedSecurity) this.#rounds.retime();
+      if (changedSecurity) this.#task.reschedule();
     });
   }
 
   stop(): Promise<void> {
     this.#unsubscribe?.();
-    return this.#rounds.stop();
+    return this.#task.stop();
   }
 
   /** Runs only on the controller and is never forwarded, because a lagging broker could remove a token that was renewed. */
@@ -42,7 +42,7 @@ export class TokenSweeper {
     if (expired.length === 0) return;
     const changes = expired.map(({ tokenId }) => ({ type: 'removeToken', tokenId }) as const);
     try {
-      await inTime(broker, { signal: this.#rounds.signal, timeoutMs: 0 }, 'removing expired delegation tokens', ({ signal }) =>
+      await withCallTimeout(broker, { signal: this.#task.signal, timeoutMs: 0 }, 'removing expired delegation tokens', ({ signal }) =>
         local().operate({ type: 'changeSecurity', changes }, { validateOnly: false }, signal),
       );
       broker.log.info('tokens.expired', { tokens: expired.length });

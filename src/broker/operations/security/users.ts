@@ -1,14 +1,14 @@
 /** Lists and changes the users whose passwords the cluster keeps. */
 import { copyOf } from '../../../base/bytes.ts';
 import { FlotillaError } from '../../../base/errors.ts';
-import { quoted } from '../../../base/shown.ts';
+import { quoted } from '../../../base/format-value.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
 import type { SecurityRecord } from '../../../metadata/security-records.ts';
 import { credentialOf, type SaltedPassword, type ScramMechanism, scramHashes, scramMechanisms } from '../../../security/credential.ts';
 import type { Caller } from '../../access/caller.ts';
 import type { Call } from '../call.ts';
 import type { BrokerContext } from '../context.ts';
-import { type Batch, type Changed, changeEach, doubledKeys, type Outcomes, type SecurityContext } from './change.ts';
+import { type Batch, type Changed, changeEach, duplicateKeys, type Outcomes, type SecurityContext } from './change.ts';
 
 /** The public description of a user. It never includes a salt or a key. */
 export interface DescribedUser {
@@ -28,7 +28,7 @@ export interface UserChange {
 
 /** Sorted by name. Errors: CLUSTER_AUTHORIZATION_FAILED. */
 export function listUsers(broker: BrokerContext, caller: Caller): DescribedUser[] {
-  broker.rights.require(caller, 'describe-users');
+  broker.authorizer.require(caller, 'describe-users');
   const users = [...broker.metadata.image.security.users].sort(([a], [b]) => (a < b ? -1 : 1));
   return users.map(([name, credentials]) => ({
     name,
@@ -41,8 +41,8 @@ export function listUsers(broker: BrokerContext, caller: Caller): DescribedUser[
  * RESOURCE_NOT_FOUND.
  */
 export async function alterUsers(context: SecurityContext, call: Call, batch: Batch<UserChange>): Promise<Changed<Outcomes>> {
-  context.broker.rights.require(call.caller, 'alter-users');
-  const doubled = doubledKeys(batch.items, ({ name }) => name);
+  context.broker.authorizer.require(call.caller, 'alter-users');
+  const doubled = duplicateKeys(batch.items, ({ name }) => name);
   return changeEach(context, call, 'changing users', batch, (change, security) => {
     const { name, set, remove } = change;
     const named = [...set.map(({ mechanism }) => mechanism), ...(remove === 'others' ? [] : remove)];

@@ -28,7 +28,7 @@ export function assignWith(
   clients: ClientAssignments,
 ): (group: Group, members: readonly AssignableMember[], topics: AssignableTopics) => Assigned | undefined {
   return (group, members, topics) => {
-    const wanted = mostWanted(group);
+    const wanted = preferredAssignor(group);
     if (wanted === CLIENT_ASSIGNOR) {
       const answer = clients.assign(group, members, topics);
       if (answer !== 'none') return answer && { assignor: CLIENT_ASSIGNOR, assignment: answer };
@@ -39,7 +39,7 @@ export function assignWith(
   };
 }
 
-function mostWanted({ members }: Group): string {
+function preferredAssignor({ members }: Group): string {
   const votes = new Map<string, number>();
   for (const { subscription } of members.values()) {
     const name = subscription.assignor || UNIFORM;

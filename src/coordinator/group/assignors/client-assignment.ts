@@ -18,7 +18,7 @@ export interface AssignmentTask {
   readonly topics: AssignableTopics;
 }
 
-interface Asked {
+interface PendingAssignment {
   readonly task: AssignmentTask;
   readonly memberId: string;
   readonly timer: Timer;
@@ -30,14 +30,14 @@ export interface ClientAssignmentsOptions {
   readonly scheduler: Scheduler;
   /** Returns the members of a group that can be asked. The first one is used. */
   readonly connected: (group: Group) => readonly string[];
-  readonly ask: (groupId: string, memberId: string, task: AssignmentTask) => void;
+  readonly requestAssignment: (groupId: string, memberId: string, task: AssignmentTask) => void;
   /** Called when a result has arrived, or with the reason that there will be none. */
-  readonly decided: (groupId: string, why: string | undefined) => void;
+  readonly decided: (groupId: string, reason: string | undefined) => void;
 }
 
 export class ClientAssignments {
   readonly #options: ClientAssignmentsOptions;
-  readonly #asked = new Map<string, Asked>();
+  readonly #pending = new Map<string, PendingAssignment>();
 
   constructor(options: ClientAssignmentsOptions) {
     this.#options = options;
@@ -45,53 +45,53 @@ export class ClientAssignments {
 
   /** Returns undefined while a member is computing the assignment, and 'none' if the coordinator must assign. */
   assign(group: Group, members: readonly AssignableMember[], topics: AssignableTopics): Assignment | 'none' | undefined {
-    const asked = this.#asked.get(group.groupId);
-    if (asked?.task.groupEpoch === group.epoch) return asked.answer;
-    asked?.timer.cancel();
+    const pending = this.#pending.get(group.groupId);
+    if (pending?.task.groupEpoch === group.epoch) return pending.answer;
+    pending?.timer.cancel();
     const memberId = this.#options.connected(group)[0];
     if (memberId === undefined) return 'none';
-    const told = members.map((member) => ({
+    const taskMembers = members.map((member) => ({
       ...member,
       userData: group.members.get(member.memberId)?.subscription.userData ?? new Uint8Array(),
     }));
-    const task = { groupEpoch: group.epoch, members: told, topics };
+    const task = { groupEpoch: group.epoch, members: taskMembers, topics };
     const timer = this.#options.scheduler.after(CLIENT_ASSIGNMENT_MS, () =>
       this.#decide(group.groupId, 'none', 'the member did not respond'),
     );
-    this.#asked.set(group.groupId, { task, memberId, timer, answer: undefined });
-    this.#options.scheduler.soon(() => this.#options.ask(group.groupId, memberId, task));
+    this.#pending.set(group.groupId, { task, memberId, timer, answer: undefined });
+    this.#options.scheduler.soon(() => this.#options.requestAssignment(group.groupId, memberId, task));
     return undefined;
   }
 
-  answered(groupId: string, memberId: string, groupEpoch: number, assignment: Assignment): void {
-    const asked = this.#asked.get(groupId);
-    if (asked === undefined || asked.memberId !== memberId || asked.task.groupEpoch !== groupEpoch) return;
-    const wrong = faultOf(assignment, asked.task);
+  handleResponse(groupId: string, memberId: string, groupEpoch: number, assignment: Assignment): void {
+    const pending = this.#pending.get(groupId);
+    if (pending === undefined || pending.memberId !== memberId || pending.task.groupEpoch !== groupEpoch) return;
+    const wrong = assignmentProblem(assignment, pending.task);
     this.#decide(groupId, wrong === undefined ? assignment : 'none', wrong);
   }
 
   /** Called when a member opens a stream. Repeats a pending request, which may have been lost with the previous stream. */
   connected(groupId: string, memberId: string): void {
-    const asked = this.#asked.get(groupId);
-    if (asked?.memberId === memberId && asked.answer === undefined) this.#options.ask(groupId, memberId, asked.task);
+    const pending = this.#pending.get(groupId);
+    if (pending?.memberId === memberId && pending.answer === undefined) this.#options.requestAssignment(groupId, memberId, pending.task);
   }
 
   /** Called when a member's stream closes. Stops waiting for its result. */
   disconnected(groupId: string, memberId: string): void {
-    if (this.#asked.get(groupId)?.memberId === memberId) this.#decide(groupId, 'none', "the member's stream closed");
+    if (this.#pending.get(groupId)?.memberId === memberId) this.#decide(groupId, 'none', "the member's stream closed");
   }
 
   clear(): void {
-    for (const { timer } of this.#asked.values()) timer.cancel();
-    this.#asked.clear();
+    for (const { timer } of this.#pending.values()) timer.cancel();
+    this.#pending.clear();
   }
 
-  #decide(groupId: string, answer: Assignment | 'none', why: string | undefined): void {
-    const asked = this.#asked.get(groupId);
-    if (asked === undefined || asked.answer !== undefined) return;
-    asked.timer.cancel();
-    asked.answer = answer;
-    this.#options.decided(groupId, why);
+  #decide(groupId: string, answer: Assignment | 'none', reason: string | undefined): void {
+    const pending = this.#pending.get(groupId);
+    if (pending === undefined || pending.answer !== undefined) return;
+    pending.timer.cancel();
+    pending.answer = answer;
+    this.#options.decided(groupId, reason);
   }
 }
 
@@ -99,7 +99,7 @@ export class ClientAssignments {
  * Returns the reason that an assignment is invalid. Returns undefined if it gives every partition to one member that subscribes to its
  * topic.
  */
-export function faultOf(assignment: Assignment, { members, topics }: AssignmentTask): string | undefined {
+export function assignmentProblem(assignment: Assignment, { members, topics }: AssignmentTask): string | undefined {
   const free = new Set<PartitionKey>(allPartitions(topics));
   for (const [memberId, partitions] of assignment) {
     const member = members.find((candidate) => candidate.memberId === memberId);

@@ -11,7 +11,7 @@ import { type AssignableMember, type AssignableTopics, type Assignment, compareM
 type RacksOf = AssignableTopics['racksOf'];
 
 /** A member's assignment while it is being computed. */
-class Share {
+class MemberAssignment {
   readonly memberId: string;
   readonly rack: string;
   readonly topics: ReadonlySet<TopicId>;
@@ -33,11 +33,11 @@ class Share {
   }
 
   /** Removes a partition of the topic. If the racks differ, it prefers one that is closer to the taker. */
-  take(topicId: TopicId, taker: Share, racksOf: RacksOf): PartitionKey {
+  take(topicId: TopicId, recipient: MemberAssignment, racksOf: RacksOf): PartitionKey {
     const held = must(this.held.get(topicId), 'a share has the topic', topicId);
     let at = held.length - 1;
-    if (this.rack !== taker.rack) {
-      const gains = held.map((key) => Number(racksOf(key).has(taker.rack)) - Number(racksOf(key).has(this.rack)));
+    if (this.rack !== recipient.rack) {
+      const gains = held.map((key) => Number(racksOf(key).has(recipient.rack)) - Number(racksOf(key).has(this.rack)));
       at = gains.lastIndexOf(Math.max(...gains));
     }
     const [taken] = held.splice(at, 1);
@@ -48,17 +48,17 @@ class Share {
 }
 
 /** Picks the member with the fewest partitions. Shares only grow meanwhile, so the smallest shares are looked up once per level. */
-class Takers {
-  readonly shares: readonly Share[];
+class Subscribers {
+  readonly shares: readonly MemberAssignment[];
   #level = 0;
-  #lowest: Share[] = [];
+  #lowest: MemberAssignment[] = [];
 
-  constructor(shares: readonly Share[]) {
+  constructor(shares: readonly MemberAssignment[]) {
     this.shares = shares;
   }
 
   /** `near` holds the racks to prefer. Returns undefined if no member can take the partition. */
-  next(near: ReadonlySet<string> | undefined): Share | undefined {
+  next(near: ReadonlySet<string> | undefined): MemberAssignment | undefined {
     while (this.shares.length > 0) {
       const at = near === undefined ? -1 : this.#lowest.findLastIndex(({ rack, size }) => size === this.#level && near.has(rack));
       const [share] = this.#lowest.splice(at, 1);
@@ -75,30 +75,30 @@ class Takers {
 }
 
 export function assignUniformly(members: readonly AssignableMember[], topics: AssignableTopics): Assignment {
-  const shares = [...members].sort(compareMembers).map((member) => new Share(member, topics));
-  const takers = takersOf(shares, topics);
+  const shares = [...members].sort(compareMembers).map((member) => new MemberAssignment(member, topics));
+  const subscribersOf = subscribersByTopic(shares, topics);
   const given = new Set(shares.flatMap(({ held }) => [...held.values()].flat()));
-  const choices = (key: PartitionKey): number => takers.get(topicOf(key))?.shares.length ?? 0;
+  const choices = (key: PartitionKey): number => subscribersOf.get(topicOf(key))?.shares.length ?? 0;
   const free = allPartitions(topics).filter((key) => !given.has(key));
   // Assign the partitions with the fewest candidates first. The others then restore the balance.
-  if (new Set([...takers.values()]).size > 1) free.sort((a, b) => choices(a) - choices(b) || comparePartitions(a, b));
+  if (new Set([...subscribersOf.values()]).size > 1) free.sort((a, b) => choices(a) - choices(b) || comparePartitions(a, b));
   const hasRacks = shares.some(({ rack }) => rack !== '');
   for (const key of free)
-    takers
+    subscribersOf
       .get(topicOf(key))
       ?.next(hasRacks ? topics.racksOf(key) : undefined)
       ?.add(key);
-  while (evenOut(shares, takers, topics.racksOf));
+  while (balance(shares, subscribersOf, topics.racksOf));
   return new Map(shares.map(({ memberId, held }) => [memberId, new Set([...held.values()].flat())]));
 }
 
-/** Shares one Takers object among the topics that all members subscribe to, which is the common case. */
-function takersOf(shares: readonly Share[], { partitions }: AssignableTopics): ReadonlyMap<TopicId, Takers> {
-  const everybody = new Takers(shares);
+/** Shares one Subscribers object among the topics that all members subscribe to, which is the common case. */
+function subscribersByTopic(shares: readonly MemberAssignment[], { partitions }: AssignableTopics): ReadonlyMap<TopicId, Subscribers> {
+  const everybody = new Subscribers(shares);
   return new Map(
     [...partitions.keys()].map((topicId) => {
       const subscribers = shares.filter((share) => share.topics.has(topicId));
-      return [topicId, subscribers.length === shares.length ? everybody : new Takers(subscribers)];
+      return [topicId, subscribers.length === shares.length ? everybody : new Subscribers(subscribers)];
     }),
   );
 }
@@ -107,41 +107,41 @@ function takersOf(shares: readonly Share[], { partitions }: AssignableTopics): R
  * Moves partitions one at a time from the largest share to the smallest, so that none moves needlessly. Makes one pass, and returns whether
  * any moved.
  */
-function evenOut(shares: readonly Share[], takers: ReadonlyMap<TopicId, Takers>, racksOf: RacksOf): boolean {
+function balance(shares: readonly MemberAssignment[], subscribersOf: ReadonlyMap<TopicId, Subscribers>, racksOf: RacksOf): boolean {
   const donors = new Set(shares);
   let moved = false;
   while (donors.size > 0) {
     const donor = largest(donors);
     if (donor.size - smallest(shares).size < 2) return moved;
-    if (giveAway(donor, takers, racksOf)) moved = true;
+    if (movePartition(donor, subscribersOf, racksOf)) moved = true;
     else donors.delete(donor);
   }
   return moved;
 }
 
-function giveAway(donor: Share, takers: ReadonlyMap<TopicId, Takers>, racksOf: RacksOf): boolean {
-  let best: { readonly topicId: TopicId; readonly taker: Share } | undefined;
-  let before: readonly Share[] | undefined;
+function movePartition(donor: MemberAssignment, subscribersOf: ReadonlyMap<TopicId, Subscribers>, racksOf: RacksOf): boolean {
+  let best: { readonly topicId: TopicId; readonly taker: MemberAssignment } | undefined;
+  let before: readonly MemberAssignment[] | undefined;
   for (const topicId of [...donor.held.keys()].sort()) {
-    const subscribers = takers.get(topicId)?.shares ?? [];
+    const subscribers = subscribersOf.get(topicId)?.shares ?? [];
     // The previous topic had the same subscribers, so there is no better taker.
     if (subscribers === before) continue;
     before = subscribers;
-    const taker = smallest(subscribers);
-    if (taker.size < (best?.taker.size ?? donor.size - 1)) best = { topicId, taker };
+    const recipient = smallest(subscribers);
+    if (recipient.size < (best?.taker.size ?? donor.size - 1)) best = { topicId, taker: recipient };
   }
   best?.taker.add(donor.take(best.topicId, best.taker, racksOf));
   return best !== undefined;
 }
 
-function smallest(shares: Iterable<Share>): Share {
-  let least: Share | undefined;
+function smallest(shares: Iterable<MemberAssignment>): MemberAssignment {
+  let least: MemberAssignment | undefined;
   for (const share of shares) if (least === undefined || share.size < least.size) least = share;
   return must(least, 'there is a smallest share');
 }
 
-function largest(shares: Iterable<Share>): Share {
-  let most: Share | undefined;
+function largest(shares: Iterable<MemberAssignment>): MemberAssignment {
+  let most: MemberAssignment | undefined;
   for (const share of shares) if (most === undefined || share.size > most.size) most = share;
   return must(most, 'there is a largest share');
 }

@@ -1,6 +1,6 @@
 /**
- * Members of Kafka's classic protocol in groups with KIP-848 members. The coordinator computes the assignment, so no guest is a leader. It
- * treats guests as members with a stream. Their updates wait until they rejoin, which a heartbeat response asks them to do. On rejoining
+ * Members of Kafka's classic protocol in groups with KIP-848 members. The coordinator computes the assignment, so none of them is a leader.
+ * It treats them as members with a stream. Their updates wait until they rejoin, which a heartbeat response asks them to do. On rejoining
  * they report the partitions that they still own, which is none with an eager protocol.
  */
 import type { Random } from '../../../base/environment.ts';
@@ -8,29 +8,29 @@ import { FlotillaError } from '../../../base/errors.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
 import { CONSUMER, findReturning, type Join, removeRecords } from '../members/membership.ts';
 import type { MemberConnection, MemberSession } from '../members/session.ts';
-import { type Group, type GroupsImage, speaksClassic } from '../state/image.ts';
+import { type Group, type GroupsImage, usesClassicProtocol } from '../state/image.ts';
 import { type PartitionKey, topicOf } from '../state/partition-key.ts';
 import type { GroupRecord } from '../state/records.ts';
 import { type ConsumerSubscription, consumerSubscription, writeAssignment } from './consumer-protocol.ts';
-import { isClassicAgain, keptOf, named, toClassic } from './conversion.ts';
-import { type Answer, answerUntil, isKnownToAll, newMemberId } from './member.ts';
+import { convertToClassicGroup, isClassicAgain, keptOf, named } from './conversion.ts';
+import { isSupportedByAll, newMemberId, type PendingResponse, pendingResponse } from './member.ts';
 import {
-  type ClassicDeparture,
   type ClassicHeartbeat,
   type ClassicIdentity,
-  type ClassicJoin,
-  type ClassicJoined,
-  type ClassicSync,
-  type ClassicSynced,
+  type JoinGroupRequest,
+  type JoinGroupResult,
+  type LeaveGroupResult,
   MemberIdRequiredError,
+  type SyncGroupRequest,
+  type SyncGroupResult,
 } from './requests.ts';
 import { unknownMember } from './roster.ts';
 
-export interface ClassicGuestsOptions {
+export interface ClassicAdapterOptions {
   readonly random: Random;
   readonly metadata: () => MetadataImage;
   readonly wallClockMs: () => number;
-  /** Whether a group stays as it is when only guests remain. */
+  /** Whether a group stays as it is when only classic members remain. */
   readonly refusesDowngrade: () => boolean;
   readonly join: (join: Join, connection: MemberConnection) => Promise<void>;
   /** Returns undefined if the member is not in the log. */
@@ -39,18 +39,18 @@ export interface ClassicGuestsOptions {
   readonly decide: (groupId: string, decide: (image: GroupsImage) => GroupRecord[]) => Promise<void>;
 }
 
-type News = Parameters<MemberConnection['tell']>[0] & { readonly assigned: ReadonlySet<PartitionKey> };
+type AssignmentUpdate = Parameters<MemberConnection['sendUpdate']>[0] & { readonly assigned: ReadonlySet<PartitionKey> };
 
-class Guest implements MemberConnection {
-  readonly #joining: Answer<void> | undefined;
+class ClassicConnection implements MemberConnection {
+  readonly #joining: PendingResponse<void> | undefined;
   readonly protocol: string;
   readonly version: number;
-  #newest: News | undefined;
+  #newest: AssignmentUpdate | undefined;
   /** The update that its JoinGroup was answered with. Undefined if it has not joined at this coordinator. */
-  told: News | undefined;
+  lastSent: AssignmentUpdate | undefined;
   hasSynced = false;
 
-  constructor(joining?: Answer<void>, protocol = '', version = 0) {
+  constructor(joining?: PendingResponse<void>, protocol = '', version = 0) {
     this.#joining = joining;
     this.protocol = protocol;
     this.version = version;
@@ -58,38 +58,38 @@ class Guest implements MemberConnection {
 
   /** Whether its assignment has changed since it joined. */
   get isOutdated(): boolean {
-    return this.told === undefined || this.told.revision !== this.#newest?.revision;
+    return this.lastSent === undefined || this.lastSent.revision !== this.#newest?.revision;
   }
 
   /** Whether it has not been told the newest generation, even if its assignment is current. */
   get isBehind(): boolean {
-    return this.told?.epoch !== this.#newest?.epoch;
+    return this.lastSent?.epoch !== this.#newest?.epoch;
   }
 
-  tell(news: Parameters<MemberConnection['tell']>[0]): void {
-    this.#newest = { ...news, assigned: news.assigned ?? this.#newest?.assigned ?? new Set() };
+  sendUpdate(update: Parameters<MemberConnection['sendUpdate']>[0]): void {
+    this.#newest = { ...update, assigned: update.assigned ?? this.#newest?.assigned ?? new Set() };
     this.#joining?.resolve();
   }
 
   /** Only members with a client-side assignor are asked to assign. */
-  ask(): void {}
+  requestAssignment(): void {}
 
   end(reason: FlotillaError): void {
     this.#joining?.reject(reason);
   }
 
-  async joined(): Promise<News> {
+  async joined(): Promise<AssignmentUpdate> {
     await this.#joining?.promise;
-    this.told = this.#newest;
-    if (this.told === undefined) throw new Error('a member that joined has received an update');
-    return this.told;
+    this.lastSent = this.#newest;
+    if (this.lastSent === undefined) throw new Error('a member that joined has received an update');
+    return this.lastSent;
   }
 }
 
-export class ClassicGuests {
-  readonly #options: ClassicGuestsOptions;
+export class ClassicAdapter {
+  readonly #options: ClassicAdapterOptions;
 
-  constructor(options: ClassicGuestsOptions) {
+  constructor(options: ClassicAdapterOptions) {
     this.#options = options;
   }
 
@@ -97,7 +97,7 @@ export class ClassicGuests {
    * Throws INCONSISTENT_GROUP_PROTOCOL, MEMBER_ID_REQUIRED, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED or
    * NOT_COORDINATOR.
    */
-  async join(group: Group, join: ClassicJoin, signal: AbortSignal): Promise<ClassicJoined> {
+  async join(group: Group, join: JoinGroupRequest, signal: AbortSignal): Promise<JoinGroupResult> {
     const { groupId } = group;
     const { protocols, instanceId, clientId, host, rebalanceTimeoutMs, sessionTimeoutMs } = join;
     const { protocol, subscribed } = checkedProtocol(group, join);
@@ -105,32 +105,32 @@ export class ClassicGuests {
     if (join.memberId === '' && instanceId === '' && join.requireKnownMemberId) throw new MemberIdRequiredError(memberId);
     const member = group.members.get(memberId);
     if (member === undefined && join.memberId !== '' && instanceId !== '') findReturning(group, { memberId, instanceId });
-    const isIn = member !== undefined && member.epoch > 0 && this.#options.session(groupId, memberId)?.isSentAway !== true;
+    const isIn = member !== undefined && member.epoch > 0 && this.#options.session(groupId, memberId)?.isExpelled !== true;
     // The member is still processing partitions that may have been reassigned, and does not know that yet.
     if (!isIn && join.memberId !== '' && subscribed.owned.length > 0) throw unknownMember(groupId, memberId);
 
     const subscription = { topics: [...new Set(subscribed.topics)].sort(), pattern: '', assignor: '', userData: new Uint8Array() };
     const details = { memberId, instanceId, clientId, host, rack: subscribed.rack, rebalanceTimeoutMs, sessionTimeoutMs, subscription };
     const held = isIn ? keptOf(member, subscribed.owned, group, this.#options.metadata()) : new Set<PartitionKey>();
-    const answer = answerUntil<void>(signal, () => undefined);
-    const guest = new Guest(answer, protocol, subscribed.version);
-    this.#options.join({ groupId, member: details, epoch: isIn ? member.epoch : 0, held, protocols }, guest).catch(answer.reject);
-    const { epoch } = await guest.joined();
+    const answer = pendingResponse<void>(signal, () => undefined);
+    const connection = new ClassicConnection(answer, protocol, subscribed.version);
+    this.#options.join({ groupId, member: details, epoch: isIn ? member.epoch : 0, held, protocols }, connection).catch(answer.reject);
+    const { epoch } = await connection.joined();
     return { memberId, generation: epoch, protocolType: CONSUMER, protocol, leader: '', members: [], skipAssignment: false };
   }
 
   /** Throws the same errors as {@link heartbeat}. */
-  sync(group: Group, sync: ClassicSync): ClassicSynced {
-    const guest = this.#find(group, sync);
-    if (guest.told === undefined || guest.isOutdated) throw rebalancing(group);
+  sync(group: Group, sync: SyncGroupRequest): SyncGroupResult {
+    const connection = this.#find(group, sync);
+    if (connection.lastSent === undefined || connection.isOutdated) throw rebalancing(group);
     const metadata = this.#options.metadata();
     // An assignment is sent once. It must not lack a topic that is too new for this broker.
     const isUnknown = (key: PartitionKey) => !metadata.topics.has(topicOf(key));
-    if (metadata.index < group.metadataIndex && [...guest.told.assigned].some(isUnknown)) throw rebalancing(group);
-    guest.hasSynced = true;
+    if (metadata.index < group.metadataIndex && [...connection.lastSent.assigned].some(isUnknown)) throw rebalancing(group);
+    connection.hasSynced = true;
     this.#leaveAlone(group);
-    const assigned = named(guest.told.assigned, metadata);
-    return { protocolType: CONSUMER, protocol: guest.protocol, assignment: writeAssignment(guest.version, assigned) };
+    const assigned = named(connection.lastSent.assigned, metadata);
+    return { protocolType: CONSUMER, protocol: connection.protocol, assignment: writeAssignment(connection.version, assigned) };
   }
 
   /**
@@ -138,12 +138,12 @@ export class ClassicGuests {
    * but must rejoin.
    */
   heartbeat(group: Group, heartbeat: ClassicHeartbeat): void {
-    const guest = this.#find(group, heartbeat);
+    const connection = this.#find(group, heartbeat);
     // All members must know the group's generation before it becomes a classic group again.
-    if (guest.isOutdated || (guest.isBehind && isClassicAgain(group))) throw rebalancing(group);
+    if (connection.isOutdated || (connection.isBehind && isClassicAgain(group))) throw rebalancing(group);
   }
 
-  async leave(group: Group, identities: readonly ClassicIdentity[]): Promise<readonly ClassicDeparture[]> {
+  async leave(group: Group, identities: readonly ClassicIdentity[]): Promise<readonly LeaveGroupResult[]> {
     const { groupId, members } = group;
     const found = identities.map((identity) => {
       const { memberId, instanceId } = identity;
@@ -160,36 +160,38 @@ export class ClassicGuests {
     });
   }
 
-  #find(group: Group, { memberId, instanceId, generation }: ClassicHeartbeat): Guest {
+  #find(group: Group, { memberId, instanceId, generation }: ClassicHeartbeat): ClassicConnection {
     const { groupId } = group;
     const member = findReturning(group, { memberId, instanceId });
-    if (!speaksClassic(group, memberId)) throw unknownMember(groupId, memberId);
+    if (!usesClassicProtocol(group, memberId)) throw unknownMember(groupId, memberId);
     const session = this.#options.session(groupId, memberId);
     if (session === undefined) throw rebalancing(group);
     const known = session.connection;
     // The member keeps its id, and rejoins without partitions.
-    if (session.isSentAway || generation > member.epoch) throw illegalGeneration(group, generation);
-    if (known instanceof Guest) {
-      session.heard();
-      if (known.told !== undefined && known.told.epoch !== generation) throw illegalGeneration(group, generation);
+    if (session.isExpelled || generation > member.epoch) throw illegalGeneration(group, generation);
+    if (known instanceof ClassicConnection) {
+      session.recordHeartbeat();
+      if (known.lastSent !== undefined && known.lastSent.epoch !== generation) throw illegalGeneration(group, generation);
       return known;
     }
     // The group has been converted, or its coordinator has moved. The member's time to release its partitions starts now.
-    const guest = new Guest();
-    session.connect(guest);
-    return guest;
+    const connection = new ClassicConnection();
+    session.connect(connection);
+    return connection;
   }
 
   /** Converts the group back to a classic group once all members know their assignment and the current generation. */
   #leaveAlone(group: Group): void {
     const { groupId, epoch } = group;
-    const isThere = (memberId: string): boolean => {
-      const guest = this.#options.session(groupId, memberId)?.connection;
-      return guest instanceof Guest && guest.hasSynced && guest.told?.epoch === epoch;
+    const isPresent = (memberId: string): boolean => {
+      const connection = this.#options.session(groupId, memberId)?.connection;
+      return connection instanceof ClassicConnection && connection.hasSynced && connection.lastSent?.epoch === epoch;
     };
-    if (this.#options.refusesDowngrade() || !isClassicAgain(group) || ![...group.members.keys()].every(isThere)) return;
+    if (this.#options.refusesDowngrade() || !isClassicAgain(group) || ![...group.members.keys()].every(isPresent)) return;
     // If this fails, the next SyncGroup retries it.
-    void this.#options.decide(groupId, (image) => toClassic(image.groups.get(groupId), this.#options.metadata())).catch(() => undefined);
+    void this.#options
+      .decide(groupId, (image) => convertToClassicGroup(image.groups.get(groupId), this.#options.metadata()))
+      .catch(() => undefined);
   }
 }
 
@@ -197,11 +199,11 @@ export class ClassicGuests {
  * Returns the protocol that the member is given, and its subscription for that protocol. All classic members must share a protocol, in case
  * the group becomes classic again.
  */
-function checkedProtocol({ groupId, classic }: Group, { memberId, instanceId, protocolType, protocols }: ClassicJoin) {
+function checkedProtocol({ groupId, classic }: Group, { memberId, instanceId, protocolType, protocols }: JoinGroupRequest) {
   const others = [...(classic?.members.values() ?? [])]
     .filter((each) => each.memberId !== memberId && (instanceId === '' || each.instanceId !== instanceId))
-    .map((terms) => ({ terms }));
-  const chosen = protocols.find(({ name }) => isKnownToAll(others, name));
+    .map((params) => ({ params }));
+  const chosen = protocols.find(({ name }) => isSupportedByAll(others, name));
   const subscribed: ConsumerSubscription | undefined = chosen && consumerSubscription(chosen.metadata);
   if (protocolType === CONSUMER && chosen !== undefined && subscribed !== undefined) return { protocol: chosen.name, subscribed };
   const names = protocols.map(({ name }) => name).join(', ');

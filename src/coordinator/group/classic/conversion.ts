@@ -24,12 +24,12 @@ const MAX_MOVED_BYTES = MAX_DECISION_BYTES / 2;
  */
 export function joinAnyRecords(image: GroupsImage, join: Join, input: JoinInput, metadata: MetadataImage): GroupRecord[] {
   const group = image.groups.get(join.groupId);
-  const moved = group === undefined || join.epoch > 0 ? [] : toConsumers(group, metadata);
+  const moved = group === undefined || join.epoch > 0 ? [] : convertToConsumerGroup(group, metadata);
   return [...moved, ...joinRecords(applyGroupRecords(image, moved).state, join, input)];
 }
 
 /** Converts all members of a classic group to KIP-848 members. Each keeps every partition that it may still hold. */
-function toConsumers(group: Group, metadata: MetadataImage): GroupRecord[] {
+function convertToConsumerGroup(group: Group, metadata: MetadataImage): GroupRecord[] {
   const { groupId, classic, epoch, protocolType, assignor } = group;
   if (classic === undefined || group.members.size > 0) return [];
   if (protocolType !== CONSUMER) throw unlike(groupId, `of the type ${protocolType}`);
@@ -79,11 +79,11 @@ export function isClassicAgain({ members, classic }: Group): boolean {
  * group's epoch, because it would be mistaken for a member of an older generation, or while this broker may not know the
  * names of the assigned topics.
  */
-export function toClassic(group: Group | undefined, metadata: MetadataImage): GroupRecord[] {
+export function convertToClassicGroup(group: Group | undefined, metadata: MetadataImage): GroupRecord[] {
   if (group === undefined || !isClassicAgain(group) || group.assignmentEpoch !== group.epoch) return [];
   const { groupId, epoch, members, classic } = group;
   if ([...members.values()].some((member) => member.epoch !== epoch) || metadata.index < group.metadataIndex) return [];
-  const [assignor = ''] = commonProtocols([...(classic?.members.values() ?? [])].map((terms) => ({ terms })));
+  const [assignor = ''] = commonProtocols([...(classic?.members.values() ?? [])].map((params) => ({ params })));
   const assigned = [...members.values()].map(({ memberId, held }): GroupRecord => {
     return { type: 'classicAssignment', groupId, memberId, assignment: writeAssignment(0, named(held.keys(), metadata)) };
   });

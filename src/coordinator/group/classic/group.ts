@@ -9,24 +9,24 @@ import { FlotillaError, messageOf } from '../../../base/errors.ts';
 import type { ClassicCommitter } from '../offsets/offsets.ts';
 import type { Group } from '../state/image.ts';
 import type { GroupRecord } from '../state/records.ts';
-import { answerUntil, bytesOf, ClassicMemberSession, chosenProtocol, commonProtocols, newMemberId } from './member.ts';
-import { assignmentRecords, departureRecords, generationRecords, successionRecords } from './records.ts';
+import { bytesOf, ClassicMemberSession, commonProtocols, newMemberId, pendingResponse, selectProtocol } from './member.ts';
+import { assignmentRecords, departureRecords, generationRecords, staticReplacementRecords } from './records.ts';
 import {
-  type ClassicDeparture,
   type ClassicDescription,
+  type ClassicGroupState,
   type ClassicHeartbeat,
   type ClassicIdentity,
-  type ClassicJoin,
-  type ClassicJoined,
-  type ClassicPhase,
-  type ClassicSync,
-  type ClassicSynced,
+  type JoinGroupRequest,
+  type JoinGroupResult,
+  type LeaveGroupResult,
   MemberIdRequiredError,
+  type SyncGroupRequest,
+  type SyncGroupResult,
 } from './requests.ts';
 import { ClassicRoster, type ClassicSession, MAX_GROUP_BYTES } from './roster.ts';
 
 /** The maximum number of member ids that are issued but not used yet. The client of the oldest then has to ask for another. */
-export const MAX_INVITED = 20_000;
+export const MAX_PENDING_MEMBERS = 20_000;
 /** The longest wait of a new member's JoinGroup. A member that is still alive retries. */
 export const NEW_MEMBER_MS = 300_000;
 
@@ -42,7 +42,7 @@ export interface ClassicGroupOptions {
   /** Decides the records immediately and in order. Resolves once all have committed. */
   readonly write: (records: readonly GroupRecord[]) => Promise<void>;
   /** Called when the group has no members and none that are about to join. */
-  readonly deserted: () => void;
+  readonly onEmpty: () => void;
 }
 
 /** Read at each use. */
@@ -60,11 +60,11 @@ export class ClassicGroup {
   readonly #options: ClassicGroupOptions;
   readonly #roster: ClassicRoster;
   /** Issued member ids. Each is kept until it is used or its session timeout expires. */
-  readonly #invited = new Map<string, Timer>();
-  #phase: ClassicPhase = 'empty';
+  readonly #pendingMembers = new Map<string, Timer>();
+  #phase: ClassicGroupState = 'empty';
   /** True if the group was empty before this rebalance. It then waits briefly for members that start together. */
   #isInitial = false;
-  #hasNewcomers = false;
+  #hasNewMembers = false;
   #generation = 0;
   #protocolType = '';
   #protocol = '';
@@ -87,10 +87,10 @@ export class ClassicGroup {
     for (const member of classic.members.values()) {
       const session: ClassicSession = ClassicMemberSession.restored(member);
       this.#roster.add(session);
-      this.#listen(session);
+      this.#resetSessionTimer(session);
     }
     if (this.#roster.has(classic.leader)) this.#roster.leader = classic.leader;
-    if (classic.isOver) this.#gather();
+    if (classic.isOver) this.#prepareRebalance();
     else if (assignmentEpoch === epoch) this.#phase = 'stable';
     else this.#awaitLeader();
   }
@@ -111,27 +111,27 @@ export class ClassicGroup {
   }
 
   /** Whether the group has no members and no issued member ids. */
-  get isDeserted(): boolean {
-    return this.size === 0 && this.#invited.size === 0;
+  get isEmpty(): boolean {
+    return this.size === 0 && this.#pendingMembers.size === 0;
   }
 
   /**
    * Throws GROUP_MAX_SIZE_REACHED, INCONSISTENT_GROUP_PROTOCOL, MEMBER_ID_REQUIRED ({@link MemberIdRequiredError}), UNKNOWN_MEMBER_ID or
    * FENCED_INSTANCE_ID.
    */
-  join(join: ClassicJoin, signal: AbortSignal): ClassicJoined | Promise<ClassicJoined> {
+  join(join: JoinGroupRequest, signal: AbortSignal): JoinGroupResult | Promise<JoinGroupResult> {
     const { memberId } = join;
-    this.#checkRoom(join);
+    this.#checkCapacity(join);
     this.#checkProtocols(join);
     if (memberId === '') return this.#joinFirst(join, signal);
-    if (this.#invited.has(memberId)) return this.#add(memberId, join, signal);
+    if (this.#pendingMembers.has(memberId)) return this.#add(memberId, join, signal);
     const member = this.#roster.find(join);
-    const isSame = member.says(join.protocols);
-    this.#roster.setTerms(member, join);
+    const isSame = member.hasSameProtocols(join.protocols);
+    this.#roster.setParams(member, join);
     // A leader may have a reason to reassign that its metadata does not show, such as new partitions.
     const isAsked = this.#phase === 'stable' && memberId === this.#roster.leader;
     if (this.#phase !== 'preparing' && isSame && !isAsked) {
-      this.#listen(member);
+      this.#resetSessionTimer(member);
       return this.#joined(member);
     }
     const answer = this.#awaitJoin(member, signal);
@@ -140,23 +140,23 @@ export class ClassicGroup {
   }
 
   /** Throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, INCONSISTENT_GROUP_PROTOCOL or REBALANCE_IN_PROGRESS. */
-  sync(sync: ClassicSync, signal: AbortSignal): ClassicSynced | Promise<ClassicSynced> {
+  sync(sync: SyncGroupRequest, signal: AbortSignal): SyncGroupResult | Promise<SyncGroupResult> {
     const member = this.#roster.find(sync);
     this.#checkGeneration(sync);
     const { protocolType = this.#protocolType, protocol = this.#protocol, assignments } = sync;
     if (protocolType !== this.#protocolType || protocol !== this.#protocol) throw this.#inconsistent(protocolType, [protocol]);
     if (this.#phase === 'preparing') throw this.#rebalancing();
-    this.#roster.owingSync.delete(member);
-    if (this.#roster.owingSync.size === 0) this.#deadline?.cancel();
+    this.#roster.pendingSync.delete(member);
+    if (this.#roster.pendingSync.size === 0) this.#deadline?.cancel();
     if (this.#phase === 'stable') {
-      this.#listen(member);
+      this.#resetSessionTimer(member);
       return this.#share(member);
     }
     member.syncing?.reject(this.#rebalancing());
-    const answer = answerUntil<ClassicSynced>(signal, () => {
+    const answer = pendingResponse<SyncGroupResult>(signal, () => {
       if (member.syncing !== answer) return;
       member.syncing = undefined;
-      this.#listen(member);
+      this.#resetSessionTimer(member);
     });
     member.syncing = answer;
     if (member.memberId === this.#roster.leader && !this.#isAssigning) this.#assign(assignments);
@@ -170,17 +170,17 @@ export class ClassicGroup {
   heartbeat(heartbeat: ClassicHeartbeat): void {
     const member = this.#roster.find(heartbeat);
     this.#checkGeneration(heartbeat);
-    this.#listen(member);
+    this.#resetSessionTimer(member);
     if (this.#phase === 'preparing') throw this.#rebalancing();
   }
 
   /** Removes members by member id. A static member may also be identified by its instance id alone. */
-  leave(identities: readonly ClassicIdentity[]): readonly ClassicDeparture[] {
+  leave(identities: readonly ClassicIdentity[]): readonly LeaveGroupResult[] {
     const { size } = this;
     const departures = identities.map((identity) => ({ ...identity, error: this.#leave(identity) }));
     const left = departures.filter(({ error }) => error === undefined).map(({ memberId, instanceId }) => memberId || instanceId);
-    if (this.size < size) this.#depart(`${left.join(', ')} left`);
-    else this.#goOn();
+    if (this.size < size) this.#afterMembersRemoved(`${left.join(', ')} left`);
+    else this.#maybeCompleteJoin();
     return departures;
   }
 
@@ -199,7 +199,7 @@ export class ClassicGroup {
     // The next owners of the member's partitions are not known yet. A transaction may continue, because the next owner waits for its
     // pending offsets.
     if (this.#phase === 'completing' && !commit.isTransactional) throw this.#rebalancing();
-    if (!commit.isTransactional) this.#listen(member);
+    if (!commit.isTransactional) this.#resetSessionTimer(member);
   }
 
   /** Removes all members. They may join again as new members. */
@@ -209,8 +209,8 @@ export class ClassicGroup {
   }
 
   describe(): ClassicDescription {
-    const members = this.#roster.members.map(({ memberId, instanceId, terms, assignment }) => {
-      const { protocols, ...said } = terms;
+    const members = this.#roster.members.map(({ memberId, instanceId, params, assignment }) => {
+      const { protocols, ...said } = params;
       const { metadata = new Uint8Array() } = protocols.find(({ name }) => name === this.#protocol) ?? protocols[0] ?? {};
       return { memberId, instanceId, ...said, metadata, assignment };
     });
@@ -222,48 +222,48 @@ export class ClassicGroup {
   end(reason: FlotillaError): void {
     this.#isOver = true;
     this.#deadline?.cancel();
-    for (const timer of this.#invited.values()) timer.cancel();
+    for (const timer of this.#pendingMembers.values()) timer.cancel();
     for (const member of this.#roster.members) member.end(reason);
   }
 
-  #joinFirst(join: ClassicJoin, signal: AbortSignal): ClassicJoined | Promise<ClassicJoined> {
+  #joinFirst(join: JoinGroupRequest, signal: AbortSignal): JoinGroupResult | Promise<JoinGroupResult> {
     const { environment } = this.#options;
     const memberId = newMemberId(environment, join);
     const before = this.#roster.instance(join.instanceId);
-    if (before !== undefined) return this.#succeed(before, memberId, join, signal);
+    if (before !== undefined) return this.#replaceStaticMember(before, memberId, join, signal);
     if (join.instanceId !== '' || !join.requireKnownMemberId) return this.#add(memberId, join, signal);
-    const [oldest] = this.#invited.keys();
-    if (this.#invited.size >= MAX_INVITED && oldest !== undefined) this.#forget(oldest);
+    const [oldest] = this.#pendingMembers.keys();
+    if (this.#pendingMembers.size >= MAX_PENDING_MEMBERS && oldest !== undefined) this.#forget(oldest);
     const expired = () => {
       this.#forget(memberId);
-      this.#goOn();
+      this.#maybeCompleteJoin();
     };
-    this.#invited.set(memberId, environment.after(join.sessionTimeoutMs, expired));
+    this.#pendingMembers.set(memberId, environment.after(join.sessionTimeoutMs, expired));
     throw new MemberIdRequiredError(memberId);
   }
 
-  #add(memberId: string, join: ClassicJoin, signal: AbortSignal): Promise<ClassicJoined> {
+  #add(memberId: string, join: JoinGroupRequest, signal: AbortSignal): Promise<JoinGroupResult> {
     this.#forget(memberId);
     if (this.size === 0) this.#protocolType = join.protocolType;
     const member: ClassicSession = new ClassicMemberSession(memberId, join.instanceId, join);
     member.isNew = true;
     this.#roster.add(member);
-    this.#hasNewcomers = true;
+    this.#hasNewMembers = true;
     const answer = this.#awaitJoin(member, signal);
     // The member may not know its id yet, so it cannot send heartbeats.
-    this.#listen(member, NEW_MEMBER_MS);
+    this.#resetSessionTimer(member, NEW_MEMBER_MS);
     this.#rebalance(`${memberId} joined`);
     return answer;
   }
 
   /** Replaces a static member with a new process, which inherits its assignment. The other members do not notice. */
-  #succeed(before: ClassicSession, memberId: string, join: ClassicJoin, signal: AbortSignal): Promise<ClassicJoined> {
+  #replaceStaticMember(before: ClassicSession, memberId: string, join: JoinGroupRequest, signal: AbortSignal): Promise<JoinGroupResult> {
     const { leader } = this.#roster;
     const member: ClassicSession = new ClassicMemberSession(memberId, before.instanceId, join);
     member.assignment = before.assignment;
     this.#roster.replace(before, member);
     const answer = this.#awaitJoin(member, signal);
-    if (this.#phase !== 'stable' || chosenProtocol(this.#roster.members) !== this.#protocol) {
+    if (this.#phase !== 'stable' || selectProtocol(this.#roster.members) !== this.#protocol) {
       this.#rebalance(`${memberId} took the place of ${before.memberId}`);
       return answer;
     }
@@ -271,61 +271,61 @@ export class ClassicGroup {
     const isLeader = this.#roster.leader === memberId;
     // A leader that cannot skip the assignment would compute a new one if it knew that it leads, and the other members would never receive
     // it.
-    const told = isLeader && !join.canSkipAssignment ? { ...joined, leader, members: [] } : { ...joined, skipAssignment: isLeader };
+    const result = isLeader && !join.canSkipAssignment ? { ...joined, leader, members: [] } : { ...joined, skipAssignment: isLeader };
     const group = must(this.#options.newest(), 'a group with a generation is in the log', this.#options.groupId);
-    this.#answerJoins([{ member, told }], successionRecords(group, before.memberId, member, this.#roster.leader));
+    this.#respondToJoins([{ member, result }], staticReplacementRecords(group, before.memberId, member, this.#roster.leader));
     return answer;
   }
 
-  #awaitJoin(member: ClassicSession, signal: AbortSignal): Promise<ClassicJoined> {
+  #awaitJoin(member: ClassicSession, signal: AbortSignal): Promise<JoinGroupResult> {
     member.joining?.reject(this.#rebalancing());
-    const answer = answerUntil<ClassicJoined>(signal, () => {
+    const answer = pendingResponse<JoinGroupResult>(signal, () => {
       if (member.joining !== answer) return;
       this.#roster.setJoining(member, undefined);
       // A new member may not know its id, so it can only come back as a different member. For an existing member, the session timeout
       // starts now.
-      if (!member.isNew) return void this.#listen(member);
+      if (!member.isNew) return void this.#resetSessionTimer(member);
       this.#roster.remove(member);
-      this.#depart(`${member.memberId} disconnected`);
+      this.#afterMembersRemoved(`${member.memberId} disconnected`);
     });
     this.#roster.setJoining(member, answer);
     return answer.promise;
   }
 
   /** Starts a rebalance. If one is in progress, checks whether all members have now joined. */
-  #rebalance(why: string): void {
-    if (this.#phase === 'preparing') return void this.#goOn();
-    this.#options.log.info('group.rebalancing', { group: this.#options.groupId, generation: this.#generation, why });
+  #rebalance(reason: string): void {
+    if (this.#phase === 'preparing') return void this.#maybeCompleteJoin();
+    this.#options.log.info('group.rebalancing', { group: this.#options.groupId, generation: this.#generation, why: reason });
     for (const member of this.#roster.members) {
       if (member.syncing === undefined) continue;
       member.syncing.reject(this.#rebalancing());
       member.syncing = undefined;
-      this.#listen(member);
+      this.#resetSessionTimer(member);
     }
     this.#isInitial = this.#phase === 'empty';
-    this.#gather();
-    this.#goOn();
+    this.#prepareRebalance();
+    this.#maybeCompleteJoin();
   }
 
-  #gather(): void {
+  #prepareRebalance(): void {
     this.#phase = 'preparing';
-    if (this.#isInitial) this.#awaitNewcomers(this.#roster.rebalanceTimeoutMs);
+    if (this.#isInitial) this.#awaitNewMembers(this.#roster.rebalanceTimeoutMs);
     else this.#within(this.#roster.rebalanceTimeoutMs, () => this.#complete());
   }
 
   /** Waits until no member has joined for one delay, and at most for `leftMs`. */
-  #awaitNewcomers(leftMs: number): void {
+  #awaitNewMembers(leftMs: number): void {
     const delayMs = Math.min(this.#options.settings().initialDelayMs, leftMs);
-    this.#hasNewcomers = false;
+    this.#hasNewMembers = false;
     this.#within(delayMs, () => {
-      if (this.#hasNewcomers && leftMs > delayMs) this.#awaitNewcomers(leftMs - delayMs);
+      if (this.#hasNewMembers && leftMs > delayMs) this.#awaitNewMembers(leftMs - delayMs);
       else this.#complete();
     });
   }
 
   /** Moves to the next generation, or to the empty state, if no member is still expected. */
-  #goOn(): void {
-    const isWaiting = this.#isInitial || this.#invited.size > 0 || this.#roster.joinedCount < this.size;
+  #maybeCompleteJoin(): void {
+    const isWaiting = this.#isInitial || this.#pendingMembers.size > 0 || this.#roster.joinedCount < this.size;
     if (this.#phase === 'preparing' && !isWaiting) this.#complete();
     else if (this.#phase === 'empty') this.#becomeEmpty();
   }
@@ -346,36 +346,36 @@ export class ClassicGroup {
     const { members } = this.#roster;
     const before = newest();
     this.#generation = (before?.epoch ?? 0) + 1;
-    this.#protocol = chosenProtocol(members);
+    this.#protocol = selectProtocol(members);
     if (!joined.some(({ memberId }) => memberId === this.#roster.leader)) this.#roster.leader = joined[0]?.memberId ?? '';
     this.#awaitLeader();
     const [generation, protocolType, protocol, { leader }] = [this.#generation, this.#protocolType, this.#protocol, this.#roster];
     log.info('group.generation-started', { group: groupId, generation, members: members.length, protocol });
-    this.#answerJoins(
-      joined.map((member) => ({ member, told: this.#joined(member) })),
+    this.#respondToJoins(
+      joined.map((member) => ({ member, result: this.#joined(member) })),
       generationRecords(groupId, before, { generation, protocolType, protocol, leader, members }),
     );
   }
 
   /** Writes the records, and answers the joins once they have committed. */
-  #answerJoins(
-    answers: readonly { readonly member: ClassicSession; readonly told: ClassicJoined }[],
+  #respondToJoins(
+    answers: readonly { readonly member: ClassicSession; readonly result: JoinGroupResult }[],
     records: readonly GroupRecord[],
   ): void {
     // These records remove the members that have departed.
     this.#roster.takeDeparted();
-    const waiting = answers.map(({ member, told }) => {
+    const waiting = answers.map(({ member, result }) => {
       const { joining } = member;
       this.#roster.setJoining(member, undefined);
       member.isNew = false;
-      member.expectNothing();
-      return { member, told, joining };
+      member.cancelTimer();
+      return { member, result, joining };
     });
     this.#write(records, (error) => {
-      for (const { member, told, joining } of waiting) {
-        if (error === undefined) joining?.resolve(told);
+      for (const { member, result, joining } of waiting) {
+        if (error === undefined) joining?.resolve(result);
         else joining?.reject(error);
-        this.#listen(member);
+        this.#resetSessionTimer(member);
       }
     });
   }
@@ -384,11 +384,11 @@ export class ClassicGroup {
     this.#phase = 'completing';
     this.#isInitial = false;
     this.#isAssigning = false;
-    for (const member of this.#roster.members) this.#roster.owingSync.add(member);
+    for (const member of this.#roster.members) this.#roster.pendingSync.add(member);
     this.#within(this.#roster.rebalanceTimeoutMs, () => {
-      const late = [...this.#roster.owingSync];
+      const late = [...this.#roster.pendingSync];
       for (const member of late) this.#roster.remove(member);
-      this.#depart(`${late.map(({ memberId }) => memberId).join(', ')} did not send SyncGroup in time`);
+      this.#afterMembersRemoved(`${late.map(({ memberId }) => memberId).join(', ')} did not send SyncGroup in time`);
     });
   }
 
@@ -406,14 +406,14 @@ export class ClassicGroup {
         if (error === undefined) member.syncing.resolve(this.#share(member));
         else member.syncing.reject(error);
         member.syncing = undefined;
-        this.#listen(member);
+        this.#resetSessionTimer(member);
       }
     });
   }
 
   /** Called after members were removed. */
-  #depart(why: string): void {
-    this.#rebalance(why);
+  #afterMembersRemoved(reason: string): void {
+    this.#rebalance(reason);
     this.#recordDepartures();
   }
 
@@ -429,7 +429,7 @@ export class ClassicGroup {
     this.#phase = 'empty';
     this.#deadline?.cancel();
     this.#recordDepartures();
-    if (this.isDeserted) this.#options.deserted();
+    if (this.isEmpty) this.#options.onEmpty();
   }
 
   /** A failed write may have been applied in part. The members then rejoin, and the new result is written in full. */
@@ -447,7 +447,7 @@ export class ClassicGroup {
   /** Returns undefined if the member was removed, or else the error. */
   #leave(identity: ClassicIdentity): FlotillaError | undefined {
     const { memberId, instanceId } = identity;
-    if (this.#invited.has(memberId)) return this.#forget(memberId);
+    if (this.#pendingMembers.has(memberId)) return this.#forget(memberId);
     try {
       const named = memberId === '' ? this.#roster.instance(instanceId) : undefined;
       this.#roster.remove(named ?? this.#roster.find(identity));
@@ -460,22 +460,22 @@ export class ClassicGroup {
 
   /** Invalidates an issued member id. */
   #forget(memberId: string): undefined {
-    this.#invited.get(memberId)?.cancel();
-    this.#invited.delete(memberId);
+    this.#pendingMembers.get(memberId)?.cancel();
+    this.#pendingMembers.delete(memberId);
   }
 
   /** Restarts the member's session timer, with its session timeout or the given time. */
-  #listen(member: ClassicSession, ms = member.terms.sessionTimeoutMs): void {
+  #resetSessionTimer(member: ClassicSession, ms = member.params.sessionTimeoutMs): void {
     if (this.#isOver || !this.#roster.isIn(member)) return;
-    member.expect(this.#options.environment, ms, () => {
+    member.startTimer(this.#options.environment, ms, () => {
       // A member that is waiting for others cannot send heartbeats. Its timer restarts when it gets its response.
       if (!member.isNew && (member.joining !== undefined || member.syncing !== undefined)) return;
-      const [why, client] = [`no heartbeat for ${ms} ms`, member.terms.clientId];
+      const [reason, client] = [`no heartbeat for ${ms} ms`, member.params.clientId];
       this.#options.log.info('group.member-removed', {
-        ...{ group: this.#options.groupId, member: member.memberId, client, why },
+        ...{ group: this.#options.groupId, member: member.memberId, client, why: reason },
       });
       this.#roster.remove(member);
-      this.#depart(`${member.memberId} was removed`);
+      this.#afterMembersRemoved(`${member.memberId} was removed`);
     });
   }
 
@@ -484,7 +484,7 @@ export class ClassicGroup {
     this.#deadline = this.#options.environment.after(ms, over);
   }
 
-  #joined({ memberId }: ClassicSession): ClassicJoined {
+  #joined({ memberId }: ClassicSession): JoinGroupResult {
     const { leader } = this.#roster;
     const members = (leader === memberId ? this.#roster.members : []).map((each) => {
       return { memberId: each.memberId, instanceId: each.instanceId, metadata: each.metadata(this.#protocol) };
@@ -495,7 +495,7 @@ export class ClassicGroup {
     };
   }
 
-  #share({ assignment }: ClassicSession): ClassicSynced {
+  #share({ assignment }: ClassicSession): SyncGroupResult {
     return { protocolType: this.#protocolType, protocol: this.#protocol, assignment };
   }
 
@@ -508,11 +508,11 @@ export class ClassicGroup {
   }
 
   /** During a rebalance only the members that have rejoined count, so a group that is too large shrinks. */
-  #checkRoom(join: ClassicJoin): void {
+  #checkCapacity(join: JoinGroupRequest): void {
     const { memberId } = join;
     const { maxMembers } = this.#options.settings();
     const member = this.#roster.get(memberId);
-    const bytes = this.#roster.bytes - (member === undefined ? 0 : bytesOf(member.terms)) + bytesOf(join);
+    const bytes = this.#roster.bytes - (member === undefined ? 0 : bytesOf(member.params)) + bytesOf(join);
     if (bytes > MAX_GROUP_BYTES) {
       throw new FlotillaError(
         'GROUP_MAX_SIZE_REACHED',
@@ -524,7 +524,7 @@ export class ClassicGroup {
     if (size < maxMembers || (isPreparing ? member?.joining : member) !== undefined) return;
     if (member !== undefined) {
       this.#roster.remove(member);
-      this.#depart(`the group has no room for ${memberId}`);
+      this.#afterMembersRemoved(`the group has no room for ${memberId}`);
     }
     throw new FlotillaError(
       'GROUP_MAX_SIZE_REACHED',
@@ -532,7 +532,7 @@ export class ClassicGroup {
     );
   }
 
-  #checkProtocols({ protocolType, protocols }: ClassicJoin): void {
+  #checkProtocols({ protocolType, protocols }: JoinGroupRequest): void {
     if (this.size === 0) return;
     if (protocolType === this.#protocolType && protocols.some(({ name }) => this.#roster.isSupportedByAll(name))) return;
     throw this.#inconsistent(

@@ -1,5 +1,5 @@
 /**
- * The members of Kafka's classic protocol at one coordinator. They are either in purely classic groups, or guests in groups with KIP-848
+ * The members of Kafka's classic protocol at one coordinator. They are either in purely classic groups, or in groups with KIP-848
  * members.
  */
 import type { Environment, Logger } from '../../../base/environment.ts';
@@ -8,17 +8,17 @@ import { CONSUMER } from '../members/membership.ts';
 import type { ClassicCommitter, ClassicMembership } from '../offsets/offsets.ts';
 import type { Group, GroupsImage } from '../state/image.ts';
 import type { GroupRecord } from '../state/records.ts';
-import type { ClassicGuests } from './adapter.ts';
+import type { ClassicAdapter } from './adapter.ts';
 import { ClassicGroup, type ClassicGroupSettings } from './group.ts';
 import type {
-  ClassicDeparture,
   ClassicDescription,
   ClassicHeartbeat,
   ClassicIdentity,
-  ClassicJoin,
-  ClassicJoined,
-  ClassicSync,
-  ClassicSynced,
+  JoinGroupRequest,
+  JoinGroupResult,
+  LeaveGroupResult,
+  SyncGroupRequest,
+  SyncGroupResult,
 } from './requests.ts';
 import { unknownMember } from './roster.ts';
 
@@ -27,7 +27,7 @@ export interface ClassicGroupsOptions {
   readonly log: Logger;
   readonly wallClockMs: () => number;
   readonly settings: () => ClassicGroupSettings;
-  readonly guests: ClassicGuests;
+  readonly adapter: ClassicAdapter;
   /** Returns the image including uncommitted entries. */
   readonly newest: () => GroupsImage;
   readonly write: (records: readonly GroupRecord[]) => Promise<void>;
@@ -65,7 +65,7 @@ export class ClassicGroups implements ClassicMembership {
     this.#groups.clear();
   }
 
-  /** Returns the number of members, including joining members and excluding guests. */
+  /** Returns the number of members, including joining members and excluding those of mixed groups. */
   size(groupId: string): number {
     return this.#own(groupId)?.size ?? 0;
   }
@@ -95,25 +95,25 @@ export class ClassicGroups implements ClassicMembership {
     return group === undefined || group.size === 0 ? undefined : group.describe();
   }
 
-  /** Resolves with the next generation. For errors, see {@link ClassicGroup.join} and {@link ClassicGuests.join}. */
-  join(groupId: string, join: ClassicJoin, signal: AbortSignal): Promise<ClassicJoined> {
+  /** Resolves with the next generation. For errors, see {@link ClassicGroup.join} and {@link ClassicAdapter.join}. */
+  join(groupId: string, join: JoinGroupRequest, signal: AbortSignal): Promise<JoinGroupResult> {
     return this.#answered(() => {
       const shared = this.#shared(groupId);
-      if (shared !== undefined) return this.#options.guests.join(shared, join, signal);
+      if (shared !== undefined) return this.#options.adapter.join(shared, join, signal);
       const group = join.memberId === '' ? (this.#own(groupId) ?? this.#open(groupId)) : this.#find(groupId, join.memberId);
       try {
         return group.join(join, signal);
       } finally {
-        if (group.isDeserted) this.#groups.delete(groupId);
+        if (group.isEmpty) this.#groups.delete(groupId);
       }
     });
   }
 
   /** Resolves once the leader has sent the assignment. For errors, see {@link ClassicGroup.sync}. */
-  sync(groupId: string, sync: ClassicSync, signal: AbortSignal): Promise<ClassicSynced> {
+  sync(groupId: string, sync: SyncGroupRequest, signal: AbortSignal): Promise<SyncGroupResult> {
     return this.#answered(() => {
       const shared = this.#shared(groupId);
-      return shared === undefined ? this.#find(groupId, sync.memberId).sync(sync, signal) : this.#options.guests.sync(shared, sync);
+      return shared === undefined ? this.#find(groupId, sync.memberId).sync(sync, signal) : this.#options.adapter.sync(shared, sync);
     });
   }
 
@@ -122,15 +122,15 @@ export class ClassicGroups implements ClassicMembership {
     return this.#answered(() => {
       const shared = this.#shared(groupId);
       if (shared === undefined) this.#find(groupId, heartbeat.memberId).heartbeat(heartbeat);
-      else this.#options.guests.heartbeat(shared, heartbeat);
+      else this.#options.adapter.heartbeat(shared, heartbeat);
     });
   }
 
   /** Returns the result for each member, in request order. */
-  leave(groupId: string, identities: readonly ClassicIdentity[]): Promise<readonly ClassicDeparture[]> {
+  leave(groupId: string, identities: readonly ClassicIdentity[]): Promise<readonly LeaveGroupResult[]> {
     return this.#answered(() => {
       const shared = this.#shared(groupId);
-      if (shared !== undefined) return this.#options.guests.leave(shared, identities);
+      if (shared !== undefined) return this.#options.adapter.leave(shared, identities);
       const group = this.#own(groupId);
       return group?.leave(identities) ?? identities.map((each) => ({ ...each, error: unknownMember(groupId, each.memberId) }));
     });
@@ -154,7 +154,7 @@ export class ClassicGroups implements ClassicMembership {
     return group !== undefined && group.members.size > 0 ? group : undefined;
   }
 
-  /** Returns undefined if the group has no classic members, or if they are guests. */
+  /** Returns undefined if the group has no classic members, or if it is a mixed group. */
   #own(groupId: string): ClassicGroup | undefined {
     const { classic, members } = this.#options.newest().groups.get(groupId) ?? {};
     const isTheirs = this.#isActive && classic !== undefined && members?.size === 0;
@@ -167,7 +167,7 @@ export class ClassicGroups implements ClassicMembership {
       ...shared,
       groupId,
       newest: () => newest().groups.get(groupId),
-      deserted: () => {
+      onEmpty: () => {
         if (this.#groups.get(groupId) === group) this.#groups.delete(groupId);
       },
     });
@@ -182,10 +182,10 @@ export class ClassicGroups implements ClassicMembership {
   }
 
   /** Confirms leadership before responding, so that a replaced coordinator never responds from stale state. */
-  async #answered<T>(ask: () => T | Promise<T>): Promise<T> {
+  async #answered<T>(request: () => T | Promise<T>): Promise<T> {
     if (!this.#isActive)
       throw new FlotillaError('NOT_COORDINATOR', "This broker is no longer the group's coordinator. Find the coordinator and try again.");
-    const [outcome] = await Promise.allSettled([new Promise<T>((resolve) => resolve(ask()))]);
+    const [outcome] = await Promise.allSettled([new Promise<T>((resolve) => resolve(request()))]);
     await this.#options.confirmed();
     if (outcome.status === 'fulfilled') return outcome.value;
     throw outcome.reason;

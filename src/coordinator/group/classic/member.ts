@@ -1,32 +1,32 @@
 /** The coordinator's session for a member of Kafka's classic protocol, and protocol selection within a group. */
 import type { Random, Scheduler, Timer } from '../../../base/environment.ts';
 import { FlotillaError } from '../../../base/errors.ts';
-import { mintUuid } from '../../../base/ids.ts';
+import { randomUuid } from '../../../base/ids.ts';
 import type { ClassicMember, ClassicMemberDetails, ClassicProtocol } from '../state/image.ts';
 
 /** The values that a member sends each time it joins. */
-export type ClassicMemberTerms = Omit<ClassicMemberDetails, 'memberId' | 'instanceId'>;
+export type ClassicJoinParams = Omit<ClassicMemberDetails, 'memberId' | 'instanceId'>;
 
 /** Copies only the terms, so that the rest of the request is not retained. */
-function termsOf({ clientId, host, rebalanceTimeoutMs, sessionTimeoutMs, protocols }: ClassicMemberTerms): ClassicMemberTerms {
+function joinParamsOf({ clientId, host, rebalanceTimeoutMs, sessionTimeoutMs, protocols }: ClassicJoinParams): ClassicJoinParams {
   return { clientId, host, rebalanceTimeoutMs, sessionTimeoutMs, protocols };
 }
 
 /** Generates an id for a member that has none. */
 export function newMemberId(random: Random, { instanceId, clientId }: Pick<ClassicMemberDetails, 'instanceId' | 'clientId'>): string {
-  const uuid = mintUuid(() => random.uint32()).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+  const uuid = randomUuid(() => random.uint32()).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
   return `${instanceId || clientId}-${uuid}`;
 }
 
 /** The pending response to a request. */
-export interface Answer<T> {
+export interface PendingResponse<T> {
   readonly promise: Promise<T>;
   resolve(answer: T): void;
   reject(reason: unknown): void;
 }
 
 /** If the requesting connection closes, calls `gone` and then rejects with ABORTED. */
-export function answerUntil<T>(signal: AbortSignal, gone: () => void): Answer<T> {
+export function pendingResponse<T>(signal: AbortSignal, gone: () => void): PendingResponse<T> {
   const { promise, resolve, reject } = Promise.withResolvers<T>();
   const over = () => signal.removeEventListener('abort', aborted);
   const aborted = () => {
@@ -44,18 +44,18 @@ export class ClassicMemberSession<Joined, Synced> {
   readonly instanceId: string;
   /** True if the member joined after the newest generation began. */
   isNew = false;
-  terms: ClassicMemberTerms;
+  params: ClassicJoinParams;
   assignment: Uint8Array = new Uint8Array();
   /** Its pending JoinGroup, which waits for the other members. The roster sets it. */
-  joining: Answer<Joined> | undefined;
+  joining: PendingResponse<Joined> | undefined;
   /** Its pending SyncGroup, which waits for the leader. */
-  syncing: Answer<Synced> | undefined;
+  syncing: PendingResponse<Synced> | undefined;
   #timer: Timer | undefined;
 
-  constructor(memberId: string, instanceId: string, terms: ClassicMemberTerms) {
+  constructor(memberId: string, instanceId: string, params: ClassicJoinParams) {
     this.memberId = memberId;
     this.instanceId = instanceId;
-    this.terms = termsOf(terms);
+    this.params = joinParamsOf(params);
   }
 
   /** Restores a session from the log, for a new coordinator. */
@@ -66,12 +66,12 @@ export class ClassicMemberSession<Joined, Synced> {
   }
 
   /** Calls `silent` after `ms`, unless the timer is reset first. */
-  expect(scheduler: Scheduler, ms: number, silent: () => void): void {
+  startTimer(scheduler: Scheduler, ms: number, silent: () => void): void {
     this.#timer?.cancel();
     this.#timer = scheduler.after(ms, silent);
   }
 
-  expectNothing(): void {
+  cancelTimer(): void {
     this.#timer?.cancel();
   }
 
@@ -83,16 +83,16 @@ export class ClassicMemberSession<Joined, Synced> {
   }
 
   /** Whether the protocols are unchanged, so that no rebalance is needed. */
-  says(protocols: readonly ClassicProtocol[]): boolean {
-    return isSameProtocols(this.terms.protocols, protocols);
+  hasSameProtocols(protocols: readonly ClassicProtocol[]): boolean {
+    return isSameProtocols(this.params.protocols, protocols);
   }
 
-  joins(terms: ClassicMemberTerms): void {
-    this.terms = termsOf(terms);
+  updateParams(params: ClassicJoinParams): void {
+    this.params = joinParamsOf(params);
   }
 
   metadata(protocol: string): Uint8Array {
-    return this.terms.protocols.find(({ name }) => name === protocol)?.metadata ?? new Uint8Array();
+    return this.params.protocols.find(({ name }) => name === protocol)?.metadata ?? new Uint8Array();
   }
 }
 
@@ -104,23 +104,23 @@ export function isSameBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, at) => byte === b[at]);
 }
 
-type Voter = { readonly terms: Pick<ClassicMemberTerms, 'protocols'> };
+type Voter = { readonly params: Pick<ClassicJoinParams, 'protocols'> };
 
 /** Estimates the memory that a coordinator uses for the member. */
-export function bytesOf({ clientId, host, protocols }: ClassicMemberTerms): number {
+export function bytesOf({ clientId, host, protocols }: ClassicJoinParams): number {
   return protocols.reduce((bytes, { name, metadata }) => bytes + name.length + metadata.length, 200 + clientId.length + host.length);
 }
 
-export function isKnownToAll(members: readonly Voter[], protocol: string): boolean {
-  return members.every(({ terms }) => terms.protocols.some(({ name }) => name === protocol));
+export function isSupportedByAll(members: readonly Voter[], protocol: string): boolean {
+  return members.every(({ params }) => params.protocols.some(({ name }) => name === protocol));
 }
 
 /** Each member votes for its preferred protocol among those that all members support. A tie goes to the protocol that got a vote first. */
-export function chosenProtocol(members: readonly Voter[]): string {
+export function selectProtocol(members: readonly Voter[]): string {
   const candidates = commonProtocols(members);
   const votes = new Map<string, number>();
-  for (const { terms } of members) {
-    const vote = terms.protocols.find(({ name }) => candidates.includes(name))?.name ?? '';
+  for (const { params } of members) {
+    const vote = params.protocols.find(({ name }) => candidates.includes(name))?.name ?? '';
     votes.set(vote, (votes.get(vote) ?? 0) + 1);
   }
   const most = Math.max(...votes.values());
@@ -128,5 +128,5 @@ export function chosenProtocol(members: readonly Voter[]): string {
 }
 
 export function commonProtocols(members: readonly Voter[]): readonly string[] {
-  return (members[0]?.terms.protocols ?? []).map(({ name }) => name).filter((name) => isKnownToAll(members, name));
+  return (members[0]?.params.protocols ?? []).map(({ name }) => name).filter((name) => isSupportedByAll(members, name));
 }

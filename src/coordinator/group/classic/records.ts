@@ -24,11 +24,11 @@ export function generationRecords(groupId: string, group: Group | undefined, nex
   const known = group?.classic?.members;
   const joined = new Set(members.map(({ memberId }) => memberId));
   const gone = [...(known?.keys() ?? [])].filter((memberId) => !joined.has(memberId));
-  const told = members.map(detailsOf).filter((details) => !isSameMember(known?.get(details.memberId), details));
+  const updated = members.map(detailsOf).filter((details) => !isSameMember(known?.get(details.memberId), details));
   return [
     groupRecord(group ?? newGroup(groupId), { protocolType, epoch, assignor: protocol, metadataIndex: 0, emptySinceMs: 0 }),
     { type: 'classicGeneration', groupId, leader, isOver: true },
-    ...told.map((member): GroupRecord => ({ type: 'classicMember', groupId, member })),
+    ...updated.map((member): GroupRecord => ({ type: 'classicMember', groupId, member })),
     ...gone.map((memberId): GroupRecord => ({ type: 'memberRemoved', groupId, memberId })),
     { type: 'classicGeneration', groupId, leader, isOver: false },
   ];
@@ -46,7 +46,7 @@ export function assignmentRecords(group: Group, assignments: ReadonlyMap<string,
 }
 
 /** Returns the records that replace a static member with a new process, which inherits its assignment. */
-export function successionRecords(group: Group, before: string, member: Session, leader: string): GroupRecord[] {
+export function staticReplacementRecords(group: Group, before: string, member: Session, leader: string): GroupRecord[] {
   const { groupId } = group;
   const { memberId, assignment } = member;
   return [
@@ -93,8 +93,8 @@ export function entriesOf(records: readonly GroupRecord[], maxBytes: number): Gr
   return entries;
 }
 
-function detailsOf({ memberId, instanceId, terms }: Session): ClassicMemberDetails {
-  return { memberId, instanceId, ...terms };
+function detailsOf({ memberId, instanceId, params }: Session): ClassicMemberDetails {
+  return { memberId, instanceId, ...params };
 }
 
 function isSameMember(known: ClassicMember | undefined, { protocols, ...details }: ClassicMemberDetails): boolean {

@@ -1,6 +1,6 @@
 /** The requests and responses of Kafka's classic group protocol. An id that is not given is empty. */
 import { FlotillaError } from '../../../base/errors.ts';
-import type { ClassicMemberTerms } from './member.ts';
+import type { ClassicJoinParams } from './member.ts';
 
 export interface ClassicIdentity {
   readonly memberId: string;
@@ -8,7 +8,7 @@ export interface ClassicIdentity {
   readonly instanceId: string;
 }
 
-export interface ClassicJoin extends ClassicIdentity, ClassicMemberTerms {
+export interface JoinGroupRequest extends ClassicIdentity, ClassicJoinParams {
   /** The kind of member, such as `consumer` or `connect`. All members of a group have the same type. */
   readonly protocolType: string;
   /**
@@ -20,7 +20,7 @@ export interface ClassicJoin extends ClassicIdentity, ClassicMemberTerms {
   readonly canSkipAssignment: boolean;
 }
 
-export interface ClassicJoined {
+export interface JoinGroupResult {
   readonly memberId: string;
   readonly generation: number;
   readonly protocolType: string;
@@ -33,7 +33,7 @@ export interface ClassicJoined {
   readonly skipAssignment: boolean;
 }
 
-export interface ClassicSync extends ClassicIdentity {
+export interface SyncGroupRequest extends ClassicIdentity {
   readonly generation: number;
   /** Undefined if the request does not specify it. */
   readonly protocolType: string | undefined;
@@ -42,7 +42,7 @@ export interface ClassicSync extends ClassicIdentity {
   readonly assignments: ReadonlyMap<string, Uint8Array>;
 }
 
-export interface ClassicSynced {
+export interface SyncGroupResult {
   readonly protocolType: string;
   readonly protocol: string;
   readonly assignment: Uint8Array;
@@ -53,15 +53,15 @@ export interface ClassicHeartbeat extends ClassicIdentity {
 }
 
 /** The result for one member in a leave request. */
-export interface ClassicDeparture extends ClassicIdentity {
+export interface LeaveGroupResult extends ClassicIdentity {
   readonly error: FlotillaError | undefined;
 }
 
 /** Kafka's names are Empty, PreparingRebalance, CompletingRebalance and Stable. */
-export type ClassicPhase = 'empty' | 'preparing' | 'completing' | 'stable';
+export type ClassicGroupState = 'empty' | 'preparing' | 'completing' | 'stable';
 
 export interface ClassicDescription {
-  readonly phase: ClassicPhase;
+  readonly phase: ClassicGroupState;
   readonly generation: number;
   readonly protocolType: string;
   /** Empty if no protocol has been chosen yet. */

@@ -3,10 +3,10 @@
  * keeps the totals that a request needs, and no request walks through all members.
  */
 import { FlotillaError } from '../../../base/errors.ts';
-import { type Answer, bytesOf, type ClassicMemberSession, type ClassicMemberTerms } from './member.ts';
-import type { ClassicIdentity, ClassicJoined, ClassicSynced } from './requests.ts';
+import { bytesOf, type ClassicJoinParams, type ClassicMemberSession, type PendingResponse } from './member.ts';
+import type { ClassicIdentity, JoinGroupResult, SyncGroupResult } from './requests.ts';
 
-export type ClassicSession = ClassicMemberSession<ClassicJoined, ClassicSynced>;
+export type ClassicSession = ClassicMemberSession<JoinGroupResult, SyncGroupResult>;
 
 /** The size limit for the metadata of all members together, and for the leader's assignment. */
 export const MAX_GROUP_BYTES = 16 * 1024 * 1024;
@@ -22,7 +22,7 @@ export class ClassicRoster {
   #bytes = 0;
   readonly #departed: string[] = [];
   /** The members that have been told the generation and have not sent SyncGroup yet. */
-  readonly owingSync = new Set<ClassicSession>();
+  readonly pendingSync = new Set<ClassicSession>();
   /** The id of the member that computes the assignment. It always names a member, unless the group is empty. */
   leader = '';
 
@@ -49,7 +49,7 @@ export class ClassicRoster {
 
   /** How long the slowest member may take to send JoinGroup or SyncGroup. */
   get rebalanceTimeoutMs(): number {
-    return this.members.reduce((most, { terms }) => Math.max(most, terms.rebalanceTimeoutMs), 0);
+    return this.members.reduce((most, { params }) => Math.max(most, params.rebalanceTimeoutMs), 0);
   }
 
   /** The approximate memory that the members use. */
@@ -90,19 +90,19 @@ export class ClassicRoster {
   add(member: ClassicSession): void {
     this.#members.set(member.memberId, member);
     if (member.instanceId !== '') this.#instances.set(member.instanceId, member);
-    this.#count(member.terms, 1);
+    this.#count(member.params, 1);
     if (this.size === 1) this.leader = member.memberId;
   }
 
   /** Called when a member joins again. */
-  setTerms(member: ClassicSession, terms: ClassicMemberTerms): void {
-    this.#count(member.terms, -1);
-    member.joins(terms);
-    this.#count(member.terms, 1);
+  setParams(member: ClassicSession, params: ClassicJoinParams): void {
+    this.#count(member.params, -1);
+    member.updateParams(params);
+    this.#count(member.params, 1);
   }
 
   /** Sets or clears the member's pending JoinGroup. */
-  setJoining(member: ClassicSession, joining: Answer<ClassicJoined> | undefined): void {
+  setJoining(member: ClassicSession, joining: PendingResponse<JoinGroupResult> | undefined): void {
     member.joining = joining;
     if (joining === undefined) this.#joining.delete(member);
     else this.#joining.add(member);
@@ -124,7 +124,7 @@ export class ClassicRoster {
   /** Replaces a static member with a new process. */
   replace(before: ClassicSession, member: ClassicSession): void {
     before.end(this.fenced(before.instanceId, member.memberId));
-    if (this.owingSync.has(before)) this.owingSync.add(member);
+    if (this.pendingSync.has(before)) this.pendingSync.add(member);
     this.#drop(before);
     this.add(member);
     if (this.leader === before.memberId) this.leader = member.memberId;
@@ -141,14 +141,14 @@ export class ClassicRoster {
     this.#members.delete(member.memberId);
     this.#instances.delete(member.instanceId);
     this.#joining.delete(member);
-    this.owingSync.delete(member);
-    this.#count(member.terms, -1);
+    this.pendingSync.delete(member);
+    this.#count(member.params, -1);
     this.#departed.push(member.memberId);
   }
 
-  #count(terms: ClassicMemberTerms, sign: 1 | -1): void {
-    this.#bytes += sign * bytesOf(terms);
-    for (const protocol of new Set(terms.protocols.map(({ name }) => name))) {
+  #count(params: ClassicJoinParams, sign: 1 | -1): void {
+    this.#bytes += sign * bytesOf(params);
+    for (const protocol of new Set(params.protocols.map(({ name }) => name))) {
       const count = (this.#support.get(protocol) ?? 0) + sign;
       if (count === 0) this.#support.delete(protocol);
       else this.#support.set(protocol, count);

@@ -12,7 +12,7 @@ import {
   type Member,
   type MemberDetails,
   type Subscription,
-  speaksClassic,
+  usesClassicProtocol,
 } from '../state/image.ts';
 import type { PartitionKey } from '../state/partition-key.ts';
 import type { GroupRecord } from '../state/records.ts';
@@ -48,7 +48,7 @@ function joined(group: Group, { groupId, member, protocols }: Join, { isConnecte
   const known = group.members.get(memberId);
   const before = known ?? instanceOf(group, instanceId);
   // In Kafka's classic protocol a static member exits without leaving, and the next instance replaces it.
-  const isTwin = before !== undefined && before !== known && protocols === undefined && !speaksClassic(group, before.memberId);
+  const isTwin = before !== undefined && before !== known && protocols === undefined && !usesClassicProtocol(group, before.memberId);
   if (isTwin && isConnected(before.memberId)) {
     throw new FlotillaError(
       'UNRELEASED_INSTANCE_ID',

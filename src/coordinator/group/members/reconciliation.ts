@@ -13,13 +13,13 @@ import { numberOf, type PartitionKey, topicOf } from '../state/partition-key.ts'
 import { type GroupRecord, groupCodec } from '../state/records.ts';
 import { groupRecord } from './membership.ts';
 import type { PatternMatches } from './topic-pattern.ts';
-import type { PatternSight } from './topic-visibility.ts';
+import type { TopicVisibility } from './topic-visibility.ts';
 
 export interface ReconciliationInput {
   readonly metadata: MetadataImage;
   readonly patterns: PatternMatches;
   /** If undefined, every member may see every topic. */
-  readonly sight?: PatternSight | undefined;
+  readonly visibility?: TopicVisibility | undefined;
   /** Returns undefined if the assignment is being computed elsewhere. It is called again when the result arrives. */
   readonly assign: (group: Group, members: readonly AssignableMember[], topics: AssignableTopics) => Assigned | undefined;
 }
@@ -45,7 +45,7 @@ export function reconcile(group: Group | undefined, input: ReconciliationInput):
 }
 
 /** Reconciles as many groups as fit into one entry of `maxBytes`, and always the first. The response is their number. */
-export function reconcileTogether(
+export function reconcileBatch(
   groups: readonly (Group | undefined)[],
   input: ReconciliationInput,
   maxBytes: number,
@@ -70,8 +70,8 @@ function nextHeld(
 ): { readonly epoch: number; readonly partitions: ReadonlyMap<PartitionKey, number> } | undefined {
   if (isEvicted(member)) return undefined;
   const { epoch, held } = member;
-  const isThere = [...held.keys()].every((key) => target.has(key));
-  const nextEpoch = isThere ? assignmentEpoch : epoch;
+  const isWithinTarget = [...held.keys()].every((key) => target.has(key));
+  const nextEpoch = isWithinTarget ? assignmentEpoch : epoch;
   // A member cannot hold partitions before it has an epoch.
   const free = nextEpoch === 0 ? [] : [...target].filter((key) => !holders.has(key));
   if (free.length === 0 && nextEpoch === epoch) return undefined;
@@ -90,7 +90,7 @@ function retarget(group: Group, input: ReconciliationInput): Retargeted {
   const unchanged = { records: [], now: group, targets: undefined };
   if (metadata.index < group.metadataIndex) return unchanged;
   const { members, topics } = assignable(group, input);
-  const hasGained = input.sight?.takeGain(group.groupId) === true;
+  const hasGained = input.visibility?.takeGain(group.groupId) === true;
   const isCovered = !hasGained && covers(members, topics);
   if (isCovered && group.assignmentEpoch === group.epoch) return unchanged;
   // If topics or partitions have changed, the epoch has not been raised for that yet.
@@ -121,13 +121,13 @@ function covers(members: readonly AssignableMember[], { partitions }: Assignable
 
 export function assignable(
   group: Group,
-  { metadata, patterns, sight }: Pick<ReconciliationInput, 'metadata' | 'patterns' | 'sight'>,
+  { metadata, patterns, visibility }: Pick<ReconciliationInput, 'metadata' | 'patterns' | 'visibility'>,
 ): { readonly members: readonly AssignableMember[]; readonly topics: AssignableTopics } {
   const partitions = new Map<TopicId, number>();
   const members = [...group.members.values()].map((member): AssignableMember => {
     const { memberId, instanceId, rack, target, subscription } = member;
     const matched = subscription.pattern === '' ? undefined : patterns.topics(subscription.pattern, metadata);
-    const topics = new Set(matched && (sight?.visible(group.groupId, member, matched) ?? matched));
+    const topics = new Set(matched && (visibility?.visible(group.groupId, member, matched) ?? matched));
     for (const name of subscription.topics) {
       const topicId = metadata.topicIds.get(name);
       if (topicId !== undefined) topics.add(topicId);

@@ -21,9 +21,9 @@ export interface MemberConnection {
   /** Whether the member's pattern may match the topic. Not set if its protocol has no patterns. */
   maySee?(topicId: TopicId): boolean;
   /** Sends an update. `assigned` is every partition that the member may hold, or undefined if that is unchanged. */
-  tell(news: { readonly epoch: number; readonly revision: number; readonly assigned: ReadonlySet<PartitionKey> | undefined }): void;
+  sendUpdate(update: { readonly epoch: number; readonly revision: number; readonly assigned: ReadonlySet<PartitionKey> | undefined }): void;
   /** Asks the member to compute the group's assignment. */
-  ask(task: AssignmentTask): void;
+  requestAssignment(task: AssignmentTask): void;
   /** Ends the stream. Nothing is sent afterwards. */
   end(reason: FlotillaError): void;
 }
@@ -32,26 +32,26 @@ export interface MemberSessionOptions {
   readonly environment: Clock & Scheduler;
   readonly member: Member;
   /** Called with the reason that the member must be removed. It is repeated until the member is gone. */
-  readonly gaveUp: (why: string) => void;
+  readonly onExpired: (reason: string) => void;
 }
 
 export class MemberSession {
   readonly #options: MemberSessionOptions;
   #member: Member;
   #connection: MemberConnection | undefined;
-  #heardMs: number;
+  #lastHeartbeatMs: number;
   #timer: Timer | undefined;
   /** The last update that was sent on this connection. */
-  #told: { readonly revision: number; readonly epoch: number; readonly assigned: ReadonlySet<PartitionKey> } | undefined;
+  #lastSent: { readonly revision: number; readonly epoch: number; readonly assigned: ReadonlySet<PartitionKey> } | undefined;
   /** The revoked partitions that the member has not released yet. */
   #awaited: ReadonlySet<PartitionKey> = new Set();
   #awaitedSinceMs = 0;
-  #isSentAway = false;
+  #isExpelled = false;
 
   constructor(options: MemberSessionOptions) {
     this.#options = options;
     this.#member = options.member;
-    this.#heardMs = options.environment.monotonicMs();
+    this.#lastHeartbeatMs = options.environment.monotonicMs();
     this.#arm();
   }
 
@@ -64,17 +64,17 @@ export class MemberSession {
   }
 
   /** Whether the member must join again instead of reconnecting. */
-  get isSentAway(): boolean {
-    return this.#isSentAway;
+  get isExpelled(): boolean {
+    return this.#isExpelled;
   }
 
   /** Called when the member opens a stream, which replaces any earlier one. */
   connect(connection: MemberConnection, member = this.#member): void {
-    this.#isSentAway = false;
+    this.#isExpelled = false;
     this.#connection = connection;
-    this.#told = undefined;
+    this.#lastSent = undefined;
     this.#awaited = new Set();
-    this.heard();
+    this.recordHeartbeat();
     this.changed(member);
   }
 
@@ -83,8 +83,8 @@ export class MemberSession {
     if (this.#connection === connection) this.#connection = undefined;
   }
 
-  heard(): void {
-    this.#heardMs = this.#options.environment.monotonicMs();
+  recordHeartbeat(): void {
+    this.#lastHeartbeatMs = this.#options.environment.monotonicMs();
   }
 
   /** Called when a committed entry has changed the member. */
@@ -92,16 +92,16 @@ export class MemberSession {
     const isOther = member.sessionTimeoutMs !== this.#member.sessionTimeoutMs;
     this.#member = member;
     if (isOther) this.#arm();
-    if (isEvicted(member)) this.#sendAway('its offsets were reset');
+    if (isEvicted(member)) this.#expel('its offsets were reset');
     if (this.#connection === undefined || member.epoch === 0) return;
     const assigned = new Set(assignedOf(member));
-    const before = this.#told;
+    const before = this.#lastSent;
     const isNew = before === undefined || before.assigned.size !== assigned.size || [...assigned].some((key) => !before.assigned.has(key));
     if (!isNew && before.epoch === member.epoch) return;
     const revision = (before?.revision ?? 0) + Number(isNew);
-    this.#told = { revision, epoch: member.epoch, assigned };
+    this.#lastSent = { revision, epoch: member.epoch, assigned };
     if (isNew) this.#await(revokedOf(member));
-    this.#connection.tell({ epoch: member.epoch, revision, assigned: isNew ? assigned : undefined });
+    this.#connection.sendUpdate({ epoch: member.epoch, revision, assigned: isNew ? assigned : undefined });
   }
 
   /**
@@ -109,7 +109,7 @@ export class MemberSession {
    * ignored, since the member may be about to start partitions from a newer one.
    */
   holds(revision: number, held: ReadonlySet<PartitionKey>): ReadonlySet<PartitionKey> {
-    if (revision !== this.#told?.revision) return new Set();
+    if (revision !== this.#lastSent?.revision) return new Set();
     const released = new Set([...this.#awaited].filter((key) => !held.has(key)));
     this.#awaited = new Set([...this.#awaited].filter((key) => held.has(key)));
     return released;
@@ -131,40 +131,40 @@ export class MemberSession {
   #arm(): void {
     const { environment } = this.#options;
     this.#timer?.cancel();
-    const dueMs = Math.min(this.#silentAtMs, this.#slowAtMs) - environment.monotonicMs();
+    const dueMs = Math.min(this.#sessionDeadlineMs, this.#rebalanceDeadlineMs) - environment.monotonicMs();
     this.#timer = environment.after(Math.max(0, dueMs), () => this.#check());
   }
 
   #check(): void {
     const now = this.#options.environment.monotonicMs();
     const { sessionTimeoutMs, rebalanceTimeoutMs } = this.#member;
-    if (now < this.#silentAtMs && now < this.#slowAtMs) {
+    if (now < this.#sessionDeadlineMs && now < this.#rebalanceDeadlineMs) {
       this.#arm();
       return;
     }
-    if (now < this.#silentAtMs) {
-      this.#sendAway(`it did not release its partitions within ${rebalanceTimeoutMs} ms`);
+    if (now < this.#sessionDeadlineMs) {
+      this.#expel(`it did not release its partitions within ${rebalanceTimeoutMs} ms`);
       this.#arm();
       return;
     }
     this.#timer = this.#options.environment.after(RETRY_MS, () => this.#check());
-    this.#options.gaveUp(`no heartbeat for ${sessionTimeoutMs} ms`);
+    this.#options.onExpired(`no heartbeat for ${sessionTimeoutMs} ms`);
   }
 
-  #sendAway(why: string): void {
-    this.#isSentAway = true;
+  #expel(reason: string): void {
+    this.#isExpelled = true;
     this.#awaited = new Set();
     this.#connection?.end(
-      new FlotillaError('UNKNOWN_MEMBER_ID', `Member ${this.#member.memberId} was removed from its group because ${why}. Join again.`),
+      new FlotillaError('UNKNOWN_MEMBER_ID', `Member ${this.#member.memberId} was removed from its group because ${reason}. Join again.`),
     );
     this.#connection = undefined;
   }
 
-  get #silentAtMs(): number {
-    return this.#heardMs + this.#member.sessionTimeoutMs;
+  get #sessionDeadlineMs(): number {
+    return this.#lastHeartbeatMs + this.#member.sessionTimeoutMs;
   }
 
-  get #slowAtMs(): number {
+  get #rebalanceDeadlineMs(): number {
     return this.#awaited.size === 0 ? Number.POSITIVE_INFINITY : this.#awaitedSinceMs + this.#member.rebalanceTimeoutMs;
   }
 }

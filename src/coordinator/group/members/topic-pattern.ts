@@ -24,8 +24,8 @@ export function compilePattern(pattern: string): (name: string) => boolean {
   }
 }
 
-function refused(why: string): FlotillaError {
-  return new FlotillaError('INVALID_REGULAR_EXPRESSION', `The topic pattern is not a valid RE2 expression: ${why}.`);
+function refused(reason: string): FlotillaError {
+  return new FlotillaError('INVALID_REGULAR_EXPRESSION', `The topic pattern is not a valid RE2 expression: ${reason}.`);
 }
 
 /**

@@ -7,7 +7,7 @@ import type { Member } from '../state/image.ts';
 import { topicOf } from '../state/partition-key.ts';
 import type { MemberConnection } from './session.ts';
 
-export interface PatternSightOptions {
+export interface TopicVisibilityOptions {
   /** Returns the same object for as long as the member is in the group, or undefined if its join has not committed yet. */
   readonly sessionOf: (groupId: string, memberId: string) => object | undefined;
   readonly connectionOf: (groupId: string, memberId: string) => MemberConnection | undefined;
@@ -15,19 +15,19 @@ export interface PatternSightOptions {
   readonly rights: () => unknown;
 }
 
-interface Seen {
+interface VisibleTopics {
   /** The inputs that {@link visible} was computed from. */
   readonly from: readonly unknown[];
   readonly visible: readonly TopicId[];
   readonly hidden: readonly TopicId[];
 }
 
-export class PatternSight {
-  readonly #options: PatternSightOptions;
-  readonly #seen = new WeakMap<object, Seen>();
+export class TopicVisibility {
+  readonly #options: TopicVisibilityOptions;
+  readonly #seen = new WeakMap<object, VisibleTopics>();
   readonly #changed = new Set<string>();
 
-  constructor(options: PatternSightOptions) {
+  constructor(options: TopicVisibilityOptions) {
     this.#options = options;
   }
 

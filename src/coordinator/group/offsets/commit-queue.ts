@@ -36,7 +36,7 @@ export interface CommitQueueOptions {
 export class CommitQueue {
   readonly #options: CommitQueueOptions;
   #waiting: Waiting[] = [];
-  #isUnderWay = false;
+  #isInFlight = false;
 
   constructor(options: CommitQueueOptions) {
     this.#options = options;
@@ -50,14 +50,14 @@ export class CommitQueue {
       );
     return new Promise((resolve, reject) => {
       this.#waiting.push({ commit, resolve, reject });
-      if (!this.#isUnderWay) void this.#run();
+      if (!this.#isInFlight) void this.#run();
     });
   }
 
   async #run(): Promise<void> {
-    this.#isUnderWay = true;
+    this.#isInFlight = true;
     while (this.#waiting.length > 0) await this.#runNext();
-    this.#isUnderWay = false;
+    this.#isInFlight = false;
   }
 
   async #runNext(): Promise<void> {
@@ -65,7 +65,7 @@ export class CommitQueue {
     try {
       const outcomes = await this.#options.run((image) => {
         const nowMs = this.#options.nowMs();
-        return commitTogether(
+        return commitBatch(
           image,
           together.map(({ commit }) => commit),
           nowMs,
@@ -95,7 +95,7 @@ export class CommitQueue {
 }
 
 /** Decides each commit on the image that the earlier ones leave. A refused commit does not affect the others. */
-export function commitTogether(
+export function commitBatch(
   image: GroupsImage,
   commits: readonly (Commit | Marker)[],
   nowMs: number,

@@ -8,7 +8,7 @@ import type { TopicId } from '../../../base/ids.ts';
 import type { TransactionIdentity } from '../../../record/marker.ts';
 import { subscribedTopics } from '../classic/consumer-protocol.ts';
 import { CONSUMER, findMember, groupRecord, newGroup } from '../members/membership.ts';
-import { type CommittedOffset, type Group, type GroupsImage, sizeOf, speaksClassic } from '../state/image.ts';
+import { type CommittedOffset, type Group, type GroupsImage, sizeOf, usesClassicProtocol } from '../state/image.ts';
 import { type PartitionKey, topicOf } from '../state/partition-key.ts';
 import type { GroupRecord, WrittenOffsets } from '../state/records.ts';
 import { admitTransaction } from './transactions.ts';
@@ -151,7 +151,7 @@ function checkOf(image: GroupsImage, commit: Commit, classic: ClassicMembership)
     );
   }
   const { group, member } = findMember(image, groupId, memberId);
-  const code = isTransactional || speaksClassic(group, memberId) ? 'ILLEGAL_GENERATION' : 'STALE_MEMBER_EPOCH';
+  const code = isTransactional || usesClassicProtocol(group, memberId) ? 'ILLEGAL_GENERATION' : 'STALE_MEMBER_EPOCH';
   // Kafka lets a current member commit any partition. That cannot undo another member's work if the group does not consume the topic.
   const mayCommitOthers = kafkaInstanceId !== undefined && memberEpoch > 0 && memberEpoch === member.epoch;
   let isConsumed: ReturnType<typeof consumption> | undefined;
@@ -302,8 +302,8 @@ function hasOffset({ offsets, pending }: Group, key: PartitionKey): boolean {
 }
 
 function writtenOffsets(groupId: string, committedAtMs: number, offsets: Commit['offsets']): WrittenOffsets {
-  const said = [...offsets].map(([key, { rewind: _rewind, forgets: _forgets, ...committed }]) => [key, committed] as const);
-  return { groupId, committedAtMs, offsets: new Map(said) };
+  const committedOffsets = [...offsets].map(([key, { rewind: _rewind, forgets: _forgets, ...committed }]) => [key, committed] as const);
+  return { groupId, committedAtMs, offsets: new Map(committedOffsets) };
 }
 
 function notEmpty(groupId: string, members: number, advice: string): FlotillaError {

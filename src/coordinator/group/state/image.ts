@@ -205,7 +205,7 @@ export function sizeOf({ members, classic }: Group): number {
 }
 
 /** Whether the member uses Kafka's classic protocol. */
-export function speaksClassic({ classic }: Group, memberId: string): boolean {
+export function usesClassicProtocol({ classic }: Group, memberId: string): boolean {
   return classic?.members.has(memberId) === true;
 }
 

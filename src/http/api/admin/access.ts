@@ -23,7 +23,7 @@ export const acl = v.object({
 const problem = s.noted(s.maybeString, 'Present if the rule seems to have no effect. Gives the reason.');
 export const aclList = v.object({ acls: v.array(v.object({ ...acl.entries, problem })) });
 
-const question = {
+const accessRequest = {
   principal: s.noted(v.string(), '`User:alice`, or just `alice`.'),
   operation: acl.entries.operation,
   resourceType: acl.entries.resourceType,
@@ -31,7 +31,7 @@ const question = {
   host: s.noted(s.maybeString, "The address that the principal calls from. Default: `*` in an ACL, the caller's in a check."),
 };
 export const aclSpec = v.strictObject({
-  ...question,
+  ...accessRequest,
   patternType: v.optional(acl.entries.patternType, 'literal'),
   permission: v.optional(acl.entries.permission, 'allow'),
   problem: s.noted(s.maybeString, 'Ignored, so that a listed ACL can be sent back.'),
@@ -79,7 +79,7 @@ export const accessEndpoints = [
     tag,
     summary: 'List the users that have a password',
     description: "Users from a broker's configuration file are not included.",
-    answer: userList,
+    response: userList,
     handle: async ({ client, signal }) => ({ users: await client.admin.users.list({ signal }) }),
   }),
   endpoint({
@@ -93,7 +93,7 @@ export const accessEndpoints = [
     body: v.strictObject({
       password: v.string('Give the password as a string.'),
       mechanisms: s.noted(v.optional(s.listOf(mechanism)), 'Default: both.'),
-      iterations: v.optional(s.whole(MIN_ITERATIONS, MAX_ITERATIONS)),
+      iterations: v.optional(s.integer(MIN_ITERATIONS, MAX_ITERATIONS)),
     }),
     handle: ({ client, input, body: { password, ...options }, signal }) =>
       client.admin.users.set(input.name, password, { ...options, signal }),
@@ -115,7 +115,7 @@ export const accessEndpoints = [
     tag,
     summary: 'List the ACLs that match all given parameters',
     input: aclFilter,
-    answer: aclList,
+    response: aclList,
     handle: async ({ client, input, signal }) => ({ acls: await client.admin.acls.list(input, { signal }) }),
   }),
   endpoint({
@@ -136,7 +136,7 @@ export const accessEndpoints = [
     summary: 'Delete the ACLs that match all given parameters',
     description: 'Requires at least one parameter. Returns the deleted ACLs.',
     input: aclFilter,
-    answer: aclList,
+    response: aclList,
     handle: async ({ client, input, signal }) => ({ acls: await client.admin.acls.delete(withoutUndefined(input), { signal }) }),
   }),
   endpoint({
@@ -145,8 +145,8 @@ export const accessEndpoints = [
     path: '/api/acls/check',
     tag,
     summary: 'Check whether a principal may perform an operation, and why',
-    input: question,
-    answer: accessDecision,
+    input: accessRequest,
+    response: accessDecision,
     handle: ({ client, input, signal }) => client.admin.acls.check(input, { signal }),
   }),
   endpoint({
@@ -155,7 +155,7 @@ export const accessEndpoints = [
     path: '/api/quotas',
     tag,
     summary: 'List the quotas',
-    answer: quotaList,
+    response: quotaList,
     handle: async ({ client, signal }) => ({ quotas: await client.admin.quotas.list({ signal }) }),
   }),
   endpoint({

@@ -97,7 +97,7 @@ export const clusterEndpoints = [
     path: '/api/cluster',
     tag,
     summary: 'Describe the cluster, its brokers and its controllers',
-    answer: clusterDescription,
+    response: clusterDescription,
     handle: async ({ client, signal }) => {
       const { topics, brokers, quorumRecovery, ...cluster } = await client.admin.describeCluster({ signal });
       return {
@@ -116,7 +116,7 @@ export const clusterEndpoints = [
     tag,
     summary: "Report the cluster's problems and how to fix them",
     description: 'Asks every broker. The HTTP status is 200 regardless of the findings.',
-    answer: clusterHealth,
+    response: clusterHealth,
     handle: ({ client, signal }) => client.admin.clusterHealth({ signal }),
   }),
   endpoint({
@@ -125,7 +125,7 @@ export const clusterEndpoints = [
     path: '/api/brokers',
     tag,
     summary: 'List the brokers, by id',
-    answer: brokerList,
+    response: brokerList,
     handle: async ({ client, signal }) => ({
       brokers: byId((await client.admin.metadata({ signal })).brokers),
     }),
@@ -170,7 +170,7 @@ export const clusterEndpoints = [
     path: '/api/features',
     tag,
     summary: "Show the cluster's feature level and the levels that each broker supports",
-    answer: features,
+    response: features,
     handle: ({ client, signal }) => client.admin.describeFeatures({ signal }),
   }),
   endpoint({
@@ -181,10 +181,10 @@ export const clusterEndpoints = [
     summary: 'Finalize a feature level',
     description: 'Afterwards, you cannot go back to a release that does not support this level.',
     body: v.strictObject({
-      level: s.noted(v.optional(s.whole(0)), 'Default: the highest level that all brokers support.'),
+      level: s.noted(v.optional(s.integer(0)), 'Default: the highest level that all brokers support.'),
       validateOnly: s.validateOnly,
     }),
-    answer: v.object({ before: v.number(), finalized: v.number() }),
+    response: v.object({ before: v.number(), finalized: v.number() }),
     handle: async ({ client: { admin }, body: { level, validateOnly }, signal }) => {
       const { finalized: before = 0, available } = await admin.describeFeatures({ signal });
       const wanted = level ?? available;

@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { alterConfigs } from '../../../admin/alter-configs.ts';
 import { FlotillaError } from '../../../base/errors.ts';
-import { quoted } from '../../../base/shown.ts';
+import { quoted } from '../../../base/format-value.ts';
 import { type ConfigOwner, configSources } from '../../../client/index.ts';
 import { type Endpoint, endpoint } from '../endpoint.ts';
 import * as s from './shapes.ts';
@@ -52,7 +52,7 @@ function endpointsOf<Input extends v.ObjectEntries>(
       id: `describe${kind}Configs`,
       method: 'GET',
       summary: `List the settings of ${whose}, and where each value comes from`,
-      answer: configDescription,
+      response: configDescription,
       handle: ({ client, input, signal }) => client.admin.describeConfigs(ownerOf(input), { signal }),
     }),
     endpoint({

@@ -29,24 +29,24 @@ export type Imported = v.InferOutput<typeof imported>;
 type TopicSpec = v.InferOutput<typeof topicSpec>;
 
 interface Change {
-  readonly says: string;
-  make(options: ChangeOptions): Promise<unknown>;
+  readonly description: string;
+  apply(options: ChangeOptions): Promise<unknown>;
 }
 
 function topicChanges(admin: Admin, spec: TopicSpec, present: TopicSummary | undefined): Change[] {
   const { name, partitions = 0, configs = {} } = spec;
-  if (present === undefined) return [{ says: `Create the topic ${name}`, make: (options) => admin.createTopic(spec, options) }];
+  if (present === undefined) return [{ description: `Create the topic ${name}`, apply: (options) => admin.createTopic(spec, options) }];
   const set = Object.fromEntries(Object.entries(configs).filter(([key, value]) => present.configs[key] !== value));
   const changes: Change[] = [];
   if (partitions > present.partitions)
     changes.push({
-      says: `Grow ${name} to ${partitions} partitions`,
-      make: (options) => admin.createPartitions(name, partitions, options),
+      description: `Grow ${name} to ${partitions} partitions`,
+      apply: (options) => admin.createPartitions(name, partitions, options),
     });
   if (Object.keys(set).length > 0)
     changes.push({
-      says: `Set ${Object.keys(set).join(', ')} of ${name}`,
-      make: (options) => admin.alterTopicConfigs(name, { set }, options),
+      description: `Set ${Object.keys(set).join(', ')} of ${name}`,
+      apply: (options) => admin.alterTopicConfigs(name, { set }, options),
     });
   return changes;
 }
@@ -67,8 +67,8 @@ async function aclChanges(admin: Admin, specs: readonly unknown[], signal: Abort
   if (specs.length === 0) return [];
   const present = new Set((await admin.acls.list({}, { signal })).map(aclKey));
   const added = specs.map((spec, at) => normalizeAcl(spec as AclSpec, `acls[${at}]`)).filter((each) => !present.has(aclKey(each)));
-  const make = () => admin.acls.create(added, { signal });
-  return added.length === 0 ? [] : [{ says: `Add ${added.length} of ${specs.length} ACLs`, make }];
+  const apply = () => admin.acls.create(added, { signal });
+  return added.length === 0 ? [] : [{ description: `Add ${added.length} of ${specs.length} ACLs`, apply }];
 }
 
 async function quotaChanges(admin: Admin, quotas: readonly Quota[], signal: AbortSignal): Promise<Change[]> {
@@ -78,20 +78,20 @@ async function quotaChanges(admin: Admin, quotas: readonly Quota[], signal: Abor
     const key = entityKey(normalizeQuotaEntity(entity));
     const changed = quotaKeys.filter((name) => values[name] !== undefined && values[name] !== present.get(key)?.[name]);
     const set = withoutUndefined(values);
-    const make = () => admin.quotas.alter(entity, { set }, { signal });
-    return changed.length === 0 ? [] : [{ says: `Set ${changed.join(', ')} of ${key}`, make }];
+    const apply = () => admin.quotas.alter(entity, { set }, { signal });
+    return changed.length === 0 ? [] : [{ description: `Set ${changed.join(', ')} of ${key}`, apply }];
   });
 }
 
 /** If a change fails, the error names it. */
-function makeAll(changes: readonly Change[], options: ChangeOptions): Promise<void> {
+function applyAll(changes: readonly Change[], options: ChangeOptions): Promise<void> {
   const state = options.validateOnly
     ? 'Nothing was changed.'
     : 'Other changes may have been made. Send the same request again to apply the rest.';
-  return concurrently(changes, MAX_CONCURRENT_CHANGES, async ({ says, make }) => {
-    await make(options).catch((error: unknown) => {
+  return concurrently(changes, MAX_CONCURRENT_CHANGES, async ({ description, apply }) => {
+    await apply(options).catch((error: unknown) => {
       throw error instanceof FlotillaError
-        ? new FlotillaError(error.code, `${says}: ${error.message.replace(/\.$/, '')}. ${state}`)
+        ? new FlotillaError(error.code, `${description}: ${error.message.replace(/\.$/, '')}. ${state}`)
         : error;
     });
   });
@@ -112,7 +112,7 @@ export const definitionEndpoints = [
     summary: 'Export the topics with their settings, the ACLs and the quotas',
     description: 'The export contains no passwords, no records and no internal topics.',
     input: { only: s.noted(v.optional(v.array(v.picklist(parts))), 'Default: all three.') },
-    answer: definitions,
+    response: definitions,
     handle: async ({ client: { admin }, input: { only = parts }, signal }) => ({
       topics: only.includes('topics')
         ? (await admin.listTopics({ signal }))
@@ -138,17 +138,20 @@ export const definitionEndpoints = [
       quotas: v.optional(s.listOf(quota), []),
       validateOnly: s.validateOnly,
     }),
-    answer: imported,
+    response: imported,
     handle: async ({ client: { admin }, input, body, signal }) => {
       checkOnce(body.topics);
       const present = new Map((await admin.listTopics({ internal: true, signal })).map((topic) => [topic.name, summaryOf(topic)]));
       const ofTopics = body.topics.flatMap((spec) => topicChanges(admin, spec, present.get(spec.name)));
       const [ofQuotas, ofAcls] = await Promise.all([quotaChanges(admin, body.quotas, signal), aclChanges(admin, body.acls, signal)]);
-      await makeAll(ofTopics, { validateOnly: true, signal });
+      await applyAll(ofTopics, { validateOnly: true, signal });
       // ACLs come last, because they may remove the caller's permission to do the rest.
       const steps = [ofTopics, ofQuotas, ofAcls];
-      if (!input.validateOnly && !body.validateOnly) for (const changes of steps) await makeAll(changes, { signal });
-      return { changes: steps.flat().map(({ says }) => says), kept: body.topics.flatMap((spec) => keptOf(spec, present.get(spec.name))) };
+      if (!input.validateOnly && !body.validateOnly) for (const changes of steps) await applyAll(changes, { signal });
+      return {
+        changes: steps.flat().map(({ description }) => description),
+        kept: body.topics.flatMap((spec) => keptOf(spec, present.get(spec.name))),
+      };
     },
   }),
 ];

@@ -1,6 +1,6 @@
 /** Consumer groups: their members, lag and committed offsets. */
 import * as v from 'valibot';
-import { describeIfThere, isChosen, looksLikeTime, planReset } from '../../../admin/group-reset.ts';
+import { describeIfExists, isChosen, looksLikeTime, planReset } from '../../../admin/group-reset.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { endpoint } from '../endpoint.ts';
 import * as s from './shapes.ts';
@@ -57,12 +57,12 @@ export const groupDescription = v.object({
 
 const chosen = s.listOf(v.string(), 1_000);
 export const resetRequest = v.strictObject({
-  to: v.optional(s.place),
+  to: v.optional(s.offsetSpec),
   shift: s.noted(
     v.optional(v.pipe(v.number(), v.safeInteger())),
     'Moves each committed offset by this amount. A negative value moves back.',
   ),
-  offsets: v.optional(s.listOf(v.strictObject({ topic: v.string(), partition: s.whole(0), offset: s.offset }))),
+  offsets: v.optional(s.listOf(v.strictObject({ topic: v.string(), partition: s.integer(0), offset: s.offset }))),
   topics: s.noted(v.optional(chosen), 'Each is `TOPIC` or `TOPIC/PARTITION`. Default: all partitions with a committed offset.'),
   evictMembers: s.noted(s.flag, 'Reset even if the group has members. They rejoin and start at the new offsets.'),
   validateOnly: s.noted(s.flag, 'Shows the offsets before and after, and changes nothing.'),
@@ -76,7 +76,7 @@ const plannedReset = v.object({
   start: v.number(),
   end: v.number(),
 });
-export const resetAnswer = v.object({
+export const resetResponse = v.object({
   members: s.noted(v.number(), 'A group with members needs `evictMembers`.'),
   offsets: v.array(plannedReset),
 });
@@ -84,7 +84,7 @@ export const resetAnswer = v.object({
 export type GroupSummary = v.InferOutput<typeof groupSummary>;
 export type GroupDescription = v.InferOutput<typeof groupDescription>;
 export type ResetRequest = v.InferInput<typeof resetRequest>;
-export type ResetAnswer = v.InferOutput<typeof resetAnswer>;
+export type ResetResponse = v.InferOutput<typeof resetResponse>;
 
 export const groupEndpoints = [
   endpoint({
@@ -94,7 +94,7 @@ export const groupEndpoints = [
     tag,
     summary: 'List the groups that the caller may describe, by name',
     input: s.paging,
-    answer: groupList,
+    response: groupList,
     handle: async ({ client, input, signal }) => {
       const { page, total } = s.pageOf(await client.admin.groups.list({ signal }), ({ group }) => group, input);
       return { groups: page, total };
@@ -107,7 +107,7 @@ export const groupEndpoints = [
     tag,
     summary: 'Describe a group, with its members, offsets and lag',
     input: { ...input, lag: s.noted(v.optional(v.boolean(), true), 'The lag needs a leader for each partition. `false` leaves it out.') },
-    answer: groupDescription,
+    response: groupDescription,
     handle: async ({ client: { admin }, input, signal }) => {
       const group = await admin.groups.describe(input.group, { signal });
       return { ...group, partitions: input.lag ? await admin.groups.lag(group, { signal }) : [] };
@@ -131,12 +131,12 @@ export const groupEndpoints = [
     description: 'Give one of `to`, `shift` and `offsets`. A group that does not exist is created.',
     input,
     body: resetRequest,
-    answer: resetAnswer,
+    response: resetResponse,
     handle: async ({ client: { admin }, input: { group }, body: { evictMembers, validateOnly, ...wish }, signal }) => {
       if ([wish.to, wish.shift, wish.offsets].filter((way) => way !== undefined).length !== 1)
         throw new FlotillaError('INVALID_REQUEST', 'Give exactly one of to, shift and offsets.');
       const to = wish.to === undefined ? undefined : s.whereOf(wish.to, 'to');
-      const before = await describeIfThere(admin, group, { signal });
+      const before = await describeIfExists(admin, group, { signal });
       const offsets = await planReset(admin, before?.offsets ?? [], { ...wish, to }, { signal });
       if (offsets.length === 0)
         throw new FlotillaError('INVALID_REQUEST', 'The group has no committed offsets there. Set "to" with "topics", or set "offsets".');
@@ -153,7 +153,7 @@ export const groupEndpoints = [
     tag,
     summary: "Delete a group's offsets for topics that it no longer consumes",
     input: { ...input, topic: s.noted(chosen, '`TOPIC` or `TOPIC/PARTITION`. It may be repeated. An empty value selects deleted topics.') },
-    answer: v.object({ deleted: v.number() }),
+    response: v.object({ deleted: v.number() }),
     handle: async ({ client: { admin }, input: { group, topic }, signal }) => {
       const offsets = (await admin.groups.describe(group, { signal })).offsets.filter((offset) => isChosen(offset, topic));
       await admin.groups.deleteOffsets(group, offsets, { signal });

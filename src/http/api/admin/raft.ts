@@ -101,9 +101,9 @@ export const raftEndpoints = [
       topic: s.maybeString,
       problems: s.noted(s.flag, 'Only groups that have a problem.'),
       offset: s.paging.offset,
-      limit: v.optional(s.whole(1, 1_000), 100),
+      limit: v.optional(s.integer(1, 1_000), 100),
     },
-    answer: raftGroupList,
+    response: raftGroupList,
     handle: async ({ client, input: { topic, problems, offset, limit }, signal }) => {
       const groups: ReturnType<typeof raftGroupJson>[] = [];
       let seen = 0;
@@ -121,7 +121,7 @@ export const raftEndpoints = [
     path: '/api/raft/metadata',
     tag,
     summary: 'Describe the Raft group of the metadata, as each replica sees it',
-    answer: raftGroup,
+    response: raftGroup,
     handle: async ({ client, signal }) => raftGroupJson(await client.admin.describeRaftGroup('metadata', { signal })),
   }),
   endpoint({
@@ -130,8 +130,8 @@ export const raftEndpoints = [
     path: '/api/raft/{topic}/{partition}',
     tag,
     summary: 'Describe the Raft group of a partition, as each replica sees it',
-    input: { topic: v.string(), partition: s.whole(0) },
-    answer: raftGroup,
+    input: { topic: v.string(), partition: s.integer(0) },
+    response: raftGroup,
     handle: async ({ client, input, signal }) =>
       raftGroupJson(await client.admin.describeRaftGroup(`${input.topic}/${input.partition}`, { signal })),
   }),
@@ -141,7 +141,7 @@ export const raftEndpoints = [
     path: '/api/scrub',
     tag,
     summary: "Show the results of each broker's scrub for damaged segments",
-    answer: scrubReport,
+    response: scrubReport,
     handle: async ({ client, signal }) => scrubJson(await client.admin.scrub({ now: false }, { signal })),
   }),
   endpoint({
@@ -151,7 +151,7 @@ export const raftEndpoints = [
     tag,
     summary: 'Start a scrub for damaged segments on every broker',
     body: v.strictObject({}),
-    answer: scrubReport,
+    response: scrubReport,
     handle: async ({ client, signal }) => scrubJson(await client.admin.scrub({ now: true }, { signal })),
   }),
 ];

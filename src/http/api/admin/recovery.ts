@@ -7,7 +7,7 @@ import * as s from './shapes.ts';
 const tag = 'Replicas';
 
 const candidate = v.strictObject({
-  brokerId: s.whole(0),
+  brokerId: s.integer(0),
   replicaId: s.offset,
   endOffset: v.optional(s.offset),
   lastIndex: v.optional(s.offset),
@@ -19,8 +19,8 @@ export const recoveryPlan = v.strictObject({
   group: v.string(),
   topic: v.string(),
   topicId: v.pipe(v.string(), v.regex(/^[0-9a-f]{32}$/)),
-  partition: s.whole(0),
-  generation: s.whole(0),
+  partition: s.integer(0),
+  generation: s.integer(0),
   term: s.offset,
   replicas: s.noted(v.array(candidate), 'Sorted best first.'),
   survivor: s.noted(
@@ -40,7 +40,7 @@ export const recoveryEndpoints = [
     path: '/api/recoveries',
     tag,
     summary: 'Plan the recovery of all partitions that cannot elect a leader',
-    answer: v.object({ plans: v.array(recoveryPlan) }),
+    response: v.object({ plans: v.array(recoveryPlan) }),
     handle: async ({ client, signal }) => {
       const plans: Plan[] = [];
       for await (const plan of client.admin.planRecoveries({ signal })) plans.push(plan);
@@ -55,10 +55,10 @@ export const recoveryEndpoints = [
     summary: 'Show which replica a partition could recover from, and what would be lost',
     input: {
       topic: v.string(),
-      partition: s.whole(0),
+      partition: s.integer(0),
       from: s.noted(v.optional(s.brokerId), 'The broker whose replica to recover from. Default: the one with the best replica.'),
     },
-    answer: recoveryPlan,
+    response: recoveryPlan,
     handle: ({ client, input: { topic, partition, from }, signal }) => client.admin.planRecovery(`${topic}/${partition}`, { from, signal }),
   }),
   endpoint({

@@ -6,7 +6,7 @@ import { preferredTransfers, transferAll } from '../../../admin/preferred-leader
 import { moveStatuses, movesAway, reassignmentProgress } from '../../../admin/reassignment-progress.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import type { Admin } from '../../../client/index.ts';
-import { LEAST_LOAD } from '../../../controller/leader-spread.ts';
+import { MIN_LOAD } from '../../../controller/leader-spread.ts';
 import { MAX_REASSIGNMENTS } from '../../../controller/reassignment.ts';
 import { type BalanceMove, planBalance } from '../../../controller/replica-balance.ts';
 import { endpoint } from '../endpoint.ts';
@@ -17,7 +17,7 @@ const tag = 'Replicas';
 /** The planner runs on the broker's event loop, and its run time is quadratic in the number of replicas. */
 const MAX_PLANNED_REPLICAS = 2_000;
 
-const partition = { topic: v.string(), partition: s.whole(0) };
+const partition = { topic: v.string(), partition: s.integer(0) };
 const brokerIds = s.listOf(s.brokerId, 1_000);
 const reassignment = v.strictObject({
   ...partition,
@@ -114,7 +114,7 @@ export const replicaEndpoints = [
     summary: 'Hand partitions back to their preferred leaders',
     description: 'Returns the partitions that had another leader. A partition whose transfer failed has an `error`.',
     body: v.strictObject({ partitions: s.noted(v.optional(s.listOf(v.strictObject(partition))), 'Default: all.') }),
-    answer: election,
+    response: election,
     handle: async ({ client: { admin }, body, signal }) => ({
       transfers: await transferAll(admin, await preferredTransfers(admin, body.partitions, { signal }), { signal }),
     }),
@@ -125,7 +125,7 @@ export const replicaEndpoints = [
     path: '/api/reassignments',
     tag,
     summary: 'List the reassignments in progress',
-    answer: reassignmentList,
+    response: reassignmentList,
     handle: async ({ client, signal }) => ({ partitions: await reassignmentProgress(client.admin, { signal }) }),
   }),
   endpoint({
@@ -149,7 +149,7 @@ export const replicaEndpoints = [
       partitions: s.noted(v.optional(s.listOf(v.strictObject({ ...partition, topicId: s.topicId }), MAX_REASSIGNMENTS)), 'Default: all.'),
       validateOnly: s.validateOnly,
     }),
-    answer: v.object({ cancelled: v.number() }),
+    response: v.object({ cancelled: v.number() }),
     handle: async ({ client: { admin }, body: { partitions, validateOnly }, signal }) => {
       const chosen = partitions ?? (await admin.listReassignments([], { signal })).filter(movesAway);
       for (let from = 0; from < chosen.length; from += MAX_REASSIGNMENTS)
@@ -164,7 +164,7 @@ export const replicaEndpoints = [
     tag,
     summary: 'Plan the moves that put the replicas of some topics on some brokers',
     input: { topic: someTopics, broker: brokerIds },
-    answer: replicaPlan,
+    response: replicaPlan,
     handle: async ({ client, input, signal }) => {
       const layout = await layoutToPlan(client.admin, input.topic, signal);
       return planJson(layout, planBalance(...evacuationInput(layout, [...new Set(input.broker)]), { evacuate: true, byBytes: false }));
@@ -180,10 +180,10 @@ export const replicaEndpoints = [
       topic: s.noted(v.optional(someTopics), 'Only these topics are counted and moved. Default: all.'),
       broker: s.noted(v.optional(brokerIds), 'Replicas move only between these brokers. Default: all live, active brokers.'),
     },
-    answer: replicaPlan,
+    response: replicaPlan,
     handle: async ({ client, input, signal }) => {
       const layout = await layoutToPlan(client.admin, input.topic, signal);
-      return planJson(layout, planBalance(...balanceInput(layout, input.broker, LEAST_LOAD)));
+      return planJson(layout, planBalance(...balanceInput(layout, input.broker, MIN_LOAD)));
     },
   }),
 ];

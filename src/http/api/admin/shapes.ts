@@ -14,19 +14,19 @@ export function deprecated<Shape extends v.GenericSchema>(shape: Shape, successo
   return v.pipe(noted(shape, `Deprecated. Use \`${successor}\`.`), v.metadata({ deprecated: true }));
 }
 
-export function whole(least: number, most = 2 ** 31 - 1) {
-  return v.pipe(v.number(), v.integer(), v.minValue(least), v.maxValue(most));
+export function integer(min: number, max = 2 ** 31 - 1) {
+  return v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max));
 }
 
 /** The most items in a list of a request. */
 export const MAX_ITEMS = 10_000;
 
-export function listOf<Item extends v.GenericSchema>(item: Item, most = MAX_ITEMS) {
-  return v.pipe(v.array(item), v.maxLength(most));
+export function listOf<Item extends v.GenericSchema>(item: Item, max = MAX_ITEMS) {
+  return v.pipe(v.array(item), v.maxLength(max));
 }
 
-export const offset = whole(0, Number.MAX_SAFE_INTEGER);
-export const brokerId = whole(1);
+export const offset = integer(0, Number.MAX_SAFE_INTEGER);
+export const brokerId = integer(1);
 export const numbers = v.array(v.number());
 export const strings = v.array(v.string());
 export const maybeNumber = v.optional(v.number());
@@ -45,13 +45,13 @@ export function failureJson({ code, message, retriable }: FlotillaError): v.Infe
   return { code, message, retriable };
 }
 
-export const place = noted(
+export const offsetSpec = noted(
   v.union([v.string(), offset, v.strictObject({ offset }), v.strictObject({ time: v.union([v.number(), v.string()]) })]),
   '`beginning` (or `earliest`), `end` (or `latest`), an offset, or `{ "time": … }` in milliseconds since the epoch or as ISO 8601 with a zone.',
 );
 
 /** Throws INVALID_REQUEST. */
-export function whereOf(given: v.InferOutput<typeof place>, name: string): NormalizedOffsetSpec {
+export function whereOf(given: v.InferOutput<typeof offsetSpec>, name: string): NormalizedOffsetSpec {
   if (typeof given === 'number') return { offset: given };
   // Kafka's -1 for the end can also result from a subtraction, and would then delete or skip everything.
   if (typeof given === 'string' && /\d/.test(given))
@@ -62,8 +62,8 @@ export function whereOf(given: v.InferOutput<typeof place>, name: string): Norma
 /** The parameters of a list that may be long. */
 export const paging = {
   search: noted(v.optional(v.string(), ''), 'Only names that contain this text, ignoring case.'),
-  offset: noted(v.optional(whole(0), 0), 'The number of items to skip.'),
-  limit: noted(v.optional(whole(1)), 'The maximum number of items to return. Default: all.'),
+  offset: noted(v.optional(integer(0), 0), 'The number of items to skip.'),
+  limit: noted(v.optional(integer(1)), 'The maximum number of items to return. Default: all.'),
 };
 
 export const total = noted(v.number(), 'The number of matches on all pages.');

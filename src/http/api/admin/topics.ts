@@ -66,8 +66,8 @@ export const topicDescription = v.object({ ...topicInfo.entries, partitions: v.a
 
 export const topicSpec = v.strictObject({
   name: v.string(),
-  partitions: s.noted(v.optional(s.whole(1)), 'Default: `num.partitions`.'),
-  replicas: s.noted(v.optional(s.whole(1)), 'Default: `default.replication.factor`.'),
+  partitions: s.noted(v.optional(s.integer(1)), 'Default: `num.partitions`.'),
+  replicas: s.noted(v.optional(s.integer(1)), 'Default: `default.replication.factor`.'),
   configs: v.optional(s.givenSettings),
 });
 
@@ -101,7 +101,7 @@ async function partitionsOf(admin: Admin, topic: string, only: number | undefine
   return (only === undefined ? partitions : [{ partition: only }]).map(({ partition }) => ({ topic, partition }));
 }
 
-const onePartition = s.noted(v.optional(s.whole(0)), 'Default: all partitions.');
+const onePartition = s.noted(v.optional(s.integer(0)), 'Default: all partitions.');
 
 const createPartitions = endpoint({
   id: 'createPartitions',
@@ -112,7 +112,7 @@ const createPartitions = endpoint({
   description: 'Records with a key may go to other partitions than before.',
   input,
   body: v.strictObject({
-    partitions: s.noted(s.whole(1), 'The new total number of partitions.'),
+    partitions: s.noted(s.integer(1), 'The new total number of partitions.'),
     topicId: s.topicId,
     validateOnly: s.validateOnly,
   }),
@@ -128,7 +128,7 @@ export const topicEndpoints = [
     tag,
     summary: 'List the topics that the caller may describe, by name',
     input: { ...s.paging, internal: s.noted(s.flag, 'Include internal topics.') },
-    answer: topicList,
+    response: topicList,
     handle: async ({ client, input, signal }) => {
       const { page, total } = s.pageOf(await client.admin.listTopics({ internal: input.internal, signal }), ({ name }) => name, input);
       return { topics: page.map(summaryOf), total };
@@ -146,7 +146,7 @@ export const topicEndpoints = [
       ifNotExists: s.noted(s.flag, 'Succeed if a topic with this name already exists, regardless of its settings.'),
       validateOnly: s.validateOnly,
     }),
-    answer: topicInfo,
+    response: topicInfo,
     status: 201,
     handle: ({ client, body, signal }) => client.admin.createTopic(body, { signal }),
   }),
@@ -157,7 +157,7 @@ export const topicEndpoints = [
     tag,
     summary: 'Describe a topic, with the offsets, sizes and load of its partitions',
     input,
-    answer: topicDescription,
+    response: topicDescription,
     handle: async ({ client, input, signal }) => {
       const topic = await client.admin.describeTopic(input.topic, { signal });
       return { ...topic, partitions: topic.partitions.map(partitionJson) };
@@ -182,7 +182,7 @@ export const topicEndpoints = [
     summary: 'Change how many replicas each partition has',
     description: 'Returns once the change is committed. `GET /api/reassignments` shows the progress.',
     input,
-    body: v.strictObject({ replicas: s.whole(1), topicId: s.topicId, validateOnly: s.validateOnly }),
+    body: v.strictObject({ replicas: s.integer(1), topicId: s.topicId, validateOnly: s.validateOnly }),
     handle: ({ client, input, body: { replicas, ...options }, signal }) =>
       client.admin.setReplicationFactor(input.topic, replicas, { ...options, signal }),
   }),
@@ -199,7 +199,7 @@ export const topicEndpoints = [
       partition: onePartition,
       isolation: v.optional(v.picklist(['read_uncommitted', 'read_committed']), 'read_uncommitted'),
     },
-    answer: topicOffsets,
+    response: topicOffsets,
     handle: async ({ client: { admin }, input: { topic, at, partition, isolation }, signal }) => {
       const where = s.whereOf(/\d/.test(at) ? { time: at } : at, 'at');
       const partitions = await partitionsOf(admin, topic, partition, signal);
@@ -215,8 +215,8 @@ export const topicEndpoints = [
     summary: 'Permanently delete the records before a position',
     description: 'Returns the new start offset of each log. After an error, records may already be deleted in some partitions.',
     input,
-    body: v.strictObject({ before: s.place, partition: onePartition }),
-    answer: deletedRecords,
+    body: v.strictObject({ before: s.offsetSpec, partition: onePartition }),
+    response: deletedRecords,
     handle: async ({ client: { admin }, input, body, signal }) => {
       const before = s.whereOf(body.before, 'before');
       const deletions = (await partitionsOf(admin, input.topic, body.partition, signal)).map((each) => ({ ...each, before }));

@@ -29,7 +29,7 @@ export const transactionEndpoints = [
     tag,
     summary: 'List transactional ids, each with its newest transaction',
     input: { ...s.paging, openOnly: s.flag },
-    answer: transactionList,
+    response: transactionList,
     handle: async ({ client, input, signal }) => {
       const all = await client.admin.listTransactions({ openOnly: input.openOnly, signal });
       const { page, total } = s.pageOf(all, ({ transactionalId }) => transactionalId, input);
@@ -43,7 +43,7 @@ export const transactionEndpoints = [
     tag,
     summary: 'Describe a transactional id and its newest transaction',
     input,
-    answer: transaction,
+    response: transaction,
     handle: ({ client, input, signal }) => client.admin.describeTransaction(input.transactionalId, { signal }),
   }),
   endpoint({
@@ -54,7 +54,7 @@ export const transactionEndpoints = [
     summary: 'Abort the open transaction of an id',
     input,
     body: v.strictObject({}),
-    answer: v.object({ aborted: s.noted(v.boolean(), 'False if no transaction was open.') }),
+    response: v.object({ aborted: s.noted(v.boolean(), 'False if no transaction was open.') }),
     handle: async ({ client, input, signal }) => ({ aborted: await client.admin.abortTransaction(input.transactionalId, { signal }) }),
   }),
 ];

@@ -6,7 +6,7 @@ import { readCursor } from '../records/cursor.ts';
 import { EVENT_STREAM, eventStream } from '../records/events.ts';
 import type { Gateway } from '../records/gateway.ts';
 import { described } from '../records/shapes.ts';
-import { ackBody, clientMessage, commitBody, memberInput, memberMessage, type Place } from './shapes.ts';
+import { ackBody, clientMessage, commitBody, memberInput, memberMessage, type RecordPosition } from './shapes.ts';
 import { serveMember } from './socket.ts';
 import { acknowledge, memberEvents } from './streams.ts';
 
@@ -23,7 +23,7 @@ export const consumeEndpoints: readonly Endpoint[] = [
       'The event `ready` has the id of the stream. Each record is a `message` event. `assigned`, `revoking` and `lost` name partitions. ' +
       'An error ends the stream with a `failure` event. The member leaves its group when the connection ends.',
     input: memberInput,
-    gives: [EVENT_STREAM],
+    produces: [EVENT_STREAM],
     handle: (request) => eventStream(request, (gateway) => memberEvents(gateway, request.input)),
   }),
   endpoint({
@@ -35,7 +35,7 @@ export const consumeEndpoints: readonly Endpoint[] = [
     description: "Only the stream's principal may call this, and only on the stream's broker. It returns once the records are committed.",
     input: { stream: v.string() },
     body: ackBody,
-    answer: v.object({
+    response: v.object({
       acknowledged: described(
         v.number(),
         'The number of newly acknowledged records. The others were already acknowledged or now belong to another member.',
@@ -65,13 +65,13 @@ export const consumeEndpoints: readonly Endpoint[] = [
     body: commitBody,
     handle: async (request) => {
       const { client, input, body, signal } = request;
-      const offsets = 'offsets' in body ? body.offsets : await placesOf(request, body.topic, body.cursor);
+      const offsets = 'offsets' in body ? body.offsets : await positionsOf(request, body.topic, body.cursor);
       await client.admin.groups.resetOffsets(input.group, offsets, { signal });
     },
   }),
 ];
 
-async function placesOf({ client, signal }: Gateway, topic: string, text: string): Promise<Place[]> {
+async function positionsOf({ client, signal }: Gateway, topic: string, text: string): Promise<RecordPosition[]> {
   const { isBackward, offsets } = readCursor((await client.admin.describeTopic(topic, { signal })).topicId, text);
   if (isBackward) throw new FlotillaError('INVALID_REQUEST', 'This cursor leads to older records. Give the one named newer.');
   return Array.from(offsets, ([partition, offset]) => ({ topic, partition, offset }));

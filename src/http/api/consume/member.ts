@@ -12,7 +12,7 @@ import {
 import { Decoder, sizeOf } from '../records/decoding.ts';
 import type { Gateway } from '../records/gateway.ts';
 import { CREDIT_BYTES, inChunks } from '../records/scan.ts';
-import { DEFAULT_ACK_TIMEOUT_MS, DEFAULT_WINDOW, type MemberInput, type MemberMessage, type Place } from './shapes.ts';
+import { DEFAULT_ACK_TIMEOUT_MS, DEFAULT_WINDOW, type MemberInput, type MemberMessage, type RecordPosition } from './shapes.ts';
 
 /** A window is also full at this size, since the client has to hold it. */
 const WINDOW_BYTES = 8 * 1024 * 1024;
@@ -67,8 +67,8 @@ export class Member implements AsyncDisposable {
    * error.
    */
   async *messages(): AsyncGenerator<MemberMessage> {
-    const room = () => this.#room;
-    const chunks = inChunks(this.#subscription, (record) => sizeOf(plainOf(record)), room);
+    const windowLeft = () => this.#windowLeft;
+    const chunks = inChunks(this.#subscription, (record) => sizeOf(plainOf(record)), windowLeft);
     let isFetching = false;
     let fetched: Promise<IteratorResult<ReceivedRecord[]>> | undefined;
     while (!this.#isLeaving) {
@@ -79,8 +79,8 @@ export class Member implements AsyncDisposable {
         const next = await fetched;
         if (next.done) throw new FlotillaError('BROKER_NOT_AVAILABLE', 'This broker is stopping. Connect again.');
         [fetched, isFetching] = [undefined, false];
-        yield await this.#handOut(next.value);
-      } else if (!isFetching && this.#room > 0) {
+        yield await this.#deliver(next.value);
+      } else if (!isFetching && this.#windowLeft > 0) {
         isFetching = true;
         const fetching = chunks.next();
         const settled = () => {
@@ -97,10 +97,10 @@ export class Member implements AsyncDisposable {
   }
 
   /** Returns how many of the records were still unacknowledged. The next commit sends the acknowledgements to the group. */
-  acknowledge(places: readonly Place[]): number {
+  acknowledge(positions: readonly RecordPosition[]): number {
     let count = 0;
-    for (const place of places) {
-      const handle = this.#forget(keyOf(place));
+    for (const position of positions) {
+      const handle = this.#forget(keyOf(position));
       if (handle === undefined || handle.revoked) continue;
       handle.ack();
       count++;
@@ -110,14 +110,14 @@ export class Member implements AsyncDisposable {
     return count;
   }
 
-  /** Throws a commit error. With `places`, it ignores the refusal of a partition that is not among them. */
-  async commit(signal: AbortSignal, places?: readonly Place[]): Promise<void> {
+  /** Throws a commit error. With `positions`, it ignores the refusal of a partition that is not among them. */
+  async commit(signal: AbortSignal, positions?: readonly RecordPosition[]): Promise<void> {
     try {
       await this.#subscription.commit({ signal });
     } catch (error) {
-      if (!(error instanceof PartialCommitError) || places === undefined) throw error;
+      if (!(error instanceof PartialCommitError) || positions === undefined) throw error;
       const refused = new Set(error.partitions.map(({ topic, partition }) => `${topic} ${partition}`));
-      if (places.some(({ topic, partition }) => refused.has(`${topic} ${partition}`))) throw error;
+      if (positions.some(({ topic, partition }) => refused.has(`${topic} ${partition}`))) throw error;
     }
   }
 
@@ -133,11 +133,11 @@ export class Member implements AsyncDisposable {
     return this.#subscription.close();
   }
 
-  get #room(): number {
+  get #windowLeft(): number {
     return this.#unacknowledgedBytes >= WINDOW_BYTES ? 0 : (this.#input.window ?? DEFAULT_WINDOW) - this.#unacknowledged.size;
   }
 
-  async #handOut(chunk: readonly ReceivedRecord[]): Promise<MemberMessage> {
+  async #deliver(chunk: readonly ReceivedRecord[]): Promise<MemberMessage> {
     const records = await this.#decoder.show(chunk.map(plainOf));
     if (this.#input.ack === 'on-send') {
       for (const record of chunk) record.ack();
@@ -165,11 +165,11 @@ export class Member implements AsyncDisposable {
 
   #rebalanced({ kind, partitions }: RebalanceEvent): void {
     this.#notices.push({ type: kind, partitions: [...partitions] });
-    this.#forgetGone();
+    this.#forgetRevoked();
   }
 
   /** Records of partitions that now belong to another member do not count against the window. */
-  #forgetGone(): void {
+  #forgetRevoked(): void {
     for (const [key, { handle }] of this.#unacknowledged) if (handle.revoked) this.#forget(key);
     this.#watch(false);
     this.#wake();
@@ -184,7 +184,7 @@ export class Member implements AsyncDisposable {
     if (this.#unacknowledged.size === 0) return;
     const { ackTimeoutMs = DEFAULT_ACK_TIMEOUT_MS } = this.#input;
     this.#timer ??= setTimeout(() => {
-      this.#forgetGone();
+      this.#forgetRevoked();
       if (this.#unacknowledged.size === 0) return;
       const what = `No record was acknowledged for ${ackTimeoutMs} ms, so ${this.#unacknowledged.size} will be delivered again.`;
       this.#late.abort(new FlotillaError('REQUEST_TIMED_OUT', `${what} Acknowledge each record, raise ackTimeoutMs, or use ack=on-send.`));
@@ -192,7 +192,7 @@ export class Member implements AsyncDisposable {
   }
 }
 
-function keyOf({ topic, partition, offset }: Place): string {
+function keyOf({ topic, partition, offset }: RecordPosition): string {
   return `${topic} ${partition} ${offset}`;
 }
 

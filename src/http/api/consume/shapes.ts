@@ -1,6 +1,6 @@
 /** Request and response shapes of the consumer group endpoints. */
 import * as v from 'valibot';
-import { decodingInput, isolation, optional, partitionNumber, shownRecord, skipUnreadable, whole } from '../records/shapes.ts';
+import { decodingInput, integer, isolation, optional, partitionNumber, shownRecord, skipUnreadable } from '../records/shapes.ts';
 
 export const DEFAULT_WINDOW = 100;
 const MAX_WINDOW = 5_000;
@@ -14,9 +14,9 @@ export const memberInput = {
     v.picklist(['manual', 'on-send']),
     'Default: manual, which redelivers a record until it is acknowledged. `on-send` commits before sending (at most once).',
   ),
-  window: optional(whole(1, MAX_WINDOW), `The maximum number of unacknowledged records. Default: ${DEFAULT_WINDOW}.`),
+  window: optional(integer(1, MAX_WINDOW), `The maximum number of unacknowledged records. Default: ${DEFAULT_WINDOW}.`),
   ackTimeoutMs: optional(
-    whole(10, 3_600_000),
+    integer(10, 3_600_000),
     `The stream ends if records wait this long and none is acknowledged. Default: ${DEFAULT_ACK_TIMEOUT_MS}.`,
   ),
   isolation: optional(isolation, 'Default: read_uncommitted.'),
@@ -27,10 +27,10 @@ export type MemberInput = v.InferOutput<v.ObjectSchema<typeof memberInput, undef
 
 const partition = { topic: v.string(), partition: partitionNumber };
 /** A complete record also matches this shape. */
-const place = v.object({ ...partition, offset: whole(0) });
-export type Place = v.InferOutput<typeof place>;
+const recordPosition = v.object({ ...partition, offset: integer(0) });
+export type RecordPosition = v.InferOutput<typeof recordPosition>;
 
-const records = v.pipe(v.array(place), v.maxLength(MAX_WINDOW));
+const records = v.pipe(v.array(recordPosition), v.maxLength(MAX_WINDOW));
 export const ackBody = v.strictObject({ records });
 
 export const clientMessage = v.variant('type', [
@@ -52,7 +52,9 @@ export const commitBody = v.union(
       topic: v.string(),
       cursor: v.pipe(v.string(), v.description('The `newer` cursor of the response whose records have been processed.')),
     }),
-    v.strictObject({ offsets: v.pipe(v.array(place), v.minLength(1), v.description('Each offset is that of the next record to read.')) }),
+    v.strictObject({
+      offsets: v.pipe(v.array(recordPosition), v.minLength(1), v.description('Each offset is that of the next record to read.')),
+    }),
   ],
   'Give topic and cursor, or offsets with a topic, a partition and an offset each',
 );

@@ -4,7 +4,7 @@ import type { LocalBroker } from '../local-broker.ts';
 import { eventText } from '../records/events.ts';
 import type { Gateway } from '../records/gateway.ts';
 import { Member } from './member.ts';
-import type { MemberInput, Place } from './shapes.ts';
+import type { MemberInput, RecordPosition } from './shapes.ts';
 
 /** Keyed by broker, because one process may run several. Each entry has an open connection, so the connection limit bounds the size. */
 const streams = new WeakMap<LocalBroker, Map<string, Member>>();
@@ -22,7 +22,11 @@ export async function* memberEvents(gateway: Gateway, input: MemberInput): Async
 }
 
 /** Resolves after the commit, with the number of newly acknowledged records. Throws RESOURCE_NOT_FOUND or a commit error. */
-export async function acknowledge({ broker, caller, signal }: Gateway, stream: string, places: readonly Place[]): Promise<number> {
+export async function acknowledge(
+  { broker, caller, signal }: Gateway,
+  stream: string,
+  positions: readonly RecordPosition[],
+): Promise<number> {
   const member = streams.get(broker)?.get(stream);
   if (member?.principal !== caller.principal) {
     const own = broker.id;
@@ -33,7 +37,7 @@ export async function acknowledge({ broker, caller, signal }: Gateway, stream: s
         : `That stream is on broker ${named}, and this is broker ${own}. Send the request there, or use a WebSocket.`;
     throw new FlotillaError('RESOURCE_NOT_FOUND', message);
   }
-  const count = member.acknowledge(places);
-  await member.commit(signal, places);
+  const count = member.acknowledge(positions);
+  await member.commit(signal, positions);
   return count;
 }

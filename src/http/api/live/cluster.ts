@@ -11,14 +11,15 @@ import { type Source, sampled } from './sampled.ts';
 const TIMEOUT_MS = 10_000;
 const name = v.pipe(v.string(), v.nonEmpty(), v.maxLength(32_767));
 
-function question<T>(key: string, ask: (admin: Admin, call: { signal: AbortSignal; timeoutMs: number }) => Promise<T>): Source<T> {
-  return { key, start: (client) => (signal) => ask(client.admin, { signal, timeoutMs: TIMEOUT_MS }) };
+function adminSource<T>(key: string, query: (admin: Admin, call: { signal: AbortSignal; timeoutMs: number }) => Promise<T>): Source<T> {
+  return { key, start: (client) => (signal) => query(client.admin, { signal, timeoutMs: TIMEOUT_MS }) };
 }
 
-const health = question('health', (admin, call) => admin.clusterHealth(call));
-const moves = question('reassignments', async (admin, call) => ({ partitions: await reassignmentProgress(admin, call) }));
-const transactions = question('transactions', (admin, call) => admin.listTransactions({ ...call, openOnly: true }));
-const raft = (group: string) => question(`raft ${group}`, async (admin, call) => raftGroupJson(await admin.describeRaftGroup(group, call)));
+const health = adminSource('health', (admin, call) => admin.clusterHealth(call));
+const moves = adminSource('reassignments', async (admin, call) => ({ partitions: await reassignmentProgress(admin, call) }));
+const transactions = adminSource('transactions', (admin, call) => admin.listTransactions({ ...call, openOnly: true }));
+const raft = (group: string) =>
+  adminSource(`raft ${group}`, async (admin, call) => raftGroupJson(await admin.describeRaftGroup(group, call)));
 
 export const clusterFeeds = [
   feed({ name: 'health', input: {}, open: (request) => sampled(request, health) }),

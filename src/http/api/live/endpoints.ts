@@ -21,7 +21,7 @@ export const liveEndpoints: readonly Endpoint[] = [
     id: 'getOverview',
     path: '/api/overview',
     summary: 'Show the rates of the cluster, its busiest topics, and the groups that are furthest behind',
-    answer: overview,
+    response: overview,
     handle: async (request) => (await oneSample(request, activity)).overview,
   }),
   endpoint({
@@ -29,7 +29,7 @@ export const liveEndpoints: readonly Endpoint[] = [
     id: 'listLags',
     path: '/api/lag',
     summary: 'List all groups with their lag in records and in time',
-    answer: groupLags,
+    response: groupLags,
     handle: async (request) => (await oneSample(request, activity)).groups,
   }),
   endpoint({
@@ -38,7 +38,7 @@ export const liveEndpoints: readonly Endpoint[] = [
     path: '/api/lag/{group}',
     summary: "Show a group's lag by partition, and why it is stuck",
     input: { group: v.string() },
-    answer: groupProgress,
+    response: groupProgress,
     handle: (request) => oneSample(request, progressOf(request.input.group)),
   }),
   endpoint({
@@ -46,7 +46,7 @@ export const liveEndpoints: readonly Endpoint[] = [
     id: 'listLoads',
     path: '/api/load',
     summary: 'List the sizes and rates of all topics',
-    answer: topicLoads,
+    response: topicLoads,
     handle: async (request) => (await oneSample(request, activity)).topics,
   }),
   endpoint({
@@ -55,7 +55,7 @@ export const liveEndpoints: readonly Endpoint[] = [
     path: '/api/load/{topic}',
     summary: "Show a topic's size and rates over time, or zeros if the topic does not exist",
     input: { topic: v.string() },
-    answer: topicRates,
+    response: topicRates,
     handle: (request) => oneSample(request, ratesOf(request.input.topic)),
   }),
 ];

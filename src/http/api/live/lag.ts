@@ -3,7 +3,7 @@ import { formatGroupName as keyOf } from '../../../base/group-name.ts';
 import type { RecordTime, Survey, SurveyedLog, SurveyedPosition } from '../../../client/index.ts';
 
 /** The most timestamps that one round requests. */
-const MAX_ASKED = 2_000;
+const MAX_LOOKUPS = 2_000;
 
 export interface Lag {
   /** Undefined if no leader answered for the partition. */
@@ -12,7 +12,7 @@ export interface Lag {
   readonly lagMs: number | undefined;
 }
 
-interface Place {
+interface TimeLookup {
   readonly key: string;
   readonly log: SurveyedLog;
   readonly offset: number;
@@ -32,18 +32,18 @@ export class LagMeter {
     nowMs: number,
   ): Promise<Lag[][]> {
     const counted = groups.map((positions) => positions.map((position) => count(position, logs.get(keyOf(position)))));
-    const places = new Map<string, Place>();
+    const lookups = new Map<string, TimeLookup>();
     for (const positions of counted) {
       const behind = positions.filter(({ lag = 0 }) => lag > 0).sort((a, b) => (b.lag ?? 0) - (a.lag ?? 0));
       // Stalled positions come first. Then each group's worst partition comes before any group's second worst.
       for (const [rank, { key, log, offset }] of behind.entries())
-        if (log !== undefined && !places.has(key)) places.set(key, { key, log, offset, rank: this.#times.has(key) ? -1 : rank });
+        if (log !== undefined && !lookups.has(key)) lookups.set(key, { key, log, offset, rank: this.#times.has(key) ? -1 : rank });
     }
-    const wanted = [...places.values()].filter((place) => this.#known(place) === undefined).sort((a, b) => a.rank - b.rank);
-    const found = await survey.timestamps(wanted.slice(0, MAX_ASKED));
+    const wanted = [...lookups.values()].filter((lookup) => this.#known(lookup) === undefined).sort((a, b) => a.rank - b.rank);
+    const found = await survey.timestamps(wanted.slice(0, MAX_LOOKUPS));
     const times = Array.from(
-      places,
-      ([key, place]) => [key, { time: found.get(place) ?? this.#known(place), end: place.log.end }] as const,
+      lookups,
+      ([key, lookup]) => [key, { time: found.get(lookup) ?? this.#known(lookup), end: lookup.log.end }] as const,
     );
     this.#times = new Map(times);
     return counted.map((positions) =>
@@ -55,7 +55,7 @@ export class LagMeter {
     );
   }
 
-  #known({ key, log }: Place): RecordTime {
+  #known({ key, log }: TimeLookup): RecordTime {
     const known = this.#times.get(key);
     // A log that has shrunk belongs to a new topic of the same name.
     if (known === undefined || log.end < known.end) return undefined;

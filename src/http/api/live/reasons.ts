@@ -1,6 +1,7 @@
 /** Explains why a group is stuck or lagging. */
+
+import { many } from '../../../base/format-value.ts';
 import { formatGroupName as nameOf } from '../../../base/group-name.ts';
-import { many } from '../../../base/shown.ts';
 import type { GroupDescription, GroupMember } from '../../../client/index.ts';
 import { BEHIND_MS } from './activity.ts';
 import type { PartitionLag, Reason } from './shapes.ts';
@@ -12,9 +13,9 @@ type Group = Pick<GroupDescription, 'state' | 'members'>;
 
 interface Rule {
   readonly kind: string;
-  readonly fits: (partition: PartitionLag, group: Group, nowMs: number) => boolean;
+  readonly matches: (partition: PartitionLag, group: Group, nowMs: number) => boolean;
   /** `where` names the partitions, and `worst` is the one that is furthest behind. */
-  readonly says: (where: string, worst: PartitionLag, group: Group) => string;
+  readonly message: (where: string, worst: PartitionLag, group: Group) => string;
   readonly remedy: string;
 }
 
@@ -26,60 +27,60 @@ const titleOf = (member: GroupMember | undefined) =>
 const rules: readonly Rule[] = [
   {
     kind: 'no-leader',
-    fits: ({ end }) => end === undefined,
-    says: (where) => `No leader answers for ${where}.`,
+    matches: ({ end }) => end === undefined,
+    message: (where) => `No leader answers for ${where}.`,
     remedy: "The cluster's health report shows which broker is missing.",
   },
   {
     kind: 'records-deleted',
-    fits: ({ committed = Infinity, start = 0 }) => committed < start,
-    says: (where) => `Records of ${where} were deleted before the group read them.`,
+    matches: ({ committed = Infinity, start = 0 }) => committed < start,
+    message: (where) => `Records of ${where} were deleted before the group read them.`,
     remedy: 'Consumers continue according to auto.offset.reset, or fail. Reset the offsets, and keep records for longer.',
   },
   {
     kind: 'no-members',
-    fits: ({ lag = 0 }, { members }) => lag > 0 && members.length === 0,
-    says: (where) => `Records are waiting in ${where}, and the group has no members.`,
+    matches: ({ lag = 0 }, { members }) => lag > 0 && members.length === 0,
+    message: (where) => `Records are waiting in ${where}, and the group has no members.`,
     remedy:
       'Start its consumers, or delete the group if nobody needs it. Consumers that pick their own partitions do not count as members.',
   },
   {
     kind: 'open-transaction',
-    fits: (each) => isBehind(each) && (each.committed ?? 0) >= (each.lastStableOffset ?? 0),
-    says: (where) => `An open transaction blocks ${where}. Consumers with read_committed wait for it.`,
+    matches: (each) => isBehind(each) && (each.committed ?? 0) >= (each.lastStableOffset ?? 0),
+    message: (where) => `An open transaction blocks ${where}. Consumers with read_committed wait for it.`,
     remedy: 'It ends when its producer commits or it times out. You can also abort it.',
   },
   {
     kind: 'unassigned',
-    fits: (each, { state }) => isBehind(each) && each.member === undefined && state === 'stable',
-    says: (where) => `No member reads ${where}.`,
+    matches: (each, { state }) => isBehind(each) && each.member === undefined && state === 'stable',
+    message: (where) => `No member reads ${where}.`,
     remedy: 'Subscribe to the topic again, or drop its offsets if the group is done with it.',
   },
   {
     kind: 'standstill',
-    fits: (each, _group, nowMs) =>
+    matches: (each, _group, nowMs) =>
       each.member !== undefined && (each.lagMs ?? 0) > STANDSTILL_MS && nowMs - (each.movedAt ?? nowMs) > STANDSTILL_MS,
-    says: (where, worst, { members }) =>
+    message: (where, worst, { members }) =>
       `The group is stalled in ${where}. ${titleOf(members.find(({ memberId }) => memberId === worst.member))} has not got past offset ${worst.committed} of ${nameOf(worst)}.`,
     remedy:
       "Its handler may hang or fail on that record, or it does not commit. Read the consumer's log. To skip the record, reset the offset.",
   },
   {
     kind: 'too-slow',
-    fits: (each) => isBehind(each) && each.member !== undefined && (each.trend.at(-1) ?? 0) > (each.trend[0] ?? Infinity) + 2,
-    says: (where) => `The group falls further behind in ${where}.`,
+    matches: (each) => isBehind(each) && each.member !== undefined && (each.trend.at(-1) ?? 0) > (each.trend[0] ?? Infinity) + 2,
+    message: (where) => `The group falls further behind in ${where}.`,
     remedy: 'Make the handler faster, or add members. Members beyond the number of partitions get nothing to do.',
   },
 ];
 
 export function reasonsOf(group: Group, partitions: readonly PartitionLag[], nowMs: number): Reason[] {
-  const byRule = Map.groupBy(partitions, (partition) => rules.find(({ fits }) => fits(partition, group, nowMs)));
+  const byRule = Map.groupBy(partitions, (partition) => rules.find(({ matches }) => matches(partition, group, nowMs)));
   const ofPartitions = rules.flatMap((rule) => {
     const [worst, ...others] = (byRule.get(rule) ?? []).sort((a, b) => (b.lagMs ?? 0) - (a.lagMs ?? 0));
     if (worst === undefined) return [];
     const where = others.length === 0 ? nameOf(worst) : `${nameOf(worst)} and ${many(others.length, 'other partition')}`;
     const at = { topic: worst.topic, partition: worst.partition, offset: worst.committed };
-    return [{ kind: rule.kind, message: rule.says(where, worst, group), remedy: rule.remedy, at }];
+    return [{ kind: rule.kind, message: rule.message(where, worst, group), remedy: rule.remedy, at }];
   });
   return [...reasonsOfMembers(group), ...ofPartitions].map((reason) => ({ ...reason, mend: reason.remedy }));
 }

@@ -7,7 +7,7 @@ import type { Client } from '../../../client/index.ts';
 import { type ErrorBody, errorBody } from '../../errors.ts';
 import type { LocalBroker } from '../local-broker.ts';
 import type { FeedRequest } from './feed.ts';
-import { eventLoopBusyMs, type Pace, type Sample, Sampler } from './sampler.ts';
+import { eventLoopBusyMs, type Sample, Sampler, type SamplerContext } from './sampler.ts';
 
 /** The limit per caller. Above it, the sampler that has been unwatched the longest is dropped with its history. */
 export const MAX_SAMPLERS = 64;
@@ -24,7 +24,7 @@ export interface Source<T> {
 
 type Viewer = Pick<FeedRequest<unknown>, 'client' | 'broker' | 'signal' | 'fresh'>;
 
-const paces = new WeakMap<LocalBroker, Pace>();
+const samplerContexts = new WeakMap<LocalBroker, SamplerContext>();
 const samplers = new WeakMap<Client, Map<string, Sampler<unknown>>>();
 
 /** `view` selects the part of each sample that this feed sends. Throws THROTTLING_QUOTA_EXCEEDED. */
@@ -57,19 +57,19 @@ function samplerOf<T>({ client, broker }: Pick<Viewer, 'client' | 'broker'>, { k
       throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `You are already watching ${MAX_SAMPLERS} different views. Close some.`);
     own.delete(unwatched[0]);
   }
-  const sampler = own.get(key) ?? new Sampler(paceOf(broker), start(client));
+  const sampler = own.get(key) ?? new Sampler(samplerContextOf(broker), start(client));
   own.delete(key);
   own.set(key, sampler);
   return sampler as Sampler<T>;
 }
 
-function paceOf(broker: LocalBroker): Pace {
-  const pace = paces.get(broker) ?? {
+function samplerContextOf(broker: LocalBroker): SamplerContext {
+  const context = samplerContexts.get(broker) ?? {
     environment: broker.environment,
     failureOf: broker.failureOf,
     busyMs: eventLoopBusyMs,
     watched: 0,
   };
-  paces.set(broker, pace);
-  return pace;
+  samplerContexts.set(broker, context);
+  return context;
 }

@@ -19,7 +19,7 @@ export interface Sample<T> {
 }
 
 /** State shared by the samplers of one broker. */
-export interface Pace {
+export interface SamplerContext {
   readonly environment: Pick<Environment, 'after' | 'monotonicMs'>;
   readonly failureOf: (thrown: unknown) => FlotillaError;
   /**
@@ -33,7 +33,7 @@ export interface Pace {
 export const eventLoopBusyMs = () => performance.eventLoopUtilization().active;
 
 export class Sampler<T> {
-  readonly #pace: Pace;
+  readonly #context: SamplerContext;
   readonly #take: (signal: AbortSignal) => Promise<T>;
   readonly #watchers = new Set<() => void>();
   #latest: Sample<T> | undefined;
@@ -44,8 +44,8 @@ export class Sampler<T> {
   /** A watcher needs a sample that starts after the current round. */
   #isOutdated = false;
 
-  constructor(pace: Pace, take: (signal: AbortSignal) => Promise<T>) {
-    this.#pace = pace;
+  constructor(context: SamplerContext, take: (signal: AbortSignal) => Promise<T>) {
+    this.#context = context;
     this.#take = take;
   }
 
@@ -57,7 +57,7 @@ export class Sampler<T> {
   async *watch(signal: AbortSignal, fresh: boolean): AsyncGenerator<Sample<T>> {
     let wake = () => {};
     const watcher = () => wake();
-    const isDue = !this.isWatched && this.#pace.environment.monotonicMs() >= this.#dueMs;
+    const isDue = !this.isWatched && this.#context.environment.monotonicMs() >= this.#dueMs;
     if (isDue) this.#latest = undefined;
     let seen = fresh ? this.#latest : undefined;
     // `finally` is not enough, because a watcher whose socket is stalled never reaches it.
@@ -82,7 +82,7 @@ export class Sampler<T> {
   }
 
   #join(watcher: () => void, fresh: boolean): void {
-    if (!this.isWatched) this.#pace.watched++;
+    if (!this.isWatched) this.#context.watched++;
     this.#watchers.add(watcher);
     if (fresh) this.#dueMs = 0;
     if (this.#round === undefined) this.#plan();
@@ -92,14 +92,14 @@ export class Sampler<T> {
   #leave(watcher: () => void): void {
     watcher();
     if (!this.#watchers.delete(watcher) || this.isWatched) return;
-    this.#pace.watched--;
+    this.#context.watched--;
     this.#timer?.cancel();
     this.#round?.abort();
     this.#round = undefined;
   }
 
   #plan(): void {
-    const { environment } = this.#pace;
+    const { environment } = this.#context;
     this.#timer?.cancel();
     const waitMs = this.#dueMs - environment.monotonicMs();
     if (waitMs > 0) this.#timer = environment.after(waitMs, () => void this.#sample());
@@ -107,7 +107,7 @@ export class Sampler<T> {
   }
 
   async #sample(): Promise<void> {
-    const { environment, busyMs, failureOf } = this.#pace;
+    const { environment, busyMs, failureOf } = this.#context;
     const round = new AbortController();
     this.#round = round;
     this.#isOutdated = false;
@@ -118,7 +118,7 @@ export class Sampler<T> {
     );
     if (round.signal.aborted) return;
     this.#round = undefined;
-    const earnedMs = ((busyMs() - before) * this.#pace.watched) / SHARE;
+    const earnedMs = ((busyMs() - before) * this.#context.watched) / SHARE;
     // The pause at most doubles, because a single round may be slow only due to code loading or garbage collection.
     this.#pauseMs = Math.round(Math.max(LEAST_PAUSE_MS, Math.min(earnedMs, 2 * this.#pauseMs, MOST_PAUSE_MS)));
     const nextInMs = this.#isOutdated ? 0 : this.#pauseMs;

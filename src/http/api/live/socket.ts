@@ -1,7 +1,7 @@
 /** `/api/live`: one WebSocket on which a page subscribes to feeds and leaves them. */
 import * as v from 'valibot';
 import { FlotillaError } from '../../../base/errors.ts';
-import { quoted } from '../../../base/shown.ts';
+import { quoted } from '../../../base/format-value.ts';
 import { errorBody } from '../../errors.ts';
 import { type ApiRequest, type ApiSocket, socketEndpoint } from '../endpoint.ts';
 import { checked, parseJson } from '../input.ts';

@@ -1,6 +1,6 @@
 /** CSV according to RFC 4180: parses uploaded rows and formats downloaded cells. */
 import { FlotillaError } from '../../../base/errors.ts';
-import { quoted } from '../../../base/shown.ts';
+import { quoted } from '../../../base/format-value.ts';
 import { MAX_JSON_BYTES } from './exact-json.ts';
 
 const MAX_COLUMNS = 10_000;

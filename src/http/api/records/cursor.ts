@@ -14,18 +14,21 @@ const CURSOR = /^[no]\.[\da-f]{8}(?:\.\d{1,9}-\d{1,15})*$/;
 const MAX_LENGTH = 300_000;
 
 export function writeCursor(topicId: string, { isBackward, offsets }: Cursor): string {
-  return [isBackward ? 'o' : 'n', topicId.slice(0, 8), ...Array.from(offsets, (place) => place.join('-'))].join('.');
+  return [isBackward ? 'o' : 'n', topicId.slice(0, 8), ...Array.from(offsets, (position) => position.join('-'))].join('.');
 }
 
 /** Throws INVALID_REQUEST. */
 export function readCursor(topicId: string, text: string): Cursor {
   if (text.length > MAX_LENGTH || !CURSOR.test(text))
     throw new FlotillaError('INVALID_REQUEST', 'The cursor is damaged. Pass it exactly as the response returned it.');
-  const [direction, id, ...places] = text.split('.');
+  const [direction, id, ...positions] = text.split('.');
   if (id !== topicId.slice(0, 8))
     throw new FlotillaError(
       'INVALID_REQUEST',
       'The cursor belongs to another topic, or the topic was deleted and created again. Start again without a cursor.',
     );
-  return { isBackward: direction === 'o', offsets: new Map(places.map((place) => place.split('-').map(Number) as [number, number])) };
+  return {
+    isBackward: direction === 'o',
+    offsets: new Map(positions.map((position) => position.split('-').map(Number) as [number, number])),
+  };
 }

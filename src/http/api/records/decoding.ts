@@ -7,7 +7,7 @@ import { loadFormat } from '../../../schema/formats.ts';
 import { type RecordPart, type SchemaName, subjectOf, unframe } from '../../../schema/framing.ts';
 import type { ParsedSchema, SchemaType } from '../../../schema/types.ts';
 import { MAX_JSON_BYTES, parseExact } from './exact-json.ts';
-import { type Gateway, Turn } from './gateway.ts';
+import { type Gateway, TimeSlice } from './gateway.ts';
 import type { GivenSchema, Search, ShownFormat, ShownRecord } from './shapes.ts';
 
 export type Decoding = Pick<Search, 'keyFormat' | 'valueFormat' | 'keySchema' | 'valueSchema' | 'withBytes'>;
@@ -75,7 +75,7 @@ export class Decoder {
       this.#sinceMs = performance.now();
     }
     const shown: ShownRecord[] = [];
-    const turn = new Turn(this.#gateway.signal);
+    const turn = new TimeSlice(this.#gateway.signal);
     this.#shownLength = 0;
     for (const record of records) {
       for (const part of PARTS) {

@@ -1,7 +1,7 @@
 /** Converts keys and values from JSON to bytes: as text, JSON or base64, or with a schema. */
 import { fromLenientBase64 } from '../../../base/base64.ts';
 import { FlotillaError } from '../../../base/errors.ts';
-import { quoted, shown } from '../../../base/shown.ts';
+import { formatValue, quoted } from '../../../base/format-value.ts';
 import { loadFormat } from '../../../schema/formats.ts';
 import { frame, type RecordPart, subjectOf } from '../../../schema/framing.ts';
 import type { ParsedSchema } from '../../../schema/types.ts';
@@ -21,7 +21,7 @@ export const encoders: Readonly<Record<SendFormat, Encode>> = {
 
 function stringOf(value: unknown, format: SendFormat): string {
   if (typeof value === 'string') return value;
-  throw new FlotillaError('INVALID_RECORD', `The format ${format} takes a string, not ${shown(value)}.`);
+  throw new FlotillaError('INVALID_RECORD', `The format ${format} takes a string, not ${formatValue(value)}.`);
 }
 
 function fromText(text: string): Uint8Array {

@@ -27,8 +27,8 @@ export const recordEndpoints: readonly Endpoint[] = [
       'acknowledged. If only some were appended, the error has `sent`, `tried` and `failures`. A record was appended if its index is below `tried` and in no failure.',
     input: shapes.produceInput,
     body: shapes.produceBody,
-    takes: ['application/json', ...FILES, 'application/octet-stream'],
-    answer: shapes.produceAnswer,
+    consumes: ['application/json', ...FILES, 'application/octet-stream'],
+    response: shapes.produceResponse,
     handle: (request) => produce(request, request.input, request.exchange),
   }),
   endpoint({
@@ -40,7 +40,7 @@ export const recordEndpoints: readonly Endpoint[] = [
     description:
       'Without a start position, it returns the newest records. A search that reaches a limit returns what it has found, with cursors to continue.',
     input: { ...topicInput, ...shapes.searchInput },
-    answer: shapes.searchAnswer,
+    response: shapes.searchResponse,
     handle: (request) => search(request, request.input.topic, request.input),
   }),
   endpoint({
@@ -52,7 +52,7 @@ export const recordEndpoints: readonly Endpoint[] = [
     description: WITH_SCHEMAS,
     input: topicInput,
     body: shapes.searchBody,
-    answer: shapes.searchAnswer,
+    response: shapes.searchResponse,
     handle: (request) => search(request, request.input.topic, request.body),
   }),
   endpoint({
@@ -65,7 +65,7 @@ export const recordEndpoints: readonly Endpoint[] = [
       'Without a start position, it sends only new records. Each record is a `message` event. A `position` event has the cursor as its id, and ' +
       'Last-Event-ID resumes there. An error ends the stream with a `failure` event.',
     input: { ...topicInput, ...shapes.tailInput },
-    gives: [EVENT_STREAM],
+    produces: [EVENT_STREAM],
     handle: (request) => {
       const cursor = request.exchange.request.headers['last-event-id'];
       const resumed = typeof cursor === 'string' &&
@@ -82,7 +82,7 @@ export const recordEndpoints: readonly Endpoint[] = [
     description:
       'Without a limit, the file has all matching records, in order within each partition. If a download fails, the connection is cut.',
     input: { ...topicInput, ...shapes.downloadInput },
-    gives: FILES,
+    produces: FILES,
     handle: (request) => download(request, request.input.topic, request.input),
   }),
   endpoint({
@@ -94,7 +94,7 @@ export const recordEndpoints: readonly Endpoint[] = [
     description: WITH_SCHEMAS,
     input: topicInput,
     body: shapes.downloadBody,
-    gives: FILES,
+    produces: FILES,
     handle: (request) => download(request, request.input.topic, request.body),
   }),
   endpoint({
@@ -106,7 +106,7 @@ export const recordEndpoints: readonly Endpoint[] = [
     description: 'It sends nothing. It recognizes the headers of this SDK, Kafka Connect and Spring.',
     input: topicInput,
     body: shapes.redriveRequest,
-    answer: shapes.redrivePreview,
+    response: shapes.redrivePreview,
     handle: (request) => {
       const { socket, headers } = request.exchange.request;
       const { topic } = request.input;
@@ -127,7 +127,7 @@ export const recordEndpoints: readonly Endpoint[] = [
       'If the run stops, the error has `sent`, `destinations` and a `plan` for the rest.',
     input: topicInput,
     body: shapes.redriveRun,
-    answer: shapes.redriveAnswer,
+    response: shapes.redriveResponse,
     handle: (request) => runRedrive(request, request.input.topic, request.body.plan),
   }),
 ];

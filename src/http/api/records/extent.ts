@@ -48,9 +48,9 @@ export async function extentOf(gateway: Gateway, topic: string, bounds: Bounds, 
   const partitions = chosen.map(({ partition, logStartOffset, highWatermark, lastStableOffset }, at) => {
     const end = isolation === 'read_committed' ? lastStableOffset : highWatermark;
     const to = Math.max(logStartOffset, Math.min(end, untilOffset, untilTimed[at] ?? end));
-    const asked = from === 'beginning' ? 0 : (bounds.offset ?? timed[at] ?? to);
+    const requested = from === 'beginning' ? 0 : (bounds.offset ?? timed[at] ?? to);
     // A partition that is missing from a cursor was added later.
-    const start = known === undefined ? Math.min(asked, to) : (known.get(partition) ?? 0);
+    const start = known === undefined ? Math.min(requested, to) : (known.get(partition) ?? 0);
     return { partition, from: logStartOffset, to, start: Math.max(logStartOffset, start) };
   });
   return { topicId, isBackward: cursor?.isBackward ?? from === 'end', partitions };

@@ -11,7 +11,7 @@ export function nextTurn(): Promise<undefined> {
 const TURN_MS = 10;
 
 /** Paces a loop whose steps have an unknown cost. A schema can expand a few bytes into a large value. */
-export class Turn {
+export class TimeSlice {
   readonly #signal: AbortSignal;
   #endMs = performance.now() + TURN_MS;
 

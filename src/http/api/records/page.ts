@@ -13,7 +13,7 @@ export interface Run {
   /** Its matches, in the direction of the search. */
   matches: ConsumerRecord[];
   /** How far the partition has been scanned. After matches were cut off, this is the position before the first of them. */
-  place: number;
+  position: number;
   /** The page has no room for more records of this partition. */
   isCut: boolean;
 }
@@ -28,7 +28,7 @@ export class Page {
   #worst = Number.POSITIVE_INFINITY;
 
   constructor(starts: readonly { readonly partition: number; readonly start: number }[], limit: number, isBackward: boolean) {
-    this.runs = new Map(starts.map(({ partition, start }) => [partition, { partition, matches: [], place: start, isCut: false }]));
+    this.runs = new Map(starts.map(({ partition, start }) => [partition, { partition, matches: [], position: start, isCut: false }]));
     this.#limit = limit;
     this.#isBackward = isBackward;
   }
@@ -65,7 +65,7 @@ export class Page {
     for (const run of this.runs.values()) {
       const [first] = run.matches.splice(counts.get(run) ?? 0);
       if (first === undefined) continue;
-      run.place = this.#isBackward ? first.offset + 1 : first.offset;
+      run.position = this.#isBackward ? first.offset + 1 : first.offset;
       run.isCut = true;
     }
     return kept;

@@ -7,11 +7,11 @@ import { type Exchange, MAX_BODY_BYTES } from '../../exchange.ts';
 import { checked, JSON_TYPES } from '../input.ts';
 import { CsvRows } from './csv.ts';
 import { isObject, MAX_JSON_BYTES, parseExact } from './exact-json.ts';
-import { type Gateway, nextTurn, Turn } from './gateway.ts';
+import { type Gateway, nextTurn, TimeSlice } from './gateway.ts';
 import { linesOf } from './lines.ts';
 import { type GivenSchemas, RecordReader } from './record-reader.ts';
-import { inDoubt, inRounds, type Outcome, type Outgoing, senderOf, sizeOf } from './sender.ts';
-import { type ProduceAnswer, type ProduceInput, type ProduceProgress, recordsToSend } from './shapes.ts';
+import { inRounds, type Outcome, type Outgoing, outcomeUnknown, senderOf, sizeOf } from './sender.ts';
+import { type ProduceInput, type ProduceProgress, type ProduceResponse, recordsToSend } from './shapes.ts';
 
 const LINES = /^application\/(?:x-)?(?:ndjson|jsonl|jsonlines)$/;
 /** The limit for one JSON body. The response has an entry for each record. */
@@ -20,7 +20,7 @@ const MAX_RECORDS = 50_000;
 const envelope = v.strictObject({ ...recordsToSend.entries, records: v.custom<unknown[]>(Array.isArray, 'Give a list of records') });
 
 /** Throws 415, or the errors of the body, the records and the producer. Once sending has begun, an error has a `ProduceProgress`. */
-export async function produce(gateway: Gateway, input: ProduceInput, exchange: Exchange): Promise<ProduceAnswer> {
+export async function produce(gateway: Gateway, input: ProduceInput, exchange: Exchange): Promise<ProduceResponse> {
   const { mediaType } = exchange;
   if (input.keyColumn !== undefined && mediaType !== 'text/csv')
     throw new FlotillaError('INVALID_REQUEST', 'The parameter keyColumn is for a CSV file. Send Content-Type: text/csv.');
@@ -42,7 +42,7 @@ function parseBody(text: string): unknown {
 }
 
 /** Sends one record, a list, or `{ records }`. Nothing is sent unless all can be encoded. */
-export async function produceJson(gateway: Gateway, input: ProduceInput, body: unknown): Promise<ProduceAnswer> {
+export async function produceJson(gateway: Gateway, input: ProduceInput, body: unknown): Promise<ProduceResponse> {
   const isEnvelope = isObject(body) && 'records' in body;
   const { records, ...schemas }: GivenSchemas & { records: readonly unknown[] } = isEnvelope
     ? checked(envelope, body, 'The body')
@@ -51,7 +51,7 @@ export async function produceJson(gateway: Gateway, input: ProduceInput, body: u
     throw new FlotillaError('MESSAGE_TOO_LARGE', `The body has more than ${MAX_RECORDS} records. Send them as application/x-ndjson.`);
   const reader = await RecordReader.open(gateway, input, schemas);
   const outgoing: Outgoing[] = [];
-  const turn = new Turn(gateway.signal);
+  const turn = new TimeSlice(gateway.signal);
   let bytes = 0;
   try {
     for (const record of records) {
@@ -67,10 +67,10 @@ export async function produceJson(gateway: Gateway, input: ProduceInput, body: u
   } catch (error) {
     throw named(error, `Record ${outgoing.length} of the request`, ' Nothing was sent.');
   }
-  return sendWhole(gateway, input.topic, outgoing);
+  return sendAllRecords(gateway, input.topic, outgoing);
 }
 
-async function produceRaw(gateway: Gateway, input: ProduceInput, exchange: Exchange): Promise<ProduceAnswer> {
+async function produceRaw(gateway: Gateway, input: ProduceInput, exchange: Exchange): Promise<ProduceResponse> {
   if ([input.valueSchema, input.valueSubject, input.valueMessage].some((given) => given !== undefined)) {
     const value = parseExact(await exchange.text(MAX_JSON_BYTES), 'The body');
     return produceJson(gateway, input, { value });
@@ -78,10 +78,10 @@ async function produceRaw(gateway: Gateway, input: ProduceInput, exchange: Excha
   if (input.valueFormat !== undefined)
     throw new FlotillaError('INVALID_REQUEST', 'A raw body is sent as it is. Leave out the parameter valueFormat.');
   const value = await exchange.bytes();
-  return sendWhole(gateway, input.topic, [(await RecordReader.open(gateway, input)).withValue(value)]);
+  return sendAllRecords(gateway, input.topic, [(await RecordReader.open(gateway, input)).withValue(value)]);
 }
 
-async function sendWhole(gateway: Gateway, topic: string, outgoing: readonly Outgoing[]): Promise<ProduceAnswer> {
+async function sendAllRecords(gateway: Gateway, topic: string, outgoing: readonly Outgoing[]): Promise<ProduceResponse> {
   const upload = new Upload(gateway, topic);
   try {
     const records = await upload.send(outgoing);
@@ -92,7 +92,7 @@ async function sendWhole(gateway: Gateway, topic: string, outgoing: readonly Out
 }
 
 /** Stops at the first invalid line, and sends all lines before it. The body is read only as fast as the records are acknowledged. */
-async function produceStream(gateway: Gateway, input: ProduceInput, exchange: Exchange): Promise<ProduceAnswer> {
+async function produceStream(gateway: Gateway, input: ProduceInput, exchange: Exchange): Promise<ProduceResponse> {
   const reader = await RecordReader.open(gateway, input);
   const csv = exchange.mediaType === 'text/csv' ? new CsvRows(input.keyColumn) : undefined;
   const upload = new Upload(gateway, input.topic);
@@ -100,7 +100,7 @@ async function produceStream(gateway: Gateway, input: ProduceInput, exchange: Ex
   try {
     for await (const lines of linesOf(exchange.chunks())) {
       const outgoing: Outgoing[] = [];
-      const turn = new Turn(gateway.signal);
+      const turn = new TimeSlice(gateway.signal);
       let bytes = 0;
       try {
         for (const line of lines) {
@@ -161,7 +161,7 @@ class Upload {
     this.#topic = topic;
   }
 
-  async send(outgoing: readonly Outgoing[]): Promise<ProduceAnswer['records']> {
+  async send(outgoing: readonly Outgoing[]): Promise<ProduceResponse['records']> {
     const { client, signal } = this.#gateway;
     const records: Outcome[] = [];
     for (const round of inRounds(outgoing)) {
@@ -169,7 +169,7 @@ class Upload {
       const first = this.#tried;
       const outcomes = await senderOf(client)
         .send(this.#topic, round, signal, (at) => `${first + at} of the request`)
-        .catch((error: unknown) => round.map(() => inDoubt(error)));
+        .catch((error: unknown) => round.map(() => outcomeUnknown(error)));
       const failed = outcomes.flatMap((error, at) => (error instanceof FlotillaError ? { error, index: first + at } : []));
       this.#tried += round.length;
       this.sent += round.length - failed.length;
@@ -184,7 +184,7 @@ class Upload {
       if (failed[0] !== undefined) throw failed[0].error;
       records.push(...outcomes);
     }
-    return records as ProduceAnswer['records'];
+    return records as ProduceResponse['records'];
   }
 
   stoppedBy(thrown: unknown): unknown {

@@ -3,8 +3,8 @@
  * more than sending it.
  */
 import { FlotillaError, sentenceOf } from '../../../base/errors.ts';
+import { formatValue, quoted } from '../../../base/format-value.ts';
 import { nearest } from '../../../base/nearest.ts';
-import { quoted, shown } from '../../../base/shown.ts';
 import type { RecordHeader } from '../../../record/types.ts';
 import type { RecordPart } from '../../../schema/framing.ts';
 import { type Encode, encoders, schemaEncoder } from './encoding.ts';
@@ -69,7 +69,7 @@ export class RecordReader {
 
   /** Throws INVALID_RECORD or INVALID_REQUEST. The message is meant to follow a sentence that names the record. */
   read(record: unknown): Outgoing {
-    if (!isObject(record)) throw wrong(`A record is an object such as {"value":"hello"}, not ${shown(record)}. ${RAW_HINT}`);
+    if (!isObject(record)) throw wrong(`A record is an object such as {"value":"hello"}, not ${formatValue(record)}. ${RAW_HINT}`);
     for (const name in record) if (!FIELDS.has(name)) throw unknownField(name);
     if (record['value'] === undefined && record['valueBase64'] === undefined)
       throw wrong('It has no value. Give "value":null to delete its key in a compacted topic.');
@@ -101,13 +101,13 @@ export class RecordReader {
     const isSchema = format === 'avro' || format === 'json-schema' || format === 'protobuf';
     if (isSchema && !Object.values(encoders).includes(this.#encode[part])) return this.#encode[part];
     const advice = isSchema ? `Give ${part}SchemaId too` : 'Give auto, text, json or base64';
-    throw wrong(`Its ${part}Format is ${shown(format)}. ${advice}.`);
+    throw wrong(`Its ${part}Format is ${formatValue(format)}. ${advice}.`);
   }
 
   async #load(record: Fields, part: RecordPart): Promise<void> {
     const { [NAMES[part].id]: id, [NAMES[part].message]: message } = record;
-    if (!isInt32(id)) throw wrong(`Its ${part}SchemaId is ${shown(id)}. Give a whole number.`);
-    if (message !== undefined && typeof message !== 'string') throw wrong(`Its ${part}Message is ${shown(message)}. Give a name.`);
+    if (!isInt32(id)) throw wrong(`Its ${part}SchemaId is ${formatValue(id)}. Give a whole number.`);
+    if (message !== undefined && typeof message !== 'string') throw wrong(`Its ${part}Message is ${formatValue(message)}. Give a name.`);
     if (this.#named.size >= MAX_SCHEMAS) throw wrong(`The records of one request may name at most ${MAX_SCHEMAS} schemas.`);
     const choice = { id, message, subject: this.#input[`${part}Subject`] };
     this.#named.set(schemaKey(record, part), await schemaEncoder(this.#gateway, this.#input.topic, part, choice));
@@ -151,7 +151,7 @@ function isInt32(value: unknown): value is number {
 function partitionOf({ partition, offset }: Fields): number | undefined {
   if (partition === undefined || partition === null || offset !== undefined) return undefined;
   if (isInt32(partition)) return partition;
-  throw wrong(`Its partition is ${shown(partition)}. Give a whole number, 0 or more.`);
+  throw wrong(`Its partition is ${formatValue(partition)}. Give a whole number, 0 or more.`);
 }
 
 function schemaOfQuery(input: ProduceInput, part: RecordPart): SchemaToSend | undefined {
@@ -174,12 +174,12 @@ function headersOf(given: unknown, encode: Encode): readonly RecordHeader[] {
   const list: unknown = isObject(given)
     ? Object.entries(given).flatMap(([key, values]) => (Array.isArray(values) ? values : [values]).map((value) => ({ key, value })))
     : given;
-  if (!Array.isArray(list)) throw wrong(`Its headers are ${shown(given)}. Give an object such as {"name":"value"}.`);
+  if (!Array.isArray(list)) throw wrong(`Its headers are ${formatValue(given)}. Give an object such as {"name":"value"}.`);
   if (list.length > MAX_HEADERS) throw wrong(`It has ${list.length} headers, and the limit is ${MAX_HEADERS}.`);
   return list.map((header: unknown) => {
     const { key, value, format } = isObject(header) ? header : ({} as Fields);
     if (typeof key !== 'string' || value === undefined || (format !== undefined && format !== 'base64'))
-      throw wrong(`One of its headers is ${shown(header)}. In a list, write each like {"key":"name","value":"text"}.`);
+      throw wrong(`One of its headers is ${formatValue(header)}. In a list, write each like {"key":"name","value":"text"}.`);
     return { key, value: value === null ? null : encoded(format ? encoders.base64 : encode, value, `Its header ${quoted(key)}`) };
   });
 }

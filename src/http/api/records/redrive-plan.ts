@@ -4,13 +4,13 @@
  */
 import * as v from 'valibot';
 import { FlotillaError } from '../../../base/errors.ts';
-import { partitionNumber, redriveRequest, whole } from './shapes.ts';
+import { integer, partitionNumber, redriveRequest } from './shapes.ts';
 
 const plan = v.object({
   topicId: v.string(),
   /** The maximum number of records to send. */
-  count: whole(0),
-  spans: v.array(v.object({ partition: partitionNumber, from: whole(0), to: whole(0) })),
+  count: integer(0),
+  spans: v.array(v.object({ partition: partitionNumber, from: integer(0), to: integer(0) })),
   /** `partition-offset` of records within the spans that an earlier run has sent. */
   done: v.array(v.string()),
   request: v.pick(redriveRequest, ['key', 'text', 'filter', 'keyFormat', 'valueFormat', 'keySchema', 'valueSchema', 'isolation', 'to']),

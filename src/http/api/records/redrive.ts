@@ -1,7 +1,7 @@
 /** Sends dead letters back. A preview creates a plan, and a run sends exactly the records of that plan. */
 import { FlotillaError } from '../../../base/errors.ts';
+import { quoted, shellWord } from '../../../base/format-value.ts';
 import { isTopicName } from '../../../base/group-name.ts';
-import { quoted, shellWord } from '../../../base/shown.ts';
 import { toFlotillaError } from '../../../broker/operations/failures.ts';
 import type { ConsumerRecord } from '../../../client/index.ts';
 import { HttpError, statusOf } from '../../errors.ts';
@@ -13,16 +13,21 @@ import { originOf } from './origin.ts';
 import { type Plan, readPlan, writePlan } from './redrive-plan.ts';
 import { Scan } from './scan.ts';
 import { within } from './search.ts';
-import { inDoubt, inRounds, senderOf } from './sender.ts';
-import { MAX_SEARCH_BYTES, type RedriveAnswer, type RedrivePreview, type RedriveProgress, type RedriveRequest } from './shapes.ts';
+import { inRounds, outcomeUnknown, senderOf } from './sender.ts';
+import { MAX_SEARCH_BYTES, type RedrivePreview, type RedriveProgress, type RedriveRequest, type RedriveResponse } from './shapes.ts';
 
 const PREVIEW_MS = 20_000;
 const SAMPLE_RECORDS = 10;
 const MAX_DESTINATIONS = 100;
 
 /** `url` is the URL of the run, for the command line. Throws the errors of a search. */
-export async function previewRedrive(gateway: Gateway, topic: string, asked: RedriveRequest, url: string): Promise<RedrivePreview> {
-  const request = { ...asked, isolation: asked.isolation ?? 'read_committed' };
+export async function previewRedrive(
+  gateway: Gateway,
+  topic: string,
+  redriveRequest: RedriveRequest,
+  url: string,
+): Promise<RedrivePreview> {
+  const request = { ...redriveRequest, isolation: redriveRequest.isolation ?? 'read_committed' };
   if (request.to !== undefined && !isTopicName(request.to))
     throw new FlotillaError('INVALID_TOPIC_EXCEPTION', `${quoted(request.to)} is not the name of a topic.`);
   const matcher = await Matcher.open(gateway, request);
@@ -94,7 +99,7 @@ async function problemOf({ client, signal, asCaller }: Gateway, topic: string): 
 }
 
 /** Throws INVALID_REQUEST, or the errors of a search and of the producer. Once the run has begun, an error has a `RedriveProgress`. */
-export async function runRedrive(gateway: Gateway, topic: string, text: string): Promise<RedriveAnswer> {
+export async function runRedrive(gateway: Gateway, topic: string, text: string): Promise<RedriveResponse> {
   const plan = readPlan(text);
   const { topicId } = await gateway.client.admin.describeTopic(topic, { signal: gateway.signal });
   if (topicId !== plan.topicId)
@@ -109,11 +114,11 @@ export async function runRedrive(gateway: Gateway, topic: string, text: string):
       await run.send(await matcher.select(chunk));
       run.passed(chunk);
     }
-    return run.answer;
+    return run.response;
   } catch (thrown) {
     if (!(thrown instanceof FlotillaError)) throw thrown;
     const error = toFlotillaError(thrown);
-    const details = { ...run.answer, plan: writePlan(run.rest) } satisfies RedriveProgress;
+    const details = { ...run.response, plan: writePlan(run.rest) } satisfies RedriveProgress;
     const message = `The redrive stopped after ${details.sent} of ${plan.count} records: ${error.message}`;
     throw new HttpError(statusOf(error), error.code, message, { details });
   }
@@ -135,7 +140,7 @@ class Run {
     this.#done = new Set(plan.done);
   }
 
-  get answer(): RedriveAnswer {
+  get response(): RedriveResponse {
     return { sent: this.#sent, destinations: Array.from(this.#counts, ([topic, count]) => ({ topic, count })) };
   }
 
@@ -148,7 +153,7 @@ class Run {
   passed(records: readonly ConsumerRecord[]): void {
     for (const record of records) {
       this.#spans.set(record.partition, { ...(this.#spans.get(record.partition) as Span), from: record.offset + 1 });
-      this.#done.delete(placeOf(record));
+      this.#done.delete(positionKeyOf(record));
     }
   }
 
@@ -156,7 +161,7 @@ class Run {
     const due = matches.flatMap((record) => {
       const origin = originOf(record.headers);
       const to = this.#plan.request.to ?? origin?.topic;
-      return to === undefined || this.#done.has(placeOf(record))
+      return to === undefined || this.#done.has(positionKeyOf(record))
         ? []
         : { record, to, home: origin?.topic === to ? origin.partition : undefined };
     });
@@ -176,7 +181,7 @@ class Run {
         const nameOf = (at: number) => `at offset ${round[at]?.source.offset} of partition ${round[at]?.source.partition}`;
         const outcomes = await senderOf(client)
           .send(to, round, signal, nameOf)
-          .catch((error: unknown) => Promise.reject(inDoubt(error)));
+          .catch((error: unknown) => Promise.reject(outcomeUnknown(error)));
         for (const [at, { source }] of round.entries()) if (!(outcomes[at] instanceof FlotillaError)) this.#count(to, source);
         const failure = outcomes.find((outcome) => outcome instanceof FlotillaError);
         if (failure !== undefined) throw failure;
@@ -187,7 +192,7 @@ class Run {
   #count(to: string, source: ConsumerRecord): void {
     this.#sent++;
     this.#counts.set(to, (this.#counts.get(to) ?? 0) + 1);
-    this.#done.add(placeOf(source));
+    this.#done.add(positionKeyOf(source));
   }
 
   async #partitionCount(topic: string): Promise<number> {
@@ -198,6 +203,6 @@ class Run {
   }
 }
 
-function placeOf({ partition, offset }: ConsumerRecord): string {
+function positionKeyOf({ partition, offset }: ConsumerRecord): string {
   return `${partition}-${offset}`;
 }

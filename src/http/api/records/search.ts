@@ -8,14 +8,14 @@ import type { Gateway } from './gateway.ts';
 import { Matcher } from './matcher.ts';
 import { MAX_PAGE_BYTES, Page, type Run } from './page.ts';
 import { Scan } from './scan.ts';
-import { DEFAULT_LIMIT, DEFAULT_SEARCH_BYTES, DEFAULT_SEARCH_MS, type Search, type SearchAnswer } from './shapes.ts';
+import { DEFAULT_LIMIT, DEFAULT_SEARCH_BYTES, DEFAULT_SEARCH_MS, type Search, type SearchResponse } from './shapes.ts';
 
 /** A backward search reads windows of offsets. They grow until the windows of all partitions together have about this size. */
 const ROUND_BYTES = 4 * 1024 * 1024;
 const MIN_WINDOW = 4;
 
 /** Throws INVALID_REQUEST, INVALID_SCHEMA, UNKNOWN_TOPIC_OR_PARTITION, or a consumer error. */
-export async function search(gateway: Gateway, topic: string, request: Search): Promise<SearchAnswer> {
+export async function search(gateway: Gateway, topic: string, request: Search): Promise<SearchResponse> {
   const matcher = await Matcher.open(gateway, request);
   const { records, ...rest } = await findPage(gateway, topic, request, matcher);
   return { records: await matcher.decoder.show(records), ...rest, scanned: matcher.scanned };
@@ -31,14 +31,14 @@ export async function findPage(gateway: Gateway, topic: string, request: Search,
   });
   const found = page.trim();
   const edges = partitions.map(({ partition, from, to, start }) => {
-    const { place } = page.runs.get(partition) as Run;
-    return { partition, from, to, low: Math.min(start, place), high: Math.max(start, place) };
+    const { position } = page.runs.get(partition) as Run;
+    return { partition, from, to, low: Math.min(start, position), high: Math.max(start, position) };
   });
   const cursor = (edge: 'low' | 'high') =>
     writeCursor(topicId, { isBackward: edge === 'low', offsets: new Map(edges.map((each) => [each.partition, each[edge]])) });
   const hasOlder = edges.some(({ from, low }) => low > from);
   const hasNewer = edges.some(({ to, high }) => high < to);
-  const stoppedBy: SearchAnswer['stoppedBy'] = (isBackward ? hasOlder : hasNewer) ? (limit ?? page.full ?? 'limit') : 'end';
+  const stoppedBy: SearchResponse['stoppedBy'] = (isBackward ? hasOlder : hasNewer) ? (limit ?? page.full ?? 'limit') : 'end';
   return {
     records: isBackward ? found.reverse() : found,
     older: hasOlder ? cursor('low') : null,
@@ -86,25 +86,25 @@ class Searcher {
     for await (const chunk of scan) {
       for (const record of await this.#matcher.select(chunk, this.#gateway.signal)) this.#runOf(record).matches.push(record);
       const lasts = new Map(chunk.map((record) => [record.partition, record]));
-      for (const last of lasts.values()) this.#runOf(last).place = last.offset + 1;
+      for (const last of lasts.values()) this.#runOf(last).position = last.offset + 1;
       this.#page.trim();
       for (const last of lasts.values()) if (!this.#page.hasRoomFor(last.timestamp)) this.#runOf(last).isCut = true;
       for (const { partition, isCut } of this.#page.runs.values()) if (isCut) scan.drop(partition);
       if (this.#isSpent) return 'bytes';
     }
     // A span may end with offsets that hold no record.
-    for (const span of spans) if (!this.#runOf(span).isCut) this.#runOf(span).place = span.to;
+    for (const span of spans) if (!this.#runOf(span).isCut) this.#runOf(span).position = span.to;
     return undefined;
   }
 
   async backward({ partitions }: Extent): Promise<'bytes' | undefined> {
     const { scanned } = this.#matcher;
     let size = Math.max(MIN_WINDOW, Math.ceil((this.#request.limit ?? DEFAULT_LIMIT) / partitions.length) + 1);
-    for (const each of partitions) this.#runOf(each).place = Math.min(each.start, each.to);
+    for (const each of partitions) this.#runOf(each).position = Math.min(each.start, each.to);
     for (;;) {
       const windows = partitions.flatMap(({ partition, from }) => {
-        const { place, isCut } = this.#runOf({ partition });
-        return isCut || place <= from ? [] : { partition, from: Math.max(from, place - size), to: place };
+        const { position, isCut } = this.#runOf({ partition });
+        return isCut || position <= from ? [] : { partition, from: Math.max(from, position - size), to: position };
       });
       if (windows.length === 0) return undefined;
       if (this.#isSpent) return 'bytes';
@@ -134,7 +134,7 @@ class Searcher {
     const open = windows.filter(({ span }) => !this.#runOf(span).isCut);
     for (const { span, matches, from } of open) {
       this.#runOf(span).matches.push(...matches.reverse());
-      this.#runOf(span).place = from;
+      this.#runOf(span).position = from;
     }
     if (open.length > 0) this.#page.trim();
     for (const { span, from, oldest } of open)

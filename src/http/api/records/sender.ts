@@ -30,7 +30,7 @@ const OPTIONS = { maxBatchBytes: BATCH_BYTES + 1_000, deliveryTimeoutMs: 30_000,
 const REFUSALS: readonly ErrorCode[] = ['INVALID_RECORD', 'INVALID_TIMESTAMP'];
 
 /** The bytes in flight to one topic, and the rounds that wait for room, oldest first. Each request has at most one round here. */
-interface Lane {
+interface TopicQueue {
   bytes: number;
   readonly waiting: { readonly bytes: number; readonly start: () => void }[];
 }
@@ -62,7 +62,7 @@ export function* inRounds<Item extends Outgoing>(records: readonly Item[]): Gene
 export class RecordSender {
   readonly #client: Client;
   readonly #shared: Producer;
-  readonly #lanes = new Map<string, Lane>();
+  readonly #queues = new Map<string, TopicQueue>();
   /** Sends the records of one request at a time. */
   #single: Producer | undefined;
   #singleTurn: Promise<unknown> = Promise.resolve();
@@ -93,17 +93,17 @@ export class RecordSender {
     const records = refused.map((at) => round[at] as Outgoing);
     const again = await abortable(this.#sendSingle(topic, records, signal), signal);
     for (const [outcome, places] of Map.groupBy(refused, (_, at) => again[at] as Outcome)) {
-      const told = isRefusal(outcome) ? renamed(outcome, places.map(nameOf)) : outcome;
-      for (const at of places) outcomes[at] = told;
+      const reported = isRefusal(outcome) ? renamed(outcome, places.map(nameOf)) : outcome;
+      for (const at of places) outcomes[at] = reported;
     }
     return outcomes;
   }
 
   async #sendShared(topic: string, round: readonly Outgoing[], signal: AbortSignal): Promise<Outcome[]> {
     const bytes = round.reduce((sum, record) => sum + sizeOf(record), 0);
-    const lane = this.#lanes.get(topic) ?? { bytes: 0, waiting: [] };
-    this.#lanes.set(topic, lane);
-    if (!(await enter(lane, bytes))) {
+    const queue = this.#queues.get(topic) ?? { bytes: 0, waiting: [] };
+    this.#queues.set(topic, queue);
+    if (!(await enter(queue, bytes))) {
       const late = new FlotillaError('REQUEST_TIMED_OUT', `Earlier records for ${topic} are not acknowledged, so these were not sent.`);
       return round.map(() => late);
     }
@@ -111,9 +111,9 @@ export class RecordSender {
       signal.throwIfAborted();
       return await sendAll(this.#shared, topic, round);
     } finally {
-      lane.bytes -= bytes;
-      admit(lane);
-      if (lane.bytes === 0) this.#lanes.delete(topic);
+      queue.bytes -= bytes;
+      admit(queue);
+      if (queue.bytes === 0) this.#queues.delete(topic);
     }
   }
 
@@ -129,7 +129,7 @@ export class RecordSender {
 }
 
 /** Resolves to false if there was no room in time. */
-function enter(lane: Lane, bytes: number): Promise<boolean> {
+function enter(queue: TopicQueue, bytes: number): Promise<boolean> {
   return new Promise((resolve) => {
     const start = () => {
       clearTimeout(timer);
@@ -137,18 +137,18 @@ function enter(lane: Lane, bytes: number): Promise<boolean> {
     };
     const waiting = { bytes, start };
     const timer = setTimeout(() => {
-      lane.waiting.splice(lane.waiting.indexOf(waiting), 1);
+      queue.waiting.splice(queue.waiting.indexOf(waiting), 1);
       resolve(false);
     }, OPTIONS.deliveryTimeoutMs);
-    lane.waiting.push(waiting);
-    admit(lane);
+    queue.waiting.push(waiting);
+    admit(queue);
   });
 }
 
-function admit(lane: Lane): void {
-  for (let next = lane.waiting[0]; next && (lane.bytes === 0 || lane.bytes + next.bytes <= BATCH_BYTES); next = lane.waiting[0]) {
-    lane.waiting.shift();
-    lane.bytes += next.bytes;
+function admit(queue: TopicQueue): void {
+  for (let next = queue.waiting[0]; next && (queue.bytes === 0 || queue.bytes + next.bytes <= BATCH_BYTES); next = queue.waiting[0]) {
+    queue.waiting.shift();
+    queue.bytes += next.bytes;
     next.start();
   }
 }
@@ -176,7 +176,7 @@ function renamed({ code, message }: FlotillaError, names: readonly string[]): Fl
 }
 
 /** The failure of a round whose `send` was interrupted. */
-export function inDoubt(error: unknown): FlotillaError {
+export function outcomeUnknown(error: unknown): FlotillaError {
   if (!(error instanceof FlotillaError)) throw error;
   return new FlotillaError(error.code, `${error.message} The records may have been appended.`);
 }

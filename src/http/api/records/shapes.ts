@@ -16,10 +16,9 @@ export const optional = <Shape extends v.GenericSchema>(shape: Shape, descriptio
   v.optional(v.pipe(shape, v.description<v.InferOutput<Shape>, string>(description)));
 export const described = <Shape extends v.GenericSchema>(shape: Shape, description: string) =>
   v.pipe(shape, v.description<v.InferOutput<Shape>, string>(description));
-export const whole = (least: number, most = Number.MAX_SAFE_INTEGER) =>
-  v.pipe(v.number(), v.integer(), v.minValue(least), v.maxValue(most));
+export const integer = (min: number, max = Number.MAX_SAFE_INTEGER) => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max));
 
-export const partitionNumber = whole(0, 2 ** 31 - 1);
+export const partitionNumber = integer(0, 2 ** 31 - 1);
 export const isolation = v.picklist(['read_uncommitted', 'read_committed']);
 const time = v.union([v.number(), v.string()]);
 const TIME = 'milliseconds since 1970, or ISO 8601 with a zone';
@@ -91,12 +90,12 @@ export type RecordToSend = v.InferInput<typeof recordToSend>;
 /** If none of `id`, `version` and `schema` is set, the latest version of the subject is used. */
 export const schemaToSend = v.strictObject({
   subject: optional(v.string(), 'Default: TOPIC-key or TOPIC-value.'),
-  id: v.optional(whole(0, 2 ** 31 - 1)),
-  version: v.optional(whole(1, 2 ** 31 - 1)),
+  id: v.optional(integer(0, 2 ** 31 - 1)),
+  version: v.optional(integer(1, 2 ** 31 - 1)),
   message: optional(v.string(), 'The Protobuf message. Default: the first.'),
   type: optional(v.picklist(schemaTypes), 'The type of `schema`. Default: AVRO.'),
   schema: optional(v.string(), 'A schema text. It is registered under the subject, unless it is already there.'),
-  references: v.optional(v.array(v.strictObject({ name: v.string(), subject: v.string(), version: whole(1) }))),
+  references: v.optional(v.array(v.strictObject({ name: v.string(), subject: v.string(), version: integer(1) }))),
   isBare: optional(v.boolean(), 'Use `schema` without the registry, and write no schema id.'),
 });
 export type SchemaToSend = v.InferOutput<typeof schemaToSend>;
@@ -130,14 +129,14 @@ export const recordsToSend = v.strictObject({
 export const produceBody = v.union([recordToSend, v.array(recordToSend), recordsToSend]);
 export type ProduceBody = v.InferInput<typeof produceBody>;
 
-export const produceAnswer = v.object({
+export const produceResponse = v.object({
   sent: v.number(),
   records: described(
     v.array(v.object({ partition: v.number(), offset: v.number(), timestamp: v.number() })),
     'Where each record went, in the order of the request. Empty for JSON lines and CSV.',
   ),
 });
-export type ProduceAnswer = v.InferOutput<typeof produceAnswer>;
+export type ProduceResponse = v.InferOutput<typeof produceResponse>;
 
 /** Extra fields in the error of a produce request. A record was appended if its index is below `tried` and in no failure. */
 export interface ProduceProgress {
@@ -187,7 +186,7 @@ export const skipUnreadable = optional(v.boolean(), 'Step over batches whose rec
 const startInput = {
   partition: optional(v.array(partitionNumber), 'Default: all.'),
   from: optional(v.picklist(['beginning', 'end']), 'Where to start. Give only one of from, offset, time, cursor and group.'),
-  offset: optional(whole(0), 'Start at this offset in each partition.'),
+  offset: optional(integer(0), 'Start at this offset in each partition.'),
   time: optional(time, `Start at this time: ${TIME}.`),
   cursor: optional(v.string(), 'Continue where an earlier response stopped. Give the same filters again.'),
   group: optional(v.string(), 'Start at the offsets that this group has committed, and at the beginning where it has none.'),
@@ -196,7 +195,7 @@ const startInput = {
 };
 
 const untilInput = {
-  untilOffset: optional(whole(0), 'Only records before this offset.'),
+  untilOffset: optional(integer(0), 'Only records before this offset.'),
   untilTime: optional(time, `Stop at the first record at or after this time: ${TIME}.`),
 };
 
@@ -205,9 +204,9 @@ export const searchInput = {
   ...untilInput,
   ...filterInput,
   ...decodingInput,
-  limit: optional(whole(1, MAX_LIMIT), `Default: ${DEFAULT_LIMIT}.`),
-  timeoutMs: optional(whole(100, MAX_SEARCH_MS), `How long to search. Default: ${DEFAULT_SEARCH_MS}.`),
-  maxBytes: optional(whole(1, MAX_SEARCH_BYTES), `About how many bytes to scan. Default: ${DEFAULT_SEARCH_BYTES}.`),
+  limit: optional(integer(1, MAX_LIMIT), `Default: ${DEFAULT_LIMIT}.`),
+  timeoutMs: optional(integer(100, MAX_SEARCH_MS), `How long to search. Default: ${DEFAULT_SEARCH_MS}.`),
+  maxBytes: optional(integer(1, MAX_SEARCH_BYTES), `About how many bytes to scan. Default: ${DEFAULT_SEARCH_BYTES}.`),
 };
 
 export const searchBody = v.strictObject({ ...searchInput, ...givenSchemas });
@@ -225,7 +224,7 @@ export const scanned = v.object({
 });
 export type Scanned = v.InferOutput<typeof scanned>;
 
-export const searchAnswer = v.object({
+export const searchResponse = v.object({
   records: described(v.array(shownRecord), 'Oldest first: by offset within a partition, and by timestamp between partitions.'),
   older: described(v.nullable(v.string()), 'The cursor for the records before these. Null if there are none.'),
   newer: described(v.string(), 'The cursor for the records after these, including future ones. A tail accepts it too.'),
@@ -236,13 +235,13 @@ export const searchAnswer = v.object({
   ),
   scanned,
 });
-export type SearchAnswer = v.InferOutput<typeof searchAnswer>;
+export type SearchResponse = v.InferOutput<typeof searchResponse>;
 
 export const tailInput = {
   ...startInput,
   ...filterInput,
   ...decodingInput,
-  maxPerSecond: optional(whole(1, 10_000), 'Above this many records per second, skip to the end of the topic. Default: skip nothing.'),
+  maxPerSecond: optional(integer(1, 10_000), 'Above this many records per second, skip to the end of the topic. Default: skip nothing.'),
 };
 
 export const tailRequest = v.strictObject({ ...topicInput, ...tailInput, ...givenSchemas });
@@ -261,7 +260,7 @@ export type TailUpdate = v.InferOutput<typeof tailUpdate>;
 export const downloadInput = {
   ...searchInput,
   limit: optional(
-    whole(1, MAX_LIMIT),
+    integer(1, MAX_LIMIT),
     'The file holds the results of a search with this limit. Default: all matching records from the start position.',
   ),
   format: optional(v.picklist(['jsonl', 'csv']), 'Default: jsonl.'),
@@ -302,10 +301,10 @@ export type RedrivePreview = v.InferOutput<typeof redrivePreview>;
 
 export const redriveRun = v.strictObject({ plan: described(v.string(), 'From a preview, or from the error of a run that stopped.') });
 
-export const redriveAnswer = v.object({ sent: v.number(), destinations: v.array(v.object({ topic: v.string(), count: v.number() })) });
-export type RedriveAnswer = v.InferOutput<typeof redriveAnswer>;
+export const redriveResponse = v.object({ sent: v.number(), destinations: v.array(v.object({ topic: v.string(), count: v.number() })) });
+export type RedriveResponse = v.InferOutput<typeof redriveResponse>;
 
 /** Extra fields in the error of a run that stopped. `plan` sends the rest. */
-export interface RedriveProgress extends RedriveAnswer {
+export interface RedriveProgress extends RedriveResponse {
   readonly plan: string;
 }

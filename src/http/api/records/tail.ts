@@ -34,19 +34,19 @@ export async function* tail(gateway: Gateway, request: TailRequest): AsyncGenera
   for (let spans = spansAhead(extent); ; ) {
     await using consumer = await consumerAt(gateway, topic, spans, { isolation, skipUnreadable, takesNewPartitions });
     yield update([]);
-    let toldMs = environment.monotonicMs();
-    let second = { startMs: toldMs, records: 0 };
+    let reportedMs = environment.monotonicMs();
+    let second = { startMs: reportedMs, records: 0 };
     for await (const chunk of inChunks(consumer, sizeOf)) {
       const matches = await matcher.select(chunk);
       const nowMs = environment.monotonicMs();
       if (nowMs - second.startMs >= SECOND_MS) second = { startMs: nowMs, records: 0 };
-      const room = maxPerSecond - second.records;
+      const remaining = maxPerSecond - second.records;
       second.records += matches.length;
-      const over = matches[room];
+      const over = matches[remaining];
       for (const { partition, offset } of over ? chunk.slice(0, chunk.indexOf(over)) : chunk) offsets.set(partition, offset + 1);
-      if (matches.length === 0 && nowMs - toldMs < SECOND_MS) continue;
-      toldMs = nowMs;
-      yield update(await matcher.decoder.show(matches.slice(0, room)));
+      if (matches.length === 0 && nowMs - reportedMs < SECOND_MS) continue;
+      reportedMs = nowMs;
+      yield update(await matcher.decoder.show(matches.slice(0, remaining)));
       if (over !== undefined) break;
     }
     await consumer.close();

@@ -1,6 +1,6 @@
 /** Parses times in requests. */
 import { FlotillaError } from '../../../base/errors.ts';
-import { shown } from '../../../base/shown.ts';
+import { formatValue } from '../../../base/format-value.ts';
 import { asMilliseconds, otherTimeUnit } from '../../../base/time-units.ts';
 
 /** A `+` in a query arrives as a space. A time without a zone is refused, since the broker's zone is not the caller's. */
@@ -12,7 +12,7 @@ export function readTime(given: unknown, what: string): number {
   if (typeof time !== 'number' || !Number.isSafeInteger(time) || time < 0)
     throw new FlotillaError(
       'INVALID_REQUEST',
-      `${what} is ${shown(given)}. Give milliseconds since 1970, or a time like 2026-01-31T12:00Z.`,
+      `${what} is ${formatValue(given)}. Give milliseconds since 1970, or a time like 2026-01-31T12:00Z.`,
     );
   const unit = otherTimeUnit(time);
   if (unit === undefined) return time;

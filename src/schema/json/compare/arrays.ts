@@ -1,30 +1,30 @@
 /** The rules for arrays. A tuple is open, closed or partially open, depending on which additional items it allows. */
 import type { Schema } from '../model.ts';
-import type { Finding, Judge } from './judge.ts';
+import type { Checker, Finding } from './checker.ts';
 import { tightened, tightest } from './scalars.ts';
 import { standsForUnevaluated } from './unevaluated.ts';
 import { isUnlimited, type Writer } from './writer.ts';
 
-export function arrayFindings(reader: Schema, writer: Writer, judge: Judge): Finding[] {
+export function arrayFindings(reader: Schema, writer: Writer, checker: Checker): Finding[] {
   const written = writer.parts.reduce((most, part) => Math.max(most, part.prefixItems?.length ?? 0), 0);
   const longest = Math.max(written, reader.prefixItems?.length ?? 0);
   const most = tightest(writer, 'maxItems');
-  judge.spend(longest);
+  checker.spend(longest);
   return [
-    ...Array.from({ length: Math.min(longest, most) }, (_, at) => itemFindings(reader, writer, at, at < written, judge)).flat(),
-    ...(most > longest ? restFindings(reader, writer, judge) : []),
+    ...Array.from({ length: Math.min(longest, most) }, (_, at) => itemFindings(reader, writer, at, at < written, checker)).flat(),
+    ...(most > longest ? restFindings(reader, writer, checker) : []),
     ...(most > 1 ? uniqueFindings(reader, writer) : []),
-    ...containsFindings(reader, writer, judge),
+    ...containsFindings(reader, writer, checker),
   ];
 }
 
-function itemFindings(reader: Schema, writer: Writer, at: number, isWritten: boolean, judge: Judge): Finding[] {
+function itemFindings(reader: Schema, writer: Writer, at: number, isWritten: boolean, checker: Checker): Finding[] {
   const declared = reader.prefixItems?.[at];
   const wanted = declared ?? reader.items;
   if (wanted === undefined) return [];
   const step = `/${reader.isOldTuple || reader.prefixItems === undefined ? 'items' : 'prefixItems'}/${at}`;
-  const written = judge.writerOf(writer.parts.map((part) => part.prefixItems?.[at] ?? part.items));
-  const findings = judge.check(wanted, written, step);
+  const written = checker.writerOf(writer.parts.map((part) => part.prefixItems?.[at] ?? part.items));
+  const findings = checker.check(wanted, written, step);
   if (findings.length === 0 || (declared !== undefined && isWritten)) return findings;
   if (isWritten) {
     const reason = `The writer may write item ${at}, and the reader's schema for further items does not accept it. Keep the item.`;
@@ -36,13 +36,13 @@ function itemFindings(reader: Schema, writer: Writer, at: number, isWritten: boo
   return [...findings, { step, kind: 'ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL', reason }];
 }
 
-function restFindings(reader: Schema, writer: Writer, judge: Judge): Finding[] {
+function restFindings(reader: Schema, writer: Writer, checker: Checker): Finding[] {
   const wanted = reader.items;
   if (wanted === undefined) return [];
   const isUnevaluated = standsForUnevaluated(reader);
   const step = isUnevaluated ? '/unevaluatedItems' : reader.isOldTuple ? '/additionalItems' : '/items';
-  const written = judge.writerOf(writer.parts.map((part) => part.items));
-  const findings = judge.check(wanted, written, step);
+  const written = checker.writerOf(writer.parts.map((part) => part.items));
+  const findings = checker.check(wanted, written, step);
   if (findings.length === 0 || (wanted.types !== 0 && !isUnlimited(written))) return findings;
   if (reader.prefixItems === undefined && wanted.types !== 0)
     return [{ step, kind: 'SCHEMA_ADDED', reason: 'The reader limits the items, and the writer does not. Leave "items" out.' }];
@@ -57,11 +57,11 @@ function uniqueFindings({ uniqueItems }: Schema, { parts }: Writer): Finding[] {
   return [{ step: '/uniqueItems', kind: 'UNIQUE_ITEMS_ADDED', reason }];
 }
 
-function containsFindings({ contains, minContains = 1, maxContains }: Schema, writer: Writer, judge: Judge): Finding[] {
+function containsFindings({ contains, minContains = 1, maxContains }: Schema, writer: Writer, checker: Checker): Finding[] {
   if (contains === undefined || (minContains === 0 && maxContains === undefined)) return [];
   // A wider schema counts more items, which a maximum does not allow.
   const isCounted = (written: Schema) =>
-    maxContains === undefined ? judge.check(contains, judge.writerOf([written])).length === 0 : judge.areSame(contains, written);
+    maxContains === undefined ? checker.check(contains, checker.writerOf([written])).length === 0 : checker.areSame(contains, written);
   const part = writer.parts.find((each) => each.contains !== undefined && isCounted(each.contains));
   if (part === undefined) {
     const kind = writer.parts.some((each) => each.contains !== undefined) ? 'CONTAINS_CHANGED' : 'CONTAINS_ADDED';

@@ -2,9 +2,9 @@
 import { FlotillaError } from '../../../base/errors.ts';
 import type { Difference } from '../../types.ts';
 import { EVERYTHING, type Schema } from '../model.ts';
-import type { Judge, Policy, Verdict } from './judge.ts';
+import type { Checker, PairResult, Policy } from './checker.ts';
+import { SchemaEquality } from './equality.ts';
 import { findingsOf } from './rules.ts';
-import { Sameness } from './sameness.ts';
 import { ANY_WRITER, narrowed, type Writer } from './writer.ts';
 
 /** A step takes about a microsecond. */
@@ -13,12 +13,12 @@ const MAX_STEPS = 500_000;
 const QUEUED_FROM = 100;
 const MAX_NESTING = 400;
 
-interface Pair extends Verdict {
+interface Pair extends PairResult {
   readonly reader: Schema;
   readonly writer: Writer;
-  readonly judge: Judge;
+  readonly judge: Checker;
   /** The pairs that assumed that this one fits. */
-  readonly believers: Set<Pair>;
+  readonly dependents: Set<Pair>;
 }
 
 /** Throws INVALID_SCHEMA. */
@@ -35,14 +35,14 @@ class Comparison {
 
   readonly #spend = (steps: number): void => {
     this.#steps += steps;
-    if (this.#steps > MAX_STEPS) tooMuch(`takes more than ${MAX_STEPS} steps`);
+    if (this.#steps > MAX_STEPS) tooComplex(`takes more than ${MAX_STEPS} steps`);
   };
-  readonly #sameness = new Sameness(this.#spend);
+  readonly #equality = new SchemaEquality(this.#spend);
 
   /** A pair is assumed to fit until the rules find otherwise. The pairs that relied on it are then checked again, until nothing changes. */
   run(reader: Schema, writer: Schema, policy: Policy): Difference[] {
-    const judge = this.#judge(policy, this.#judge('proven'));
-    const root = this.#pair(reader, judge.writerOf([writer]), judge);
+    const checker = this.#newChecker(policy, this.#newChecker('proven'));
+    const root = this.#pair(reader, checker.writerOf([writer]), checker);
     for (const pair of this.#queue) {
       this.#queue.delete(pair);
       this.#evaluate(pair);
@@ -50,35 +50,35 @@ class Comparison {
     return this.#listed(root);
   }
 
-  #judge(policy: Policy, prover?: Judge): Judge {
-    const judge: Judge = {
+  #newChecker(policy: Policy, prover?: Checker): Checker {
+    const checker: Checker = {
       policy,
       get prover() {
-        return prover ?? judge;
+        return prover ?? checker;
       },
       check: (reader, writer, step = '') => {
         if (writer.types === 0 || reader === EVERYTHING) return [];
-        const below = this.#pair(reader, writer, judge);
+        const below = this.#pair(reader, writer, checker);
         if (below.findings.length > 0) return [{ step, below }];
-        if (this.#current !== undefined) below.believers.add(this.#current);
+        if (this.#current !== undefined) below.dependents.add(this.#current);
         return [];
       },
       writerOf: (schemas) => narrowed(ANY_WRITER, schemas, this.#spend),
-      areSame: (a, b) => this.#sameness.holds(a, b),
-      sketchOf: (schema) => this.#sameness.sketchOf(schema),
+      areSame: (a, b) => this.#equality.holds(a, b),
+      sketchOf: (schema) => this.#equality.sketchOf(schema),
       nested: (work) => this.#nested(work),
       spend: this.#spend,
     };
-    return judge;
+    return checker;
   }
 
-  #pair(reader: Schema, writer: Writer, judge: Judge): Pair {
+  #pair(reader: Schema, writer: Writer, checker: Checker): Pair {
     const ids = [...writer.parts, ...writer.unions].map(({ id }) => id).sort();
     this.#spend(1 + ids.length);
-    const key = `${judge.policy} ${reader.id} ${writer.types} ${ids.join()}`;
+    const key = `${checker.policy} ${reader.id} ${writer.types} ${ids.join()}`;
     const known = this.#pairs.get(key);
     if (known !== undefined) return known;
-    const pair: Pair = { reader, writer, judge, findings: [], believers: new Set() };
+    const pair: Pair = { reader, writer, judge: checker, findings: [], dependents: new Set() };
     this.#pairs.set(key, pair);
     if (this.#nesting < QUEUED_FROM) this.#evaluate(pair);
     else this.#queue.add(pair);
@@ -92,21 +92,21 @@ class Comparison {
     this.#current = outer;
     if (findings.length === 0) return;
     pair.findings = findings;
-    for (const believer of pair.believers) this.#queue.add(believer);
-    pair.believers.clear();
+    for (const believer of pair.dependents) this.#queue.add(believer);
+    pair.dependents.clear();
   }
 
   #nested<T>(work: () => T): T {
-    if (++this.#nesting > MAX_NESTING) tooMuch(`leads through more than ${MAX_NESTING} nested schemas`);
+    if (++this.#nesting > MAX_NESTING) tooComplex(`leads through more than ${MAX_NESTING} nested schemas`);
     const result = work();
     this.#nesting--;
     return result;
   }
 
   /** Lists each pair's findings once, at the shortest path to the pair. */
-  #listed(root: Verdict): Difference[] {
+  #listed(root: PairResult): Difference[] {
     const differences = new Map<string, Difference>();
-    const paths = new Map<Verdict, string>([[root, '#']]);
+    const paths = new Map<PairResult, string>([[root, '#']]);
     for (const [verdict, above] of paths) {
       for (const finding of verdict.findings) {
         const path = above + finding.step;
@@ -120,6 +120,6 @@ class Comparison {
   }
 }
 
-function tooMuch(what: string): never {
+function tooComplex(what: string): never {
   throw new FlotillaError('INVALID_SCHEMA', `Comparing the two schemas ${what}. Simplify them, or set the compatibility to NONE.`);
 }

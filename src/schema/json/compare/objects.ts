@@ -1,57 +1,57 @@
 /** The rules for objects. An object is open if it accepts any other property, closed if it accepts none, and partially open otherwise. */
-import { quoted } from '../../../base/shown.ts';
+import { quoted } from '../../../base/format-value.ts';
 import { pointerStep } from '../documents.ts';
 import { type Schema, TYPES } from '../model.ts';
 import type { Pattern } from '../pattern.ts';
 import { someOf } from '../values.ts';
-import type { Finding, Judge } from './judge.ts';
+import type { Checker, Finding } from './checker.ts';
 import { standsForUnevaluated } from './unevaluated.ts';
 import { isUnlimited, narrowed, type Writer } from './writer.ts';
 
-export function objectFindings(reader: Schema, writer: Writer, judge: Judge): Finding[] {
+export function objectFindings(reader: Schema, writer: Writer, checker: Checker): Finding[] {
   const declared = new Set(writer.parts.flatMap((part) => [...(part.properties?.keys() ?? [])]));
   const limitsOthers = reader.additionalProperties !== undefined || reader.patternProperties !== undefined;
   const keys = new Set([...(reader.properties?.keys() ?? []), ...(limitsOthers ? declared : [])]);
-  judge.spend(declared.size / 4 + (keys.size + (reader.required?.size ?? 0)) * (1 + writer.parts.length / 4));
+  checker.spend(declared.size / 4 + (keys.size + (reader.required?.size ?? 0)) * (1 + writer.parts.length / 4));
   return [
-    ...[...keys].flatMap((key) => propertyFindings(reader, writer, key, declared.has(key), judge)),
-    ...[...(reader.required ?? [])].flatMap((key) => requiredFindings(reader, writer, key, declared.has(key), judge)),
-    ...patternFindings(reader, writer, judge),
-    ...additionalFindings(reader, writer, judge),
-    ...nameFindings(reader, writer, judge),
-    ...dependencyFindings(reader, writer, judge),
+    ...[...keys].flatMap((key) => propertyFindings(reader, writer, key, declared.has(key), checker)),
+    ...[...(reader.required ?? [])].flatMap((key) => requiredFindings(reader, writer, key, declared.has(key), checker)),
+    ...patternFindings(reader, writer, checker),
+    ...additionalFindings(reader, writer, checker),
+    ...nameFindings(reader, writer, checker),
+    ...dependencyFindings(reader, writer, checker),
   ];
 }
 
 /** If a pattern cannot run, it is assumed to match for a reader and not to match for a writer. */
-function schemasFor(schema: Schema, key: string, isReader: boolean, judge: Judge): Schema[] {
+function schemasFor(schema: Schema, key: string, isReader: boolean, checker: Checker): Schema[] {
   const declared = schema.properties?.get(key);
   const found = declared === undefined ? [] : [declared];
   let isAdditional = declared === undefined;
   for (const [pattern, matched] of schema.patternProperties ?? []) {
-    const matches = pattern.test(key, (steps) => judge.spend(steps / 20));
-    judge.spend(1);
+    const matches = pattern.test(key, (steps) => checker.spend(steps / 20));
+    checker.spend(1);
     if (matches ?? isReader) found.push(matched);
     if (matches ?? !isReader) isAdditional = false;
   }
   return isAdditional && schema.additionalProperties !== undefined ? [...found, schema.additionalProperties] : found;
 }
 
-function writerFor(writer: Writer, key: string, judge: Judge): Writer {
-  return judge.writerOf(writer.parts.flatMap((part) => schemasFor(part, key, false, judge)));
+function writerFor(writer: Writer, key: string, checker: Checker): Writer {
+  return checker.writerOf(writer.parts.flatMap((part) => schemasFor(part, key, false, checker)));
 }
 
-function propertyFindings(reader: Schema, writer: Writer, key: string, isWritten: boolean, judge: Judge): Finding[] {
+function propertyFindings(reader: Schema, writer: Writer, key: string, isWritten: boolean, checker: Checker): Finding[] {
   const step = `/properties/${pointerStep(key)}`;
-  const written = writerFor(writer, key, judge);
-  const wanted = schemasFor(reader, key, true, judge);
-  const findings = wanted.flatMap((each) => judge.check(each, written, step));
+  const written = writerFor(writer, key, checker);
+  const wanted = schemasFor(reader, key, true, checker);
+  const findings = wanted.flatMap((each) => checker.check(each, written, step));
   const isRead = reader.properties?.has(key) ?? false;
   if (findings.length === 0 || (isRead && isWritten)) return findings;
   const name = quoted(key);
   if (isWritten && wanted.some((each) => each.types === 0)) {
     const reason = `The writer may write the property ${name}, which the reader's closed object refuses. Keep it as an optional property.`;
-    return judge.policy === 'lenient' ? [] : [{ step, kind: 'PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL', reason }];
+    return checker.policy === 'lenient' ? [] : [{ step, kind: 'PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL', reason }];
   }
   if (isWritten) {
     const reason = `The reader lacks the writer's property ${name}, and its schema for other properties does not accept it. Keep the property.`;
@@ -62,7 +62,7 @@ function propertyFindings(reader: Schema, writer: Writer, key: string, isWritten
     return [...findings, { step, kind: 'PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL', reason }];
   }
   // The rule for `required` reports this case.
-  if (isNewlyRequired(reader, writer, key, judge) || judge.policy === 'lenient') return [];
+  if (isNewlyRequired(reader, writer, key, checker) || checker.policy === 'lenient') return [];
   const kind = `${reader.required?.has(key) && hasDefault(reader, key) ? 'REQUIRED_PROPERTY_WITH_DEFAULT' : 'OPTIONAL_PROPERTY'}_ADDED_TO_OPEN_CONTENT_MODEL`;
   const reason =
     `The reader adds the property ${name}, but the writer's object is open (it has no "additionalProperties": false), so its records may ` +
@@ -70,9 +70,9 @@ function propertyFindings(reader: Schema, writer: Writer, key: string, isWritten
   return [{ step, kind, reason }];
 }
 
-function isNewlyRequired(reader: Schema, writer: Writer, key: string, judge: Judge): boolean {
+function isNewlyRequired(reader: Schema, writer: Writer, key: string, checker: Checker): boolean {
   if (!reader.required?.has(key) || writer.parts.some((part) => part.required?.has(key))) return false;
-  return judge.policy === 'proven' || !hasDefault(reader, key);
+  return checker.policy === 'proven' || !hasDefault(reader, key);
 }
 
 function hasDefault(reader: Schema, key: string): boolean {
@@ -81,12 +81,12 @@ function hasDefault(reader: Schema, key: string): boolean {
   return schema !== undefined;
 }
 
-function requiredFindings(reader: Schema, writer: Writer, key: string, isWritten: boolean, judge: Judge): Finding[] {
-  if (!isNewlyRequired(reader, writer, key, judge)) return [];
+function requiredFindings(reader: Schema, writer: Writer, key: string, isWritten: boolean, checker: Checker): Finding[] {
+  if (!isNewlyRequired(reader, writer, key, checker)) return [];
   const reason = `The reader requires the property ${quoted(key)}, which the writer may leave out. Make it optional, or give it a default.`;
   if (isWritten || !reader.properties?.has(key))
     return [{ step: `/required/${pointerStep(key)}`, kind: 'REQUIRED_ATTRIBUTE_ADDED', reason }];
-  const model = isUnlimited(writerFor(writer, key, judge)) ? 'OPEN' : 'UNOPEN';
+  const model = isUnlimited(writerFor(writer, key, checker)) ? 'OPEN' : 'UNOPEN';
   return [{ step: `/properties/${pointerStep(key)}`, kind: `REQUIRED_PROPERTY_ADDED_TO_${model}_CONTENT_MODEL`, reason }];
 }
 
@@ -99,23 +99,23 @@ function otherFindings(
   writer: Writer,
   cases: (part: Schema) => (Schema | undefined)[],
   step: string,
-  judge: Judge,
+  checker: Checker,
 ): Finding[] {
-  let findings = judge.check(wanted, judge.writerOf([]), step);
+  let findings = checker.check(wanted, checker.writerOf([]), step);
   for (const part of writer.parts) {
     if (findings.length === 0) break;
     if (part.additionalProperties === undefined && part.patternProperties === undefined) continue;
-    judge.spend(part.patternProperties?.size ?? 0);
-    findings = cases(part).flatMap((each) => judge.check(wanted, judge.writerOf([each]), step));
+    checker.spend(part.patternProperties?.size ?? 0);
+    findings = cases(part).flatMap((each) => checker.check(wanted, checker.writerOf([each]), step));
   }
   return findings;
 }
 
-function isOpen({ parts }: Writer, judge: Judge): boolean {
-  return isUnlimited(judge.writerOf(parts.map((part) => part.additionalProperties)));
+function isOpen({ parts }: Writer, checker: Checker): boolean {
+  return isUnlimited(checker.writerOf(parts.map((part) => part.additionalProperties)));
 }
 
-function patternFindings(reader: Schema, writer: Writer, judge: Judge): Finding[] {
+function patternFindings(reader: Schema, writer: Writer, checker: Checker): Finding[] {
   return [...(reader.patternProperties ?? [])].flatMap(([{ source }, wanted]) => {
     const step = `/patternProperties/${pointerStep(source)}`;
     let isWritten = false;
@@ -124,15 +124,15 @@ function patternFindings(reader: Schema, writer: Writer, judge: Judge): Finding[
       isWritten ||= same !== undefined;
       return same === undefined ? [...patternProperties.values(), additionalProperties] : [same[1]];
     };
-    const findings = otherFindings(wanted, writer, cases, step, judge);
+    const findings = otherFindings(wanted, writer, cases, step, checker);
     if (findings.length === 0 || isWritten) return findings;
-    if (judge.policy === 'lenient' && isOpen(writer, judge)) return [];
+    if (checker.policy === 'lenient' && isOpen(writer, checker)) return [];
     const reason = `The reader limits the properties that match ${quoted(source)}, and the writer may write other values there. Leave the pattern out.`;
     return [{ step, kind: 'PATTERN_PROPERTY_ADDED', reason }];
   });
 }
 
-function additionalFindings(reader: Schema, writer: Writer, judge: Judge): Finding[] {
+function additionalFindings(reader: Schema, writer: Writer, checker: Checker): Finding[] {
   const wanted = reader.additionalProperties;
   if (wanted === undefined) return [];
   const [keyword, kind] = standsForUnevaluated(reader) ? ['unevaluatedProperties', 'UNEVALUATED'] : ['additionalProperties', 'ADDITIONAL'];
@@ -142,25 +142,25 @@ function additionalFindings(reader: Schema, writer: Writer, judge: Judge): Findi
     ...[...(part.patternProperties ?? [])].filter(([{ source }]) => !read.has(source)).map(([, schema]) => schema),
     part.additionalProperties,
   ];
-  const findings = otherFindings(wanted, writer, cases, step, judge);
-  if (findings.length === 0 || (wanted.types !== 0 && !isOpen(writer, judge))) return findings;
-  if (judge.policy === 'lenient') return [];
+  const findings = otherFindings(wanted, writer, cases, step, checker);
+  if (findings.length === 0 || (wanted.types !== 0 && !isOpen(writer, checker))) return findings;
+  if (checker.policy === 'lenient') return [];
   const reason =
     `The writer may write properties that it does not declare, and the reader's ${keyword} ${wanted.types === 0 ? 'refuses' : 'limits'} them. ` +
     `Keep ${keyword} as the writer has it, or set the subject's compatibilityPolicy to LENIENT.`;
   return [{ step, kind: `${kind}_PROPERTIES_${wanted.types === 0 ? 'REMOVED' : 'NARROWED'}`, reason }];
 }
 
-function nameFindings({ propertyNames }: Schema, writer: Writer, judge: Judge): Finding[] {
+function nameFindings({ propertyNames }: Schema, writer: Writer, checker: Checker): Finding[] {
   if (propertyNames === undefined) return [];
-  const names = judge.writerOf(writer.parts.map((part) => part.propertyNames));
-  return judge.check(propertyNames, { ...names, types: names.types & TYPES.string }, '/propertyNames');
+  const names = checker.writerOf(writer.parts.map((part) => part.propertyNames));
+  return checker.check(propertyNames, { ...names, types: names.types & TYPES.string }, '/propertyNames');
 }
 
-function dependencyFindings({ dependentRequired, dependentSchemas }: Schema, writer: Writer, judge: Judge): Finding[] {
+function dependencyFindings({ dependentRequired, dependentSchemas }: Schema, writer: Writer, checker: Checker): Finding[] {
   const lists = [...(dependentRequired ?? [])].flatMap(([cause, keys]) => {
     const written = new Set(writer.parts.flatMap((part) => part.dependentRequired?.get(cause) ?? []));
-    judge.spend(written.size + (1 + keys.length) * writer.parts.length);
+    checker.spend(written.size + (1 + keys.length) * writer.parts.length);
     const added = keys.filter((key) => !written.has(key) && !writer.parts.some((part) => part.required?.has(key)));
     if (added.length === 0) return [];
     const change = written.size === 0 ? 'ADDED' : written.size + added.length <= keys.length ? 'EXTENDED' : 'CHANGED';
@@ -170,7 +170,7 @@ function dependencyFindings({ dependentRequired, dependentSchemas }: Schema, wri
   const schemas = [...(dependentSchemas ?? [])].flatMap(([cause, wanted]) => {
     const step = `/dependencies/${pointerStep(cause)}`;
     const written = writer.parts.flatMap((part) => part.dependentSchemas?.get(cause) ?? []);
-    const findings = judge.check(wanted, narrowed({ ...writer, types: TYPES.object }, written, judge.spend), step);
+    const findings = checker.check(wanted, narrowed({ ...writer, types: TYPES.object }, written, checker.spend), step);
     if (findings.length === 0 || written.length > 0) return findings;
     const reason = `The reader has more constraints than the writer on an object that has ${quoted(cause)}. Leave them out.`;
     return [{ step, kind: 'DEPENDENCY_SCHEMA_ADDED', reason }];

@@ -1,8 +1,8 @@
 /** The rules for keywords that hold no schema: types, values, limits, patterns and formats. */
-import { quoted } from '../../../base/shown.ts';
+import { quoted } from '../../../base/format-value.ts';
 import { FRACTION, LIMITS, type Limit, type Schema, TYPES, typeNames, typeOf } from '../model.ts';
 import { isMultiple, someOf } from '../values.ts';
-import type { Finding, Judge } from './judge.ts';
+import type { Checker, Finding } from './checker.ts';
 import type { Writer } from './writer.ts';
 
 export function typeFindings(reader: Schema, writer: Writer): Finding[] {
@@ -13,20 +13,20 @@ export function typeFindings(reader: Schema, writer: Writer): Finding[] {
 }
 
 /** The only values that the writer writes, if it lists them. */
-export function valuesOf({ parts, types }: Writer, judge: Judge): [key: string, value: unknown][] | undefined {
+export function valuesOf({ parts, types }: Writer, checker: Checker): [key: string, value: unknown][] | undefined {
   const [first, ...others] = parts.flatMap((part) => part.values ?? []);
   if (first === undefined)
     return types & ~(TYPES.null | TYPES.boolean) ? undefined : FEW_VALUES.filter(([, value]) => types & typeOf(value));
-  judge.spend((first.size * (1 + others.length)) / 4);
+  checker.spend((first.size * (1 + others.length)) / 4);
   return [...first].filter(([key, value]) => types & typeOf(value) && others.every((other) => other.has(key)));
 }
 
 const FEW_VALUES = [null, true, false].map((value): [string, unknown] => [String(value), value]);
 
-export function valueFindings({ values, isConst }: Schema, writer: Writer, judge: Judge): Finding[] {
+export function valueFindings({ values, isConst }: Schema, writer: Writer, checker: Checker): Finding[] {
   if (values === undefined) return [];
   const step = isConst ? '/const' : '/enum';
-  const written = valuesOf(writer, judge)?.map(([key]) => key);
+  const written = valuesOf(writer, checker)?.map(([key]) => key);
   if (written === undefined)
     return [
       {

@@ -1,25 +1,25 @@
 /** The rules for a reader's `anyOf` and `oneOf`. */
 import { type Schema, TYPES, typeNames, type Union } from '../model.ts';
-import type { Finding, Judge } from './judge.ts';
+import type { Checker, Finding } from './checker.ts';
 import { branchesOf, type Writer } from './writer.ts';
 
 const TYPE_GROUPS = [TYPES.null, TYPES.boolean, TYPES.number, TYPES.string, TYPES.array, TYPES.object];
 
-export function unionFindings(union: Union, writer: Writer, judge: Judge): Finding[] {
-  const types = union.branches.map((branch) => judge.writerOf([branch]).types);
+export function unionFindings(union: Union, writer: Writer, checker: Checker): Finding[] {
+  const types = union.branches.map((branch) => checker.writerOf([branch]).types);
   // A value that fits two branches of a oneOf does not fit it. Confluent's rules overlook that, unless the writer has an anyOf.
   const mayOverlap = union.keyword === 'oneOf' && overlap(types.map((each) => each & writer.types));
   const written = writer.unions.find(({ keyword }) => keyword === union.keyword) ?? writer.unions[0];
-  if (mayOverlap && (judge.policy === 'proven' || (written?.keyword === 'anyOf' && written.branches.length > 1))) {
+  if (mayOverlap && (checker.policy === 'proven' || (written?.keyword === 'anyOf' && written.branches.length > 1))) {
     const reason = "The writer may write a value that fits two branches, which the reader's oneOf refuses. Keep anyOf.";
     return [{ step: '', kind: 'COMBINED_TYPE_CHANGED', reason }];
   }
-  if (written === undefined) return plainFindings(union, types, writer, judge);
-  const findings = matchedFindings(union, types, writer, written, judge);
+  if (written === undefined) return plainFindings(union, types, writer, checker);
+  const findings = matchedFindings(union, types, writer, written, checker);
   // The writer's whole union may have become one branch, as in anyOf: [null, the union].
-  const holdsAll = (branch: Schema) => judge.writerOf([branch]).unions.length > 0 && takes(branch, writer, judge.prover);
+  const holdsAll = (branch: Schema) => checker.writerOf([branch]).unions.length > 0 && takes(branch, writer, checker.prover);
   if (findings.length === 0 || union.branches.some(holdsAll)) return [];
-  const matches = (other: Union) => matchedFindings(union, types, writer, other, judge).length === 0;
+  const matches = (other: Union) => matchedFindings(union, types, writer, other, checker).length === 0;
   return writer.unions.some((other) => other !== written && matches(other)) ? [] : findings;
 }
 
@@ -32,36 +32,36 @@ function overlap(types: readonly number[]): boolean {
   return false;
 }
 
-function takes(branch: Schema, writer: Writer, judge: Judge): boolean {
-  return judge.check(branch, writer).length === 0;
+function takes(branch: Schema, writer: Writer, checker: Checker): boolean {
+  return checker.check(branch, writer).length === 0;
 }
 
 /** The writer has no union, so each of its types needs a branch. */
-function plainFindings({ keyword, branches }: Union, types: readonly number[], writer: Writer, judge: Judge): Finding[] {
+function plainFindings({ keyword, branches }: Union, types: readonly number[], writer: Writer, checker: Checker): Finding[] {
   return TYPE_GROUPS.filter((group) => writer.types & group).flatMap((group) => {
     const one = { ...writer, types: writer.types & group };
     const candidates = [...branches.entries()].filter(([at]) => (types[at] ?? 0) & group);
-    if (candidates.some(([, branch]) => takes(branch, one, judge))) return [];
+    if (candidates.some(([, branch]) => takes(branch, one, checker))) return [];
     const [only, another] = candidates;
-    if (only !== undefined && another === undefined) return judge.check(only[1], one, `/${keyword}/${only[0]}`);
+    if (only !== undefined && another === undefined) return checker.check(only[1], one, `/${keyword}/${only[0]}`);
     const reason = `No branch of the reader's ${keyword} takes every ${typeNames(group)} that the writer may write. Add one that does.`;
     return [{ step: '', kind: 'TYPE_CHANGED', reason }];
   });
 }
 
 /** Each branch of the writer needs its own branch in the reader, so that a removed kind of event is not mistaken for another kind. */
-function matchedFindings(union: Union, types: readonly number[], writer: Writer, writers: Union, judge: Judge): Finding[] {
+function matchedFindings(union: Union, types: readonly number[], writer: Writer, writers: Union, checker: Checker): Finding[] {
   const { keyword, branches } = union;
-  const written = branchesOf(writer, writers, judge.spend);
-  const places = new Map(branches.map((branch, at) => [judge.sketchOf(branch), at]));
-  const starts = writers.branches.map((branch, at) => places.get(judge.sketchOf(branch)) ?? at);
+  const written = branchesOf(writer, writers, checker.spend);
+  const places = new Map(branches.map((branch, at) => [checker.sketchOf(branch), at]));
+  const starts = writers.branches.map((branch, at) => places.get(checker.sketchOf(branch)) ?? at);
   const owners = new Map<number, number>();
   const sharesType = (from: number, to: number) => ((written[from]?.types ?? 0) & (types[to] ?? 0)) !== 0;
-  const fits = (from: number, to: number) => sharesType(from, to) && takes(branches[to] as Schema, written[from] as Writer, judge);
+  const fits = (from: number, to: number) => sharesType(from, to) && takes(branches[to] as Schema, written[from] as Writer, checker);
   /** The first branch for which `test` holds. The search starts at a branch that looks the same, or else at the same place. */
   const search = (from: number, test: (to: number) => boolean): number | undefined => {
     for (let step = 0; step < branches.length; step++) {
-      judge.spend(0.05);
+      checker.spend(0.05);
       const to = ((starts[from] ?? 0) + step) % branches.length;
       if (test(to)) return to;
     }
@@ -71,7 +71,7 @@ function matchedFindings(union: Union, types: readonly number[], writer: Writer,
   const place = (from: number, tried: Set<number>): boolean => {
     const frees = (to: number) => {
       const owner = owners.get(to);
-      return owner !== undefined && !tried.has(to) && fits(from, to) && judge.nested(() => place(owner, tried.add(to)));
+      return owner !== undefined && !tried.has(to) && fits(from, to) && checker.nested(() => place(owner, tried.add(to)));
     };
     const to = search(from, (each) => !owners.has(each) && fits(from, each)) ?? search(from, frees);
     if (to !== undefined) owners.set(to, from);
@@ -80,12 +80,12 @@ function matchedFindings(union: Union, types: readonly number[], writer: Writer,
   const unmatched = [...written.entries()].filter(([from, one]) => one.types !== 0 && !place(from, new Set()));
   return unmatched.flatMap(([from, one]) => {
     const isSplit = one.unions.length > 0 || !TYPE_GROUPS.some((group) => (one.types & ~group) === 0);
-    if (isSplit && judge.nested(() => unionFindings(union, one, judge)).length === 0) return [];
+    if (isSplit && checker.nested(() => unionFindings(union, one, checker)).length === 0) return [];
     const kind = branches.length < written.length ? 'SUM_TYPE_NARROWED' : 'COMBINED_TYPE_SUBSCHEMAS_CHANGED';
     const reason = `The reader's ${keyword} has no branch of its own for branch ${from} of the writer. Keep that branch, or only widen it.`;
     const likely = search(from, (to) => !owners.has(to) && sharesType(from, to));
     if (likely === undefined) return [{ step: '', kind, reason }];
     owners.set(likely, from);
-    return [{ step: '', kind, reason }, ...judge.check(branches[likely] as Schema, one, `/${keyword}/${likely}`)];
+    return [{ step: '', kind, reason }, ...checker.check(branches[likely] as Schema, one, `/${keyword}/${likely}`)];
   });
 }

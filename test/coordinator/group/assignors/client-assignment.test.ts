@@ -52,7 +52,7 @@ function start(connected: readonly string[] = ['a', 'b']) {
   const assignments = new ClientAssignments({
     scheduler: environment,
     connected: () => connected,
-    ask: (groupId, memberId, task) => void asked.push({ groupId, memberId, task }),
+    requestAssignment: (groupId, memberId, task) => void asked.push({ groupId, memberId, task }),
     decided: (groupId, why) => void decided.push([groupId, why]),
   });
   return { environment, asked, decided, assignments };
@@ -78,7 +78,7 @@ describe('a member that is asked to assign', () => {
         },
       },
     ]);
-    assignments.answered('g', 'a', 4, right);
+    assignments.handleResponse('g', 'a', 4, right);
     expect(decided).toEqual([['g', undefined]]);
     expect(assignments.assign(group('g', 4), members, topics)).toEqual(right);
     await environment.advance(2 * CLIENT_ASSIGNMENT_MS);
@@ -94,7 +94,7 @@ describe('a member that is asked to assign', () => {
     expect(decided).toEqual([['g', 'the member did not respond']]);
     expect(assignments.assign(group('g', 4), members, topics)).toBe('none');
     // A response after that is too late, because other members already follow the decision.
-    assignments.answered('g', 'a', 4, right);
+    assignments.handleResponse('g', 'a', 4, right);
     expect(assignments.assign(group('g', 4), members, topics)).toBe('none');
     expect(decided).toHaveLength(1);
   });
@@ -106,11 +106,11 @@ describe('a member that is asked to assign', () => {
     expect(assignments.assign(group('g', 5), members, topics)).toBeUndefined();
     await environment.advance(CLIENT_ASSIGNMENT_MS - 1);
     expect(asked.map(({ task }) => task.groupEpoch)).toEqual([4, 5]);
-    assignments.answered('g', 'a', 4, right);
-    assignments.answered('g', 'b', 5, right);
-    assignments.answered('h', 'a', 5, right);
+    assignments.handleResponse('g', 'a', 4, right);
+    assignments.handleResponse('g', 'b', 5, right);
+    assignments.handleResponse('h', 'a', 5, right);
     expect(decided).toEqual([]);
-    assignments.answered('g', 'a', 5, right);
+    assignments.handleResponse('g', 'a', 5, right);
     expect(assignments.assign(group('g', 5), members, topics)).toEqual(right);
   });
 
@@ -119,7 +119,7 @@ describe('a member that is asked to assign', () => {
     for (const id of ['g', 'h']) assignments.assign(group(id, 1), members, topics);
     await settled();
     expect(asked.map(({ groupId }) => groupId)).toEqual(['g', 'h']);
-    assignments.answered('h', 'a', 1, right);
+    assignments.handleResponse('h', 'a', 1, right);
     expect(decided).toEqual([['h', undefined]]);
     expect(assignments.assign(group('g', 1), members, topics)).toBeUndefined();
   });
@@ -152,7 +152,7 @@ describe('a member that is asked to assign', () => {
   ])('is overruled, with the reason, if it assigns %s', (_what, given, why) => {
     const { decided, assignments } = start();
     assignments.assign(group('g', 1), members, topics);
-    assignments.answered('g', 'a', 1, assignment(given));
+    assignments.handleResponse('g', 'a', 1, assignment(given));
     expect(decided).toEqual([['g', why]]);
     expect(assignments.assign(group('g', 1), members, topics)).toBe('none');
   });

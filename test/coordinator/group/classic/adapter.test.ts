@@ -3,7 +3,7 @@ import { beforeEach, expect, it, vi } from 'vitest';
 import type { FlotillaError } from '../../../../src/base/errors.ts';
 import type { TopicId } from '../../../../src/base/ids.ts';
 import { assignedPartitions } from '../../../../src/coordinator/group/classic/consumer-protocol.ts';
-import type { ClassicJoin, ClassicJoined } from '../../../../src/coordinator/group/classic/requests.ts';
+import type { JoinGroupRequest, JoinGroupResult } from '../../../../src/coordinator/group/classic/requests.ts';
 import { resetOffsets } from '../../../../src/coordinator/group/offsets/offsets.ts';
 import { numberOf, partitionKey } from '../../../../src/coordinator/group/state/partition-key.ts';
 import { neverAborted } from '../../../rsm/fakes.ts';
@@ -20,14 +20,14 @@ beforeEach(async () => {
 });
 
 /** The join request of a member that owns these partitions, and keeps them while it joins. */
-const says = (...owned: number[]): Partial<ClassicJoin> => ({
+const says = (...owned: number[]): Partial<JoinGroupRequest> => ({
   protocols: [{ name: 'cooperative-sticky', metadata: consumerSubscription(['topic-1'], owned.length === 0 ? {} : { 'topic-1': owned }) }],
 });
 
 /** Lets the coordinator process the changes. */
 const turn = () => world.environment.advance(1);
 
-async function again({ memberId }: ClassicJoined, ...owned: number[]): Promise<ClassicJoined> {
+async function again({ memberId }: JoinGroupResult, ...owned: number[]): Promise<JoinGroupResult> {
   const joining = world.join({ memberId, ...says(...owned) });
   joining.catch(() => undefined);
   await turn();
@@ -35,7 +35,7 @@ async function again({ memberId }: ClassicJoined, ...owned: number[]): Promise<C
 }
 
 /** Syncs, and returns the leader's assignment. If there is no leader, returns the coordinator's. */
-async function share(member: ClassicJoined, assignments: Readonly<Record<string, readonly number[]>> = {}): Promise<readonly number[]> {
+async function share(member: JoinGroupResult, assignments: Readonly<Record<string, readonly number[]>> = {}): Promise<readonly number[]> {
   const assigned = Object.entries(assignments).map(([id, partitions]) => [id, consumerAssignment({ 'topic-1': partitions })] as const);
   const { memberId, generation, protocolType, protocol } = member;
   const asked = { memberId, instanceId: '', generation, protocolType, protocol, assignments: new Map(assigned) };
@@ -47,10 +47,10 @@ async function share(member: ClassicJoined, assignments: Readonly<Record<string,
 async function consumer(memberId: string): Promise<() => number[]> {
   let told: number[] = [];
   const connection = {
-    tell: ({ assigned }: { readonly assigned: ReadonlySet<Parameters<typeof numberOf>[0]> | undefined }) => {
+    sendUpdate: ({ assigned }: { readonly assigned: ReadonlySet<Parameters<typeof numberOf>[0]> | undefined }) => {
       if (assigned !== undefined) told = [...assigned].map(numberOf).sort();
     },
-    ask: () => undefined,
+    requestAssignment: () => undefined,
     end: () => undefined,
   };
   const member = details(memberId, ['topic-1'], { sessionTimeoutMs: 1_000_000 });
@@ -65,8 +65,8 @@ const codeOf = (asked: Promise<unknown>): Promise<string> =>
     (error: FlotillaError) => error.code,
   );
 
-async function alone(): Promise<ClassicJoined> {
-  const [a] = (await world.joinAll(says())) as [ClassicJoined];
+async function alone(): Promise<JoinGroupResult> {
+  const [a] = (await world.joinAll(says())) as [JoinGroupResult];
   expect(await share(a, { [a.memberId]: [0, 1, 2, 3] })).toEqual([0, 1, 2, 3]);
   return a;
 }
@@ -106,7 +106,7 @@ it('a member that never rejoins is evicted after its rebalance timeout, and lose
 it('a member that released everything gets its assignment at once, and can commit only for its own partitions', async () => {
   const a = await alone();
   const b = await consumer('b');
-  const commit = async ({ generation }: ClassicJoined) => {
+  const commit = async ({ generation }: JoinGroupResult) => {
     const offset = { offset: 5, leaderEpoch: -1, metadata: '', acknowledged: [], rewind: true };
     const offsets = new Map([0, 1, 2, 3].map((partition) => [partitionKey(topicId, partition), offset]));
     const asked = { groupId: GROUP, memberId: a.memberId, memberEpoch: generation, kafkaInstanceId: '', offsets };
@@ -159,7 +159,7 @@ it('resetting offsets makes classic members rejoin', async () => {
 });
 
 it('a KIP-848 member cannot join a classic group whose assignments have user data', async () => {
-  const [a] = (await world.joinAll(says())) as [ClassicJoined];
+  const [a] = (await world.joinAll(says())) as [JoinGroupResult];
   const assignment = consumerAssignment({ 'topic-1': [0] });
   // Appends user data of length 1, which is where Kafka Streams puts its assignment.
   const withData = new Uint8Array([...assignment.subarray(0, -4), 0, 0, 0, 1, 7]);

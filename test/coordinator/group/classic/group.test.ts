@@ -1,8 +1,8 @@
 /** Tests groups of Kafka's classic protocol, from JoinGroup to LeaveGroup, with a coordinator whose log the test controls. */
 import { beforeEach, describe, expect, it, test } from 'vitest';
 import { FlotillaError } from '../../../../src/base/errors.ts';
-import { MAX_INVITED, NEW_MEMBER_MS } from '../../../../src/coordinator/group/classic/group.ts';
-import { type ClassicJoined, MemberIdRequiredError } from '../../../../src/coordinator/group/classic/requests.ts';
+import { MAX_PENDING_MEMBERS, NEW_MEMBER_MS } from '../../../../src/coordinator/group/classic/group.ts';
+import { type JoinGroupResult, MemberIdRequiredError } from '../../../../src/coordinator/group/classic/requests.ts';
 import { MAX_GROUP_BYTES } from '../../../../src/coordinator/group/classic/roster.ts';
 import { outcome, settled } from '../../../rsm/fakes.ts';
 import { details } from '../fixtures.ts';
@@ -20,10 +20,10 @@ const codeOf = (promise: Promise<unknown>) =>
     (error: unknown) => (error instanceof FlotillaError ? error.code : String(error)),
   );
 /** Joins again with the same request, as a member does when it learns of a rebalance. */
-const again = ({ memberId }: ClassicJoined, more: Parameters<ClassicWorld['join']>[0] = {}) => world.join({ memberId, ...more });
+const again = ({ memberId }: JoinGroupResult, more: Parameters<ClassicWorld['join']>[0] = {}) => world.join({ memberId, ...more });
 
 /** Starts `count` members that have joined and synced. */
-async function working(count: number, more: Parameters<ClassicWorld['join']>[0] = {}): Promise<ClassicJoined[]> {
+async function working(count: number, more: Parameters<ClassicWorld['join']>[0] = {}): Promise<JoinGroupResult[]> {
   const members = await world.joinAll(...Array.from({ length: count }, () => more));
   await world.syncAll(members);
   return members;
@@ -32,8 +32,8 @@ async function working(count: number, more: Parameters<ClassicWorld['join']>[0] 
 describe('members that start together', () => {
   it('form one generation, in which the leader sees all members and each member gets its assignment', async () => {
     const [a, b] = (await world.joinAll({ clientId: 'a', protocols: protocols('x') }, { clientId: 'b', protocols: protocols('x') })) as [
-      ClassicJoined,
-      ClassicJoined,
+      JoinGroupResult,
+      JoinGroupResult,
     ];
     expect(a).toMatchObject({ generation: 1, protocolType: 'consumer', protocol: 'x', leader: a.memberId, skipAssignment: false });
     expect(a.memberId).toMatch(/^a-[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/);
@@ -60,7 +60,7 @@ describe('members that start together', () => {
     await world.environment.advance(501);
     expect(joined.map(({ value }) => value)).toEqual(Array(5).fill(undefined));
     await world.environment.advance(500);
-    expect(joined.map(({ value }) => (value as ClassicJoined).generation)).toEqual([1, 1, 1, 1, 1]);
+    expect(joined.map(({ value }) => (value as JoinGroupResult).generation)).toEqual([1, 1, 1, 1, 1]);
   });
 
   test('are assigned within the rebalance timeout even if more keep joining', async () => {
@@ -104,7 +104,7 @@ describe('a first join without an id', () => {
   });
 
   it('holds up a rebalance only until its session timeout', async () => {
-    const [member] = (await working(1)) as [ClassicJoined];
+    const [member] = (await working(1)) as [JoinGroupResult];
     await codeOf(world.join({ requireKnownMemberId: true }));
     const rejoined = outcome(again(member));
     await world.environment.advance(SESSION_MS - 1);
@@ -115,7 +115,7 @@ describe('a first join without an id', () => {
 
   it('leaves nothing behind, even if many clients ask for an id and never return', async () => {
     const ids: string[] = [];
-    for (let at = 0; at <= MAX_INVITED; at++)
+    for (let at = 0; at <= MAX_PENDING_MEMBERS; at++)
       ids.push(((await world.join({ requireKnownMemberId: true }).catch((thrown: unknown) => thrown)) as MemberIdRequiredError).memberId);
     expect(await codeOf(world.join({ memberId: ids[0] as string }))).toBe('UNKNOWN_MEMBER_ID');
     await world.environment.advance(SESSION_MS);
@@ -134,35 +134,35 @@ describe('a first join without an id', () => {
 
 describe('a rebalance', () => {
   it('is announced in heartbeat responses, and members can commit until they have rejoined', async () => {
-    const [a, b] = (await working(2)) as [ClassicJoined, ClassicJoined];
+    const [a, b] = (await working(2)) as [JoinGroupResult, JoinGroupResult];
     const third = outcome(world.join());
     await settled();
     expect(await codeOf(world.heartbeat(b))).toBe('REBALANCE_IN_PROGRESS');
-    const check = (member: ClassicJoined) => () => world.coordinator.classic.checkCommit(GROUP, { ...member, instanceId: '' });
+    const check = (member: JoinGroupResult) => () => world.coordinator.classic.checkCommit(GROUP, { ...member, instanceId: '' });
     expect(check(a)).not.toThrow();
     const rejoined = [again(a), again(b)];
     const members = await Promise.all(rejoined);
     expect(members.map(({ generation }) => generation)).toEqual([2, 2]);
     expect(third.value).toMatchObject({ generation: 2 });
     expect(check(a)).toThrow(/is at generation 2, not 1/);
-    expect(check(members[0] as ClassicJoined)).toThrow(/is rebalancing/);
-    const inTransaction = (member: ClassicJoined) => () =>
+    expect(check(members[0] as JoinGroupResult)).toThrow(/is rebalancing/);
+    const inTransaction = (member: JoinGroupResult) => () =>
       world.coordinator.classic.checkCommit(GROUP, { ...member, instanceId: '', isTransactional: true });
-    expect(inTransaction(members[0] as ClassicJoined)).not.toThrow();
+    expect(inTransaction(members[0] as JoinGroupResult)).not.toThrow();
     expect(inTransaction(a)).toThrow(/is at generation 2, not 1/);
-    expect(await codeOf(world.heartbeat(members[0] as ClassicJoined))).toBe('none');
+    expect(await codeOf(world.heartbeat(members[0] as JoinGroupResult))).toBe('none');
     expect(await codeOf(world.sync(a))).toBe('ILLEGAL_GENERATION');
   });
 
   it('drops members that do not rejoin within the longest rebalance timeout', async () => {
-    const [a, b] = (await working(2)) as [ClassicJoined, ClassicJoined];
+    const [a, b] = (await working(2)) as [JoinGroupResult, JoinGroupResult];
     const rejoined = outcome(again(a));
     for (let left = REBALANCE_MS; left > 0; left -= 5_000) {
       expect(await codeOf(world.heartbeat(b))).toBe('REBALANCE_IN_PROGRESS');
       expect(rejoined.value).toBeUndefined();
       await world.environment.advance(5_000);
     }
-    expect((rejoined.value as ClassicJoined).members).toHaveLength(1);
+    expect((rejoined.value as JoinGroupResult).members).toHaveLength(1);
     expect(await codeOf(world.heartbeat(b))).toBe('UNKNOWN_MEMBER_ID');
     await world.failover();
     expect(world.coordinator.classic.size(GROUP)).toBe(1);
@@ -175,14 +175,14 @@ describe('a rebalance', () => {
   ])('%s', async (_when, at, liked, isBegun) => {
     const members = await working(2, { protocols: protocols('range', 'sticky') });
     const others = liked === 'range' ? protocols('range', 'sticky') : protocols('sticky', 'range');
-    const rejoined = outcome(again(members[at] as ClassicJoined, { protocols: others }));
+    const rejoined = outcome(again(members[at] as JoinGroupResult, { protocols: others }));
     await settled();
     expect(world.phase).toBe(isBegun ? 'preparing' : 'stable');
     expect(rejoined.value === undefined).toBe(isBegun);
   });
 
   it('restarts if a member joins while the leader assigns, and waiting members must rejoin', async () => {
-    const [a, b] = (await world.joinAll({}, {})) as [ClassicJoined, ClassicJoined];
+    const [a, b] = (await world.joinAll({}, {})) as [JoinGroupResult, JoinGroupResult];
     const waiting = outcome(world.sync(b));
     outcome(world.join());
     await settled();
@@ -191,7 +191,7 @@ describe('a rebalance', () => {
   });
 
   it('continues without a leader that never assigns', async () => {
-    const [a, b] = (await world.joinAll({}, {})) as [ClassicJoined, ClassicJoined];
+    const [a, b] = (await world.joinAll({}, {})) as [JoinGroupResult, JoinGroupResult];
     const waiting = outcome(world.sync(b));
     for (let left = REBALANCE_MS; left > 0; left -= 5_000) {
       expect(await codeOf(world.heartbeat(a))).toBe('none');
@@ -202,13 +202,13 @@ describe('a rebalance', () => {
   });
 
   test('repeats the join response for a member that missed it', async () => {
-    const [a, b] = (await world.joinAll({}, {})) as [ClassicJoined, ClassicJoined];
+    const [a, b] = (await world.joinAll({}, {})) as [JoinGroupResult, JoinGroupResult];
     expect([await again(a), await again(b)]).toEqual([a, b]);
     expect(await world.syncAll([a, b])).toEqual([`share of ${a.memberId}`, `share of ${b.memberId}`]);
   });
 
   test('ignores a second assignment from the leader for the same generation', async () => {
-    const [a] = (await world.joinAll({})) as [ClassicJoined];
+    const [a] = (await world.joinAll({})) as [JoinGroupResult];
     world.log.autoCommit = false;
     const [first, second] = [world.sync(a, { [a.memberId]: 'first' }), world.sync(a, { [a.memberId]: 'second' })];
     const replaced = codeOf(first);
@@ -221,7 +221,7 @@ describe('a rebalance', () => {
 });
 
 test('an assignment that commits late is not used in the next generation', async () => {
-  const [a] = (await world.joinAll({})) as [ClassicJoined];
+  const [a] = (await world.joinAll({})) as [JoinGroupResult];
   world.log.autoCommit = false;
   const late = codeOf(world.sync(a, { [a.memberId]: 'late' }));
   const next = again(a, { protocols: protocols('range') });
@@ -233,7 +233,7 @@ test('an assignment that commits late is not used in the next generation', async
 
 describe('a member that leaves or falls silent', () => {
   it('is removed at once when it leaves, and the others must rejoin', async () => {
-    const [a, b] = (await working(2)) as [ClassicJoined, ClassicJoined];
+    const [a, b] = (await working(2)) as [JoinGroupResult, JoinGroupResult];
     await world.coordinator.classic.leave(GROUP, [{ memberId: a.memberId, instanceId: '' }]);
     expect(await codeOf(world.heartbeat(a))).toBe('UNKNOWN_MEMBER_ID');
     expect(await codeOf(world.heartbeat(b))).toBe('REBALANCE_IN_PROGRESS');
@@ -241,7 +241,7 @@ describe('a member that leaves or falls silent', () => {
   });
 
   it('is removed after its session timeout, which heartbeats extend', async () => {
-    const [a, b] = (await working(2)) as [ClassicJoined, ClassicJoined];
+    const [a, b] = (await working(2)) as [JoinGroupResult, JoinGroupResult];
     await world.environment.advance(SESSION_MS - 1);
     await world.heartbeat(b);
     await world.environment.advance(1);
@@ -250,7 +250,7 @@ describe('a member that leaves or falls silent', () => {
   });
 
   test('can leave in a batch, by member id or instance id, and gets its own result', async () => {
-    const [a, b] = (await world.joinAll({}, { instanceId: 'i' }, { instanceId: 'j' })) as [ClassicJoined, ClassicJoined];
+    const [a, b] = (await world.joinAll({}, { instanceId: 'i' }, { instanceId: 'j' })) as [JoinGroupResult, JoinGroupResult];
     const left = await world.coordinator.classic.leave(GROUP, [
       { memberId: a.memberId, instanceId: '' },
       { memberId: '', instanceId: 'i' },
@@ -269,7 +269,7 @@ describe('a member that leaves or falls silent', () => {
   });
 
   test('leaves an empty group and no timers behind if it is the last member', async () => {
-    const [a] = (await working(1)) as [ClassicJoined];
+    const [a] = (await working(1)) as [JoinGroupResult];
     world.environment.now = 77_000;
     await world.coordinator.classic.leave(
       GROUP,
@@ -282,7 +282,7 @@ describe('a member that leaves or falls silent', () => {
   });
 
   test('is removed if its connection ends during its first join, because it may not know its id', async () => {
-    const [a, b] = (await working(2)) as [ClassicJoined, ClassicJoined];
+    const [a, b] = (await working(2)) as [JoinGroupResult, JoinGroupResult];
     const connection = new AbortController();
     const gone = codeOf(world.join({}, connection.signal));
     await settled();
@@ -294,7 +294,7 @@ describe('a member that leaves or falls silent', () => {
   });
 
   test('has its session timeout to return if its connection ends while it rejoins', async () => {
-    const [a, b] = (await working(2)) as [ClassicJoined, ClassicJoined];
+    const [a, b] = (await working(2)) as [JoinGroupResult, JoinGroupResult];
     const connection = new AbortController();
     const gone = codeOf(world.join({ memberId: a.memberId }, connection.signal));
     await world.environment.advance(5_000);
@@ -309,7 +309,7 @@ describe('a member that leaves or falls silent', () => {
   });
 
   test('must join again if its first join waits too long', async () => {
-    const [a] = (await working(1, { rebalanceTimeoutMs: 2 * NEW_MEMBER_MS })) as [ClassicJoined];
+    const [a] = (await working(1, { rebalanceTimeoutMs: 2 * NEW_MEMBER_MS })) as [JoinGroupResult];
     const joining = outcome(world.join());
     for (let left = NEW_MEMBER_MS; left > 0; left -= 5_000) {
       await codeOf(world.heartbeat(a));
@@ -321,8 +321,8 @@ describe('a member that leaves or falls silent', () => {
 
 describe('a static member', () => {
   it('that restarts keeps its assignment without a rebalance', async () => {
-    const [a, b] = (await world.joinAll({ instanceId: 'i' }, { instanceId: 'j' })) as [ClassicJoined, ClassicJoined];
-    const sync = (member: ClassicJoined, instanceId: string, assignments = {}) => world.sync(member, assignments, { instanceId });
+    const [a, b] = (await world.joinAll({ instanceId: 'i' }, { instanceId: 'j' })) as [JoinGroupResult, JoinGroupResult];
+    const sync = (member: JoinGroupResult, instanceId: string, assignments = {}) => world.sync(member, assignments, { instanceId });
     await Promise.all([sync(a, 'i', { [a.memberId]: '1', [b.memberId]: '2' }), sync(b, 'j')]);
     const returned = await world.join({ instanceId: 'j', host: '10.0.0.2' });
     expect(returned).toMatchObject({ generation: 1, leader: a.memberId, members: [], skipAssignment: false });
@@ -339,7 +339,7 @@ describe('a static member', () => {
   });
 
   it('that restarts fences the pending request of the old process', async () => {
-    const [, b] = (await world.joinAll({}, { instanceId: 'i' })) as [ClassicJoined, ClassicJoined];
+    const [, b] = (await world.joinAll({}, { instanceId: 'i' })) as [JoinGroupResult, JoinGroupResult];
     const waiting = outcome(world.sync(b, {}, { instanceId: 'i' }));
     outcome(world.join({ instanceId: 'i' }));
     await settled();
@@ -350,7 +350,7 @@ describe('a static member', () => {
     ['is told to skip the assignment', true, 2],
     ['is not told that it leads if it cannot skip the assignment', false, 0],
   ])('that was the leader and restarts %s', async (_what, canSkipAssignment, members) => {
-    const [a] = (await world.joinAll({ instanceId: 'i' }, { instanceId: 'j' })) as [ClassicJoined];
+    const [a] = (await world.joinAll({ instanceId: 'i' }, { instanceId: 'j' })) as [JoinGroupResult];
     await world.sync(a, {}, { instanceId: 'i' });
     const returned = await world.join({ instanceId: 'i', canSkipAssignment });
     expect(returned.members).toHaveLength(members);
@@ -360,8 +360,8 @@ describe('a static member', () => {
   it('that restarts without the current protocol causes a rebalance', async () => {
     const all = protocols('range', 'sticky');
     const [a, b] = (await world.joinAll({ instanceId: 'i', protocols: all }, { instanceId: 'j', protocols: all })) as [
-      ClassicJoined,
-      ClassicJoined,
+      JoinGroupResult,
+      JoinGroupResult,
     ];
     await Promise.all([world.sync(a, {}, { instanceId: 'i' }), world.sync(b, {}, { instanceId: 'j' })]);
     const returned = outcome(world.join({ instanceId: 'j', protocols: protocols('sticky') }));
@@ -376,18 +376,18 @@ describe('a static member', () => {
   });
 
   it('stays in the group until its session timeout, even if it misses a rebalance', async () => {
-    const [a, b] = (await world.joinAll({ instanceId: 'i', sessionTimeoutMs: 100_000 }, {})) as [ClassicJoined, ClassicJoined];
+    const [a, b] = (await world.joinAll({ instanceId: 'i', sessionTimeoutMs: 100_000 }, {})) as [JoinGroupResult, JoinGroupResult];
     await Promise.all([world.sync(a, {}, { instanceId: 'i' }), world.sync(b)]);
     const rejoined = outcome(again(b, { protocols: protocols('range') }));
     await world.environment.advance(REBALANCE_MS);
-    expect((rejoined.value as ClassicJoined).members.map(({ instanceId }) => instanceId)).toEqual(['i', '']);
-    expect((rejoined.value as ClassicJoined).leader).toBe(b.memberId);
+    expect((rejoined.value as JoinGroupResult).members.map(({ instanceId }) => instanceId)).toEqual(['i', '']);
+    expect((rejoined.value as JoinGroupResult).leader).toBe(b.memberId);
   });
 });
 
 describe('a new coordinator', () => {
   it('continues the generation without a rebalance, and gives each member a full session timeout', async () => {
-    const [a, b] = (await working(2, { protocols: protocols('range', 'sticky') })) as [ClassicJoined, ClassicJoined];
+    const [a, b] = (await working(2, { protocols: protocols('range', 'sticky') })) as [JoinGroupResult, JoinGroupResult];
     await world.environment.advance(SESSION_MS - 1);
     await world.failover();
     await world.environment.advance(SESSION_MS - 1);
@@ -398,7 +398,7 @@ describe('a new coordinator', () => {
   });
 
   it('makes requests that wait at the old coordinator fail with NOT_COORDINATOR', async () => {
-    const [a, b] = (await world.joinAll({}, {})) as [ClassicJoined, ClassicJoined];
+    const [a, b] = (await world.joinAll({}, {})) as [JoinGroupResult, JoinGroupResult];
     const syncing = outcome(world.sync(b));
     const joining = outcome(world.join({ memberId: a.memberId, protocols: protocols('range') }));
     await world.failover();
@@ -406,14 +406,14 @@ describe('a new coordinator', () => {
   });
 
   it('knows a generation that was announced but has no assignment yet', async () => {
-    const [a, b] = (await world.joinAll({}, {})) as [ClassicJoined, ClassicJoined];
+    const [a, b] = (await world.joinAll({}, {})) as [JoinGroupResult, JoinGroupResult];
     await world.failover();
     expect(world.phase).toBe('completing');
     expect(await world.syncAll([a, b])).toEqual([`share of ${a.memberId}`, `share of ${b.memberId}`]);
   });
 
   it('does not wait for a member that left', async () => {
-    const [a, b] = (await working(3)) as [ClassicJoined, ClassicJoined];
+    const [a, b] = (await working(3)) as [JoinGroupResult, JoinGroupResult];
     await world.coordinator.classic.leave(GROUP, [{ memberId: a.memberId, instanceId: '' }]);
     await world.failover();
     expect(await codeOf(world.heartbeat(b))).toBe('REBALANCE_IN_PROGRESS');
@@ -421,7 +421,7 @@ describe('a new coordinator', () => {
   });
 
   test('accepts another assignment if the first was never committed or announced', async () => {
-    const [a] = (await world.joinAll({})) as [ClassicJoined];
+    const [a] = (await world.joinAll({})) as [JoinGroupResult];
     world.log.autoCommit = false;
     const share = outcome(world.sync(a, { [a.memberId]: 'lost' }));
     await settled();
@@ -433,7 +433,7 @@ describe('a new coordinator', () => {
   });
 
   test('needs only one rebalance after its log refused a write', async () => {
-    const [a] = (await world.joinAll({})) as [ClassicJoined];
+    const [a] = (await world.joinAll({})) as [JoinGroupResult];
     world.log.refusal = new FlotillaError('THROTTLING_QUOTA_EXCEEDED', 'full');
     expect(await codeOf(world.sync(a, { [a.memberId]: 'lost' }))).toBe('THROTTLING_QUOTA_EXCEEDED');
     world.log.refusal = undefined;
@@ -459,13 +459,13 @@ describe('the limits of a group', () => {
     expect(members[0]?.members.map(({ metadata }) => metadata.length)).toEqual(Array(5).fill(500_000));
     await world.syncAll(members);
     await world.failover();
-    expect(await codeOf(world.heartbeat(members[4] as ClassicJoined))).toBe('none');
+    expect(await codeOf(world.heartbeat(members[4] as JoinGroupResult))).toBe('none');
     await expect(world.join(large(MAX_GROUP_BYTES - 5 * 500_000))).rejects.toThrow(/member metadata of group \S+ would take \d+ bytes/);
   });
 });
 
 describe('members of the other group protocol', () => {
-  const connection = { tell: () => undefined, ask: () => undefined, end: () => undefined };
+  const connection = { sendUpdate: () => undefined, requestAssignment: () => undefined, end: () => undefined };
   const joinOther = () =>
     world.coordinator.join({ groupId: GROUP, member: details('m', ['topic-1']), epoch: 0, held: new Set() }, connection);
 
@@ -473,13 +473,13 @@ describe('members of the other group protocol', () => {
     const joining = outcome(world.join({ protocolType: 'connect' }));
     expect(await codeOf(joinOther())).toBe('GROUP_ID_NOT_FOUND');
     await world.environment.advance(500);
-    const { memberId } = joining.value as ClassicJoined;
+    const { memberId } = joining.value as JoinGroupResult;
     expect(await codeOf(joinOther())).toBe('GROUP_ID_NOT_FOUND');
     await world.coordinator.classic.leave(GROUP, [{ memberId, instanceId: '' }]);
     expect(await codeOf(joinOther())).toBe('none');
     await expect(world.join({ protocolType: 'connect' })).rejects.toMatchObject({ code: 'INCONSISTENT_GROUP_PROTOCOL' });
     await world.coordinator.leave(GROUP, 'm');
-    const [next] = (await world.joinAll({ protocolType: 'connect' })) as [ClassicJoined];
+    const [next] = (await world.joinAll({ protocolType: 'connect' })) as [JoinGroupResult];
     expect(next.protocolType).toBe('connect');
     expect(next.generation).toBeGreaterThan(3);
   });

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FlotillaError } from '../../../../src/base/errors.ts';
-import { type ClassicJoined, MemberIdRequiredError } from '../../../../src/coordinator/group/classic/requests.ts';
+import { type JoinGroupResult, MemberIdRequiredError } from '../../../../src/coordinator/group/classic/requests.ts';
 import type { GroupCoordinator } from '../../../../src/coordinator/group/coordinator.ts';
 import { settled } from '../../../rsm/fakes.ts';
 import { bytes, ClassicWorld, firstJoin, GROUP, textOf } from './world.ts';
@@ -38,7 +38,7 @@ class Client {
   readonly #ledger: Ledger;
   readonly instanceId: string;
   memberId = '';
-  joined: ClassicJoined | undefined;
+  joined: JoinGroupResult | undefined;
   isWorking = false;
   #connection = new AbortController();
   #isBusy = false;

@@ -2,7 +2,12 @@
 import { crc32 } from 'node:zlib';
 import { silentLogger } from '../../../../src/base/environment.ts';
 import type { ClassicGroupSettings } from '../../../../src/coordinator/group/classic/group.ts';
-import type { ClassicIdentity, ClassicJoin, ClassicJoined, ClassicSynced } from '../../../../src/coordinator/group/classic/requests.ts';
+import type {
+  ClassicIdentity,
+  JoinGroupRequest,
+  JoinGroupResult,
+  SyncGroupResult,
+} from '../../../../src/coordinator/group/classic/requests.ts';
 import { GroupCoordinator } from '../../../../src/coordinator/group/coordinator.ts';
 import { PatternMatches } from '../../../../src/coordinator/group/members/topic-pattern.ts';
 import { FakeGroup, type FakeReplica, ManualEnvironment, neverAborted, settled } from '../../../rsm/fakes.ts';
@@ -61,22 +66,22 @@ export class ClassicWorld {
     await settled();
   }
 
-  join(join: Partial<ClassicJoin> = {}, signal = neverAborted): Promise<ClassicJoined> {
+  join(join: Partial<JoinGroupRequest> = {}, signal = neverAborted): Promise<JoinGroupResult> {
     return this.coordinator.classic.join(GROUP, { ...firstJoin, ...join }, signal);
   }
 
   /** Sends the joins in order. None gets a response before time advances. */
-  async joinAll(...joins: readonly Partial<ClassicJoin>[]): Promise<ClassicJoined[]> {
+  async joinAll(...joins: readonly Partial<JoinGroupRequest>[]): Promise<JoinGroupResult[]> {
     const answers = Promise.all(joins.map((join) => this.join(join)));
     await this.environment.advance(2 * this.settings.initialDelayMs);
     return answers;
   }
 
   sync(
-    member: ClassicJoined,
+    member: JoinGroupResult,
     assignments: Readonly<Record<string, string>> = {},
     more: Partial<ClassicIdentity> = {},
-  ): Promise<ClassicSynced> {
+  ): Promise<SyncGroupResult> {
     const { memberId, generation, protocolType, protocol } = member;
     const assigned = new Map(Object.entries(assignments).map(([id, text]) => [id, bytes(text)]));
     return this.coordinator.classic.sync(
@@ -87,13 +92,13 @@ export class ClassicWorld {
   }
 
   /** Syncs all members. The leader gives each member an assignment that contains its id. */
-  async syncAll(members: readonly ClassicJoined[]): Promise<string[]> {
+  async syncAll(members: readonly JoinGroupResult[]): Promise<string[]> {
     const assignments = Object.fromEntries(members.map(({ memberId }) => [memberId, `share of ${memberId}`]));
     const shares = await Promise.all(members.map((member) => this.sync(member, member.leader === member.memberId ? assignments : {})));
     return shares.map(({ assignment }) => textOf(assignment));
   }
 
-  heartbeat({ memberId, generation }: Pick<ClassicJoined, 'memberId' | 'generation'>, instanceId = ''): Promise<void> {
+  heartbeat({ memberId, generation }: Pick<JoinGroupResult, 'memberId' | 'generation'>, instanceId = ''): Promise<void> {
     return this.coordinator.classic.heartbeat(GROUP, { memberId, generation, instanceId });
   }
 
@@ -102,7 +107,7 @@ export class ClassicWorld {
   }
 }
 
-export const firstJoin: ClassicJoin = {
+export const firstJoin: JoinGroupRequest = {
   ...{ memberId: '', instanceId: '', clientId: 'client', host: '10.0.0.1', rebalanceTimeoutMs: REBALANCE_MS, sessionTimeoutMs: SESSION_MS },
   ...{
     protocolType: 'consumer',

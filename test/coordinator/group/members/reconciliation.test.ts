@@ -4,7 +4,7 @@ import type { AssignableMember, AssignableTopics } from '../../../../src/coordin
 import { assignWith, checkAssignor } from '../../../../src/coordinator/group/assignors/assignors.ts';
 import { CLIENT_ASSIGNOR, type ClientAssignments } from '../../../../src/coordinator/group/assignors/client-assignment.ts';
 import { joinRecords, releaseRecords, removeRecords } from '../../../../src/coordinator/group/members/membership.ts';
-import { reconcile, reconcileTogether } from '../../../../src/coordinator/group/members/reconciliation.ts';
+import { reconcile, reconcileBatch } from '../../../../src/coordinator/group/members/reconciliation.ts';
 import { PatternMatches } from '../../../../src/coordinator/group/members/topic-pattern.ts';
 import { resetOffsets } from '../../../../src/coordinator/group/offsets/offsets.ts';
 import { applyGroupRecords, noGroups } from '../../../../src/coordinator/group/state/apply.ts';
@@ -174,7 +174,7 @@ test('groups that are reconciled together share one entry as far as they fit, an
   const input = { metadata: world.topics.store.image, patterns: new PatternMatches(), assign: assignWith({} as ClientAssignments) };
   const size = encodeRecords(groupCodec, reconcile(groups[0], input)).length;
   const together = (of: typeof groups, maxBytes: number) => {
-    const { records, response } = reconcileTogether(of, input, maxBytes);
+    const { records, response } = reconcileBatch(of, input, maxBytes);
     return [response, new Set(records.map((record) => 'groupId' in record && record.groupId)).size];
   };
   expect([3 * size, 3 * size - 1, 2 * size, 2 * size - 1, 1].map((maxBytes) => together(groups, maxBytes))).toEqual([

@@ -16,13 +16,13 @@ function member(epoch: number, target: readonly PartitionKey[], held: readonly P
 
 function open(first: Member) {
   const environment = new ManualEnvironment();
-  const told: Parameters<MemberConnection['tell']>[0][] = [];
+  const told: Parameters<MemberConnection['sendUpdate']>[0][] = [];
   const gaveUp: string[] = [];
-  const session = new MemberSession({ environment, member: first, gaveUp: (why) => void gaveUp.push(why) });
+  const session = new MemberSession({ environment, member: first, onExpired: (why) => void gaveUp.push(why) });
   const ended: FlotillaError[] = [];
   const connection = {
-    tell: (news: (typeof told)[number]) => void told.push(news),
-    ask: () => undefined,
+    sendUpdate: (news: (typeof told)[number]) => void told.push(news),
+    requestAssignment: () => undefined,
     end: (reason: FlotillaError) => void ended.push(reason),
   };
   session.connect(connection, first);
@@ -67,7 +67,7 @@ describe('a member’s session', () => {
   test('expires when the member is silent, and repeats the removal request until it succeeds', async () => {
     const { environment, gaveUp, session } = open(member(1, [p0], [p0]));
     await environment.advance(9_000);
-    session.heard();
+    session.recordHeartbeat();
     await environment.advance(9_999);
     expect(gaveUp).toEqual([]);
     await environment.advance(2_001);
@@ -78,25 +78,25 @@ describe('a member’s session', () => {
     const { environment, gaveUp, session, ended, connection } = open(member(1, [p0, p1], [p0, p1]));
     session.changed(member(1, [p0], [p0, p1]));
     await environment.advance(4_000);
-    session.heard();
+    session.recordHeartbeat();
     expect(ended).toEqual([]);
     await environment.advance(1_000);
     expect(ended).toMatchObject([{ code: 'UNKNOWN_MEMBER_ID', message: expect.stringContaining('within 5000 ms') }]);
-    expect([session.isSentAway, session.isConnected, gaveUp]).toEqual([true, false, []]);
+    expect([session.isExpelled, session.isConnected, gaveUp]).toEqual([true, false, []]);
     // Its last message came after 4 seconds.
     await environment.advance(8_999);
     expect(gaveUp).toEqual([]);
     await environment.advance(1);
     expect(gaveUp).toHaveLength(1);
     session.connect(connection, member(0, [p0], []));
-    expect(session.isSentAway).toBe(false);
+    expect(session.isExpelled).toBe(false);
   });
 
   test('never expires while heartbeats arrive', async () => {
     const { environment, gaveUp, session } = open(member(1, [p0], [p0]));
     for (let round = 0; round < 20; round++) {
       await environment.advance(9_999);
-      session.heard();
+      session.recordHeartbeat();
     }
     expect(gaveUp).toEqual([]);
   });
@@ -114,7 +114,7 @@ describe('a member’s session', () => {
     const { environment, session, ended } = open(member(1, [p0, p1], [p0, p1]));
     session.changed(member(1, [p0], [p0, p1]));
     await environment.advance(4_000);
-    session.heard();
+    session.recordHeartbeat();
     session.changed(member(1, [], [p0, p1]));
     await environment.advance(999);
     expect(ended).toEqual([]);
@@ -127,10 +127,10 @@ describe('a member’s session', () => {
     for (const [revision, target] of [[p0], [p0, p1], []].entries()) {
       session.changed(member(1, target, [p0, p1]));
       await environment.advance(4_000);
-      session.heard();
+      session.recordHeartbeat();
       session.holds(revision + 2, new Set(target));
       await environment.advance(4_000);
-      session.heard();
+      session.recordHeartbeat();
     }
     expect(ended).toEqual([]);
   });
@@ -138,7 +138,7 @@ describe('a member’s session', () => {
   test('resends the whole assignment on a new stream, and ignores the end of the old stream', () => {
     const { session, connection, told } = open(member(2, [p0], [p0]));
     const next: typeof told = [];
-    const other = { ...connection, tell: (news: (typeof told)[number]) => void next.push(news) };
+    const other = { ...connection, sendUpdate: (news: (typeof told)[number]) => void next.push(news) };
     session.connect(other, member(2, [p0], [p0]));
     expect(next).toEqual([{ epoch: 2, revision: 1, assigned: new Set([p0]) }]);
     session.disconnected(connection);
@@ -178,7 +178,7 @@ describe('a member’s session', () => {
     expect(ended).toMatchObject([
       { code: 'UNKNOWN_MEMBER_ID', message: 'Member m was removed from its group because its offsets were reset. Join again.' },
     ]);
-    expect([session.isSentAway, session.isConnected, told.length]).toEqual([true, false, 1]);
+    expect([session.isExpelled, session.isConnected, told.length]).toEqual([true, false, 1]);
   });
 
   test('reports the reason once when it ends, and leaves no timers', async () => {

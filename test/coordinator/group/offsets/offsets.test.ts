@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { ClassicMemberSession } from '../../../../src/coordinator/group/classic/member.ts';
 import { assignmentRecords, generationRecords } from '../../../../src/coordinator/group/classic/records.ts';
 import { groupRecord, joinRecords, removeRecords } from '../../../../src/coordinator/group/members/membership.ts';
-import { commitTogether } from '../../../../src/coordinator/group/offsets/commit-queue.ts';
+import { commitBatch } from '../../../../src/coordinator/group/offsets/commit-queue.ts';
 import {
   type Commit,
   commitOffsets,
@@ -98,7 +98,7 @@ describe('commits', () => {
       commit([[p0, at(9)]], { id: 'nobody', epoch: 1 }),
       commit([[p0, at(10)]]),
     ];
-    const { records, response } = commitTogether(noGroups, commits, 7);
+    const { records, response } = commitBatch(noGroups, commits, 7);
     expect(response[0]).toEqual(new Map([[p0, { offset: 9 }]]));
     expect(response[1]).toEqual(new Map([[p0, { offset: 9 }]]));
     expect(response[2]).toMatchObject({ code: 'UNKNOWN_MEMBER_ID' });

@@ -1,6 +1,6 @@
 /** Tests that pending offsets are kept by group, topic, partition and producer. */
 import { describe, expect, test } from 'vitest';
-import { commitTogether } from '../../../../src/coordinator/group/offsets/commit-queue.ts';
+import { commitBatch } from '../../../../src/coordinator/group/offsets/commit-queue.ts';
 import type { Commit } from '../../../../src/coordinator/group/offsets/offsets.ts';
 import { orphanRecords } from '../../../../src/coordinator/group/offsets/transactions.ts';
 import { applyGroupRecords, noGroups } from '../../../../src/coordinator/group/state/apply.ts';
@@ -25,7 +25,7 @@ const abort = (transaction: TransactionIdentity): Marker => ({ ...transaction, o
 
 /** Goes through a checkpoint after each step. */
 function written(...steps: (Commit | Marker)[]): GroupsImage {
-  const next = (image: GroupsImage, step: Commit | Marker) => applyGroupRecords(image, commitTogether(image, [step], 1).records).state;
+  const next = (image: GroupsImage, step: Commit | Marker) => applyGroupRecords(image, commitBatch(image, [step], 1).records).state;
   return steps.reduce((image, step) => decodeGroups(encodeGroups(next(image, step))), noGroups);
 }
 

@@ -1,7 +1,7 @@
 /** Tests offsets in transactions, as decisions on the image. */
 import { describe, expect, test } from 'vitest';
 import { joinRecords } from '../../../../src/coordinator/group/members/membership.ts';
-import { commitTogether } from '../../../../src/coordinator/group/offsets/commit-queue.ts';
+import { commitBatch } from '../../../../src/coordinator/group/offsets/commit-queue.ts';
 import {
   type Commit,
   deleteGroup,
@@ -38,7 +38,7 @@ const write = (offset: number, transaction?: TransactionIdentity, more: Partial<
 });
 const commit = (transaction: TransactionIdentity): Marker => ({ ...transaction, outcome: 'commit' });
 const abort = (transaction: TransactionIdentity): Marker => ({ ...transaction, outcome: 'abort' });
-const written = (steps: readonly (Commit | Marker)[], image = noGroups) => apply(image, commitTogether(image, steps, 1).records);
+const written = (steps: readonly (Commit | Marker)[], image = noGroups) => apply(image, commitBatch(image, steps, 1).records);
 
 /** The committed offset, and then the pending ones. */
 function offsetsOf({ groups }: GroupsImage, groupId = 'g'): (number | undefined)[] {
@@ -48,7 +48,7 @@ function offsetsOf({ groups }: GroupsImage, groupId = 'g'): (number | undefined)
 
 /** Returns the error code of the commit or of its partition. */
 function refusal(image: GroupsImage, asked: Commit): string | undefined {
-  const [outcomes] = commitTogether(image, [asked], 1).response;
+  const [outcomes] = commitBatch(image, [asked], 1).response;
   if (outcomes instanceof Error) return outcomes.code;
   const outcome = outcomes?.get(key);
   return outcome && 'error' in outcome ? outcome.error.code : undefined;

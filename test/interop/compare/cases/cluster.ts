@@ -7,17 +7,17 @@ import { describeAcls } from '../../../../src/kafka/api/describe-acls.ts';
 import { describeCluster } from '../../../../src/kafka/api/describe-cluster.ts';
 import { listPartitionReassignments } from '../../../../src/kafka/api/list-partition-reassignments.ts';
 import { unregisterBroker } from '../../../../src/kafka/api/unregister-broker.ts';
-import { type Asked, asking, type Case } from '../case.ts';
+import { type Case, type CaseContext, requestCase } from '../case.ts';
 
-const topicOf = (asked: Asked) => `${asked.topic('a-topic')}-5`;
+const topicOf = (asked: CaseContext) => `${asked.topic('a-topic')}-5`;
 
 const reassigning = (
   what: string,
-  name: (asked: Asked) => string,
+  name: (asked: CaseContext) => string,
   partitionIndex: number,
-  replicas: (asked: Asked) => number[] | null,
+  replicas: (asked: CaseContext) => number[] | null,
 ): Case =>
-  asking(alterPartitionReassignments, what, (asked) => ({
+  requestCase(alterPartitionReassignments, what, (asked) => ({
     timeoutMs: 10_000,
     topics: [{ name: name(asked), partitions: [{ partitionIndex, replicas: replicas(asked) }] }],
   }));
@@ -33,11 +33,11 @@ const acl = {
 };
 
 export const cluster: readonly Case[] = [
-  asking(apiVersions, 'a client', () => ({ clientSoftwareName: 'test', clientSoftwareVersion: '1' })),
-  asking(apiVersions, 'a client without a name', () => ({})),
-  asking(describeCluster, 'brokers', () => ({ includeClusterAuthorizedOperations: true })),
-  asking(describeCluster, 'controllers', () => ({ includeClusterAuthorizedOperations: false, endpointType: 2 })),
-  asking(describeCluster, 'a type that nobody knows', () => ({ includeClusterAuthorizedOperations: false, endpointType: 7 })),
+  requestCase(apiVersions, 'a client', () => ({ clientSoftwareName: 'test', clientSoftwareVersion: '1' })),
+  requestCase(apiVersions, 'a client without a name', () => ({})),
+  requestCase(describeCluster, 'brokers', () => ({ includeClusterAuthorizedOperations: true })),
+  requestCase(describeCluster, 'controllers', () => ({ includeClusterAuthorizedOperations: false, endpointType: 2 })),
+  requestCase(describeCluster, 'a type that nobody knows', () => ({ includeClusterAuthorizedOperations: false, endpointType: 7 })),
   reassigning('where it is', topicOf, 0, ({ brokerId }) => [brokerId]),
   reassigning('to nobody', topicOf, 0, () => [4711]),
   reassigning('to none', topicOf, 0, () => []),
@@ -50,13 +50,13 @@ export const cluster: readonly Case[] = [
     0,
     ({ brokerId }) => [brokerId],
   ),
-  asking(listPartitionReassignments, 'all', () => ({ timeoutMs: 10_000 })),
-  asking(listPartitionReassignments, 'a topic that there is not', (asked) => ({
+  requestCase(listPartitionReassignments, 'all', () => ({ timeoutMs: 10_000 })),
+  requestCase(listPartitionReassignments, 'a topic that there is not', (asked) => ({
     timeoutMs: 10_000,
     topics: [{ name: asked.topic('never'), partitionIndexes: [0] }],
   })),
-  asking(unregisterBroker, 'a broker that there is not', () => ({ brokerId: 4711 })),
-  asking(describeAcls, 'all', () => filter),
-  asking(createAcls, 'one', () => ({ creations: [acl] })),
-  asking(deleteAcls, 'all', () => ({ filters: [filter] })),
+  requestCase(unregisterBroker, 'a broker that there is not', () => ({ brokerId: 4711 })),
+  requestCase(describeAcls, 'all', () => filter),
+  requestCase(createAcls, 'one', () => ({ creations: [acl] })),
+  requestCase(deleteAcls, 'all', () => ({ filters: [filter] })),
 ];

@@ -3,19 +3,19 @@ import { consumerGroupDescribe } from '../../../../src/kafka/api/consumer-group-
 import { consumerGroupHeartbeat } from '../../../../src/kafka/api/consumer-group-heartbeat.ts';
 import { describeGroups } from '../../../../src/kafka/api/describe-groups.ts';
 import type { Written } from '../../../../src/kafka/wire/codec.ts';
-import { type Asked, asking, type Case } from '../case.ts';
+import { type Case, type CaseContext, requestCase } from '../case.ts';
 
-const groupOf = (asked: Asked) => asked.topic('consumers', { each: true });
+const groupOf = (asked: CaseContext) => asked.topic('consumers', { each: true });
 
 const beating = (what: string, changes: Partial<Written<typeof consumerGroupHeartbeat.request>>): Case =>
-  asking(consumerGroupHeartbeat, what, (asked) => ({
+  requestCase(consumerGroupHeartbeat, what, (asked) => ({
     ...{ groupId: groupOf(asked), memberId: 'first', memberEpoch: 0, instanceId: null, rackId: null, rebalanceTimeoutMs: 30_000 },
     ...{ subscribedTopicNames: [`${asked.topic('a-topic')}-4`], serverAssignor: null, topicPartitions: [] },
     ...changes,
   }));
 
-const describing = (what: string, groupIdOf: (asked: Asked) => string): Case =>
-  asking(consumerGroupDescribe, what, (asked) => ({ groupIds: [groupIdOf(asked)], includeAuthorizedOperations: true }));
+const describing = (what: string, groupIdOf: (asked: CaseContext) => string): Case =>
+  requestCase(consumerGroupDescribe, what, (asked) => ({ groupIds: [groupIdOf(asked)], includeAuthorizedOperations: true }));
 
 export const consumerGroups: readonly Case[] = [
   beating('joining', {}),
@@ -28,7 +28,7 @@ export const consumerGroups: readonly Case[] = [
   beating('an epoch from the future', { memberEpoch: 99 }),
   beating('leaving', { memberEpoch: -1 }),
   describing('an empty group', groupOf),
-  asking(describeGroups, 'an empty consumer group', (asked) => ({ groups: [`${asked.topic('consumers')}-1`] })),
+  requestCase(describeGroups, 'an empty consumer group', (asked) => ({ groups: [`${asked.topic('consumers')}-1`] })),
   describing('a group without a name', () => ''),
   describing('a group that does not exist', (asked) => asked.topic('never')),
 ];

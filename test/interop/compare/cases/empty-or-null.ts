@@ -10,14 +10,14 @@ import { listPartitionReassignments } from '../../../../src/kafka/api/list-parti
 import { metadata } from '../../../../src/kafka/api/metadata.ts';
 import { offsetFetch } from '../../../../src/kafka/api/offset-fetch.ts';
 import { NO_UUID } from '../../../../src/kafka/wire/primitives.ts';
-import { type Asked, asking, type Case } from '../case.ts';
+import { type Case, type CaseContext, requestCase } from '../case.ts';
 
 const timeoutMs = 10_000;
 const UNKNOWN_ID = 'f'.repeat(32);
-const topicOf = (asked: Asked) => `${asked.topic('a-topic')}-7`;
+const topicOf = (asked: CaseContext) => `${asked.topic('a-topic')}-7`;
 
-const byId = (what: string, name: string | null, idOf: (asked: Asked) => Promise<string> | string): Case => ({
-  ...asking(metadata, what, async (asked) => ({ topics: [{ name, topicId: await idOf(asked) }], allowAutoTopicCreation: false })),
+const byId = (what: string, name: string | null, idOf: (asked: CaseContext) => Promise<string> | string): Case => ({
+  ...requestCase(metadata, what, async (asked) => ({ topics: [{ name, topicId: await idOf(asked) }], allowAutoTopicCreation: false })),
   since: 12,
 });
 
@@ -26,25 +26,25 @@ export const emptyOrNull: readonly Case[] = [
   byId('an id without a name', null, (asked) => asked.idOf(topicOf(asked))),
   byId('an unknown id with an empty name', '', () => UNKNOWN_ID),
   byId('an empty name without an id', '', () => NO_UUID),
-  { ...asking(metadata, 'no topics', () => ({ topics: [] })), since: 1 },
+  { ...requestCase(metadata, 'no topics', () => ({ topics: [] })), since: 1 },
   {
-    ...asking(deleteTopics, 'an id with an empty name', () => ({ topics: [{ name: '', topicId: UNKNOWN_ID }], timeoutMs })),
+    ...requestCase(deleteTopics, 'an id with an empty name', () => ({ topics: [{ name: '', topicId: UNKNOWN_ID }], timeoutMs })),
     since: 6,
   },
-  asking(createPartitions, 'empty assignments', (asked) => ({
+  requestCase(createPartitions, 'empty assignments', (asked) => ({
     ...{ timeoutMs, validateOnly: true },
     topics: [{ name: topicOf(asked), count: 50, assignments: [] }],
   })),
-  asking(alterPartitionReassignments, 'an empty list of replicas', (asked) => ({
+  requestCase(alterPartitionReassignments, 'an empty list of replicas', (asked) => ({
     timeoutMs,
     topics: [{ name: topicOf(asked), partitions: [{ partitionIndex: 0, replicas: [] }] }],
   })),
-  asking(listPartitionReassignments, 'no topics', () => ({ timeoutMs, topics: [] })),
-  asking(electLeaders, 'no topics', () => ({ electionType: 0, topicPartitions: [], timeoutMs })),
-  asking(describeLogDirs, 'no topics', () => ({ topics: [] })),
-  asking(describeUserScramCredentials, 'an empty list of users', () => ({ users: [] })),
-  asking(initProducerId, 'an empty transactional id', () => ({ transactionalId: '', transactionTimeoutMs: 60_000 })),
-  asking(offsetFetch, 'no topics, and an empty member id', (asked) => {
+  requestCase(listPartitionReassignments, 'no topics', () => ({ timeoutMs, topics: [] })),
+  requestCase(electLeaders, 'no topics', () => ({ electionType: 0, topicPartitions: [], timeoutMs })),
+  requestCase(describeLogDirs, 'no topics', () => ({ topics: [] })),
+  requestCase(describeUserScramCredentials, 'an empty list of users', () => ({ users: [] })),
+  requestCase(initProducerId, 'an empty transactional id', () => ({ transactionalId: '', transactionTimeoutMs: 60_000 })),
+  requestCase(offsetFetch, 'no topics, and an empty member id', (asked) => {
     const groupId = asked.topic('no-group');
     return { groupId, topics: [], groups: [{ groupId, memberId: '', memberEpoch: -1, topics: [] }] };
   }),

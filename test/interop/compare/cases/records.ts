@@ -6,20 +6,20 @@ import { produce } from '../../../../src/kafka/api/produce.ts';
 import { NO_UUID } from '../../../../src/kafka/wire/primitives.ts';
 import { BatchField } from '../../../../src/record/batch.ts';
 import { forged, sampleBatch } from '../../../record/fixtures.ts';
-import { type Asked, asking, type Case } from '../case.ts';
+import { type Case, type CaseContext, requestCase } from '../case.ts';
 
-const topicOf = (asked: Asked) => `${asked.topic('a-topic')}-4`;
+const topicOf = (asked: CaseContext) => `${asked.topic('a-topic')}-4`;
 const QUORUM = -1;
 /** From this version on, topics are named by id. */
 const IDS_SINCE = 13;
 
 interface Place {
-  readonly topic?: (asked: Asked) => string;
+  readonly topic?: (asked: CaseContext) => string;
   readonly partition?: number;
 }
 
 /** Names a topic in the way that this version requires. */
-async function named(asked: Asked, topic: string) {
+async function named(asked: CaseContext, topic: string) {
   const topicId = asked.version < IDS_SINCE ? NO_UUID : await asked.idOf(topic);
   return { name: topic, topicId: topicId === NO_UUID && asked.version >= IDS_SINCE ? 'f'.repeat(32) : topicId };
 }
@@ -28,7 +28,7 @@ async function named(asked: Asked, topic: string) {
 const PRODUCE_SINCE = 3;
 
 const producing = (what: string, batch: Uint8Array, { topic = topicOf, partition = 0 }: Place = {}, acks = QUORUM): Case => ({
-  ...asking(produce, what, async (asked) => ({
+  ...requestCase(produce, what, async (asked) => ({
     ...{ transactionalId: null, acks, timeoutMs: 10_000 },
     topicData: [{ ...(await named(asked, topic(asked))), partitionData: [{ index: partition, records: [batch] }] }],
   })),
@@ -36,7 +36,7 @@ const producing = (what: string, batch: Uint8Array, { topic = topicOf, partition
 });
 
 const fetching = (what: string, fetchOffset: number, { topic = topicOf, partition = 0 }: Place = {}, currentLeaderEpoch = -1): Case =>
-  asking(fetch, what, async (asked) => {
+  requestCase(fetch, what, async (asked) => {
     const { name, topicId } = await named(asked, topic(asked));
     return {
       ...{ replicaId: -1, maxWaitMs: 100, minBytes: 1, maxBytes: 1_000_000, isolationLevel: 0, sessionId: 0, sessionEpoch: -1 },
@@ -51,12 +51,12 @@ const LATEST = -1;
 const MAX_TIMESTAMP = -3;
 
 const finding = (what: string, timestamp: number, { topic = topicOf, partition = 0 }: Place = {}): Case =>
-  asking(listOffsets, what, (asked) => ({
+  requestCase(listOffsets, what, (asked) => ({
     ...{ replicaId: -1, isolationLevel: 0, timeoutMs: 10_000 },
     topics: [{ name: topic(asked), partitions: [{ partitionIndex: partition, timestamp }] }],
   }));
 
-const never = (asked: Asked) => asked.topic('never');
+const never = (asked: CaseContext) => asked.topic('never');
 /** The batch has current timestamps, because retention would delete older records in the middle of the run. */
 const batch = forged(sampleBatch(), (view) => {
   const age = BigInt(Date.now()) - view.getBigInt64(BatchField.maxTimestamp);
@@ -64,7 +64,7 @@ const batch = forged(sampleBatch(), (view) => {
 });
 
 export const records: readonly Case[] = [
-  asking(initProducerId, 'an idempotent producer', () => ({ transactionalId: null, transactionTimeoutMs: 60_000 })),
+  requestCase(initProducerId, 'an idempotent producer', () => ({ transactionalId: null, transactionTimeoutMs: 60_000 })),
   producing('a batch', batch),
   producing('a batch, on the leader alone', batch, {}, 1),
   producing(

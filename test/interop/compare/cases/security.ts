@@ -9,21 +9,21 @@ import { expireDelegationToken } from '../../../../src/kafka/api/expire-delegati
 import { renewDelegationToken } from '../../../../src/kafka/api/renew-delegation-token.ts';
 import { saslAuthenticate } from '../../../../src/kafka/api/sasl-authenticate.ts';
 import { saslHandshake } from '../../../../src/kafka/api/sasl-handshake.ts';
-import { asking, type Case } from '../case.ts';
+import { type Case, requestCase } from '../case.ts';
 
 const password = { name: 'compared', mechanism: 1, iterations: 4096, salt: Uint8Array.of(1), saltedPassword: new Uint8Array(32) };
 const setting = (what: string, ...passwords: Partial<typeof password>[]) =>
-  asking(alterUserScramCredentials, what, () => ({ deletions: [], upsertions: passwords.map((each) => ({ ...password, ...each })) }));
+  requestCase(alterUserScramCredentials, what, () => ({ deletions: [], upsertions: passwords.map((each) => ({ ...password, ...each })) }));
 const removing = (what: string, name: string) =>
-  asking(alterUserScramCredentials, what, () => ({ deletions: [{ name, mechanism: 1 }], upsertions: [] }));
+  requestCase(alterUserScramCredentials, what, () => ({ deletions: [{ name, mechanism: 1 }], upsertions: [] }));
 
 const limiting = (what: string, entityType: string, entityName: string | null, key: string, value: number) =>
-  asking(alterClientQuotas, what, () => ({
+  requestCase(alterClientQuotas, what, () => ({
     entries: [{ entity: [{ entityType, entityName }], ops: [{ key, value, remove: false }] }],
     validateOnly: true,
   }));
 const selecting = (what: string, ...components: [string, number, string?][]) =>
-  asking(describeClientQuotas, what, () => ({
+  requestCase(describeClientQuotas, what, () => ({
     components: components.map(([entityType, matchType, match = null]) => ({ entityType, matchType, match })),
     strict: false,
   }));
@@ -31,8 +31,8 @@ const selecting = (what: string, ...components: [string, number, string?][]) =>
 const hmac = new Uint8Array(64);
 
 export const security: readonly Case[] = [
-  asking(describeUserScramCredentials, 'a user that there is not', () => ({ users: [{ name: 'never' }] })),
-  asking(describeUserScramCredentials, 'a user twice', () => ({ users: [{ name: 'never' }, { name: 'never' }] })),
+  requestCase(describeUserScramCredentials, 'a user that there is not', () => ({ users: [{ name: 'never' }] })),
+  requestCase(describeUserScramCredentials, 'a user twice', () => ({ users: [{ name: 'never' }, { name: 'never' }] })),
   setting('a password', {}),
   setting('a password twice', {}, {}),
   setting('no name', { name: '' }),
@@ -50,10 +50,10 @@ export const security: readonly Case[] = [
   selecting('a user without quotas', ['user', 0, 'never']),
   selecting('an address and a user', ['ip', 2], ['user', 2]),
   selecting('a type that there is not', ['topic', 2]),
-  asking(createDelegationToken, 'without a login', () => ({ renewers: [], maxLifetimeMs: -1 })),
-  asking(renewDelegationToken, 'without a login', () => ({ hmac, renewPeriodMs: -1 })),
-  asking(expireDelegationToken, 'without a login', () => ({ hmac, expiryTimePeriodMs: -1 })),
-  asking(describeDelegationToken, 'without a login', () => ({ owners: null })),
-  asking(saslHandshake, 'where no login is asked for', () => ({ mechanism: 'PLAIN' })),
-  asking(saslAuthenticate, 'where no login is asked for', () => ({ authBytes: new Uint8Array() })),
+  requestCase(createDelegationToken, 'without a login', () => ({ renewers: [], maxLifetimeMs: -1 })),
+  requestCase(renewDelegationToken, 'without a login', () => ({ hmac, renewPeriodMs: -1 })),
+  requestCase(expireDelegationToken, 'without a login', () => ({ hmac, expiryTimePeriodMs: -1 })),
+  requestCase(describeDelegationToken, 'without a login', () => ({ owners: null })),
+  requestCase(saslHandshake, 'where no login is asked for', () => ({ mechanism: 'PLAIN' })),
+  requestCase(saslAuthenticate, 'where no login is asked for', () => ({ authBytes: new Uint8Array() })),
 ];

@@ -4,18 +4,18 @@ import { describeConfigs } from '../../../../src/kafka/api/describe-configs.ts';
 import { incrementalAlterConfigs } from '../../../../src/kafka/api/incremental-alter-configs.ts';
 import { listConfigResources } from '../../../../src/kafka/api/list-config-resources.ts';
 import { ResourceType } from '../../../../src/kafka/settings.ts';
-import { type Asked, asking, type Case } from '../case.ts';
+import { type Case, type CaseContext, requestCase } from '../case.ts';
 
-const topicOf = (asked: Asked) => ({ resourceType: ResourceType.topic, resourceName: `${asked.topic('a-topic')}-6` });
-const brokerOf = ({ brokerId }: Asked) => ({ resourceType: ResourceType.broker, resourceName: String(brokerId) });
-const loggersOf = (asked: Asked) => ({ ...brokerOf(asked), resourceType: ResourceType.brokerLogger });
-const groupOf = (asked: Asked) => ({ resourceType: ResourceType.group, resourceName: asked.topic('configured') });
+const topicOf = (asked: CaseContext) => ({ resourceType: ResourceType.topic, resourceName: `${asked.topic('a-topic')}-6` });
+const brokerOf = ({ brokerId }: CaseContext) => ({ resourceType: ResourceType.broker, resourceName: String(brokerId) });
+const loggersOf = (asked: CaseContext) => ({ ...brokerOf(asked), resourceType: ResourceType.brokerLogger });
+const groupOf = (asked: CaseContext) => ({ resourceType: ResourceType.group, resourceName: asked.topic('configured') });
 const cluster = () => ({ resourceType: ResourceType.broker, resourceName: '' });
 
-type ResourceOf = (asked: Asked) => { readonly resourceType: number; readonly resourceName: string };
+type ResourceOf = (asked: CaseContext) => { readonly resourceType: number; readonly resourceName: string };
 
 const describing = (what: string, resourceOf: ResourceOf, keys: readonly string[] | null = null): Case =>
-  asking(describeConfigs, what, (asked) => ({
+  requestCase(describeConfigs, what, (asked) => ({
     resources: [{ ...resourceOf(asked), configurationKeys: keys }],
     includeSynonyms: true,
     includeDocumentation: true,
@@ -29,7 +29,7 @@ interface Change {
 }
 
 const changing = (what: string, resourceOf: ResourceOf, ...changes: readonly Change[]): Case =>
-  asking(incrementalAlterConfigs, what, (asked) => ({ resources: [{ ...resourceOf(asked), configs: changes }], validateOnly: false }));
+  requestCase(incrementalAlterConfigs, what, (asked) => ({ resources: [{ ...resourceOf(asked), configs: changes }], validateOnly: false }));
 
 const set = (name: string, value: string | null): Change => ({ name, value, configOperation: 0 });
 
@@ -37,7 +37,7 @@ const replacing = (
   what: string,
   resourceOf: ResourceOf,
   ...configs: readonly { readonly name: string; readonly value: string | null }[]
-): Case => asking(alterConfigs, what, (asked) => ({ resources: [{ ...resourceOf(asked), configs }], validateOnly: false }));
+): Case => requestCase(alterConfigs, what, (asked) => ({ resources: [{ ...resourceOf(asked), configs }], validateOnly: false }));
 
 const changes: readonly Case[] = [
   changing('a value', topicOf, set('retention.ms', '7200000')),
@@ -58,7 +58,7 @@ const changes: readonly Case[] = [
   changing('a broker with a name', () => ({ resourceType: ResourceType.broker, resourceName: 'one' }), set('log.cleaner.threads', '1')),
   changing('what brokers read at their start', brokerOf, set('node.id', '5')),
   changing('a value of the cluster that is none', cluster, set('message.max.bytes', 'much')),
-  asking(incrementalAlterConfigs, 'a resource twice', (asked) => ({
+  requestCase(incrementalAlterConfigs, 'a resource twice', (asked) => ({
     resources: [
       { ...topicOf(asked), configs: [set('retention.ms', '1')] },
       { ...topicOf(asked), configs: [set('retention.ms', '2')] },
@@ -89,7 +89,7 @@ const changes: readonly Case[] = [
     () => ({ resourceType: ResourceType.group, resourceName: '' }),
     set('share.isolation.level', 'read_committed'),
   ),
-  asking(listConfigResources, 'a group that has settings', () => ({ resourceTypes: [ResourceType.group] })),
+  requestCase(listConfigResources, 'a group that has settings', () => ({ resourceTypes: [ResourceType.group] })),
   replacing('nothing of a group', groupOf),
   changing('a logger that there is not', loggersOf, set('never.heard.of', 'INFO')),
   changing('a level that there is not', loggersOf, set('root', 'LOUD')),
@@ -110,8 +110,8 @@ export const settings: readonly Case[] = [
   describing('loggers', loggersOf),
   describing('a group without a name', () => ({ resourceType: ResourceType.group, resourceName: '' })),
   describing('a type that nobody knows', () => ({ resourceType: 77, resourceName: 'some' })),
-  asking(listConfigResources, 'brokers', () => ({ resourceTypes: [ResourceType.broker] })),
-  asking(listConfigResources, 'groups and metrics', () => ({ resourceTypes: [ResourceType.group, ResourceType.clientMetrics] })),
-  asking(listConfigResources, 'loggers', () => ({ resourceTypes: [ResourceType.brokerLogger] })),
-  asking(listConfigResources, 'a type that nobody knows', () => ({ resourceTypes: [77] })),
+  requestCase(listConfigResources, 'brokers', () => ({ resourceTypes: [ResourceType.broker] })),
+  requestCase(listConfigResources, 'groups and metrics', () => ({ resourceTypes: [ResourceType.group, ResourceType.clientMetrics] })),
+  requestCase(listConfigResources, 'loggers', () => ({ resourceTypes: [ResourceType.brokerLogger] })),
+  requestCase(listConfigResources, 'a type that nobody knows', () => ({ resourceTypes: [77] })),
 ];

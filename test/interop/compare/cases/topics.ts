@@ -6,7 +6,7 @@ import { describeTopicPartitions } from '../../../../src/kafka/api/describe-topi
 import { metadata } from '../../../../src/kafka/api/metadata.ts';
 import type { Read, Written } from '../../../../src/kafka/wire/codec.ts';
 import { NO_UUID } from '../../../../src/kafka/wire/primitives.ts';
-import { type Asked, asking, type Case } from '../case.ts';
+import { type Case, type CaseContext, requestCase } from '../case.ts';
 
 const TIMEOUT = { timeoutMs: 10_000 };
 
@@ -17,8 +17,8 @@ function topic(name: string, options: Partial<Topic> = {}): Topic {
 }
 
 /** A case that creates a new topic in each version. */
-const creating = (what: string, options: (asked: Asked) => Partial<Topic>, name?: string): Case =>
-  asking(createTopics, what, (asked) => ({
+const creating = (what: string, options: (asked: CaseContext) => Partial<Topic>, name?: string): Case =>
+  requestCase(createTopics, what, (asked) => ({
     ...TIMEOUT,
     topics: [topic(name ?? asked.topic(what.replaceAll(/[^a-z]+/g, '-'), { each: true }), options(asked))],
     validateOnly: false,
@@ -63,46 +63,46 @@ const creation: readonly Case[] = [
   creating('an empty name', () => ({}), ''),
   creating('a name of 250 letters', () => ({}), 'a'.repeat(250)),
   creating('a name of one dot', () => ({}), '.'),
-  asking(createTopics, 'a topic that exists', (asked) => ({
+  requestCase(createTopics, 'a topic that exists', (asked) => ({
     ...TIMEOUT,
     topics: [topic(asked.topic('a-topic', { each: true }))],
     validateOnly: false,
   })),
-  asking(createTopics, 'a name that is like another', (asked) => ({
+  requestCase(createTopics, 'a name that is like another', (asked) => ({
     ...TIMEOUT,
     topics: [topic(asked.topic('a.topic', { each: true }).replace(/\.(?=topic)/, '.')), topic(asked.topic('a_topic', { each: true }))],
     validateOnly: false,
   })),
-  asking(createTopics, 'a topic named twice, beside another', (asked) => ({
+  requestCase(createTopics, 'a topic named twice, beside another', (asked) => ({
     ...TIMEOUT,
     topics: [topic(asked.topic('twice')), topic(asked.topic('twice')), topic(asked.topic('beside', { each: true }))],
     validateOnly: false,
   })),
-  asking(createTopics, 'only validated', (asked) => ({ ...TIMEOUT, topics: [topic(asked.topic('never'))], validateOnly: true })),
-  asking(createTopics, 'only validated, and exists', (asked) => ({
+  requestCase(createTopics, 'only validated', (asked) => ({ ...TIMEOUT, topics: [topic(asked.topic('never'))], validateOnly: true })),
+  requestCase(createTopics, 'only validated, and exists', (asked) => ({
     ...TIMEOUT,
     topics: [topic(asked.topic('a-topic', { each: true }))],
     validateOnly: true,
   })),
-  asking(createTopics, 'nothing', () => ({ ...TIMEOUT, topics: [], validateOnly: false })),
+  requestCase(createTopics, 'nothing', () => ({ ...TIMEOUT, topics: [], validateOnly: false })),
 ];
 
 const description: readonly Case[] = [
-  asking(metadata, 'a topic', (asked) => ({ topics: [{ name: `${asked.topic('a-topic')}-7` }], allowAutoTopicCreation: false })),
-  asking(metadata, 'a topic that there is not', (asked) => ({
+  requestCase(metadata, 'a topic', (asked) => ({ topics: [{ name: `${asked.topic('a-topic')}-7` }], allowAutoTopicCreation: false })),
+  requestCase(metadata, 'a topic that there is not', (asked) => ({
     topics: [{ name: asked.topic('unmade', { each: true }) }],
     allowAutoTopicCreation: false,
   })),
-  asking(metadata, 'a name that none can have', () => ({ topics: [{ name: 'a b' }], allowAutoTopicCreation: false })),
+  requestCase(metadata, 'a name that none can have', () => ({ topics: [{ name: 'a b' }], allowAutoTopicCreation: false })),
 ];
 
 const TOPIC = 'a-topic';
 
 /** A topic that the earlier cases have created. */
-const made = (asked: Asked) => `${asked.topic(TOPIC)}-7`;
+const made = (asked: CaseContext) => `${asked.topic(TOPIC)}-7`;
 
-const describing = (what: string, request: (asked: Asked) => Written<typeof describeTopicPartitions.request>): Case =>
-  asking(describeTopicPartitions, what, request);
+const describing = (what: string, request: (asked: CaseContext) => Written<typeof describeTopicPartitions.request>): Case =>
+  requestCase(describeTopicPartitions, what, request);
 
 const pages: readonly Case[] = [
   describing('a topic', (asked) => ({ topics: [{ name: made(asked) }] })),
@@ -123,8 +123,8 @@ const pages: readonly Case[] = [
 
 type Growth = Read<typeof createPartitions.request>['topics'][number];
 
-const growing = (what: string, growth: (asked: Asked) => Partial<Growth>, validateOnly = false): Case =>
-  asking(createPartitions, what, (asked) => ({
+const growing = (what: string, growth: (asked: CaseContext) => Partial<Growth>, validateOnly = false): Case =>
+  requestCase(createPartitions, what, (asked) => ({
     ...TIMEOUT,
     topics: [{ name: made(asked), count: 3 + asked.version, assignments: null, ...growth(asked) }],
     validateOnly,
@@ -136,7 +136,7 @@ const growth: readonly Case[] = [
   growing('one more', () => ({})),
   growing('as many as there are', () => ({})),
   growing('fewer than there are', () => ({ count: 1 })),
-  asking(createPartitions, 'one more, assigned', (asked) => ({
+  requestCase(createPartitions, 'one more, assigned', (asked) => ({
     ...TIMEOUT,
     topics: [{ name: `${asked.topic(TOPIC)}-${asked.version + 2}`, count: 3, assignments: [{ brokerIds: [asked.brokerId] }] }],
     validateOnly: false,
@@ -153,7 +153,7 @@ const growth: readonly Case[] = [
   })),
   growing('assigned to nobody', () => ({ count: 7, assignments: [{ brokerIds: [4711] }] })),
   growing('a topic that there is not', (asked) => ({ name: asked.topic('never') })),
-  asking(createPartitions, 'a topic named twice', (asked) => ({
+  requestCase(createPartitions, 'a topic named twice', (asked) => ({
     ...TIMEOUT,
     topics: [
       { name: made(asked), count: 9, assignments: null },
@@ -166,13 +166,13 @@ const growth: readonly Case[] = [
 const byName = (...names: readonly string[]) => ({ topicNames: names, topics: names.map((name) => ({ name, topicId: NO_UUID })) });
 
 const deletion: readonly Case[] = [
-  asking(deleteTopics, 'a topic', (asked) => ({ ...TIMEOUT, ...byName(asked.topic('defaults', { each: true })) })),
-  asking(deleteTopics, 'a topic that there is not', (asked) => ({ ...TIMEOUT, ...byName(asked.topic('never')) })),
-  asking(deleteTopics, 'a topic named twice', (asked) => ({
+  requestCase(deleteTopics, 'a topic', (asked) => ({ ...TIMEOUT, ...byName(asked.topic('defaults', { each: true })) })),
+  requestCase(deleteTopics, 'a topic that there is not', (asked) => ({ ...TIMEOUT, ...byName(asked.topic('never')) })),
+  requestCase(deleteTopics, 'a topic named twice', (asked) => ({
     ...TIMEOUT,
     ...byName(`${asked.topic('a-topic')}-7`, `${asked.topic('a-topic')}-7`),
   })),
-  asking(deleteTopics, 'nothing', () => ({ ...TIMEOUT, ...byName() })),
+  requestCase(deleteTopics, 'nothing', () => ({ ...TIMEOUT, ...byName() })),
 ];
 
 export const topics: readonly Case[] = [...creation, ...description, ...growth];

@@ -8,37 +8,37 @@ import { initProducerId } from '../../../../src/kafka/api/init-producer-id.ts';
 import { listTransactions } from '../../../../src/kafka/api/list-transactions.ts';
 import { txnOffsetCommit } from '../../../../src/kafka/api/txn-offset-commit.ts';
 import { writeTxnMarkers } from '../../../../src/kafka/api/write-txn-markers.ts';
-import { type Asked, asking, type Case } from '../case.ts';
+import { type Case, type CaseContext, requestCase } from '../case.ts';
 
-const idOf = (asked: Asked) => asked.topic('an-id');
-const topicOf = (asked: Asked) => `${asked.topic('a-topic')}-4`;
-const never = (asked: Asked) => asked.topic('never');
-const stranger = (asked: Asked) => ({ transactionalId: idOf(asked), producerId: 987_654_321, producerEpoch: 0 });
+const idOf = (asked: CaseContext) => asked.topic('an-id');
+const topicOf = (asked: CaseContext) => `${asked.topic('a-topic')}-4`;
+const never = (asked: CaseContext) => asked.topic('never');
+const stranger = (asked: CaseContext) => ({ transactionalId: idOf(asked), producerId: 987_654_321, producerEpoch: 0 });
 
 const starting = (what: string, transactionTimeoutMs: number, id = idOf): Case =>
-  asking(initProducerId, what, (asked) => ({ transactionalId: id(asked), transactionTimeoutMs }));
+  requestCase(initProducerId, what, (asked) => ({ transactionalId: id(asked), transactionTimeoutMs }));
 
-const adding = (what: string, ...topics: ((asked: Asked) => string)[]): Case =>
-  asking(addPartitionsToTxn, what, (asked) => ({
+const adding = (what: string, ...topics: ((asked: CaseContext) => string)[]): Case =>
+  requestCase(addPartitionsToTxn, what, (asked) => ({
     ...{ v3AndBelowTransactionalId: idOf(asked), v3AndBelowProducerId: stranger(asked).producerId, v3AndBelowProducerEpoch: 0 },
     v3AndBelowTopics: topics.map((topic) => ({ name: topic(asked), partitions: [0] })),
   }));
 
-const committing = (what: string, topic: (asked: Asked) => string): Case =>
-  asking(txnOffsetCommit, what, (asked) => ({
+const committing = (what: string, topic: (asked: CaseContext) => string): Case =>
+  requestCase(txnOffsetCommit, what, (asked) => ({
     ...{ ...stranger(asked), groupId: asked.topic('a-group-of-transactions') },
     topics: [{ name: topic(asked), partitions: [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }] }],
   }));
 
-const listing = (what: string, stateFilters: readonly string[], pattern = (asked: Asked) => `${idOf(asked)}.*`): Case => ({
-  ...asking(listTransactions, what, (asked) => ({ stateFilters, producerIdFilters: [], transactionalIdPattern: pattern(asked) })),
+const listing = (what: string, stateFilters: readonly string[], pattern = (asked: CaseContext) => `${idOf(asked)}.*`): Case => ({
+  ...requestCase(listTransactions, what, (asked) => ({ stateFilters, producerIdFilters: [], transactionalIdPattern: pattern(asked) })),
   // Earlier versions have no pattern, and would list the ids of earlier runs.
   since: 2,
 });
 
 export const transactions: readonly Case[] = [
   {
-    ...asking(findCoordinator, 'a transactional id', (asked) => ({ keyType: 1, key: idOf(asked), coordinatorKeys: [idOf(asked)] })),
+    ...requestCase(findCoordinator, 'a transactional id', (asked) => ({ keyType: 1, key: idOf(asked), coordinatorKeys: [idOf(asked)] })),
     since: 1,
   },
   starting('a transactional id', 60_000),
@@ -47,17 +47,17 @@ export const transactions: readonly Case[] = [
   starting('a timeout of a day', 86_400_000),
   adding('another producer id', topicOf),
   adding('a topic that there is not', topicOf, never),
-  asking(addOffsetsToTxn, 'another producer id', (asked) => ({ ...stranger(asked), groupId: asked.topic('a-group') })),
+  requestCase(addOffsetsToTxn, 'another producer id', (asked) => ({ ...stranger(asked), groupId: asked.topic('a-group') })),
   committing('another producer id', topicOf),
   committing('a topic that there is not', never),
-  asking(endTxn, 'another producer id', (asked) => ({ ...stranger(asked), committed: true })),
-  asking(endTxn, 'an id that there is not', (asked) => ({ ...stranger(asked), transactionalId: never(asked), committed: false })),
-  asking(describeTransactions, 'an id, and one that there is not', (asked) => ({ transactionalIds: [idOf(asked), never(asked)] })),
+  requestCase(endTxn, 'another producer id', (asked) => ({ ...stranger(asked), committed: true })),
+  requestCase(endTxn, 'an id that there is not', (asked) => ({ ...stranger(asked), transactionalId: never(asked), committed: false })),
+  requestCase(describeTransactions, 'an id, and one that there is not', (asked) => ({ transactionalIds: [idOf(asked), never(asked)] })),
   listing('all states', []),
   listing('a state, and one that there is not', ['Empty', 'Sleeping']),
   listing('another state', ['Ongoing']),
   listing('a pattern that is none', [], () => '('),
-  asking(writeTxnMarkers, 'a topic that there is not', (asked) => ({
+  requestCase(writeTxnMarkers, 'a topic that there is not', (asked) => ({
     markers: [
       { ...stranger(asked), transactionResult: false, coordinatorEpoch: 0, topics: [{ name: never(asked), partitionIndexes: [0] }] },
     ],

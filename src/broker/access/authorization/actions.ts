@@ -1,0 +1,214 @@
+/**
+ * The actions that a caller can request, and the right that each needs. The Kafka protocol, gRPC and HTTP share this table. Rows that exist
+ * in Kafka follow its KafkaApis and ControllerApis. docs/security/rights.md is generated from the table.
+ */
+import type { AclOperation, ResourceType } from '../../../security/acl.ts';
+
+export interface ActionRow {
+  readonly operation: AclOperation;
+  readonly resourceType: ResourceType;
+  /** An alternative right on the cluster that also allows the action. */
+  readonly orOnCluster?: AclOperation;
+  /** An alternative right on any topic that also allows the action. */
+  readonly orOnAnyTopic?: AclOperation;
+  /** True for an administrative change. The audit log records each one, with priority over other events. */
+  readonly isChange?: boolean;
+  /** The Kafka APIs that check this action. */
+  readonly kafka?: readonly string[];
+  /** The gRPC methods that check this action. */
+  readonly grpc?: readonly string[];
+  /** The HTTP paths that check this action. */
+  readonly http?: readonly string[];
+  readonly note?: string;
+}
+
+const topic = (operation: AclOperation) => ({ operation, resourceType: 'topic' }) as const;
+const group = (operation: AclOperation) => ({ operation, resourceType: 'group' }) as const;
+const cluster = (operation: AclOperation) => ({ operation, resourceType: 'cluster' }) as const;
+const transactionalId = (operation: AclOperation) => ({ operation, resourceType: 'transactional-id' }) as const;
+const isChange = true;
+
+const table = {
+  produce: { ...topic('write'), kafka: ['Produce', 'AddPartitionsToTxn'], grpc: ['Produce'] },
+  fetch: { ...topic('read'), kafka: ['Fetch'], grpc: ['Fetch'] },
+  'list-offsets': { ...topic('describe'), kafka: ['ListOffsets', 'OffsetForLeaderEpoch'], grpc: ['ListOffsets'] },
+  'describe-topic': {
+    ...topic('describe'),
+    kafka: ['Metadata', 'DescribeTopicPartitions'],
+    grpc: ['Metadata', 'DescribeTopic', 'DescribeCluster', 'DescribeReplicas', 'SurveyLogs', 'RecordTimes'],
+    note: 'Lists omit the topics for which the caller lacks this right.',
+  },
+  'see-hot-keys': {
+    ...topic('read'),
+    grpc: ['DescribeTopic', 'Health'],
+    note: 'Hot keys are record keys, so they are omitted without this right.',
+  },
+  'describe-producers': { ...topic('read'), kafka: ['DescribeProducers'] },
+  'create-topic': {
+    ...{ ...topic('create'), orOnCluster: 'create', isChange },
+    kafka: ['CreateTopics', 'Metadata'],
+    grpc: ['CreateTopic', 'CreateAssignedTopic', 'Operate'],
+    note: 'Also needed for a topic that is created automatically on first use.',
+  },
+  'delete-topic': { ...topic('delete'), orOnCluster: 'delete', isChange, kafka: ['DeleteTopics'], grpc: ['DeleteTopic'] },
+  'name-topic-to-delete': {
+    ...{ ...topic('describe'), orOnCluster: 'delete' },
+    kafka: ['DeleteTopics'],
+    grpc: ['DeleteTopic'],
+    note: 'Not needed to delete a topic by its id.',
+  },
+  'add-partitions': {
+    ...topic('alter'),
+    isChange,
+    kafka: ['CreatePartitions'],
+    grpc: ['CreatePartitions', 'CreateAssignedPartitions', 'Operate'],
+  },
+  'delete-records': { ...topic('delete'), isChange, kafka: ['DeleteRecords'], grpc: ['DeleteRecords'] },
+  'describe-topic-configs': {
+    ...topic('describe-configs'),
+    kafka: ['DescribeConfigs'],
+    grpc: ['DescribeConfigs'],
+    note: "Without this right, other responses omit the topic's settings.",
+  },
+  'alter-topic-configs': {
+    ...topic('alter-configs'),
+    isChange,
+    kafka: ['AlterConfigs', 'IncrementalAlterConfigs'],
+    grpc: ['AlterTopicConfigs'],
+  },
+  subscribe: { ...topic('describe'), kafka: ['ConsumerGroupHeartbeat'], grpc: ['Member'] },
+  'see-topic-offsets': { ...topic('describe'), kafka: ['OffsetFetch'], grpc: ['FetchOffsets', 'ListGroups'] },
+  'change-topic-offsets': {
+    ...topic('read'),
+    kafka: ['OffsetCommit', 'TxnOffsetCommit', 'OffsetDelete'],
+    grpc: ['CommitOffsets', 'ResetOffsets', 'DeleteOffsets'],
+  },
+
+  'find-coordinator': { ...group('describe'), kafka: ['FindCoordinator'], grpc: ['FindCoordinator'] },
+  'be-member': {
+    ...group('read'),
+    kafka: ['JoinGroup', 'SyncGroup', 'Heartbeat', 'LeaveGroup', 'ConsumerGroupHeartbeat'],
+    grpc: ['Member'],
+  },
+  'commit-offsets': { ...group('read'), kafka: ['OffsetCommit', 'AddOffsetsToTxn', 'TxnOffsetCommit'], grpc: ['CommitOffsets'] },
+  'fetch-offsets': { ...group('describe'), kafka: ['OffsetFetch'], grpc: ['FetchOffsets', 'ListGroups'] },
+  'reset-offsets': { ...group('read'), isChange, grpc: ['ResetOffsets'], note: 'As in Kafka, where a reset is a commit.' },
+  'delete-offsets': { ...group('delete'), isChange, kafka: ['OffsetDelete'], grpc: ['DeleteOffsets'] },
+  'list-groups': {
+    ...group('describe'),
+    orOnCluster: 'describe',
+    kafka: ['ListGroups'],
+    grpc: ['ListGroups'],
+    note: 'The list omits the groups for which the caller lacks this right.',
+  },
+  'describe-group': { ...group('describe'), kafka: ['DescribeGroups', 'ConsumerGroupDescribe'], grpc: ['DescribeGroup'] },
+  'describe-group-configs': { ...group('describe-configs'), kafka: ['DescribeConfigs'] },
+  'alter-group-configs': {
+    ...group('alter-configs'),
+    isChange,
+    kafka: ['AlterConfigs', 'IncrementalAlterConfigs'],
+    grpc: ['SetGroupConfigs', 'Operate'],
+  },
+  'delete-group': { ...group('delete'), isChange, kafka: ['DeleteGroups'], grpc: ['DeleteGroup'] },
+
+  'find-transaction-coordinator': { ...transactionalId('describe'), kafka: ['FindCoordinator'], grpc: ['FindTransactionCoordinator'] },
+  transact: {
+    ...transactionalId('write'),
+    kafka: ['InitProducerId', 'AddPartitionsToTxn', 'AddOffsetsToTxn', 'Produce', 'TxnOffsetCommit', 'EndTxn'],
+    grpc: ['InitProducer', 'Produce', 'CommitOffsets', 'EndTransaction'],
+  },
+  'describe-transaction': {
+    ...transactionalId('describe'),
+    kafka: ['DescribeTransactions', 'ListTransactions'],
+    grpc: ['DescribeTransaction', 'ListTransactions'],
+    note: 'Lists omit the ids for which the caller lacks this right.',
+  },
+  'abort-transaction': { ...transactionalId('write'), orOnCluster: 'alter', isChange, grpc: ['AbortTransaction'] },
+  'abort-by-partition': { ...cluster('alter'), orOnCluster: 'cluster-action', isChange, kafka: ['WriteTxnMarkers'] },
+
+  'read-schemas': {
+    ...topic('describe'),
+    grpc: ['CallRegistry'],
+    http: ['/subjects/…', '/schemas/…', '/compatibility/…'],
+    note: 'The subjects `T-key` and `T-value` use the rights of topic `T`. Any other subject uses the rights of a topic with the same name.',
+  },
+  'register-schema': { ...topic('write'), grpc: ['CallRegistry'], http: ['/subjects/…'] },
+  'alter-subject': { ...topic('alter-configs'), isChange, grpc: ['CallRegistry'], http: ['/subjects/…', '/config/…', '/mode/…'] },
+  'alter-registry': { ...cluster('alter-configs'), isChange, grpc: ['CallRegistry'], http: ['/config', '/mode', '/contexts/…'] },
+
+  'get-producer-id': { ...cluster('idempotent-write'), orOnAnyTopic: 'write', kafka: ['InitProducerId'], grpc: ['AllocateProducerId'] },
+  'describe-broker-configs': {
+    ...cluster('describe-configs'),
+    kafka: ['DescribeConfigs', 'ListConfigResources'],
+    grpc: ['DescribeConfigs'],
+  },
+  'alter-broker-configs': {
+    ...cluster('alter-configs'),
+    isChange,
+    kafka: ['AlterConfigs', 'IncrementalAlterConfigs'],
+    grpc: ['AlterBrokerConfigs', 'Operate'],
+  },
+  'describe-log-dirs': { ...cluster('describe'), kafka: ['DescribeLogDirs'] },
+  'describe-quorum': { ...cluster('describe'), kafka: ['DescribeQuorum'] },
+  'describe-health': { ...cluster('describe'), grpc: ['Health', 'DescribeReplicas', 'Scrub'] },
+  'list-reassignments': { ...cluster('describe'), kafka: ['ListPartitionReassignments'], grpc: ['ListReassignments'] },
+  'move-replicas': {
+    ...{ ...cluster('alter'), isChange },
+    kafka: ['AlterPartitionReassignments', 'AlterReplicaLogDirs'],
+    grpc: ['ReassignPartitions', 'SetReplicationFactor', 'Operate'],
+    note: "Also needed to change a topic's replication factor.",
+  },
+  'move-leaders': { ...cluster('alter'), isChange, kafka: ['ElectLeaders'], grpc: ['TransferLeader'] },
+  'recover-partition': { ...cluster('alter'), isChange, grpc: ['RecoverPartition', 'Operate'] },
+  'change-broker-state': {
+    ...cluster('alter'),
+    isChange,
+    kafka: ['UnregisterBroker'],
+    grpc: ['ChangeBrokerState', 'ChangeMachineState', 'Operate'],
+  },
+  'change-controllers': { ...cluster('alter'), isChange, grpc: ['ChangeControllers', 'Operate'] },
+  'raise-feature-level': { ...cluster('alter'), isChange, kafka: ['UpdateFeatures'], grpc: ['RaiseFeatureLevel', 'Operate'] },
+  'start-scrub': { ...cluster('alter'), isChange, grpc: ['Scrub'] },
+  'read-metrics': { ...cluster('describe'), http: ['/metrics'] },
+  'take-profile': { ...cluster('alter'), isChange, http: ['/debug/…'] },
+  'act-as-broker': {
+    ...cluster('cluster-action'),
+    isChange,
+    grpc: ['CreateAssignedTopic', 'Operate'],
+    note: 'Needed to forward a change of users, ACLs, quotas or tokens, or to choose the id of a new topic.',
+  },
+
+  'describe-users': { ...cluster('describe'), kafka: ['DescribeUserScramCredentials'], grpc: ['ListUsers'] },
+  'alter-users': { ...cluster('alter'), isChange, kafka: ['AlterUserScramCredentials'], grpc: ['AlterUsers'] },
+  'describe-acls': { ...cluster('describe'), kafka: ['DescribeAcls'], grpc: ['ListAcls', 'CheckAccess'] },
+  'alter-acls': { ...cluster('alter'), isChange, kafka: ['CreateAcls', 'DeleteAcls'], grpc: ['CreateAcls', 'DeleteAcls'] },
+  'describe-quotas': { ...cluster('describe-configs'), kafka: ['DescribeClientQuotas'], grpc: ['ListQuotas'] },
+  'alter-quotas': { ...cluster('alter-configs'), isChange, kafka: ['AlterClientQuotas'], grpc: ['AlterQuotas'] },
+  'create-token-for': {
+    ...{ operation: 'create-tokens', resourceType: 'user', isChange },
+    kafka: ['CreateDelegationToken'],
+    note: 'The resource is the owner, as `User:NAME`. Users need no right to create their own tokens.',
+  },
+  'describe-tokens-of': {
+    ...{ operation: 'describe-tokens', resourceType: 'user' },
+    kafka: ['DescribeDelegationToken'],
+    note: 'Shows all tokens of that owner.',
+  },
+  'describe-token': {
+    ...{ operation: 'describe', resourceType: 'delegation-token' },
+    kafka: ['DescribeDelegationToken'],
+    note: 'Shows the token with that id. Its owner, requester and renewers need no right.',
+  },
+} as const satisfies Record<string, ActionRow>;
+
+export type Action = keyof typeof table;
+
+export const actions: Readonly<Record<Action, ActionRow>> = table;
+
+/** The actions that a right is named after, if another right allows them too. */
+const primaryActions: readonly ActionRow[] = [table['create-topic'], table['delete-topic'], table['get-producer-id']];
+
+/** The row that answers a question about a right, so that the answer is what the request itself would get. */
+export function rowOfPermission({ operation, resourceType }: Pick<ActionRow, 'operation' | 'resourceType'>): ActionRow {
+  return primaryActions.find((row) => row.operation === operation && row.resourceType === resourceType) ?? { operation, resourceType };
+}

@@ -1,0 +1,210 @@
+/**
+ * Authorizes callers, using the table of actions and the ACLs in this broker's metadata. Every operation checks here before it does
+ * anything.
+ */
+import type { Scheduler } from '../../../base/environment.ts';
+import { type ErrorCode, FlotillaError } from '../../../base/errors.ts';
+import { quoted } from '../../../base/format-value.ts';
+import type { TopicId } from '../../../base/ids.ts';
+import type { MetadataView } from '../../../metadata/image.ts';
+import { PersistentMap } from '../../../metadata/persistent-map.ts';
+import { type AccessDecision, type AccessRequest, type Acl, CLUSTER_NAME, type ResourceType } from '../../../security/acl.ts';
+import { aclProblemFinder } from '../../../security/acl-problems.ts';
+import { Authorizer } from '../../../security/authorizer.ts';
+import { BROKER } from '../../../security/principal.ts';
+import { configuredUsers, type SecurityConfig } from '../../config/security.ts';
+import type { Caller } from '../caller.ts';
+import { type Action, type ActionRow, actions, rowOfPermission } from './actions.ts';
+import type { Audit } from './audit.ts';
+
+export interface BrokerAuthorizerOptions {
+  readonly security: Pick<SecurityConfig, 'hasAuthorizer' | 'allowsWithoutAcl' | 'superUsers' | 'listeners'>;
+  readonly metadata: MetadataView;
+  readonly environment: Pick<Scheduler, 'soon'>;
+  readonly audit: Pick<Audit, 'access'>;
+}
+
+/** The name of a resource, or the id of a topic. Actions on the cluster need none. */
+export type Target = string | { readonly topicId: TopicId };
+
+export interface AclProblem {
+  readonly acl: Acl;
+  /** A sentence on why the ACL has no effect. */
+  readonly problem: string;
+}
+
+const NO_AUTHORIZER: AccessDecision = { allowed: true, reason: 'no-authorizer' };
+
+const codes: Readonly<Record<ResourceType, ErrorCode>> = {
+  topic: 'TOPIC_AUTHORIZATION_FAILED',
+  group: 'GROUP_AUTHORIZATION_FAILED',
+  cluster: 'CLUSTER_AUTHORIZATION_FAILED',
+  'transactional-id': 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
+  'delegation-token': 'DELEGATION_TOKEN_AUTHORIZATION_FAILED',
+  user: 'DELEGATION_TOKEN_AUTHORIZATION_FAILED',
+};
+
+export class BrokerAuthorizer {
+  /** False if there is no authorizer, in which case everything is allowed. */
+  readonly isEnforced: boolean;
+  /** Denials since startup, by action. */
+  readonly denials = new Map(Object.keys(actions).map((action) => [action, 0]));
+  readonly #options: BrokerAuthorizerOptions;
+  readonly #authorizer: Authorizer;
+  readonly #watchers = new Set<() => void>();
+  /** The ACLs that {@link #authorizer} has indexed. */
+  #indexed = PersistentMap.empty<string, Acl>();
+  #isNotifyScheduled = false;
+  #examined: { readonly acls: unknown; readonly users: unknown; readonly problems: ReadonlyMap<string, AclProblem> } | undefined;
+
+  constructor(options: BrokerAuthorizerOptions) {
+    this.#options = options;
+    this.isEnforced = options.security.hasAuthorizer;
+    this.#authorizer = new Authorizer(options.security);
+    if (this.isEnforced) options.metadata.subscribe(() => this.#current());
+  }
+
+  /**
+   * Checks the right and audits the decision. Throws TOPIC_, GROUP_, CLUSTER_, TRANSACTIONAL_ID_ or DELEGATION_TOKEN_AUTHORIZATION_FAILED,
+   * or UNKNOWN_TOPIC_ID.
+   */
+  require(caller: Caller, action: Action, target?: Target): void {
+    const refusal = this.#evaluate(caller, action, target, true);
+    if (refusal !== undefined) throw refusal;
+  }
+
+  /** Like {@link require}, but returns the error. Use it for one of many items in a request. */
+  refusal(caller: Caller, action: Action, target?: Target): FlotillaError | undefined {
+    return this.#evaluate(caller, action, target, true);
+  }
+
+  /** Like {@link require}, but audits only a denial. Use it for a preliminary or repeated check. */
+  check(caller: Caller, action: Action, target?: Target): void {
+    const refusal = this.#evaluate(caller, action, target, false);
+    if (refusal !== undefined) throw refusal;
+  }
+
+  /** Filters lists, which omit what the caller may not see. Nothing is audited. */
+  allows(caller: Pick<Caller, 'principal' | 'host'>, action: Action, target?: Target): boolean {
+    if (!this.isEnforced || this.#authorizer.isSuperUser(caller.principal)) return true;
+    const name = this.#nameOf(target);
+    return name !== undefined && this.#decideRow(caller, actions[action], name).allowed;
+  }
+
+  /** Whether an ACL denies the action, as opposed to none allowing it. Nothing is audited. */
+  forbids(caller: Pick<Caller, 'principal' | 'host'>, action: Action, name: string): boolean {
+    return this.isEnforced && this.#decideRow(caller, actions[action], name).acl?.permission === 'deny';
+  }
+
+  /** Returns the decision on exactly this right, as Kafka's authorized operations show it. Nothing is audited. */
+  decide(request: AccessRequest): AccessDecision {
+    return this.isEnforced ? this.#current().decide(request) : NO_AUTHORIZER;
+  }
+
+  /** Like {@link decide}, but returns what the request would get, which another right may allow too. */
+  decideRequest(request: AccessRequest): AccessDecision {
+    return this.isEnforced ? this.#decideRow(request, rowOfPermission(request), request.resourceName) : NO_AUTHORIZER;
+  }
+
+  /** The stored ACLs that seem to have no effect, by `aclKey`. Also without an authorizer, while ACLs are being prepared. */
+  problems(): ReadonlyMap<string, AclProblem> {
+    const { acls, users } = this.#options.metadata.image.security;
+    if (this.#examined?.acls === acls && this.#examined.users === users) return this.#examined.problems;
+    const { security } = this.#options;
+    const problemOf = aclProblemFinder([...users.keys(), ...configuredUsers(security)], security.superUsers);
+    const problems = new Map<string, AclProblem>();
+    for (const [key, acl] of acls) {
+      const problem = problemOf(acl);
+      if (problem !== undefined) problems.set(key, { acl, problem });
+    }
+    this.#examined = { acls, users, problems };
+    return problems;
+  }
+
+  /** Calls `changed` after ACLs have changed, before any more I/O is done. Returns a function that stops the watch. */
+  watch(changed: () => void): () => void {
+    if (this.isEnforced) this.#watchers.add(changed);
+    return () => this.#watchers.delete(changed);
+  }
+
+  #evaluate(caller: Caller, action: Action, target: Target | undefined, auditsAllowed: boolean): FlotillaError | undefined {
+    const row = actions[action];
+    // A forwarded request was authorized and audited by the broker that the client called.
+    if ((!this.isEnforced && row.isChange !== true) || caller.principal === BROKER) return undefined;
+    const name = this.#nameOf(target);
+    if (name === undefined) return this.allows(caller, action, target) ? undefined : unknownTopic(target);
+    const decision = this.isEnforced ? this.#decideRow(caller, row, name) : NO_AUTHORIZER;
+    if (auditsAllowed || !decision.allowed) this.#options.audit.access(caller, action, name, decision);
+    if (decision.allowed) return undefined;
+    this.denials.set(action, (this.denials.get(action) ?? 0) + 1);
+    return refused(caller, row, target);
+  }
+
+  #decideRow({ principal, host }: Pick<Caller, 'principal' | 'host'>, row: ActionRow, resourceName: string): AccessDecision {
+    const { operation, resourceType, orOnCluster, orOnAnyTopic } = row;
+    const authorizer = this.#current();
+    const own = authorizer.decide({ principal, host, operation, resourceType, resourceName });
+    if (own.allowed) return own;
+    const other =
+      (orOnCluster &&
+        authorizer.decide({ principal, host, operation: orOnCluster, resourceType: 'cluster', resourceName: CLUSTER_NAME })) ??
+      (orOnAnyTopic && authorizer.decideAny({ principal, host, operation: orOnAnyTopic, resourceType: 'topic' }));
+    return other?.allowed ? other : own;
+  }
+
+  /** Returns undefined if no topic has the id. */
+  #nameOf(target: Target = CLUSTER_NAME): string | undefined {
+    return typeof target === 'string' ? target : this.#options.metadata.image.topics.get(target.topicId)?.name;
+  }
+
+  /** Indexes only the changed ACLs, so that many small changes in a row stay cheap. */
+  #current(): Authorizer {
+    const { acls } = this.#options.metadata.image.security;
+    if (acls === this.#indexed) return this.#authorizer;
+    const now = PersistentMap.from(acls);
+    const { removed, added } = now.changesSince(this.#indexed);
+    for (const acl of removed) this.#authorizer.remove(acl);
+    for (const acl of added) this.#authorizer.add(acl);
+    this.#indexed = now;
+    if (removed.length + added.length > 0) this.#notifyWatchers();
+    return this.#authorizer;
+  }
+
+  #notifyWatchers(): void {
+    if (this.#isNotifyScheduled) return;
+    this.#isNotifyScheduled = true;
+    this.#options.environment.soon(() => {
+      this.#isNotifyScheduled = false;
+      for (const changed of this.#watchers) changed();
+    });
+  }
+}
+
+/** A topic as the produce and fetch paths name it. */
+export function topicTarget(topic: TopicId | { readonly name: string }): Target {
+  return typeof topic === 'string' ? { topicId: topic } : topic.name;
+}
+
+/** Names the resource as the caller did, so the name of a topic that was requested by id stays hidden. */
+function refused(
+  { principal }: Caller,
+  { operation, resourceType, orOnCluster, orOnAnyTopic }: ActionRow,
+  target: Target = '',
+): FlotillaError {
+  const named = typeof target === 'string' ? `${resourceType} ${quoted(target)}` : `the topic with id ${target.topicId}`;
+  const permissions = [
+    `${operation} on ${resourceType === 'cluster' ? 'the cluster' : named}`,
+    ...(orOnCluster === undefined ? [] : [`${orOnCluster} on the cluster`]),
+    ...(orOnAnyTopic === undefined ? [] : [`${orOnAnyTopic} on any topic`]),
+  ];
+  return new FlotillaError(
+    codes[resourceType],
+    `${principal} needs the right ${permissions.join(', or ')}. An administrator grants it with flotilla acl add.`,
+  );
+}
+
+/** Without the topic's name no ACL can be applied. */
+function unknownTopic(target: Target | undefined): FlotillaError {
+  const id = typeof target === 'object' ? target.topicId : target;
+  return new FlotillaError('UNKNOWN_TOPIC_ID', `No topic has the id ${id}. It was deleted, or this broker does not know it yet.`);
+}

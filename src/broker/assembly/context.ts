@@ -1,0 +1,149 @@
+/** The foundation for the rest of a broker: storage, metadata, current settings and Raft. */
+
+import type { StateStore } from '../../base/environment.ts';
+import { type FlotillaError, messageOf } from '../../base/errors.ts';
+import type { BrokerId, GroupKey, ReplicaId } from '../../base/ids.ts';
+import type { FormedCluster } from '../../controller/formation.ts';
+import type { Identify } from '../../controller/registrations.ts';
+import type { MetadataStore } from '../../metadata/view.ts';
+import { createRaftHost } from '../../raft/raft-host.ts';
+import type { RaftHostSettings } from '../../raft/settings.ts';
+import type { RaftHost } from '../../raft/types.ts';
+import { type BrokerStorage, openStorage } from '../../storage/storage.ts';
+import type { Audit } from '../access/authorization/audit.ts';
+import type { Quotas } from '../access/quotas/quotas.ts';
+import { DynamicConfig } from '../config/dynamic-config.ts';
+import { raftSettings, walSettings } from '../config/raft-settings.ts';
+import { CLAIM_TIMEOUT_MS, claimBroker } from '../membership/claim.ts';
+import { followPeers, type LocalBroker } from '../membership/controllers.ts';
+import { type DataDirectory, identify } from '../membership/data-directory.ts';
+import { OutdatedCopy } from '../partition/outdated-copy.ts';
+import type { Partition } from '../partition/partition.ts';
+import type { Dispatcher } from '../rpc/dispatcher.ts';
+import { openState } from '../upkeep/state.ts';
+import type { BrokerOptions, ServedTransport } from './options.ts';
+import type { Parts } from './parts.ts';
+
+export interface AssemblyOptions {
+  readonly options: BrokerOptions;
+  readonly dataDirectory: DataDirectory;
+  readonly cluster: FormedCluster;
+  readonly dispatcher: Dispatcher;
+  readonly audit: Audit;
+  readonly quotas: Quotas;
+  /** Still empty. */
+  readonly metadata: MetadataStore;
+  /** The parts that are already running. Assembly adds the others. */
+  readonly parts: Parts;
+  /** The advertised addresses, by listener name. */
+  readonly advertised: ReadonlyMap<string, string>;
+  readonly stopping: () => boolean;
+  /** See RegistrationOptions. */
+  readonly refused: (error: FlotillaError) => void;
+}
+
+/** Callbacks from an earlier module to one that is assembled later. The later module sets them, and until then they do nothing. */
+export interface ModuleListeners {
+  reserveReleased: () => void;
+  quarantined: (group: GroupKey, replicaId: ReplicaId) => void;
+  leadershipChanged: (partition: Partition) => void;
+  failedChanged: () => void;
+}
+
+export interface AssemblyContext extends AssemblyOptions {
+  readonly moduleListeners: ModuleListeners;
+  readonly localBroker: LocalBroker;
+  readonly identifyAt: Identify;
+  readonly dynamic: DynamicConfig;
+  readonly raft: RaftHostSettings;
+  readonly storage: BrokerStorage;
+  /** Present if the data directory is an outdated copy. */
+  readonly outdated: OutdatedCopy | undefined;
+  readonly store: StateStore;
+  readonly transport: ServedTransport;
+  readonly host: RaftHost;
+  readonly fatal: (error: unknown) => void;
+}
+
+export async function openAssemblyContext(assembly: AssemblyOptions): Promise<AssemblyContext> {
+  const { options, dataDirectory, cluster, dispatcher, metadata, advertised, parts } = assembly;
+  const { config, environment, log, connect } = options;
+  const { directoryId } = dataDirectory;
+  const fatal = (error: unknown) => options.fatal(error instanceof Error ? error : new Error(messageOf(error)));
+  const moduleListeners: ModuleListeners = {
+    reserveReleased: () => {},
+    quarantined: () => {},
+    leadershipChanged: () => {},
+    failedChanged: () => {},
+  };
+  const peerAddress = advertised.get(config.interBrokerListener) ?? '';
+  const addresses = [...advertised.values()];
+  const localBroker = { ...config, peerAddress, addresses, callerAddress: (broker: BrokerId) => transport.callerAddress(broker) };
+  const requester = { brokerId: config.nodeId, directoryId };
+  const identifyAt = (address: string) => identify(connect, address, requester, CLAIM_TIMEOUT_MS).catch(() => undefined);
+  const dynamic = new DynamicConfig(config, metadata, log);
+  const { storage, outdated } = await openDirectory({ ...assembly, moduleListeners, localBroker, identifyAt, dynamic, fatal });
+  parts.add('storage', { stop: () => storage.close() });
+  const { incarnation } = storage;
+  const { openStateStore } = options;
+  const store = await openState({ disk: options.disk, directory: config.dataDirectory, incarnation, openStateStore, log });
+  parts.add('state', { stop: () => store.close() });
+
+  const identity = { clusterId: cluster.clusterId, brokerId: config.nodeId, directoryId, incarnation, address: peerAddress };
+  const transport = options.createTransport({ identity, connect: options.connectLane ?? connect, environment, log });
+  dispatcher.addStreams(...transport.handlers());
+  const raft = raftSettings(dynamic);
+  const host = createRaftHost({
+    environment,
+    storage,
+    transport,
+    brokerId: config.nodeId,
+    directoryId,
+    incarnation,
+    log,
+    settings: raft,
+    makeCore: options.makeCore,
+    fatal,
+    quarantined: (group, replicaId) => moduleListeners.quarantined(group, replicaId),
+  });
+  parts.add('raft', host);
+  followPeers(host, metadata, localBroker, cluster);
+  return { ...assembly, moduleListeners, localBroker, identifyAt, dynamic, raft, storage, outdated, store, transport, host, fatal };
+}
+
+/** Opens the data directory's storage, after checking that this process may act as its broker. */
+async function openDirectory(
+  assemblyContext: AssemblyOptions & Pick<AssemblyContext, 'moduleListeners' | 'localBroker' | 'identifyAt' | 'dynamic' | 'fatal'>,
+): Promise<Pick<AssemblyContext, 'storage' | 'outdated'>> {
+  const { options, dataDirectory, moduleListeners, localBroker, identifyAt, dynamic, fatal } = assemblyContext;
+  const { config, environment, disk, crc32, crc32c, log } = options;
+  const claimed = await claimBroker({
+    access: dataDirectory.access,
+    random: environment,
+    log,
+    ownAddress: localBroker.peerAddress,
+    addresses: [...config.voters.map(({ address }) => address), ...config.bootstrapServers],
+    identify: identifyAt,
+  });
+  const storage = await openStorage({
+    disk,
+    path: config.dataDirectory,
+    environment,
+    log,
+    identity: claimed,
+    crc32,
+    crc32c,
+    settings: {
+      ...walSettings(config),
+      reserveBytes: config.diskReserveBytes,
+      get deleteDelayMs() {
+        return dynamic.now.deleteDelayMs;
+      },
+    },
+    failed: fatal,
+    reserveReleased: () => moduleListeners.reserveReleased(),
+  });
+  if (!claimed.outdated) return { storage, outdated: undefined };
+  const rebuilding = claimed.outdated === true ? undefined : claimed.outdated;
+  return { storage, outdated: new OutdatedCopy({ access: dataDirectory.access, rebuilding, storage, environment, log }) };
+}

@@ -1,0 +1,33 @@
+/** Everything that a broker does for clients, shared by all protocols. */
+import type { CallerRoute } from '../access/brokers/on-behalf.ts';
+import type { Caller } from '../access/caller.ts';
+import type { Logins } from '../access/logins/logins.ts';
+import type { DynamicConfig } from '../config/dynamic-config.ts';
+import type { ClassicGroupOperations } from './classic-groups.ts';
+import type { GroupOperations } from './groups.ts';
+import type { HeartbeatMembers } from './heartbeat-members.ts';
+import type { LogDirsContext } from './log-dirs.ts';
+import type { ClusterContext } from './other-brokers.ts';
+import type { ProducerIds } from './producer-ids.ts';
+import type { SchemaOperations } from './schemas.ts';
+import type { SecurityContext } from './security/change.ts';
+import type { DelegationTokens } from './security/delegation-tokens.ts';
+import type { TransactionOperations } from './transactions.ts';
+
+/** The context of the operations in this folder: `createTopic(served, call, …)`, `served.groups.findCoordinator(…)`. */
+export interface BrokerOperations extends ClusterContext, SecurityContext {
+  readonly dynamic: DynamicConfig;
+  readonly logins: Logins;
+  readonly groups: GroupOperations;
+  readonly transactions: TransactionOperations;
+  readonly schemas: SchemaOperations;
+  /** Lets a protocol edge call other brokers on behalf of its caller. */
+  readonly callerChannels: { of(caller: Caller): CallerRoute };
+  /** Aborts when the broker begins to stop. */
+  readonly stopping: AbortSignal;
+  readonly producerIds: ProducerIds;
+  readonly classicGroups: ClassicGroupOperations;
+  readonly heartbeatMembers: HeartbeatMembers;
+  readonly delegationTokens: DelegationTokens;
+  readonly disk: LogDirsContext['disk'];
+}

@@ -1,0 +1,123 @@
+/**
+ * Monitors the free space of the data directory (hazard B37). Below the watermark, this broker rejects records and transfers its
+ * leaderships to brokers with space, but does everything else. Once its reserve is released, it also rejects entries from other leaders. It
+ * resumes normal service when space is available again.
+ */
+import type { Disk, DiskSpace, Environment, Logger } from '../../base/environment.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import type { DiskSpaceLevel } from '../../raft/types.ts';
+import { PeriodicTask } from '../time/periodic-task.ts';
+
+/** The interval between checks of the file system. */
+export const CHECK_INTERVAL_MS = 1_000;
+/** Free space must return to this multiple of the watermark, so that service does not flap. */
+const ENOUGH_FACTOR = 1.25;
+/**
+ * With this much space above the watermark, the first check writes only {@link FIRST_RESERVE_BYTES}, because the full reserve would slow
+ * startup.
+ */
+const PLENTY_BYTES = 4 * 2 ** 30;
+export const FIRST_RESERVE_BYTES = 4 * 2 ** 20;
+
+export interface DiskMonitorOptions {
+  readonly disk: Pick<Disk, 'freeSpace'>;
+  readonly directory: string;
+  readonly environment: Environment;
+  readonly log: Logger;
+  /** The larger of the two is the watermark. Both are read at each use. */
+  readonly minFreeBytes: number;
+  readonly minFreePercent: number;
+  /** Writes the reserve, or `atMostBytes` of it, unless it already exists. */
+  readonly prepareReserve: (atMostBytes?: number) => Promise<boolean>;
+  readonly changed: (level: DiskSpaceLevel) => void;
+}
+
+export class DiskMonitor {
+  readonly #options: DiskMonitorOptions;
+  readonly #task: PeriodicTask;
+  #level: DiskSpaceLevel = 'ample';
+  #space: DiskSpace | undefined;
+
+  constructor(options: DiskMonitorOptions) {
+    this.#options = options;
+    this.#task = new PeriodicTask(
+      options.environment,
+      () => CHECK_INTERVAL_MS,
+      () => this.#check(),
+    );
+  }
+
+  get level(): DiskSpaceLevel {
+    return this.#level;
+  }
+
+  /** The result of the last check, or undefined before the first. */
+  get space(): (DiskSpace & { readonly watermarkBytes: number }) | undefined {
+    return this.#space && { ...this.#space, watermarkBytes: this.#watermark(this.#space) };
+  }
+
+  /** Runs the first check immediately. */
+  start(): void {
+    this.#task.runNow();
+  }
+
+  stop(): Promise<void> {
+    return this.#task.stop();
+  }
+
+  /** Called when the file system was full and the reserve has been released. */
+  reserveReleased(): void {
+    this.#transitionTo('none');
+  }
+
+  /** @throws STORAGE_ERROR below the watermark. */
+  checkRecords(): void {
+    if (this.#level === 'ample') return;
+    const { directory } = this.#options;
+    throw new FlotillaError(
+      'STORAGE_ERROR',
+      `The disk of this broker is nearly full (${this.#freeText()} in ${directory}), so it rejects records. Leadership moves to brokers with free space. Free some space on this disk, or try again.`,
+    );
+  }
+
+  async #check(): Promise<void> {
+    const { disk, directory, log, prepareReserve } = this.#options;
+    const isFirst = this.#space === undefined;
+    try {
+      this.#space = await disk.freeSpace(directory);
+    } catch (error) {
+      log.warn('disk.check-failed', { directory, error: messageOf(error) });
+      return;
+    }
+    const { freeBytes } = this.#space;
+    const watermark = this.#watermark(this.#space);
+    if (this.#level === 'ample') {
+      if (freeBytes < watermark) this.#transitionTo('low');
+      else await prepareReserve(isFirst && freeBytes >= watermark + PLENTY_BYTES ? FIRST_RESERVE_BYTES : undefined);
+    } else if (freeBytes >= watermark * ENOUGH_FACTOR) {
+      if (this.#level === 'none') this.#transitionTo('low');
+      // Without a reserve, the broker could not survive the next full disk.
+      if (await prepareReserve()) this.#transitionTo('ample');
+    }
+  }
+
+  #watermark({ totalBytes }: DiskSpace): number {
+    const { minFreeBytes, minFreePercent } = this.#options;
+    return Math.max(minFreeBytes, (totalBytes * minFreePercent) / 100);
+  }
+
+  #transitionTo(level: DiskSpaceLevel): void {
+    if (level === this.#level || this.#task.signal.aborted) return;
+    this.#level = level;
+    const { directory, log, changed } = this.#options;
+    const fields = { directory, free: this.#freeText(), watermarkBytes: this.#space && Math.ceil(this.#watermark(this.#space)) };
+    if (level === 'ample') log.info('disk.space-recovered', fields);
+    else if (level === 'low') log.error('disk.nearly-full', { ...fields, advice: 'The broker rejects records. Free some disk space.' });
+    else log.error('disk.full', { ...fields, advice: 'The broker rejects records and replicated entries. Free some disk space.' });
+    changed(level);
+  }
+
+  #freeText(): string {
+    return this.#space === undefined ? 'free space unknown' : `${(this.#space.freeBytes / 2 ** 20).toFixed(1)} MiB free`;
+  }
+}

@@ -1,0 +1,198 @@
+/** Collects the health reports of all brokers, with a fallback for releases that lack the Health call. */
+import { create } from '@bufbuild/protobuf';
+import { hex } from '../../base/bytes.ts';
+import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
+import { Admin, ListReassignmentsRequestSchema, MetadataRequestSchema } from '../../gen/flotilla/v1/admin_pb.ts';
+import type { BrokerNode } from '../../gen/flotilla/v1/common_pb.ts';
+import {
+  DiskRoom,
+  HealthRequestSchema,
+  type HealthResponse,
+  ReplicaTroubleKind as ReplicaTroubleKindOnWire,
+} from '../../gen/flotilla/v1/health_pb.ts';
+import type { RpcChannel } from '../../rpc/types.ts';
+import { openTransactionsAt } from '../admin/transactions.ts';
+import { type CallOptions, fromWire } from '../cluster/calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { type BrokerCallOptions, callBroker, fetchMetadata, PAGE_TIMEOUT_MS, withCancellation } from '../cluster/each-broker.ts';
+import { NO_TOPIC } from '../cluster/metadata-cache.ts';
+import { UnreachableBrokerError } from '../cluster/reachability.ts';
+import { throwIfAborted } from '../wait.ts';
+import { fetchLegacyReport } from './older-reports.ts';
+import { loadOf } from './partition-load.ts';
+import type { BrokerReport, ClusterReport, ReplicaReport, ReplicaTroubleKind, TopicLoad } from './reports.ts';
+
+/**
+ * Asks all brokers at once, and then gets the topics from the broker with the newest metadata. If `replicas` is false, it collects only the
+ * brokers' own state.
+ */
+export async function fetchClusterReport(
+  cluster: Cluster,
+  { replicas }: { readonly replicas: boolean },
+  options?: CallOptions,
+): Promise<ClusterReport> {
+  const found = await fetchMetadata(cluster, [NO_TOPIC], options);
+  return withCancellation(cluster, options, async (signal) => {
+    const nodes = found.brokers.sort((a, b) => a.brokerId - b.brokerId);
+    const reported = await Promise.all(
+      nodes.map((node) =>
+        callBroker(cluster, node, signal, (channel, callOptions) => fetchReport(cluster, channel, node, replicas, callOptions)),
+      ),
+    );
+    const answered = nodes.flatMap((node, at) => {
+      const report = reported[at];
+      return report === undefined || report instanceof FlotillaError ? [] : [{ address: node.address, report }];
+    });
+    answered.sort((one, other) => other.report.metadataIndex - one.report.metadataIndex);
+    const alive = new Map((answered[0]?.report.brokers ?? []).map((broker) => [broker.brokerId, broker.alive]));
+    const brokers = nodes.map(({ brokerId, address, rack, machine, alive: wasAlive }, at) => ({
+      brokerId,
+      address,
+      rack: rack === '' ? undefined : rack,
+      machine: machine === '' ? undefined : machine,
+      alive: alive.get(brokerId) ?? wasAlive,
+      told: reported[at] as BrokerReport | FlotillaError,
+    }));
+    const channels = answered.map(({ address }) => cluster.channels.get(address));
+    const known = replicas ? await fetchTopics(channels, noReportsError(reported), signal) : { topics: [], moves: [] };
+    // A caller that may not see the coordinators' topic still learns of transactions from the partition leaders.
+    const hasTransactions =
+      known.topics.some(({ name }) => name === TRANSACTIONS_TOPIC) || answered.some(({ report }) => report.heldPartitions?.length);
+    const addresses = answered.map(({ address }) => address);
+    const transactions = hasTransactions ? await openTransactionsAt(cluster, addresses, signal) : undefined;
+    return { clusterId: found.clusterId, brokers, ...known, transactions };
+  });
+}
+
+/** Returns the error to throw if no broker responds at its own address. */
+function noReportsError(reported: readonly (BrokerReport | FlotillaError)[]): FlotillaError {
+  const errors = reported.filter((each) => each instanceof FlotillaError);
+  const wrong = errors.find((error) => error instanceof UnreachableBrokerError);
+  return (
+    wrong ??
+    new FlotillaError('BROKER_NOT_AVAILABLE', `No broker reported its health. ${errors[0] ? sentenceOf(errors[0]) : 'None is registered.'}`)
+  );
+}
+
+/** Returns the first response. A broker that is still starting gives none. Throws the last error, or `failure` if there is no channel. */
+async function fetchTopics(
+  channels: readonly RpcChannel[],
+  failure: FlotillaError,
+  signal: AbortSignal,
+): Promise<Pick<ClusterReport, 'topics' | 'moves'>> {
+  const options = { timeoutMs: PAGE_TIMEOUT_MS, signal };
+  let last = failure;
+  for (const channel of channels) {
+    try {
+      const [metadata, moves] = await Promise.all([
+        channel.unary(Admin.method.metadata, create(MetadataRequestSchema), options),
+        channel.unary(Admin.method.listReassignments, create(ListReassignmentsRequestSchema), options),
+      ]);
+      const topics = metadata.topics.map(({ topicId, name, partitions }) => ({ topicId: hex(topicId), name, partitions }));
+      return { topics, moves: moves.partitions };
+    } catch (error) {
+      throwIfAborted(signal);
+      if (!(error instanceof FlotillaError)) throw error;
+      last = error;
+    }
+  }
+  throw last;
+}
+
+async function fetchReport(
+  { environment }: Cluster,
+  channel: RpcChannel,
+  { address, brokerId }: BrokerNode,
+  replicas: boolean,
+  options: BrokerCallOptions,
+): Promise<BrokerReport> {
+  const requestedMs = environment.wallMs();
+  try {
+    const response = await channel.unary(Admin.method.health, create(HealthRequestSchema, { includeReplicas: replicas }), options);
+    if (response.error !== undefined) throw fromWire(response.error);
+    if (response.brokerId !== brokerId) {
+      throw new UnreachableBrokerError(`Broker ${brokerId} advertises ${address}, but broker ${response.brokerId} answers there.`);
+    }
+    return reportOf(response, (requestedMs + environment.wallMs()) / 2);
+  } catch (error) {
+    if (!(error instanceof FlotillaError) || error.code !== 'UNSUPPORTED_VERSION') throw error;
+    return fetchLegacyReport(channel, brokerId, replicas, options);
+  }
+}
+
+/** `clockMs` is this client's wall time halfway through the call. */
+function reportOf(response: HealthResponse, clockMs: number): BrokerReport {
+  const { release, minFeatureLevel, maxFeatureLevel, featureLevel, controllerId, controllers, disk, scrub } = response;
+  return {
+    release,
+    incarnation: Number(response.incarnation),
+    features: { min: minFeatureLevel, max: maxFeatureLevel },
+    featureLevel,
+    disk: disk && {
+      freeBytes: Number(disk.freeBytes),
+      totalBytes: Number(disk.totalBytes),
+      watermarkBytes: Number(disk.watermarkBytes),
+      room: disk.room === DiskRoom.LOW ? 'low' : disk.room === DiskRoom.NONE ? 'none' : 'ample',
+    },
+    scrub,
+    controllerId,
+    controllers,
+    quorumRecoveredOn: response.quorumRecoveredOn || undefined,
+    metadataIndex: Number(response.metadataIndex),
+    clockAheadMs: response.clockMs === 0n ? undefined : Number(response.clockMs) - clockMs,
+    brokers: response.brokers,
+    notReady: response.notReady,
+    replicas: new Map(response.topics.map((topic) => [hex(topic.topicId), replicasOf(topic)])),
+    minInsyncReplicas: new Map(
+      response.topics.flatMap(({ topicId, minInsyncReplicas: least }) => (least > 0 ? [[hex(topicId), least]] : [])),
+    ),
+    loads: new Map(response.loads.map((load) => [hex(load.topicId), topicLoadOf(load)])),
+    troubles: response.troubles.map(({ group, kind, detail }) => ({ group, kind: troubles[kind] ?? 'failed', detail })),
+    troubleCount: response.troubleCount,
+    unlistedTroubles: response.unlistedTroubles.map(({ kind, count }) => ({ kind: troubles[kind] ?? 'failed', count })),
+    heldPartitions: response.heldPartitions.map(({ group, producerId, ageMs, recordsBehind }) => ({
+      group,
+      producerId: Number(producerId),
+      ageMs: Number(ageMs),
+      recordsBehind: Number(recordsBehind),
+    })),
+    flaws: response.flaws.map(({ kind, detail }) => ({ kind, detail })),
+    exposedListeners: response.exposedListeners,
+    certificates: response.certificates.map(({ subject, notAfterMs, isAuthority, problem }) => ({
+      ...{ subject, isAuthority, problem: problem || undefined },
+      leftMs: Number(notAfterMs - response.clockMs),
+    })),
+  };
+}
+
+function topicLoadOf({ producedBytes, producedRecords, busiest }: HealthResponse['loads'][number]): TopicLoad {
+  const partitions = busiest.flatMap(({ partition, load: reported }) => {
+    const load = loadOf(reported);
+    return load === undefined ? [] : [{ partition, ...load }];
+  });
+  return { producedBytes, producedRecords, busiest: partitions };
+}
+
+const IN_SYNC: readonly number[] = [];
+
+function replicasOf({ partitions, leaders, lagging }: HealthResponse['topics'][number]): ReadonlyMap<number, ReplicaReport> {
+  const replicas = new Map<number, ReplicaReport>();
+  partitions.forEach((partition, at) => {
+    replicas.set(partition, { leader: leaders[at] ?? 0, lagging: IN_SYNC, refusesRecords: false });
+  });
+  for (const { partition, brokers, refusesRecords, unreachableMinInsync } of lagging) {
+    const reported = { lagging: brokers, refusesRecords, unreachableMinInsync: unreachableMinInsync || undefined };
+    replicas.set(partition, { leader: replicas.get(partition)?.leader ?? 0, ...reported });
+  }
+  return replicas;
+}
+
+/** Keyed by the protocol's enum values. A newer broker may send values that are not listed. */
+const troubles: Readonly<Partial<Record<ReplicaTroubleKindOnWire, ReplicaTroubleKind>>> = {
+  [ReplicaTroubleKindOnWire.OPENING]: 'opening',
+  [ReplicaTroubleKindOnWire.FAILED]: 'failed',
+  [ReplicaTroubleKindOnWire.QUARANTINED]: 'quarantined',
+  [ReplicaTroubleKindOnWire.DAMAGED]: 'damaged',
+  [ReplicaTroubleKindOnWire.ON_PROBATION]: 'on-probation',
+};

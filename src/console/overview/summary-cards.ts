@@ -1,0 +1,87 @@
+/** The three questions on the overview page, each with a one-line answer. */
+import { type ComponentChildren, h } from 'preact';
+import type { ClusterHealth } from '../../http/api/admin/cluster.ts';
+import type { Overview } from '../../http/api/live/shapes.ts';
+import { href } from '../frame/address.ts';
+import { ApiError } from '../frame/api.ts';
+import type { Loading } from '../frame/load.ts';
+import { session } from '../frame/session.ts';
+import { directionOf, lagTime } from '../groups/lag.ts';
+import { byteRate, bytes, count, percent, plural } from '../parts/format.ts';
+import type { Tone } from '../parts/layout.ts';
+import { Spinner } from '../parts/states.ts';
+
+interface Summary {
+  readonly tone: Tone;
+  readonly verdict: string;
+  readonly detail: ComponentChildren;
+}
+
+/** With an authorizer, other groups and topics may be lagging or busy without the user seeing them. */
+const ofYours = () => (session().hasAuthorizer ? ' that you may see' : '');
+const link = (section: string, name: string) => h('a', { href: href([section, name]) }, name);
+
+function safety({ status, partitions, brokers }: ClusterHealth, singleCopies = 0): Summary {
+  const up = brokers.filter(({ state }) => state !== 'down' && state !== 'silent').length;
+  const whole = `${count(partitions.healthy)} of ${plural(partitions.total, 'partition')} ${partitions.total === 1 ? 'has' : 'have'} all replicas in sync.`;
+  const detail = `${partitions.total === 0 ? 'There are no partitions yet.' : whole} ${up} of ${plural(brokers.length, 'broker')} up.`;
+  if (status === 'unavailable') return { tone: 'bad', verdict: 'Some is unavailable', detail };
+  if (status === 'degraded') return { tone: 'warn', verdict: 'Available, but at risk', detail };
+  if (singleCopies === 0) return { tone: 'good', verdict: 'Yes', detail };
+  const single = `${plural(singleCopies, 'partition has', 'partitions have')} only one replica, and would be lost in a disk failure.`;
+  return { tone: 'info', verdict: 'Unless a disk fails', detail: `${single} ${up} of ${plural(brokers.length, 'broker')} up.` };
+}
+
+function lag({ groups, groupsBehind, groupsUnknown, furthestBehind: [worst], silent }: Overview): Summary {
+  const unknown = groupsUnknown > 0 && ` The lag of ${plural(groupsUnknown, 'group')} is not known.`;
+  if (worst !== undefined && groupsBehind > 0) {
+    const direction = directionOf(worst);
+    const detail = [
+      link('groups', worst.group),
+      ` is ${lagTime(worst.lagMs)} behind`,
+      direction && `, and the lag is ${direction}`,
+      '.',
+      unknown,
+    ];
+    return { tone: 'warn', verdict: `${count(groupsBehind)} of ${plural(groups, 'group')}`, detail };
+  }
+  if (unknown || silent.length > 0)
+    return { tone: 'plain', verdict: 'Not as far as is known', detail: unknown || 'A broker did not answer.' };
+  return {
+    tone: 'good',
+    verdict: 'No',
+    detail: groups === 0 ? `There are no groups${ofYours()}.` : `Every group${ofYours()} is within 10 seconds of the end.`,
+  };
+}
+
+function loadSummary({ producedBytes, sizeBytes, busiest: [top] }: Overview, health: ClusterHealth | undefined): Summary {
+  const hot = health?.findings.find(({ kind }) => kind === 'hot-partition');
+  if (top === undefined || producedBytes === 0)
+    return { tone: 'plain', verdict: 'Nothing', detail: `No records are coming in. The topics${ofYours()} hold ${bytes(sizeBytes)}.` };
+  const share = percent(top.producedBytes / producedBytes);
+  const detail = [link('topics', top.topic), ` receives ${share} of it, which is ${bytes(top.producedBytes * 3600)} an hour.`];
+  if (hot !== undefined) return { tone: 'warn', verdict: plural(hot.count, 'hot partition'), detail: hot.named[0] };
+  return { tone: 'info', verdict: `${byteRate(producedBytes)} coming in`, detail };
+}
+
+function card<T>(question: string, { data, error }: Loading<T>, answer: (data: T) => Summary) {
+  const isForbidden = error instanceof ApiError && error.isForbidden;
+  const failed: Summary | undefined = error && {
+    tone: isForbidden ? 'plain' : 'bad',
+    verdict: isForbidden ? 'You may not see this' : 'Not known',
+    detail: error.message,
+  };
+  const shown = failed ?? (data && answer(data));
+  const body = shown ? [h('p', { class: 'verdict dot' }, shown.verdict), h('p', { class: 'muted' }, shown.detail)] : h(Spinner, null);
+  return h('section', { class: `card answer ${shown ? shown.tone : ''}` }, h('h2', null, question), body);
+}
+
+export function SummaryCards({ health, activity }: { readonly health: Loading<ClusterHealth>; readonly activity: Loading<Overview> }) {
+  return h(
+    'div',
+    { class: 'answers' },
+    card('Is the data safe?', health, (cluster) => safety(cluster, activity.data?.singleCopies)),
+    card('Is anybody behind?', activity, lag),
+    card('What grows or runs hot?', activity, (overview) => loadSummary(overview, health.data)),
+  );
+}

@@ -1,0 +1,54 @@
+/**
+ * An open web page can send requests to anything that the user's machine can reach, such as a broker on loopback. A broker therefore
+ * refuses pages from other origins. It also refuses unknown host names, because a site can point its own name at this machine and then
+ * count as the same origin (DNS rebinding).
+ */
+import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http';
+import { hostIn } from './respond.ts';
+
+/** Host names that no other site can use as its own. */
+const ADDRESS = /^(?:localhost|\d+(?:\.\d+){3}|\[[\da-f:.%]+\])$/i;
+
+export class OriginPolicy {
+  readonly #names: ReadonlySet<string>;
+  readonly #origins: ReadonlySet<string>;
+
+  /**
+   * `names` are this machine's host names. `origins` are the pages that may call. Their hosts count as names, because a proxy forwards its
+   * own host name.
+   */
+  constructor(names: readonly string[], origins: readonly string[] = []) {
+    const ofOrigins = origins.map((origin) => hostIn(origin.replace(/^.*\/\//, '')));
+    this.#names = new Set([...names, ...ofOrigins].map((name) => name.toLowerCase()));
+    this.#origins = new Set(origins);
+  }
+
+  /** Returns undefined if the request is allowed. With `isPublic`, a link on any site may lead to the requested path. */
+  refusalOf(headers: IncomingHttpHeaders, scheme: 'http' | 'https', isPublic: boolean): string | undefined {
+    const host = hostIn(headers.host).toLowerCase();
+    // A client that sends no Host header is not a browser.
+    if (host !== '' && !ADDRESS.test(host) && !this.#names.has(host))
+      return `This broker does not know itself as ${host}. Use its address, or add the name to flotilla.http.allowed.hosts.`;
+    const { origin, 'sec-fetch-site': site = 'none', 'sec-fetch-dest': destination } = headers;
+    if (origin !== undefined && this.#origins.has(origin)) return undefined;
+    const isOwn = origin === undefined || origin === `${scheme}://${headers.host}`;
+    if (isOwn && (site === 'none' || site === 'same-origin' || (isPublic && destination === 'document'))) return undefined;
+    return `Pages of other origins may not call this broker. To allow ${origin ?? 'one'}, add it to flotilla.http.allowed.origins.`;
+  }
+
+  /** Returns the CORS headers that let a listed origin read a response, or undefined if the origin is not listed. */
+  corsHeadersFor({ origin }: IncomingHttpHeaders): Readonly<Record<string, string>> | undefined {
+    if (origin === undefined || !this.#origins.has(origin)) return undefined;
+    return { 'access-control-allow-origin': origin, 'access-control-expose-headers': '*' };
+  }
+}
+
+/** The answer to a listed origin's preflight request. */
+export function preflightHeaders(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
+  return {
+    'access-control-allow-methods': 'GET, HEAD, POST, PUT, PATCH, DELETE',
+    'access-control-allow-headers': headers['access-control-request-headers'] ?? '',
+    'access-control-allow-private-network': 'true',
+    'access-control-max-age': '600',
+  };
+}

@@ -1,0 +1,48 @@
+/** Handles one request to the operational routes. Only the path, the query, the login and the Host header are read. */
+import type { IncomingMessage } from 'node:http';
+import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { messageOf } from '../base/errors.ts';
+import { certificateSubjectOf } from '../port/tls.ts';
+import { plainAddress } from '../security/address.ts';
+import { type HttpReply, type HttpResponse, type HttpRoutes, refusal } from './routes.ts';
+
+/** Returns the name or address in a Host header or an origin. */
+export function hostIn(authority = ''): string {
+  return authority.replace(/:\d+$/, '');
+}
+
+export async function respond(request: IncomingMessage, response: HttpResponse, routes: HttpRoutes): Promise<void> {
+  const gone = new AbortController();
+  response.once('close', () => gone.abort());
+  const reply = await replyTo(request, routes, gone.signal).catch((error: unknown) => refusal(500, messageOf(error)));
+  await send(response, reply);
+}
+
+export async function send(response: HttpResponse, reply: HttpReply): Promise<void> {
+  // These responses go stale within a second.
+  const headers = { 'cache-control': 'no-store' };
+  if (!('content' in reply)) {
+    response.writeHead(reply.status, { ...headers, ...reply.headers, 'content-type': 'application/json' });
+    response.end(`${JSON.stringify(reply.body)}\n`);
+    return;
+  }
+  const { type, data, fileName } = reply.content;
+  const saved = fileName === undefined ? {} : { 'content-disposition': `attachment; filename="${fileName}"` };
+  response.writeHead(reply.status, { ...headers, ...saved, 'content-type': type });
+  // A client that disconnected early cannot receive an error.
+  await pipeline(typeof data === 'string' ? Readable.from([data]) : data, response).catch(() => undefined);
+}
+
+async function replyTo(
+  { method, url = '/', headers, socket }: IncomingMessage,
+  routes: HttpRoutes,
+  signal: AbortSignal,
+): Promise<HttpReply> {
+  if (method !== 'GET' && method !== 'HEAD') return refusal(405, 'Only GET and HEAD are allowed.');
+  const [path = '/', query] = url.split('?', 2);
+  const route = Object.hasOwn(routes, path) ? routes[path] : undefined;
+  if (route === undefined) return refusal(404, `There is no such path. The paths are ${Object.keys(routes).join(', ')}.`);
+  const caller = { host: plainAddress(socket.remoteAddress ?? ''), certificate: certificateSubjectOf(socket) };
+  return route({ query: new URLSearchParams(query), host: hostIn(headers.host), caller, authorization: headers.authorization, signal });
+}

@@ -1,0 +1,28 @@
+/** Rate-limits warnings that any client of a port can cause to one line per minute for each kind. */
+import type { LogFields, Logger } from '../base/environment.ts';
+
+/** The minimum time between two lines of the same kind, regardless of the number of connections. A port scan can cause many. */
+const LOG_INTERVAL_MS = 60_000;
+
+export class RateLimitedLog {
+  readonly #log: Logger;
+  /** The number of kinds is small. */
+  readonly #logged = new Map<string, { untilMs: number; suppressed: number }>();
+
+  constructor(log: Logger) {
+    this.#log = log;
+  }
+
+  /** The field `suppressed` counts the lines of this kind that were dropped since the previous one. `unsaid` is its deprecated name. */
+  warn(event: string, kind: string, fields: LogFields): void {
+    const nowMs = performance.now();
+    const logged = this.#logged.get(kind);
+    if (logged !== undefined && nowMs < logged.untilMs) {
+      logged.suppressed++;
+      return;
+    }
+    this.#logged.set(kind, { untilMs: nowMs + LOG_INTERVAL_MS, suppressed: 0 });
+    const suppressed = logged?.suppressed ?? 0;
+    this.#log.warn(event, { ...fields, ...(suppressed > 0 && { suppressed, unsaid: suppressed }) });
+  }
+}

@@ -1,0 +1,94 @@
+/** Calls that wait on a leader: reads waiting for a majority to confirm it (ReadIndex), and leadership transfers. */
+import type { FlotillaError } from '../base/errors.ts';
+import type { ReplicaId } from '../base/ids.ts';
+
+export interface PendingRead {
+  readonly resolve: (index: number) => void;
+  readonly reject: (error: FlotillaError) => void;
+}
+
+export interface PendingTransfer extends PendingRead {
+  readonly to: ReplicaId;
+  /** See TransferOptions. */
+  readonly anyLeader: boolean;
+}
+
+export class LeaderRequests {
+  /** Rounds of ReadIndex in flight, by context. */
+  readonly #rounds = new Map<number, PendingRead[]>();
+  #nextContext = 1;
+  /** The round begun in this turn, which all of the turn's readers share. */
+  #openRound: PendingRead[] | undefined;
+  /** Allocated lazily, because thousands of groups serve reads but few transfer leadership. */
+  #transfers: Set<PendingTransfer> | undefined;
+
+  /** Adds a reader to this turn's round, calling `begin` for the first one. Returns a function that removes the reader. */
+  read(read: PendingRead, begin: (context: number) => void): () => void {
+    if (this.#openRound === undefined) {
+      const context = this.#nextContext++;
+      begin(context);
+      this.#openRound = [];
+      this.#rounds.set(context, this.#openRound);
+    }
+    const round = this.#openRound;
+    round.push(read);
+    return () => {
+      round.splice(round.indexOf(read), 1);
+    };
+  }
+
+  /** Closes the open round. Later readers need a new one. */
+  closeRound(): void {
+    this.#openRound = undefined;
+  }
+
+  /** Resolves a round that a majority confirmed. `index` is the commit index from when the round began. */
+  confirmed(context: number, index: number): void {
+    const round = this.#rounds.get(context);
+    if (round === undefined) return;
+    this.#rounds.delete(context);
+    for (const { resolve } of [...round]) resolve(index);
+  }
+
+  /** Adds a transfer. Returns a function that removes it. */
+  transfer(transfer: PendingTransfer): () => void {
+    this.#transfers ??= new Set();
+    this.#transfers.add(transfer);
+    return () => this.#transfers?.delete(transfer);
+  }
+
+  /** Rejects the transfers whose target is gone. */
+  rejectTransfers(isGone: (to: ReplicaId) => boolean, error: () => FlotillaError): void {
+    for (const transfer of this.#transfers ?? []) {
+      if (!isGone(transfer.to)) continue;
+      this.#transfers?.delete(transfer);
+      transfer.reject(error());
+    }
+  }
+
+  /** Called when this replica stops leading. Reads fail and must go to the next leader. Transfers that accept any leader succeed. */
+  leadershipLost(error: FlotillaError): void {
+    for (const transfer of this.#transfers ?? []) if (transfer.anyLeader) transfer.resolve(0);
+    this.#rejectReads(error);
+  }
+
+  /** Called when the leader of a later term is known. The transfers to it succeed, and the others fail. */
+  elected(leader: ReplicaId, error: () => FlotillaError): void {
+    this.rejectTransfers((to) => to !== leader, error);
+    for (const transfer of this.#transfers ?? []) transfer.resolve(0);
+    this.#transfers = undefined;
+  }
+
+  rejectAll(error: FlotillaError): void {
+    this.#rejectReads(error);
+    for (const { reject } of this.#transfers ?? []) reject(error);
+    this.#transfers = undefined;
+  }
+
+  #rejectReads(error: FlotillaError): void {
+    const waiting = [...this.#rounds.values()].flat();
+    this.#rounds.clear();
+    this.#openRound = undefined;
+    for (const { reject } of waiting) reject(error);
+  }
+}

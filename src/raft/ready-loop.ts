@@ -1,0 +1,191 @@
+/**
+ * The loop that runs the groups. Inputs (messages, proposals, ticks, finished flushes) mark replicas dirty. A turn takes the Ready of every
+ * dirty replica and combines them into one frame per peer and one log write for all groups. Everything that happened since the last turn
+ * thus shares the cost of a frame and of an fdatasync.
+ *
+ * If the loop is idle, an input gets its turn at the end of the current task, so a lone record does not wait. If a flush is in flight, or a
+ * turn has already run in this iteration of the event loop, inputs wait until the pending I/O has been handled. Inputs that arrive together
+ * are then sent together. A finished flush runs a turn immediately, which sends the messages that waited for it.
+ *
+ * Safety requires this order (hazards B01, B07-B09):
+ * - A group's writes go to the log in the order of its Readys.
+ * - Their completions come back in the same order.
+ * - Messages that a Ready holds back are sent only once its write is durable.
+ */
+import type { Scheduler } from '../base/environment.ts';
+import type { BrokerId, GroupKey, ReplicaId } from '../base/ids.ts';
+import type { WalWrite, WriteAheadLog } from '../storage/types.ts';
+import type { CatchUp } from './catch-up.ts';
+import type { Message, PersistUnit, Ready } from './core/types.ts';
+import type { Outbox } from './outbox.ts';
+import type { RaftReplica } from './replica.ts';
+
+/** One write to the log: the units of one turn, and the messages that wait for them. */
+interface Flush {
+  readonly units: { readonly replica: RaftReplica; readonly token: number }[];
+  readonly writes: WalWrite[];
+  readonly held: { readonly to: BrokerId; readonly group: GroupKey; readonly message: Message }[];
+}
+
+export interface ReadyLoopOptions {
+  readonly scheduler: Scheduler;
+  readonly wal: WriteAheadLog;
+  readonly outbox: Outbox;
+  readonly catchUp: CatchUp;
+  /** Called if the replica's followers have yet to hear of a commit. */
+  readonly commitOwed: (replica: RaftReplica) => void;
+  /** Called if one of the replica's followers needs a snapshot. */
+  readonly snapshotWanted: (replica: RaftReplica, to: ReplicaId) => void;
+  /** Called once if storage fails or an invariant is broken. The process must exit. */
+  readonly fatal: (error: unknown) => void;
+}
+
+export class ReadyLoop {
+  readonly #options: ReadyLoopOptions;
+  #dirty: RaftReplica[] = [];
+  /** True if a turn is scheduled. */
+  #armed = false;
+  /** True if a turn has run in this iteration of the event loop. */
+  #busy = false;
+  #flushing = 0;
+  /** Each replica's newest flush in flight. A Ready with nothing of its own to persist must still wait for it. */
+  readonly #lastFlush = new Map<RaftReplica, Flush>();
+  /** Resolves when the newest flush ends, and never rejects. Flushes end in order. */
+  #lastWrite: Promise<void> = Promise.resolve();
+  #failed = false;
+
+  constructor(options: ReadyLoopOptions) {
+    this.#options = options;
+  }
+
+  /** Gives a replica a turn. */
+  schedule(replica: RaftReplica): void {
+    if (replica.scheduled) return;
+    replica.scheduled = true;
+    this.#dirty.push(replica);
+    if (this.#armed) return;
+    this.#armed = true;
+    if (this.#busy || this.#flushing > 0) this.#options.scheduler.nextTurn(this.#armedTurn);
+    else this.#options.scheduler.soon(this.#armedTurn);
+  }
+
+  readonly #armedTurn = (): void => {
+    this.#armed = false;
+    // A flush that ended meanwhile may have run the turn.
+    if (this.#dirty.length > 0) this.guard(() => this.#turn());
+  };
+
+  /** Runs `inputs`, then a turn for the replicas that it made dirty. Any exception ends the process. */
+  run(inputs: () => void): void {
+    this.guard(() => {
+      // The turn follows immediately, so the inputs must not schedule another.
+      const wasArmed = this.#armed;
+      this.#armed = true;
+      inputs();
+      this.#armed = wasArmed;
+      this.#turn();
+    });
+  }
+
+  /** Runs `inputs`. Any exception ends the process, because the state of a group is then unknown. */
+  guard(inputs: () => void): void {
+    if (this.#failed) return;
+    try {
+      inputs();
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  /** Reports whether the replica has no pending work and no write in flight. */
+  isIdle(replica: RaftReplica): boolean {
+    return !replica.scheduled && !replica.core.hasReady() && !this.#lastFlush.has(replica);
+  }
+
+  /** Resolves when all writes that are now in flight are durable. */
+  drained(): Promise<void> {
+    return this.#lastWrite;
+  }
+
+  #turn(): void {
+    this.#markBusy();
+    const replicas = this.#dirty;
+    this.#dirty = [];
+    const flush: Flush = { units: [], writes: [], held: [] };
+    const readys = replicas.map((replica) => this.#take(replica, flush));
+    this.#options.outbox.flush();
+    if (flush.writes.length > 0) this.#write(flush);
+    replicas.forEach((replica, at) => {
+      if (!replica.closed) replica.deliver(readys[at]);
+    });
+  }
+
+  #take(replica: RaftReplica, flush: Flush): Ready | undefined {
+    replica.scheduled = false;
+    if (replica.closed || !replica.core.hasReady()) return undefined;
+    const ready = replica.core.ready();
+    if (replica.core.hasUnsentCommit) this.#options.commitOwed(replica);
+    for (const message of ready.messages) this.#send(replica, message);
+    if (ready.persist !== undefined) this.#queue(replica, ready.persist, flush);
+    const waitsFor = this.#lastFlush.get(replica);
+    for (const message of ready.afterPersist) {
+      const to = replica.brokerOf(message.to);
+      if (to === undefined) continue;
+      if (waitsFor === undefined) this.#options.outbox.add(to, replica.group, message);
+      else waitsFor.held.push({ to, group: replica.group, message });
+    }
+    for (const wanted of ready.reads) this.#options.catchUp.request(replica, wanted);
+    for (const { to } of ready.snapshots) this.#options.snapshotWanted(replica, to);
+    return ready;
+  }
+
+  #queue(replica: RaftReplica, unit: PersistUnit, flush: Flush): void {
+    const { token, hardState, truncateTo, entries } = unit;
+    const isMark = hardState === undefined && truncateTo === undefined && entries.length === 0;
+    const inFlight = this.#lastFlush.get(replica);
+    if (isMark && inFlight !== undefined) {
+      // The unit has nothing to write. It only marks that a response may be sent once all earlier writes are durable.
+      inFlight.units.push({ replica, token });
+      return;
+    }
+    flush.units.push({ replica, token });
+    flush.writes.push({ group: replica.group, hardState, truncateTo, entries });
+    this.#lastFlush.set(replica, flush);
+  }
+
+  #send(replica: RaftReplica, message: Message): void {
+    const to = replica.brokerOf(message.to);
+    if (to !== undefined) this.#options.outbox.add(to, replica.group, message);
+  }
+
+  #write(flush: Flush): void {
+    this.#flushing++;
+    this.#lastWrite = this.#options.wal.append(flush.writes).then(
+      () => this.run(() => this.#durable(flush)),
+      (error: unknown) => this.#fail(error),
+    );
+  }
+
+  #durable(flush: Flush): void {
+    this.#flushing--;
+    for (const { replica, token } of flush.units) {
+      if (this.#lastFlush.get(replica) === flush) this.#lastFlush.delete(replica);
+      if (!replica.closed) replica.persisted(token);
+    }
+    for (const { to, group, message } of flush.held) this.#options.outbox.add(to, group, message);
+  }
+
+  #markBusy(): void {
+    if (this.#busy) return;
+    this.#busy = true;
+    this.#options.scheduler.nextTurn(() => {
+      this.#busy = false;
+    });
+  }
+
+  #fail(error: unknown): void {
+    if (this.#failed) return;
+    this.#failed = true;
+    this.#options.fatal(error);
+  }
+}

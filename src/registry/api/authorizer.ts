@@ -1,0 +1,74 @@
+/** Checks the permissions of one request. A request may be decided several times, but each permission decision is audited once. */
+import type { FlotillaError } from '../../base/errors.ts';
+import { named, Refusal } from '../errors.ts';
+import type { State, Version } from '../log/state.ts';
+import { isContext } from '../names.ts';
+import type { RegistryAccess, SubjectPermission } from '../types.ts';
+
+const verbs = { read: 'read', register: 'register schemas in', alter: 'change' } as const;
+
+/** A denial is audited only if it becomes the response, because a fresher state may allow the request. */
+export class Denial extends Refusal {
+  /** Returns the error that names the missing permission, if the response may show it. */
+  readonly audit: () => FlotillaError | undefined;
+
+  constructor(message: string, audit: () => FlotillaError | undefined) {
+    super('FORBIDDEN', message);
+    this.audit = audit;
+  }
+}
+
+export class RegistryAuthorizer {
+  readonly #access: RegistryAccess;
+  readonly #decided = new Map<string, FlotillaError | undefined>();
+
+  constructor(access: RegistryAccess) {
+    this.#access = access;
+  }
+
+  mayRead(scope: string): boolean {
+    return this.#access.allows('read', subjectOf(scope));
+  }
+
+  /**
+   * Whether a schema that the caller may read refers to this version. Nobody can read records without the references of their schema, so
+   * the right extends to exactly those versions, unless a rule forbids their subject.
+   */
+  reaches(state: State, version: Version): boolean {
+    return !this.#access.forbids(version.subject) && state.isNeededBy(version, ({ subject }) => this.mayRead(subject));
+  }
+
+  /** Like {@link requireUnnamed}, for reading one version. */
+  requireVersion(state: State, version: Version, what: string): void {
+    if (this.mayRead(version.subject) || !this.reaches(state, version)) this.requireUnnamed('read', version.subject, what);
+  }
+
+  /** The refusal of {@link require} for a subject that the caller may not read, to be audited only if it becomes the response. */
+  denial(subject: string): Denial {
+    return new Denial(`You may not read the subject ${named(subject)}`, () => this.#access.refusal('read', subject));
+  }
+
+  readable(versions: readonly Version[]): Version[] {
+    return versions.filter(({ subject }) => this.mayRead(subject));
+  }
+
+  /** Checks a scope that the caller named. The refusal states which permission is missing. */
+  require(right: SubjectPermission, scope: string): void {
+    const key = `${right} ${scope}`;
+    const refusal = this.#decided.has(key) ? this.#decided.get(key) : this.#access.refusal(right, subjectOf(scope));
+    this.#decided.set(key, refusal);
+    if (refusal === undefined) return;
+    const what = isContext(scope) ? "the registry's settings" : `the subject ${named(scope)}`;
+    throw new Refusal('FORBIDDEN', `You may not ${verbs[right]} ${what}: ${refusal.message}`);
+  }
+
+  /** Checks a subject that the caller did not name. The refusal calls it `what` instead of revealing its name. */
+  requireUnnamed(right: SubjectPermission, subject: string, what: string): void {
+    if (this.#access.allows(right, subjectOf(subject))) this.require(right, subject);
+    else throw new Denial(`You may not ${verbs[right]} ${what}.`, () => void this.#access.refusal(right, subjectOf(subject)));
+  }
+}
+
+function subjectOf(scope: string): string | undefined {
+  return isContext(scope) ? undefined : scope;
+}

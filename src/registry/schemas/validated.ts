@@ -1,0 +1,89 @@
+/** A valid schema, and what the registry asks about it. A worker thread answers for a large one, because Raft shares the event loop. */
+
+import type { CompareOptions, Difference, ParsedSchema, SchemaFormat, SchemaSource, SchemaType } from '../../schema/types.ts';
+import {
+  handleSchemaRequest,
+  type NumberedSource,
+  type SchemaRequest,
+  type SchemaResponse,
+  type SchemaWorker,
+} from '../../schema/worker-requests.ts';
+
+/** In UTF-16 code units, with all references. Parsing this much takes about 20 ms. */
+export const MAX_LENGTH_ON_LOOP = 20_000;
+
+export interface ValidationContext {
+  readonly format: SchemaFormat;
+  readonly serial: number;
+  readonly source: SchemaSource;
+  /** Undefined if the schema is small, or if there is no worker. */
+  readonly worker: Pick<SchemaWorker, 'request'> | undefined;
+  /** Runs a task on the event loop. */
+  readonly work: <T>(task: () => T) => Promise<T>;
+}
+
+export class ValidatedSchema {
+  readonly type: SchemaType;
+  /** See {@link ParsedSchema}. Both are set by {@link of}. */
+  canonical = '';
+  flaw: string | undefined;
+  readonly #context: ValidationContext;
+  readonly #numbered: NumberedSource;
+  /** Callers at the same time share one answer. */
+  readonly #texts = new Map<string, Promise<string | undefined>>();
+  #parsed: ParsedSchema | undefined;
+
+  private constructor(examination: ValidationContext) {
+    this.type = examination.format.type;
+    this.#context = examination;
+    this.#numbered = { serial: examination.serial, type: this.type, source: examination.source };
+  }
+
+  /** This and the other asynchronous methods throw the errors of `work` and of the worker. */
+  static async of(examination: ValidationContext): Promise<ValidatedSchema> {
+    const schema = new ValidatedSchema(examination);
+    const { text = '', flaw } = await schema.#request({ schema: schema.#numbered, asks: 'canonical' });
+    return Object.assign(schema, { canonical: text, flaw });
+  }
+
+  /** Parses a large schema again, on the event loop. Only codecs and tags need that. */
+  get parsed(): ParsedSchema {
+    this.#parsed ??= this.#context.format.parse(this.#numbered.source);
+    return this.#parsed;
+  }
+
+  async text(form: 'canonical' | 'normalized'): Promise<string> {
+    return form === 'canonical' ? this.canonical : ((await this.#text('', { schema: this.#numbered, asks: form })) ?? '');
+  }
+
+  /** See {@link ParsedSchema.formatted}. */
+  formatted(format: string): Promise<string | undefined> {
+    return this.#text(`as ${format}`, { schema: this.#numbered, asks: 'formatted', format });
+  }
+
+  /** See {@link ParsedSchema.differences}. */
+  async differences(writer: ValidatedSchema, options: CompareOptions): Promise<readonly Difference[]> {
+    return (
+      (await this.#request({ schema: this.#numbered, asks: 'differences', writer: writer.#numbered, options }, writer)).differences ?? []
+    );
+  }
+
+  /** Keeps only real texts, because a caller can name any format. */
+  async #text(key: string, request: SchemaRequest): Promise<string | undefined> {
+    const pending = this.#texts.get(key) ?? this.#request(request).then(({ text }) => text);
+    this.#texts.set(key, pending);
+    let text: string | undefined;
+    try {
+      text = await pending;
+      return text;
+    } finally {
+      if (text === undefined) this.#texts.delete(key);
+    }
+  }
+
+  #request(request: SchemaRequest, other: ValidatedSchema = this): Promise<SchemaResponse> {
+    const worker = this.#context.worker ?? other.#context.worker;
+    if (worker !== undefined) return worker.request(request);
+    return this.#context.work(() => handleSchemaRequest(request, (schema) => (schema === this.#numbered ? this : other).parsed));
+  }
+}

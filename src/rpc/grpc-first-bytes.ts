@@ -1,0 +1,80 @@
+import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import { type ChannelCredentials, credentials } from '@grpc/grpc-js';
+
+/** How long a peer has to send its first bytes on a connection. */
+const INITIAL_TIMEOUT_MS = 4_000;
+const MAX_TIMEOUT_MS = 32_000;
+
+/**
+ * Times out connections on which the peer has not sent anything yet (its "first word"). gRPC would wait forever
+ * (https://github.com/grpc/grpc-node/issues/2785), although the peer may be gone. But the peer may also just be busy. With a fixed timeout,
+ * it could end up answering only callers that have just given up, and never recover. So the timeout doubles with each consecutive failure.
+ */
+export class FirstBytesTimeout {
+  private timeoutMs = INITIAL_TIMEOUT_MS;
+  private readonly made = new Set<Socket>();
+  private latest: ChannelCredentials | undefined;
+
+  get isAwaited(): boolean {
+    return [...this.made].some(isSilent);
+  }
+
+  /**
+   * Returns credentials for a client that replaces the previous one. `secure` starts TLS, and the handshake counts as silence. `opened`
+   * gets the socket that gRPC will use.
+   */
+  credentials(secure?: (socket: Socket) => TLSSocket, opened?: (socket: Socket) => void): ChannelCredentials {
+    const plain = credentials.createInsecure();
+    // gRPC has no public hook for the socket, so this replaces a private method. That is why package.json pins gRPC's exact version.
+    const connector = plain._createSecureConnector.bind(plain);
+    plain._createSecureConnector = (...given) => {
+      const made = connector(...given);
+      const connect: typeof made.connect = (socket) => {
+        // The client was replaced or closed. gRPC would keep this unused connection open.
+        if (plain !== this.latest) return Promise.reject(new Error('The connection took so long that another one was started.'));
+        const encrypted = secure?.(socket);
+        this.await(encrypted ?? socket);
+        opened?.(encrypted ?? socket);
+        return encrypted === undefined ? made.connect(socket) : handshakeOf(encrypted);
+      };
+      return { ...made, connect };
+    };
+    this.latest = plain;
+    return plain;
+  }
+
+  /** Closes the silent connections, and refuses those that are still being opened. gRPC closes only the established ones. */
+  close(): void {
+    this.latest = undefined;
+    for (const socket of this.made) if (isSilent(socket)) socket.destroy();
+  }
+
+  /** Closes a new connection if the peer stays silent. */
+  await(socket: Socket): void {
+    this.made.add(socket);
+    const deadline = setTimeout(() => {
+      if (!isSilent(socket)) return;
+      this.timeoutMs = Math.min(this.timeoutMs * 2, MAX_TIMEOUT_MS);
+      socket.destroy();
+    }, this.timeoutMs);
+    deadline.unref();
+    socket.once('close', () => {
+      clearTimeout(deadline);
+      this.made.delete(socket);
+      if (!isSilent(socket)) this.timeoutMs = INITIAL_TIMEOUT_MS;
+    });
+  }
+}
+
+function handshakeOf(socket: TLSSocket): Promise<{ socket: Socket; secure: boolean }> {
+  return new Promise((resolve, reject) => {
+    socket.once('secureConnect', () => resolve({ socket, secure: true }));
+    socket.on('error', reject);
+    socket.once('close', () => reject(new Error('The TLS handshake got no answer.')));
+  });
+}
+
+function isSilent(socket: Socket): boolean {
+  return socket.bytesRead === 0;
+}
