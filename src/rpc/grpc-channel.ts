@@ -2,12 +2,13 @@ import type { Socket } from 'node:net';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import type { DescMethod, Message, MessageShape } from '@bufbuild/protobuf';
 import { Client, type ClientDuplexStream, connectivityState, Metadata, type ServiceError, status } from '@grpc/grpc-js';
-import { FlotillaError } from '../base/errors.ts';
+import { FlotillaError, messageOf, sentenceOf } from '../base/errors.ts';
 import { type DialOptions, handshakeError, handshakeFailure, startTls } from './client-tls.ts';
 import { codecFor, FLOW_CONTROL_WINDOW_BYTES, MAX_MESSAGE_BYTES } from './grpc-codec.ts';
 import { crashOnInvariant, fromServiceError } from './grpc-errors.ts';
 import { FirstBytesTimeout } from './grpc-first-bytes.ts';
 import { FALLBACK_KEEPALIVE, keepAlive, sessionOn } from './grpc-keepalive.ts';
+import { ReadAhead } from './read-ahead.ts';
 import type { CallOptions, ClientTls, Connect, RpcChannel, RpcStream, StreamOptions, StreamReceiver } from './types.ts';
 
 export type { ClientTls };
@@ -21,12 +22,18 @@ const MAX_RECONNECT_MS = 1_000;
 const MIN_LOOKUP_MS = 1_000;
 /** gRPC reconnects within a second, so a handshake failure older than this no longer explains why calls fail. */
 const HANDSHAKE_FAILURE_MS = 3_000;
+/** The sockets' buffers always hold a request of this size, so its write finishes even while the peer does not read. */
+export const MAX_SMALL_REQUEST_BYTES = 64 * 1024;
 
 const endedStream: RpcStream<never> = { send: () => true, end() {}, cancel() {} };
 
 /** Opens gRPC channels without TLS, each on its own connection. Addresses are `host:port`. */
 export const grpcConnect: Connect = (address) => new GrpcChannel(address, {});
 
+/**
+ * A connection deadlocks if both ends write a lot at once (see {@link ReadAhead}). So calls with large requests get a second connection,
+ * which reads ahead. Streams cannot be sorted like that: of all streams on a channel, only one direction may carry large messages.
+ */
 export class GrpcChannel implements RpcChannel {
   readonly address: string;
   private readonly dialing: DialOptions;
@@ -38,8 +45,12 @@ export class GrpcChannel implements RpcChannel {
   private deadline: NodeJS.Timeout | undefined;
   private readonly openCalls = new Set<{ cancel(): void }>();
   private isClosed = false;
+  /** Reading ahead costs CPU time for each message, so only the channel for large requests does it. */
+  private readonly readsAhead: boolean;
+  private forLargeRequests: GrpcChannel | undefined;
 
-  constructor(address: string, dialing: DialOptions) {
+  constructor(address: string, dialing: DialOptions, readsAhead = false) {
+    this.readsAhead = readsAhead;
     this.address = address;
     this.dialing = dialing;
     this.client = this.open();
@@ -47,8 +58,12 @@ export class GrpcChannel implements RpcChannel {
 
   private open(): Client {
     const { tls } = this.dialing;
-    const watch = (socket: Socket) => keepAlive(socket, { session: () => sessionOn(socket), isUsed: () => this.openCalls.size > 0 });
-    const credentials = this.firstBytes.credentials(tls && ((socket) => this.secure(socket, tls())), watch);
+    const wrap = (socket: Socket) => {
+      const stream = this.readsAhead ? new ReadAhead(socket) : socket;
+      keepAlive(socket, { session: () => sessionOn(stream), isUsed: () => this.openCalls.size > 0 });
+      return stream;
+    };
+    const credentials = this.firstBytes.credentials(tls && ((socket) => this.secure(socket, tls())), wrap);
     return new Client(this.address, credentials, {
       'grpc-node.flow_control_window': FLOW_CONTROL_WINDOW_BYTES,
       'grpc.max_receive_message_length': MAX_MESSAGE_BYTES,
@@ -115,13 +130,27 @@ export class GrpcChannel implements RpcChannel {
     const { signal } = options;
     if (this.isClosed) return Promise.reject(closedChannel(this.address));
     if (signal?.aborted) return Promise.reject(aborted(method));
-    const input = codecFor(method.input);
+    let bytes: Buffer;
+    try {
+      bytes = codecFor(method.input).serialize(request);
+    } catch (cause) {
+      return Promise.reject(
+        new FlotillaError('INVALID_REQUEST', `The request cannot be encoded: ${sentenceOf(messageOf(cause))}`, { cause }),
+      );
+    }
+    if (bytes.length <= MAX_SMALL_REQUEST_BYTES) return this.call(method, bytes, options);
+    this.forLargeRequests ??= new GrpcChannel(this.address, this.dialing, true);
+    return this.forLargeRequests.call(method, bytes, options);
+  }
+
+  private call<M extends DescMethod>(method: M, request: Buffer, options: CallOptions): Promise<MessageShape<M['output']>> {
+    const { signal } = options;
     const output = codecFor(method.output);
     return new Promise((resolve, reject) => {
       const cancel = (): void => call.cancel();
-      const call = this.connected().makeUnaryRequest<Message, Message>(
+      const call = this.connected().makeUnaryRequest<Buffer, Message>(
         pathOf(method),
-        input.serialize,
+        (bytes) => bytes,
         output.deserialize,
         request,
         metadataOf(options.headers),
@@ -168,6 +197,7 @@ export class GrpcChannel implements RpcChannel {
     for (const call of this.openCalls) call.cancel();
     this.client.close();
     this.firstBytes.close();
+    this.forLargeRequests?.close();
   }
 }
 

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { type ChannelCredentials, credentials } from '@grpc/grpc-js';
 
@@ -21,22 +22,23 @@ export class FirstBytesTimeout {
   }
 
   /**
-   * Returns credentials for a client that replaces the previous one. `secure` starts TLS, and the handshake counts as silence. `opened`
-   * gets the socket that gRPC will use.
+   * Returns credentials for a client that replaces the previous one. `secure` starts TLS, and the handshake counts as silence. `wrap`
+   * gets the open socket, and returns the stream that gRPC will use.
    */
-  credentials(secure?: (socket: Socket) => TLSSocket, opened?: (socket: Socket) => void): ChannelCredentials {
+  credentials(secure?: (socket: Socket) => TLSSocket, wrap: (socket: Socket) => Duplex = (socket) => socket): ChannelCredentials {
     const plain = credentials.createInsecure();
     // gRPC has no public hook for the socket, so this replaces a private method. That is why package.json pins gRPC's exact version.
     const connector = plain._createSecureConnector.bind(plain);
     plain._createSecureConnector = (...given) => {
       const made = connector(...given);
-      const connect: typeof made.connect = (socket) => {
+      const connect: typeof made.connect = async (socket) => {
         // The client was replaced or closed. gRPC would keep this unused connection open.
-        if (plain !== this.latest) return Promise.reject(new Error('The connection took so long that another one was started.'));
+        if (plain !== this.latest) throw new Error('The connection took so long that another one was started.');
         const encrypted = secure?.(socket);
         this.await(encrypted ?? socket);
-        opened?.(encrypted ?? socket);
-        return encrypted === undefined ? made.connect(socket) : handshakeOf(encrypted);
+        if (encrypted !== undefined) await handshakeOf(encrypted);
+        // HTTP/2 accepts any duplex stream.
+        return { socket: wrap(encrypted ?? socket) as Socket, secure: encrypted !== undefined };
       };
       return { ...made, connect };
     };
@@ -67,9 +69,9 @@ export class FirstBytesTimeout {
   }
 }
 
-function handshakeOf(socket: TLSSocket): Promise<{ socket: Socket; secure: boolean }> {
+function handshakeOf(socket: TLSSocket): Promise<void> {
   return new Promise((resolve, reject) => {
-    socket.once('secureConnect', () => resolve({ socket, secure: true }));
+    socket.once('secureConnect', resolve);
     socket.on('error', reject);
     socket.once('close', () => reject(new Error('The TLS handshake got no answer.')));
   });

@@ -5,6 +5,7 @@
  */
 import type { Http2Session } from 'node:http2';
 import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 
 /** Time is counted in ticks, so that a pause of this process does not count as the peer's silence. */
 export const TICK_MS = 2_000;
@@ -65,7 +66,7 @@ export function keepAlive(socket: Socket, { session, isUsed = () => true }: Watc
 }
 
 /** Returns the client session that runs on a socket. gRPC does not show it, but Node keeps it in a private field of the socket. */
-export function sessionOn(socket: Socket): Http2Session | undefined {
+export function sessionOn(socket: Duplex): Http2Session | undefined {
   const fields = Reflect.ownKeys(socket).map((key) => Object.getOwnPropertyDescriptor(socket, key)?.value);
   return fields.find((value) => value?.constructor?.name === 'ClientHttp2Session');
 }

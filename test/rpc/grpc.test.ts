@@ -145,7 +145,13 @@ describe('streams', () => {
   });
 
   test('signal backpressure and drain', async () => {
-    const { channel } = await loopback(serviceOf([], [echo]));
+    // The answers are small, because a channel may carry large messages in only one direction.
+    const acknowledge = streamHandler(Raft.method.exchange, (responder) => ({
+      message: () => responder.send(frameOf(1)),
+      closed: () => responder.end(),
+      drained() {},
+    }));
+    const { channel } = await loopback(serviceOf([], [acknowledge]));
     const collector = new Collector<PeerFrame>();
     const stream = channel.stream(Raft.method.exchange, collector, {});
     let sent = 0;

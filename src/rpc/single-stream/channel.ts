@@ -1,5 +1,5 @@
 /** Channels that give some streams their own connection. All other calls go through grpc-js. */
-import type { Message } from '@bufbuild/protobuf';
+import type { DescMethod, Message } from '@bufbuild/protobuf';
 import { type DialOptions, dialOptions } from '../client-tls.ts';
 import { GrpcChannel } from '../grpc-channel.ts';
 import type { ClientTls, Connect, RpcChannel, StreamReceiver } from '../types.ts';
@@ -57,10 +57,12 @@ function clientChannel(address: string, dialing: DialOptions): RpcChannel {
   const streams = new Set<CallerStream>();
   let isClosed = false;
   // Streams of records without their own connection share one apart from calls. On a slow link they would hold up a group's heartbeats.
-  let forRecords: GrpcChannel | undefined;
-  const ordinary = (): GrpcChannel => {
-    forRecords ??= new GrpcChannel(address, dialing);
-    return forRecords;
+  // Produce and Fetch each have one, because records in both directions can deadlock a connection.
+  const forRecords = new Map<DescMethod, GrpcChannel>();
+  const sharedBy = (method: DescMethod): GrpcChannel => {
+    const channel = forRecords.get(method) ?? new GrpcChannel(address, dialing);
+    forRecords.set(method, channel);
+    return channel;
   };
   return {
     address,
@@ -68,6 +70,7 @@ function clientChannel(address: string, dialing: DialOptions): RpcChannel {
     stream(method, receiver, options) {
       if (isClosed || !RECORDS_GREETING.carries(method)) return grpc.stream(method, receiver, options);
       const dialer = streams.size < MAX_OWN_CONNECTIONS ? Dialer.to(address, dialing, RECORDS_GREETING) : undefined;
+      const ordinary = () => sharedBy(method);
       if (dialer === undefined) return ordinary().stream(method, receiver, options);
       const released = (): void => {
         streams.delete(stream);
@@ -89,7 +92,7 @@ function clientChannel(address: string, dialing: DialOptions): RpcChannel {
     close() {
       isClosed = true;
       for (const stream of streams) stream.cancel();
-      forRecords?.close();
+      for (const channel of forRecords.values()) channel.close();
       grpc.close();
     },
   };

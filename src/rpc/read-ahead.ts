@@ -1,0 +1,55 @@
+import type { Socket } from 'node:net';
+import { Duplex } from 'node:stream';
+import { FLOW_CONTROL_WINDOW_BYTES } from './grpc-codec.ts';
+import { sessionOn } from './grpc-keepalive.ts';
+
+/** More than a peer that obeys flow control can have in flight. */
+export const READ_AHEAD_BYTES = 2 * FLOW_CONTROL_WINDOW_BYTES;
+
+/**
+ * A socket for an HTTP/2 client session, which keeps receiving while the session does not read. Node's HTTP/2 stops reading until its
+ * current write has finished. If two Node processes each write more than the sockets' buffers hold, neither write would ever finish.
+ */
+export class ReadAhead extends Duplex {
+  readonly #socket: Socket;
+
+  constructor(socket: Socket) {
+    super({ allowHalfOpen: false, readableHighWaterMark: READ_AHEAD_BYTES });
+    this.#socket = socket.setNoDelay();
+    socket.on('data', (chunk: Buffer) => this.push(chunk) || socket.pause());
+    socket.on('end', () => this.push(null));
+    socket.on('error', (error) => this.destroy(error));
+    // After an orderly end, the session must still get the bytes that are waiting.
+    socket.on('close', () => socket.readableEnded || this.destroy());
+    // Only the session resumes this stream. It has no calls before it has received something.
+    this.once('resume', () => this.#bind());
+  }
+
+  override _read(): void {
+    this.#socket.resume();
+  }
+
+  override _writev(chunks: readonly { readonly chunk: Buffer }[], done: (error?: Error | null) => void): void {
+    this.#socket.cork();
+    for (const [at, { chunk }] of chunks.entries()) this.#socket.write(chunk, at === chunks.length - 1 ? done : undefined);
+    this.#socket.uncork();
+  }
+
+  override _final(done: () => void): void {
+    this.#socket.end(() => done());
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.#socket.destroy();
+    done(error);
+  }
+
+  /** gRPC lets the process exit while a session has no calls. The session cannot pass that on to a socket that it does not see. */
+  #bind(): void {
+    const session = sessionOn(this);
+    if (session === undefined) return;
+    session.ref = () => void this.#socket.ref();
+    session.unref = () => void this.#socket.unref();
+    session.unref();
+  }
+}
