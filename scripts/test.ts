@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
+import { freePorts } from '../test/processes.ts';
 import { type Tier, testFiles, tierOf } from './checks/tiers.ts';
 import { root, tool } from './repository.ts';
 
@@ -26,7 +27,7 @@ function runUnitTests(): { status: number; report: Report } {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-test-'));
   const file = join(directory, 'report.json');
   try {
-    const status = vitest('--project=unit', '--reporter=dot', '--reporter=json', `--outputFile.json=${file}`);
+    const status = vitest('--project=unit', '--reporter=dot', '--silent=passed-only', '--reporter=json', `--outputFile.json=${file}`);
     return { status, report: JSON.parse(readFileSync(file, 'utf8')) as Report };
   } finally {
     rmSync(directory, { recursive: true });
@@ -36,7 +37,7 @@ function runUnitTests(): { status: number; report: Report } {
 if (process.argv.length > 2) process.exit(vitest(...process.argv.slice(2)));
 
 const { status, report } = runUnitTests();
-const failover = run([process.execPath, 'src/cli/demo/proof.ts']);
+const failover = run([process.execPath, 'src/cli/demo/proof.ts', String(await freePorts(3))]);
 
 console.log('');
 for (const { name, startTime, endTime } of report.testResults.filter((file) => file.endTime - file.startTime > SLOW_FILE_MS))

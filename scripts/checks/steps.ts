@@ -57,6 +57,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     // Only a quarter of the other seeds draw transactions.
     { name: 'seeds-transactions', commands: [`${SIM} --seeds 3 --from 7 --transactions on --safety 15000`], isCpuBound: true },
     { name: 'e2e', tests: e2e(''), reads: ['docs'] },
+    { name: 'mutations', tests: e2e('test/mutants/'), reads: ['tests'] },
     { name: 'operations', tests: e2e('test/operations/') },
     // The brokers of concurrent tests would slow each other down, and these tests tell slow disks from healthy ones.
     { name: 'faults', tests: { ...e2e('test/faults/'), isSerial: true }, needs: [cc, mount] },
@@ -90,7 +91,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       name: 'long-mutants',
       commands: ['node test/mutants/main.ts --smoke', 'node test/mutants/generated/main.ts --changed --sample 200 --minutes 2'],
       reads: ['tests'],
-      shows: /^(?:skipped: |no test runs|tests run it|[0-9a-f]{8} )/,
+      shows: /^(?:no test runs|tests run it|[0-9a-f]{8} )/,
     },
     {
       // These runs are too short to measure anything. They show that the benchmarks still work.
@@ -135,6 +136,7 @@ export function dependsOn(step: Step, path: string): boolean {
   const reads = step.reads ?? [];
   if (path.endsWith('.md') || path.startsWith('docs/')) return reads.includes('docs');
   if (path.startsWith('bench/')) return reads.includes('bench');
+  if (path.startsWith('test/mutants/') || path.endsWith('/ledger.ndjson')) return reads.includes('tests');
   if (tierOf(path) !== undefined) return reads.includes('tests') || stepOf(path) === step;
   return true;
 }

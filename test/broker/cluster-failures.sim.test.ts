@@ -20,7 +20,7 @@ describe('the controller is killed in the middle', () => {
     }),
     'a deletion': (name) => ({ ask: () => world.client.admin.deleteTopic(name), isSo: async () => (await topicOf(name)) === undefined }),
     'more partitions': (name) => ({
-      ask: () => world.client.admin.growTopic(name, 4),
+      ask: () => world.client.admin.createPartitions(name, 4),
       isSo: async () => (await topicOf(name))?.partitions.length === 4,
     }),
     'more replicas': (name) => ({

@@ -34,7 +34,7 @@ describe('a topic that grows', () => {
     await send(20);
     // Another client grows the topic, so the existing producer and consumer are not notified.
     const other = await world.settle(Client.open(cluster.client('other'), { bootstrap: cluster.bootstrap }));
-    await world.settle(other.admin.growTopic('g', 5));
+    await world.settle(other.admin.createPartitions('g', 5));
     const late = other.producer();
     for (let partition = 2; partition < 5; partition++) {
       const value = `early ${partition}`;
@@ -54,7 +54,7 @@ describe('a topic that grows', () => {
     world = await MembersWorld.start(2);
     await world.topic('t', 1, 2, 3);
     await world.settle(world.client.admin.setReplicationFactor('t', 4));
-    await world.settle(world.client.admin.growTopic('t', 3));
+    await world.settle(world.client.admin.createPartitions('t', 3));
     const topics = await world.settle(world.client.admin.listTopics());
     const partitions = topics.find(({ name }) => name === 't')!.partitions;
     expect(partitions.slice(1).map(({ replicas }) => replicas.length)).toEqual([4, 4]);
@@ -119,7 +119,7 @@ test('a request with a deleted topic’s id does not affect a new topic with the
   await refused(admin.cancelReassignments([{ topic: 't', topicId, partition: 0 }]));
   await refused(admin.reassignPartitions([{ topic: 't', topicId, partition: 0, brokers: [1] }]));
   await refused(admin.setReplicationFactor('t', 1, { topicId }));
-  await refused(admin.growTopic('t', 9, { topicId }));
+  await refused(admin.createPartitions('t', 9, { topicId }));
   await world.moved('t', 4, 5, 1);
   await world.settle(admin.reassignPartitions([{ topic: 't', partition: 0, brokers: [1, 2, 3] }], { validateOnly: true }));
   expect(await world.settle(admin.listReassignments())).toEqual([]);

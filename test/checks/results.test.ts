@@ -49,6 +49,8 @@ test.each([
   ['test/operations/a.e2e.test.ts', ['test', 'operations']],
   ['docs/a.md', ['test']],
   ['bench/a.ts', ['test']],
+  ['test/mutants/results.json', ['test']],
+  ['test/sim/ledger.ndjson', ['test']],
 ])('a change to %s makes %j due again', (path, names) => {
   for (const { name } of steps) record(name, true);
   change(path);

@@ -58,7 +58,7 @@ describe('Metadata', () => {
   // kafkajs treats a partition without a leader, in any topic, as a failure of the whole request.
   test.each([
     ['created', 'new', () => world.client.admin.createTopic({ name: 'new', partitions: 3 })],
-    ['enlarged', 'orders', () => world.client.admin.growTopic('orders', 4)],
+    ['enlarged', 'orders', () => world.client.admin.createPartitions('orders', 4)],
   ])('shows a topic that is being %s atomically, and never reports a partition without a leader', async (_, name, change) => {
     const shown = new Set<string>();
     let isDone = false;

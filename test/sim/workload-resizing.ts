@@ -69,7 +69,7 @@ export class Resizing {
     const grown = this.#topics.get(name);
     if (grown !== undefined && random.chance(0.5)) {
       const partitions = Math.min(MAX_PARTITIONS, grown.partitions + 1 + random.below(2));
-      if (!(await this.#ask(() => client.admin.growTopic(name, partitions)))) return;
+      if (!(await this.#ask(() => client.admin.createPartitions(name, partitions)))) return;
       grown.partitions = Math.max(grown.partitions, partitions);
       return this.#use(name, grown);
     }

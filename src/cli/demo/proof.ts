@@ -1,6 +1,6 @@
 /**
  * `npm run demo`: the unattended proof. It sends records, kills a leader with kill -9 in mid-stream, restarts it, reads everything back and
- * compares. Exits with 1 if any record is lost, duplicated or out of order.
+ * compares. Exits with 1 if any record is lost, duplicated or out of order. An argument sets the first of its three ports.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connectCluster } from '../connect.ts';
@@ -11,7 +11,7 @@ import { type Proof, proofLines } from './ledger.ts';
 import { DemoRun } from './run.ts';
 
 /** Avoids the ports of a dev cluster that may be running. */
-const PORT = 7301;
+const DEFAULT_PORT = 7301;
 const RATE = 3_000;
 const BEFORE_KILL_MS = 3_000;
 const DEAD_MS = 3_000;
@@ -19,12 +19,12 @@ const AFTER_RESTART_MS = 4_000;
 
 const print = (text: string) => process.stdout.write(`${text}\n`);
 
-export async function proof(signal: AbortSignal): Promise<Proof> {
+export async function proof(port: number, signal: AbortSignal): Promise<Proof> {
   let run: DemoRun | undefined;
   const started = performance.now();
   await using cluster = await DevCluster.start({
     brokers: 3,
-    port: PORT,
+    port,
     onEvent: ({ id, what, detail }) => (run === undefined ? undefined : run.event(`broker ${id} ${what}${detail ? ` (${detail})` : ''}`)),
   });
   print(`three brokers serve after ${milliseconds(performance.now() - started)}`);
@@ -58,7 +58,7 @@ if (import.meta.main) {
   const stop = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, () => stop.abort());
   try {
-    const { holds } = await proof(stop.signal);
+    const { holds } = await proof(Number(process.argv[2] ?? DEFAULT_PORT), stop.signal);
     process.exitCode = holds ? Exit.done : Exit.failed;
   } catch (error) {
     process.stderr.write(`${stop.signal.aborted ? 'interrupted' : explain(error)}\n`);

@@ -175,7 +175,7 @@ describe('membership', () => {
     await topic('later', 3);
     await topic('later-too', 1);
     await until(() => byName.held.size === 5 && byPattern.held.size === 6);
-    await world.settle(world.client.admin.growTopic('orders', 4));
+    await world.settle(world.client.admin.createPartitions('orders', 4));
     await until(() => byName.held.size === 7 && byPattern.held.size === 8);
     await world.settle(world.client.admin.deleteTopic('later'));
     await until(() => byName.held.size === 4 && byPattern.held.size === 5);

@@ -40,7 +40,7 @@ test('the topic is created for the first group, gains replicas as brokers return
   expect(await replicas()).toEqual([3, 3]);
   const refusal = /is an internal topic that holds the consumer groups/;
   await world.refused(client.admin.deleteTopic(OFFSETS_TOPIC), 'INVALID_TOPIC_EXCEPTION', refusal);
-  await world.refused(client.admin.growTopic(OFFSETS_TOPIC, 60), 'INVALID_TOPIC_EXCEPTION', refusal);
+  await world.refused(client.admin.createPartitions(OFFSETS_TOPIC, 60), 'INVALID_TOPIC_EXCEPTION', refusal);
   const producer = client.producer();
   await world.refused(producer.send(OFFSETS_TOPIC, { value: 'x' }), 'INVALID_TOPIC_EXCEPTION', refusal);
   member.kill();

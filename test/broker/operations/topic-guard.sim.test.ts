@@ -46,7 +46,7 @@ test('nothing that would break _schemas gets through, and each refusal says how 
   await rig.register('A');
   await world.refused(admin.deleteTopic(SCHEMAS), 'INVALID_TOPIC_EXCEPTION', ON_PURPOSE);
   await world.refused(admin.deleteRecords([{ topic: SCHEMAS, partition: 0, before: 'end' }]), 'INVALID_TOPIC_EXCEPTION', ON_PURPOSE);
-  await world.refused(admin.growTopic(SCHEMAS, 2), 'INVALID_TOPIC_EXCEPTION', ON_PURPOSE);
+  await world.refused(admin.createPartitions(SCHEMAS, 2), 'INVALID_TOPIC_EXCEPTION', ON_PURPOSE);
   await world.refused(rig.copy('B', 1), 'INVALID_TOPIC_EXCEPTION', /Clients cannot write to it/);
   for (const set of [
     { 'cleanup.policy': 'delete' },
@@ -139,7 +139,7 @@ test('with the registry off, _schemas is an ordinary topic', async () => {
   const { world, admin } = rig;
   await world.settle(admin.createTopic({ name: SCHEMAS, partitions: 2 }));
   await world.settle(rig.copy('A', 1));
-  await world.settle(admin.growTopic(SCHEMAS, 3));
+  await world.settle(admin.createPartitions(SCHEMAS, 3));
   expect(await rig.findings()).toEqual([]);
   await world.settle(admin.deleteTopic(SCHEMAS));
 });
@@ -150,7 +150,7 @@ test('no id is given out again after the topic is deleted on purpose, not even a
   expect([await rig.register('A'), await rig.register('B', ':.eu:B')]).toEqual([1, 1]);
   await rig.protect(false);
   await world.settle(rig.copy('C', 70));
-  await world.settle(admin.growTopic(SCHEMAS, 2));
+  await world.settle(admin.createPartitions(SCHEMAS, 2));
   expect(await rig.findings()).toEqual([
     'internal-topic-damaged: _schemas has 2 partitions instead of 1',
     'internal-topic-unprotected: _schemas',

@@ -40,7 +40,7 @@ it('a consumer reads a new partition at once, and a stream that did not ask hear
   // By then the idle consumer looks at the metadata only every five seconds.
   await cluster.time.run(6_000);
   for (const partitions of [2, 3]) {
-    await world.settle(world.client.admin.growTopic('t', partitions));
+    await world.settle(world.client.admin.createPartitions('t', partitions));
     await world.settle(world.client.producer().send('t', { partition: partitions - 1, value: 'new' }));
     expect(await world.settle(consumer[Symbol.asyncIterator]().next(), 500)).toMatchObject({ value: { partition: partitions - 1 } });
   }

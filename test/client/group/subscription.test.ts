@@ -442,8 +442,8 @@ describe('a subscription', () => {
     records[0]?.ack();
     await cluster.settle(subscription.commit());
     expect(subscription.partitions).toEqual([
-      { topic: 't', partition: 0, position: 3, committed: 1, inHand: 2, lag: 0 },
-      { topic: 't', partition: 1, position: 0, committed: 0, inHand: 0, lag: 3 },
+      { topic: 't', partition: 0, position: 3, committed: 1, unacknowledged: 2, inHand: 2, lag: 0 },
+      { topic: 't', partition: 1, position: 0, committed: 0, unacknowledged: 0, inHand: 0, lag: 3 },
     ]);
     expect([subscription.lag, client.statistics.received.lag]).toEqual([3, 3]);
     await cluster.settle(subscription.close());

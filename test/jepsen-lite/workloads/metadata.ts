@@ -150,7 +150,7 @@ export class MetadataWorkload implements Workload {
       if (call === 'create') await admin.createTopic({ name, partitions, replicas: 1, configs }, options);
       else if (call === 'delete') await admin.deleteTopic(name, options);
       else if (call === 'set') await admin.alterTopicConfigs(name, { set: configs }, options);
-      else if (call === 'grow') await admin.growTopic(name, partitions ?? 1, options);
+      else if (call === 'grow') await admin.createPartitions(name, partitions ?? 1, options);
       // The controller validates an empty change against the newest state, so this is a linearizable read.
       else return { outcome: 'ok', setting: Number((await admin.alterTopicConfigs(name, { validateOnly: true }, options))[SETTING]) };
       return { outcome: 'ok' };

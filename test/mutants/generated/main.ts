@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 import { byTests, changedFiles, drawn, sourcesBelow, testsBelow } from './choice.ts';
 import { EarlierVerdicts } from './earlier.ts';
 import { readMarks } from './equivalent.ts';
-import { FailingTestsError, MutationHunt, type Verdict } from './hunt.ts';
+import { MutationHunt, type Verdict } from './hunt.ts';
 import { type Mutated, type Mutation, mutated } from './mutations.ts';
 
 const USAGE = `npx node test/mutants/generated/main.ts: makes many small changes to the code with StrykerJS, and lists those that the folder's tests miss
@@ -127,13 +127,7 @@ async function main(): Promise<void> {
     if (stop.signal.aborted) break;
     const tests = folders === '' ? [] : folders.split(',').flatMap(testsBelow);
     say(`${folders || 'no tests'}: ${mutations.length}`);
-    try {
-      for (const [id, verdict] of await judge(all, mutations, tests, stop.signal)) verdicts.set(id, verdict);
-    } catch (error) {
-      // With `--changed`, other steps report the failing tests, and the remaining folders can still be judged.
-      if (!values.changed || !(error instanceof FailingTestsError)) throw error;
-      say(`skipped: ${folders}. ${error.message}`);
-    }
+    for (const [id, verdict] of await judge(all, mutations, tests, stop.signal)) verdicts.set(id, verdict);
   }
   report(chosen, verdicts);
 }
