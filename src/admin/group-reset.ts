@@ -35,9 +35,9 @@ export async function planReset(
   const known = new Map(committed.map((offset) => [keyOf(offset), offset.offset]));
   const positions = await wantedOffsets(admin, committed, spec, call);
   const [starts, ends] = await Promise.all([offsetsAt(admin, positions, 'beginning', call), offsetsAt(admin, positions, 'end', call)]);
-  return positions.map(({ topic, partition, offset: asked }, at) => {
+  return positions.map(({ topic, partition, offset: requested }, at) => {
     const [start = 0, end = 0] = [starts[at], ends[at]];
-    const wanted = asked === Number.POSITIVE_INFINITY ? end : asked;
+    const wanted = requested === Number.POSITIVE_INFINITY ? end : requested;
     const offset = Math.max(start, Math.min(wanted, end));
     return { topic, partition, offset, committed: known.get(keyOf({ topic, partition })), wanted, start, end };
   });

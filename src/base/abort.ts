@@ -8,11 +8,11 @@ export interface Abortable {
   removeEventListener(type: 'abort', listener: () => void): void;
 }
 
-interface Watched {
+interface SignalTasks {
   readonly tasks: Set<{ readonly run: () => void }>;
   readonly listener: () => void;
 }
-const watched = new WeakMap<Abortable, Watched>();
+const watched = new WeakMap<Abortable, SignalTasks>();
 
 /**
  * Calls `run` when the signal fires, and returns a function that cancels this. Check first that the signal has not fired yet.
@@ -21,7 +21,7 @@ const watched = new WeakMap<Abortable, Watched>();
 export function onAbort(signal: Abortable, run: () => void): () => void {
   let entry = watched.get(signal);
   if (entry === undefined) {
-    const tasks: Watched['tasks'] = new Set();
+    const tasks: SignalTasks['tasks'] = new Set();
     const listener = () => {
       watched.delete(signal);
       for (const task of tasks) task.run();

@@ -9,14 +9,14 @@ import type { Profiles } from './profiles.ts';
 import { type HttpReply, type HttpRoute, type HttpRoutes, refusal } from './routes.ts';
 import type { HttpServer } from './server.ts';
 
-type Watched = Pick<Broker, 'readiness' | 'observe'> & Partial<Pick<Broker, 'metadata'>>;
+type ProbedBroker = Pick<Broker, 'readiness' | 'observe'> & Partial<Pick<Broker, 'metadata'>>;
 type Settings = Pick<BrokerConfig, 'nodeId' | 'httpListener' | 'httpProfiles' | 'security' | 'settings'>;
 
 export class Probes {
   readonly #config: Settings;
   readonly #guard: HttpGuard;
   readonly #others: () => readonly string[];
-  #broker: Watched | undefined;
+  #broker: ProbedBroker | undefined;
   #server: HttpServer | undefined;
   #page: Promise<MetricsPage> | undefined;
   #profiles: Profiles | undefined;
@@ -62,7 +62,7 @@ export class Probes {
     };
   }
 
-  watch(broker: Watched): void {
+  watch(broker: ProbedBroker): void {
     this.#broker = broker;
   }
 

@@ -20,7 +20,7 @@ const SLOWEST_BYTES_PER_MS = 16;
 /** gRPC's own keepalive stays on, for the case that its session is out of reach. It must not end a connection before this file does. */
 export const FALLBACK_KEEPALIVE = { 'grpc.keepalive_time_ms': 60_000, 'grpc.keepalive_timeout_ms': MAX_SILENCE_MS } as const;
 
-export interface Watched {
+export interface KeepAliveOptions {
   /** Returns undefined while the socket has no session. */
   readonly session: () => Pick<Http2Session, 'ping' | 'destroyed'> | undefined;
   /** No ping is sent while this is false, because proxies may punish pings on a connection without calls. Default: true. */
@@ -28,7 +28,7 @@ export interface Watched {
 }
 
 /** Watches the socket until it closes. */
-export function keepAlive(socket: Socket, { session, isUsed = () => true }: Watched): void {
+export function keepAlive(socket: Socket, { session, isUsed = () => true }: KeepAliveOptions): void {
   let bytesPerMs = SLOWEST_BYTES_PER_MS;
   /** The bytes that were written before the last answered ping, and the time since that ping was sent. */
   let arrived = { bytes: 0, agoMs: 0 };

@@ -9,9 +9,9 @@ export interface NumberedSource {
 }
 
 export type SchemaRequest = { readonly schema: NumberedSource } & (
-  | { readonly asks: 'canonical' | 'normalized' }
-  | { readonly asks: 'formatted'; readonly format: string }
-  | { readonly asks: 'differences'; readonly writer: NumberedSource; readonly options: CompareOptions }
+  | { readonly kind: 'canonical' | 'normalized' }
+  | { readonly kind: 'formatted'; readonly format: string }
+  | { readonly kind: 'differences'; readonly writer: NumberedSource; readonly options: CompareOptions }
 );
 
 export interface SchemaResponse {
@@ -30,7 +30,7 @@ export interface SchemaWorker {
 /** Throws INVALID_SCHEMA. `parsed` returns a schema that the question names. */
 export function handleSchemaRequest(request: SchemaRequest, parsed: (schema: NumberedSource) => ParsedSchema): SchemaResponse {
   const schema = parsed(request.schema);
-  if (request.asks === 'differences') return { differences: schema.differences(parsed(request.writer), request.options) };
-  if (request.asks === 'formatted') return { text: schema.formatted(request.format) };
-  return { text: schema[request.asks], flaw: schema.flaw };
+  if (request.kind === 'differences') return { differences: schema.differences(parsed(request.writer), request.options) };
+  if (request.kind === 'formatted') return { text: schema.formatted(request.format) };
+  return { text: schema[request.kind], flaw: schema.flaw };
 }

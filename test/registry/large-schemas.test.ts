@@ -17,7 +17,7 @@ function threaded() {
   const state = { asked: [] as string[], failure: undefined as Error | undefined };
   const worker: SchemaWorker = {
     request(question) {
-      state.asked.push(question.asks);
+      state.asked.push(question.kind);
       return state.failure === undefined ? thread.request(question) : Promise.reject(state.failure);
     },
     close: () => thread.close(),
@@ -52,7 +52,7 @@ test('a failure of the worker is not remembered as a fault of the schema', async
 
 test('questions beyond the limit are refused at once', async () => {
   const { thread } = threaded();
-  const question = { asks: 'canonical', schema: { serial: 1, type: 'AVRO', source: { schema: '"int"', references: [] } } } as const;
+  const question = { kind: 'canonical', schema: { serial: 1, type: 'AVRO', source: { schema: '"int"', references: [] } } } as const;
   const answers = await Promise.allSettled(Array.from({ length: MAX_WAITING_REQUESTS + 1 }, () => thread.request(question)));
   expect(answers.filter(({ status }) => status === 'rejected')).toMatchObject([{ reason: { code: 'THROTTLING_QUOTA_EXCEEDED' } }]);
 });

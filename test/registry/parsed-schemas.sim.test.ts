@@ -76,7 +76,7 @@ test('the worker thread has all its room after answers, invalid schemas and refu
   const thread = startThread();
   let serial = 0;
   const ask = (schema: string) =>
-    thread.request({ asks: 'canonical', schema: { serial: ++serial, type: 'AVRO', source: { schema, references: [] } } }).then(
+    thread.request({ kind: 'canonical', schema: { serial: ++serial, type: 'AVRO', source: { schema, references: [] } } }).then(
       ({ text }) => text,
       ({ code }) => code,
     );

@@ -61,11 +61,11 @@ async function offline(admin: Admin, from: number | undefined, call: Call): Prom
       );
 }
 
-async function showOnly(session: Session, plans: readonly RecoveryPlan[], asked: boolean): Promise<void> {
+async function showOnly(session: Session, plans: readonly RecoveryPlan[], isRequested: boolean): Promise<void> {
   if (session.json) await session.out.json(plans);
   else if (plans.length === 0) session.note('There is nothing to recover: every partition has a majority of its replicas.');
   else await show(session, plans);
-  if (asked || plans.length === 0) return;
+  if (isRequested || plans.length === 0) return;
   if (plans.every(({ needless }) => needless !== undefined)) throw new Failure('Nothing was changed.');
   throw new Failure('Nothing was changed. Add --accept-data-loss if the missing brokers will never come back.');
 }

@@ -20,9 +20,9 @@ export async function listGroups(session: Session, options: ListGroupsOptions): 
   await using client = await session.connect();
   const rows: GroupRow[] = [];
   const silent = new Map<number, string>();
-  let asked = 0;
+  let checked = 0;
   for await (const group of client.admin.listRaftGroups({ topic: options.topic }, session.call)) {
-    asked++;
+    checked++;
     for (const { brokerId, error } of group.silent) silent.set(brokerId, error.message);
     if (options.broker !== undefined && !brokersOf(group).has(options.broker)) continue;
     if (options.problems !== true || group.problems.length > 0) rows.push(rowOf(group));
@@ -30,7 +30,7 @@ export async function listGroups(session: Session, options: ListGroupsOptions): 
   if (rows.length === 0 && options.broker !== undefined) await mustExist(client.admin, options.broker, session.call);
   if (session.json) await session.out.json(rows);
   else if (rows.length > 0) await session.out.line(listTable(rows, session.colour));
-  else session.note(`Nothing to show (${count(asked, 'group')} checked).`);
+  else session.note(`Nothing to show (${count(checked, 'group')} checked).`);
   for (const [brokerId, why] of silent) session.note(`Broker ${brokerId} did not answer, so its replicas are not counted: ${why}`);
 }
 
@@ -91,9 +91,9 @@ export async function describeGroup(session: Session, name: string): Promise<voi
   if (configuration !== undefined) await session.out.line(`\n${configurationText(configuration, session.colour)}`);
   await session.out.line(problems.length === 0 ? '\nno problems' : `\n${count(problems.length, 'problem')}`);
   for (const { message } of problems) await session.out.line(`  ${red(message)}`);
-  const told = new Set(problems.map(({ brokerId }) => brokerId));
+  const reported = new Set(problems.map(({ brokerId }) => brokerId));
   for (const { brokerId, error } of group.silent) {
-    if (!told.has(brokerId)) await session.out.line(`broker ${brokerId} (not a member) did not answer: ${error.message}`);
+    if (!reported.has(brokerId)) await session.out.line(`broker ${brokerId} (not a member) did not answer: ${error.message}`);
   }
 }
 
@@ -141,8 +141,8 @@ function replicaTable(group: RaftGroupDescription, colour: boolean): string {
   const head = ['BROKER', 'REPLICA', ...own, 'MATCH', 'NEXT', 'LAG', 'SENDING', 'IN FLIGHT'];
   // Omit empty columns, because the table is already wide.
   const isShown = head.map((_title, column) => rows.some((row) => row[column] !== NOTHING));
-  const told = <T>(row: readonly T[]) => row.filter((_cell, column) => isShown[column]);
-  return table(told(head), rows.map(told), colour);
+  const shownCells = <T>(row: readonly T[]) => row.filter((_cell, column) => isShown[column]);
+  return table(shownCells(head), rows.map(shownCells), colour);
 }
 
 const NOTHING = '-';

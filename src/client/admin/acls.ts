@@ -73,8 +73,8 @@ export class AclAdmin {
 
   /** Returns whether a broker would allow the operation, and why. */
   async check(question: AccessCheck, options?: CallOptions): Promise<AccessDecision> {
-    const { host = '', resourceName = '', ...asked } = readCheck(question, 'question');
-    const request = create(CheckAccessRequestSchema, { ...asked, host, resourceName });
+    const { host = '', resourceName = '', ...fields } = readCheck(question, 'question');
+    const request = create(CheckAccessRequestSchema, { ...fields, host, resourceName });
     const call = this.#read('acls.check', options);
     const { allowed, reason, acl } = await callAny(this.#cluster, Security.method.checkAccess, () => request, errorOf, call);
     return { allowed, reason: reason as AccessDecision['reason'], ...(acl && { acl: aclOf(acl) }) };

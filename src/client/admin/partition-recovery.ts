@@ -91,8 +91,8 @@ export async function* planRecoveries(cluster: Cluster, options?: CallOptions): 
 
 /** Builds a plan from the brokers' responses. */
 export function planFor(group: RaftGroupDescription, from?: number): RecoveryPlan {
-  const { name, topic = '', topicId, partition, generation, replicas: told, term } = group;
-  const replicas = [...told.map(candidateOf), ...missing(group)].sort(byRank);
+  const { name, topic = '', topicId, partition, generation, replicas: described, term } = group;
+  const replicas = [...described.map(candidateOf), ...missing(group)].sort(byRank);
   const best = replicas.find(({ brokerId, endOffset }) => endOffset !== undefined && (from ?? brokerId) === brokerId);
   const { endOffset, lastTerm } = best ?? {};
   const survivor = best === undefined || endOffset === undefined || lastTerm === undefined ? undefined : { ...best, endOffset, lastTerm };

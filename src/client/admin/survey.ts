@@ -129,7 +129,7 @@ export class Survey {
   }
 
   async #queryAll<T>(query: (channel: RpcChannel, options: BrokerCallOptions, brokerId: number) => Promise<T[]>): Promise<T[]> {
-    const askOne = async (broker: BrokerNode) => {
+    const queryBroker = async (broker: BrokerNode) => {
       const response = await callBroker(this.#cluster, broker, this.#signal, (channel, options) =>
         query(channel, options, broker.brokerId),
       );
@@ -137,7 +137,7 @@ export class Survey {
       this.unreachable.add(broker.brokerId);
       return [];
     };
-    return (await Promise.all(this.#brokers.map(askOne))).flat();
+    return (await Promise.all(this.#brokers.map(queryBroker))).flat();
   }
 }
 

@@ -20,7 +20,7 @@ export class BatchResults {
   }
 
   waitingAt(place: number): Waiting {
-    return new Place(this, place);
+    return new ResultSlot(this, place);
   }
 
   /** As with a promise, only the first result counts. */
@@ -31,7 +31,7 @@ export class BatchResults {
   }
 }
 
-class Place implements Waiting {
+class ResultSlot implements Waiting {
   index = 0;
   timestamp = 0;
   readonly #results: BatchResults;

@@ -8,7 +8,7 @@ import { MAX_RECORD_BYTES } from './options.ts';
 export const MAX_WAITING_SENDS = 100_000;
 
 /** A record that the producer has accepted but not yet added to a batch. */
-export interface Held {
+export interface PendingRecord {
   readonly record: EncodedRecord;
   readonly size: number;
   /** The monotonic time of the `send` call in milliseconds. The delivery timeout runs from then. */
@@ -16,7 +16,7 @@ export interface Held {
   readonly waiting: Waiting | undefined;
 }
 
-export interface Blocked extends Held {
+export interface Blocked extends PendingRecord {
   readonly topic: string;
   readonly promise: Promise<RecordMetadata>;
 }

@@ -20,7 +20,7 @@ import type { DefaultPartitioner, Partitioner } from './partitioner.ts';
 import type { ProduceStream } from './produce-stream.ts';
 import type { ProduceStreams } from './produce-streams.ts';
 import { SchemaWaits } from './schema-waits.ts';
-import { type Held, SendBuffer } from './send-buffer.ts';
+import { type PendingRecord, SendBuffer } from './send-buffer.ts';
 import { checkCall, type SendOptions } from './send-options.ts';
 import { StallWarnings } from './stalls.ts';
 import { Undelivered } from './undelivered.ts';
@@ -57,7 +57,7 @@ interface FollowedOptions extends SendOptions {
 }
 
 interface UnresolvedTopic {
-  readonly held: Held[];
+  readonly held: PendingRecord[];
   readonly resolved: Promise<void>;
   /** Why the last attempt failed. */
   failure?: FlotillaError;
@@ -379,7 +379,7 @@ export abstract class Sender implements QueueOwner {
     }
     let unresolved = this.#unresolved.get(name);
     if (unresolved === undefined) {
-      const held: Held[] = [];
+      const held: PendingRecord[] = [];
       unresolved = { held, resolved: this.#resolve(name, held) };
       this.#unresolved.set(name, unresolved);
     }
@@ -453,7 +453,7 @@ export abstract class Sender implements QueueOwner {
   }
 
   /** Looks up the topic and a producer id, then appends the records that were held in the meantime. */
-  async #resolve(name: string, held: Held[]): Promise<void> {
+  async #resolve(name: string, held: PendingRecord[]): Promise<void> {
     const { signal } = this.#closing;
     for (;;) {
       try {
@@ -481,7 +481,7 @@ export abstract class Sender implements QueueOwner {
     }
   }
 
-  #dropHeld(name: string, held: Held[], error: FlotillaError): void {
+  #dropHeld(name: string, held: PendingRecord[], error: FlotillaError): void {
     this.#unresolved.delete(name);
     for (const { size, waiting } of held.splice(0)) this.#refuse(size, waiting, error);
   }

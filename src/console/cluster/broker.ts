@@ -33,17 +33,17 @@ export function BrokerPage({ id }: { readonly id: string }) {
   const isIt = ({ brokerId }: { readonly brokerId: number }) => String(brokerId) === id;
   const broker = health.data?.brokers.find(isIt);
   // The health report shows `down` for an offline broker, whether or not it is drained.
-  const asked = useGet<BrokerList>('api/brokers').data?.brokers.find(isIt)?.state;
+  const requested = useGet<BrokerList>('api/brokers').data?.brokers.find(isIt)?.state;
   const button = (state: State) => {
     const onClick = () => openDialog(h(ChangeState, { id, state }));
-    return state !== asked && h(Button, { look: state === 'decommissioning' ? 'danger' : '', onClick }, changes[state].verb);
+    return state !== requested && h(Button, { look: state === 'decommissioning' ? 'danger' : '', onClick }, changes[state].verb);
   };
-  const actions = asked && [button('active'), button('draining'), button('decommissioning')];
+  const actions = requested && [button('active'), button('draining'), button('decommissioning')];
   return h(
     Page,
     { title: `Broker ${id}`, parent: { label: 'Cluster', href: '#/cluster' }, badges: broker && brokerBadges(broker), actions },
     loaded(health, () => (broker === undefined ? h(Empty, { title: 'The cluster has no such broker.' }) : details(broker))),
-    asked && h(Settings, { owner: { kind: 'broker', name: id } }),
+    requested && h(Settings, { owner: { kind: 'broker', name: id } }),
   );
 }
 

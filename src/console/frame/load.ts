@@ -19,18 +19,18 @@ export function reload(): void {
 
 /** Restarts the load when one of `inputs` changes. */
 export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, inputs: readonly unknown[]): Loading<T> {
-  const asked = useMemo(() => ({}), inputs);
-  const [result, setResult] = useState<Loading<T> & { readonly asked?: object }>({});
+  const request = useMemo(() => ({}), inputs);
+  const [result, setResult] = useState<Loading<T> & { readonly request?: object }>({});
   useEffect(() => {
     const leaving = new AbortController();
-    const settle = (outcome: Loading<T>) => leaving.signal.aborted || setResult({ ...outcome, asked });
+    const settle = (outcome: Loading<T>) => leaving.signal.aborted || setResult({ ...outcome, request });
     load(leaving.signal).then(
       (data) => settle({ data }),
       (thrown: unknown) => settle({ error: asError(thrown) }),
     );
     return () => leaving.abort();
-  }, [asked, useStore(changes)]);
-  return result.asked === asked ? result : {};
+  }, [request, useStore(changes)]);
+  return result.request === request ? result : {};
 }
 
 export function useGet<T>(to: string, query?: Query): Loading<T> {

@@ -74,8 +74,10 @@ type DeadLetterField = 'topic' | 'partition' | 'offset' | 'group' | 'attempts' |
 
 /** Returns the details that the SDK's `run` added to a record that it gave up on, or undefined if the record is not a dead letter. */
 export function deadLetterOf({ headers }: LoadedRecord): Partial<Record<DeadLetterField, string>> | undefined {
-  const told = Object.fromEntries(headers.filter(isDeadLetterHeader).map(({ key, value }) => [key.slice(DEAD_LETTER.length), cut(value)]));
-  return 'topic' in told ? told : undefined;
+  const fields = Object.fromEntries(
+    headers.filter(isDeadLetterHeader).map(({ key, value }) => [key.slice(DEAD_LETTER.length), cut(value)]),
+  );
+  return 'topic' in fields ? fields : undefined;
 }
 
 /** The headers in which Kafka Connect and Spring store a dead letter's original topic and its error. */

@@ -18,19 +18,19 @@ interface FormProps extends Parent {
 
 export function SearchForm({ view, partitions, isLive, children }: FormProps) {
   // Only typed input is kept here, so the other fields follow the URL and the focus is preserved.
-  const asked = JSON.stringify(view);
-  const [typed, setTyped] = useState<{ asked: string; fields: Partial<View>; problem?: string }>({ asked, fields: {} });
-  const { fields, problem } = typed.asked === asked ? typed : { fields: {}, problem: undefined };
+  const viewKey = JSON.stringify(view);
+  const [typed, setTyped] = useState<{ viewKey: string; fields: Partial<View>; problem?: string }>({ viewKey, fields: {} });
+  const { fields, problem } = typed.viewKey === viewKey ? typed : { fields: {}, problem: undefined };
   const draft = { ...view, ...fields };
-  const type = (changes: Partial<View>) => setTyped({ asked, fields: { ...fields, ...changes } });
+  const type = (changes: Partial<View>) => setTyped({ viewKey, fields: { ...fields, ...changes } });
   const apply = (changes: Partial<View> = {}) => {
     try {
       const to = hrefWith({ ...pinned({ ...draft, ...changes }, Date.now()), cursor: undefined });
-      setTyped({ asked, fields: {} });
+      setTyped({ viewKey, fields: {} });
       if (to === hrefWith({})) reload();
       else navigate(to);
     } catch (error) {
-      setTyped({ asked, fields: { ...fields, ...changes }, problem: asError(error).message });
+      setTyped({ viewKey, fields: { ...fields, ...changes }, problem: asError(error).message });
     }
   };
   const text = (label: string, name: keyof View, more: object = {}) =>

@@ -18,7 +18,7 @@ export interface Version extends SchemaValue {
   readonly timestamp: number;
 }
 
-export interface Place {
+export interface RecordPosition {
   readonly offset: number;
   readonly timestamp: number;
 }
@@ -49,7 +49,7 @@ export class State {
   }
 
   /** `key` is the key as the record spells it. */
-  apply(entry: Entry, key: string, place: Place): void {
+  apply(entry: Entry, key: string, place: RecordPosition): void {
     this.#noteSpelling(entry, key);
     const { offset } = place;
     if (entry.type === 'SCHEMA') this.#applySchema(entry, place);
@@ -155,7 +155,7 @@ export class State {
     return this.#lastVersions.get(subject) ?? 0;
   }
 
-  #applySchema({ subject, version: number, value }: Entry & { type: 'SCHEMA' }, { offset, timestamp }: Place): void {
+  #applySchema({ subject, version: number, value }: Entry & { type: 'SCHEMA' }, { offset, timestamp }: RecordPosition): void {
     const versions = this.#subjects.get(subject) ?? new Map<number, Version>();
     const old = versions.get(number);
     if (old !== undefined) this.#index(old, 'remove');

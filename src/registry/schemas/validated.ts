@@ -42,7 +42,7 @@ export class ValidatedSchema {
   /** This and the other asynchronous methods throw the errors of `work` and of the worker. */
   static async of(examination: ValidationContext): Promise<ValidatedSchema> {
     const schema = new ValidatedSchema(examination);
-    const { text = '', flaw } = await schema.#request({ schema: schema.#numbered, asks: 'canonical' });
+    const { text = '', flaw } = await schema.#request({ schema: schema.#numbered, kind: 'canonical' });
     return Object.assign(schema, { canonical: text, flaw });
   }
 
@@ -53,18 +53,18 @@ export class ValidatedSchema {
   }
 
   async text(form: 'canonical' | 'normalized'): Promise<string> {
-    return form === 'canonical' ? this.canonical : ((await this.#text('', { schema: this.#numbered, asks: form })) ?? '');
+    return form === 'canonical' ? this.canonical : ((await this.#text('', { schema: this.#numbered, kind: form })) ?? '');
   }
 
   /** See {@link ParsedSchema.formatted}. */
   formatted(format: string): Promise<string | undefined> {
-    return this.#text(`as ${format}`, { schema: this.#numbered, asks: 'formatted', format });
+    return this.#text(`as ${format}`, { schema: this.#numbered, kind: 'formatted', format });
   }
 
   /** See {@link ParsedSchema.differences}. */
   async differences(writer: ValidatedSchema, options: CompareOptions): Promise<readonly Difference[]> {
     return (
-      (await this.#request({ schema: this.#numbered, asks: 'differences', writer: writer.#numbered, options }, writer)).differences ?? []
+      (await this.#request({ schema: this.#numbered, kind: 'differences', writer: writer.#numbered, options }, writer)).differences ?? []
     );
   }
 

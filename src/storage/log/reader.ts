@@ -42,7 +42,7 @@ export class LogReader {
 
   /** Returns undefined if the segment has no batch at or after the offset. */
   async #readSegment(segment: Segment, offset: number, untilOffset: number, maxBytes: number): Promise<BatchRun | 'replaced' | undefined> {
-    const { readBuffers, checksums, damaged: tell } = this.#options.context;
+    const { readBuffers, checksums, damaged: reportDamage } = this.#options.context;
     let buffer: Uint8Array | undefined;
     const take = (length: number) => {
       buffer = readBuffers.acquire(length);
@@ -56,7 +56,7 @@ export class LogReader {
     if (stored === undefined || stored === 'replaced') return stored;
     const { bytes, nextOffset, damaged } = wholeBatches(stored, offset, untilOffset, checksums);
     if (damaged) {
-      tell(segment.base.index);
+      reportDamage(segment.base.index);
       // Serve the batches before the damaged one. The next read starts at the damage and fails.
       if (bytes === 0) release(this.#damaged(offset));
     }
