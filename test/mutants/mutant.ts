@@ -3,7 +3,7 @@
  *
  *   A leader commits an entry of an older term by counting copies      the first line describes the bug
  *   why: …                        why the patch breaks its hazard's rule, in one line
- *   harm: loss                    loss, doubles, stale or stall (see HARMS)
+ *   harm: loss                    loss, doubles, stale, access or stall (see HARMS)
  *   tests: a.test.ts, b.test.ts   unit tests that should notice the bug; they run first
  *   core: 300                     seeds of the core simulator, which runs next
  *   broker: 20                    seeds of the broker simulator without transactions
@@ -28,11 +28,12 @@ import { basename, join } from 'node:path';
  * - `loss`: acknowledged records can vanish or change.
  * - `doubles`: a record can be stored twice.
  * - `stale`: a reader can see less than was acknowledged before it asked.
+ * - `access`: a caller can log in or act with rights that it does not have.
  * - `stall`: no response is wrong, but something stops making progress.
  *
- * All mutants of the first three kinds must be killed.
+ * All mutants of the first four kinds must be killed.
  */
-export const HARMS = ['loss', 'doubles', 'stale', 'stall'] as const;
+export const HARMS = ['loss', 'doubles', 'stale', 'access', 'stall'] as const;
 export type Harm = (typeof HARMS)[number];
 
 export interface Edit {

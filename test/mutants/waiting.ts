@@ -1,6 +1,6 @@
 /** The hazards that have no mutant yet, each with the feature that it waits for. */
 
-/** B01 to B44. */
-export const HAZARDS = 44;
+/** B01 to B45. */
+export const HAZARDS = 45;
 
 export const WAITING: Readonly<Record<string, string>> = {};
