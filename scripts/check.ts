@@ -1,8 +1,9 @@
 /** `npm run check` runs steps of the checks on the working tree. See USAGE. */
 import { execFileSync } from 'node:child_process';
 import { parseArgs } from 'node:util';
+import { INTERRUPTED, interruption } from './checks/interruption.ts';
 import { appendResult } from './checks/results.ts';
-import { runSteps } from './checks/run.ts';
+import { type Outcome, runSteps } from './checks/run.ts';
 import { STAGES, STEPS, type Step, stepsNamed } from './checks/steps.ts';
 import { root } from './repository.ts';
 
@@ -24,7 +25,7 @@ function parse(): { steps: readonly Step[]; record: string | undefined } {
     const usual = STEPS.filter(({ name, stage }) => (values.ci ? stage !== 'long' && name !== 'test' : stage === 'quick'));
     return { steps: positionals.length > 0 ? stepsNamed(positionals) : usual, record: values.record };
   } catch (error) {
-    console.error(`${(error as Error).message}\n\n${USAGE}`);
+    console.error(`${(error as Error).message}\nRun npm run check -- --help to see the options.`);
     process.exit(2);
   }
 }
@@ -32,13 +33,16 @@ function parse(): { steps: readonly Step[]; record: string | undefined } {
 const { steps, record } = parse();
 const started = performance.now();
 const failed: string[] = [];
-await runSteps(steps, (outcome) => {
+const report = (outcome: Outcome) => {
   if (!outcome.passed) failed.push(outcome.step);
   // `npm run test:all` passes this option, in a clone that has no uncommitted changes.
   if (record === undefined) return;
   const commit = execFileSync('git', ['rev-parse', 'HEAD'], { cwd: root, encoding: 'utf8' }).trim();
   appendResult(record, { ...outcome, commit, at: new Date().toISOString() });
-});
+};
+const signal = interruption();
+await runSteps(steps, report, signal);
+if (signal.aborted) process.exit(INTERRUPTED);
 const seconds = Math.round((performance.now() - started) / 1000);
 if (failed.length === 0) console.log(`${steps.length} of ${steps.length} steps passed, ${seconds} s`);
 else console.error(`\n${failed.length} of ${steps.length} steps failed. To repeat them: npm run check -- ${failed.join(' ')}`);

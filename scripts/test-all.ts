@@ -1,9 +1,12 @@
 /** `npm run test:all` runs every step that is due for the last commit, in a fresh clone, and records the results. See USAGE. */
-import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { onAbort } from '../src/base/abort.ts';
+import { INTERRUPTED, interruption } from './checks/interruption.ts';
 import { readResults, type Status, statusOf } from './checks/results.ts';
 import { STEPS, type Step, stepsNamed } from './checks/steps.ts';
 import { root } from './repository.ts';
@@ -28,31 +31,40 @@ function parse(): readonly Step[] {
       console.log(USAGE);
       process.exit(0);
     }
+    if (!existsSync(join(root, '.git'))) throw new Error('This is not a git repository. Without one, use npm run check.');
     if (values.status) return [];
     return positionals.length > 0 ? stepsNamed(positionals) : dueIn(status()).map(({ step }) => step);
   } catch (error) {
-    console.error(`${(error as Error).message}\n\n${USAGE}`);
+    console.error(`${(error as Error).message}\nRun npm run test:all -- --help to see the options.`);
     process.exit(2);
   }
 }
 
-function runInClone(steps: readonly Step[]): void {
+/** Runs a Node program, and resolves with whether it succeeded. */
+async function run(cwd: string, args: readonly string[], signal: AbortSignal, killWith: NodeJS.Signals): Promise<boolean> {
+  if (signal.aborted) return false;
+  const child = spawn(process.execPath, args, { cwd, stdio: 'inherit' });
+  const release = onAbort(signal, () => child.kill(killWith));
+  const [code] = await once(child, 'exit').finally(release);
+  return code === 0;
+}
+
+async function runInClone(steps: readonly Step[], signal: AbortSignal): Promise<void> {
+  const npm = process.env['npm_execpath'];
+  if (npm === undefined) throw new Error('Start this script with npm run test:all.');
   const commit = git(root, 'rev-parse', 'HEAD');
   const uncommitted = git(root, 'status', '--porcelain') === '' ? '' : ', without your uncommitted changes';
-  console.log(`Running ${steps.length} of ${STEPS.length} steps on ${commit.slice(0, 8)}${uncommitted}.`);
+  console.log(`Installing a clone of ${commit.slice(0, 8)}${uncommitted}, to run ${steps.length} of ${STEPS.length} steps.`);
   const clone = mkdtempSync(join(tmpdir(), 'flotilla-checks-'));
-  // Ctrl-C also reaches the steps. This process outlives them, to delete the clone and show what is due.
-  process.on('SIGINT', () => {});
   try {
     git(root, 'clone', '--quiet', '--no-checkout', '.', clone);
     git(clone, 'checkout', '--quiet', '--detach', commit);
-    // npm is a script on Windows, so it needs a shell.
-    const installed = spawnSync('npm ci --no-audit --no-fund', { cwd: clone, shell: true, encoding: 'utf8' });
-    const args = ['scripts/check.ts', '--record', RESULTS, ...steps.map(({ name }) => name)];
-    if (installed.status === 0) spawnSync(process.execPath, args, { cwd: clone, stdio: 'inherit' });
-    else console.error(`${installed.stdout}${installed.stderr}\nnpm ci failed in the clone.`);
+    // On any other signal, npm first spends a minute undoing its work.
+    const isInstalled = await run(clone, [npm, 'ci', '--no-audit', '--no-fund', '--loglevel=error'], signal, 'SIGKILL');
+    if (isInstalled) await run(clone, ['scripts/check.ts', '--record', RESULTS, ...steps.map(({ name }) => name)], signal, 'SIGTERM');
   } finally {
-    rmSync(clone, { recursive: true, force: true });
+    console.log('Deleting the clone.');
+    rmSync(clone, { recursive: true, force: true, maxRetries: 3 });
   }
 }
 
@@ -62,9 +74,10 @@ function lineOf({ step, last, due }: Status): string {
 }
 
 const steps = parse();
-if (steps.length > 0) runInClone(steps);
+const signal = interruption();
+if (steps.length > 0) await runInClone(steps, signal);
 const statuses = status();
 const due = dueIn(statuses).length;
 console.log(`\n${statuses.map(lineOf).join('\n')}\n`);
 console.log(due === 0 ? `All ${STEPS.length} steps have passed.` : `${due} of ${STEPS.length} steps are due. Run npm run test:all.`);
-process.exitCode = due === 0 ? 0 : 1;
+process.exitCode = signal.aborted ? INTERRUPTED : Number(due > 0);

@@ -34,7 +34,17 @@ function runUnitTests(): { status: number; report: Report } {
   }
 }
 
-if (process.argv.length > 2) process.exit(vitest(...process.argv.slice(2)));
+/** vitest ignores a path that matches nothing if another one matches. */
+function runChosen(args: readonly string[]): number {
+  const files = testFiles();
+  const paths = args.flatMap((arg) => /^(?:\.\/)?((?:test|examples)\/[^:]*)/.exec(arg.replaceAll('\\', '/'))?.[1] ?? []);
+  const unknown = paths.find((path) => !files.some((file) => file.startsWith(path)));
+  if (unknown === undefined) return vitest(...args);
+  console.error(`There is no test file under ${unknown}.`);
+  return 2;
+}
+
+if (process.argv.length > 2) process.exit(runChosen(process.argv.slice(2)));
 
 const { status, report } = runUnitTests();
 const failover = run([process.execPath, 'src/cli/demo/proof.ts', String(await freePorts(3))]);

@@ -4,6 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import * as v from 'valibot';
 import type { Outcome } from './run.ts';
 import { dependsOn, type Step } from './steps.ts';
 
@@ -11,6 +12,14 @@ export interface Result extends Outcome {
   readonly commit: string;
   readonly at: string;
 }
+
+const RESULT = v.object({
+  step: v.string(),
+  passed: v.boolean(),
+  seconds: v.number(),
+  commit: v.pipe(v.string(), v.hexadecimal()),
+  at: v.string(),
+});
 
 export interface Status {
   readonly step: Step;
@@ -24,12 +33,18 @@ export function appendResult(file: string, result: Result): void {
   appendFileSync(file, `\n${JSON.stringify(result)}`);
 }
 
+/** Ignores damaged lines. Their steps are due again, unless an earlier result still holds. */
 export function readResults(file: string): Result[] {
   if (!existsSync(file)) return [];
   return readFileSync(file, 'utf8')
     .split('\n')
-    .filter((line) => line.endsWith('}'))
-    .map((line) => JSON.parse(line) as Result);
+    .flatMap((line) => {
+      try {
+        return [v.parse(RESULT, JSON.parse(line))];
+      } catch {
+        return [];
+      }
+    });
 }
 
 /** Returns each step's status at the commit that is checked out in `repository`. */

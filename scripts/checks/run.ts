@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { getPriority, setPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { onAbort } from '../../src/base/abort.ts';
 import { root, tool } from '../repository.ts';
 import { type Step, stepOf } from './steps.ts';
 import { testFiles } from './tiers.ts';
@@ -21,24 +22,30 @@ const PACKAGES: Readonly<Record<string, string>> = { biome: '@biomejs/biome', bu
 /**
  * Runs the CPU-bound steps in order, and the others in order beside them.
  * @param report is called as soon as a step has ended.
+ * @param signal ends the running commands. Their steps are not reported.
  */
-export async function runSteps(steps: readonly Step[], report: (outcome: Outcome) => void): Promise<void> {
+export async function runSteps(steps: readonly Step[], report: (outcome: Outcome) => void, signal: AbortSignal): Promise<void> {
   const inOrder = async (lane: readonly Step[]) => {
-    for (const step of lane) report(await runStep(step));
+    for (const step of lane) {
+      const outcome = await runStep(step, signal);
+      if (outcome === undefined) return;
+      report(outcome);
+    }
   };
   await Promise.all([inOrder(steps.filter((step) => step.isCpuBound)), inOrder(steps.filter((step) => !step.isCpuBound))]);
 }
 
-async function runStep(step: Step): Promise<Outcome> {
+async function runStep(step: Step, signal: AbortSignal): Promise<Outcome | undefined> {
   const started = performance.now();
   const shown: string[] = [];
   let failure = missingTools(step);
   for (const command of commandsOf(step)) {
-    if (failure !== undefined) break;
-    const { error, output } = await run(command, step.isCpuBound ?? false);
+    if (failure !== undefined || signal.aborted) break;
+    const { error, output } = await run(command, step.isCpuBound ?? false, signal);
     if (error !== undefined) failure = `${output}\n${command.join(' ')}: ${error}`;
     else shown.push(...output.split('\n').filter((line) => /^ran: |^ +Tests {2}/.test(line) || step.shows?.test(line)));
   }
+  if (signal.aborted) return undefined;
   const seconds = Math.round((performance.now() - started) / 1000);
   if (failure !== undefined) console.error(`${failure}\n${step.name}: FAILED after ${seconds} s`);
   else console.log([`${step.name}: ok, ${seconds} s`, ...shown.map((line) => `  ${line.trim()}`)].join('\n'));
@@ -60,7 +67,11 @@ function commandsOf(step: Step): string[][] {
   return [['vitest', 'run', `--project=${step.tests.tier}`, ...serial, ...files], ...commands];
 }
 
-async function run([name = '', ...args]: readonly string[], isLowPriority: boolean): Promise<{ error?: string; output: string }> {
+async function run(
+  [name = '', ...args]: readonly string[],
+  isLowPriority: boolean,
+  signal: AbortSignal,
+): Promise<{ error?: string; output: string }> {
   const [file = '', ...first] = name === 'node' ? [process.execPath] : tool(PACKAGES[name] ?? name, name);
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-step-'));
   // A file, because a pipe would stay open for as long as any process that the command left behind.
@@ -75,10 +86,11 @@ async function run([name = '', ...args]: readonly string[], isLowPriority: boole
       timeout: COMMAND_TIMEOUT_MS,
     });
     if (isLowPriority && child.pid !== undefined) setPriority(child.pid, Math.max(getPriority(), LOW_PRIORITY));
-    const [code, signal] = (await once(child, 'exit')) as [number | null, string | null];
+    const release = onAbort(signal, () => child.kill());
+    const [code, killedBy] = (await once(child, 'exit').finally(release)) as [number | null, string | null];
     const output = readFileSync(log, 'utf8');
     if (child.killed) return { error: `did not end within ${COMMAND_TIMEOUT_MS / 60_000} minutes`, output };
-    return code === 0 ? { output } : { error: signal ?? `exit ${code}`, output };
+    return code === 0 ? { output } : { error: killedBy ?? `exit ${code}`, output };
   } finally {
     closeSync(descriptor);
     rmSync(directory, { recursive: true });

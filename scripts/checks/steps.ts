@@ -134,7 +134,8 @@ export function stepsNamed(names: readonly string[]): Step[] {
 /** Whether a change to this file can change the step's result. */
 export function dependsOn(step: Step, path: string): boolean {
   const reads = step.reads ?? [];
-  if (path.endsWith('.md') || path.startsWith('docs/')) return reads.includes('docs');
+  // Helm renders every file among a chart's templates.
+  if ((path.endsWith('.md') && !path.includes('/templates/')) || path.startsWith('docs/')) return reads.includes('docs');
   if (path.startsWith('bench/')) return reads.includes('bench');
   if (path.startsWith('test/mutants/') || path.endsWith('/ledger.ndjson')) return reads.includes('tests');
   if (tierOf(path) !== undefined) return reads.includes('tests') || stepOf(path) === step;

@@ -47,6 +47,7 @@ test.each([
   ['src/a.ts', ['test', 'operations', 'faults']],
   ['test/processes.ts', ['test', 'operations', 'faults']],
   ['test/operations/a.e2e.test.ts', ['test', 'operations']],
+  ['deploy/helm/flotilla/templates/a.md', ['test', 'operations', 'faults']],
   ['docs/a.md', ['test']],
   ['bench/a.ts', ['test']],
   ['test/mutants/results.json', ['test']],
@@ -57,9 +58,9 @@ test.each([
   expect(due()).toEqual(names.map((name) => `${name}: ${path} changed`));
 });
 
-test('a result whose commit is gone does not count, and a line that was cut short loses no other', () => {
+test('a result whose commit is gone does not count, and a damaged line loses no other', () => {
   record('test', true, '1'.repeat(40));
-  appendFileSync(file(), '\n{"step":"operations","passed":tr');
+  appendFileSync(file(), '\n{"step":"operations"}\nnull\n{"step":"operations","passed":tr');
   record('faults', true);
   expect(due()).toEqual(['test: its commit is gone', 'operations: it has not run']);
 });

@@ -13,6 +13,7 @@ async function run(...steps: Omit<Step, 'stage'>[]): Promise<{ passed: Record<st
     (outcome) => {
       passed[outcome.step] = outcome.passed;
     },
+    new AbortController().signal,
   );
   return { passed, printed: lines.join('\n') };
 }
@@ -33,4 +34,14 @@ test('a missing tool fails the step, which says how to get it', async () => {
   const { passed, printed } = await run({ name: 'a', commands: ['node -p 1'], needs: [{ isPresent: () => false, remedy: 'Install x.' }] });
   expect(passed).toEqual({ a: false });
   expect(printed).toContain('A tool is missing. Install x.');
+});
+
+test('an interruption ends the running command, and reports neither its step nor a later one', async () => {
+  const interruption = new AbortController();
+  const report = vi.fn();
+  const endless = { name: 'a', stage: 'ci', commands: ['node -e setInterval(Date,1000)'] } as const;
+  const running = runSteps([endless, { ...endless, name: 'b' }], report, interruption.signal);
+  interruption.abort();
+  await running;
+  expect(report).not.toHaveBeenCalled();
 });

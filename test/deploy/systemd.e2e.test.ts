@@ -1,24 +1,22 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { root } from '../../scripts/repository.ts';
+import { TemporaryDirectory } from '../processes.ts';
 
-// Where the unit has its clone, this one is.
-const unit = readFileSync(join(root, 'deploy/systemd/flotilla.service'), 'utf8').replaceAll('/opt/flotilla', root);
+const directory = new TemporaryDirectory();
+afterAll(() => directory[Symbol.dispose]());
+// The unit names a clone's path without quotes, so it gets a link to this one, whose own path may have spaces.
+symlinkSync(root, directory.join('flotilla'));
+const unit = readFileSync(join(root, 'deploy/systemd/flotilla.service'), 'utf8').replaceAll('/opt/flotilla', directory.join('flotilla'));
 const analyze = (...args: string[]) => spawnSync('systemd-analyze', args, { encoding: 'utf8' });
 
 test('systemd finds nothing wrong with the unit', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'flotilla-unit-'));
-  try {
-    const path = join(directory, 'flotilla.service');
-    // It looks for the command that the unit starts.
-    writeFileSync(path, unit);
-    expect(analyze('verify', path)).toMatchObject({ status: 0, stderr: '' });
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
-  }
+  const path = directory.join('flotilla.service');
+  // It looks for the command that the unit starts.
+  writeFileSync(path, unit);
+  expect(analyze('verify', path)).toMatchObject({ status: 0, stderr: '' });
 });
 
 test('the unit starts even if Node is not on PATH', () => {
