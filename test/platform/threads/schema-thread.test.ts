@@ -13,7 +13,7 @@ test('the schema thread ends a minute after its last request, and the next reque
   });
   // A thread answers from what it has parsed for a serial, so the answer shows whether it is still the same thread.
   const ask = async (type: string) =>
-    (await thread.request({ asks: 'canonical', schema: { serial: 1, type: 'AVRO', source: sourceOf(type) } })).text;
+    (await thread.request({ kind: 'canonical', schema: { serial: 1, type: 'AVRO', source: sourceOf(type) } })).text;
   expect(await ask('int')).toBe('"int"');
   for (const type of ['long', 'float']) {
     vi.advanceTimersByTime(IDLE_MS - 1);
