@@ -17,7 +17,8 @@ import { copyTracked } from './tracked.ts';
 const READY_WITHIN_MS = 60_000;
 const COMMAND = 'node_modules/flotilla/bin/flotilla.js';
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-package-'));
-const env = { ...process.env, PATH: `${dirname(process.execPath)}${delimiter}${process.env['PATH'] ?? ''}` };
+// `npm run --silent` passes its log level on, which would hide the output that is checked here.
+const env = { ...process.env, npm_config_loglevel: 'notice', PATH: `${dirname(process.execPath)}${delimiter}${process.env['PATH'] ?? ''}` };
 
 /** Runs a command, and throws unless its exit code and output are as expected. */
 function holds(cwd: string, expected: RegExp, [file = '', ...args]: readonly string[], code = 0): void {
