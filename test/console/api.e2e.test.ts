@@ -19,7 +19,7 @@ test('a person finds an operation, reads its shapes and gets a curl line', async
   await tab.open('#/api');
   await page.getByRole('heading', { name: 'Topics' }).waitFor();
   await tab.check('api');
-  await page.getByLabel('Search operations').fill('post grow');
+  await page.getByLabel('Search operations').fill('post {topic}/partitions');
   await page.getByRole('link', { name: '/api/topics/{topic}/partitions' }).click();
   expect(await page.getByRole('group', { name: 'The same with curl' }).textContent()).toBe(
     `curl -X POST ${cluster.url}/api/topics/TOPIC/partitions -H 'Content-Type: application/json' -d '{"partitions":1}'`,
