@@ -1,6 +1,7 @@
 /** The programs that steps need besides Node. A step whose tool is missing fails, and says how to get it. */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { missingCompiler } from '../../test/faults/preload.ts';
 import { SmallFileSystem } from '../../test/faults/small-file-system.ts';
 import { Namespaces } from '../../test/jepsen-lite/namespaces.ts';
 import { root } from '../repository.ts';
@@ -19,7 +20,7 @@ const serverWorks = (name: string) => works(name, '-v') || works(`/usr/sbin/${na
 const debian = (packages: string, isPresent: () => boolean): Tool => ({ isPresent, remedy: `Run apt-get install ${packages}.` });
 
 export const TOOLS = {
-  cc: debian('gcc libc6-dev', () => works('cc', '--version')),
+  cc: debian('gcc libc6-dev', () => missingCompiler() === undefined),
   cxx: debian(
     'g++ make libssl-dev libzstd-dev zlib1g-dev',
     () => works('make', '--version') && works('c++', '-E', '-xc++', '-includeopenssl/ssl.h', '-includezstd.h', '-includezlib.h', '-'),

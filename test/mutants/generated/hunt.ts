@@ -18,13 +18,6 @@ const CLASSES_MS = [50, 500, 5000, Number.POSITIVE_INFINITY];
 /** A mutation that runs in its own process gets only the tests up to this duration. */
 const ALONE_MS = 2000;
 
-/** The tests fail even without a mutation, so they cannot judge mutations. */
-export class FailingTestsError extends Error {
-  constructor(output: string) {
-    super(`The tests fail without any mutation:\n${output}`);
-  }
-}
-
 export interface HuntOptions {
   /** Test files, relative to the repository root. */
   readonly files: readonly string[];
@@ -69,7 +62,7 @@ export class MutationHunt {
     for (const { id } of chosen) this.#verdicts.set(id, { kind: 'unreached' });
     if (files.length === 0) return;
     const { lines, passed, output } = await run(this.#tree.path, { kind: 'reach', tests: {}, files }, stop);
-    if (!passed && !stop.aborted) throw new FailingTestsError(output.slice(-4000));
+    if (!passed && !stop.aborted) throw new Error(`The tests fail without any mutation:\n${output.slice(-4000)}`);
     for (const line of lines) {
       if ('hits' in line) this.#tests[line.test] = line;
       if ('loaded' in line) for (const id of line.loaded) this.#loaded.add(id);
