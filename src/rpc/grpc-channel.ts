@@ -8,7 +8,7 @@ import { codecFor, FLOW_CONTROL_WINDOW_BYTES, MAX_MESSAGE_BYTES } from './grpc-c
 import { crashOnInvariant, fromServiceError } from './grpc-errors.ts';
 import { FirstBytesTimeout } from './grpc-first-bytes.ts';
 import { FALLBACK_KEEPALIVE, keepAlive, sessionOn } from './grpc-keepalive.ts';
-import { ReadAhead } from './read-ahead.ts';
+import { ReadAhead, resumeReading } from './read-ahead.ts';
 import type { CallOptions, ClientTls, Connect, RpcChannel, RpcStream, StreamOptions, StreamReceiver } from './types.ts';
 
 export type { ClientTls };
@@ -32,7 +32,7 @@ export const grpcConnect: Connect = (address) => new GrpcChannel(address, {});
 
 /**
  * A connection deadlocks if both ends write a lot at once (see {@link ReadAhead}). So calls with large requests get a second connection,
- * which reads ahead. Streams cannot be sorted like that: of all streams on a channel, only one direction may carry large messages.
+ * which reads ahead. Streams cannot be sorted like that. If they carry large messages in both directions, they may stall for up to 4 s.
  */
 export class GrpcChannel implements RpcChannel {
   readonly address: string;
@@ -60,7 +60,8 @@ export class GrpcChannel implements RpcChannel {
     const { tls } = this.dialing;
     const wrap = (socket: Socket) => {
       const stream = this.readsAhead ? new ReadAhead(socket) : socket;
-      keepAlive(socket, { session: () => sessionOn(stream), isUsed: () => this.openCalls.size > 0 });
+      const silent = () => this.readsAhead || resumeReading(socket);
+      keepAlive(socket, { session: () => sessionOn(stream), isUsed: () => this.openCalls.size > 0, silent });
       return stream;
     };
     const credentials = this.firstBytes.credentials(tls && ((socket) => this.secure(socket, tls())), wrap);

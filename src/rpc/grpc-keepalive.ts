@@ -25,10 +25,12 @@ export interface KeepAliveOptions {
   readonly session: () => Pick<Http2Session, 'ping' | 'destroyed'> | undefined;
   /** No ping is sent while this is false, because proxies may punish pings on a connection without calls. Default: true. */
   readonly isUsed?: () => boolean;
+  /** Called after each tick in which no byte arrived. */
+  readonly silent?: () => void;
 }
 
 /** Watches the socket until it closes. */
-export function keepAlive(socket: Socket, { session, isUsed = () => true }: KeepAliveOptions): void {
+export function keepAlive(socket: Socket, { session, isUsed = () => true, silent }: KeepAliveOptions): void {
   let bytesPerMs = SLOWEST_BYTES_PER_MS;
   /** The bytes that were written before the last answered ping, and the time since that ping was sent. */
   let arrived = { bytes: 0, agoMs: 0 };
@@ -50,6 +52,7 @@ export function keepAlive(socket: Socket, { session, isUsed = () => true }: Keep
   const tick = (): void => {
     const isHeard = socket.bytesRead !== bytesRead;
     bytesRead = socket.bytesRead;
+    if (!isHeard) silent?.();
     arrived.agoMs += TICK_MS;
     if (ping === undefined) {
       // The wait for a peer's first bytes has its own, growing timeout.

@@ -53,3 +53,13 @@ export class ReadAhead extends Duplex {
     session.unref();
   }
 }
+
+/**
+ * Ends the deadlock on a socket that an HTTP/2 client session reads directly. The session then keeps what arrives until its write has
+ * finished. It copies all that it keeps on each read, so this is the last resort. It does nothing if the socket is being read.
+ * A server must not use it, because a client that ignores flow control could fill its memory.
+ */
+export function resumeReading(socket: Socket): void {
+  // The session has stopped the socket's private handle. `socket.resume()` does not reach it.
+  if (sessionOn(socket) !== undefined) (socket as { _handle?: { readStart?(): void } | null })._handle?.readStart?.();
+}

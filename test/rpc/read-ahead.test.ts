@@ -4,6 +4,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { create } from '@bufbuild/protobuf';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
+import type { TlsSettings } from '../../src/broker/config/security.ts';
 import { Admin, CreateTopicRequestSchema, CreateTopicResponseSchema } from '../../src/gen/flotilla/v1/admin_pb.ts';
 import {
   Data,
@@ -14,11 +15,15 @@ import {
   ProduceResponseSchema,
 } from '../../src/gen/flotilla/v1/data_pb.ts';
 import { openPorts } from '../../src/port/port.ts';
-import { grpcConnect, MAX_SMALL_REQUEST_BYTES } from '../../src/rpc/grpc-channel.ts';
+import { dialOptions } from '../../src/rpc/client-tls.ts';
+import { GrpcChannel, grpcConnect, MAX_SMALL_REQUEST_BYTES } from '../../src/rpc/grpc-channel.ts';
+import { TICK_MS } from '../../src/rpc/grpc-keepalive.ts';
 import { GrpcProtocol } from '../../src/rpc/grpc-server.ts';
 import { READ_AHEAD_BYTES, ReadAhead } from '../../src/rpc/read-ahead.ts';
 import { clientConnect } from '../../src/rpc/single-stream/channel.ts';
 import { type Connect, type RpcChannel, type RpcStream, streamHandler, unaryHandler } from '../../src/rpc/types.ts';
+import { brokerTls, settingsOf } from '../port/secured.ts';
+import { testCertificates } from '../security/certificates.ts';
 import { Collector, closeLoopbacks, fetchRequest, loopback, serviceOf } from './loopback.ts';
 
 afterEach(closeLoopbacks);
@@ -28,8 +33,10 @@ const LARGE = 7 << 20;
 const fetched = (size: number) => create(FetchResponseSchema, { results: [{ recordBatches: new Uint8Array(size) }] });
 const produced = (size: number) => create(ProduceRequestSchema, { batches: [{ recordBatch: new Uint8Array(size) }] });
 
-/** Opens an SDK channel to a server that speaks only ordinary gRPC, as a proxy does. */
-async function serve() {
+const { ca, broker } = await testCertificates();
+
+/** Starts a server that speaks only ordinary gRPC, as a proxy does. */
+async function serve(settings?: TlsSettings) {
   const pushes: RpcStream<FetchResponse>[] = [];
   const ignored = { message() {}, closed() {}, drained() {} };
   const service = serviceOf(
@@ -42,11 +49,12 @@ async function serve() {
       })),
     ],
   );
-  const listeners = [{ name: 'client', host: '127.0.0.1', port: 0 }];
-  const protocols = () => [new GrpcProtocol({ listener: 'client', service, log: silentLogger })];
-  const server = await openPorts({ listeners, log: silentLogger, protocols });
+  const listeners = [{ name: 'SSL', host: '127.0.0.1', port: 0 }];
+  const protocols = () => [new GrpcProtocol({ listener: 'SSL', service, log: silentLogger })];
+  const tls = settings && (await brokerTls(settings));
+  const server = await openPorts({ listeners, log: silentLogger, protocols, tls: () => tls?.serving('SSL') });
   const open = (dial: Connect) => {
-    const channel = dial(server.addresses.get('client')!);
+    const channel = dial(server.addresses.get('SSL')!);
     onTestFinished(() => channel.close());
     return channel;
   };
@@ -65,9 +73,8 @@ async function fetchOn(channel: RpcChannel): Promise<Collector<FetchResponse>> {
   return got;
 }
 
-test('a large produce and a large fetch at the same time do not deadlock', async () => {
-  const { open, push } = await serve();
-  const channel = open(clientConnect(undefined));
+/** Starts a large produce and a large fetch at the same time, and waits for both. */
+async function exchangeLargeMessages(channel: RpcChannel, push: (size: number) => void): Promise<void> {
   const fetches = await fetchOn(channel);
   const acknowledgements = new Collector<ProduceResponse>();
   const produce = channel.stream(Data.method.produce, acknowledgements, {});
@@ -78,6 +85,30 @@ test('a large produce and a large fetch at the same time do not deadlock', async
   await acknowledgements.until(({ messages }) => messages.length === 2);
   await fetches.until(({ messages }) => messages.length === 3);
   expect(fetches.messages[2]?.results[0]?.recordBatches.length).toBe(LARGE);
+}
+
+test('a large produce and a large fetch get a connection each, and do not deadlock', async () => {
+  const { server, open, push } = await serve();
+  await exchangeLargeMessages(open(clientConnect(undefined)), push);
+  await vi.waitUntil(() => server.connections === 2, 30_000);
+});
+
+// At a broker's connection limit, both streams use the connection for calls.
+test.each([
+  ['without TLS', undefined, {}],
+  ['with TLS', settingsOf(broker, ca), dialOptions({ ca })],
+])('a large produce and a large fetch on one connection %s get through', async (_, settings, dialing) => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { server, open, push } = await serve(settings);
+  const channel = open((address) => new GrpcChannel(address, dialing));
+  let ticks: NodeJS.Timeout | undefined;
+  onTestFinished(() => clearTimeout(ticks));
+  await exchangeLargeMessages(channel, (size) => {
+    push(size);
+    ticks = setTimeout(() => ticks?.refresh() && vi.advanceTimersByTime(TICK_MS), 100);
+  });
+  expect(server.connections).toBe(1);
 });
 
 test('a large request does not deadlock with a large message on a stream, and its connection closes with the channel', async () => {
