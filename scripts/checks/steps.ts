@@ -25,11 +25,12 @@ export interface Step {
 const { cc, cxx, java, python, go, kcat, chromium, nginx, haproxy, caddy, systemd, helm, mount, namespaces, docker, kubernetes } = TOOLS;
 const CLIENTS = [java, python, go, kcat];
 const SIM = 'node test/sim/main.ts';
+const JEPSEN = 'node test/jepsen-lite/main.ts';
 const e2e = (prefix: string) => ({ tier: 'e2e', prefix }) as const;
 const long = (prefix: string) => ({ tier: 'long', prefix }) as const;
 const jepsen = (workload: string, seconds: number) => ({
   name: `jepsen-${workload}`,
-  commands: [`node test/jepsen-lite/main.ts --workload ${workload} --nemesis all --seconds ${seconds} --seed ${SEED}`],
+  commands: [`${JEPSEN} --workload ${workload} --nemesis all --seconds ${seconds} --seed ${SEED}`],
   needs: [cc, namespaces],
   shows: /^left out: /,
 });
@@ -79,6 +80,13 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
   long: [
     { name: 'long-seeds', commands: [`${SIM} --seeds 12 --from ${SEED + 8}`], isCpuBound: true },
     { name: 'long-model', commands: ['node test/model/main.ts --minutes 0.08'], isCpuBound: true },
+    {
+      // Only five brokers can form a ring, and lose two of their number.
+      name: 'long-jepsen',
+      commands: ['ring --seconds 15', 'all --seconds 60'].map((faults) => `${JEPSEN} --brokers 5 --nemesis ${faults} --seed ${SEED}`),
+      needs: [cc, namespaces],
+      shows: /^left out: /,
+    },
     { name: 'long-tests', tests: long(''), needs: [...CLIENTS, cxx] },
     { name: 'long-java', tests: long('test/interop/java/'), needs: CLIENTS, reads: ['docs'] },
     { name: 'long-security', tests: long('test/interop/security/'), needs: CLIENTS },
