@@ -19,8 +19,9 @@ const allowed: Record<string, readonly string[]> = {
   'raft/core': ['base'],
   security: ['base'],
   schema: ['base', 'record'],
+  values: ['base', 'schema'],
   registry: ['base', 'schema'],
-  platform: ['base', 'record', 'schema'],
+  platform: ['base', 'record', 'schema', 'values'],
   storage: ['base', 'record', 'raft/core'],
   raft: ['base', 'raft/core', 'storage'],
   rsm: ['base', 'raft', 'raft/core'],
@@ -53,6 +54,7 @@ const allowed: Record<string, readonly string[]> = {
     'security',
     'record',
     'schema',
+    'values',
     'registry',
     'platform',
     'port',
@@ -64,7 +66,7 @@ const allowed: Record<string, readonly string[]> = {
     'admin',
   ],
   kafka: ['base', 'security', 'record', 'metadata', 'port', 'broker'],
-  client: ['base', 'security', 'gen', 'record', 'schema', 'rpc/types'],
+  client: ['base', 'security', 'gen', 'record', 'schema', 'values', 'rpc/types'],
   admin: ['base', 'client'],
   testing: [
     'base',
@@ -83,7 +85,21 @@ const allowed: Record<string, readonly string[]> = {
     'registry',
   ],
   server: ['base', 'security', 'record', 'platform', 'port', 'rpc', 'http', 'kafka', 'broker'],
-  cli: ['base', 'security', 'record', 'platform', 'client', 'admin', 'broker', 'controller', 'storage', 'metadata', 'schema', 'server'],
+  cli: [
+    'base',
+    'security',
+    'record',
+    'platform',
+    'client',
+    'admin',
+    'broker',
+    'controller',
+    'storage',
+    'metadata',
+    'schema',
+    'values',
+    'server',
+  ],
 };
 /** Composition roots: the only file of a folder that may also import impure folders. */
 const composition: Record<string, readonly string[]> = {
@@ -303,6 +319,7 @@ describe('the house is in order', () => {
 
   test.each([
     ['base/backoff.ts', /(?:Ms|_MS|\d0) \* 2 \*\* [(a-zA-Z]/],
+    ['base/json/scanner.ts', /function endOfString\b|\{ source = '' \}/],
     ['base/pause.ts', /\bfunction pause\b/],
     ['base/base64.ts', /Buffer\.from\(\w+, 'base64'\)|ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789\+/],
   ])('no file repeats what %s does', (home, pattern) => {

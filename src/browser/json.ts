@@ -1,13 +1,12 @@
-/** JSON that maps integers beyond 2^53 to bigint. An engine without `JSON.rawJSON` rounds such numbers and rejects bigints. */
+/** JSON that maps integers beyond 2^53 to bigint. An engine without `JSON.rawJSON` rejects bigints when it writes. */
 import { FlotillaError } from '../base/errors.ts';
+import { parseExact, withNumbers } from '../base/json/exact.ts';
 
 const { rawJSON } = JSON as { readonly rawJSON?: (text: string) => unknown };
 
 export function parse(text: string): unknown {
-  if (!/[:,[]-?\d{16}/.test(text)) return JSON.parse(text);
-  return JSON.parse(text, (_, value: unknown, { source = '' }: { readonly source?: string } = {}) =>
-    typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d+$/.test(source) ? BigInt(source) : value,
-  );
+  if (!/\d{16}/.test(text)) return JSON.parse(text);
+  return withNumbers(parseExact(text, Number.POSITIVE_INFINITY), (digits) => (/^-?\d+$/.test(digits) ? BigInt(digits) : Number(digits)));
 }
 
 /** Throws INVALID_RECORD for values that JSON would turn into null or `{}`. An accidental null value would delete a key. */

@@ -65,18 +65,14 @@ export interface Difference {
   readonly reason: string;
 }
 
-/** A body is what follows the schema's id in a record. With Protobuf it begins with the message indexes. */
+/** A body is what follows the schema's id in a record. With Protobuf it begins with the message indexes. `src/values` converts it. */
 export interface SchemaCodec {
   /**
    * Returns why the body does not fit, with the path of the field and a full stop. Returns undefined if it fits with no bytes left over.
    * The work is linear in the size of the body.
    */
   mismatch(body: Uint8Array): string | undefined;
-  /** Returns the body as a value that `JSON.stringify` preserves and `fromJson` accepts. Throws INVALID_RECORD. */
-  toJson(body: Uint8Array): unknown;
-  /** `message` is the name of a Protobuf message (default: the first). Throws INVALID_RECORD with the path of the field. */
-  fromJson(value: unknown, options?: { readonly message?: string | undefined }): Uint8Array;
-  /** Returns everything that `fromJson` would reject in a value, up to 100 issues. JSON Schema only. */
+  /** Returns everything in a value that does not fit, up to 100 issues. JSON Schema only. */
   issues?(value: unknown): readonly ValueIssue[];
   /** Returns the full name of the message that a body holds. Protobuf only. */
   messageOf?(body: Uint8Array): string;

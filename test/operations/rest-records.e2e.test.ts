@@ -60,7 +60,11 @@ test('a client that does not read is sent only as much as its connection buffers
 test('a filter that uses too much time or memory fails without affecting others, and an idle thread exits', async () => {
   const { signal } = new AbortController();
   const job = (expression: string, value: unknown) => {
-    return { expression, records: JSON.stringify([{ key: null, value, headers: [], partition: 0, offset: 0, timestamp: 0 }]) };
+    return {
+      numberMark: 'n:',
+      expression,
+      records: JSON.stringify([{ key: null, value, headers: [], partition: 0, offset: 0, timestamp: 0 }]),
+    };
   };
   const thread = new FilterThread({ jobMs: 500, idleMs: 1 });
   const [slow, next] = [job('value.matches("^(a+)+$")', `${'a'.repeat(60)}!`), job('true', 1)].map((each) => thread.run(each, signal));

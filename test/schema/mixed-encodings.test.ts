@@ -1,8 +1,12 @@
 /** Avro and Protobuf can write one value in several forms. A writer may mix them in one body, in any order. */
+
 import { expect, test } from 'vitest';
+import type { ParsedSchema } from '../../src/schema/types.ts';
+import { converting } from '../values/converting.ts';
 import { arrayOf, avro, mapOf, record } from './avro/schemas.ts';
 import { P2, parse } from './protobuf/schemas.ts';
 
+const codecOf = (schema: ParsedSchema) => ({ ...converting(schema), mismatch: (body: Uint8Array) => schema.codec().mismatch(body) });
 const bytes = (...parts: string[]) => Buffer.from(parts.join('').replaceAll(' ', ''), 'hex');
 
 function orders<T>(items: readonly T[]): T[][] {
@@ -10,7 +14,7 @@ function orders<T>(items: readonly T[]): T[][] {
 }
 
 test('an Avro array may mix blocks with and without a size', () => {
-  const codec = avro(record('R', { items: arrayOf('int'), after: 'int' })).codec();
+  const codec = codecOf(avro(record('R', { items: arrayOf('int'), after: 'int' })));
   const blocks = [
     { hex: '02 02', items: [1] },
     { hex: '04 04 06', items: [2, 3] },
@@ -26,14 +30,14 @@ test('an Avro array may mix blocks with and without a size', () => {
 });
 
 test('an Avro map may mix them too, and so may the arrays in its blocks', () => {
-  const codec = avro(mapOf(arrayOf('int'))).codec();
+  const codec = codecOf(avro(mapOf(arrayOf('int'))));
   const blocks = ['02 0261 010202 00', '01 0a 0262 0204 00', '01 10 0263 010206 0208 00', '02 0264 00'];
   for (const order of orders(blocks)) expect(codec.toJson(bytes(...order, '00'))).toEqual({ a: [1], b: [2], c: [3, 4], d: [] });
 });
 
 test('an Avro value may mix named branches, bare branches and defaults, and a branch that was tried leaves nothing behind', () => {
   const pets = [record('Cat', { name: 'string', lives: 'int' }), record('Dog', { name: 'string', lives: 'string' }, { name: 'Rex' })];
-  const codec = avro(arrayOf(pets)).codec();
+  const codec = codecOf(avro(arrayOf(pets)));
   const items = [
     { given: { Cat: { name: 'a', lives: 9 } }, hex: '00 0261 12' },
     { given: { name: 'bb', lives: 'c' }, hex: '02 046262 0263' },
@@ -44,8 +48,10 @@ test('an Avro value may mix named branches, bare branches and defaults, and a br
     expect(Buffer.from(codec.fromJson(order.map(({ given }) => given)))).toEqual(bytes('08', ...order.map(({ hex }) => hex), '00'));
 });
 
-const proto = parse(`${P2}message M {
-  repeated int32 n = 1; required bool ok = 2; optional group G = 3 { repeated fixed32 f = 1; } }`).codec();
+const proto = codecOf(
+  parse(`${P2}message M {
+  repeated int32 n = 1; required bool ok = 2; optional group G = 3 { repeated fixed32 f = 1; } }`),
+);
 
 test('a Protobuf message may mix packed and single numbers, groups and unknown fields', () => {
   const fields = [

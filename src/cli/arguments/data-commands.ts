@@ -1,5 +1,6 @@
 /** Defines the `raft`, `log`, `produce`, `consume` and `bench` commands for program.ts. */
 import { type Command, Option } from 'commander';
+import { forms } from '../../values/json/forms.ts';
 import { type Choose, examples } from './choose.ts';
 import * as value from './options.ts';
 import { schemaChoice } from './schema-values.ts';
@@ -98,6 +99,13 @@ const encoding = () =>
     .choices(ENCODINGS)
     .argParser(value.word(ENCODINGS))
     .default('text');
+const form = () =>
+  new Option(
+    '--form <form>',
+    'Spelling of values with a schema; `readable` has dates, times and uuids as text, and bytes in base64 (default: standard)',
+  )
+    .choices(forms)
+    .argParser(value.word(forms));
 const format = (about = 'Format of each line') => new Option('--format <format>', about).choices(FORMATS).argParser(value.word(FORMATS));
 
 export function defineProduce(program: Command, choose: Choose): void {
@@ -118,6 +126,7 @@ export function defineProduce(program: Command, choose: Choose): void {
     )
     .option('--key-schema [which]', 'Like --schema, but for keys and the subject TOPIC-key', schemaChoice)
     .option('--message <name>', 'Message type of the values, for a Protobuf --schema (default: the first)')
+    .addOption(form())
     .addOption(acks())
     .addOption(compression())
     .addOption(encoding())
@@ -165,6 +174,7 @@ export function defineConsume(program: Command, choose: Choose): void {
     .option('--skip-unreadable', 'Steps over batches whose records cannot be decoded, and names them on stderr')
     .option('--rack <name>', 'Reads from replicas in this rack (broker.rack) if they are caught up, otherwise from the leaders')
     .option('--schema', 'Decodes keys and values that refer to a registered schema, and prints them as JSON')
+    .addOption(form())
     .addOption(format().default('value'))
     .addOption(encoding())
     .addHelpText(
@@ -173,7 +183,7 @@ export function defineConsume(program: Command, choose: Choose): void {
         'flotilla consume orders',
         'flotilla consume orders --from beginning --until-end --format json | jq .key',
         'flotilla consume orders --from @-15m --max 100',
-        'flotilla consume orders --schema --until-end',
+        'flotilla consume orders --schema --form readable --until-end',
         'flotilla consume orders --group billing',
         'flotilla consume orders --group nightly --until-end',
         'flotilla consume orders --isolation read_committed --until-end',

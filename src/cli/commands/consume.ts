@@ -12,6 +12,7 @@ import type {
   ReceivedRecord,
   Subscription,
 } from '../../client/index.ts';
+import type { Form } from '../../values/json/forms.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { count } from '../output/format.ts';
 import type { RecordEncoding } from '../records/base64.ts';
@@ -34,6 +35,7 @@ export interface ConsumeOptions {
   readonly isolation?: Isolation;
   readonly rack?: string;
   readonly schema?: boolean;
+  readonly form?: Form;
   readonly skipUnreadable?: boolean;
 }
 
@@ -42,6 +44,7 @@ type Print = (record: ConsumerRecord) => Promise<void> | undefined;
 
 export async function consume(session: Session, topic: string, options: ConsumeOptions): Promise<void> {
   if (options.schema === true && options.encoding === 'base64') throw new UsageError('--schema prints JSON. Leave out --encoding base64.');
+  if (options.form !== undefined && options.schema !== true) throw new UsageError('--form requires --schema.');
   if (options.group !== undefined) {
     await consumeAsMember(session, topic, { ...options, group: options.group });
     return;
@@ -91,7 +94,7 @@ function printer(session: Session, client: Client, options: ConsumeOptions): Pri
   const format = session.json ? 'json' : options.format;
   const toLine = lineFormat({ ...options, format });
   if (options.schema !== true) return (record) => session.out.line(toLine(record));
-  const decoder = new RecordDecoder(session, client.admin.schemas);
+  const decoder = new RecordDecoder(session, client.admin.schemas, options.form);
   return async (record) => session.out.line(decodedLine(format, record, await decoder.decode(record)));
 }
 

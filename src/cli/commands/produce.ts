@@ -69,12 +69,13 @@ function encoding(parse: ToRecord, encode: (record: LineRecord) => LineRecord): 
 }
 
 /** Returns the parts of a record that are read as JSON and encoded with a schema. */
-function jsonPartsOf({ schema, keySchema, message, encoding }: ProduceOptions, format: RecordFormat): string[] {
+function jsonPartsOf({ schema, keySchema, message, form, encoding }: ProduceOptions, format: RecordFormat): string[] {
   const parts = [...(keySchema === undefined ? [] : ['key']), ...(schema === undefined ? [] : ['value'])];
   if (parts.length > 0 && encoding === 'base64') throw new UsageError('A schema needs JSON input. Leave out --encoding base64.');
   if (keySchema !== undefined && format === 'value')
     throw new UsageError('--key-schema needs lines with keys. Use --format key-value or json.');
   if (message !== undefined && schema === undefined) throw new UsageError('--message requires --schema.');
+  if (form !== undefined && parts.length === 0) throw new UsageError('--form requires --schema or --key-schema.');
   return parts;
 }
 

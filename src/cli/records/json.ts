@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { sentenceOf } from '../../base/errors.ts';
 import { formatValue, quoted } from '../../base/format-value.ts';
+import { membersOf } from '../../base/json/text.ts';
 import { nearest } from '../../base/nearest.ts';
 import { asMilliseconds, otherTimeUnit } from '../../base/time-units.ts';
 import type { ConsumerRecord, ProducerRecord } from '../../client/index.ts';
@@ -135,7 +136,7 @@ function bytesOf(text: string, name: string, given: unknown, encoding: RecordEnc
   if (given === undefined || given === null) return null;
   if (typeof given === 'string') return decoded(given, encoding);
   if (encoding === 'base64') throw new Failure(`${quoted(name)} must be base64, not ${formatValue(given)}.`);
-  return Buffer.from(memberText(text, name));
+  return Buffer.from(membersOf(text).get(name) ?? '');
 }
 
 function decoded(text: string, encoding: RecordEncoding): Uint8Array {
@@ -143,37 +144,6 @@ function decoded(text: string, encoding: RecordEncoding): Uint8Array {
   if (!text.isWellFormed())
     throw new Failure(`${quoted(text)} contains a lone surrogate (half of a character), which UTF-8 cannot encode.`);
   return Buffer.from(text);
-}
-
-/** Returns the source text of an object member's value. `json` must be valid. */
-function memberText(json: string, name: string): string {
-  let depth = 0;
-  let label = '';
-  let start: number | undefined;
-  let found = '';
-  for (let at = 0; at < json.length; at++) {
-    const sign = json[at];
-    if (sign === '"') {
-      const end = endOfString(json, at);
-      if (start === undefined) label = json.slice(at, end + 1);
-      at = end;
-    }
-    if (sign === '}' || sign === ']') depth--;
-    if (start === undefined) start = sign === ':' ? at + 1 : undefined;
-    else if (depth === 0 || (depth === 1 && sign === ',')) {
-      if (JSON.parse(label) === name) found = json.slice(start, at).trim();
-      start = undefined;
-    }
-    if (sign === '{' || sign === '[') depth++;
-  }
-  return found;
-}
-
-/** Returns the index of the closing quote of the string that begins at `start`. */
-function endOfString(json: string, start: number): number {
-  let at = start + 1;
-  while (json[at] !== '"') at += json[at] === '\\' ? 2 : 1;
-  return at;
 }
 
 /** Returns undefined to partition by key. A line with an offset comes from `consume`, so its partition only says where the record was. */

@@ -3,6 +3,9 @@ import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { printable } from '../../base/format-value.ts';
 import type { ConsumerRecord, SchemaAdmin } from '../../client/index.ts';
 import { type RecordPart, subjectOf, unframe } from '../../schema/framing.ts';
+import type { ParsedSchema } from '../../schema/types.ts';
+import { converterOf } from '../../values/converters.ts';
+import type { Form } from '../../values/json/forms.ts';
 import { buffer } from '../records/base64.ts';
 import type { DecodedParts } from '../records/json.ts';
 import type { Session } from '../session.ts';
@@ -19,10 +22,12 @@ type Decode = (body: Uint8Array) => string;
 export class RecordDecoder {
   readonly #session: Session;
   readonly #schemas: SchemaAdmin;
+  readonly #form: Form | undefined;
   readonly #known = new Map<number | string, Decode>();
   #notes = 0;
 
-  constructor(session: Session, schemas: SchemaAdmin) {
+  constructor(session: Session, schemas: SchemaAdmin, form: Form | undefined) {
+    this.#form = form;
     this.#session = session;
     this.#schemas = schemas;
   }
@@ -50,17 +55,10 @@ export class RecordDecoder {
     let decode: Decode;
     try {
       const schema = await this.#schemas.byId(name, { ...this.#session.call, subject });
-      const codec = (await parseSchema(this.#session, this.#schemas, schema, subject)).codec();
-      decode = (body) => {
-        const value = codec.toJson(body);
-        // Keep the original JSON text, so that numbers keep their digits.
-        return schema.type === 'JSON'
-          ? buffer(body)
-              .toString()
-              .trim()
-              .replace(/[\r\n\t]/g, '')
-          : JSON.stringify(value);
-      };
+      const parsed = await parseSchema(this.#session, this.#schemas, schema, subject);
+      const converter = await converterOf(parsed);
+      decode = (body) =>
+        parsed.type === 'JSON' ? originalText(parsed, body) : JSON.stringify(converter.toJson(body, { form: this.#form }));
     } catch (error) {
       if (!(error instanceof FlotillaError && ['SCHEMA_NOT_FOUND', 'INVALID_SCHEMA'].includes(error.code))) throw error;
       decode = () => {
@@ -77,4 +75,13 @@ export class RecordDecoder {
     const more = this.#notes === MAX_NOTES ? '\nFurther records that cannot be decoded are not reported.' : '';
     this.#session.note(`The ${part} in ${topic}/${partition} at offset ${offset} is printed undecoded: ${printable(reason)}${more}`);
   }
+}
+
+function originalText(schema: ParsedSchema, body: Uint8Array): string {
+  const mismatch = schema.codec().mismatch(body);
+  if (mismatch !== undefined) throw new FlotillaError('INVALID_RECORD', mismatch);
+  return buffer(body)
+    .toString()
+    .trim()
+    .replace(/[\r\n\t]/g, '');
 }

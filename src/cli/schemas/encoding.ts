@@ -3,6 +3,10 @@ import { isUtf8 } from 'node:buffer';
 import { sentenceOf } from '../../base/errors.ts';
 import type { SchemaAdmin } from '../../client/index.ts';
 import { frame, type RecordPart, subjectOf } from '../../schema/framing.ts';
+import { converterOf } from '../../values/converters.ts';
+import type { ValueError } from '../../values/errors.ts';
+import { parseText } from '../../values/json/format.ts';
+import type { Form } from '../../values/json/forms.ts';
 import type { SchemaChoice } from '../arguments/schema-values.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { buffer } from '../records/base64.ts';
@@ -17,6 +21,7 @@ export interface EncodingOptions {
   readonly schema?: SchemaChoice | true;
   readonly keySchema?: SchemaChoice | true;
   readonly message?: string;
+  readonly form?: Form;
 }
 
 type Encode = (json: Uint8Array) => Uint8Array;
@@ -26,10 +31,10 @@ export async function recordEncoder(
   session: Session,
   schemas: SchemaAdmin,
   topic: string,
-  { schema, keySchema, message }: EncodingOptions,
+  { schema, keySchema, message, form }: EncodingOptions,
 ): Promise<(record: LineRecord) => LineRecord> {
-  const key = keySchema && (await encoderOf(session, schemas, { topic, part: 'key', choice: keySchema }));
-  const value = schema && (await encoderOf(session, schemas, { topic, part: 'value', choice: schema, message }));
+  const key = keySchema && (await encoderOf(session, schemas, { topic, part: 'key', choice: keySchema, form }));
+  const value = schema && (await encoderOf(session, schemas, { topic, part: 'value', choice: schema, message, form }));
   return (record) => ({
     ...record,
     ...(key && record.key && { key: key(record.key) }),
@@ -46,18 +51,20 @@ interface Wanted {
   readonly part: RecordPart;
   readonly choice: SchemaChoice | true;
   readonly message?: string | undefined;
+  readonly form: Form | undefined;
 }
 
-async function encoderOf(session: Session, schemas: SchemaAdmin, { topic, part, choice, message }: Wanted): Promise<Encode> {
+async function encoderOf(session: Session, schemas: SchemaAdmin, { topic, part, choice, message, form }: Wanted): Promise<Encode> {
   const subject = subjectOf(topic, part);
   const found = await schemaOf(session, schemas, subject, choice === true ? { version: 'latest' } : choice);
   if (message !== undefined && found.type !== 'PROTOBUF')
     throw new UsageError(`--message requires a Protobuf schema, but this one is ${found.type}.`);
-  const codec = (await parseSchema(session, schemas, found, subject)).codec();
+  const schema = await parseSchema(session, schemas, found, subject);
+  const converter = await converterOf(schema, message);
   const bodyOf = (json: Uint8Array, value: unknown) => {
-    if (found.type !== 'JSON') return codec.fromJson(value, { message });
-    // Send the original text, so that numbers keep their digits.
-    const mismatch = codec.mismatch(json);
+    if (found.type !== 'JSON') return converter.fromJson(value, form);
+    // Send the original text, as without a schema.
+    const mismatch = schema.codec().mismatch(json);
     if (mismatch !== undefined) throw new Failure(mismatch);
     return json;
   };
@@ -77,15 +84,12 @@ async function schemaOf(session: Session, schemas: SchemaAdmin, subject: string,
   return schemas.register(subject, spec, session.call).catch((error: unknown) => explainRefusal(subject, error));
 }
 
-/** An integer above 2^53 is parsed as a string of digits, which is how the schema formats accept 64-bit integers. */
 function parsed(json: Uint8Array, part: RecordPart): unknown {
   if (!isUtf8(json)) throw new Failure('The line is not UTF-8 text. Save the file as UTF-8.');
-  const text = buffer(json).toString();
-  const keepDigits = (_: string, value: unknown, { source = '' }: { source?: string } = {}) =>
-    /^-?\d{16,20}$/.test(source) && !Number.isSafeInteger(value) ? source : value;
   try {
-    return JSON.parse(text, /\d{16}/.test(text) ? keepDigits : undefined);
+    return parseText(buffer(json).toString());
   } catch (error) {
-    throw new Failure(`The ${part} is not JSON: ${sentenceOf(error)} Write one record per line, and put quotes around strings.`);
+    const reason = (error as ValueError).reason.replace(/^the \w+/, `The ${part}`);
+    throw new Failure(`${sentenceOf(reason)} Write one record per line, and put quotes around strings.`);
   }
 }

@@ -1,5 +1,6 @@
 /** Reads schemas from files in any supported encoding, and pretty-prints them. */
 import { extname } from 'node:path';
+import { indented, isJson } from '../../base/json/text.ts';
 import type { RegisteredSchema, SchemaAdmin, SchemaReference, SchemaType } from '../../client/index.ts';
 import type { ReferenceArgument, TypeWord } from '../arguments/schema-values.ts';
 import { Failure, UsageError } from '../failures.ts';
@@ -52,17 +53,5 @@ function parsed(text: string): unknown {
 
 /** Pretty-prints a schema with one member per line. Numbers keep their digits. */
 export function prettyPrint({ type, schema }: RegisteredSchema): string {
-  if (type === 'PROTOBUF' || parsed(schema) === undefined) return schema.trimEnd();
-  let depth = 0;
-  const newLine = (step: number) => {
-    depth += step;
-    return `\n${'  '.repeat(depth)}`;
-  };
-  return schema.replace(/"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
-    if (token === '{' || token === '[') return token + newLine(1);
-    if (token === '}' || token === ']') return newLine(-1) + token;
-    if (token === ',') return token + newLine(0);
-    if (token === ':') return ': ';
-    return token.startsWith('"') ? token : token.replace(/\s/g, '');
-  });
+  return type === 'PROTOBUF' || !isJson(schema) ? schema.trimEnd() : indented(schema);
 }

@@ -8,9 +8,10 @@
 import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import { optionalPackage } from '../../platform/optional-package.ts';
 import { readStrictly } from '../admin/input.ts';
-import { invalidOption, objectLike } from '../options/values.ts';
+import { invalidOption, objectLike, oneOf } from '../options/values.ts';
 import type { Serde } from '../topics/serdes.ts';
 import { avroSerdeFormat } from './avro.ts';
+import { avscSerdeFormat } from './avsc.ts';
 import { jsonSerdeFormat } from './json-schema.ts';
 import { protobufSerdeFormat } from './protobuf.ts';
 import { ownSchema, type ReferencedSchema, referenceList, registrySerde, type SchemaSerdeOptions, serdeReads } from './serde.ts';
@@ -23,13 +24,21 @@ export interface JsonSchemaOptions extends SchemaSerdeOptions {
 }
 
 export interface AvroOptions extends JsonSchemaOptions {
-  /** The options of avsc's `Type.forSchema`, such as `logicalTypes` and `wrapUnions`. Default: none. */
+  /**
+   * How logical types are read. With `readable`, decimals, dates, times, timestamps and uuids are strings, as people write them. With
+   * `standard`, they are the numbers and Buffers that store them. `send` accepts both in either case. Default: `standard`.
+   */
+  readonly form?: 'standard' | 'readable' | undefined;
+  /**
+   * The options of avsc's `Type.forSchema`. With them, the package `avsc` converts the values, and must be installed. Default: none.
+   * @deprecated Use `form: 'readable'` for logical types.
+   */
   readonly avsc?: object | undefined;
 }
 
 /**
- * Creates an Avro serde. It needs the `avsc` package. Records of older and newer versions are read in the shape of this schema. `T` is not
- * checked against the schema.
+ * Creates an Avro serde. Records of older and newer versions are read in the shape of this schema. Bytes are Buffers, and a long beyond
+ * 2^53 is a bigint. `T` is not checked against the schema.
  *
  * ```ts
  * const orders = defineTopic('orders', { key: string(), value: avro<Order>(orderSchema) });
@@ -39,8 +48,12 @@ export interface AvroOptions extends JsonSchemaOptions {
  */
 export function avro<T = unknown>(schema: string | object, options?: AvroOptions): Serde<T> {
   const typeOptions = (value: unknown, name: string) => objectLike(value, name, '{ logicalTypes }');
-  const read = readStrictly<AvroOptions>('options', options, { ...serdeReads, references: referenceList, avsc: typeOptions });
-  return registrySerde(avroSerdeFormat(optionalPackage('avsc', 'avro()'), ownSchema(schema, read.references), read.avsc), read);
+  const reads = { ...serdeReads, references: referenceList, form: oneOf('standard', 'readable'), avsc: typeOptions };
+  const read = readStrictly<AvroOptions>('options', options, reads);
+  const own = ownSchema(schema, read.references);
+  if (read.avsc === undefined) return registrySerde(avroSerdeFormat(own, read.form ?? 'standard'), read);
+  if (read.form !== undefined) throw invalidOption('options.form', 'left out if options.avsc is given', read.form);
+  return registrySerde(avscSerdeFormat(optionalPackage('avsc', 'The option avsc'), own, read.avsc), read);
 }
 
 /**

@@ -4,7 +4,7 @@ import { useMemo, useState } from 'preact/hooks';
 import { printable } from '../../base/format-value.ts';
 import { count } from '../parts/format.ts';
 import { Button } from '../parts/layout.ts';
-import { tokensOf } from './json-text.ts';
+import { colouredTokens } from './json-colours.ts';
 
 /** The number of characters drawn at first, and added by each click. */
 const STEP = 20_000;
@@ -17,7 +17,9 @@ export function visible(text: string): ComponentChildren {
 }
 
 export function coloured(json: string): ComponentChildren {
-  return tokensOf(json).map(({ kind, text }) => (kind === 'plain' ? visible(text) : h('span', { class: `json-${kind}` }, visible(text))));
+  return colouredTokens(json).map(({ kind, text }) =>
+    kind === 'plain' ? visible(text) : h('span', { class: `json-${kind}` }, visible(text)),
+  );
 }
 
 export function Code({ text, label, isJson = false }: { readonly text: string; readonly label: string; readonly isJson?: boolean }) {

@@ -2,6 +2,7 @@
 import { h } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { printable } from '../../base/format-value.ts';
+import { indented } from '../../base/json/text.ts';
 import { href } from '../frame/address.ts';
 import { useLoad } from '../frame/load.ts';
 import { session } from '../frame/session.ts';
@@ -14,7 +15,6 @@ import { Empty, loaded, Notice } from '../parts/states.ts';
 import { usesOf } from '../schemas/registry.ts';
 import { Code, visible } from './code.ts';
 import { hexDump, toHex } from './hex.ts';
-import { indented } from './json-text.ts';
 import {
   byteLengthOf,
   bytesOf,

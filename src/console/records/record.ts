@@ -1,6 +1,7 @@
 /** Records as the pages hold them. Keys and values stay text, so numbers keep their digits. */
+
+import { membersOf, partsOf } from '../../base/json/text.ts';
 import type { ShownFormat, ShownRecord } from '../../http/api/records/shapes.ts';
-import { membersOf, partsOf } from './json-text.ts';
 
 export const partNames = ['key', 'value'] as const;
 export type PartName = (typeof partNames)[number];

@@ -2,6 +2,7 @@
 import { Fragment, h } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../base/format-value.ts';
+import { membersOf, partsOf } from '../../base/json/text.ts';
 import type { RedrivePreview, RedriveProgress, RedriveResponse } from '../../http/api/records/shapes.ts';
 import { ApiError, api, path, request } from '../frame/api.ts';
 import { afterTyping, useLoad } from '../frame/load.ts';
@@ -11,7 +12,6 @@ import { TextField } from '../parts/fields.ts';
 import { count, plural } from '../parts/format.ts';
 import { loaded, Notice } from '../parts/states.ts';
 import { decodersOf } from './decoders.ts';
-import { membersOf, partsOf } from './json-text.ts';
 import { failureOf, type LoadedRecord, recordOf } from './record.ts';
 import { preview } from './record-table.ts';
 import { filtersOf, isFiltered, startOf, type View } from './view.ts';

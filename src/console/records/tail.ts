@@ -1,12 +1,12 @@
 /** The records of a topic as they are written. */
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { membersOf } from '../../base/json/text.ts';
 import type { TailUpdate } from '../../http/api/records/shapes.ts';
 import { asError } from '../frame/api.ts';
 import { useFeed } from '../frame/live.ts';
 import { changes, type Loading } from '../frame/load.ts';
 import { useStore } from '../frame/store.ts';
 import { decodersOf } from './decoders.ts';
-import { membersOf } from './json-text.ts';
 import { type LoadedRecord, recordsOf } from './record.ts';
 import { filtersOf, type View } from './view.ts';
 

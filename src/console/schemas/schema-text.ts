@@ -1,8 +1,8 @@
 /** Formats schemas for display and cleans up pasted schemas. */
 
 import { quoted } from '../../base/format-value.ts';
+import { indented, isJson } from '../../base/json/text.ts';
 import { lineDiff } from '../../base/line-diff.ts';
-import { indented, isJson } from '../records/json-text.ts';
 
 export type SchemaType = 'AVRO' | 'JSON' | 'PROTOBUF';
 

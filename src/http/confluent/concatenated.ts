@@ -1,8 +1,9 @@
 /** A body of JSON objects that follow each other, with or without white space between them. */
 import { FlotillaError } from '../../base/errors.ts';
+import { endOfString, isEscaped } from '../../base/json/scanner.ts';
 import { HttpError } from '../errors.ts';
 
-const [QUOTE, BACKSLASH, OPEN, CLOSE] = [0x22, 0x5c, 0x7b, 0x7d];
+const [QUOTE, OPEN, CLOSE] = [0x22, 0x7b, 0x7d];
 /** White space, and the bytes of a byte order mark. */
 const BETWEEN = new Set([0x20, 0x09, 0x0a, 0x0d, 0xef, 0xbb, 0xbf]);
 
@@ -13,8 +14,8 @@ class Splitter {
   #held: Buffer[] = [];
   #heldBytes = 0;
   #depth = 0;
-  #isInString = false;
-  #isEscaped = false;
+  /** Set if the last chunk ended inside a string: the position in the next chunk where its scan goes on. */
+  #openString: number | undefined;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
@@ -26,13 +27,18 @@ class Splitter {
 
   /** Adds the objects that end in this chunk to `found`. */
   take(chunk: Buffer, found: Buffer[]): void {
+    if (chunk.length === 0) return;
+    // Each byte is one character. No byte within a longer UTF-8 character means anything to JSON.
+    const text = chunk.toString('latin1');
     let start = 0;
-    for (let at = 0; at < chunk.length; at++) {
+    for (let at = this.#openString === undefined ? 0 : this.#skipString(text, this.#openString); at < chunk.length; at++) {
       const byte = chunk[at] as number;
       if (this.#depth === 0 && byte !== OPEN) {
         if (!BETWEEN.has(byte)) throw notAnObject(byte);
         start = at + 1;
-      } else if (this.#ends(byte)) {
+      } else if (byte === QUOTE) at = this.#skipString(text, at + 1) - 1;
+      else if (byte === OPEN) this.#depth++;
+      else if (byte === CLOSE && --this.#depth === 0) {
         this.#hold(chunk.subarray(start, at + 1));
         found.push(Buffer.concat(this.#held));
         this.#held = [];
@@ -43,13 +49,11 @@ class Splitter {
     if (start < chunk.length) this.#hold(chunk.subarray(start));
   }
 
-  #ends(byte: number): boolean {
-    if (this.#isEscaped) this.#isEscaped = false;
-    else if (byte === QUOTE) this.#isInString = !this.#isInString;
-    else if (this.#isInString) this.#isEscaped = byte === BACKSLASH;
-    else if (byte === OPEN) this.#depth++;
-    else if (byte === CLOSE) return --this.#depth === 0;
-    return false;
+  /** Returns the position after the string, or the end of the text. */
+  #skipString(text: string, from: number): number {
+    const end = endOfString(text, from);
+    this.#openString = end < 0 ? Number(isEscaped(text, text.length, from)) : undefined;
+    return end < 0 ? text.length : end;
   }
 
   #hold(bytes: Buffer): void {

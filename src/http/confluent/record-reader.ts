@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { type RecordPart, subjectOf } from '../../schema/framing.ts';
 import { schemaTypes } from '../../schema/types.ts';
 import { integer, listOf } from '../api/admin/shapes.ts';
-import { type Encode, encoders, schemaEncoder } from '../api/records/encoding.ts';
+import { type Encoder, encoders, schemaEncoder } from '../api/records/encoding.ts';
 import type { Gateway } from '../api/records/gateway.ts';
 import type { Outgoing } from '../api/records/sender.ts';
 import { readTime } from '../api/records/times.ts';
@@ -52,7 +52,7 @@ export interface ReadRecord extends Outgoing {
 }
 
 interface Encoding {
-  readonly encode: Encode;
+  readonly encoder: Encoder;
   readonly report: Omit<PartReport, 'size'>;
 }
 
@@ -70,7 +70,10 @@ export class RecordReader {
   async read(request: ProduceRequest): Promise<ReadRecord> {
     const key = await this.#encode('key', request.key ?? {});
     const value = await this.#encode('value', request.value ?? {});
-    const headers = request.headers.map(({ name, value = null }) => ({ key: name, value: value === null ? null : encoders.base64(value) }));
+    const headers = request.headers.map(({ name, value = null }) => ({
+      key: name,
+      value: value === null ? null : encoders.base64.encode(value),
+    }));
     const { partition_id: partition, timestamp = null } = request;
     return {
       key: key.bytes,
@@ -84,8 +87,8 @@ export class RecordReader {
 
   async #encode(name: RecordPart, { data = null, ...choice }: Part) {
     if (data === null && Object.values(choice).every((field) => field === null)) return { bytes: null, report: undefined };
-    const { encode, report } = await this.#encoding(name, choice);
-    const bytes = data === null ? null : encode(data);
+    const { encoder, report } = await this.#encoding(name, choice);
+    const bytes = data === null ? null : encoder.encode(data);
     return { bytes, report: { ...report, size: bytes?.length ?? 0 } };
   }
 
@@ -94,7 +97,7 @@ export class RecordReader {
     if (type === 'BINARY' || type === 'JSON' || type === 'STRING') {
       const [extra] = Object.entries(ofSchema).find(([, field]) => field !== null) ?? [];
       if (extra !== undefined) throw badRequest(`${name}.${extra} cannot be used with the type ${type}. Remove one of them.`);
-      return { encode: plain[type], report: { type } };
+      return { encoder: plain[type], report: { type } };
     }
     const key = JSON.stringify([name, choice]);
     const encoding = this.#schemas.get(key) ?? (await this.#withSchema(name, choice));
@@ -113,8 +116,8 @@ export class RecordReader {
       throw badRequest(`The strategy ${choice.subject_name_strategy} is not supported. Give ${name}.subject instead.`);
     const subject = given ?? subjectOf(this.#topic, name);
     const { id, version, type } = await this.#findSchema(subject, choice);
-    const encode = await schemaEncoder(this.#gateway, this.#topic, name, { subject, id });
-    return { encode, report: { type: typeNames[type], subject, schema_id: id, schema_version: version } };
+    const encoder = await schemaEncoder(this.#gateway, this.#topic, name, { subject, id });
+    return { encoder, report: { type: typeNames[type], subject, schema_id: id, schema_version: version } };
   }
 
   async #findSchema(subject: string, { type, schema_id: id = null, schema_version, schema = null }: Part) {

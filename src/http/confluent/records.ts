@@ -5,8 +5,8 @@ import { FlotillaError } from '../../base/errors.ts';
 import { listOf } from '../api/admin/shapes.ts';
 import { Content } from '../api/endpoint.ts';
 import { checked } from '../api/input.ts';
-import { MAX_JSON_BYTES, parseExact } from '../api/records/exact-json.ts';
 import { type Gateway, nextTurn, TimeSlice } from '../api/records/gateway.ts';
+import { MAX_JSON_BYTES, parseBody } from '../api/records/json-body.ts';
 import { inRounds, isRefusal, type Outcome, senderOf, sizeOf } from '../api/records/sender.ts';
 import { confluentErrorBody, HttpError } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
@@ -110,7 +110,7 @@ function failureOf(error: FlotillaError): Report {
 
 function requestOf(bytes: Buffer): ProduceRequest {
   if (!isUtf8(bytes)) throw badRequest('The record is not valid UTF-8.');
-  return checked(produceRequest, parseExact(bytes.toString(), 'The record'), 'The record');
+  return checked(produceRequest, parseBody(bytes.toString(), 'The record'), 'The record');
 }
 
 function lines(reports: readonly Report[]): string {
@@ -169,7 +169,7 @@ export const recordEndpoints = [
     }),
     status: 207,
     handle: async (view, request) => {
-      const { entries } = checked(batch, parseExact(await request.exchange.text(MAX_JSON_BYTES), 'The body'), 'The body');
+      const { entries } = checked(batch, parseBody(await request.exchange.text(MAX_JSON_BYTES), 'The body'), 'The body');
       if (new Set(entries.map(({ id }) => id)).size < entries.length) throw badRequest('Two entries have the same id. Give each its own.');
       const reports: Report[] = [];
       for await (const some of new Delivery(view, request, request.input.topic_name).reports(entries, (entry) => entry))

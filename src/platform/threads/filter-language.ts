@@ -7,6 +7,7 @@
 import { type ASTNode, Environment, type ParseResult, serialize } from '@marcbachmann/cel-js';
 import { messageOf } from '../../base/errors.ts';
 import type { FilterJob, FilterResponse } from './filter-messages.ts';
+import { asText, literalOf, parseRecords, registerNumbers } from './filter-numbers.ts';
 
 const MAX_SUM_LENGTH = 1_000_000;
 const REFUSED = new Set(['join', 'split', 'bytes', 'hex', 'base64', 'json']);
@@ -24,18 +25,7 @@ const environment = new Environment({ homogeneousAggregateLiterals: false, enabl
     return sum;
   });
 
-// JSON numbers are doubles, so plain CEL would refuse `value.total * 2`.
-const arithmetic: Readonly<Record<string, (a: number, b: number) => number>> = {
-  '+': (a, b) => a + b,
-  '-': (a, b) => a - b,
-  '*': (a, b) => a * b,
-  '/': (a, b) => a / b,
-  '%': (a, b) => a % b,
-};
-for (const [sign, compute] of Object.entries(arithmetic)) {
-  for (const signature of [`double ${sign} int: double`, `int ${sign} double: double`])
-    environment.registerOperator(signature, (a: number | bigint, b: number | bigint) => compute(Number(a), Number(b)));
-}
+registerNumbers(environment);
 
 interface FilteredRecord {
   readonly key: unknown;
@@ -46,7 +36,7 @@ interface FilteredRecord {
   readonly timestamp: number;
 }
 
-export function runFilter({ expression, records }: FilterJob): FilterResponse {
+export function runFilter({ expression, records, numberMark }: FilterJob): FilterResponse {
   let program: ParseResult;
   try {
     program = compile(expression);
@@ -56,7 +46,7 @@ export function runFilter({ expression, records }: FilterJob): FilterResponse {
   }
   let errors = 0;
   let firstError: string | undefined;
-  const matches = parseRecords(records).map(({ key, value, headers, partition, offset, timestamp }) => {
+  const matches = (parseRecords(records, numberMark) as FilteredRecord[]).map(({ key, value, headers, partition, offset, timestamp }) => {
     const place = { partition: BigInt(partition), offset: BigInt(offset), timestamp: BigInt(timestamp) };
     try {
       const result: unknown = program({ key, value, headers: new Map(headers.map((header) => [header.key, header.value])), ...place });
@@ -76,32 +66,30 @@ function compile(expression: string): ParseResult {
   const { error, type } = program.check();
   if (error !== undefined) throw error;
   if (type !== 'bool' && type !== 'dyn') throw new Error(`It returns ${type}. Write a condition, such as value.total > 100.`);
-  const sums: ASTNode[] = [];
-  const bounded = withBounds(program.ast, sums) as ASTNode;
-  return sums.length === 0 ? program : environment.parse(serialize(bounded));
+  const changed: ASTNode[] = [];
+  const copy = rewritten(program.ast, changed) as ASTNode;
+  return changed.length === 0 ? program : environment.parse(serialize(copy));
 }
 
-/** Copies part of the syntax tree and wraps each sum in `bounded(…)`. Also appends each sum to `sums`. */
-function withBounds(part: unknown, sums: ASTNode[]): unknown {
-  if (Array.isArray(part)) return part.map((each) => withBounds(each, sums));
+/** Copies part of the syntax tree. It wraps each sum in `bounded(…)`, and keeps numbers exact. Appends each such node to `changed`. */
+function rewritten(part: unknown, changed: ASTNode[]): unknown {
+  if (Array.isArray(part)) return part.map((each) => rewritten(each, changed));
   const node = part as ASTNode;
   if (typeof part === 'string') return part;
-  // `serialize` would round fractions.
-  if (node.op === 'value') return { op: 'id', args: node.input.slice(node.start, node.end) };
+  if (node.op === 'value') {
+    // `serialize` would round fractions.
+    const written = node.input.slice(node.start, node.end);
+    const literal = typeof node.args === 'number' ? literalOf(written) : written;
+    if (literal !== written) changed.push(node);
+    return { op: 'id', args: literal };
+  }
   if ((node.op === 'call' || node.op === 'rcall') && REFUSED.has(node.args[0])) throw new Error(`Filters can't use ${node.args[0]}().`);
-  const copy = { op: node.op, args: withBounds(node.args, sums) };
+  const args = rewritten(node.args, changed);
+  const asTexts = asText(node, args as unknown[]);
+  if (node.op === '+' || asTexts !== undefined) changed.push(node);
+  const copy = { op: node.op, args: asTexts ?? args };
   // A call without a name is a pair of parentheses.
-  if (node.op !== '+') return /^[-*/%<>=!&|?]|^in$/.test(node.op) ? { op: 'call', args: ['', [copy]] } : copy;
-  sums.push(node);
-  return { op: 'call', args: ['bounded', [copy]] };
-}
-
-/** An integer that a double cannot represent exactly becomes a CEL int. */
-function parseRecords(text: string): FilteredRecord[] {
-  if (!/[:,[]-?\d{16}/.test(text)) return JSON.parse(text);
-  return JSON.parse(text, (_, value: unknown, { source = '' }: { readonly source?: string } = {}) =>
-    typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d{16,19}$/.test(source) ? BigInt(source) : value,
-  );
+  return /^[-+*/%<>=!&|?]|^in$/.test(node.op) ? { op: 'call', args: [node.op === '+' ? 'bounded' : '', [copy]] } : copy;
 }
 
 function reasonOf(error: unknown): string {

@@ -5,6 +5,8 @@ export interface FilterJob {
   readonly expression: string;
   /** The JSON of a list of `{ key, value, headers: [{ key, value }], partition, offset, timestamp }`. */
   readonly records: string;
+  /** A string that begins with this is a number that a schema declares. Its digits follow. */
+  readonly numberMark: string;
 }
 
 export interface FilterResult {

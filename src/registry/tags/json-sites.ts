@@ -1,5 +1,6 @@
 /** Avro and JSON Schema keep tags in the attribute `confluent:tags`. */
-import { type JsonNode, type JsonObject, parseJson, printJson } from '../../schema/json-text.ts';
+import { type JsonNode, type JsonObject, printJson } from '../../base/json/tree.ts';
+import { parseJson } from '../../schema/json-text.ts';
 import type { Site, Sites } from './sites.ts';
 
 const ATTRIBUTE = 'confluent:tags';

@@ -56,7 +56,8 @@ class Comparison {
     if (writer.kind === 'union') {
       for (const branch of writer.branches) this.#compare({ ...pair, writer: branch });
     } else if (reader.kind === 'union') {
-      const at = this.#branchFor(reader, writer);
+      const at = branchFor(reader, writer);
+      if (at !== reader.positions.get(labelOf(writer))) this.#spend(reader.branches.length / 4);
       const branch = reader.branches[at];
       if (branch !== undefined) this.#compare({ reader: branch, writer, path: `${path}/${at}`, where });
       else
@@ -73,18 +74,6 @@ class Comparison {
       const step = reader.kind === 'array' ? 'items' : 'values';
       this.#queue.push({ reader: reader.element, writer: writer.element, path: `${path}/${step}`, where });
     } else if (isNamed(reader) && isNamed(writer)) this.#named(reader, writer, path);
-  }
-
-  /**
-   * Returns the branch that the reader uses: the one with the same full name, or else the first that matches the type. Returns -1 if there
-   * is none.
-   */
-  #branchFor(union: UnionType, writer: AvroType): number {
-    const exact = union.positions.get(labelOf(writer));
-    if (exact !== undefined && union.branches[exact]?.kind === writer.kind) return exact;
-    this.#spend(union.branches.length / 4);
-    if (!isNamed(writer)) return union.branches.findIndex((branch) => PROMOTIONS[writer.kind]?.includes(branch.kind));
-    return union.branches.findIndex((branch) => branch.kind === writer.kind && isNamed(branch) && namesMatch(branch, writer));
   }
 
   #named(reader: NamedType, writer: NamedType, path: string): void {
@@ -142,6 +131,14 @@ class Comparison {
     if (this.#steps > MAX_STEPS)
       throw new FlotillaError('INVALID_SCHEMA', `Comparing the two schemas takes more than ${MAX_STEPS} steps. Make them smaller.`);
   }
+}
+
+/** Returns the reader's branch with the same full name, or else the first that matches the type. Returns -1 if there is none. */
+export function branchFor(union: UnionType, writer: AvroType): number {
+  const exact = union.positions.get(labelOf(writer));
+  if (exact !== undefined && union.branches[exact]?.kind === writer.kind) return exact;
+  if (!isNamed(writer)) return union.branches.findIndex((branch) => PROMOTIONS[writer.kind]?.includes(branch.kind));
+  return union.branches.findIndex((branch) => branch.kind === writer.kind && isNamed(branch) && namesMatch(branch, writer));
 }
 
 function namesMatch(reader: NamedType, writer: NamedType): boolean {

@@ -1,58 +1,45 @@
 /** Avro as a `SchemaFormat`. */
 import { assert } from '../../base/assert.ts';
-import { FlotillaError } from '../../base/errors.ts';
 import type { Difference, ParsedSchema, SchemaCodec, SchemaFormat } from '../types.ts';
+import { mismatchOf } from './check.ts';
 import { avroDifferences } from './compare.ts';
-import { decode } from './decode.ts';
-import { defaultProblem, encode } from './encode.ts';
+import { defaultProblem } from './defaults.ts';
 import type { AvroType, NamedType } from './model.ts';
 import { type AvroSchema, parseAvro } from './parse.ts';
 import { printAvro } from './print.ts';
 
 export const avroFormat: SchemaFormat = { type: 'AVRO', parse: (source) => new ParsedAvro(parseAvro(source)) };
 
-class ParsedAvro implements ParsedSchema {
+export class ParsedAvro implements ParsedSchema {
   readonly type = 'AVRO';
   readonly canonical: string;
   readonly flaw: string | undefined;
-  readonly #root: AvroType;
+  readonly root: AvroType;
   readonly #imported: ReadonlySet<NamedType>;
   #normalized: string | undefined;
 
   constructor({ root, imported, defaults, nameFlaw }: AvroSchema) {
-    this.#root = root;
+    this.root = root;
     this.#imported = imported;
     this.canonical = printAvro(root, imported);
     this.flaw = nameFlaw ?? defaultProblem(defaults);
   }
 
   get normalized(): string {
-    this.#normalized ??= printAvro(this.#root, this.#imported, true);
+    this.#normalized ??= printAvro(this.root, this.#imported, true);
     return this.#normalized;
   }
 
   formatted(format: string): string | undefined {
-    return format === 'resolved' ? printAvro(this.#root, new Set()) : undefined;
+    return format === 'resolved' ? printAvro(this.root, new Set()) : undefined;
   }
 
   differences(writer: ParsedSchema): readonly Difference[] {
     assert(writer instanceof ParsedAvro, 'an Avro schema is compared with an Avro schema', writer.type);
-    return avroDifferences(this.#root, writer.#root);
+    return avroDifferences(this.root, writer.root);
   }
 
   codec(): SchemaCodec {
-    const root = this.#root;
-    return {
-      mismatch(body) {
-        const result = decode(root, body, false);
-        return 'mismatch' in result ? result.mismatch : undefined;
-      },
-      toJson(body) {
-        const result = decode(root, body, true);
-        if ('mismatch' in result) throw new FlotillaError('INVALID_RECORD', result.mismatch);
-        return result.value;
-      },
-      fromJson: (value) => encode(root, value),
-    };
+    return { mismatch: (body) => mismatchOf(this.root, body) };
   }
 }

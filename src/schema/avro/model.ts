@@ -1,5 +1,5 @@
 /** An Avro schema as a graph: a named type is one object wherever it is used, so a recursive type is a cycle. */
-import type { JsonNode, JsonObject } from '../json-text.ts';
+import type { JsonNode, JsonObject } from '../../base/json/tree.ts';
 
 export const primitives = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const;
 

@@ -1,7 +1,8 @@
 /** Parses an Avro schema and its references into types. */
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
-import { type JsonNode, JsonNumber, type JsonObject, normalizedJson, parseJson, printJson } from '../json-text.ts';
+import { type JsonNode, JsonNumber, type JsonObject, printJson } from '../../base/json/tree.ts';
+import { normalizedJson, parseJson } from '../json-text.ts';
 import { referencedSources, withinReference } from '../references.ts';
 import { MAX_DEPTH, type SchemaSource } from '../types.ts';
 import {

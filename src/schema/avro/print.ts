@@ -1,6 +1,7 @@
 /** Prints an Avro schema. Attributes appear in the order that Confluent's registry uses. */
 import { FlotillaError } from '../../base/errors.ts';
-import { type JsonNode, JsonNumber, type JsonObject, normalizedJson, normalizedMembers, printJson } from '../json-text.ts';
+import { type JsonNode, JsonNumber, type JsonObject, printJson } from '../../base/json/tree.ts';
+import { normalizedJson, normalizedMembers } from '../json-text.ts';
 import { MAX_DEPTH } from '../types.ts';
 import { type AvroType, type Field, isNamed, type Name, type NamedType } from './model.ts';
 

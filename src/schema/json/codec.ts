@@ -1,7 +1,7 @@
 /** The codec for JSON Schema. A body is JSON in UTF-8. */
-import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { sentenceOf } from '../../base/errors.ts';
 import { formatValue, printable, quoted } from '../../base/format-value.ts';
-import { stepText } from '../json-text.ts';
+import { stepText } from '../../base/json/tree.ts';
 import { MAX_DEPTH, type SchemaCodec, type ValueIssue } from '../types.ts';
 import type { Schema } from './model.ts';
 import { issuesOf, Undecided } from './validate.ts';
@@ -13,27 +13,18 @@ const STEPS_PER_BYTE = 100;
 const MAX_STEPS = 2_000_000;
 
 const decoder = new TextDecoder('utf-8', { fatal: true });
-const encoder = new TextEncoder();
-
-interface Checked {
-  readonly value?: unknown;
-  readonly text?: string;
-  readonly issues: readonly ValueIssue[];
-}
 
 export function jsonCodec(schema: Schema): SchemaCodec {
   return {
     mismatch(body) {
-      const [issue] = checkBody(schema, body).issues;
+      const [issue] = checkBody(schema, body);
       return issue && described(issue);
     },
-    toJson: (body) => accepted(checkBody(schema, body)).value,
-    fromJson: (value) => encoder.encode(accepted(checkValue(schema, value, 1)).text),
-    issues: (value) => checkValue(schema, value, MAX_ISSUES).issues,
+    issues: (value) => checkValue(schema, value, MAX_ISSUES),
   };
 }
 
-function checkBody(schema: Schema, body: Uint8Array): Checked {
+function checkBody(schema: Schema, body: Uint8Array): readonly ValueIssue[] {
   let text: string;
   try {
     text = decoder.decode(body);
@@ -44,7 +35,7 @@ function checkBody(schema: Schema, body: Uint8Array): Checked {
 }
 
 /** Checks the text that a reader would get, in which a Date is a string and an undefined property is absent. */
-function checkValue(schema: Schema, value: unknown, maxIssues: number): Checked {
+function checkValue(schema: Schema, value: unknown, maxIssues: number): readonly ValueIssue[] {
   let text: string | undefined;
   try {
     text = JSON.stringify(value, refuseLoss);
@@ -62,7 +53,7 @@ function refuseLoss(key: string, value: unknown): unknown {
   return value;
 }
 
-function checkText(schema: Schema, text: string, maxIssues: number): Checked {
+function checkText(schema: Schema, text: string, maxIssues: number): readonly ValueIssue[] {
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -74,7 +65,7 @@ function checkText(schema: Schema, text: string, maxIssues: number): Checked {
   const spendOnPattern = meterOf(2 * ceiling, "against its schema's patterns");
   try {
     checkBounds(value, 0);
-    return { value, text, issues: issuesOf(schema, value, maxIssues, { spend, spendOnPattern }) };
+    return issuesOf(schema, value, maxIssues, { spend, spendOnPattern });
   } catch (error) {
     if (!(error instanceof Undecided)) throw error;
     return refused(error.message);
@@ -96,14 +87,8 @@ function checkBounds(value: unknown, depth: number): void {
   for (const member of Array.isArray(value) ? value : Object.values(value)) checkBounds(member, depth + 1);
 }
 
-function refused(message: string): Checked {
-  return { issues: [{ path: [], message }] };
-}
-
-function accepted(checked: Checked): Checked {
-  const [issue] = checked.issues;
-  if (issue !== undefined) throw new FlotillaError('INVALID_RECORD', described(issue));
-  return checked;
+function refused(message: string): readonly ValueIssue[] {
+  return [{ path: [], message }];
 }
 
 function described({ path, message }: ValueIssue): string {

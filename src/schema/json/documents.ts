@@ -2,7 +2,8 @@
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
-import { type JsonNode, type JsonObject, parseJson } from '../json-text.ts';
+import type { JsonNode, JsonObject } from '../../base/json/tree.ts';
+import { parseJson } from '../json-text.ts';
 import { referencedSources, withinReference } from '../references.ts';
 import { MAX_DEPTH, type SchemaSource } from '../types.ts';
 

@@ -1,7 +1,7 @@
 /** Builds the graph of schemas from the documents. As in Confluent's registry, only the parts reachable from the root are read. */
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
-import { type JsonNode, JsonNumber, type JsonObject, plainOf, printJson } from '../json-text.ts';
+import { type JsonNode, JsonNumber, type JsonObject, plainOf, printJson } from '../../base/json/tree.ts';
 import { MAX_DEPTH } from '../types.ts';
 import { type Documents, type Draft, pointerStep } from './documents.ts';
 import { ANY_TYPE, conditionalsOf, conjunctsOf, EVERYTHING, LIMITS, type Limit, NOTHING, type Schema, TYPES } from './model.ts';

@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
-import { normalizedJson, parseJson, printJson } from '../json-text.ts';
+import { printJson } from '../../base/json/tree.ts';
+import { normalizedJson, parseJson } from '../json-text.ts';
 import type { CompareOptions, Difference, ParsedSchema, SchemaCodec, SchemaSource } from '../types.ts';
 import { jsonCodec } from './codec.ts';
 import { jsonDifferences } from './compare/comparison.ts';
@@ -12,7 +13,7 @@ export class ParsedJsonSchema implements ParsedSchema {
   readonly type = 'JSON';
   readonly canonical: string;
   readonly flaw: string | undefined;
-  readonly #root: Schema;
+  readonly root: Schema;
   readonly #patterns: Patterns;
   #normalized: string | undefined;
   #codec: SchemaCodec | undefined;
@@ -20,7 +21,7 @@ export class ParsedJsonSchema implements ParsedSchema {
   constructor(source: SchemaSource, re2: LoadRe2) {
     this.#patterns = new Patterns(re2);
     const documents = new Documents(source);
-    this.#root = parseSchema(documents, this.#patterns);
+    this.root = parseSchema(documents, this.#patterns);
     this.canonical = printJson(documents.root);
     this.flaw = this.#patterns.flaw();
   }
@@ -36,12 +37,12 @@ export class ParsedJsonSchema implements ParsedSchema {
 
   differences(writer: ParsedSchema, options?: CompareOptions): readonly Difference[] {
     assert(writer instanceof ParsedJsonSchema, 'a JSON Schema is compared with a JSON Schema', writer.type);
-    return jsonDifferences(this.#root, writer.#root, options?.isLenient ? 'lenient' : 'strict');
+    return jsonDifferences(this.root, writer.root, options?.isLenient ? 'lenient' : 'strict');
   }
 
   codec(): SchemaCodec {
     if (this.#codec === undefined) this.#patterns.compileAll();
-    this.#codec ??= jsonCodec(this.#root);
+    this.#codec ??= jsonCodec(this.root);
     return this.#codec;
   }
 }

@@ -1,10 +1,8 @@
-/** Checks the bodies of records, and turns them into Protobuf's JSON form and back. */
+/** Checks the bodies of records, and finds the message that each holds. */
 import type { DescFile, DescMessage, Registry } from '@bufbuild/protobuf';
-import { concat } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import type { SchemaCodec } from '../types.ts';
-import { decodeJson, encodeJson } from './json.ts';
 import { indexesOf, nestedAt, readIndexes, writeIndexes } from './message-indexes.ts';
 import { checkWire } from './wire-check.ts';
 
@@ -14,42 +12,32 @@ interface Body {
 }
 
 export class ProtobufCodec implements SchemaCodec {
-  readonly #registry: Registry;
+  readonly registry: Registry;
   readonly #file: DescFile;
 
   constructor(registry: Registry, file: DescFile) {
-    this.#registry = registry;
+    this.registry = registry;
     this.#file = file;
   }
 
   mismatch(body: Uint8Array): string | undefined {
     const split = this.#split(body);
-    return typeof split === 'string' ? split : checkWire(this.#registry, split.message, split.bytes).mismatch;
-  }
-
-  toJson(body: Uint8Array): unknown {
-    const { message, bytes } = this.#mustSplit(body);
-    return decodeJson(this.#registry, message, bytes);
-  }
-
-  fromJson(value: unknown, options: { readonly message?: string | undefined } = {}): Uint8Array {
-    const message = this.#named(options.message);
-    return concat([writeIndexes(indexesOf(message)), encodeJson(this.#registry, message, value)]);
+    return typeof split === 'string' ? split : checkWire(this.registry, split.message, split.bytes).mismatch;
   }
 
   messageOf(body: Uint8Array): string {
-    return this.#mustSplit(body).message.typeName;
+    return this.open(body).message.typeName;
   }
 
   prefixOf(message: string | undefined): Uint8Array {
-    return writeIndexes(indexesOf(this.#named(message)));
+    return writeIndexes(indexesOf(this.messageNamed(message)));
   }
 
-  /** Finds a message by its full name, or by its name within the package. */
-  #named(name: string | undefined): DescMessage {
+  /** Finds a message by its full name, or by its name within the package. Default: the first. Throws INVALID_RECORD. */
+  messageNamed(name: string | undefined): DescMessage {
     const { messages, proto } = this.#file;
     const candidates =
-      name === undefined ? messages : [name.replace(/^\./, ''), `${proto.package}.${name}`].map((each) => this.#registry.getMessage(each));
+      name === undefined ? messages : [name.replace(/^\./, ''), `${proto.package}.${name}`].map((each) => this.registry.getMessage(each));
     const found = candidates.find((message) => message?.file === this.#file);
     if (found !== undefined) return found;
     const some = messages.slice(0, 10).map(({ typeName }) => typeName);
@@ -58,7 +46,8 @@ export class ProtobufCodec implements SchemaCodec {
     throw new FlotillaError('INVALID_RECORD', reason);
   }
 
-  #mustSplit(body: Uint8Array): Body {
+  /** Splits off the message indexes. Throws INVALID_RECORD. */
+  open(body: Uint8Array): Body {
     const split = this.#split(body);
     if (typeof split === 'string') throw new FlotillaError('INVALID_RECORD', split);
     return split;
@@ -77,6 +66,6 @@ export class ProtobufCodec implements SchemaCodec {
 
   #nested(parent: DescMessage, index: number): DescMessage | undefined {
     const proto = nestedAt(parent.proto, index);
-    return proto && this.#registry.getMessage(`${parent.typeName}.${proto.name}`);
+    return proto && this.registry.getMessage(`${parent.typeName}.${proto.name}`);
   }
 }

@@ -4,7 +4,7 @@ import { base64Encode } from '@bufbuild/protobuf/wire';
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { assert, must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import type { Difference, ParsedSchema, SchemaCodec, SchemaFormat, SchemaSource } from '../types.ts';
+import type { Difference, ParsedSchema, SchemaFormat, SchemaSource } from '../types.ts';
 import { ProtobufCodec } from './codec.ts';
 import { type Compiled, compile } from './compile.ts';
 import { differencesOf } from './differences.ts';
@@ -13,13 +13,13 @@ import { invalidSchema } from './proto-file.ts';
 
 export const protobufFormat: SchemaFormat = { type: 'PROTOBUF', parse: (source) => new ProtobufSchema(source) };
 
-class ProtobufSchema implements ParsedSchema {
+export class ProtobufSchema implements ParsedSchema {
   readonly type = 'PROTOBUF';
   readonly canonical: string;
   readonly #compiled: Compiled;
   readonly #texts = new Map<string, string>();
   #types: { readonly registry: FileRegistry; readonly file: DescFile } | undefined;
-  #codec: SchemaCodec | undefined;
+  #codec: ProtobufCodec | undefined;
 
   constructor(source: SchemaSource) {
     const given = compile(source);
@@ -42,7 +42,7 @@ class ProtobufSchema implements ParsedSchema {
     return differencesOf(this.#load().file, writer.#load().file);
   }
 
-  codec(): SchemaCodec {
+  codec(): ProtobufCodec {
     this.#codec ??= new ProtobufCodec(this.#load().registry, this.#load().file);
     return this.#codec;
   }

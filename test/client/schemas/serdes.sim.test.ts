@@ -96,7 +96,7 @@ describe('avro', () => {
 
   test('names the invalid field, before anything is registered', async () => {
     const name = await newTopic();
-    await expect(send(name, avro(v2), { id: 'a', totl: 3 })).rejects.toThrow('shop.Order has no field totl (its fields are id, total)');
+    await expect(send(name, avro(v2), { id: 'a', totl: 3 })).rejects.toThrow('totl: record shop.Order has no such field, only id, total');
     await expect(send(name, avro(v2), { id: 7 })).rejects.toMatchObject({ issues: [{ path: ['id'] }] });
     await expect(send(name, avro(v2), null)).rejects.toThrow('nullable()');
     await expect(send(`${name}-typo`, avro(v1), { id: 'a' })).rejects.toMatchObject({ code: 'UNKNOWN_TOPIC_OR_PARTITION' });
@@ -142,6 +142,30 @@ describe('avro', () => {
     expect(await values(name, avro([a, b, 'null']))).toEqual([{ 'b.Order': { id: 'x' } }]);
     await send(moved, avro(a!), { id: 'y' });
     expect(await values(moved, avro(b!))).toEqual([{ id: 'y' }]);
+  });
+
+  test('writes decimals, dates and large longs as people write them, and reads them in the chosen form', async () => {
+    const name = await newTopic();
+    const price = { type: 'bytes', logicalType: 'decimal', precision: 38, scale: 2 };
+    const at = { type: 'long', logicalType: 'timestamp-micros' };
+    const schema = order({ name: 'price', type: price }, { name: 'at', type: at }, { name: 'n', type: ['null', 'string', 'long'] });
+    const readable = { price: '10.67', at: '2026-01-31T12:00:00.250Z', n: 1766750400123456789n };
+    const standard = { price: Buffer.of(4, 0x2b), at: 1769860800250000, n: readable.n };
+    for (const value of [readable, standard, { ...standard, price: 10.67, at: new Date(readable.at) }])
+      await send(name, avro(schema), value);
+    expect(await values(name, avro(schema))).toEqual([standard, standard, standard]);
+    expect(await values(name, avro(schema, { form: 'readable' }))).toEqual([readable, readable, readable]);
+    await expect(send(name, avro(schema), { ...readable, price: '10.675' })).rejects.toMatchObject({ issues: [{ path: ['price'] }] });
+  });
+
+  test("still converts with avsc if it is given avsc's options", async () => {
+    const name = await newTopic();
+    const schema = order({ name: 'id', type: ['null', 'string'] });
+    const wrapped = avro(schema, { avsc: { wrapUnions: true } });
+    await send(name, wrapped, { id: { string: 'a' } });
+    expect([await values(name, wrapped), await values(name, avro(schema))]).toEqual([[{ id: { string: 'a' } }], [{ id: 'a' }]]);
+    await expect(send(name, wrapped, { id: null, di: 1 })).rejects.toThrow('shop.Order has no field di (its fields are id)');
+    expect(() => avro(schema, { avsc: {}, form: 'readable' })).toThrow('left out if options.avsc is given');
   });
 
   test('explains invalid arguments', () => {

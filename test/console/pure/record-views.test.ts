@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { compact, indented, partsOf } from '../../../src/base/json/text.ts';
 import { fromHex, hexDump, toHex } from '../../../src/console/records/hex.ts';
-import { compact, indented, partsOf, tokensOf } from '../../../src/console/records/json-text.ts';
+import { colouredTokens } from '../../../src/console/records/json-colours.ts';
 import { SEED } from '../../seeds.ts';
 
 const runs = { seed: SEED, numRuns: 50 };
@@ -28,12 +29,12 @@ describe('JSON as text', () => {
   test('the tokens of any text, cut anywhere, add up to it', () => {
     fc.assert(
       fc.property(fc.oneof(fc.json(), fc.string()), fc.nat(60), (text, end) => {
-        const tokens = tokensOf(text.slice(0, end));
+        const tokens = colouredTokens(text.slice(0, end));
         expect(tokens.map((token) => token.text).join('')).toBe(text.slice(0, end));
       }),
       runs,
     );
-    expect(tokensOf('{"a":["b",1,null]}').flatMap(({ kind }) => (kind === 'plain' ? [] : [kind]))).toEqual([
+    expect(colouredTokens('{"a":["b",1,null]}').flatMap(({ kind }) => (kind === 'plain' ? [] : [kind]))).toEqual([
       'name',
       'string',
       'number',

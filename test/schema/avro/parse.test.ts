@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { avroFormat } from '../../../src/schema/avro/format.ts';
 import { MAX_DEPTH, MAX_SCHEMA_LENGTH } from '../../../src/schema/types.ts';
+import { converting } from '../../values/converting.ts';
 import { nested, refusal, sourceOf, textSource, times } from '../written.ts';
 import { avro, enumOf, record } from './schemas.ts';
 
@@ -44,7 +45,7 @@ describe('the texts of an Avro schema', () => {
     const schema = fromText(text);
     expect(schema.canonical).toBe(text);
     expect(schema.normalized).toContain('9223372036854775807');
-    expect(schema.codec().toJson(schema.codec().fromJson({}))).toEqual({ a: '9223372036854775807' });
+    expect(converting(schema).toJson(converting(schema).fromJson({}))).toEqual({ a: '9223372036854775807' });
   });
 
   test('the order of properties and aliases changes the canonical text, and not the normalized one', () => {

@@ -1,9 +1,13 @@
 /** Random schemas and values, with avsc as the reference. */
+
 import avsc from 'avsc';
 import { describe, expect, test } from 'vitest';
 import { hex } from '../../../src/base/bytes.ts';
+import { avroSerdeFormat } from '../../../src/client/schemas/avro.ts';
+import { ownSchema } from '../../../src/client/schemas/serde.ts';
 import { SeededRandom } from '../../../src/testing/world/random.ts';
-import { SOME_SEEDS, times } from '../written.ts';
+import { converting } from '../../values/converting.ts';
+import { refusal, SOME_SEEDS, times } from '../written.ts';
 import { arrayOf, avro, enumOf, fixedOf, mapOf, record } from './schemas.ts';
 
 const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'];
@@ -68,6 +72,16 @@ function sampleOf(schema: unknown, random: SeededRandom): unknown {
 
 const typeOf = (schema: unknown) => avsc.Type.forSchema(schema as avsc.Schema, { wrapUnions: true });
 
+function hasAlikeBranches(schema: unknown): boolean {
+  if (typeof schema !== 'object' || schema === null) return false;
+  const count = (kinds: string) => (Array.isArray(schema) ? schema.filter((each) => kinds.split(' ').includes(each)).length : 0);
+  return count('int long float double') > 1 || count('bytes string') > 1 || Object.values(schema).some(hasAlikeBranches);
+}
+
+/** Buffers, maps and records become plain JSON. */
+const plain = (value: unknown) => JSON.parse(JSON.stringify(value));
+const sdk = (schema: unknown) => avroSerdeFormat(ownSchema(JSON.stringify(schema)), 'standard');
+
 describe.each(SOME_SEEDS)('random Avro, seed %i', (seed) => {
   test('what avsc writes goes to JSON and back to the same bytes, and a damaged body is read or refused', () => {
     const random = new SeededRandom(seed);
@@ -75,7 +89,7 @@ describe.each(SOME_SEEDS)('random Avro, seed %i', (seed) => {
       const schema = schemaOf(random.fork(), undefined);
       const [parsed, type] = [avro(schema), typeOf(schema)];
       expect(avro(JSON.parse(parsed.normalized)).canonical).toBe(parsed.canonical);
-      const codec = parsed.codec();
+      const codec = { ...parsed.codec(), ...converting(parsed) };
       const value = sampleOf(schema, random);
       const body = type.toBuffer(value);
       expect(hex(codec.fromJson(JSON.parse(JSON.stringify(codec.toJson(body))))), parsed.canonical).toBe(hex(body));
@@ -83,6 +97,41 @@ describe.each(SOME_SEEDS)('random Avro, seed %i', (seed) => {
       body[random.below(body.length)] = random.below(256);
       if (codec.mismatch(body) === undefined) expect(codec.toJson(codec.fromJson(codec.toJson(body)))).toEqual(codec.toJson(body));
     }
+  });
+
+  test("the SDK's values and bytes are those of avsc without options", () => {
+    const random = new SeededRandom(seed);
+    for (let round = 0; round < 60; round++) {
+      const schema = schemaOf(random.fork(), undefined);
+      const body = typeOf(schema).toBuffer(sampleOf(schema, random));
+      const theirs = avsc.Type.forSchema(schema as avsc.Schema).fromBuffer(body);
+      const format = sdk(schema);
+      expect(plain(format.reader(format.own)(body)), JSON.stringify(schema)).toEqual(plain(theirs));
+      expect(hex(format.encode(theirs)), JSON.stringify(schema)).toBe(hex(body));
+    }
+  });
+
+  test("another version's bytes are read as a value that avsc would read too", () => {
+    const random = new SeededRandom(seed);
+    let compared = 0;
+    for (let round = 0; round < 150; round++) {
+      const shape = random.uint32();
+      const [writer, reader] = times(2, () => schemaOf(new SeededRandom(shape), random));
+      if (avro(reader).differences(avro(writer)).length > 0) continue;
+      const body = typeOf(writer).toBuffer(sampleOf(writer, random));
+      const format = sdk(reader);
+      const read = () => format.reader(sdk(writer).own)(body);
+      // Random bytes are seldom text.
+      if (refusal(read).includes('not UTF-8')) continue;
+      const ours = typeOf(reader).fromBuffer(Buffer.from(format.encode(read())));
+      // avsc takes the first branch that can read a value, where Avro prefers the one with the same type.
+      if (hasAlikeBranches(reader)) continue;
+      const readerType = typeOf(reader);
+      const theirs = readerType.fromBuffer(body, readerType.createResolver(typeOf(writer)));
+      expect(hex(typeOf(reader).toBuffer(ours)), JSON.stringify({ writer, reader })).toBe(hex(readerType.toBuffer(theirs)));
+      compared++;
+    }
+    expect(compared).toBeGreaterThan(10);
   });
 
   test('a reader reads what the writer writes if, and only if, it has no differences', () => {

@@ -65,8 +65,8 @@ describe('a JSON value', () => {
       { path: ['lines', 2], message: `'a' (a string) fits none of the 2 branches of "oneOf"` },
       { path: ['totl'], message: 'the schema does not allow it' },
     ]);
-    expect(refusal(() => codec.fromJson(value))).toBe('INVALID_RECORD: $.id: the property is required.');
-    expect(refusal(() => codec.toJson(bodyOf({ ...value, id: '' })))).toBe('INVALID_RECORD: $.lines[1].count: expected at least 1, got 0.');
+    expect(codec.mismatch(bodyOf(value))).toBe('$.id: the property is required.');
+    expect(codec.mismatch(bodyOf({ ...value, id: '' }))).toBe('$.lines[1].count: expected at least 1, got 0.');
     expect(
       json({ items: false })
         .codec()
@@ -76,11 +76,11 @@ describe('a JSON value', () => {
 
   test('is checked as it will be written', () => {
     const codec = json(closed({ at: { ...STRING, format: 'date-time' } })).codec();
-    expect(codec.toJson(codec.fromJson({ at: new Date(0), other: undefined }))).toEqual({ at: '1970-01-01T00:00:00.000Z' });
+    expect(codec.issues?.({ at: new Date(0), other: undefined })).toEqual([]);
     const circle: unknown[] = [];
     circle.push(circle);
     for (const value of [undefined, { a: Number.NaN }, 1n, new Map(), circle])
-      expect(refusal(() => json(true).codec().fromJson(value))).toContain('INVALID_RECORD: $: the value is not JSON');
+      expect(json(true).codec().issues?.(value)).toEqual([{ path: [], message: expect.stringContaining('the value is not JSON') }]);
   });
 
   test.each([

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { MAX_SCHEMA_LENGTH, type SchemaSource } from '../../../src/schema/types.ts';
+import { converting } from '../../values/converting.ts';
 import { P2, P3, parse, refusal, source } from './schemas.ts';
 
 const times = (count: number, part: (at: number) => string) => Array.from({ length: count }, (_, at) => part(at)).join('');
@@ -26,7 +27,7 @@ test.each([
 
 test('messages may be 100 levels deep', () => {
   const schema = parse(`${'message M {'.repeat(100)}${'}'.repeat(100)}`);
-  expect(schema.codec().fromJson({}, { message: `${'M.'.repeat(99)}M` })).toHaveLength(102);
+  expect(converting(schema, `${'M.'.repeat(99)}M`).fromJson({})).toHaveLength(102);
 });
 
 test('a schema whose full names would make it too long is its own normalized text', () => {
@@ -40,15 +41,15 @@ test('a wide message is compared and checked, and JSON of very many of them is r
   expect(schema.differences(wide('float'))).toHaveLength(2_000);
   const body = Buffer.from(`00${'0a00'.repeat(100_000)}`, 'hex');
   expect(schema.codec().mismatch(body)).toBeUndefined();
-  expect(refusal(() => schema.codec().toJson(body))).toContain('too large for JSON');
-  expect(refusal(() => schema.codec().fromJson({ all: Array(1_000).fill({}) }))).toContain('too large for JSON');
+  expect(refusal(() => converting(schema).toJson(body))).toContain('too large for JSON');
+  expect(refusal(() => converting(schema).fromJson({ all: Array(1_000).fill({}) }))).toContain('too large for JSON');
 });
 
 test('a long chain of types is compared and checked, and has no JSON form', () => {
   const schema = parse(`${P3}${times(600, (at) => `message M${at} { M${at + 1} next = 1; }`)} message M600 {}`);
   expect(schema.differences(schema)).toEqual([]);
   expect(schema.codec().mismatch(Uint8Array.of(0, 10, 0))).toBeUndefined();
-  expect(refusal(() => schema.codec().toJson(Uint8Array.of(0)))).toContain('500 types in a row');
+  expect(refusal(() => converting(schema).toJson(Uint8Array.of(0)))).toContain('500 types in a row');
 });
 
 function diamonds(levels: number): Record<string, SchemaSource> {

@@ -2,19 +2,22 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { indexesOf, readIndexes, writeIndexes } from '../../../src/schema/protobuf/message-indexes.ts';
 import { SEED } from '../../seeds.ts';
+import { converting } from '../../values/converting.ts';
 import { loaded, P2, P3, parse, RUNS, refusal } from './schemas.ts';
 
 const bytes = (hex: string) => Uint8Array.from(Buffer.from(hex.replaceAll(' ', ''), 'hex'));
 const options = { seed: SEED, numRuns: RUNS };
 
-const codec = parse(`${P3}package shop;
+const shop = parse(`${P3}package shop;
   import "google/protobuf/any.proto"; import "google/protobuf/struct.proto"; import "google/protobuf/timestamp.proto";
   message Order {
     string id = 1; repeated Line order_lines = 2; repeated fixed32 codes = 3; map<string, Line> by_name = 4; int64 total = 5; bytes raw = 6;
     google.protobuf.Timestamp at = 7; google.protobuf.Any extra = 8; Order next = 9; google.protobuf.Struct free = 10; double ratio = 11;
     message Line { uint32 unit_count = 1; string note = 2; }
   }
-  message Other { bool ok = 1; }`).codec();
+  message Other { bool ok = 1; }`);
+const codec = shop.codec();
+const converter = converting(shop);
 
 describe('message indexes', () => {
   test('are zigzag varints after their count, and [0] is one byte', () => {
@@ -40,9 +43,9 @@ describe('message indexes', () => {
       'shop.Order.Line',
     ]);
     for (const message of ['shop.Order.Line', '.shop.Order.Line', 'Order.Line'])
-      expect(codec.fromJson({}, { message })).toEqual(bytes('04 00 00'));
-    expect(refusal(() => codec.fromJson({}, { message: 'google.protobuf.Any' }))).toContain('It has shop.Order, shop.Other');
-    expect(refusal(() => parse('enum E { A = 0; }').codec().fromJson({}))).toBe('INVALID_RECORD: The schema has no message.');
+      expect(converting(shop, message).fromJson({})).toEqual(bytes('04 00 00'));
+    expect(refusal(() => converting(shop, 'google.protobuf.Any').fromJson({}))).toContain('It has shop.Order, shop.Other');
+    expect(refusal(() => converting(parse('enum E { A = 0; }')).fromJson({}))).toBe('INVALID_RECORD: The schema has no message.');
   });
 
   test('count the entry of a map, but are understood from a client that does not', () => {
@@ -62,7 +65,7 @@ describe('a body', () => {
     ['with a negative number', '00 28 ffffffffffffffffff01'],
   ])('fits %s', (_, hex) => {
     expect(codec.mismatch(bytes(hex))).toBeUndefined();
-    expect(refusal(() => codec.toJson(bytes(hex)))).toBe('accepted');
+    expect(refusal(() => converter.toJson(bytes(hex)))).toBe('accepted');
   });
 
   test.each([
@@ -85,17 +88,17 @@ describe('a body', () => {
     [`00 ${'7b'.repeat(100_000)}`, 'more than 100 levels'],
   ])('does not fit (%#)', (hex, reason) => {
     expect(codec.mismatch(bytes(hex))).toContain(reason);
-    expect(refusal(() => codec.toJson(bytes(hex)))).toBe(`INVALID_RECORD: ${codec.mismatch(bytes(hex))}`);
+    expect(refusal(() => converter.toJson(bytes(hex)))).toBe(`INVALID_RECORD: ${codec.mismatch(bytes(hex))}`);
   });
 
   test('of proto2 has its required fields, groups and extensions checked', () => {
     const legacy = parse(`${P2}message M { required int32 a = 1; optional group G = 2 { required bool b = 1; } extensions 3; }
-      extend M { optional int32 more = 3; }`).codec();
-    expect(legacy.toJson(bytes('00 0801 13 0801 14 1805'))).toEqual({ a: 1, g: { b: true }, '[more]': 5 });
-    expect(legacy.mismatch(bytes('00'))).toBe('M: the required field a is missing.');
-    expect(legacy.mismatch(bytes('00 0801 13 14'))).toBe('M.g: the required field b is missing.');
-    expect(legacy.mismatch(bytes('00 0801 1a00'))).toContain('M.more: expected a varint');
-    expect(refusal(() => legacy.fromJson({ a: 1, g: {} }))).toBe('INVALID_RECORD: M.g: the required field b is missing.');
+      extend M { optional int32 more = 3; }`);
+    expect(converting(legacy).toJson(bytes('00 0801 13 0801 14 1805'))).toEqual({ a: 1, g: { b: true }, '[more]': 5 });
+    expect(legacy.codec().mismatch(bytes('00'))).toBe('M: the required field a is missing.');
+    expect(legacy.codec().mismatch(bytes('00 0801 13 14'))).toBe('M.g: the required field b is missing.');
+    expect(legacy.codec().mismatch(bytes('00 0801 1a00'))).toContain('M.more: expected a varint');
+    expect(refusal(() => converting(legacy).fromJson({ a: 1, g: {} }))).toBe('INVALID_RECORD: M.g: the required field b is missing.');
   });
 });
 
@@ -116,24 +119,24 @@ describe('JSON', () => {
 
   test('goes to bytes and back', () => {
     const property = fc.property(order, (value) => {
-      expect(JSON.parse(JSON.stringify(codec.toJson(codec.fromJson(value))))).toEqual(value);
+      expect(JSON.parse(JSON.stringify(converter.toJson(converter.fromJson(value))))).toEqual(value);
     });
     fc.assert(property, options);
   });
 
   test('of a damaged body is a value or INVALID_RECORD, and the library reads whatever fits', () => {
     const property = fc.property(order, fc.nat(), fc.nat(255), ({ at: _, extra: __, free: ___, ...value }, at, byte) => {
-      const whole = codec.fromJson(value);
+      const whole = converter.fromJson(value);
       const body = whole.with(at % whole.length, byte);
       const mismatch = codec.mismatch(body);
       const expected = mismatch === undefined ? /^accepted|no JSON form: cannot encode message google/ : /^INVALID_RECORD/;
-      expect(refusal(() => codec.toJson(body))).toMatch(expected);
+      expect(refusal(() => converter.toJson(body))).toMatch(expected);
     });
     fc.assert(property, options);
   });
 
   test('may use the names of the .proto file', () => {
-    expect(codec.fromJson({ order_lines: [{ unit_count: 1 }] })).toEqual(bytes('00 1202 0801'));
+    expect(converter.fromJson({ order_lines: [{ unit_count: 1 }] })).toEqual(bytes('00 1202 0801'));
   });
 
   const nested = (key: string, depth: number): unknown => (depth === 0 ? {} : { [key]: nested(key, depth - 1) });
@@ -149,12 +152,12 @@ describe('JSON', () => {
     [nested('next', 100), 'more than 100 levels'],
     [{ free: nested('a', 40) }, 'more than 100 levels'],
   ])('that does not fit is refused with its path (%#)', (value, reason) => {
-    const message = refusal(() => codec.fromJson(value));
+    const message = refusal(() => converter.fromJson(value));
     expect(message).toMatch(/^INVALID_RECORD/);
     expect(message).toContain(reason);
   });
 
   test('is as deep as a body may be', () => {
-    expect(refusal(() => codec.toJson(codec.fromJson(nested('next', 99))))).toBe('accepted');
+    expect(refusal(() => converter.toJson(converter.fromJson(nested('next', 99))))).toBe('accepted');
   });
 });

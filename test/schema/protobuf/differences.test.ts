@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { ParsedSchema } from '../../../src/schema/types.ts';
 import { SEED } from '../../seeds.ts';
+import { converting } from '../../values/converting.ts';
 import { loaded, P2, P3, parse, RUNS, source } from './schemas.ts';
 
 const found = (reader: ParsedSchema, writer: ParsedSchema) => reader.differences(writer).map(({ kind, path }) => `${kind} ${path}`);
@@ -113,11 +114,7 @@ describe('imported types', () => {
   test('a file that only passes on another stands for it', () => {
     const alias = (type: string) => parse(`${P3}import public "m.proto";`, { 'm.proto': `${P3}message M { ${type} a = 1; }` });
     expect(found(alias('string'), alias('bool'))).toEqual(['FIELD_SCALAR_KIND_CHANGED #/M/1']);
-    expect(
-      alias('bool')
-        .codec()
-        .toJson(Uint8Array.of(0, 8, 1)),
-    ).toEqual({ a: true });
+    expect(converting(alias('bool')).toJson(Uint8Array.of(0, 8, 1))).toEqual({ a: true });
   });
 });
 
@@ -174,10 +171,10 @@ describe('whatever is called compatible', () => {
       const type = loaded(reader).getMessage('M')!;
       for (const mask of [0, 5, 10, 15]) {
         const written = recordOf(before, wasProto3, mask);
-        const body = writer.codec().fromJson(written);
+        const body = converting(writer).fromJson(written);
         expect(reader.codec().mismatch(body)).toBeUndefined();
         const shared = Object.keys(written).filter((name) => after[Number(name.slice(1))] !== undefined);
-        expect(Object.keys(reader.codec().toJson(body) as object)).toEqual(expect.arrayContaining(shared));
+        expect(Object.keys(converting(reader).toJson(body) as object)).toEqual(expect.arrayContaining(shared));
         const skipped = fromBinary(type, body.subarray(1)).$unknown ?? [];
         expect(skipped.filter(({ no }) => after[no - 1] !== undefined)).toEqual([]);
       }
@@ -188,6 +185,6 @@ describe('whatever is called compatible', () => {
   test('bytes to string is allowed, although not all bytes are a string', () => {
     const [writer, reader] = [parse(`${P3}message M { bytes a = 1; }`), parse(`${P3}message M { string a = 1; }`)];
     expect(reader.differences(writer)).toEqual([]);
-    expect(reader.codec().mismatch(writer.codec().fromJson({ a: '/w==' }))).toBe('M.a: the string is not UTF-8.');
+    expect(reader.codec().mismatch(converting(writer).fromJson({ a: '/w==' }))).toBe('M.a: the string is not UTF-8.');
   });
 });

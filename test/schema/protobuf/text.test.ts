@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { loadFormat } from '../../../src/schema/formats.ts';
 import { SEED } from '../../seeds.ts';
+import { converting } from '../../values/converting.ts';
 import { base64Of, descriptorOf, P2, P3, parse, RUNS, refusal, source } from './schemas.ts';
 
 const ORDER = `syntax = "proto3";
@@ -120,7 +121,7 @@ describe('imports', () => {
 
   test('the well-known ones need no reference', () => {
     const text = `${P3}${wellKnown.map((name) => `import "${name}.proto";`).join('')} message M { google.type.Money m = 1; confluent.type.Decimal d = 2; }`;
-    const codec = parse(text).codec();
+    const codec = converting(parse(text));
     const value = { m: { currencyCode: 'EUR', units: '3', nanos: 0 }, d: { value: 'AQ==', precision: 2, scale: 1 } };
     expect(codec.toJson(codec.fromJson(value))).toEqual(value);
   });

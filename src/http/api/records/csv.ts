@@ -1,98 +1,101 @@
-/** CSV according to RFC 4180: parses uploaded rows and formats downloaded cells. */
-import { FlotillaError } from '../../../base/errors.ts';
+/** Records as CSV: the rows of a download, and the records of an upload. */
 import { quoted } from '../../../base/format-value.ts';
-import { MAX_JSON_BYTES } from './exact-json.ts';
+import type { ConsumerRecord } from '../../../client/index.ts';
+import type { RecordPart } from '../../../schema/framing.ts';
+import { CsvFile, type CsvOptions } from '../../../values/csv/file.ts';
+import { badCsv, type Cell, quotedCell, withoutFormulas } from '../../../values/csv/rows.ts';
+import { JSON_TYPE, STRING, type Type } from '../../../values/types.ts';
+import { bufferOf, textOf } from './decoding.ts';
+import { parseBody } from './json-body.ts';
+import type { ShownRecord } from './shapes.ts';
 
-const MAX_COLUMNS = 10_000;
+/** Earlier releases wrote only these columns. */
+const SHOWN_COLUMNS = 'partition,offset,timestamp,key,value,headers,keyFormat,valueFormat';
+const COLUMNS = `${SHOWN_COLUMNS},keyBase64,valueBase64`;
+const GUARDED_FORMULA = /(?:^|[;\t\r\n])'["\s]*[=+\-@＝＋－＠]|^'[\t\r\n]/;
 
-/** Converts each row to a record. Its value is an object with the names from the first row, and every cell is a string. */
-export class CsvRows {
+/** Without the byte order mark, Excel does not read the file as UTF-8. */
+export const CSV_HEAD = `\ufeff${COLUMNS}\r\n`;
+
+/** The last two cells have the exact bytes, if the text does not. */
+export function csvLine(shown: ShownRecord, record: ConsumerRecord): string {
+  const { partition, offset, timestamp, headers, keyFormat, valueFormat } = shown;
+  const [key, value] = (['key', 'value'] as const).map((part) => {
+    const [bytes, format] = [record[part], shown[`${part}Format`]];
+    const text = textOf(shown[part], format);
+    if (bytes === null || text === null) return { text, exact: null };
+    const safe = withoutFormulas(text);
+    const isKept = safe === text && (format === 'base64' || (['text', 'json'].includes(format) && Buffer.from(text).equals(bytes)));
+    // The prefix keeps a spreadsheet from taking base64 for a formula or a number.
+    return { text: safe, exact: isKept ? null : `base64:${bufferOf(bytes).toString('base64')}` };
+  });
+  const headersText = headers.length === 0 ? null : JSON.stringify(headers).replaceAll(/;(?="*[=+@-])/g, '\\u003b');
+  const texts = [key?.text, value?.text, headersText, keyFormat, valueFormat, key?.exact, value?.exact].map((cell) =>
+    quotedCell(cell ?? null),
+  );
+  const time = new Date(timestamp).toJSON();
+  return `${[partition, offset, time === null ? timestamp : quotedCell(time), ...texts].join(',')}\r\n`;
+}
+
+export interface CsvUpload extends CsvOptions {
+  readonly keyColumn?: string | undefined;
+}
+
+/** Converts each row to a record. Its value has a field for each column, unless the file is a download. */
+export class CsvRecords {
+  readonly file: CsvFile;
   readonly #keyColumn: string | undefined;
-  #names: readonly string[] | undefined;
-  #separator = ',';
-  #cells: string[] = [];
-  /** A quoted cell that continues on the next line. */
-  #open: string | undefined;
-  #rowLength = 0;
+  readonly #types: Readonly<Record<RecordPart, Type | undefined>>;
+  #layout: { readonly isDownload: boolean; readonly keyAt: number } | undefined;
 
-  constructor(keyColumn: string | undefined) {
-    this.#keyColumn = keyColumn;
+  /** Without a type, a cell is text. */
+  constructor(options: CsvUpload, types: Readonly<Record<RecordPart, Type | undefined>>) {
+    this.file = new CsvFile(options);
+    this.#keyColumn = options.keyColumn;
+    this.#types = types;
   }
 
-  /** True while a quoted cell continues on the next line. */
-  get isInRow(): boolean {
-    return this.#open !== undefined;
+  /** Returns undefined if the line does not end a row of data. Throws INVALID_REQUEST. */
+  take(line: string): readonly Cell[] | undefined {
+    const cells = this.file.take(line);
+    if (this.file.names !== undefined) this.#layout ??= this.#layoutOf(this.file.names);
+    return cells;
   }
 
-  /** Returns undefined if the line does not complete a record. `what` begins a message: `Line 3`. Throws INVALID_REQUEST. */
-  take(line: string, what: string): object | undefined {
-    if (this.#open === undefined && (line === '' || line === '\r')) return undefined;
-    // Spreadsheets write a semicolon in countries where the comma is the decimal mark.
-    if (this.#names === undefined && this.#open === undefined) this.#separator = /[,;\t]/.exec(line.replaceAll(/"[^"]*"/g, ''))?.[0] ?? ',';
-    this.#rowLength += line.length + 1;
-    if (this.#rowLength > MAX_JSON_BYTES) throw wrong(`${what} is in a row of more than ${MAX_JSON_BYTES} bytes. Close its quote.`);
-    this.#split(line, what);
-    if (this.#open !== undefined) return undefined;
-    const cells = this.#cells;
-    this.#cells = [];
-    this.#rowLength = 0;
-    if (this.#names !== undefined) return this.#recordOf(this.#names, cells, what);
-    this.#names = this.#checkedNames(cells.map((name) => name.trim()));
-    return undefined;
+  /** Throws INVALID_RECORD or INVALID_REQUEST. */
+  recordOf(cells: readonly Cell[]): object {
+    const { isDownload = false, keyAt = -1 } = this.#layout ?? {};
+    if (isDownload) return downloaded(cells);
+    const value = this.file.toJson(this.#types.value ?? JSON_TYPE, cells);
+    if (this.#keyColumn === undefined) return { value };
+    return { key: this.file.cell(this.#types.key ?? STRING, cells[keyAt] ?? null, this.#keyColumn) ?? null, value };
   }
 
-  /** Throws INVALID_REQUEST. */
-  end(): void {
-    if (this.#open !== undefined) throw wrong('The body ends inside a quoted cell. Close its quote.');
-  }
-
-  #split(line: string, what: string): void {
-    const end = line.endsWith('\r') ? line.length - 1 : line.length;
-    for (let at = 0; at <= end; at++) {
-      if (this.#cells.length >= MAX_COLUMNS) throw wrong(`${what} has more than ${MAX_COLUMNS} cells.`);
-      if (this.#open === undefined && line[at] !== '"') {
-        const next = line.indexOf(this.#separator, at);
-        this.#cells.push(line.slice(at, next < 0 ? end : next));
-        at = next < 0 ? end : next;
-        continue;
-      }
-      const start = this.#open === undefined ? at + 1 : at;
-      let close = line.indexOf('"', start);
-      while (close >= 0 && line[close + 1] === '"') close = line.indexOf('"', close + 2);
-      const text = (this.#open ?? '') + line.slice(start, close < 0 ? undefined : close).replaceAll('""', '"');
-      this.#open = close < 0 ? `${text}\n` : undefined;
-      if (close < 0) return;
-      this.#cells.push(text);
-      at = close + 1;
-      if (at < end && line[at] !== this.#separator) throw wrong(`${what} has text after a closing quote. Write a quote in a cell as "".`);
-    }
-  }
-
-  #checkedNames(names: readonly string[]): readonly string[] {
-    const seen = new Set<string>();
-    const twice = names.find((name) => seen.size === seen.add(name).size);
-    if (twice !== undefined) throw wrong(`The first row names the column ${quoted(twice)} twice. Give each column its own name.`);
-    if (this.#keyColumn === undefined || seen.has(this.#keyColumn)) return names;
-    throw wrong(`The first row has no column ${quoted(this.#keyColumn)}. It has ${quoted(names.join(', '))}.`);
-  }
-
-  #recordOf(names: readonly string[], cells: readonly string[], what: string): object {
-    if (cells.length !== names.length)
-      throw wrong(`${what} has ${cells.length} cells, and the first row has ${names.length}. Quote cells with ${quoted(this.#separator)}.`);
-    const value = Object.fromEntries(names.map((name, at) => [name, cells[at]]));
-    return this.#keyColumn === undefined ? { value } : { key: value[this.#keyColumn], value };
+  #layoutOf(names: readonly string[]) {
+    if (this.#keyColumn === undefined) return { isDownload: [COLUMNS, SHOWN_COLUMNS].includes(names.join()), keyAt: -1 };
+    if (names.includes(this.#keyColumn)) return { isDownload: false, keyAt: names.indexOf(this.#keyColumn) };
+    throw badCsv(`The first row has no column ${quoted(this.#keyColumn)}. It has ${quoted(names.join(', '))}.`);
   }
 }
 
-function wrong(message: string): FlotillaError {
-  return new FlotillaError('INVALID_REQUEST', message);
+function downloaded(cells: readonly Cell[]): object {
+  const [, offset, time, key, value, headers, keyFormat, valueFormat, keyBytes, valueBytes] = cells;
+  return {
+    offset: Number(offset),
+    timestamp: /^-?\d+$/.test(time ?? '') ? Number(time) : time,
+    headers: headers ? parseBody(headers, 'The cell of its headers') : undefined,
+    ...downloadedPart('key', key ?? '', keyFormat ?? 'text', keyBytes),
+    ...downloadedPart('value', value ?? '', valueFormat ?? 'text', valueBytes),
+  };
 }
 
-/** Text that a spreadsheet would run as a formula gets an apostrophe in front. Null is an empty cell without quotes. */
-export function csvCell(cell: string | number | null): string {
-  if (typeof cell !== 'string') return String(cell ?? '');
-  const isFormula = /^(?:[\t\r\n]|\s*[=+\-@＝＋－＠])/.test(cell) && !/^-\d+(?:\.\d+)?$/.test(cell);
-  // A spreadsheet that splits at semicolons starts a new cell after each semicolon and a new row on each line.
-  const text = cell.replaceAll(/(?<=[;\t\r\n])(?="*(?:[=+@]|-[^\s-]))/g, "'");
-  return `"${isFormula ? "'" : ''}${text.replaceAll('"', '""')}"`;
+/** `exact` is undefined in a file without that column. */
+function downloadedPart(part: RecordPart, text: string, format: string, exact: Cell | undefined): object {
+  if (exact) return { [`${part}Base64`]: exact.replace(/^base64:/, '') };
+  if (format === 'null') return { [part]: null };
+  if (exact === undefined && GUARDED_FORMULA.test(text))
+    throw badCsv(`Its ${part} may have an apostrophe that an earlier release added for spreadsheets. Download the file again.`);
+  const isStructured = format !== 'text' && format !== 'base64' && /^[[{]/.test(text);
+  if (isStructured) return { [part]: parseBody(text, `Its ${part}`), [`${part}Format`]: format };
+  return { [part]: text, [`${part}Format`]: format === 'json' ? 'text' : format };
 }

@@ -1,16 +1,21 @@
 /** Converts records from bytes to JSON. It uses the schema that a record names or the caller gives, and otherwise JSON, text or base64. */
 import { isUtf8 } from 'node:buffer';
 import { FlotillaError } from '../../../base/errors.ts';
+import { exactNumber } from '../../../base/json/exact.ts';
 import type { ConsumerRecord } from '../../../client/index.ts';
 import type { RecordHeader } from '../../../record/types.ts';
 import { loadFormat } from '../../../schema/formats.ts';
 import { type RecordPart, type SchemaName, subjectOf, unframe } from '../../../schema/framing.ts';
 import type { ParsedSchema, SchemaType } from '../../../schema/types.ts';
-import { MAX_JSON_BYTES, parseExact } from './exact-json.ts';
+import { converterOf } from '../../../values/converters.ts';
+import type { Spelling } from '../../../values/json/forms.ts';
+import { toJson } from '../../../values/json/write.ts';
+import { isNumberFormat, numberFormats } from '../../../values/primitives.ts';
 import { type Gateway, TimeSlice } from './gateway.ts';
+import { MAX_JSON_BYTES, parseBody } from './json-body.ts';
 import type { GivenSchema, Search, ShownFormat, ShownRecord } from './shapes.ts';
 
-export type Decoding = Pick<Search, 'keyFormat' | 'valueFormat' | 'keySchema' | 'valueSchema' | 'withBytes'>;
+export type Decoding = Pick<Search, 'keyFormat' | 'valueFormat' | 'keySchema' | 'valueSchema' | 'form' | 'withBytes'>;
 
 interface Decoded {
   readonly value: unknown;
@@ -22,10 +27,11 @@ interface Decoded {
   readonly length?: number;
 }
 
-type Decode = (body: Uint8Array) => Decoded;
+type Decode = (body: Uint8Array, spelling: Spelling) => Decoded;
 
 const FORMATS: Readonly<Record<SchemaType, ShownFormat>> = { AVRO: 'avro', JSON: 'json-schema', PROTOBUF: 'protobuf' };
 const NULL: Decoded = { value: null, format: 'null' };
+const LONG_HINT = 'If these 8 bytes are a number, choose the format int64.';
 const PARTS = ['key', 'value'] as const;
 /** Binary keys often look like schema ids, and each unknown id costs a read of the registry's log. */
 const MAX_UNKNOWN = 16;
@@ -66,9 +72,9 @@ export class Decoder {
 
   /**
    * Data that cannot be decoded is shown as text or base64, with the reason. Throws MESSAGE_TOO_LARGE, the signal's reason, or a retriable
-   * registry error.
+   * registry error. `exact` spells the numbers that a schema would show as strings.
    */
-  async show(records: readonly ConsumerRecord[]): Promise<ShownRecord[]> {
+  async show(records: readonly ConsumerRecord[], exact?: Spelling['exact']): Promise<ShownRecord[]> {
     if (this.#schemas.size > MAX_KNOWN || performance.now() - this.#sinceMs > FORGET_MS) {
       this.#schemas.clear();
       Object.assign(this.#unknown, { key: 0, value: 0 });
@@ -76,6 +82,7 @@ export class Decoder {
     }
     const shown: ShownRecord[] = [];
     const turn = new TimeSlice(this.#gateway.signal);
+    const spelling = { form: this.#decoding.form, exact };
     this.#shownLength = 0;
     for (const record of records) {
       for (const part of PARTS) {
@@ -85,7 +92,7 @@ export class Decoder {
         if (typeof found === 'string') this.#unknown[part]++;
         this.#schemas.set(cacheKey(record, part, name), found);
       }
-      shown.push(this.#shown(record));
+      shown.push(this.#shown(record, spelling));
       if (this.#shownLength > MAX_SHOWN) {
         const advice = 'Give a lower limit or window, or valueFormat=base64.';
         throw new FlotillaError('MESSAGE_TOO_LARGE', `Decoded, ${shown.length} records have more than ${MAX_SHOWN} characters. ${advice}`);
@@ -106,17 +113,19 @@ export class Decoder {
   async #find(name: SchemaName, subject: string): Promise<Decode | string> {
     try {
       const found = await this.#gateway.asCaller.findSchema(name, subject, this.#gateway.signal);
-      return found === undefined ? `The registry has no schema ${idOf(name)} that you may read.` : schemaDecoder(found.parsed, found.id);
+      return found === undefined
+        ? `The registry has no schema ${idOf(name)} that you may read.`
+        : await schemaDecoder(found.parsed, found.id);
     } catch (error) {
       if (!(error instanceof FlotillaError) || error.retriable || this.#gateway.signal.aborted) throw error;
       return `Schema ${idOf(name)} cannot be used: ${error.message}`;
     }
   }
 
-  #shown(record: ConsumerRecord): ShownRecord {
+  #shown(record: ConsumerRecord, spelling: Spelling): ShownRecord {
     const { topic, partition, offset, timestamp } = record;
-    const key = this.#decoded(record, 'key');
-    const value = this.#decoded(record, 'value');
+    const key = this.#decoded(record, 'key', spelling);
+    const value = this.#decoded(record, 'value', spelling);
     const shown: ShownRecord = {
       ...{ topic, partition, offset, timestamp, key: key.value, value: value.value, headers: record.headers.map(shownHeader) },
       ...{ keyFormat: key.format, valueFormat: value.format, size: sizeOf(record) },
@@ -129,24 +138,26 @@ export class Decoder {
       if (problem !== undefined) shown[`${part}Problem`] = problem;
       if (this.#decoding.withBytes) shown[`${part}Base64`] = record[part] && bufferOf(record[part]).toString('base64');
     }
+    const { form = 'standard' } = spelling;
+    if (form !== 'standard' && (key.length ?? value.length) !== undefined) shown.form = form;
     return shown;
   }
 
-  #decoded(record: ConsumerRecord, part: RecordPart): Decoded {
+  #decoded(record: ConsumerRecord, part: RecordPart, spelling: Spelling): Decoded {
     const bytes = record[part];
     if (bytes === null) return NULL;
     const framed = this.#framed(record, part);
     const named = framed && (this.#schemas.get(cacheKey(record, part, framed.name)) ?? 'Too many records name unknown schemas.');
     const given = this.#given[part];
     try {
-      if (framed && typeof named === 'function') return named(framed.body);
+      if (framed && typeof named === 'function') return named(framed.body, spelling);
     } catch (error) {
       // Bare Avro may begin with a zero too.
       if (given === undefined) return undecoded(bytes, error);
     }
     try {
-      if (given !== undefined) return given(bytes);
-      if (typeof named === 'string') return { ...plain(bytes), problem: named };
+      if (given !== undefined) return given(bytes, spelling);
+      if (typeof named === 'string') return { ...plain(bytes), problem: bytes.length === 8 ? `${named} ${LONG_HINT}` : named };
       return inFormat(bytes, part === 'key' ? this.#decoding.keyFormat : this.#decoding.valueFormat);
     } catch (error) {
       return undecoded(bytes, error);
@@ -204,6 +215,10 @@ function inFormat(bytes: Uint8Array, format: Decoding['keyFormat']): Decoded {
   if (format === 'base64') return { value: bufferOf(bytes).toString('base64'), format };
   if (format === 'text') return { value: utf8Of(bytes), format };
   if (format === 'json') return { value: jsonOf(utf8Of(bytes)), format };
+  if (isNumberFormat(format)) {
+    const { type, read } = numberFormats[format];
+    return { value: toJson(type, read(bytes), { exact: exactNumber }), format };
+  }
   const shown = plain(bytes);
   if (shown.format !== 'text' || !/^\s*(?:\{\s*["}]|\[)/.test(shown.value) || !/[\]}]/.test(shown.value.trimEnd().slice(-1))) return shown;
   try {
@@ -220,20 +235,21 @@ function utf8Of(bytes: Uint8Array): string {
 
 function jsonOf(text: string): unknown {
   if (text.length > MAX_JSON_BYTES) throw tooLarge();
-  return parseExact(text.trim(), 'It');
+  return parseBody(text.trim(), 'It');
 }
 
 function tooLarge(): FlotillaError {
   return new FlotillaError('MESSAGE_TOO_LARGE', `It has more than ${MAX_JSON_BYTES} bytes, so it is not decoded.`);
 }
 
-function schemaDecoder(parsed: ParsedSchema, schemaId?: number): Decode {
+async function schemaDecoder(parsed: ParsedSchema, schemaId?: number): Promise<Decode> {
   const format = FORMATS[parsed.type];
   if (parsed.type === 'JSON') return (body) => ({ value: jsonOf(utf8Of(body)), format, schemaId });
   const codec = parsed.codec();
-  return (body) => {
+  const converter = await converterOf(parsed);
+  return (body, spelling) => {
     if (body.length > MAX_JSON_BYTES) throw tooLarge();
-    const value = codec.toJson(body);
+    const value = converter.toJson(body, spelling);
     const length = lengthOf(value);
     if (length > MAX_DECODED) throw new FlotillaError('MESSAGE_TOO_LARGE', `Decoded, it has more than ${MAX_DECODED} characters.`);
     return { value, format, schemaId, message: codec.messageOf?.(body), length };
@@ -250,7 +266,7 @@ function lengthOf(value: unknown): number {
 
 async function givenDecoder({ type, schema, message }: GivenSchema): Promise<Decode> {
   const parsed = (await loadFormat(type)).parse({ schema, references: [] });
-  const decode = schemaDecoder(parsed);
+  const decode = await schemaDecoder(parsed);
   const prefix = parsed.codec().prefixOf?.(message);
-  return prefix === undefined ? decode : (bytes) => decode(Buffer.concat([prefix, bytes]));
+  return prefix === undefined ? decode : (bytes, spelling) => decode(Buffer.concat([prefix, bytes]), spelling);
 }

@@ -3,7 +3,7 @@ import { FlotillaError } from '../../../base/errors.ts';
 import type { ConsumerRecord } from '../../../client/index.ts';
 import { HttpError } from '../../errors.ts';
 import { Content } from '../endpoint.ts';
-import { csvCell } from './csv.ts';
+import { CSV_HEAD, csvLine } from './csv.ts';
 import { bufferOf, textOf } from './decoding.ts';
 import { extentOf, spansAhead } from './extent.ts';
 import type { Gateway } from './gateway.ts';
@@ -14,12 +14,7 @@ import type { Download, ShownRecord } from './shapes.ts';
 
 const formats = {
   jsonl: { type: 'application/x-ndjson', head: '', line: jsonLine },
-  // Without the byte order mark, Excel does not read the file as UTF-8.
-  csv: {
-    type: 'text/csv; charset=utf-8',
-    head: '\ufeffpartition,offset,timestamp,key,value,headers,keyFormat,valueFormat\r\n',
-    line: csvLine,
-  },
+  csv: { type: 'text/csv; charset=utf-8', head: CSV_HEAD, line: csvLine },
 };
 
 /** Throws 403 if downloads are off, or a search error. */
@@ -72,10 +67,4 @@ function jsonLine(shown: ShownRecord, record: ConsumerRecord): string {
   const headersBase64 = hasBinary ? record.headers.map((header) => ({ key: header.key, value: base64(header.value) })) : undefined;
   const bytes = { keyBase64: exact('key'), valueBase64: exact('value'), headersBase64 };
   return `${JSON.stringify({ topic, partition, offset, timestamp, key, value, headers, ...bytes })}\n`;
-}
-
-function csvLine({ partition, offset, timestamp, key, value, headers, keyFormat, valueFormat }: ShownRecord): string {
-  const time = new Date(timestamp).toJSON() ?? timestamp;
-  const parts = [textOf(key, keyFormat), textOf(value, valueFormat), headers.length === 0 ? null : JSON.stringify(headers)];
-  return `${[partition, offset, time, ...parts, keyFormat, valueFormat].map(csvCell).join(',')}\r\n`;
 }

@@ -3,6 +3,7 @@ import { TLSSocket } from 'node:tls';
 import { type Endpoint, endpoint } from '../endpoint.ts';
 import { download } from './download.ts';
 import { EVENT_STREAM, eventStream } from './events.ts';
+import { example } from './example.ts';
 import { produce } from './produce.ts';
 import { previewRedrive, runRedrive } from './redrive.ts';
 import { search } from './search.ts';
@@ -30,6 +31,17 @@ export const recordEndpoints: readonly Endpoint[] = [
     consumes: ['application/json', ...FILES, 'application/octet-stream'],
     response: shapes.produceResponse,
     handle: (request) => produce(request, request.input, request.exchange),
+  }),
+  endpoint({
+    id: 'exampleRecord',
+    method: 'GET',
+    path: '/api/topics/{topic}/records/example',
+    tag,
+    summary: 'Make an example of a key or value from its schema',
+    description: 'The example has every field. It may still break a JSON Schema’s limits and patterns.',
+    input: shapes.exampleInput,
+    response: shapes.exampleResponse,
+    handle: (request) => example(request, request.input),
   }),
   endpoint({
     id: 'readRecords',

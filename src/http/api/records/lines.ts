@@ -1,17 +1,19 @@
 /** A body of any length, line by line. */
 import { isUtf8 } from 'node:buffer';
 import { FlotillaError } from '../../../base/errors.ts';
-import { MAX_JSON_BYTES } from './exact-json.ts';
+import { MAX_JSON_BYTES } from './json-body.ts';
 
-const LINE_FEED = 0x0a;
+const [LINE_FEED, CARRIAGE_RETURN] = [0x0a, 0x0d];
 /** Keeps a large chunk from blocking the event loop. */
 const SLICE_BYTES = 256 * 1024;
 
 /**
- * Yields the complete lines of each chunk, without their line feeds. Carriage returns are kept.
+ * Yields the complete lines of each chunk, without their line feeds. Carriage returns are kept, unless the first line ends with one alone,
+ * as from Excel on a Mac. Then they end the lines. The last line is what follows the last line end, so it may be empty.
  * Throws INVALID_REQUEST or MESSAGE_TOO_LARGE, after it has yielded all lines before the invalid one.
  */
-export async function* linesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<string[]> {
+export async function* linesOf(body: AsyncIterable<Buffer>): AsyncGenerator<string[]> {
+  const chunks = withLineFeeds(body);
   let held: Buffer[] = [];
   let heldBytes = 0;
   let count = 0;
@@ -50,5 +52,32 @@ export async function* linesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<st
       heldBytes += slice.length - end - 1;
     }
   }
-  if (heldBytes > 0) yield* split(Buffer.concat(held));
+  yield* split(Buffer.concat(held));
+}
+
+async function* withLineFeeds(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let hasReturns: boolean | undefined;
+  /** Whether the first line has ended with a carriage return, and the byte after it has not come yet. */
+  let isAfterReturn = false;
+  for await (const chunk of chunks) {
+    if (hasReturns !== undefined) {
+      yield hasReturns ? swapped(chunk) : chunk;
+      continue;
+    }
+    const end: number = isAfterReturn ? 0 : chunk.findIndex((byte) => byte === LINE_FEED || byte === CARRIAGE_RETURN);
+    const next = end < 0 ? undefined : chunk.subarray(end).find((byte) => byte !== CARRIAGE_RETURN);
+    if (next === undefined) {
+      isAfterReturn = end >= 0;
+      yield end < 0 ? chunk : chunk.subarray(0, end);
+      continue;
+    }
+    hasReturns = next !== LINE_FEED;
+    const whole = isAfterReturn ? Buffer.concat([Buffer.of(CARRIAGE_RETURN), chunk]) : chunk;
+    yield hasReturns ? swapped(whole) : whole;
+  }
+  if (hasReturns === undefined && isAfterReturn) yield Buffer.of(LINE_FEED);
+}
+
+function swapped(chunk: Buffer): Buffer {
+  return chunk.map((byte) => (byte === CARRIAGE_RETURN ? LINE_FEED : byte)) as Buffer;
 }

@@ -1,5 +1,5 @@
 /** Selects records by key, by text, and by a filter that runs in a separate thread. */
-
+import { randomUUID } from 'node:crypto';
 import { abortable } from '../../../base/abort.ts';
 import type { ConsumerRecord } from '../../../client/index.ts';
 import { FilterThread } from '../../../platform/threads/filter-thread.ts';
@@ -10,6 +10,8 @@ import type { Scanned, Search, ShownRecord } from './shapes.ts';
 
 export type Selection = Decoding & Pick<Search, 'key' | 'text' | 'filter'>;
 
+/** Clients cannot know this value, so no string of a record begins with it. */
+const NUMBER_MARK = randomUUID();
 const threads = new WeakMap<LocalBroker, FilterThread>();
 
 export class Matcher {
@@ -39,12 +41,14 @@ export class Matcher {
   /** Returns the matching records. Throws ABORTED, or the errors of the decoder and the filter thread. */
   async select(records: readonly ConsumerRecord[], signal = this.#gateway.signal): Promise<readonly ConsumerRecord[]> {
     let matches = records;
-    if (this.#key !== undefined || this.#text !== '' || this.#filter !== '') {
-      const shown = await abortable(this.decoder.show(records), signal);
-      const places = shown.flatMap((record, at) => (this.#hasKeyAndText(record) ? at : []));
-      const candidates = places.map((at) => shown[at] as ShownRecord);
-      const passed = this.#filter === '' || places.length === 0 ? undefined : await this.#run(candidates, signal);
-      matches = places.flatMap((at, index) => ((passed?.[index] ?? true) ? (records[at] ?? []) : []));
+    if (this.#key !== undefined || this.#text !== '') {
+      const shown = await abortable(this.decoder.show(matches), signal);
+      matches = matches.filter((_, at) => this.#hasKeyAndText(shown[at] as ShownRecord));
+    }
+    if (this.#filter !== '' && matches.length > 0) {
+      const shown = this.decoder.show(matches, (digits) => NUMBER_MARK + digits);
+      const passed = await this.#run(await abortable(shown, signal), signal);
+      matches = matches.filter((_, at) => passed[at]);
     }
     this.scanned.records += records.length;
     for (const record of records) this.scanned.bytes += sizeOf(record);
@@ -78,7 +82,7 @@ export class Matcher {
       offset,
       timestamp,
     }));
-    const job = { expression: this.#filter, records: JSON.stringify(records) };
+    const job = { expression: this.#filter, records: JSON.stringify(records), numberMark: NUMBER_MARK };
     const { matches, errors, firstError } = await abortable(threadOf(this.#gateway.broker).run(job, signal), signal);
     this.scanned.filterErrors += errors;
     if (firstError !== undefined) this.scanned.filterError ??= firstError;

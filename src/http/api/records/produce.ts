@@ -1,13 +1,15 @@
 /** Handles a produce request: reads the body according to its type, and reports progress if only some records were appended. */
 import * as v from 'valibot';
 import { FlotillaError, sentenceOf } from '../../../base/errors.ts';
+import { formatValue, quoted } from '../../../base/format-value.ts';
+import { isObject } from '../../../base/json/exact.ts';
 import { toFlotillaError } from '../../../broker/operations/failures.ts';
 import { HttpError, statusOf } from '../../errors.ts';
 import { type Exchange, MAX_BODY_BYTES } from '../../exchange.ts';
 import { checked, JSON_TYPES } from '../input.ts';
-import { CsvRows } from './csv.ts';
-import { isObject, MAX_JSON_BYTES, parseExact } from './exact-json.ts';
+import { CsvRecords } from './csv.ts';
 import { type Gateway, nextTurn, TimeSlice } from './gateway.ts';
+import { MAX_JSON_BYTES, parseBody } from './json-body.ts';
 import { linesOf } from './lines.ts';
 import { type GivenSchemas, RecordReader } from './record-reader.ts';
 import { inRounds, type Outcome, type Outgoing, outcomeUnknown, senderOf, sizeOf } from './sender.ts';
@@ -22,18 +24,28 @@ const envelope = v.strictObject({ ...recordsToSend.entries, records: v.custom<un
 /** Throws 415, or the errors of the body, the records and the producer. Once sending has begun, an error has a `ProduceProgress`. */
 export async function produce(gateway: Gateway, input: ProduceInput, exchange: Exchange): Promise<ProduceResponse> {
   const { mediaType } = exchange;
-  if (input.keyColumn !== undefined && mediaType !== 'text/csv')
-    throw new FlotillaError('INVALID_REQUEST', 'The parameter keyColumn is for a CSV file. Send Content-Type: text/csv.');
-  if (input.raw ?? mediaType === 'application/octet-stream') return produceRaw(gateway, input, exchange);
+  const isRaw = input.raw ?? mediaType === 'application/octet-stream';
+  checkParameters(input, isRaw ? 'raw' : mediaType === 'text/csv' ? 'csv' : 'json');
+  if (isRaw) return produceRaw(gateway, input, exchange);
   if (LINES.test(mediaType) || mediaType === 'text/csv') return produceStream(gateway, input, exchange);
-  if (JSON_TYPES.test(mediaType)) return produceJson(gateway, input, parseBody(await exchange.text(MAX_JSON_BYTES)));
+  if (JSON_TYPES.test(mediaType)) return produceJson(gateway, input, parseWhole(await exchange.text(MAX_JSON_BYTES)));
   const advice = 'Send application/json, application/x-ndjson or text/csv, or add ?raw=true to send the body as one value.';
   throw new HttpError(415, 'INVALID_REQUEST', `The body has the type ${mediaType}. ${advice}`);
 }
 
-function parseBody(text: string): unknown {
+function checkParameters({ keyColumn, values, skipLines, decimalMark }: ProduceInput, body: 'raw' | 'csv' | 'json'): void {
+  const ofCsv = Object.entries({ skipLines, decimalMark, keyColumn: values ? undefined : keyColumn }).find(
+    ([, given]) => given !== undefined,
+  );
+  if (ofCsv !== undefined && body !== 'csv')
+    throw new FlotillaError('INVALID_REQUEST', `The parameter ${ofCsv[0]} is for a CSV file. Send Content-Type: text/csv.`);
+  if (values && body !== 'json')
+    throw new FlotillaError('INVALID_REQUEST', 'The parameter values is for JSON and JSON lines. Leave it out.');
+}
+
+function parseWhole(text: string): unknown {
   try {
-    return parseExact(text, 'The body');
+    return parseBody(text, 'The body');
   } catch (error) {
     if (!(error instanceof FlotillaError)) throw error;
     const advice = 'For one record per line, send Content-Type: application/x-ndjson. To send the body as one value, add ?raw=true.';
@@ -43,7 +55,7 @@ function parseBody(text: string): unknown {
 
 /** Sends one record, a list, or `{ records }`. Nothing is sent unless all can be encoded. */
 export async function produceJson(gateway: Gateway, input: ProduceInput, body: unknown): Promise<ProduceResponse> {
-  const isEnvelope = isObject(body) && 'records' in body;
+  const isEnvelope = !input.values && isObject(body) && 'records' in body;
   const { records, ...schemas }: GivenSchemas & { records: readonly unknown[] } = isEnvelope
     ? checked(envelope, body, 'The body')
     : { records: Array.isArray(body) ? body : [body] };
@@ -54,7 +66,8 @@ export async function produceJson(gateway: Gateway, input: ProduceInput, body: u
   const turn = new TimeSlice(gateway.signal);
   let bytes = 0;
   try {
-    for (const record of records) {
+    for (const item of records) {
+      const record = recordOf(item, input);
       const loading = reader.prepare(record);
       if (loading !== undefined) await loading;
       const read = reader.read(record);
@@ -72,7 +85,7 @@ export async function produceJson(gateway: Gateway, input: ProduceInput, body: u
 
 async function produceRaw(gateway: Gateway, input: ProduceInput, exchange: Exchange): Promise<ProduceResponse> {
   if ([input.valueSchema, input.valueSubject, input.valueMessage].some((given) => given !== undefined)) {
-    const value = parseExact(await exchange.text(MAX_JSON_BYTES), 'The body');
+    const value = parseBody(await exchange.text(MAX_JSON_BYTES), 'The body');
     return produceJson(gateway, input, { value });
   }
   if (input.valueFormat !== undefined)
@@ -85,7 +98,7 @@ async function sendAllRecords(gateway: Gateway, topic: string, outgoing: readonl
   const upload = new Upload(gateway, topic);
   try {
     const records = await upload.send(outgoing);
-    return { sent: records.length, records };
+    return { sent: records.length, records, ...(records.length === 0 && { notice: 'The list of records is empty.' }) };
   } catch (error) {
     throw upload.stoppedBy(error);
   }
@@ -94,7 +107,8 @@ async function sendAllRecords(gateway: Gateway, topic: string, outgoing: readonl
 /** Stops at the first invalid line, and sends all lines before it. The body is read only as fast as the records are acknowledged. */
 async function produceStream(gateway: Gateway, input: ProduceInput, exchange: Exchange): Promise<ProduceResponse> {
   const reader = await RecordReader.open(gateway, input);
-  const csv = exchange.mediaType === 'text/csv' ? new CsvRows(input.keyColumn) : undefined;
+  const decimalMark = input.decimalMark && ({ point: '.', comma: ',' } as const)[input.decimalMark];
+  const csv = exchange.mediaType === 'text/csv' ? new CsvRecords({ ...input, decimalMark }, reader.types) : undefined;
   const upload = new Upload(gateway, input.topic);
   let number = 0;
   try {
@@ -105,11 +119,11 @@ async function produceStream(gateway: Gateway, input: ProduceInput, exchange: Ex
       try {
         for (const line of lines) {
           const what = `Line ${++number}`;
-          const record = csv === undefined ? jsonLine(line, what) : csv.take(line, what);
+          const record = csv === undefined ? jsonLine(line, input, what) : csvLine(line, csv, what);
           if (record === undefined) continue;
           const loading = reader.prepare(record);
           if (loading !== undefined) await loading.catch((error: unknown) => Promise.reject(named(error, what)));
-          const read = readLine(reader, record, what);
+          const read = naming(what, () => reader.read(record));
           outgoing.push(read);
           bytes += sizeOf(read);
           if (turn.isOver) await turn.next();
@@ -121,24 +135,48 @@ async function produceStream(gateway: Gateway, input: ProduceInput, exchange: Ex
       } finally {
         await (outgoing.length === 0 ? nextTurn() : upload.send(outgoing));
       }
-      if (csv?.isInRow !== true) exchange.release();
+      if (csv?.file.isInRow !== true) exchange.release();
     }
-    csv?.end();
-    return { sent: upload.sent, records: [] };
+    csv?.file.end();
+    return { sent: upload.sent, records: [], ...(upload.sent === 0 && { notice: whyEmpty(csv?.file.names, number) }) };
   } catch (error) {
     throw upload.stoppedBy(error);
   }
 }
 
-/** Concatenated files can have a byte order mark inside the body. `trim` removes it too. */
-function jsonLine(line: string, what: string): unknown {
-  const text = line.trim();
-  return text === '' ? undefined : parseExact(text, what);
+/** Throws INVALID_REQUEST if the file has probably lost its line ends. */
+function whyEmpty(names: readonly string[] | undefined, lines: number): string {
+  if (names === undefined) return 'The body has no lines with records.';
+  if (lines > 1) return 'The file has column names, but no rows.';
+  const advice = 'With curl, use --data-binary: -d drops the line ends.';
+  throw new FlotillaError('INVALID_REQUEST', `The file is one line, so it has column names but no rows. ${advice}`);
 }
 
-function readLine(reader: RecordReader, record: unknown, what: string): Outgoing {
+/** Concatenated files can have a byte order mark inside the body. `trim` removes it too. */
+function jsonLine(line: string, input: ProduceInput, what: string): unknown {
+  const text = line.trim();
+  if (text === '') return undefined;
+  const item = parseBody(text, what);
+  return naming(what, () => recordOf(item, input));
+}
+
+function csvLine(line: string, csv: CsvRecords, what: string): unknown {
+  const cells = csv.take(line);
+  return cells && naming(what, () => csv.recordOf(cells));
+}
+
+/** With `values`, an item is the record's value. */
+function recordOf(item: unknown, { values, keyColumn }: ProduceInput): unknown {
+  if (!values) return item;
+  if (item === null) throw new FlotillaError('INVALID_REQUEST', 'It is null. To delete a key, send a record without the parameter values.');
+  if (keyColumn === undefined) return { value: item };
+  if (isObject(item) && Object.hasOwn(item, keyColumn)) return { key: item[keyColumn], value: item };
+  throw new FlotillaError('INVALID_REQUEST', `It has no field ${quoted(keyColumn)} for the key. It is ${formatValue(item)}.`);
+}
+
+function naming<Result>(what: string, read: () => Result): Result {
   try {
-    return reader.read(record);
+    return read();
   } catch (error) {
     throw named(error, what);
   }

@@ -4,14 +4,18 @@
  */
 import { FlotillaError, sentenceOf } from '../../../base/errors.ts';
 import { formatValue, quoted } from '../../../base/format-value.ts';
+import { isObject } from '../../../base/json/exact.ts';
 import { nearest } from '../../../base/nearest.ts';
 import type { RecordHeader } from '../../../record/types.ts';
-import type { RecordPart } from '../../../schema/framing.ts';
-import { type Encode, encoders, schemaEncoder } from './encoding.ts';
-import { isObject } from './exact-json.ts';
+import { type RecordPart, unframe } from '../../../schema/framing.ts';
+import { CellReader } from '../../../values/cells.ts';
+import { accepted } from '../../../values/errors.ts';
+import { type Form, forms } from '../../../values/json/forms.ts';
+import type { Type } from '../../../values/types.ts';
+import { choiceOf, type Encoder, encoders, schemaEncoder } from './encoding.ts';
 import type { Gateway } from './gateway.ts';
 import type { Outgoing } from './sender.ts';
-import { type ProduceInput, recordToSend, type SchemaToSend, shownRecord } from './shapes.ts';
+import { type ProduceInput, recordToSend, type SchemaToSend, sendFormats, shownRecord } from './shapes.ts';
 import { readTime } from './times.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -19,40 +23,54 @@ export type GivenSchemas = { readonly [Name in `${RecordPart}Schema`]?: SchemaTo
 
 const FIELDS = new Set([...Object.keys(recordToSend.entries), ...Object.keys(shownRecord.entries), 'headersBase64']);
 const NAMES = {
-  key: { bytes: 'keyBase64', format: 'keyFormat', id: 'keySchemaId', message: 'keyMessage' },
-  value: { bytes: 'valueBase64', format: 'valueFormat', id: 'valueSchemaId', message: 'valueMessage' },
+  key: { bytes: 'keyBase64', format: 'keyFormat', id: 'keySchemaId', message: 'keyMessage', header: '__key_schema_id' },
+  value: { bytes: 'valueBase64', format: 'valueFormat', id: 'valueSchemaId', message: 'valueMessage', header: '__value_schema_id' },
 } as const;
 const PARTS = ['key', 'value'] as const;
 const MAX_SCHEMAS = 100;
 const MAX_HEADERS = 1_000;
 
+/** How the request encodes a part. `isAsked` says that it names a schema itself, and not only the subject or message for records' ids. */
+interface PartEncoder {
+  readonly encoder: Encoder;
+  readonly choice: SchemaToSend | undefined;
+  readonly isAsked: boolean;
+}
+
 export class RecordReader {
   readonly #gateway: Gateway;
   readonly #input: ProduceInput;
-  readonly #encode: Readonly<Record<RecordPart, Encode>>;
+  readonly #parts: Readonly<Record<RecordPart, PartEncoder>>;
   readonly #key: Uint8Array | null;
   readonly #headers: readonly RecordHeader[];
   /** Encoders for the schemas that individual records name. */
-  readonly #named = new Map<string, Encode>();
+  readonly #named = new Map<string, Encoder>();
 
-  private constructor(gateway: Gateway, input: ProduceInput, encode: Readonly<Record<RecordPart, Encode>>) {
+  private constructor(gateway: Gateway, input: ProduceInput, parts: Readonly<Record<RecordPart, PartEncoder>>) {
     this.#gateway = gateway;
     this.#input = input;
-    this.#encode = encode;
+    this.#parts = parts;
     this.#headers = (input.header ?? []).map(headerOfQuery);
-    this.#key = input.key === undefined ? null : encoded(encode.key, input.key, 'The parameter key');
+    this.#key = input.key === undefined ? null : keyOfQuery(input.key, parts.key.encoder, input.form);
   }
 
   /** Throws INVALID_REQUEST, or the errors of `schemaEncoder`. */
   static async open(gateway: Gateway, input: ProduceInput, given: GivenSchemas = {}): Promise<RecordReader> {
-    const encoderOf = (part: RecordPart) => {
+    const partOf = async (part: RecordPart): Promise<PartEncoder> => {
       const choice = given[`${part}Schema`] ?? schemaOfQuery(input, part);
       const format = input[`${part}Format`] ?? 'auto';
-      if (choice === undefined) return encoders[format];
-      if (format === 'auto' || format === 'json') return schemaEncoder(gateway, input.topic, part, choice);
+      const isAsked = (given[`${part}Schema`] ?? input[`${part}Schema`]) !== undefined;
+      if (choice === undefined) return { encoder: encoders[format], choice, isAsked };
+      if (format === 'auto' || format === 'json')
+        return { encoder: await schemaEncoder(gateway, input.topic, part, choice), choice, isAsked };
       throw new FlotillaError('INVALID_REQUEST', `A ${part} with a schema is JSON. Leave out ${part}Format=${format}.`);
     };
-    return new RecordReader(gateway, input, { key: await encoderOf('key'), value: await encoderOf('value') });
+    return new RecordReader(gateway, input, { key: await partOf('key'), value: await partOf('value') });
+  }
+
+  /** The types that the request gives its keys and values. */
+  get types(): Record<RecordPart, Type | undefined> {
+    return { key: this.#parts.key.encoder.type, value: this.#parts.value.encoder.type };
   }
 
   /** Returns a record with this value and the other fields from the query. */
@@ -63,8 +81,11 @@ export class RecordReader {
   /** Loads any schema that the record names. Returns undefined if there is nothing to wait for and `read` can be called at once. */
   prepare(record: unknown): Promise<unknown> | undefined {
     if (!isObject(record) || (record['keySchemaId'] === undefined && record['valueSchemaId'] === undefined)) return undefined;
-    const missing = PARTS.filter((part) => namesSchema(record, part) && !this.#named.has(schemaKey(record, part)));
-    return missing.length === 0 ? undefined : Promise.all(missing.map((part) => this.#load(record, part)));
+    const missing = PARTS.flatMap((part) => {
+      const own = this.#ownSchema(record, part);
+      return own === undefined || this.#named.has(JSON.stringify(own)) ? [] : [own];
+    });
+    return missing.length === 0 ? undefined : Promise.all(missing.map((own) => this.#load(own)));
   }
 
   /** Throws INVALID_RECORD or INVALID_REQUEST. The message is meant to follow a sentence that names the record. */
@@ -73,56 +94,116 @@ export class RecordReader {
     for (const name in record) if (!FIELDS.has(name)) throw unknownField(name);
     if (record['value'] === undefined && record['valueBase64'] === undefined)
       throw wrong('It has no value. Give "value":null to delete its key in a compacted topic.');
-    const { headers, headersBase64, timestamp } = record;
-    const own = headersBase64 === undefined ? headersOf(headers, encoders.text) : headersOf(headersBase64, encoders.base64);
+    const { headers, headersBase64 } = record;
+    const given = headersBase64 === undefined ? headersOf(headers, encoders.text) : headersOf(headersBase64, encoders.base64);
+    const hasKey = record['key'] !== undefined || record['keyBase64'] !== undefined;
+    const key = hasKey ? this.#bytesOf(record, 'key', given) : this.#key;
+    const value = this.#bytesOf(record, 'value', given);
+    const own = given.length === 0 ? given : given.filter((header) => !this.#isStale(header, record));
     return {
-      key: record['key'] === undefined && record['keyBase64'] === undefined ? this.#key : this.#bytesOf(record, 'key'),
-      value: this.#bytesOf(record, 'value'),
+      key,
+      value,
       headers: own.length === 0 ? this.#headers : [...own, ...this.#headers],
       partition: partitionOf(record) ?? this.#input.partition,
-      // Kafka writes -1 for a record without a time.
-      timestamp: timestamp === undefined || timestamp === null || timestamp === -1 ? undefined : readTime(timestamp, 'Its timestamp'),
+      ...timeOf(record),
     };
   }
 
-  #bytesOf(record: Fields, part: RecordPart): Uint8Array | null {
+  /** A copied record may have its old schema id in a header, which would take precedence over the id in front of the new bytes. */
+  #isStale({ key }: RecordHeader, record: Fields): boolean {
+    const part = PARTS.find((each) => NAMES[each].header === key);
+    if (part === undefined || record[NAMES[part].bytes] !== undefined || (record[part] ?? null) === null) return false;
+    return this.#encoderOf(record, part).schema?.id !== undefined;
+  }
+
+  #bytesOf(record: Fields, part: RecordPart, headers: readonly RecordHeader[]): Uint8Array | null {
     const exact = record[NAMES[part].bytes];
     const given = exact === undefined ? record[part] : exact;
     if (given === null) return null;
-    const encode = exact === undefined ? this.#encoderOf(record, part) : encoders.base64;
-    return encoded(encode, given, part === 'key' ? 'Its key' : 'Its value');
+    const encoder = exact === undefined ? this.#encoderOf(record, part) : encoders.base64;
+    const bytes = encoded(encoder, given, part === 'key' ? 'Its key' : 'Its value', formOf(record) ?? this.#input.form);
+    const { isAsked, encoder: asked } = this.#parts[part];
+    if (encoder === encoders.base64 && isAsked) checkExactBytes(asked, bytes, part, headers);
+    return bytes;
   }
 
-  #encoderOf(record: Fields, part: RecordPart): Encode {
-    if (namesSchema(record, part)) return this.#named.get(schemaKey(record, part)) as Encode;
+  #encoderOf(record: Fields, part: RecordPart): Encoder {
+    const own = this.#ownSchema(record, part);
+    if (own !== undefined) return this.#named.get(JSON.stringify(own)) as Encoder;
+    const { encoder, isAsked } = this.#parts[part];
     const format = record[NAMES[part].format];
-    if (format === undefined) return this.#encode[part];
-    if (format === 'auto' || format === 'text' || format === 'json' || format === 'base64') return encoders[format];
+    if (format === undefined) return encoder;
+    const plain = sendFormats.find((each) => each === format);
+    if (plain !== undefined) return isAsked && plain !== 'base64' ? encoder : encoders[plain];
     const isSchema = format === 'avro' || format === 'json-schema' || format === 'protobuf';
-    if (isSchema && !Object.values(encoders).includes(this.#encode[part])) return this.#encode[part];
-    const advice = isSchema ? `Give ${part}SchemaId too` : 'Give auto, text, json or base64';
+    if (isSchema && encoder.schema !== undefined) return encoder;
+    const advice = isSchema ? `Give ${part}SchemaId too` : `Give one of ${sendFormats.join(', ')}`;
     throw wrong(`Its ${part}Format is ${formatValue(format)}. ${advice}.`);
   }
 
-  async #load(record: Fields, part: RecordPart): Promise<void> {
-    const { [NAMES[part].id]: id, [NAMES[part].message]: message } = record;
+  /** A record with an offset was read from a topic, so its schema id says how it was written. The request's schema takes precedence. */
+  #ownSchema(record: Fields, part: RecordPart): OwnSchema | undefined {
+    const { [NAMES[part].id]: id, [NAMES[part].message]: message, [NAMES[part].bytes]: exact } = record;
+    if (id === undefined || exact !== undefined) return undefined;
+    const { encoder, choice, isAsked } = this.#parts[part];
+    if (!isAsked || record['offset'] === undefined) return { part, id, message, subject: this.#input[`${part}Subject`] };
+    const asked = encoder.schema?.id;
+    return asked === undefined ? undefined : { part, id: asked, message: choice?.message ?? message, subject: choice?.subject };
+  }
+
+  async #load(own: OwnSchema): Promise<void> {
+    const { part, id, message, subject } = own;
     if (!isInt32(id)) throw wrong(`Its ${part}SchemaId is ${formatValue(id)}. Give a whole number.`);
     if (message !== undefined && typeof message !== 'string') throw wrong(`Its ${part}Message is ${formatValue(message)}. Give a name.`);
     if (this.#named.size >= MAX_SCHEMAS) throw wrong(`The records of one request may name at most ${MAX_SCHEMAS} schemas.`);
-    const choice = { id, message, subject: this.#input[`${part}Subject`] };
-    this.#named.set(schemaKey(record, part), await schemaEncoder(this.#gateway, this.#input.topic, part, choice));
+    this.#named.set(JSON.stringify(own), await schemaEncoder(this.#gateway, this.#input.topic, part, { id, message, subject }));
   }
 }
 
-const RAW_HINT = 'To send the whole body as one value, add ?raw=true.';
+/** The schema that a record names, before it is checked. */
+interface OwnSchema {
+  readonly part: RecordPart;
+  readonly id: unknown;
+  readonly message: unknown;
+  readonly subject: string | undefined;
+}
+
+/** Bytes cannot be encoded, so they must already be what the request asks for. */
+function checkExactBytes({ schema }: Encoder, bytes: Uint8Array, part: RecordPart, headers: readonly RecordHeader[]): void {
+  const framed = unframe(bytes, part, headers);
+  const isSame = framed !== undefined && 'id' in framed.name && framed.name.id === schema?.id;
+  const mismatch = isSame ? schema?.parsed.codec().mismatch(framed.body) : 'They were not written with it.';
+  if (mismatch === undefined) return;
+  const advice = `Give the ${part} as JSON, without ${part}Base64, or leave out ${part}Schema.`;
+  throw new FlotillaError('INVALID_RECORD', `Its ${part} is given as bytes that do not fit the request's schema. ${mismatch} ${advice}`);
+}
+
+function formOf({ form }: Fields): Form | undefined {
+  if (form === undefined || forms.includes(form as Form)) return form as Form | undefined;
+  throw wrong(`Its form is ${formatValue(form)}. Give one of ${forms.join(', ')}.`);
+}
+
+function timeOf({ timestamp, offset }: Fields): Pick<Outgoing, 'timestamp' | 'offset'> {
+  // Kafka writes -1 for a record without a time.
+  if (timestamp === undefined || timestamp === null || timestamp === -1) return { timestamp: undefined };
+  const isStored = typeof offset === 'number';
+  return { timestamp: readTime(timestamp, 'Its timestamp', isStored), ...(isStored && { offset }) };
+}
+
+function keyOfQuery(text: string, { type, encode }: Encoder, form: Form | undefined): Uint8Array {
+  const typed = (json: unknown) => encode(type === undefined ? json : accepted(new CellReader('.').read(type, text)), form);
+  return encoded({ encode: typed }, text, 'The parameter key');
+}
+
+const RAW_HINT = 'If each item is a value, add ?values=true. To send the whole body as one value, add ?raw=true.';
 
 function wrong(message: string): FlotillaError {
   return new FlotillaError('INVALID_REQUEST', message);
 }
 
-function encoded(encode: Encode, value: unknown, what: string): Uint8Array {
+function encoded({ encode }: Encoder, value: unknown, what: string, form?: Form): Uint8Array {
   try {
-    return encode(value);
+    return encode(value, form);
   } catch (error) {
     if (!(error instanceof FlotillaError)) throw error;
     throw new FlotillaError(error.code, `${what} cannot be encoded: ${sentenceOf(error)}`);
@@ -133,14 +214,6 @@ function unknownField(name: string): FlotillaError {
   const meant = nearest(name.slice(0, 100), [...FIELDS]);
   const advice = meant !== undefined && meant.distance <= 2 && name.length > 3 ? `Did you mean ${meant.candidate}?` : RAW_HINT;
   return wrong(`A record has key, value, headers, partition and timestamp, and no field ${quoted(name)}. ${advice}`);
-}
-
-function namesSchema(record: Fields, part: RecordPart): boolean {
-  return record[NAMES[part].id] !== undefined && record[NAMES[part].bytes] === undefined;
-}
-
-function schemaKey(record: Fields, part: RecordPart): string {
-  return JSON.stringify([part, record[NAMES[part].id], record[NAMES[part].message]]);
 }
 
 function isInt32(value: unknown): value is number {
@@ -157,8 +230,7 @@ function partitionOf({ partition, offset }: Fields): number | undefined {
 function schemaOfQuery(input: ProduceInput, part: RecordPart): SchemaToSend | undefined {
   const [choice, subject, message] = [input[`${part}Schema`], input[`${part}Subject`], input[`${part}Message`]];
   if (choice === undefined && subject === undefined && message === undefined) return undefined;
-  const [kind, number] = (choice ?? 'latest').split(':');
-  return { subject, message, ...(kind === 'id' && { id: Number(number) }), ...(kind === 'version' && { version: Number(number) }) };
+  return { subject, message, ...choiceOf(choice) };
 }
 
 function headerOfQuery(text: string): RecordHeader {
@@ -169,7 +241,7 @@ function headerOfQuery(text: string): RecordHeader {
 
 const NO_HEADERS: readonly RecordHeader[] = [];
 
-function headersOf(given: unknown, encode: Encode): readonly RecordHeader[] {
+function headersOf(given: unknown, encode: Encoder): readonly RecordHeader[] {
   if (given === undefined || given === null) return NO_HEADERS;
   const list: unknown = isObject(given)
     ? Object.entries(given).flatMap(([key, values]) => (Array.isArray(values) ? values : [values]).map((value) => ({ key, value })))

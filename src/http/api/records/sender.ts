@@ -17,6 +17,8 @@ export interface Outgoing {
   readonly headers: readonly RecordHeader[];
   readonly partition: number | undefined;
   readonly timestamp: number | undefined;
+  /** Set if the record was read from a topic. The producer then does not question its timestamp. */
+  readonly offset?: number;
 }
 
 export type Outcome = RecordMetadata | FlotillaError;

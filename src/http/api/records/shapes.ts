@@ -1,6 +1,8 @@
 /** Request and response shapes of the record endpoints. The console and the browser SDK use these types. */
 import * as v from 'valibot';
 import { schemaTypes } from '../../../schema/types.ts';
+import { forms } from '../../../values/json/forms.ts';
+import { numberFormatNames } from '../../../values/primitives.ts';
 
 /** The most records in one answer of a search. */
 export const MAX_LIMIT = 1_000;
@@ -23,13 +25,16 @@ export const isolation = v.picklist(['read_uncommitted', 'read_committed']);
 const time = v.union([v.number(), v.string()]);
 const TIME = 'milliseconds since 1970, or ISO 8601 with a zone';
 const base64 = v.nullable(v.string());
+const form = v.picklist(forms);
+const FORM =
+  'How a schema’s values are spelled. `readable` has dates, times, uuids and decimals as text, and bytes in base64. `raw` ignores logical types. Default: standard.';
 
 export const topicInput = { topic: v.string() };
 
 // Records that were read
 
-/** `null` means that there are no bytes, and `base64` that the bytes are not text. The last three are decoded with a schema. */
-export const shownFormats = ['null', 'text', 'json', 'base64', 'avro', 'json-schema', 'protobuf'] as const;
+/** `null` means that there are no bytes, and `base64` that the bytes are not text. A number format is used only on request. */
+export const shownFormats = ['null', 'text', 'json', 'base64', 'avro', 'json-schema', 'protobuf', ...numberFormatNames] as const;
 export type ShownFormat = (typeof shownFormats)[number];
 
 const shownHeader = v.object({
@@ -51,6 +56,7 @@ export const shownRecord = v.object({
   size: described(v.number(), 'Bytes of the key, the value and the headers.'),
   keySchemaId: v.optional(v.number()),
   valueSchemaId: v.optional(v.number()),
+  form: optional(form, 'Set if a schema decoded the record in a form other than standard.'),
   keyMessage: optional(v.string(), 'The name of the Protobuf message.'),
   valueMessage: optional(v.string(), 'The name of the Protobuf message.'),
   keyProblem: optional(v.string(), 'Why the key could not be decoded with its schema or in the requested format.'),
@@ -63,7 +69,7 @@ export type ShownRecord = v.InferOutput<typeof shownRecord>;
 // Producing
 
 /** `auto`: a string is text, and anything else is JSON. */
-export const sendFormats = ['auto', 'text', 'json', 'base64'] as const;
+export const sendFormats = ['auto', 'text', 'json', 'base64', ...numberFormatNames] as const;
 export type SendFormat = (typeof sendFormats)[number];
 
 const recordFormat = v.picklist(['auto', ...shownFormats]);
@@ -82,6 +88,7 @@ export const recordToSend = v.object({
   valueSchemaId: optional(v.number(), 'Encode the value with this schema of the registry.'),
   keyMessage: v.optional(v.string()),
   valueMessage: v.optional(v.string()),
+  form: optional(form, "Default: the request's."),
   keyBase64: optional(base64, 'The exact bytes. They take precedence over `key`.'),
   valueBase64: optional(base64, 'The exact bytes. They take precedence over `value`.'),
 });
@@ -116,7 +123,11 @@ export const produceInput = {
   valueSubject: optional(v.string(), 'Default: TOPIC-value.'),
   keyMessage: optional(v.string(), 'The Protobuf message. Default: the first.'),
   valueMessage: optional(v.string(), 'The Protobuf message. Default: the first.'),
-  keyColumn: optional(v.string(), 'The column of a CSV file that is also used as the key.'),
+  form: optional(form, FORM),
+  values: optional(v.boolean(), 'Each JSON line, or each item of a JSON list, is a value and not a record. Default: false.'),
+  keyColumn: optional(v.string(), 'The column of a CSV file, or with `values` the field, that is also used as the key.'),
+  skipLines: optional(integer(0), 'The lines of a CSV file above its column names. Default: 0.'),
+  decimalMark: optional(v.picklist(['point', 'comma']), 'Of the numbers in a CSV file. Default: the mark that they show.'),
 };
 export type ProduceInput = v.InferOutput<v.ObjectSchema<typeof produceInput, undefined>>;
 
@@ -135,6 +146,7 @@ export const produceResponse = v.object({
     v.array(v.object({ partition: v.number(), offset: v.number(), timestamp: v.number() })),
     'Where each record went, in the order of the request. Empty for JSON lines and CSV.',
   ),
+  notice: optional(v.string(), 'Why nothing was sent, if `sent` is 0.'),
 });
 export type ProduceResponse = v.InferOutput<typeof produceResponse>;
 
@@ -145,10 +157,22 @@ export interface ProduceProgress {
   readonly failures: readonly { readonly code: string; readonly message: string; readonly indexes: readonly number[] }[];
 }
 
+export const exampleInput = {
+  ...topicInput,
+  part: optional(v.picklist(['key', 'value']), 'Default: value.'),
+  schema: optional(schemaChoice, '`latest` (the default), `version:N` or `id:N`.'),
+  subject: optional(v.string(), 'Default: TOPIC-key or TOPIC-value.'),
+  message: optional(v.string(), 'The Protobuf message. Default: the first.'),
+};
+export type ExampleInput = v.InferOutput<v.ObjectSchema<typeof exampleInput, undefined>>;
+
+export const exampleResponse = v.object({ example: described(v.unknown(), 'In the readable form.'), schemaId: v.number() });
+export type ExampleResponse = v.InferOutput<typeof exampleResponse>;
+
 // Reading
 
 /** `auto` tries, in order: the schema that the bytes name, a JSON object or array, text, and base64. */
-export const readFormats = ['auto', 'text', 'json', 'base64'] as const;
+export const readFormats = ['auto', 'text', 'json', 'base64', ...numberFormatNames] as const;
 
 export const decodingInput = {
   keyFormat: optional(
@@ -159,6 +183,7 @@ export const decodingInput = {
     v.picklist(readFormats),
     'Default: auto, which tries the schema, a JSON object or array, text, and base64, in that order.',
   ),
+  form: optional(form, FORM),
   withBytes: optional(v.boolean(), 'Add `keyBase64` and `valueBase64`, so that a record can be sent again unchanged.'),
 };
 

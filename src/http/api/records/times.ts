@@ -6,8 +6,11 @@ import { asMilliseconds, otherTimeUnit } from '../../../base/time-units.ts';
 /** A `+` in a query arrives as a space. A time without a zone is refused, since the broker's zone is not the caller's. */
 const MOMENT = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[ +-]\d\d:\d\d)$/i;
 
-/** Returns milliseconds since the epoch. `what` begins the message. Throws INVALID_REQUEST. */
-export function readTime(given: unknown, what: string): number {
+/**
+ * Returns milliseconds since the epoch. `what` begins the message. Throws INVALID_REQUEST.
+ * @param isStored whether the time was read from a topic. It is then taken even if it looks like another unit.
+ */
+export function readTime(given: unknown, what: string, isStored = false): number {
   const time = typeof given === 'string' ? ofText(given.trim()) : given;
   if (typeof time !== 'number' || !Number.isSafeInteger(time) || time < 0)
     throw new FlotillaError(
@@ -15,7 +18,7 @@ export function readTime(given: unknown, what: string): number {
       `${what} is ${formatValue(given)}. Give milliseconds since 1970, or a time like 2026-01-31T12:00Z.`,
     );
   const unit = otherTimeUnit(time);
-  if (unit === undefined) return time;
+  if (unit === undefined || isStored) return time;
   throw new FlotillaError('INVALID_REQUEST', `${what} is in ${unit}. Give milliseconds: ${asMilliseconds(time)}.`);
 }
 

@@ -11,8 +11,11 @@ import {
 } from '@bufbuild/protobuf';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import { MAX_DEPTH } from '../types.ts';
-import { checkWire } from './wire-check.ts';
+import { isObject } from '../../base/json/exact.ts';
+import { checkWire } from '../../schema/protobuf/wire-check.ts';
+import { MAX_DEPTH } from '../../schema/types.ts';
+import { fieldOf, holdsAnyJson } from './rewrite.ts';
+import { unwrapUnknownTypes, wrapUnknownTypes } from './unknown-any.ts';
 
 /** The library visits every field of every message, set or not, so a small record with wide messages can be expensive. */
 const MAX_FIELDS = 1_000_000;
@@ -28,17 +31,18 @@ interface Part {
   readonly path: string;
 }
 
-const fieldsByKey = new WeakMap<DescMessage, ReadonlyMap<string, DescField>>();
 const withShortChains = new WeakSet<DescMessage>();
 
-/** Throws INVALID_RECORD. */
-export function decodeJson(registry: Registry, message: DescMessage, bytes: Uint8Array): unknown {
+/** An Any of an unknown type is returned in its wrapper (see unknown-any.ts). Throws INVALID_RECORD. */
+export function decodeJson(registry: Registry, message: DescMessage, bytes: Uint8Array, useProtoFieldName: boolean): unknown {
   checkChains(message);
   const { mismatch, declaredFields } = checkWire(registry, message, bytes);
   if (mismatch !== undefined) throw invalid(mismatch);
   checkWork(message, declaredFields);
   try {
-    return toJson(message, fromBinary(message, bytes), { registry, alwaysEmitImplicit: true });
+    const decoded = fromBinary(message, bytes);
+    wrapUnknownTypes(registry, message, decoded);
+    return toJson(message, decoded, { registry, alwaysEmitImplicit: true, useProtoFieldName });
   } catch (error) {
     throw invalid(`${message.typeName} has no JSON form: ${(error as Error).message}`);
   }
@@ -50,7 +54,9 @@ export function encodeJson(registry: Registry, message: DescMessage, value: unkn
   const parts = partsOf(registry, message, value);
   let bytes: Uint8Array;
   try {
-    bytes = toBinary(message, fromJson(message, value as JsonValue, { registry }));
+    const built = fromJson(message, value as JsonValue, { registry });
+    unwrapUnknownTypes(registry, message, built);
+    bytes = toBinary(message, built);
   } catch (error) {
     throw invalid(blame(registry, parts) ?? `${message.typeName}: ${(error as Error).message}`);
   }
@@ -121,25 +127,8 @@ function checkChains(root: DescMessage): void {
   withShortChains.add(root);
 }
 
-function fieldOf(message: DescMessage, key: string): DescField | undefined {
-  let fields = fieldsByKey.get(message);
-  if (fields === undefined) {
-    fields = new Map(message.fields.flatMap((field) => [field.name, field.jsonName].map((name) => [name, field])));
-    fieldsByKey.set(message, fields);
-  }
-  return fields.get(key);
-}
-
 function isMissing({ presence, name, jsonName }: DescField, value: Record<string, unknown>): boolean {
   return presence === FeatureSet_FieldPresence.LEGACY_REQUIRED && !Object.hasOwn(value, name) && !Object.hasOwn(value, jsonName);
-}
-
-function holdsAnyJson({ typeName }: DescMessage): boolean {
-  return typeName === 'google.protobuf.Struct' || typeName === 'google.protobuf.Value';
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function invalid(reason: string): FlotillaError {

@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { hex } from '../../../src/base/bytes.ts';
-import { nested, refusal, times } from '../written.ts';
-import { arrayOf, avro, enumOf, fixedOf, mapOf, record } from './schemas.ts';
+import { arrayOf, avro, enumOf, fixedOf, mapOf, record } from '../../schema/avro/schemas.ts';
+import { nested, refusal, times } from '../../schema/written.ts';
+import { converting } from '../converting.ts';
 
-const codecOf = (schema: unknown) => avro(schema).codec();
+const codecOf = (schema: unknown) => ({ ...avro(schema).codec(), ...converting(avro(schema)) });
 const bytes = (digits: string) => Buffer.from(digits, 'hex');
 const pets = [record('n.Cat', { lives: 'int' }), record('n.Dog', { name: 'string' })];
 

@@ -1,0 +1,154 @@
+/**
+ * Parses JSON without changing a number. `JSON.parse` does nearly all the work: the few numbers that a double would change are first put
+ * in quotes, behind a mark. A reviver, or a parser written in JavaScript, would be several times slower.
+ */
+import { endOfNumber, endOfString } from './scanner.ts';
+import { JsonNumber, parseTree, plainOf, TooDeep } from './tree.ts';
+
+/** A double holds any 15 digits, if the exponent has two. */
+const LONG = 16;
+const MARK = '\x7f';
+const [QUOTE, MINUS, COLON, SPACE] = [0x22, 0x2d, 0x3a, 0x20];
+const LONG_EXPONENT = /\d[eE][+-]?\d{3,}(?:[\s,\]}]|$)/;
+const BEFORE_A_COLON = /\s*:/y;
+
+/** Returns the same as `JSON.parse`, but a {@link JsonNumber} for each number that a double would change. Throws SyntaxError or TooDeep. */
+export function parseExact(text: string, maxDepth: number): unknown {
+  const marked = withMarks(text);
+  const hasMarks = marked.length > text.length;
+  if (!hasMarks || !(text.includes(MARK) || text.includes('\\u007'))) {
+    const walk = new Walk(maxDepth, hasMarks);
+    const value = walk.revive(parseMarked(marked, text), 0);
+    if (!walk.sawExtreme || !LONG_EXPONENT.test(text)) return value;
+  }
+  // The tree's parser would accept comments.
+  JSON.parse(text);
+  return plainOf(parseTree(text, maxDepth), exactNumber);
+}
+
+/** Returns a number if it stands for exactly these digits. `digits` is a JSON number. */
+export function exactNumber(digits: string): number | JsonNumber {
+  return isInexact(digits) ? new JsonNumber(digits) : Number(digits);
+}
+
+/** Whether this is a JSON object, as {@link parseExact} returns it. */
+export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof JsonNumber);
+}
+
+/** Returns the value with each {@link JsonNumber} converted. It copies only what changes. */
+export function withNumbers(value: unknown, convert: (digits: string) => unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (value instanceof JsonNumber) return convert(value.text);
+  const parts = value as Record<string | number, unknown>;
+  let copy: typeof parts | undefined;
+  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
+    const item = withNumbers(parts[key], convert);
+    if (item === parts[key]) continue;
+    copy ??= (Array.isArray(value) ? [...value] : { ...value }) as typeof parts;
+    copy[key] = item;
+  }
+  return copy ?? value;
+}
+
+function isInexact(digits: string): boolean {
+  if (digits.length < LONG && !LONG_EXPONENT.test(digits)) return false;
+  if (digits.length > LONG + 1 && !digits.includes('.')) return true;
+  const number = Number(digits);
+  return String(number) !== digits || (Number.isInteger(number) && !Number.isSafeInteger(number));
+}
+
+function parseMarked(marked: string, text: string): unknown {
+  try {
+    return JSON.parse(marked);
+  } catch (error) {
+    // The message must quote the text that the user wrote.
+    JSON.parse(text);
+    throw error;
+  }
+}
+
+/** Looks at every 16th character, which is enough to meet each long number. */
+function withMarks(text: string): string {
+  let marked = '';
+  let done = 0;
+  /** A position that is not inside a string. */
+  let outside = 0;
+  for (let at = LONG - 1; at < text.length; at += LONG) {
+    if (!isDigit(text.charCodeAt(at))) continue;
+    let start = at;
+    while (start > 0 && isDigit(text.charCodeAt(start - 1))) start--;
+    while (at + 1 < text.length && isDigit(text.charCodeAt(at + 1))) at++;
+    if (at + 1 - start < LONG || text.charCodeAt(start - 1) === QUOTE) continue;
+    if (text.charCodeAt(start - 1) === MINUS) start--;
+    const end = endOfNumber(text, start);
+    if (end <= at || !isInexact(text.slice(start, end))) continue;
+    outside = followsAName(text, start) ? start : nextOutside(text, outside, start);
+    if (outside !== start || !isValue(text, start, end)) continue;
+    marked += `${text.slice(done, start)}"${MARK}${text.slice(start, end)}"`;
+    done = end;
+  }
+  return done === 0 ? text : marked + text.slice(done);
+}
+
+/** The decimal point counts as a digit. */
+function isDigit(code: number): boolean {
+  return code <= 0x39 && (code >= 0x30 || code === 0x2e);
+}
+
+/** A quote after a letter can only end a string. */
+function followsAName(text: string, start: number): boolean {
+  const colon = start - (text.charCodeAt(start - 1) === SPACE ? 2 : 1);
+  const letter = text.charCodeAt(colon - 2) | 0x20;
+  return text.charCodeAt(colon) === COLON && text.charCodeAt(colon - 1) === QUOTE && letter >= 0x61 && letter <= 0x7a;
+}
+
+/** Returns `at`, or the end of the string that it is in. */
+function nextOutside(text: string, outside: number, at: number): number {
+  let next = outside;
+  while (next < at) next = text.charCodeAt(next) === QUOTE ? endOfString(text, next + 1) >>> 0 : next + 1;
+  return next;
+}
+
+/** Long digits may also be an exponent. In quotes they would be a valid name, too. */
+function isValue(text: string, start: number, end: number): boolean {
+  const before = text.charCodeAt(start - 1);
+  if (before === COLON) return true;
+  BEFORE_A_COLON.lastIndex = end;
+  return (before | 0x20) !== 0x65 && before !== 0x2b && !BEFORE_A_COLON.test(text);
+}
+
+class Walk {
+  /** Whether a number may have overflowed or underflowed. */
+  sawExtreme = false;
+  readonly #maxDepth: number;
+  readonly #hasMarks: boolean;
+
+  constructor(maxDepth: number, hasMarks: boolean) {
+    this.#maxDepth = maxDepth;
+    this.#hasMarks = hasMarks;
+  }
+
+  revive(value: unknown, depth: number): unknown {
+    if (typeof value === 'string') return this.#hasMarks && value[0] === MARK ? new JsonNumber(value.slice(1)) : value;
+    if (typeof value === 'number') this.sawExtreme ||= !(Math.abs(value) > 1e-99 && Math.abs(value) < 1e99);
+    else if (typeof value === 'object' && value !== null) this.#members(value as Record<string, unknown>, depth);
+    return value;
+  }
+
+  #members(parent: Record<string, unknown> | unknown[], depth: number): void {
+    if (depth >= this.#maxDepth) throw new TooDeep();
+    if (Array.isArray(parent)) {
+      for (let at = 0; at < parent.length; at++) {
+        const revived = this.revive(parent[at], depth + 1);
+        if (revived !== parent[at]) parent[at] = revived;
+      }
+      return;
+    }
+    for (const name in parent) {
+      const member = parent[name];
+      const revived = this.revive(member, depth + 1);
+      if (revived !== member) parent[name] = revived;
+    }
+  }
+}

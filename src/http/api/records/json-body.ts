@@ -1,0 +1,21 @@
+/** Parses the JSON of a request or a record. Numbers keep their digits. */
+import { FlotillaError, sentenceOf } from '../../../base/errors.ts';
+import { parseExact } from '../../../base/json/exact.ts';
+import { TooDeep } from '../../../base/json/tree.ts';
+import { MAX_DEPTH } from '../../../schema/types.ts';
+
+/** The longest text that is parsed in one piece. */
+export const MAX_JSON_BYTES = 4 * 1024 * 1024;
+/** A value may have the full depth inside a record, its list and the request. */
+const MAX_TEXT_DEPTH = MAX_DEPTH + 3;
+
+/** `what` begins the message: `Line 3`. Throws INVALID_REQUEST. */
+export function parseBody(text: string, what: string): unknown {
+  try {
+    return parseExact(text, MAX_TEXT_DEPTH);
+  } catch (error) {
+    const reason =
+      error instanceof TooDeep ? `nested deeper than ${MAX_DEPTH} levels. Send such a value as text.` : `not JSON: ${sentenceOf(error)}`;
+    throw new FlotillaError('INVALID_REQUEST', `${what} is ${reason}`);
+  }
+}

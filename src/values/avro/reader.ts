@@ -1,0 +1,234 @@
+/** Compiles a writer's and a reader's schema into a function that reads the writer's bytes as the reader's values, by Avro's rules. */
+import { must } from '../../base/assert.ts';
+import { copyOf } from '../../base/bytes.ts';
+import { skipValue } from '../../schema/avro/check.ts';
+import { branchFor } from '../../schema/avro/compare.ts';
+import { AvroInput } from '../../schema/avro/input.ts';
+import {
+  type Field as AvroField,
+  type AvroType,
+  type CollectionType,
+  described,
+  type EnumType,
+  type RecordType,
+  type UnionType,
+} from '../../schema/avro/model.ts';
+import { Mismatch, within } from '../../schema/mismatch.ts';
+import { Decimal, MAX_DIGITS } from '../decimal.ts';
+import { publicError } from '../errors.ts';
+import { MAX_STEPS } from '../json/read.ts';
+import { uuidOf } from '../scalars.ts';
+import { structReader } from '../structs.ts';
+import { convertUnit } from '../times.ts';
+import { type DecimalType, type Field, type StructType, soleBranch, type Type, type Value, Variant } from '../types.ts';
+import type { AvroTypes } from './types.ts';
+
+type Read = (input: AvroInput) => Value;
+
+/** The reader must have no differences from the writer. The function throws a `ValueError`. */
+export function avroReader(types: AvroTypes, reader: AvroType, writer: AvroType = reader): (body: Uint8Array) => Value {
+  const read = new Compiler(types).compile(reader, writer);
+  return (body) => {
+    const input = new AvroInput(body);
+    try {
+      const value = read(input);
+      input.end();
+      return value;
+    } catch (error) {
+      throw publicError(error);
+    }
+  };
+}
+
+class Compiler {
+  readonly #types: AvroTypes;
+  /** By the reader's and the writer's type. */
+  readonly #records = new Map<RecordType, Map<RecordType, Read>>();
+
+  constructor(types: AvroTypes) {
+    this.#types = types;
+  }
+
+  compile(reader: AvroType, writer: AvroType): Read {
+    if (writer.kind === 'union') return this.#fromUnion(reader, writer);
+    const type = this.#types.of(reader);
+    if (reader.kind === 'union' && type.kind === 'union') {
+      const position = branchFor(reader, writer);
+      const read = this.compile(must(reader.branches[position], 'the reader has no branch for the writer'), writer);
+      return writer.kind === 'null' || soleBranch(type) >= 0 ? read : (input) => new Variant(position, read(input));
+    }
+    if (reader.kind === 'record') return this.#record(reader, writer as RecordType);
+    if (reader.kind === 'enum') return symbolReader(reader, writer as EnumType);
+    if (reader.kind !== 'array' && reader.kind !== 'map') return scalarReader(type, writer, this.#types.of(writer));
+    return (reader.kind === 'array' ? arrayReader : mapReader)(this.compile(reader.element, (writer as CollectionType).element));
+  }
+
+  #fromUnion(reader: AvroType, writer: UnionType): Read {
+    const readers = writer.branches.map((branch) => this.compile(reader, branch));
+    const describe = () => described(writer);
+    return (input) => (readers[input.choice(readers.length, describe)] as Read)(input);
+  }
+
+  /** The fields are compiled on first use, which closes cycles. */
+  #record(reader: RecordType, writer: RecordType): Read {
+    const byWriter = this.#records.get(reader) ?? new Map<RecordType, Read>();
+    this.#records.set(reader, byWriter);
+    let fields: Read | undefined;
+    const count = writer.fields.size;
+    const read: Read =
+      byWriter.get(writer) ??
+      ((input) => {
+        fields ??= this.#fields(reader, writer);
+        input.depth++;
+        input.count(count);
+        const struct = fields(input);
+        input.depth--;
+        return struct;
+      });
+    byWriter.set(writer, read);
+    return read;
+  }
+
+  #fields(reader: RecordType, writer: RecordType): Read {
+    const names = [...reader.fields.keys()];
+    const written = [...writer.fields.values()];
+    const positions = new Map(written.map(({ name }, at) => [name, at]));
+    const { fields } = this.#types.of(reader) as StructType;
+    const sources = Array.from(reader.fields.values(), (field) => {
+      const at = [field.name, ...field.aliases].map((name) => positions.get(name)).find((found) => found !== undefined) ?? -1;
+      const from = written[at];
+      return { at, read: from === undefined ? defaultReader(fields.get(field.name) as Field) : this.compile(field.type, from.type) };
+    });
+    const order = sources.flatMap(({ at }) => (at < 0 ? [] : at));
+    const readers = sources.map(({ read }) => read);
+    if (order.length === written.length && order.every((at, index) => at === index)) return structReader(names, readers);
+    return reordering(names, written, sources);
+  }
+}
+
+/** How a reader's field gets its value. `at` is the position of the writer's field, or -1 for a default. */
+interface Source {
+  readonly at: number;
+  readonly read: Read;
+}
+
+/** For a writer with more fields, or another order. Two of the reader's fields may have the same source, by an alias. */
+function reordering(names: readonly string[], written: readonly AvroField[], sources: readonly Source[]): Read {
+  const targets = written.map((): number[] => []);
+  for (const [target, { at }] of sources.entries()) targets[at]?.push(target);
+  const pick = structReader<{ readonly input: AvroInput; readonly values: readonly Value[] }>(
+    names,
+    sources.map(({ at, read }, target) => (at < 0 ? ({ input }) => read(input) : ({ values }) => values[target] as Value)),
+  );
+  return (input) => {
+    const values = new Array<Value>(sources.length);
+    for (const [at, { name, type }] of written.entries()) {
+      const start = input.at;
+      try {
+        if (targets[at]?.length === 0) skipValue(type, input);
+        for (const target of targets[at] ?? []) {
+          input.at = start;
+          values[target] = (sources[target] as Source).read(input);
+        }
+      } catch (error) {
+        throw within(name, error);
+      }
+    }
+    return pick({ input, values });
+  };
+}
+
+function defaultReader(field: Field): Read {
+  const make = must(field.default, 'the reader has no default for a field that the writer lacks');
+  return (input) => {
+    const value = make(input.depth, { steps: MAX_STEPS });
+    if (value instanceof Mismatch) throw new Mismatch(`the writer has no such field, and its default does not fit: ${value.reason}`);
+    return value as Value;
+  };
+}
+
+function arrayReader(element: Read): Read {
+  return (input) => {
+    const items: Value[] = [];
+    input.blocks((index) => {
+      try {
+        items.push(element(input));
+      } catch (error) {
+        throw within(index, error);
+      }
+    });
+    return items;
+  };
+}
+
+function mapReader(element: Read): Read {
+  return (input) => {
+    const entries = new Map<Value, Value>();
+    input.blocks(() => {
+      const key = input.string();
+      try {
+        entries.set(key, element(input));
+      } catch (error) {
+        throw within(key, error);
+      }
+    });
+    return entries;
+  };
+}
+
+function symbolReader(reader: EnumType, writer: EnumType): Read {
+  const symbols = writer.symbols.map((symbol) =>
+    reader.positions.has(symbol) ? symbol : must(reader.default, 'the reader lacks a symbol'),
+  );
+  const describe = () => described(writer);
+  return (input) => symbols[input.choice(symbols.length, describe)] as string;
+}
+
+/** `type` is the reader's, and `written` is the writer's. */
+function scalarReader(type: Type, writer: AvroType, written: Type): Read {
+  const size = writer.kind === 'fixed' ? writer.size : undefined;
+  const bytes = (input: AvroInput) => input.fixed(size ?? input.length());
+  const isFloat = type.kind === 'float32' || type.kind === 'float64';
+  const round = type.kind === 'float32' ? Math.fround : Number;
+  switch (writer.kind) {
+    case 'null':
+      return () => null;
+    case 'boolean':
+      return (input) => input.boolean();
+    case 'int':
+    case 'long': {
+      const whole = writer.kind === 'int' ? (input: AvroInput) => input.int() : (input: AvroInput) => input.long();
+      return isFloat ? (input) => round(Number(whole(input))) : inUnit(whole, type, written);
+    }
+    case 'float':
+      return (input) => input.float(4);
+    case 'double':
+      return (input) => input.float(8);
+    default:
+      if (type.kind === 'decimal') return decimalReader(written.kind === 'decimal' ? written : type, bytes);
+      if (type.kind === 'bytes') return (input) => copyOf(bytes(input));
+      return type.kind === 'uuid' && type.isBinary ? (input) => uuidOf(bytes(input)) : (input) => input.string();
+  }
+}
+
+/** Registries let a schema change its unit of time. The writer's count must not be taken for one of the reader's unit. */
+function inUnit(count: (input: AvroInput) => number | bigint, type: Type, written: Type): Read {
+  if (!('unit' in type && 'unit' in written) || type.unit === written.unit) return count;
+  return (input) => {
+    const value = count(input);
+    const converted = convertUnit(value, written.unit, type.unit);
+    if (converted === undefined) throw new Mismatch(`${value} ${written.unit} do not fit into the reader's ${type.unit}`);
+    return converted;
+  };
+}
+
+/** It takes the writer's scale, because registries let a schema change it. A stored value may have more digits than its type allows. */
+function decimalReader({ scale }: DecimalType, bytesOf: (input: AvroInput) => Uint8Array): Read {
+  return (input) => {
+    const bytes = bytesOf(input);
+    const inner = scale === undefined ? new AvroInput(bytes) : undefined;
+    const decimal = Decimal.fromBytes(inner?.fixed(inner.length()) ?? bytes, scale ?? (inner as AvroInput).int());
+    if (decimal === undefined) throw new Mismatch(`the decimal has more than ${MAX_DIGITS} digits. Read it in the form raw`);
+    return decimal;
+  };
+}

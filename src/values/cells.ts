@@ -1,0 +1,127 @@
+/** Reads the text of a CSV cell or an XML element by its type, as people and spreadsheets write it. */
+import { quoted } from '../base/format-value.ts';
+import { exactNumber } from '../base/json/exact.ts';
+import { JsonNumber } from '../base/json/tree.ts';
+import { Mismatch } from '../schema/mismatch.ts';
+import { Decimal } from './decimal.ts';
+import { expected, unexpected, ValueError } from './errors.ts';
+import { parseText } from './json/format.ts';
+import { parseDate } from './times.ts';
+import { acceptsNull, required, type Type, type UnionType } from './types.ts';
+
+export type DecimalMark = '.' | ',';
+
+const BOOLEANS = new Map(Object.entries({ true: true, yes: true, 1: true, false: false, no: false, 0: false }));
+const NOT_FINITE = /^(?:NaN|-?Infinity)$/;
+/** Digits in groups of three, the mark between the groups, and perhaps a decimal mark with a fraction. */
+const GROUPED = /^([+-]?[1-9]\d{0,2}([.,' \u00a0\u202f’])\d{3}(?:\2\d{3})*)(?:(?!\2)([.,])(\d+))?$/;
+const YEAR_FIRST = /^(\d{4})([-/.])(\d\d?)\2(\d\d?)(?!\d)/;
+const DAY_FIRST = /^(\d\d?)\.(\d\d?)\.(\d{4})(?!\d)/;
+const YEAR_LAST = /^\d\d?[-/]\d\d?[-/]\d{2,4}(?!\d)/;
+
+/** Reads the cells of one file. It learns the file's decimal mark from the first number that shows it. */
+export class CellReader {
+  #mark: DecimalMark | undefined;
+  readonly #hasDoubtfulPoints: boolean;
+
+  /** @param hasDoubtfulPoints whether `1.234` may mean 1234, as in a file with semicolons */
+  constructor(mark?: DecimalMark, hasDoubtfulPoints = false) {
+    this.#mark = mark;
+    this.#hasDoubtfulPoints = hasDoubtfulPoints;
+  }
+
+  /** Returns JSON for `fromJson`, or a `Mismatch`. An empty cell is null, or undefined if the type has no null and is not text. */
+  read(declared: Type, cell: string): unknown {
+    const type = required(declared);
+    if (isText(type)) return cell;
+    const text = cell.trim();
+    if (text === '') return acceptsNull(declared) ? null : undefined;
+    switch (type.kind) {
+      case 'union':
+        return this.#variant(type, text);
+      case 'boolean':
+        return BOOLEANS.get(text.toLowerCase()) ?? unexpected(type, text, 'true or false');
+      case 'date':
+      case 'timestamp':
+        return dated(type, text);
+      case 'struct':
+      case 'array':
+      case 'map':
+        return embedded(type, text);
+      case 'null':
+      case 'enum':
+      case 'uuid':
+      case 'time':
+        return text;
+      default:
+        return this.#number(type, text);
+    }
+  }
+
+  #variant(union: UnionType, text: string): unknown {
+    const others = union.branches.filter(({ type }) => type.kind !== 'null');
+    // Otherwise 1 would be true.
+    for (const { type } of others.toSorted((a, b) => Number(a.type.kind === 'boolean') - Number(b.type.kind === 'boolean'))) {
+      const json = this.read(type, text);
+      if (typeof json !== 'string' && !(json instanceof Mismatch)) return json;
+    }
+    return text;
+  }
+
+  #number(type: Type, text: string): unknown {
+    if (NOT_FINITE.test(text) && type.kind.startsWith('float')) return text;
+    const plain = this.#withPoint(text);
+    if (plain instanceof Mismatch) return plain;
+    const digits = Decimal.parse(plain)?.toString();
+    if (digits === undefined) return unexpected(type, text);
+    return type.kind === 'decimal' ? new JsonNumber(digits) : exactNumber(digits);
+  }
+
+  /** Removes the marks between thousands, and makes the decimal mark a point. */
+  #withPoint(text: string): string | Mismatch {
+    const [, whole, between, mark, fraction] = GROUPED.exec(text) ?? [];
+    const hasOneMark = (between === '.' || between === ',') && mark === undefined && text.indexOf(between) === text.lastIndexOf(between);
+    if (hasOneMark && this.#mark === undefined && (between === ',' || this.#hasDoubtfulPoints))
+      return new Mismatch(`the mark in ${quoted(text)} may separate thousands or a fraction. Give the file's decimal mark`);
+    const isGrouped = whole !== undefined && !(hasOneMark && between === (this.#mark ?? '.'));
+    const used = (isGrouped ? mark : /^[+-]?\d*([.,])\d+(?:e[+-]?\d+)?$/i.exec(text)?.[1]) as DecimalMark | undefined;
+    this.#mark ??= used;
+    if (!isGrouped) return used === ',' ? text.replace(',', '.') : text;
+    return `${whole.replaceAll(between as string, '')}${fraction === undefined ? '' : `.${fraction}`}`;
+  }
+}
+
+/** Whether a cell of this type is taken as it is, even if it is empty. */
+export function isText(type: Type): boolean {
+  if (type.kind === 'union') return type.branches.some((branch) => isText(branch.type));
+  return type.kind === 'string' || type.kind === 'bytes' || type.kind === 'json';
+}
+
+function dated(type: Type, text: string): string | Mismatch {
+  if (YEAR_LAST.test(text))
+    return new Mismatch(`in ${quoted(text)}, the day or the month may come first. Write the year first: 2026-01-31`);
+  const iso = (year: string, month: string, day: string) => `${year}-${month.padStart(2, '0')}-${day.padStart(2, '0')}`;
+  const written = text
+    .replace(YEAR_FIRST, (_, year: string, __, month: string, day: string) => iso(year, month, day))
+    .replace(DAY_FIRST, (_, day: string, month: string, year: string) => iso(year, month, day));
+  if (type.kind === 'timestamp') return written.replace(' ', 'T');
+  // Digits alone may be a spreadsheet's serial number.
+  return parseDate(written) === undefined ? unexpected(type, text) : written;
+}
+
+function embedded(type: Type, text: string): unknown {
+  try {
+    return parseText(text);
+  } catch (error) {
+    if (error instanceof ValueError) return unexpected(type, text, `${expected(type)} in JSON`);
+    throw error;
+  }
+}
+
+/** Finds the field for a column or an element. If no name is the same, letter case, spaces, `_` and `-` do not count. */
+export function fieldFinder<Item extends { readonly name: string }>(fields: ReadonlyMap<string, Item>): (name: string) => Item | undefined {
+  const loose = (name: string) => name.toLowerCase().replace(/[\s_-]/g, '');
+  const alike = new Map<string, Item | undefined>();
+  for (const field of fields.values()) alike.set(loose(field.name), alike.has(loose(field.name)) ? undefined : field);
+  return (name) => fields.get(name) ?? alike.get(loose(name));
+}

@@ -1,0 +1,117 @@
+/** A CSV file as people save it: the first row names the columns, and commas, semicolons, tabs or bars separate the cells. */
+import { quoted } from '../../base/format-value.ts';
+import { Mismatch, within } from '../../schema/mismatch.ts';
+import { CellReader, type DecimalMark, fieldFinder } from '../cells.ts';
+import { ValueError } from '../errors.ts';
+import { type Field, put, required, STRING, type Type } from '../types.ts';
+import { badCsv, type Cell, RowSplitter } from './rows.ts';
+
+export interface CsvOptions {
+  /** The lines above the column names, such as a title. Default: 0. */
+  readonly skipLines?: number | undefined;
+  /** Default: the mark that the file's numbers show. */
+  readonly decimalMark?: DecimalMark | undefined;
+}
+
+export class CsvFile {
+  /** Undefined before the first row. */
+  names: readonly string[] | undefined;
+  readonly #options: CsvOptions;
+  readonly #splitter = new RowSplitter();
+  #lines = 0;
+  #separator: string | undefined;
+  /** A spreadsheet may add empty columns at the right. This counts them too. */
+  #width = 0;
+  #cellReader: CellReader | undefined;
+  #typed: { readonly type: Type; readonly columns: readonly Field[] } | undefined;
+
+  constructor(options: CsvOptions = {}) {
+    this.#options = options;
+  }
+
+  get isInRow(): boolean {
+    return this.#splitter.isInRow;
+  }
+
+  /** Returns a cell for each name, or undefined if the line ends no row of data. Empty rows are skipped. Throws INVALID_REQUEST. */
+  take(line: string): readonly Cell[] | undefined {
+    const what = `Line ${++this.#lines}`;
+    if (this.#lines <= (this.#options.skipLines ?? 0)) return undefined;
+    if (this.#separator === undefined) {
+      if (/^[\s,;|]*$/.test(line)) return undefined;
+      // Excel takes the separator from such a first line.
+      this.#separator = /^"?sep=(.)"?\r*$/i.exec(line)?.[1];
+      if (this.#separator !== undefined) return undefined;
+      this.#separator = separatorOf(line);
+    }
+    const cells = this.#splitter.take(line, this.#separator, what);
+    if (cells === undefined || cells.every((cell) => cell === null)) return undefined;
+    if (this.names !== undefined) return this.#fitted(cells, this.names, what);
+    this.#width = cells.length;
+    this.names = this.#namesOf(cells);
+    return undefined;
+  }
+
+  /** Throws INVALID_REQUEST. */
+  end(): void {
+    if (this.isInRow) throw badCsv('The file ends inside a quoted cell. Close its quote.');
+  }
+
+  /** Returns a row as JSON for `fromJson`. A column that the type does not have stays text. Throws a `ValueError`. */
+  toJson(type: Type, cells: readonly Cell[]): Record<string, unknown> {
+    if (this.#typed?.type !== type) this.#typed = { type, columns: columnsOf(required(type), this.names ?? []) };
+    const json = {};
+    for (const [at, field] of this.#typed.columns.entries()) {
+      const member = this.cell(field.type, cells[at] ?? null, field.name);
+      if (member !== undefined && (member !== null || !field.omitsNull)) put(json, field.name, member);
+    }
+    return json;
+  }
+
+  /** Returns one cell as JSON, or undefined if it is empty and its type has no null. Throws a `ValueError`. */
+  cell(type: Type, cell: Cell, column: string): unknown {
+    this.#cellReader ??= new CellReader(this.#options.decimalMark, this.#separator === ';');
+    const json = this.#cellReader.read(type, cell ?? '');
+    if (json instanceof Mismatch) throw new ValueError(within(column, json));
+    return json;
+  }
+
+  #namesOf(cells: readonly Cell[]): readonly string[] {
+    const names = cells.map((name) => name?.trim() ?? '');
+    while (names.length > 1 && names.at(-1) === '') names.pop();
+    const seen = new Set<string>();
+    const twice = names.find((name) => seen.size === seen.add(name).size);
+    if (twice === '') throw badCsv(`The first row has several columns without a name. ${TITLE_ADVICE}`);
+    if (twice !== undefined) throw badCsv(`The first row names the column ${quoted(twice)} twice. Give each column its own name.`);
+    return names;
+  }
+
+  #fitted(cells: readonly Cell[], names: readonly string[], what: string): readonly Cell[] {
+    const used = cells.findLastIndex((cell) => cell !== null) + 1;
+    if (cells.length >= names.length && used <= names.length && cells.length <= this.#width) return cells.slice(0, names.length);
+    const count = used > names.length ? used : cells.length;
+    const advice =
+      names.length === 1 ? TITLE_ADVICE : `Quote cells with ${quoted(this.#separator ?? '')}. ${count > names.length ? TITLE_ADVICE : ''}`;
+    throw badCsv(`${what} has ${count} cells, and the first row has ${names.length}. ${advice}`.trimEnd());
+  }
+}
+
+const TITLE_ADVICE = 'If the first row is a title, remove it or skip it with skipLines.';
+
+/** Spreadsheets write a semicolon in countries where the comma is the decimal mark. A name may then have a comma without quotes. */
+function separatorOf(line: string): string {
+  const bare = line.replaceAll(/"[^"]*"/g, '');
+  const marks = [...new Set(bare.match(/[,;\t]/g) ?? bare.match(/\|/) ?? [','])];
+  const count = (mark: string) => bare.split(mark).length;
+  return marks.reduce((best, mark) => (count(mark) > count(best) ? mark : best));
+}
+
+function columnsOf(type: Type, names: readonly string[]): Field[] {
+  const find = fieldFinder(type.kind === 'struct' ? type.fields : new Map<string, Field>());
+  const taken = new Set(names);
+  return names.map((name) => {
+    const field = find(name);
+    const isFree = field !== undefined && (field.name === name || taken.size < taken.add(field.name).size);
+    return isFree ? field : { name, type: type.kind === 'map' ? type.value : STRING };
+  });
+}

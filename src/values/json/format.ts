@@ -1,0 +1,34 @@
+/** Plain JSON in UTF-8. Integers and decimals are numbers with all their digits, and the rest is in the readable form. */
+import { parseExact } from '../../base/json/exact.ts';
+import { JsonNumber, TooDeep } from '../../base/json/tree.ts';
+import { Mismatch } from '../../schema/mismatch.ts';
+import { MAX_DEPTH } from '../../schema/types.ts';
+import { checked } from '../check.ts';
+import { tooDeep, ValueError } from '../errors.ts';
+import { utf8Bytes, utf8Of } from '../primitives.ts';
+import { type Format, JSON_TYPE, type Type } from '../types.ts';
+import type { Spelling } from './forms.ts';
+import { fromJson } from './read.ts';
+import { toJson } from './write.ts';
+
+export const PLAIN: Spelling = { form: 'readable', exact: (digits) => new JsonNumber(digits) };
+/** A value's level may take three in JSON: the name of a union's branch, a list of pairs, and a pair. */
+const MAX_JSON_DEPTH = 3 * MAX_DEPTH + 10;
+
+/** Without a type, a value is any JSON. */
+export function jsonFormat(type: Type = JSON_TYPE): Format {
+  return {
+    type,
+    read: (bytes) => fromJson(type, parseText(utf8Of(bytes)), PLAIN),
+    write: (value) => utf8Bytes(JSON.stringify(toJson(type, checked(type, value), PLAIN))),
+  };
+}
+
+/** Skips a byte order mark. Throws a `ValueError`. */
+export function parseText(text: string): unknown {
+  try {
+    return parseExact(text.startsWith('\ufeff') ? text.slice(1) : text, MAX_JSON_DEPTH);
+  } catch (error) {
+    throw new ValueError(error instanceof TooDeep ? tooDeep() : new Mismatch(`the text is not JSON: ${(error as Error).message}`));
+  }
+}

@@ -1,0 +1,94 @@
+/** The ways to spell a typed value as JSON, or as a JavaScript value. The table is in docs/values.md. */
+import type { Format, Type, UnionType } from '../types.ts';
+
+/**
+ * - `standard`: as Avro's and Protobuf's own JSON, except that a decimal is a number.
+ * - `readable`: decimals, dates, times and uuids as people write them, and bytes in base64.
+ * - `raw`: as the schema stores them. Its logical types are ignored.
+ */
+export const forms = ['standard', 'readable', 'raw'] as const;
+export type Form = (typeof forms)[number];
+
+export interface Spelling {
+  /** Default: `standard`. The raw form is the standard form of a type that was made without logical types. */
+  readonly form?: Form | undefined;
+  /**
+   * For the SDK, which follows avsc: bytes stay bytes, a large integer is a bigint, and a union names its branch exactly if two of its
+   * branches have the same JavaScript type. Default: false.
+   */
+  readonly isJavaScript?: boolean;
+  /** Spells the 64-bit integers and the decimals that would otherwise be digits in a string. */
+  readonly exact?: ((digits: string) => unknown) | undefined;
+}
+
+/** The format of a registered schema. Its bytes are a body: what follows the schema's id in a record. All methods throw INVALID_RECORD. */
+export interface Converter extends Format {
+  toJson(body: Uint8Array, spelling?: Spelling): unknown;
+  /** `json` is as `parseExact` returns it. */
+  fromJson(json: unknown, form?: Form): Uint8Array;
+}
+
+export type Shape = 'null' | 'boolean' | 'number' | 'string' | 'array' | 'object';
+
+/** The JSON type of each kind, as Avro stores it. */
+const SHAPES: Readonly<Record<Type['kind'], Shape>> = {
+  null: 'null',
+  boolean: 'boolean',
+  ...{ int8: 'number', int16: 'number', int32: 'number', int64: 'number', float32: 'number', float64: 'number' },
+  ...{ date: 'number', time: 'number', timestamp: 'number' },
+  ...{ string: 'string', enum: 'string', bytes: 'string', decimal: 'string', uuid: 'string' },
+  ...{ array: 'array', map: 'object', struct: 'object', union: 'object', json: 'object' },
+};
+
+export function shapeOfType(type: Type): Shape {
+  return type.kind === 'map' && type.key.kind !== 'string' ? 'array' : SHAPES[type.kind];
+}
+
+export interface UnionIndex {
+  /** The position of each branch, by its name. */
+  readonly positions: ReadonlyMap<string, number>;
+  readonly byShape: ReadonlyMap<Shape, readonly number[]>;
+  /** The branches that may accept a bare value of each shape, best first. */
+  readonly candidates: ReadonlyMap<Shape, readonly number[]>;
+  /** The forms in which a JavaScript value names its branch. */
+  readonly isWrapped: Readonly<Record<Form, boolean>>;
+}
+
+/** A float rounds most numbers, so it comes after the others. */
+const NUMBERS: readonly Type['kind'][] = ['int8', 'int16', 'int32', 'date', 'time', 'int64', 'timestamp', 'float64', 'float32'];
+const indexes = new WeakMap<UnionType, UnionIndex>();
+
+export function indexOf(union: UnionType): UnionIndex {
+  const known = indexes.get(union);
+  if (known !== undefined) return known;
+  const types = union.branches.map(({ type }) => type);
+  const byShape = new Map<Shape, number[]>();
+  for (const [at, shape] of types.map(shapeOfType).entries()) byShape.get(shape)?.push(at) ?? byShape.set(shape, [at]);
+  const rank = (at: number) => rankOf(types[at] as Type);
+  const numbers = (byShape.get('number') ?? []).toSorted((a, b) => rank(a) - rank(b));
+  const strings = byShape.get('string') ?? [];
+  const decimals = strings.filter((at) => types[at]?.kind === 'decimal');
+  const isWrapped = new Set(types.map((type) => (isStoredAsBytes(type) ? 'bytes' : shapeOfType(type)))).size < types.length;
+  const index: UnionIndex = {
+    positions: new Map(union.branches.map(({ name }, at) => [name, at])),
+    byShape,
+    // A string may stand for a large integer, a date or NaN.
+    candidates: new Map([...byShape, ['number', [...numbers, ...decimals]], ['string', [...strings, ...numbers]]]),
+    isWrapped: { raw: isWrapped, standard: isWrapped, readable: isWrapped || types.filter(isReadAsText).length > 1 },
+  };
+  indexes.set(union, index);
+  return index;
+}
+
+/** A logical type ranks like the type that stores it, so that all forms choose the same branch for a number. */
+function rankOf(type: Type): number {
+  return NUMBERS.indexOf(type.kind === 'time' && type.unit !== 'millis' ? 'int64' : type.kind);
+}
+
+function isStoredAsBytes(type: Type): boolean {
+  return type.kind === 'bytes' || type.kind === 'decimal' || (type.kind === 'uuid' && type.isBinary === true);
+}
+
+function isReadAsText({ kind }: Type): boolean {
+  return /^(?:string|enum|decimal|uuid|date|time|timestamp)$/.test(kind);
+}

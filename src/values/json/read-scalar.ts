@@ -1,0 +1,118 @@
+/** Reads a scalar from JSON. It accepts each spelling that has only one meaning. */
+import { fromLenientBase64 } from '../../base/base64.ts';
+import { quoted } from '../../base/format-value.ts';
+import { JsonNumber } from '../../base/json/tree.ts';
+import { Mismatch } from '../../schema/mismatch.ts';
+import { Decimal } from '../decimal.ts';
+import { expected, unexpected } from '../errors.ts';
+import { BITS, fitted, fromLatin1, isFloat32, isInteger, isUuid, uuidOf } from '../scalars.ts';
+import { parseDate, parseTime } from '../times.ts';
+import { type DecimalType, int64Of, type ScalarType, type TimeType, type UuidType, type Value } from '../types.ts';
+import type { Spelling } from './forms.ts';
+
+/** No other branch of a union may take such a value, because that would be a guess too. */
+export class Ambiguous extends Mismatch {}
+
+export interface ScalarSpelling extends Spelling {
+  /** An Avro schema's default: a decimal is its bytes, and digits in a string are no number. Default: false. */
+  readonly isDefault?: boolean;
+}
+
+const NOT_FINITE = new Set<unknown>(['NaN', 'Infinity', '-Infinity']);
+/** Nothing, or the like of `10,67` and `$1 200`. The bytes of a real decimal hardly ever look like this. */
+const MISTYPED_NUMBER = /^(?:|[\d.,' $+-]{4,})$/;
+
+export function readScalar(type: ScalarType, given: unknown, spelling: ScalarSpelling): Value | Mismatch {
+  const value = scalarOf(type, given, spelling);
+  if (value !== undefined) return value;
+  if (type.kind !== 'bytes' || spelling.isJavaScript) return unexpected(type, given);
+  const spelled = spelling.form === 'readable' ? 'in base64' : '(a string of the characters U+0000 to U+00FF)';
+  return unexpected(type, given, `${expected(type)} ${spelled}`);
+}
+
+function scalarOf(type: ScalarType, given: unknown, spelling: ScalarSpelling): Value | Mismatch | undefined {
+  switch (type.kind) {
+    case 'null':
+      return given === null ? null : undefined;
+    case 'boolean':
+      return typeof given === 'boolean' ? given : undefined;
+    case 'string':
+      return stringOf(given, spelling);
+    case 'enum':
+      return type.symbols.has(given as string) ? (given as string) : undefined;
+    case 'json':
+      return given as Value | undefined;
+    case 'float32':
+    case 'float64':
+      return floatOf(given, type.kind === 'float32');
+    case 'bytes':
+      return bytesOf(given, spelling, type.size);
+    case 'decimal':
+      return decimalOf(type, given, spelling);
+    case 'uuid':
+      return readUuid(type, given, spelling);
+    case 'date':
+      if (given instanceof Date) return parseDate(given.toJSON()?.replace('T00:00:00.000Z', '') ?? '');
+      return typeof given === 'string' ? parseDate(given) : integerOf(given, 32, spelling);
+    case 'time':
+    case 'timestamp':
+      return timeOf(type, given, spelling);
+    default:
+      return integerOf(given, BITS[type.kind], spelling);
+  }
+}
+
+/** Like the SDK's other serdes, a JavaScript value has half of a surrogate pair replaced. */
+function stringOf(given: unknown, { isJavaScript }: Spelling): string | undefined {
+  if (typeof given !== 'string') return undefined;
+  return isJavaScript || given.isWellFormed() ? given.toWellFormed() : undefined;
+}
+
+function integerOf(given: unknown, bits: number, { isDefault }: ScalarSpelling): number | bigint | undefined {
+  if (typeof given === 'number') return isInteger(given, bits) ? given + 0 : undefined;
+  let big = given;
+  if (given instanceof JsonNumber) big = Decimal.parse(given.text)?.withScale(0)?.unscaled;
+  else if (typeof given === 'string' && bits === 64 && !isDefault && /^-?\d{1,19}$/.test(given)) big = BigInt(given);
+  return typeof big === 'bigint' && isInteger(big, bits) ? int64Of(big) : undefined;
+}
+
+function floatOf(given: unknown, isShort: boolean): number | undefined {
+  const isNumeric = typeof given === 'number' || typeof given === 'bigint' || NOT_FINITE.has(given);
+  const number = Number(given instanceof JsonNumber ? given.text : isNumeric && given);
+  if (given instanceof JsonNumber ? !Number.isFinite(number) : !isNumeric) return undefined;
+  if (!isShort) return number;
+  return isFloat32(number) ? Math.fround(number) : undefined;
+}
+
+function bytesOf(given: unknown, { form, isJavaScript }: Spelling, size: number | undefined): Uint8Array | undefined {
+  const bytes = typeof given === 'string' && !isJavaScript ? (form === 'readable' ? fromLenientBase64 : fromLatin1)(given) : given;
+  return bytes instanceof Uint8Array && bytes.length === (size ?? bytes.length) ? bytes : undefined;
+}
+
+function decimalOf(type: DecimalType, given: unknown, spelling: ScalarSpelling): Decimal | Mismatch | undefined {
+  const isNumber = typeof given === 'number' || typeof given === 'bigint';
+  if (isNumber || given instanceof JsonNumber) return fitted(Decimal.parse(isNumber ? String(given) : given.text), type);
+  const isText = typeof given === 'string';
+  const written = isText && !spelling.isDefault ? Decimal.parse(given) : undefined;
+  const bytes = isText && spelling.form === 'readable' ? undefined : bytesOf(given, spelling, type.size);
+  const stored = bytes === undefined || type.scale === undefined ? undefined : fitted(Decimal.fromBytes(bytes, type.scale), type);
+  if (stored === undefined || spelling.isDefault) return stored ?? fitted(written, type);
+  if (written === undefined && !(isText && MISTYPED_NUMBER.test(given))) return stored;
+  const advice = 'Write a number without quotes, or give the form readable or raw';
+  return new Ambiguous(`${quoted(given as string)} could be meant as a number, or as the bytes of ${stored}. ${advice}`);
+}
+
+function readUuid({ isBinary }: UuidType, given: unknown, spelling: Spelling): string | undefined {
+  if (isUuid(given)) return isBinary ? given.toLowerCase() : given;
+  if (spelling.form === 'readable' && !(given instanceof Uint8Array)) return undefined;
+  // Avro's JSON has always taken any string here.
+  if (!isBinary) return stringOf(given, spelling);
+  const bytes = bytesOf(given, spelling, 16);
+  return bytes && uuidOf(bytes);
+}
+
+function timeOf(type: TimeType, given: unknown, spelling: ScalarSpelling): number | bigint | undefined {
+  const text: unknown = given instanceof Date ? given.toJSON() : given;
+  const count = integerOf(given, type.kind === 'time' && type.unit === 'millis' ? 32 : 64, spelling);
+  return count ?? (typeof text === 'string' ? parseTime(type, text) : undefined);
+}

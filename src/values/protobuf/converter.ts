@@ -1,0 +1,73 @@
+/** Protobuf, by way of its own JSON form. */
+import type { Registry } from '@bufbuild/protobuf';
+import { concat } from '../../base/bytes.ts';
+import { isObject, withNumbers } from '../../base/json/exact.ts';
+import type { ProtobufCodec } from '../../schema/protobuf/codec.ts';
+import { checked } from '../check.ts';
+import { Decimal } from '../decimal.ts';
+import type { Converter, Spelling } from '../json/forms.ts';
+import { fromJson } from '../json/read.ts';
+import { toJson } from '../json/write.ts';
+import { decodeJson, encodeJson } from './json.ts';
+import { LOGICAL_MESSAGES } from './logical.ts';
+import { type Rewriter, rewrite } from './rewrite.ts';
+import { messageType } from './types.ts';
+import { ANY, shownUnknown, withWrapper, wrappedUnknown } from './unknown-any.ts';
+
+const READABLE: Spelling = { form: 'readable' };
+const registries = new WeakMap<ProtobufCodec, Registry>();
+
+/** `name` is the message that it writes. Default: the first. `toJson` reads any message of the schema. */
+export function protobufConverter(codec: ProtobufCodec, name: string | undefined): Converter {
+  const registry = registries.get(codec) ?? withWrapper(codec.registry);
+  registries.set(codec, registry);
+  const show = (body: Uint8Array, spelling: Spelling, useProtoFieldName: boolean) => {
+    const { message, bytes } = codec.open(body);
+    const json = decodeJson(registry, message, bytes, useProtoFieldName);
+    const isUnchanged = spelling.form !== 'readable' && spelling.exact === undefined && registry === codec.registry;
+    return isUnchanged ? json : rewrite(message, json, showing(registry, spelling));
+  };
+  const encode = (json: unknown) => {
+    const message = codec.messageNamed(name);
+    // The library takes any number in quotes, and keeps all its digits.
+    const stored = rewrite(message, withNumbers(json, String), storing(registry));
+    return concat([codec.prefixOf(name), encodeJson(registry, message, stored)]);
+  };
+  const typeOf = () => messageType(codec.messageNamed(name));
+  return {
+    get type() {
+      return typeOf();
+    },
+    read: (body) => fromJson(typeOf(), show(body, READABLE, true), READABLE),
+    write: (value) => encode(toJson(typeOf(), checked(typeOf(), value), READABLE)),
+    toJson: (body, spelling = {}) => show(body, spelling, false),
+    fromJson: encode,
+  };
+}
+
+function showing(registry: Registry, { form, exact = String }: Spelling): Rewriter {
+  return {
+    registry,
+    int64: (digits) => exact(digits as string),
+    message({ typeName }, json) {
+      if (!isObject(json)) return undefined;
+      if (typeName === ANY) return shownUnknown(json);
+      const logical = form === 'readable' ? LOGICAL_MESSAGES.get(typeName) : undefined;
+      const text = logical?.toText(json);
+      return text !== undefined && logical?.type.kind === 'decimal' ? exact(text) : text;
+    },
+  };
+}
+
+/** A message cannot be mistaken for a text, so every form accepts both. */
+function storing(registry: Registry): Rewriter {
+  return {
+    registry,
+    // 1.2345e18 means those digits, and not the nearest double.
+    int64: (json) => (typeof json === 'number' && !Number.isSafeInteger(json) ? (Decimal.parse(String(json))?.toString() ?? json) : json),
+    message({ typeName }, json) {
+      if (isObject(json)) return typeName === ANY ? wrappedUnknown(registry, json) : undefined;
+      return typeof json === 'string' || typeof json === 'number' ? LOGICAL_MESSAGES.get(typeName)?.fromText(String(json)) : undefined;
+    },
+  };
+}

@@ -1,0 +1,86 @@
+/** The well-known messages that stand for a decimal, a date or a time, and their texts. */
+import { fromLenientBase64, toBase64 } from '../../base/base64.ts';
+import { Decimal } from '../decimal.ts';
+import { parseDate, parseTime, timeText } from '../times.ts';
+import type { TimeType, Type } from '../types.ts';
+
+type Members = Readonly<Record<string, unknown>>;
+
+interface LogicalMessage {
+  readonly type: Type;
+  /** Takes the message in Protobuf's JSON. Returns undefined if no text says the same, as for a date without a year. */
+  toText(json: Members): string | undefined;
+  /** Returns the message in Protobuf's JSON, or undefined if the text is not of this type. */
+  fromText(text: string): unknown;
+}
+
+const TIME: TimeType = { kind: 'time', unit: 'nanos' };
+const TIMESTAMP: TimeType = { kind: 'timestamp', unit: 'nanos' };
+const padded = (number: unknown, digits = 2) => String(number).padStart(digits, '0');
+
+/** By full name. */
+export const LOGICAL_MESSAGES: ReadonlyMap<string, LogicalMessage> = new Map<string, LogicalMessage>([
+  [
+    'confluent.type.Decimal',
+    {
+      type: { kind: 'decimal' },
+      toText({ value, scale }) {
+        const bytes = typeof value === 'string' ? fromLenientBase64(value) : undefined;
+        return bytes && typeof scale === 'number' ? Decimal.fromBytes(bytes, scale)?.toString() : undefined;
+      },
+      fromText(text) {
+        const decimal = Decimal.parse(text);
+        return decimal && { value: toBase64(decimal.toBytes()), precision: decimal.precision, scale: decimal.scale };
+      },
+    },
+  ],
+  [
+    'google.type.Decimal',
+    {
+      type: { kind: 'decimal' },
+      toText: ({ value }) => (typeof value === 'string' ? Decimal.parse(value || '0')?.toString() : undefined),
+      fromText: (text) => Decimal.parse(text) && { value: text },
+    },
+  ],
+  [
+    'google.type.Date',
+    {
+      type: { kind: 'date' },
+      toText({ year, month, day }) {
+        const text = `${padded(year, 4)}-${padded(month)}-${padded(day)}`;
+        return year === 0 || parseDate(text) === undefined ? undefined : text;
+      },
+      fromText(text) {
+        const [year, month, day] = text.split('-').map(Number);
+        return /^(?!0000)\d/.test(text) && parseDate(text) !== undefined ? { year, month, day } : undefined;
+      },
+    },
+  ],
+  [
+    'google.type.TimeOfDay',
+    {
+      type: TIME,
+      toText({ hours, minutes, seconds, nanos }) {
+        const count = parseTime(TIME, `${padded(hours)}:${padded(minutes)}:${padded(seconds)}.${padded(nanos, 9)}`);
+        return count === undefined || Number(nanos) >= 1e9 ? undefined : timeText(TIME, count);
+      },
+      fromText(text) {
+        const count = Number(parseTime(TIME, text));
+        const [hours, minutes, seconds] = [3600e9, 60e9, 1e9].map((nanos) => Math.floor(count / nanos) % 60);
+        return Number.isNaN(count) ? undefined : { hours, minutes, seconds, nanos: count % 1e9 };
+      },
+    },
+  ],
+  [
+    'google.protobuf.Timestamp',
+    {
+      type: TIMESTAMP,
+      // Protobuf's JSON has a text for it already, but accepts fewer spellings.
+      toText: () => undefined,
+      fromText(text) {
+        const count = parseTime(TIMESTAMP, text);
+        return count === undefined ? undefined : timeText(TIMESTAMP, count);
+      },
+    },
+  ],
+]);

@@ -1,0 +1,68 @@
+/**
+ * Reads and writes the fields of a struct with generated code. In a loop, all structs would share one property access and one call, which
+ * the engine cannot make fast. The code depends only on the number of fields: names are passed in as data, and never become part of it.
+ */
+import { within } from '../schema/mismatch.ts';
+import { put, type Struct, type Value } from './types.ts';
+
+/** The engine does not optimize longer functions. */
+const MAX_GENERATED_FIELDS = 200;
+let serial = 0;
+
+/** Returns a function that calls each reader in turn. A `Mismatch` that one throws gets the field's name. */
+export function structReader<Input>(names: readonly string[], readers: readonly ((input: Input) => Value)[]): (input: Input) => Struct {
+  const loop = (input: Input): Struct => {
+    const struct: Struct = {};
+    eachField(names, (name, at) => put(struct, name, (readers[at] as (typeof readers)[number])(input)));
+    return struct;
+  };
+  const body = (each: Repeat) => `
+    function Struct(input) {
+      let at = 0;
+      try { ${each((i) => `at = ${i}; this[name${i}] = call${i}(input);`)} } catch (error) { throw within(names[at], error); }
+    }
+    Struct.prototype = Object.prototype;
+    return (input) => new Struct(input);`;
+  return generated<typeof loop>(names, readers, body) ?? loop;
+}
+
+/** Returns a function that passes each field's value to its writer. A `Mismatch` that one throws gets the field's name. */
+export function structWriter<Output>(
+  names: readonly string[],
+  writers: readonly ((value: Value, output: Output) => void)[],
+): (struct: Struct, output: Output) => void {
+  const loop = (struct: Struct, output: Output): void =>
+    eachField(names, (name, at) => (writers[at] as (typeof writers)[number])(struct[name] as Value, output));
+  const body = (each: Repeat) => `
+    return (struct, output) => {
+      let at = 0;
+      try { ${each((i) => `at = ${i}; call${i}(struct[name${i}], output);`)} } catch (error) { throw within(names[at], error); }
+    };`;
+  return generated<typeof loop>(names, writers, body) ?? loop;
+}
+
+function eachField(names: readonly string[], visit: (name: string, at: number) => void): void {
+  for (const [at, name] of names.entries()) {
+    try {
+      visit(name, at);
+    } catch (error) {
+      throw within(name, error);
+    }
+  }
+}
+
+type Repeat = (statement: (index: number) => string) => string;
+
+function generated<Result>(names: readonly string[], calls: readonly unknown[], body: (each: Repeat) => string): Result | undefined {
+  if (names.length > MAX_GENERATED_FIELDS || names.includes('__proto__')) return undefined;
+  const each: Repeat = (statement) => names.map((_, index) => statement(index)).join('\n');
+  // The engine would share what it has learned between functions with the same text.
+  const code = `// ${serial++}\n${each((i) => `const name${i} = names[${i}], call${i} = calls[${i}];`)}${body(each)}`;
+  try {
+    return new Function('names', 'calls', 'within', code)(names, calls, within) as Result;
+  } catch (error) {
+    // The process forbids generated code.
+    if (error instanceof EvalError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,182 @@
+/** The one model of types and values. Each format reads its bytes into these values, and writes them back. */
+import type { Decimal } from './decimal.ts';
+
+export type TimeUnit = 'millis' | 'micros' | 'nanos';
+
+/** A `json` value is any JSON, as `parseExact` returns it. */
+export interface SimpleType {
+  readonly kind: 'null' | 'boolean' | 'float32' | 'float64' | 'string' | 'date' | 'json';
+}
+
+export interface IntegerType {
+  readonly kind: 'int8' | 'int16' | 'int32' | 'int64';
+}
+
+export interface BytesType {
+  readonly kind: 'bytes';
+  /** Default: any. */
+  readonly size?: number;
+}
+
+export interface UuidType {
+  readonly kind: 'uuid';
+  /** Whether Avro stores it as 16 bytes. Default: as text. */
+  readonly isBinary?: boolean;
+}
+
+export interface DecimalType {
+  readonly kind: 'decimal';
+  /** The most digits. Default: `MAX_DIGITS`. */
+  readonly precision?: number;
+  /** The digits after the point. Default: each value has its own. */
+  readonly scale?: number;
+  /** Set if Avro stores it in a fixed number of bytes. */
+  readonly size?: number;
+}
+
+export interface TimeType {
+  readonly kind: 'time' | 'timestamp';
+  readonly unit: TimeUnit;
+  /** A local timestamp is what a clock on the wall shows, in no particular zone. Default: false. */
+  readonly isLocal?: boolean;
+}
+
+export interface EnumType {
+  readonly kind: 'enum';
+  /** The position of each symbol. */
+  readonly symbols: ReadonlyMap<string, number>;
+}
+
+export interface ArrayType {
+  readonly kind: 'array';
+  readonly element: Type;
+}
+
+export interface MapType {
+  readonly kind: 'map';
+  readonly key: Type;
+  readonly value: Type;
+}
+
+export interface Field {
+  readonly name: string;
+  readonly type: Type;
+  /** Returns a new copy of the default, or the `Mismatch` if it does not fit. Undefined if the field has no default. */
+  readonly default?: ((depth: number, budget: Budget) => unknown) | undefined;
+  /** Whether JSON leaves the field out instead of writing null. Default: false. */
+  readonly omitsNull?: boolean;
+  /** Of the fields in one group, at most one is not null. Default: none. */
+  readonly group?: string | undefined;
+}
+
+/** The work that is left for one value. Defaults that hold defaults can take exponential time. */
+export interface Budget {
+  steps: number;
+}
+
+/** Structs may refer to each other, so a recursive type is a cycle. */
+export interface StructType {
+  readonly kind: 'struct';
+  readonly name: string;
+  /** By name, in their order. */
+  readonly fields: ReadonlyMap<string, Field>;
+}
+
+export interface Branch {
+  /** Unique within its union. */
+  readonly name: string;
+  readonly type: Type;
+}
+
+export interface UnionType {
+  readonly kind: 'union';
+  /** None of them is a union. */
+  readonly branches: readonly Branch[];
+}
+
+export type ScalarType = SimpleType | IntegerType | BytesType | UuidType | DecimalType | TimeType | EnumType;
+export type Type = ScalarType | ArrayType | MapType | StructType | UnionType;
+
+/**
+ * A value means nothing without its type.
+ *
+ *   int64        a number if it is a safe integer, and otherwise a bigint
+ *   date         days since 1970
+ *   time         units since midnight, as an int64
+ *   timestamp    units since 1970, as an int64
+ *   uuid, enum   a string
+ *   map          a Map
+ *   struct       an object with all the fields
+ *   union        null, or the bare value if only one branch is not null, or else a Variant
+ */
+export type Value = null | boolean | number | bigint | string | Uint8Array | Decimal | Variant | Value[] | Map<Value, Value> | Struct;
+export type Struct = { [field: string]: Value };
+
+/** A value of a union that has several branches besides null. */
+export class Variant {
+  /** The branch's position. */
+  readonly branch: number;
+  readonly value: Value;
+  constructor(branch: number, value: Value) {
+    this.branch = branch;
+    this.value = value;
+  }
+}
+
+/** Turns the values of one type into bytes and back. Both methods throw a `ValueError` for what does not fit. */
+export interface Format {
+  readonly type: Type;
+  read(bytes: Uint8Array): Value;
+  write(value: Value): Uint8Array;
+}
+
+export const NULL: Type = { kind: 'null' };
+export const STRING: Type = { kind: 'string' };
+export const JSON_TYPE: Type = { kind: 'json' };
+
+export function optional(type: Type): Type {
+  if (acceptsNull(type)) return type;
+  const others = type.kind === 'union' ? type.branches : [{ name: type.kind === 'struct' ? type.name : type.kind, type }];
+  return { kind: 'union', branches: [{ name: 'null', type: NULL }, ...others] };
+}
+
+export function acceptsNull(type: Type): boolean {
+  return type.kind === 'union' ? type.branches.some((branch) => branch.type.kind === 'null') : type.kind === 'null' || type.kind === 'json';
+}
+
+/** Returns the position of a union's only branch besides null, or -1 if its values are variants. */
+export function soleBranch({ branches }: UnionType): number {
+  if (branches.length > 2) return -1;
+  const first = branches[0]?.type.kind === 'null' ? 1 : 0;
+  return first < branches.length && (branches[1 - first]?.type.kind ?? 'null') === 'null' ? first : -1;
+}
+
+/** Returns the type that an optional type wraps. Returns other types unchanged. */
+export function required(type: Type): Type {
+  return (type.kind === 'union' ? type.branches[soleBranch(type)]?.type : undefined) ?? type;
+}
+
+/** Returns the canonical int64. */
+export function int64Of(value: bigint): number | bigint {
+  const number = Number(value);
+  return Number.isSafeInteger(number) ? number : value;
+}
+
+/** A struct whose fields are made on first use. That closes cycles, and a chain of thousands of structs needs no deep recursion. */
+export function lazyStruct(name: string, fieldsOf: () => readonly Field[]): StructType {
+  let fields: ReadonlyMap<string, Field> | undefined;
+  return {
+    kind: 'struct',
+    name,
+    get fields() {
+      fields ??= new Map(fieldsOf().map((field) => [field.name, field]));
+      return fields;
+    },
+  };
+}
+
+/** Sets a member, also one that is called `__proto__`. */
+export function put(target: object, key: string, value: unknown): void {
+  if (key === '__proto__') Object.defineProperty(target, key, { value, enumerable: true, writable: true, configurable: true });
+  else (target as Record<string, unknown>)[key] = value;
+}

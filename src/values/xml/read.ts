@@ -1,0 +1,167 @@
+/** Reads an XML document by a type. Namespace prefixes do not count, and a field may be an attribute or an element. */
+import { parseXml, XmlElement, XmlError, XmlText } from '@rgrove/parse-xml';
+import { quoted } from '../../base/format-value.ts';
+import { Mismatch, type Step, within } from '../../schema/mismatch.ts';
+import { MAX_DEPTH } from '../../schema/types.ts';
+import { CellReader, fieldFinder } from '../cells.ts';
+import { publicError, tooDeep, unexpected } from '../errors.ts';
+import { PLAIN, parseText } from '../json/format.ts';
+import { fromJson } from '../json/read.ts';
+import { acceptsNull, JSON_TYPE, type MapType, put, required, type StructType, type Type, type UnionType, type Value } from '../types.ts';
+
+/** An element, or an attribute as an element that has only text. */
+interface Node {
+  readonly name: string;
+  readonly text: string;
+  readonly children: readonly Node[];
+  readonly isNil?: boolean;
+  /** Whether the text is JSON. */
+  readonly isJson?: boolean;
+}
+
+const XSI = /^(?:xmlns(?::|$)|xsi:|xml:)/;
+
+/** Throws a `ValueError`. */
+export function readXml(type: Type, bytes: Uint8Array): Value {
+  try {
+    return fromJson(type, new NodeReader().read(type, nodeOf(rootOf(textOf(bytes)), 0)), PLAIN);
+  } catch (error) {
+    throw publicError(error);
+  }
+}
+
+/** A byte order mark gives the encoding, or else the declaration does. */
+function textOf(bytes: Uint8Array): string {
+  const start = String.fromCharCode(...bytes.subarray(0, 100));
+  const marked = { '\xff\xfe': 'utf-16le', '\xfe\xff': 'utf-16be' }[start.slice(0, 2)];
+  // Text that was saved again may still declare UTF-16.
+  const encoding = marked ?? /^\s*<\?xml[^>]*encoding=["'](?!utf-16)([\w-]+)/i.exec(start)?.[1] ?? 'utf-8';
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch {
+    throw new Mismatch(`the text is not ${quoted(encoding)}. Save it as UTF-8`);
+  }
+}
+
+function rootOf(text: string): XmlElement {
+  try {
+    return parseXml(text.trimStart()).root as XmlElement;
+  } catch (error) {
+    if (error instanceof XmlError) throw new Mismatch(`the text is not XML: ${error.message.split('\n')[0]}`);
+    // The library recurses into each element.
+    throw error instanceof RangeError ? tooDeep() : error;
+  }
+}
+
+function nodeOf({ name, attributes, children }: XmlElement, depth: number): Node {
+  if (depth > 3 * MAX_DEPTH) throw tooDeep();
+  const local = (whole: string) => whole.slice(whole.indexOf(':') + 1);
+  const isJson = attributes['xsi:type'] === 'json';
+  const own = Object.entries(attributes).flatMap(([key, text]) => (XSI.test(key) ? [] : { name: local(key), text, children: [] }));
+  const elements = children.flatMap((child) => (child instanceof XmlElement ? nodeOf(child, depth + 1) : []));
+  const text = children.map((child) => (child instanceof XmlText ? child.text : '')).join('');
+  return { name: local(name), text, children: [...own, ...elements], isNil: /^(?:true|1)$/.test(attributes['xsi:nil'] ?? ''), isJson };
+}
+
+/** Turns nodes into JSON for `fromJson`. Throws a `Mismatch`. */
+class NodeReader {
+  readonly #cells = new CellReader();
+
+  read(declared: Type, node: Node): unknown {
+    const type = required(declared);
+    if (node.isNil) return null;
+    if (node.isJson) return parseText(node.text);
+    if (type.kind === 'union' && node.children.length > 0) return this.#variant(type, node);
+    if (type.kind === 'struct') return this.#struct(type, node);
+    if (type.kind === 'array') return this.#items(type.element, onlyChildren(type, node));
+    if (type.kind === 'map') return this.#map(type, node);
+    if (node.children.length > 0) {
+      if (type.kind !== 'json') throw unexpected(type, `<${node.children[0]?.name}>`);
+      return this.#members(
+        byName(membersOf(node), (name) => name),
+        (nodes) => (nodes.length === 1 ? this.read(type, nodes[0] as Node) : this.#items(type, nodes)),
+      );
+    }
+    const json = this.#cells.read(declared, node.text);
+    if (json instanceof Mismatch) throw json;
+    return json;
+  }
+
+  #struct(type: StructType, node: Node): unknown {
+    const find = fieldFinder(type.fields);
+    const members = byName(membersOf(node), (name) => find(name)?.name ?? name);
+    const json = this.#members(members, (nodes, name) => this.#field(type.fields.get(name)?.type ?? JSON_TYPE, nodes));
+    for (const field of type.fields.values()) {
+      if (members.has(field.name) || field.default !== undefined) continue;
+      if (acceptsNull(field.type) || field.type.kind === 'array') put(json, field.name, field.type.kind === 'array' ? [] : null);
+    }
+    return json;
+  }
+
+  /** An array is one element for each item, or one element around all items. */
+  #field(declared: Type, nodes: readonly Node[]): unknown {
+    const type = required(declared);
+    const [first, second] = nodes as [Node, Node?];
+    if (type.kind === 'array' && (second !== undefined || !(first.isNil || isWrapper(required(type.element), first))))
+      return this.#items(type.element, nodes);
+    if (second !== undefined && type.kind !== 'json') throw new Mismatch(`the element occurs ${nodes.length} times, but is no array`);
+    return second === undefined ? this.read(declared, first) : this.#items(type, nodes);
+  }
+
+  #map(type: MapType, node: Node): unknown {
+    const children = onlyChildren(type, node);
+    const hasEntries = children.every((child) => child.name === 'entry' && child.children.map(({ name }) => name).join() === 'key,value');
+    const pairs = children.map((child, at) => {
+      const [key, value] = (hasEntries ? child.children : [{ name: 'key', text: child.name, children: [] }, child]) as [Node, Node];
+      return stepping(type.key.kind === 'string' ? key.text : at, () => [this.read(type.key, key), this.read(type.value, value)]);
+    });
+    if (type.key.kind !== 'string') return pairs;
+    if (new Set(pairs.map(([key]) => key)).size < pairs.length) throw new Mismatch('the map has a key twice');
+    return Object.fromEntries(pairs);
+  }
+
+  #variant(union: UnionType, node: Node): unknown {
+    const [child, another] = onlyChildren(union, node) as [Node, Node?];
+    const branch = another === undefined ? union.branches.find(({ name }) => name === child.name) : undefined;
+    if (branch === undefined) throw unexpected(union, `<${child.name}>`);
+    return { [branch.name]: stepping(branch.name, () => this.read(branch.type, child)) };
+  }
+
+  #items(element: Type, nodes: readonly Node[]): unknown[] {
+    return nodes.map((node, at) => stepping(at, () => this.read(element, node)));
+  }
+
+  #members(members: ReadonlyMap<string, readonly Node[]>, read: (nodes: readonly Node[], name: string) => unknown): object {
+    return Object.fromEntries(Array.from(members, ([name, nodes]) => [name, stepping(name, () => read(nodes, name))]));
+  }
+}
+
+function isWrapper(element: Type, { text, children }: Node): boolean {
+  if (text.trim() !== '') return false;
+  const find = element.kind === 'struct' ? fieldFinder(element.fields) : () => undefined;
+  return children.every(({ name }) => find(name) === undefined && name === children[0]?.name);
+}
+
+/** Text beside attributes or elements is the member `value`, as in `<price currency="EUR">9.90</price>`. */
+function membersOf({ text, children }: Node): readonly Node[] {
+  return text.trim() === '' ? children : [...children, { name: 'value', text, children: [] }];
+}
+
+function onlyChildren(type: Type, { text, children }: Node): readonly Node[] {
+  if (text.trim() !== '') throw unexpected(type, text.trim());
+  return children;
+}
+
+function byName(nodes: readonly Node[], nameOf: (name: string) => string): Map<string, Node[]> {
+  const groups = new Map<string, Node[]>();
+  for (const node of nodes) groups.get(nameOf(node.name))?.push(node) ?? groups.set(nameOf(node.name), [node]);
+  return groups;
+}
+
+function stepping<Result>(step: Step, read: () => Result): Result {
+  try {
+    return read();
+  } catch (error) {
+    throw within(step, error);
+  }
+}
