@@ -18,9 +18,17 @@ export function fromBase64(text: string): Uint8Array | undefined {
   return text.length % 4 === 0 ? decode(text) : undefined;
 }
 
-/** Like {@link fromBase64}, but also accepts white space, missing padding and the digits of base64url. */
+/**
+ * Like {@link fromBase64}, but also accepts missing padding, the digits of base64url, and indented lines. A space inside a line is refused,
+ * because such a text is most likely plain words.
+ */
 export function fromLenientBase64(text: string): Uint8Array | undefined {
-  return decode(text) ?? decode(text.replace(/\s/g, '').replaceAll('-', '+').replaceAll('_', '/'));
+  const joined = () =>
+    text
+      .split(/[\r\n]/)
+      .map((line) => line.trim())
+      .join('');
+  return decode(text) ?? decode(joined().replaceAll('-', '+').replaceAll('_', '/'));
 }
 
 function decode(text: string): Uint8Array | undefined {

@@ -20,11 +20,11 @@ it('leniently decodes base64url and broken lines, with or without padding', () =
     fc.property(fc.uint8Array(), fc.constantFrom('base64', 'base64url'), fc.nat(8), (bytes, alphabet, at) => {
       const text = Buffer.from(bytes).toString(alphabet as BufferEncoding);
       expect(fromLenientBase64(text)).toEqual(bytes);
-      expect(fromLenientBase64(` ${text.slice(0, at)}\r\n${text.slice(at)}\n`)).toEqual(bytes);
+      expect(fromLenientBase64(` ${text.slice(0, at)} \r\n\t ${text.slice(at)}\n`)).toEqual(bytes);
     }),
   );
 });
 
-it.each(['A', 'A =', 'AAAAA', 'AA=A', 'AA===', 'no!', 'AAA\u0141'])('refuses %j even leniently', (text) => {
+it.each(['A', 'A =', 'AAAAA', 'AA=A', 'AA===', 'no!', 'AAA\u0141', 'red wine', 'AA\tAA'])('refuses %j even leniently', (text) => {
   expect(fromLenientBase64(text)).toBeUndefined();
 });
