@@ -47,3 +47,13 @@ test('dev --secure prints a working login, also after a restart on the same data
   }
   expect(topics).toEqual([['first'], ['first', 'second']]);
 });
+
+test('dev --secure takes a setting that is valid only with security, on its first start', async () => {
+  const settings = ['--set', 'sasl.enabled.mechanisms=SCRAM-SHA-512', '--set', 'super.users=User:admin;User:ops'];
+  const dev = start(['dev', '--secure', '--brokers', '1', '--port', String(await freePorts(1)), ...settings]);
+  const ended = once(dev, 'close');
+  const [line] = await Promise.race([once(createInterface({ input: dev.stdout! }), 'line'), ended]);
+  dev.kill('SIGINT');
+  await ended;
+  expect(String(line)).toMatch(/^ready/);
+});

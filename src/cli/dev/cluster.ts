@@ -127,7 +127,15 @@ async function prepare(
       `${directory} holds ${existing.length} brokers, not ${ids.length}. Give --brokers ${existing.length}, or another --data directory.`,
     );
   }
-  if (existing.length === 0) refuseZeroRetention(loadConfig({ environment: process.env, set: [...set, 'node.id=1'] }));
+  const ports = ids.map((id) => port + id - 1);
+  const secured = async () => (secure === true ? prepareSecurity(directory, ports) : undefined);
+  let security: DevSecurity | undefined;
+  if (existing.length === 0) {
+    // Some settings are valid only together with those of --secure.
+    security = await secured();
+    const assignments = ownSettings(directory, 1, addresses, security).map((setting) => setting.join('='));
+    refuseZeroRetention(loadConfig({ environment: process.env, set: [...assignments, ...set] }));
+  }
   const locks: DiskLock[] = [];
   try {
     for (const id of ids) {
@@ -136,13 +144,7 @@ async function prepare(
       locks.push(await disk.lock(join(directory, `broker-${id}`)));
     }
     await format(disk, directory, ids);
-    const security =
-      secure === true
-        ? await prepareSecurity(
-            directory,
-            ids.map((id) => port + id - 1),
-          )
-        : undefined;
+    security ??= await secured();
     const configs = ids.map((id) => ({
       path: configFile(directory, id),
       text: configText(directory, id, addresses, set, security),
@@ -183,6 +185,17 @@ function configText(
   security: DevSecurity | undefined,
 ): string {
   const settings: Setting[] = [
+    ...ownSettings(directory, id, addresses, security),
+    ...set.map((assignment): Setting => {
+      const at = assignment.indexOf('=');
+      return [assignment.slice(0, at), assignment.slice(at + 1)];
+    }),
+  ];
+  return `# Written by \`flotilla dev\` at each start: change it with --set.\n${settingLines(settings)}`;
+}
+
+function ownSettings(directory: string, id: number, addresses: readonly string[], security: DevSecurity | undefined): Setting[] {
+  return [
     ['node.id', String(id)],
     ['process.roles', 'broker,controller'],
     ['listeners', `${security === undefined ? 'PLAINTEXT' : 'SASL_SSL'}://${addresses[id - 1]}`],
@@ -191,10 +204,5 @@ function configText(
     ['num.partitions', '3'],
     ['default.replication.factor', String(Math.min(3, addresses.length))],
     ...(security?.settingsOf(id) ?? []),
-    ...set.map((assignment): Setting => {
-      const at = assignment.indexOf('=');
-      return [assignment.slice(0, at), assignment.slice(at + 1)];
-    }),
   ];
-  return `# Written by \`flotilla dev\` at each start: change it with --set.\n${settingLines(settings)}`;
 }
