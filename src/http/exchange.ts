@@ -14,6 +14,10 @@ export const MAX_HELD_BYTES = 8 * MAX_BODY_BYTES;
 export const STALL_TIMEOUT_MS = 30_000;
 /** A response is written in pieces of this size, which shows whether a slow client is still reading. */
 const PIECE_BYTES = 256 * 1024;
+/** The limits for dropping the rest of a refused body: its size, the time for all of it, and the longest pause. */
+const MAX_DROPPED_BYTES = 2 * MAX_BODY_BYTES;
+const DROP_TIMEOUT_MS = 10_000;
+const DROP_PAUSE_MS = 1_000;
 
 /** State shared by the exchanges of a listener. */
 export interface ExchangeLimits {
@@ -159,10 +163,16 @@ export class Exchange {
   send(status: number, headers: OutgoingHttpHeaders, body: string | Uint8Array = ''): void {
     const { request, response } = this;
     // The unread rest of the body may be endless.
-    if (!request.complete && this.hasBody) response.shouldKeepAlive = false;
+    const isUnread = !request.complete && this.hasBody;
+    if (isUnread) response.shouldKeepAlive = false;
     const length = status === 204 || status === 304 ? {} : { 'content-length': Buffer.byteLength(body) };
     response.writeHead(status, { ...ALWAYS, ...headers, ...length });
-    if (body.length <= PIECE_BYTES) this.#end(body);
+    // A client that is forbidden or has stalled must not keep its connection. HTTP/2 can stop a body without losing the response.
+    if (isUnread && status !== 403 && status !== 408 && request.httpVersionMajor === 1 && body.length <= PIECE_BYTES) {
+      response.flushHeaders();
+      response.write(body);
+      void this.#dropBody().then(() => this.#end(''));
+    } else if (body.length <= PIECE_BYTES) this.#end(body);
     else {
       const finish = () => this.#end('');
       // The exchange's signal does not apply, because the response may be the error that it was aborted with.
@@ -189,6 +199,26 @@ export class Exchange {
       response.destroy();
       throw error;
     }
+  }
+
+  /** Many clients send their whole body before they read. If the connection closed meanwhile, they would never see the response. */
+  async #dropBody(): Promise<void> {
+    const { request, response } = this;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const [pause, timeout] = [setTimeout(resolve, DROP_PAUSE_MS), setTimeout(resolve, DROP_TIMEOUT_MS)];
+    let left = MAX_DROPPED_BYTES;
+    const drop = () => {
+      pause.refresh();
+      for (let chunk = request.read() as Buffer | null; chunk !== null; chunk = request.read() as Buffer | null) left -= chunk.length;
+      if (request.complete || left < 0) resolve();
+    };
+    request.on('readable', drop);
+    response.once('close', resolve);
+    drop();
+    await promise;
+    request.off('readable', drop);
+    clearTimeout(pause);
+    clearTimeout(timeout);
   }
 
   #end(last: string | Uint8Array): void {

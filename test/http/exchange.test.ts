@@ -61,6 +61,27 @@ it('a body without a length is refused at the limit, and its connection ends', a
   expect(await caller.closed).toMatch(/^HTTP\/1.1 413/);
 });
 
+it('a client that sends its whole body before it reads gets the refusal', async () => {
+  const bytes = 12_000_000;
+  const { exchange, caller, bounds } = await requested(post(`Content-Length: ${bytes}`, ''));
+  caller.socket.pause();
+  await expect(exchange.bytes(4)).rejects.toMatchObject({ code: 'MESSAGE_TOO_LARGE' });
+  exchange.send(413, {}, 'too large');
+  const error = await new Promise((resolve) => caller.socket.write(Buffer.alloc(bytes), resolve));
+  caller.socket.resume();
+  expect([error ?? undefined, bounds.memory.usedBytes]).toEqual([undefined, 0]);
+  expect(await caller.closed).toMatch(/^HTTP\/1.1 413.*too large$/s);
+});
+
+it('a refused body that never ends is cut off', async () => {
+  const { exchange, caller } = await requested(post(CHUNKED, ''));
+  exchange.send(413, {});
+  const megabyte = `100000\r\n${'x'.repeat(2 ** 20)}\r\n`;
+  let sent = 0;
+  while (sent < 100 && !(await new Promise((resolve) => caller.socket.write(megabyte, resolve)))) sent++;
+  expect(sent).toBeLessThan(100);
+});
+
 it('the bodies of all requests together have a bound', async () => {
   const { exchange, bounds } = await requested(post('Content-Length: 2', 'ab'));
   bounds.memory.open({ isServed: () => true, evicted() {} }).set(999);
