@@ -11,7 +11,7 @@ import { respond, send } from './respond.ts';
 import type { HttpOptions, HttpResponse } from './routes.ts';
 import { refusal } from './routes.ts';
 import { MAX_CONNECTIONS, nodeHttp, REQUEST_TIMEOUT_MS } from './server.ts';
-import { Site } from './site.ts';
+import { adviceFor, Site } from './site.ts';
 
 /** How long a connection that has used the API stays open without a request. Clients keep theirs in pools. */
 const KEEP_ALIVE_MS = 65_000;
@@ -141,7 +141,7 @@ export class HttpConnections {
       if (site === undefined) void send(response, refusal(403, refused));
       else site.refuse(request, response, new HttpError(403, 'CLUSTER_AUTHORIZATION_FAILED', refused));
     } else if (sharing !== undefined && method === 'OPTIONS') response.writeHead(204, preflightHeaders(headers)).end();
-    else if (site === undefined) void respond(request, response, this.#options.routes);
+    else if (site === undefined) void respond(request, response, this.#options.routes, this.#site && adviceFor(url));
     else {
       connection.hasUsedSite = true;
       void site.serve(request, response, head);

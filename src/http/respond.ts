@@ -12,10 +12,11 @@ export function hostIn(authority = ''): string {
   return authority.replace(/:\d+$/, '');
 }
 
-export async function respond(request: IncomingMessage, response: HttpResponse, routes: HttpRoutes): Promise<void> {
+/** `advice` is added to the refusal of an unknown path. */
+export async function respond(request: IncomingMessage, response: HttpResponse, routes: HttpRoutes, advice?: string): Promise<void> {
   const gone = new AbortController();
   response.once('close', () => gone.abort());
-  const reply = await replyTo(request, routes, gone.signal).catch((error: unknown) => refusal(500, messageOf(error)));
+  const reply = await replyTo(request, routes, gone.signal, advice).catch((error: unknown) => refusal(500, messageOf(error)));
   await send(response, reply);
 }
 
@@ -38,10 +39,18 @@ async function replyTo(
   { method, url = '/', headers, socket }: IncomingMessage,
   routes: HttpRoutes,
   signal: AbortSignal,
+  advice: string | undefined,
 ): Promise<HttpReply> {
-  if (method !== 'GET' && method !== 'HEAD') return refusal(405, 'Only GET and HEAD are allowed.');
+  const isReading = method === 'GET' || method === 'HEAD';
   const [path = '/', query] = url.split('?', 2);
   const route = Object.hasOwn(routes, path) ? routes[path] : undefined;
+  if (route === undefined && advice !== undefined) {
+    const status = isReading ? 404 : 405;
+    const error = `There is no such path. ${advice} Other paths are ${Object.keys(routes).join(', ')}.`;
+    // Confluent's clients show only `message`.
+    return { status, body: { error, error_code: status, message: error } };
+  }
+  if (!isReading) return refusal(405, 'Only GET and HEAD are allowed.');
   if (route === undefined) return refusal(404, `There is no such path. The paths are ${Object.keys(routes).join(', ')}.`);
   const caller = { host: plainAddress(socket.remoteAddress ?? ''), certificate: certificateSubjectOf(socket) };
   return route({ query: new URLSearchParams(query), host: hostIn(headers.host), caller, authorization: headers.authorization, signal });

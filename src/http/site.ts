@@ -37,6 +37,15 @@ function partOf(url: string): Part | undefined {
   return isRegistryPath(path) ? 'registry' : undefined;
 }
 
+/** Tells a client that asked for an unknown path where to find what it probably wants. */
+export function adviceFor(url: string): string {
+  const path = url.split('?', 1)[0] ?? '';
+  if (path.startsWith('//')) return "The path begins with two slashes. Remove the slash at the end of the client's base URL.";
+  if (/^\/(?:topics|consumers|brokers)(?:\/|$)/.test(path))
+    return "Version 2 of Confluent's REST Proxy is not supported. Use version 3 under /v3, or the REST API under /api.";
+  return 'The REST API is under /api and /v3, the schema registry under /subjects and /schemas, and the console under /console/.';
+}
+
 export class Site {
   readonly #options: SiteOptions;
   readonly #log: Logger;

@@ -34,6 +34,16 @@ function raw(line: string, headers: readonly string[] = [], body = ''): Promise<
 const status = async (...request: Parameters<typeof raw>) => (await raw(...request)).slice(9, 12);
 const UPGRADE = ['Connection: Upgrade', 'Upgrade: websocket', 'Sec-WebSocket-Version: 13', 'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ=='];
 
+it.each([
+  ['POST /topics/orders', 405, 'Use version 3 under /v3'],
+  ['GET /topics', 404, 'Use version 3 under /v3'],
+  ['POST //subjects/a/versions', 405, 'two slashes'],
+  ['GET /records', 404, 'under /api'],
+  ['POST /metrics', 405, 'Only GET and HEAD'],
+])('%s is told what to ask for instead', async (line, code, advice) => {
+  expect(await raw(line)).toMatch(new RegExp(`^HTTP/1.1 ${code}.*${advice}`, 's'));
+});
+
 describe('the root', () => {
   it('sends a browser to the console, also below a prefix', async () => {
     expect(await raw('GET /', ['Accept: text/html,*/*'])).toMatch(/^HTTP\/1.1 302[\s\S]*\r\nlocation: console\/\r\n/);
