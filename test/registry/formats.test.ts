@@ -45,6 +45,22 @@ test('a schema with a flaw is refused as new, and accepted by an import', async 
   expect(await api.register('a', flawed)).toBe(5);
 });
 
+test('validateNewSchemas=false lets a subject take a schema with a flaw, but not one that cannot be parsed', async () => {
+  const api = new Caller();
+  const flawed = { schema: order('x?').schema.replace('0', '"none"') };
+  await api.ok('PUT /config', { validateNewSchemas: false });
+  await api.ok('PUT /config/strict', { validateNewSchemas: true });
+  expect((await api.refused('POST /subjects/strict/versions', flawed)).message).toContain('validateNewSchemas');
+  expect(await api.ok('POST /compatibility/subjects/a/versions', flawed)).toEqual({ is_compatible: true });
+  expect(await api.register('a', flawed)).toBe(1);
+  expect(await api.code('POST /subjects/b/versions', { schema: '"none"' })).toBe(42201);
+});
+
+test('a pattern that cannot be checked is refused when its schema is registered', async () => {
+  const refused = await new Caller().refused('POST /subjects/a/versions', json({ pattern: '(a)\\1' }));
+  expect(refused.message).toContain('backreference');
+});
+
 describe('tags', () => {
   const tagged = (entityType: string, entityPath: string, ...tags: string[]) => ({ schemaEntity: { entityPath, entityType }, tags });
   const line = { type: 'record', name: 'Line', fields: [{ name: 'card', type: 'string' }] };

@@ -99,10 +99,12 @@ export async function lookUp(call: Call): Promise<RegistryResponse> {
   throw new Refusal('SCHEMA_NOT_FOUND', `Schema not found in the subject ${named(call.subject)}.`);
 }
 
-/** Rejects a new schema that has a flaw. A schema that is already stored may have one. */
-export function requireValid(posted: PostedSchema): PostedSchema {
-  if (posted.parsed.flaw !== undefined) throw new Refusal('INVALID_SCHEMA', `The schema is not valid. ${posted.parsed.flaw}`);
-  return posted;
+/** Rejects a new schema that has a flaw, unless `validateNewSchemas` is false. A schema that is already stored may have one. */
+export function requireValid({ state, subject }: Call, posted: PostedSchema): PostedSchema {
+  const { flaw } = posted.parsed;
+  if (flaw === undefined || effectiveConfig(state.configs, subject).validateNewSchemas === false) return posted;
+  const advice = "To register it as it is, set validateNewSchemas to false in the subject's configuration.";
+  throw new Refusal('INVALID_SCHEMA', `The schema is not valid. ${flaw} ${advice}`);
 }
 
 export function compatibilityOf(call: Call, { parsed, content }: PostedSchema, earlier: readonly Version[]): Promise<CompatibilityResult> {
@@ -125,7 +127,9 @@ export function checkAgainstVersion(call: Call): Promise<RegistryResponse> {
 
 async function check(call: Call, earlier: readonly Version[]): Promise<RegistryResponse> {
   const isVerbose = flag(call, 'verbose');
-  const posted = await parsePosted(call, postedContent(call)).then(requireValid).catch(asOutcome);
+  const posted = await parsePosted(call, postedContent(call))
+    .then((parsed) => requireValid(call, parsed))
+    .catch(asOutcome);
   if (posted instanceof Refusal && !isVerbose) throw posted;
   const { messages, differences } =
     posted instanceof Refusal ? { messages: [posted.message], differences: [] } : await compatibilityOf(call, posted, earlier);

@@ -90,7 +90,7 @@ function findExisting(call: Call, { posted, id, version }: Registration): Promis
 
 async function newVersion(call: Call, { posted, version: request }: Registration): Promise<Version> {
   const { state, subject } = call;
-  const completedContent = completed(call, requireValid(posted).content);
+  const completedContent = completed(call, requireValid(call, posted).content);
   const number = successor(state.lastVersion(subject), 'version numbers');
   if (request !== undefined && request !== LATEST && request !== number)
     throw new Refusal('INVALID_SCHEMA', `The next version of ${named(subject)} is ${number}, not ${request}.`);

@@ -40,7 +40,7 @@ export class ParsedJsonSchema implements ParsedSchema {
   }
 
   codec(): SchemaCodec {
-    if (this.#codec === undefined) this.#patterns.compileAll();
+    if (this.#codec === undefined) this.#patterns.requireRunnable();
     this.#codec ??= jsonCodec(this.#root);
     return this.#codec;
   }

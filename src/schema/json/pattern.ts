@@ -1,7 +1,12 @@
-/** The patterns of a schema. They run on RE2, which takes linear time. JavaScript's own engine can take exponential time. */
+/**
+ * The patterns of a schema. They run on RE2, or on `Automaton` if RE2 refuses them. Both take linear time. JavaScript's own engine can take
+ * exponential time.
+ */
 import type { RE2JS } from 're2js';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
+import { Automaton } from './pattern-automaton.ts';
+import { parsePattern } from './pattern-syntax.ts';
 
 /** The limit for all patterns of one schema, in RE2 instructions. `a{1000}` has a thousand. Compiling takes about 4 µs per instruction. */
 const MAX_SIZE = 50_000;
@@ -11,10 +16,7 @@ const TOKEN = /\\[pPu]\{[^{}]*\}|\\.|\[(?:\\.|[^\]\\])*\]?|\{\d+(?:,\d*)?\}|\(\?
 /** Called only for a schema with patterns, so that the SDK does not need the package for other schemas. */
 export type LoadRe2 = () => typeof RE2JS;
 
-interface Program {
-  readonly regex: RE2JS;
-  readonly mustMatch: boolean;
-}
+type Matcher = (text: string, spend: (steps: number) => void) => boolean;
 
 interface SizeBudget {
   left: number;
@@ -36,67 +38,92 @@ export class Patterns {
     return pattern;
   }
 
-  /** Describes the first pattern that is invalid in both JavaScript and RE2, if there is one. */
+  /** Describes the first pattern that cannot run, if there is one. */
   flaw(): string | undefined {
-    return [...this.#bySource.values()].find((pattern) => !isJavaScript(pattern.source) && pattern.problem !== undefined)?.problem;
+    return [...this.#bySource.values()].find((pattern) => pattern.problem !== undefined)?.problem;
   }
 
   /** Throws INVALID_SCHEMA. */
-  compileAll(): void {
-    for (const { problem } of this.#bySource.values()) if (problem !== undefined) throw new FlotillaError('INVALID_SCHEMA', problem);
+  requireRunnable(): void {
+    const flaw = this.flaw();
+    if (flaw !== undefined) throw new FlotillaError('INVALID_SCHEMA', flaw);
   }
 }
 
 /** Compiled on first use. */
 export class Pattern {
   readonly source: string;
-  readonly #budget: SizeBudget;
   readonly #re2: typeof RE2JS;
-  #compiled: readonly Program[] | string | undefined;
+  /** Set if the pattern exceeds a limit. */
+  readonly #excess: string | undefined;
+  #compiled: Matcher | string | undefined;
 
   constructor(source: string, budget: SizeBudget, re2: typeof RE2JS) {
     this.source = source;
     this.#re2 = re2;
-    this.#budget = budget;
+    this.#excess = charge(source, budget);
   }
 
-  /** The reason why the pattern cannot run, if there is one. */
+  /** The reason why the pattern cannot run, if there is one. It compiles only a pattern that the automaton cannot run. */
   get problem(): string | undefined {
-    const programs = this.#programs();
-    return typeof programs === 'string' ? `The pattern ${quoted(this.source)} cannot be checked: ${programs}.` : undefined;
+    if (this.#excess === undefined && typeof parsePattern(this.source) !== 'string') return undefined;
+    const matcher = this.#matcher();
+    return typeof matcher === 'string' ? `The pattern ${quoted(this.source)} cannot be checked: ${matcher}.` : undefined;
   }
 
   /** Returns undefined if the pattern cannot run. Before matching, it calls `spend` with the most steps that the match can take. */
   test(text: string, spend: (steps: number) => void): boolean | undefined {
-    const programs = this.#programs();
-    if (typeof programs === 'string') return undefined;
-    return programs.every(({ regex, mustMatch }) => {
+    const matcher = this.#matcher();
+    return typeof matcher === 'string' ? undefined : matcher(text, spend);
+  }
+
+  #matcher(): Matcher | string {
+    this.#compiled ??= this.#excess ?? this.#compile();
+    return this.#compiled;
+  }
+
+  #compile(): Matcher | string {
+    try {
+      return re2Matcher(this.#re2, this.source);
+    } catch (error) {
+      const parsed = parsePattern(this.source);
+      if (typeof parsed !== 'string') return automatonMatcher(new Automaton(parsed));
+      return isJavaScript(this.source) ? parsed : `${parsed} or of RE2 (${(error as Error).message.slice(0, 200)})`;
+    }
+  }
+}
+
+/** Takes the pattern's size from the budget, or returns which limit it exceeds. */
+function charge(source: string, budget: SizeBudget): string | undefined {
+  if (source.length > MAX_LENGTH) return `it is longer than ${MAX_LENGTH} characters. Split it with allOf or anyOf`;
+  const size = sizeOf(source.match(TOKEN) ?? [], /\(\?[a-z]*i/.test(source));
+  if (size > budget.left) return 'the patterns of the schema are too large together. Use maxLength instead of large counts';
+  budget.left -= size;
+  return undefined;
+}
+
+/** Throws if RE2 cannot run the pattern. */
+function re2Matcher(re2: typeof RE2JS, pattern: string): Matcher {
+  const tokens = pattern.match(TOKEN) ?? [];
+  // The translation for RE2 would take `\k<name>` for plain letters.
+  if (tokens.some((token, at) => token === '\\k' && tokens[at + 1] === '<')) throw new SyntaxError('it has a backreference');
+  const programs = withoutLookaheads(tokens).map(({ source, mustMatch }) => ({
+    regex: re2.compile(translated(re2, source)),
+    mustMatch,
+  }));
+  return (text, spend) =>
+    programs.every(({ regex, mustMatch }) => {
       spend(10 + text.length * (regex.re2().onepass === null ? regex.programSize() : 2));
       // `test` would keep up to 8 MB of states for each pattern.
       return regex.matcher(text).find() === mustMatch;
     });
-  }
+}
 
-  #programs(): readonly Program[] | string {
-    this.#compiled ??= this.#compile();
-    return this.#compiled;
-  }
-
-  #compile(): readonly Program[] | string {
-    if (this.source.length > MAX_LENGTH) return `it is longer than ${MAX_LENGTH} characters`;
-    const tokens = this.source.match(TOKEN) ?? [];
-    const size = sizeOf(tokens, /\(\?[a-z]*i/.test(this.source));
-    if (size > this.#budget.left) return 'the patterns of the schema are too large together. Use maxLength instead of large counts';
-    this.#budget.left -= size;
-    try {
-      return withoutLookaheads(tokens).map(({ source, mustMatch }) => ({
-        regex: this.#re2.compile(translated(this.#re2, source)),
-        mustMatch,
-      }));
-    } catch (error) {
-      return `${(error as Error).message.slice(0, 200)} (RE2 has no backreference, no lookbehind, and lookahead only right after a leading ^)`;
-    }
-  }
+function automatonMatcher(automaton: Automaton): Matcher {
+  return (text, spend) => {
+    spend(10 + (text.length + 1) * automaton.size);
+    return automaton.test(text);
+  };
 }
 
 function translated(re2: typeof RE2JS, source: string): string {
@@ -129,7 +156,7 @@ function sizeOf(tokens: readonly string[], ignoresCase: boolean): number {
       size = (outer.pop() ?? 0) + last;
     } else if (/^\{\d/.test(token)) {
       const counts = token.slice(1, -1).split(',').map(Number);
-      size += (last + counts.length - 1) * Math.min(1000, Math.max(...counts));
+      size = Math.min(MAX_SIZE, size + (last + counts.length - 1) * Math.min(MAX_SIZE, Math.max(...counts)));
     } else {
       last = 1;
       size += 1;

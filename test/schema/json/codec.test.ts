@@ -125,8 +125,8 @@ describe('the work of checking JSON is bounded', () => {
     expect(mismatch({ pattern: 'a[ab]{500}c' }, 'ab'.repeat(10_000))).toContain('steps');
   });
 
-  test.each(['(a)\\1', 'a(?=b)', '^(?=a)b|c', '(?<!a)b', 'a{1000}'.repeat(60), `(${'a'.repeat(100)}){1000}`])(
-    'a pattern that RE2 lacks, or that is too large, has no codec (%#)',
+  test.each(['(a)\\1', '(?<x>a)\\k<x>', '(?i)a(?=b)', 'a{1000}'.repeat(60), `(${'a'.repeat(100)}){1000}`])(
+    'a pattern that no engine can run, or that is too large, has no codec (%#)',
     (pattern) => {
       expect(refusal(() => json({ pattern }).codec())).toMatch(/^INVALID_SCHEMA: The pattern .* cannot be checked/);
     },

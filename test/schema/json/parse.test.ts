@@ -41,9 +41,11 @@ describe('what is not a JSON Schema', () => {
     expect(refusal(() => json({ title: 'a'.repeat(MAX_SCHEMA_LENGTH) }))).toContain('the limit is');
   });
 
-  test('a broken pattern is a flaw, and one that only RE2 refuses is not', () => {
+  test('a pattern that cannot be checked is a flaw', () => {
     expect(json({ pattern: '(' }).flaw).toContain("The pattern '('");
-    expect([json({ pattern: '(a)\\1' }).flaw, json({ pattern: '(?i)a' }).flaw]).toEqual([undefined, undefined]);
+    expect(json({ pattern: '(a)\\1' }).flaw).toContain('backreference');
+    expect(json({ pattern: 'a{60000}' }).flaw).toContain('too large');
+    expect([json({ pattern: 'a(?=b)' }).flaw, json({ pattern: '(?i)a' }).flaw]).toEqual([undefined, undefined]);
   });
 });
 
