@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest';
 import { encoders } from '../../../src/http/api/records/encoding.ts';
 
-it.each([' ', '\r\n', '\u00a0', '\u202f', '\u205f'])('a space within base64 is skipped and changes no byte: %j', (space) => {
-  expect([...encoders.base64(`aGVs${space}bG8=`)]).toEqual([...Buffer.from('hello')]);
-});
+it.each([' ', '\t', '\u00a0', '\u202f', '\u205f'])(
+  'a space around a line of base64 changes no byte, and one inside a line is refused: %j',
+  (space) => {
+    expect([...encoders.base64(`aGVs${space}\n${space}bG8=`)]).toEqual([...Buffer.from('hello')]);
+    expect(() => encoders.base64(`aGVs${space}bG8=`)).toThrow('is not base64');
+  },
+);
