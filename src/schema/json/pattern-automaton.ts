@@ -52,7 +52,7 @@ export class Automaton {
     this.#addPass(root, false);
   }
 
-  /** The number of states. */
+  /** About the most steps that one character of a text can take. */
   get size(): number {
     return this.#size;
   }
@@ -130,7 +130,7 @@ export class Automaton {
   }
 
   #state(state: Omit<State, 'step'>): State {
-    this.#size++;
+    this.#size += Math.max(1, state.next.length);
     return { ...state, step: 0 };
   }
 }

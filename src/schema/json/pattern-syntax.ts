@@ -51,6 +51,18 @@ export function parsePattern(source: string): ParsedPattern | string {
   return { root: { kind: 'choice', branches }, flags };
 }
 
+/** The size of a term with its counted repeats written out. It is never above `limit`. */
+export function expandedSize(term: Term, limit: number): number {
+  if (term.kind === 'character' || term.kind === 'anchor') return 1;
+  if (term.kind === 'choice')
+    return Math.min(
+      limit,
+      term.branches.flat().reduce((sum, each) => sum + expandedSize(each, limit), term.branches.length),
+    );
+  const copies = term.kind === 'repeat' ? Math.max(1, term.max === Infinity ? term.min : term.max) : 1;
+  return Math.min(limit, 1 + copies * expandedSize(term.body, limit));
+}
+
 function isValid(source: string, flags: string): boolean {
   try {
     new RegExp(source, flags);

@@ -6,7 +6,7 @@ import type { RE2JS } from 're2js';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import { Automaton } from './pattern-automaton.ts';
-import { parsePattern } from './pattern-syntax.ts';
+import { expandedSize, parsePattern } from './pattern-syntax.ts';
 
 /** The limit for all patterns of one schema, in RE2 instructions. `a{1000}` has a thousand. Compiling takes about 4 µs per instruction. */
 const MAX_SIZE = 50_000;
@@ -96,7 +96,10 @@ export class Pattern {
 /** Takes the pattern's size from the budget, or returns which limit it exceeds. */
 function charge(source: string, budget: SizeBudget): string | undefined {
   if (source.length > MAX_LENGTH) return `it is longer than ${MAX_LENGTH} characters. Split it with allOf or anyOf`;
-  const size = sizeOf(source.match(TOKEN) ?? [], /\(\?[a-z]*i/.test(source));
+  const parsed = parsePattern(source);
+  // The engines read some patterns differently. For JavaScript without the flag `u`, `\u{9}` is nine letters.
+  const expanded = typeof parsed === 'string' ? 0 : expandedSize(parsed.root, MAX_SIZE + 1);
+  const size = Math.max(expanded, sizeOf(source.match(TOKEN) ?? [], /\(\?[a-z]*i/.test(source)));
   if (size > budget.left) return 'the patterns of the schema are too large together. Use maxLength instead of large counts';
   budget.left -= size;
   return undefined;

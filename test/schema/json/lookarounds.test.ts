@@ -24,7 +24,15 @@ test.each([
 test('a pattern that would backtrack for years takes linear work, which counts against the limit', () => {
   expect(mismatch('b|(?=(a+)+$)(a|aa)*c', `${'a'.repeat(20_000)}!`)).toContain('expected a string that matches');
   expect(mismatch('b(?=a{900})', 'a'.repeat(20_000))).toContain('steps');
+  expect(mismatch(`b?(?=(?:${'|'.repeat(2_000)})c)`, 'a'.repeat(20_000))).toContain('steps');
 });
+
+test.each(['a(?=b)\\u{99999999}', '(?=((a{1000}){1000}){1000})', `a(?=b{${'9'.repeat(400)},})`])(
+  'a huge repeat is refused (%#)',
+  (pattern) => {
+    expect(json({ pattern }).flaw).toContain('too large');
+  },
+);
 
 const atom = fc.constantFrom('a', 'b', '.', '[^a]', '[\\]b]', '\\w', '\\s', '\\x61', '\\u0062', 'é', '\\-');
 const quantifier = fc.constantFrom('', '', '*', '+', '?', '*?', '{2}', '{0}', '{0,2}', '{2,}', '{0,}', '{1,3}?');
