@@ -11,7 +11,7 @@ import {
   FileDescriptorProtoSchema,
   FieldDescriptorProto_Type as Type,
 } from '@bufbuild/protobuf/wkt';
-import { nestedAt } from '../../schema/protobuf/message-indexes.ts';
+import { messageAt } from '../../schema/protobuf/message-indexes.ts';
 import type { Difference, SchemaSource } from '../../schema/types.ts';
 
 /** Groups of types that can read each other's bytes. */
@@ -37,25 +37,9 @@ export class WriterMessages {
     this.#file = this.#addFile(source, new Set());
   }
 
-  /** Whether the file has the reader's message at these indexes, if map entries count as they do for Confluent's Java client. */
-  isReaderAt(indexes: readonly number[]): boolean {
-    return this.#at(indexes, (parent, index) => parent.nestedType[index])?.name === this.#reader.typeName;
-  }
-
-  #at(indexes: readonly number[], nested = nestedAt): { readonly name: string; readonly message: DescriptorProto } | undefined {
-    let name = this.#file.package;
-    let message: DescriptorProto | undefined;
-    for (const index of indexes) {
-      message = message === undefined ? this.#file.messageType[index] : nested(message, index);
-      if (message === undefined) break;
-      name = name === '' ? message.name : `${name}.${message.name}`;
-    }
-    return message && { name, message };
-  }
-
   /** @throws TypeError if the file has no message at these indexes */
   differencesAt(indexes: readonly number[]): readonly Difference[] {
-    const found = this.#at(indexes);
+    const found = messageAt(this.#file, indexes);
     if (found === undefined) throw new TypeError(`Its schema has no message at the indexes ${indexes.join(', ')}.`);
     const { name, message } = found;
     const known = this.#verdicts.get(message);

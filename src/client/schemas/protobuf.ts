@@ -1,9 +1,9 @@
 /** The Protobuf format. Like Confluent's serializers, it registers the descriptor of a message's file, and each import as a reference. */
-import { type DescFile, type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { base64Encode } from '@bufbuild/protobuf/wire';
-import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
+import { clone, type DescFile, type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { base64Decode, base64Encode } from '@bufbuild/protobuf/wire';
+import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { FlotillaError } from '../../base/errors.ts';
-import { indexesOf, readIndexes, writeIndexes } from '../../schema/protobuf/message-indexes.ts';
+import { indexesIn, indexesOf, readIndexes, withEntriesLast, writeIndexes } from '../../schema/protobuf/message-indexes.ts';
 import { protobuf as bare } from '../topics/serdes.ts';
 import { WriterMessages } from './protobuf-writer.ts';
 import { type OwnSchema, type SerdeFormat, unreadable } from './serde.ts';
@@ -11,15 +11,25 @@ import { type OwnSchema, type SerdeFormat, unreadable } from './serde.ts';
 /** Every registry knows these files. */
 const BUILT_IN = /^(?:google\/protobuf|google\/type|confluent)\//;
 
-export function protobufSerdeFormat(message: DescMessage, normalize = false): SerdeFormat {
-  const indexes = writeIndexes(indexesOf(message, normalize));
-  const followsMap = indexesOf(message, true).join() !== indexesOf(message, false).join();
+/**
+ * Confluent's clients disagree about the index of a message that is nested after a map field, unless the descriptor has the map's entry
+ * type last. Such a message therefore registers that order. Other messages register the order that Confluent's clients look up.
+ */
+export function protobufSerdeFormat(message: DescMessage, _normalize?: boolean): SerdeFormat {
+  const declared = ownFile(message.file, new Map());
+  const { proto } = message.file;
+  const file = Object.assign(clone(FileDescriptorProtoSchema, proto), { messageType: withEntriesLast(proto.messageType) });
+  const reordered = { ...declared, schema: serialized(file) };
+  const position = indexesIn(file, message) ?? [];
+  const [own, other] = position.join() === indexesOf(message).join() ? [declared, reordered] : [reordered, declared];
+  const indexes = writeIndexes(position);
   const serde = bare(message);
   return {
     type: 'PROTOBUF',
-    own: ownFile(message.file, new Map()),
+    own,
+    equivalent: own.schema === other.schema ? undefined : other,
     fetchedAs: 'serialized',
-    checkRegistered: followsMap ? (schema) => checkPosition(schema, message, normalize) : undefined,
+    prefixFor: message.parent && ((schema) => registeredIndexes(schema, message, indexes.length)),
     encode(value) {
       const bytes = serde.encode(value as never) as Uint8Array;
       const body = new Uint8Array(indexes.length + bytes.length);
@@ -40,19 +50,25 @@ export function protobufSerdeFormat(message: DescMessage, normalize = false): Se
   };
 }
 
-/** The registry may have normalized the schema by its own setting, or may have found one that was registered differently. */
-function checkPosition(schema: string, message: DescMessage, normalize: boolean): void {
-  if (new WriterMessages({ schema, references: [] }, message).isReaderAt(indexesOf(message, normalize))) return;
+/** The registry may have normalized the schema, or may have it in another order. Records have room for `length` bytes of indexes. */
+function registeredIndexes(schema: string, message: DescMessage, length: number): Uint8Array {
+  const position = indexesIn(fromBinary(FileDescriptorProtoSchema, base64Decode(schema)), message);
+  const indexes = position && writeIndexes(position);
+  if (indexes?.length === length) return indexes;
   throw new FlotillaError(
     'INVALID_SCHEMA',
-    `${message.typeName} follows a map field, and has another position in the registered schema. Give the serde normalize: ${!normalize}.`,
+    `${message.typeName} has another position in the registered schema. Register the text of its .proto file as a new version.`,
   );
+}
+
+function serialized(file: FileDescriptorProto): string {
+  return base64Encode(toBinary(FileDescriptorProtoSchema, file));
 }
 
 function ownFile(file: DescFile, known: Map<DescFile, OwnSchema>): OwnSchema {
   const imported = file.dependencies.filter(({ proto }) => !BUILT_IN.test(proto.name));
   const own = known.get(file) ?? {
-    schema: base64Encode(toBinary(FileDescriptorProtoSchema, file.proto)),
+    schema: serialized(file.proto),
     references: imported.map((each) => ({ name: each.proto.name, subject: each.proto.name, source: ownFile(each, known) })),
   };
   known.set(file, own);

@@ -38,10 +38,12 @@ export interface OwnSchema extends SchemaSource {
 export interface SerdeFormat {
   readonly type: SchemaType;
   readonly own: OwnSchema;
+  /** Another form of `own`, with the same references. It is used if the subject has only this form, and is never registered. */
+  readonly equivalent?: OwnSchema | undefined;
   /** The `format` in which writers' schemas are fetched. Default: their text. */
   readonly fetchedAs?: string;
-  /** Set if the encoding depends on how the registry stores the schema. Gets it as `fetchedAs`, and throws if it does not fit. */
-  readonly checkRegistered?: ((schema: string) => void) | undefined;
+  /** Set if a body's first bytes depend on how the registry stores the schema. Gets it as `fetchedAs`, and returns those bytes. */
+  readonly prefixFor?: ((schema: string) => Uint8Array) | undefined;
   /** Encodes a value, without the frame that holds the schema id. */
   encode(value: unknown): Uint8Array;
   /** @throws IncompatibleSchemaError. Any other error is reported as INVALID_SCHEMA. */
@@ -104,8 +106,8 @@ export function registrySerde<Output, Input>(format: SerdeFormat, options: Schem
         const subject = subjectAt(place);
         const schemas = new SchemaAdmin(place.cluster);
         const { id } = await registered(schemas, format, subject, options);
-        format.checkRegistered?.((await schemas.byId(id, { format: format.fetchedAs, subject })).schema);
-        return id;
+        const prefix = format.prefixFor?.((await schemas.byId(id, { format: format.fetchedAs, subject })).schema);
+        return frame(id, prefix ?? new Uint8Array());
       },
       async reader(place, writer) {
         const subject = subjectAt(place);
@@ -126,7 +128,7 @@ export function registrySerde<Output, Input>(format: SerdeFormat, options: Schem
 /** Registers or looks up the references first, and then the schema. A schema that is referenced several times is registered once. */
 function registered(
   schemas: SchemaAdmin,
-  { type, own }: SerdeFormat,
+  { type, own, equivalent }: SerdeFormat,
   rootSubject: string,
   { autoRegister = true, normalize }: SchemaSerdeOptions,
 ): Promise<SchemaVersion> {
@@ -144,9 +146,12 @@ function registered(
     const spec = { type, schema: source.schema, references };
     try {
       // Try a lookup first, because it needs no write permission.
-      return await schemas.lookUp(subject, spec, { normalize });
+      return await schemas.lookUp(subject, spec, { normalize }).catch((error: unknown) => {
+        if (source !== own || equivalent === undefined || !isNotFound(error)) throw error;
+        return schemas.lookUp(subject, { ...spec, schema: equivalent.schema }, { normalize });
+      });
     } catch (cause) {
-      if (!(cause instanceof FlotillaError) || cause.code !== 'SCHEMA_NOT_FOUND') throw cause;
+      if (!isNotFound(cause)) throw cause;
       if (autoRegister) return schemas.register(subject, spec, { normalize });
       throw new FlotillaError(
         cause.code,
@@ -158,4 +163,8 @@ function registered(
     }
   };
   return register(own, rootSubject);
+}
+
+function isNotFound(error: unknown): error is FlotillaError {
+  return error instanceof FlotillaError && error.code === 'SCHEMA_NOT_FOUND';
 }

@@ -5,8 +5,8 @@ import type { RecordToSend } from './records.ts';
 import type { RegistryLink } from './registry-link.ts';
 import type { SendableTopic } from './topic.ts';
 
-/** Keyed by topic. A promise is a lookup in flight. */
-type Ids = Map<string, number | Promise<void>>;
+/** The first bytes of each record, keyed by topic. A promise is a lookup in flight. */
+type Ids = Map<string, Uint8Array | Promise<void>>;
 
 export function usesRegistry(topic: SendableTopic): boolean {
   return topic.value.registry !== undefined || topic.key.registry !== undefined;
@@ -47,12 +47,12 @@ export class SchemaIds {
     const link = topic[part].registry;
     if (link === undefined || !(bytes instanceof Uint8Array)) return true;
     const id = this.#ids[part].get(link)?.get(topic.name);
-    if (typeof id !== 'number') return false;
-    for (let at = 1; at <= 4; at++) bytes[at] = id >>> (32 - 8 * at);
+    if (!(id instanceof Uint8Array)) return false;
+    bytes.set(id);
     return true;
   }
 
-  #fetch(link: RegistryLink, topic: string, part: RecordPart): number | Promise<void> {
+  #fetch(link: RegistryLink, topic: string, part: RecordPart): Uint8Array | Promise<void> {
     const ids: Ids = this.#ids[part].get(link) ?? new Map();
     this.#ids[part].set(link, ids);
     const known =

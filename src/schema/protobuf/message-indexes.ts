@@ -4,8 +4,8 @@
  * The indexes are the message's position in its file, then in each enclosing message. They are written as zigzag varints after their
  * count. `[0]`, the first message, is written as the single byte 0.
  */
-import type { DescMessage } from '@bufbuild/protobuf';
-import type { DescriptorProto } from '@bufbuild/protobuf/wkt';
+import { clone, type DescMessage } from '@bufbuild/protobuf';
+import { type DescriptorProto, DescriptorProtoSchema, type FileDescriptorProto } from '@bufbuild/protobuf/wkt';
 import { MAX_DEPTH } from '../types.ts';
 
 export interface MessageIndexes {
@@ -14,23 +14,69 @@ export interface MessageIndexes {
   readonly length: number;
 }
 
+export interface NamedMessage {
+  readonly name: string;
+  readonly message: DescriptorProto;
+}
+
 const MAX_VARINT_BYTES = 5;
 
+/** Returns positions in the descriptor. The entry type of a map field counts too, as in Confluent's Java and Python clients. */
+export function indexesOf({ parent, file, proto }: DescMessage): number[] {
+  if (parent === undefined) return [file.proto.messageType.indexOf(proto)];
+  return [...indexesOf(parent), parent.proto.nestedType.indexOf(proto)];
+}
+
+/** Returns the positions of a message in another descriptor of its file, or undefined if that one lacks it. */
+export function indexesIn(file: FileDescriptorProto, message: DescMessage): number[] | undefined {
+  const names: string[] = [];
+  for (let each: DescMessage | undefined = message; each !== undefined; each = each.parent) names.unshift(each.name);
+  const indexes: number[] = [];
+  let messages = file.messageType;
+  for (const name of names) {
+    const index = messages.findIndex((each) => each.name === name);
+    if (index < 0) return undefined;
+    indexes.push(index);
+    messages = messages[index]?.nestedType ?? [];
+  }
+  return indexes;
+}
+
 /**
- * Returns positions in the descriptor. The entry type of a map field counts too, as in Confluent's Java and Python clients. A normalized
- * schema has those types last, so they do not count for it.
+ * Finds the message at the indexes, and its full name. Confluent's JavaScript client does not count map entries, so indexes that name no
+ * message otherwise are read that client's way.
  */
-export function indexesOf(message: DescMessage, isNormalized = false): number[] {
-  const { parent, file } = message;
-  if (parent === undefined) return [file.messages.indexOf(message)];
-  const index = isNormalized ? parent.nestedMessages.indexOf(message) : parent.proto.nestedType.indexOf(message.proto);
-  return [...indexesOf(parent, isNormalized), index];
+export function messageAt(file: FileDescriptorProto, indexes: readonly number[]): NamedMessage | undefined {
+  return walk(file, indexes, true) ?? walk(file, indexes, false);
+}
+
+function walk(file: FileDescriptorProto, indexes: readonly number[], countsEntries: boolean): NamedMessage | undefined {
+  let name = file.package;
+  let message: DescriptorProto | undefined;
+  for (const index of indexes) {
+    const messages: readonly DescriptorProto[] = message?.nestedType ?? file.messageType;
+    message = (countsEntries ? messages : messages.filter((each) => !isEntry(each)))[index];
+    if (message === undefined || isEntry(message)) return undefined;
+    name = name === '' ? message.name : `${name}.${message.name}`;
+  }
+  return message && { name, message };
 }
 
 /** Confluent's JavaScript client does not count map entries, so an index that points at one is interpreted that client's way. */
 export function nestedAt({ nestedType }: DescriptorProto, index: number): DescriptorProto | undefined {
   const nested = nestedType[index];
   return nested?.options?.mapEntry ? nestedType.filter(({ options }) => !options?.mapEntry)[index] : nested;
+}
+
+/** Returns a copy in which map entries follow all other nested messages. In such a file, all clients count alike. */
+export function withEntriesLast(messages: readonly DescriptorProto[]): DescriptorProto[] {
+  return [...messages.filter((message) => !isEntry(message)), ...messages.filter(isEntry)].map((message) =>
+    Object.assign(clone(DescriptorProtoSchema, message), { nestedType: withEntriesLast(message.nestedType) }),
+  );
+}
+
+function isEntry({ options }: DescriptorProto): boolean {
+  return options?.mapEntry === true;
 }
 
 export function writeIndexes(indexes: readonly number[]): Uint8Array {

@@ -9,6 +9,7 @@ import { CallRegistryResponseSchema, Schemas } from '../../../src/gen/flotilla/v
 import { optionalPackage } from '../../../src/platform/optional-package.ts';
 import type { Connect } from '../../../src/rpc/types.ts';
 import { frame } from '../../../src/schema/framing.ts';
+import { messageAt, readIndexes } from '../../../src/schema/protobuf/message-indexes.ts';
 import { simulate, TestCluster } from '../../../src/testing/index.ts';
 import { tracked } from '../../../src/testing/waiting.ts';
 import { broken, id, message, order, v1, v2 } from './shop.ts';
@@ -219,15 +220,41 @@ describe('a Protobuf message that is nested behind a map', () => {
     expect(await values(name, serde('Returned'))).toMatchObject([other, { why: 'b' }]);
   });
 
-  test.each(['Sent', 'Returned'])('is not written with normalize if the subject has the schema as it was declared: %s', async (type) => {
+  const declared = base64Encode(toBinary(FileDescriptorProtoSchema, file));
+  const source = `syntax = "proto3";
+    message Parcel { map<string, string> tags = 1; message Sent { string to = 1; } message Returned { string why = 1; } }`;
+
+  test.each([false, true])('gets the index that fits the schema of each subject, with normalize %s', async (normalize) => {
+    const strict = protobuf(types.getMessage('Parcel.Sent')!, { normalize, autoRegister: false });
+    const written: number[][] = [];
+    for (const schema of [declared, source]) {
+      const name = await newTopic();
+      await client.admin.schemas.register(`${name}-value`, { type: 'PROTOBUF', schema });
+      await send(name, strict, { to: 'a' } as never);
+      expect(await values(name, serde('Sent'))).toMatchObject([{ to: 'a' }]);
+      await using consumer = client.consumer({ topics: [name], from: 'beginning', until: 'end' });
+      for await (const { value } of consumer) written.push([...readIndexes(value!.subarray(5))!.indexes]);
+    }
+    expect(written.map(String)).toEqual(['0,1', '0,0']);
+  });
+
+  test.each([
+    ['Parcel.Sent', source],
+    ['Parcel', declared],
+  ])('%s registers the order that other clients need, and both orders are compatible', async (type, schema) => {
     const name = await newTopic();
-    const schema = base64Encode(toBinary(FileDescriptorProtoSchema, file));
-    await client.admin.schemas.register(`${name}-value`, { type: 'PROTOBUF', schema });
-    const strict = protobuf(types.getMessage(`Parcel.${type}`)!, { normalize: true, autoRegister: false });
-    await expect(send(name, strict, {} as never)).rejects.toMatchObject({
-      code: 'INVALID_SCHEMA',
-      message: expect.stringContaining('normalize'),
-    });
+    await send(name, protobuf(types.getMessage(type)!), {} as never);
+    const { schemas } = client.admin;
+    expect(await schemas.lookUp(`${name}-value`, { type: 'PROTOBUF', schema })).toMatchObject({ version: 1 });
+    const other = schema === source ? declared : source;
+    expect(await schemas.register(`${name}-value`, { type: 'PROTOBUF', schema: other })).toMatchObject({ version: 2 });
+  });
+
+  test('is found by indexes that count map entries at every level, or at none', () => {
+    const inner = { name: 'Inner', nestedType };
+    const deep = create(FileDescriptorProtoSchema, { messageType: [{ name: 'Outer', nestedType: [nestedType[0]!, inner] }] });
+    const nameAt = (...indexes: number[]) => messageAt(deep, indexes)?.name;
+    expect([nameAt(0, 1, 2), nameAt(0, 0, 1), nameAt(0, 0, 2)]).toEqual(['Outer.Inner.Returned', 'Outer.Inner.Returned', undefined]);
   });
 });
 

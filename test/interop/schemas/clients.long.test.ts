@@ -62,6 +62,11 @@ async function nodeProgram(library: string, packages: readonly string[]): Promis
   return [process.execPath, program, library];
 }
 
+async function pythonProgram(): Promise<string[]> {
+  const variables = Object.entries(await pythonEnvironment(join(here, 'requirements.txt'))).map((pair) => pair.join('='));
+  return ['env', ...variables, 'python3', join(here, 'with_confluent_kafka.py')];
+}
+
 async function outcomeOf([file = '', ...command]: readonly string[], prefix: string, types: string): Promise<unknown> {
   const { code, out, err } = await new Running(file, [...command, brokers().join(), shop, descriptors, prefix, types]).finished;
   expect(code, out + err).toBe(0);
@@ -102,7 +107,33 @@ test("@kafkajs/confluent-schema-registry reads its own Protobuf, and the SDK's f
 
 test('@confluentinc/schemaregistry', async () => cross(await nodeProgram('confluent', CONFLUENT), ALL));
 
-test('confluent-kafka for Python', async () => {
-  const variables = Object.entries(await pythonEnvironment(join(here, 'requirements.txt'))).map((pair) => pair.join('='));
-  await cross(['env', ...variables, 'python3', join(here, 'with_confluent_kafka.py')], ALL);
+test('confluent-kafka for Python', async () => cross(await pythonProgram(), ALL));
+
+test.each([
+  ['Node', () => nodeProgram('confluent', CONFLUENT)],
+  ['Python', pythonProgram],
+])("Confluent's client for %s and the SDK exchange Protobuf messages that are nested after a map", async (_, program) => {
+  const prefix = fresh('schemas');
+  const topic = (first: string, name: string) =>
+    defineTopic(`${prefix}-${first}`, { value: protobuf(messages.getMessage(`shop.Parcel.${name}`)!) });
+  const sendBoth = async (first: string) => {
+    await using producer = client.producer();
+    await producer.send(topic(first, 'Sent'), { value: { to: 'sdk' } as never });
+    await producer.send(topic(first, 'Returned'), { value: { why: 'sdk' } as never });
+  };
+  const configs = { 'flotilla.schema.validation': 'payload' };
+  for (const first of ['sdk', 'other']) await client.admin.createTopic({ name: `${prefix}-${first}`, partitions: 1, configs });
+  await sendBoth('sdk');
+  expect(await outcomeOf(await program(), prefix, 'after-map')).toEqual([{ to: 'sdk' }, { why: 'sdk' }]);
+
+  await sendBoth('other');
+  const expected = [{ to: 'other' }, { why: 'other' }, { to: 'sdk' }, { why: 'sdk' }];
+  const page = await fetch(`http://${brokers()[0]}/api/topics/${prefix}-other/records?from=beginning`);
+  expect(await page.json()).toMatchObject({ records: expected.map((value) => ({ value })) });
+  for (const [parity, name] of ['Sent', 'Returned'].entries()) {
+    await using consumer = client.consumer({ topics: [topic('other', name)], from: 'beginning', until: 'end' });
+    const read: unknown[] = [];
+    for await (const record of consumer) if (Number(record.offset) % 2 === parity) read.push(record.value);
+    expect(read).toMatchObject(expected.filter((_, at) => at % 2 === parity));
+  }
 });

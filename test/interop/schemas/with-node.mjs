@@ -61,6 +61,25 @@ async function tryBareProtobuf() {
   return { read: [await registry('Note').decode(ours), await registry('Order').decode(own)] };
 }
 
+/** This client does not count a map's entry type, so it must normalize the schema that it registers. */
+async function tryMessagesAfterMap() {
+  const sr = await import('@confluentinc/schemaregistry');
+  const { create, createFileRegistry, fromBinary } = await import('@bufbuild/protobuf');
+  const { FileDescriptorSetSchema } = await import('@bufbuild/protobuf/wkt');
+  const messages = createFileRegistry(fromBinary(FileDescriptorSetSchema, readFileSync(descriptors)));
+  const client = () => new sr.SchemaRegistryClient({ baseURLs: [url] });
+  const options = { autoRegisterSchemas: true, normalizeSchemas: true };
+  const serializer = new sr.ProtobufSerializer(client(), sr.SerdeType.VALUE, options);
+  for (const [name, value] of Object.entries({ Sent: { to: 'other' }, Returned: { why: 'other' } })) {
+    const message = messages.getMessage(`shop.Parcel.${name}`);
+    serializer.registry.add(message);
+    await send(`${prefix}-other`, await serializer.serialize(`${prefix}-other`, create(message, value)));
+  }
+  const deserializer = new sr.ProtobufDeserializer(client(), sr.SerdeType.VALUE, {});
+  const values = await Promise.all((await read(`${prefix}-sdk`, 2)).map((bytes) => deserializer.deserialize(`${prefix}-sdk`, bytes)));
+  return values.map(({ $typeName, ...fields }) => fields);
+}
+
 async function read(topic, count) {
   const consumer = kafka.consumer({ groupId: topic, maxWaitTimeInMs: 100 });
   await consumer.subscribe({ topic, fromBeginning: true });
@@ -85,6 +104,7 @@ async function tryType(type) {
   return [type, { read: orders.map(({ id, total }) => `${id} ${total.cents}`), incompatible, unframed }];
 }
 
-const outcome = types === 'bare' ? await tryBareProtobuf() : Object.fromEntries(await Promise.all(types.split(',').map(tryType)));
+const special = { bare: tryBareProtobuf, 'after-map': tryMessagesAfterMap }[types];
+const outcome = special ? await special() : Object.fromEntries(await Promise.all(types.split(',').map(tryType)));
 console.log(JSON.stringify(outcome));
 await producer.disconnect();

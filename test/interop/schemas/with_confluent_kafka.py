@@ -14,7 +14,8 @@ from google.protobuf import descriptor_pb2, json_format, message_factory
 bootstrap, shop, descriptors, prefix, types = sys.argv[1:]
 registry = SchemaRegistryClient({"url": "http://" + bootstrap.split(",")[0]})
 producer = Producer({"bootstrap.servers": bootstrap})
-Order = message_factory.GetMessages(descriptor_pb2.FileDescriptorSet.FromString(Path(descriptors).read_bytes()).file)["shop.Order"]
+MESSAGES = message_factory.GetMessages(descriptor_pb2.FileDescriptorSet.FromString(Path(descriptors).read_bytes()).file)
+Order = MESSAGES["shop.Order"]
 ORDER = {"id": "other", "total": {"cents": 2}}
 INCOMPATIBLE = {"AVRO": '"string"', "JSON": '{"type":"string"}', "PROTOBUF": 'syntax = "proto3"; package other; message Note {}'}
 
@@ -60,4 +61,15 @@ def try_type(kind):
     return {"read": texts, "incompatible": incompatible, "unframed": send(theirs, b"no schema")}
 
 
-print(json.dumps({kind: try_type(kind) for kind in types.split(",")}))
+def try_messages_after_map():
+    ours, theirs = (SerializationContext(f"{prefix}-{first}", MessageField.VALUE) for first in ("sdk", "other"))
+    parcel = MESSAGES["shop.Parcel"]
+    messages = [parcel.Sent(to="other"), parcel.Returned(why="other")]
+    for message in messages:
+        error = send(theirs.topic, ProtobufSerializer(type(message), registry)(message, theirs))
+        assert error is None, error
+    deserializers = [ProtobufDeserializer(type(message), schema_registry_client=registry) for message in messages]
+    return [json_format.MessageToDict(each(value, ours)) for each, value in zip(deserializers, read(ours.topic, 2))]
+
+
+print(json.dumps(try_messages_after_map() if types == "after-map" else {kind: try_type(kind) for kind in types.split(",")}))
