@@ -42,6 +42,7 @@ function defineReading(schema: Command, choose: Choose): void {
     .argument('[new]', 'Version or file (default: latest). A single file is compared with the latest version', versionOrFile)
     .description('Shows the lines that differ between two schemas, and whether each can read data written with the other')
     .addOption(references())
+    .addOption(includePaths())
     .addHelpText(
       'after',
       examples(
@@ -57,11 +58,12 @@ function defineReading(schema: Command, choose: Choose): void {
 
 function defineChanging(schema: Command, choose: Choose): void {
   withFile(schema.command('register'))
-    .description('Adds a version to a subject, unless the subject already has that schema')
+    .description('Adds a version to a subject, unless the subject already has that schema. Registers the files that it uses first')
     .addHelpText(
       'after',
       examples(
         'flotilla schema register orders-value order.avsc',
+        'flotilla schema register orders-value shop/order.proto --include-path vendor/proto',
         'flotilla schema register orders-value order.proto --reference shop/money.proto=money:1',
         'flotilla schema register orders-value - --type json < order.txt',
       ),
@@ -96,6 +98,7 @@ function withFile(command: Command): Command {
     .argument('<file>', 'Schema file, or - for stdin')
     .addOption(type.choices(TYPES).argParser(value.word(TYPES, { proto: 'protobuf', jsonschema: 'json', 'json-schema': 'json' })))
     .addOption(references())
+    .addOption(includePaths())
     .option('--normalize', 'Treats schemas that differ only in order or spelling as the same');
 }
 
@@ -103,4 +106,9 @@ function references(): Option {
   return new Option('--reference <name=subject[:version]>', 'Registered schema that the file refers to; can be repeated').argParser(
     reference,
   );
+}
+
+function includePaths(): Option {
+  const description = 'Directory to search first for Protobuf imports and Avro types; can be repeated';
+  return new Option('-I, --include-path <directory>', description).argParser(value.each);
 }

@@ -7,9 +7,10 @@ import type { Difference, ParsedSchema } from '../../schema/types.ts';
 import type { SchemaChoice } from '../arguments/schema-values.ts';
 import { Failure } from '../failures.ts';
 import { fileName } from '../io.ts';
-import { differenceLine } from '../schemas/differences.ts';
-import { type FileOptions, prettyPrint, readSchemaFile } from '../schemas/files.ts';
-import { fetchSchema, parseSchema } from '../schemas/parsing.ts';
+import { parseInTree, readSchemaTree, type TreeOptions, UNREGISTERED } from '../schemas/dependencies.ts';
+import { differenceLine, differencesBetween } from '../schemas/differences.ts';
+import { prettyPrint } from '../schemas/files.ts';
+import { fetchSchema } from '../schemas/parsing.ts';
 import type { Session } from '../session.ts';
 
 type Given = readonly [SchemaChoice | undefined, SchemaChoice | undefined];
@@ -20,15 +21,15 @@ interface Side {
   readonly lines: readonly string[];
 }
 
-export async function diffSchemas(session: Session, subject: string, given: Given, options: FileOptions): Promise<void> {
+export async function diffSchemas(session: Session, subject: string, given: Given, options: TreeOptions): Promise<void> {
   await using client = await session.connect();
   const { schemas } = client.admin;
   const [first, second] = await bothOf(session, schemas, subject, given);
   const before = await sideOf(session, schemas, subject, first, options);
   const after = await sideOf(session, schemas, subject, second, options);
   const lines = lineDiff(before.lines, after.lines);
-  const backward = differencesOf(after, before);
-  const forward = differencesOf(before, after);
+  const backward = differencesBetween(after.parsed, before.parsed);
+  const forward = differencesBetween(before.parsed, after.parsed);
   if (session.json) return void (await session.out.json({ subject, old: before.name, new: after.name, lines, backward, forward }));
   const text =
     lines.length === 0 ? [`${before.name} and ${after.name} are the same`] : [`--- ${before.name}`, `+++ ${after.name}`, ...lines];
@@ -50,21 +51,20 @@ async function bothOf(
 }
 
 /** A file is assumed to have the same type as the subject's latest version. */
-async function sideOf(session: Session, schemas: SchemaAdmin, subject: string, choice: SchemaChoice, options: FileOptions): Promise<Side> {
+async function sideOf(session: Session, schemas: SchemaAdmin, subject: string, choice: SchemaChoice, options: TreeOptions): Promise<Side> {
   const registered = await fetchSchema(session, schemas, subject, 'file' in choice ? { version: 'latest' } : choice);
-  const schema =
+  const registry = { session, schemas };
+  const tree =
     'file' in choice
-      ? await readSchemaFile(session, schemas, choice.file, { ...options, type: registered.type }, registered.references)
-      : registered;
-  const parsed = await parseSchema(session, schemas, schema, subject);
-  const references = schema.references.map((each) => `reference ${each.name}=${each.subject}:${each.version}`);
-  const lines = [...references, ...prettyPrint({ ...schema, schema: parsed.canonical }).split('\n')];
+      ? await readSchemaTree(registry, subject, choice.file, { ...options, type: registered.type, inherited: registered.references })
+      : { spec: registered, dependencies: [] };
+  const parsed = await parseInTree(registry, tree, subject, tree.spec);
+  const references = tree.spec.references.map(
+    ({ name, subject: target, version }) =>
+      `reference ${name}=${target}${version === UNREGISTERED ? ' (not registered yet)' : `:${version}`}`,
+  );
+  const lines = [...references, ...prettyPrint({ ...tree.spec, schema: parsed.canonical }).split('\n')];
   return { name: 'file' in choice ? fileName(choice.file) : `version ${registered.version}`, parsed, lines };
-}
-
-function differencesOf({ parsed: reader }: Side, { parsed: writer }: Side): readonly Difference[] {
-  if (reader.type === writer.type) return reader.differences(writer);
-  return [{ kind: 'SCHEMA_TYPE_CHANGED', path: '', reason: `The reader's schema is ${reader.type}, but the writer's is ${writer.type}.` }];
 }
 
 function verdictOf(direction: string, reader: Side, writer: Side, differences: readonly Difference[]): string[] {

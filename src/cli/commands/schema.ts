@@ -1,21 +1,18 @@
 /** `flotilla schema`, without `diff`. */
-import { FlotillaError } from '../../base/errors.ts';
 import { printable, shellWord } from '../../base/format-value.ts';
 import type { CompatibilityLevel, SchemaAdmin, SchemaVersion } from '../../client/index.ts';
 import type { LevelWord, Version } from '../arguments/schema-values.ts';
 import { Exit, UsageError } from '../failures.ts';
 import { table } from '../output/table.ts';
-import { differenceLines, explainRefusal } from '../schemas/differences.ts';
-import { type FileOptions, prettyPrint, readSchemaFile } from '../schemas/files.ts';
-import { fetchSchema } from '../schemas/parsing.ts';
+import { readSchemaTree, type TreeOptions } from '../schemas/dependencies.ts';
+import { differenceLines } from '../schemas/differences.ts';
+import { prettyPrint, shownPath } from '../schemas/files.ts';
+import { fetchSchema, unlessMissing } from '../schemas/parsing.ts';
+import { checkTree, registerFile, registrationLine } from '../schemas/registration.ts';
 import type { Session } from '../session.ts';
 
 /** The number of concurrent requests in `list`. */
 const AT_ONCE = 32;
-
-interface SchemaFileOptions extends FileOptions {
-  readonly normalize?: boolean;
-}
 
 export async function listSchemas(
   session: Session,
@@ -71,38 +68,46 @@ export async function getSchema(
     session.note(`This schema needs --reference ${shellWord(printable(`${each.name}=${each.subject}:${each.version}`))}`);
 }
 
-export async function registerSchema(session: Session, subject: string, file: string, options: SchemaFileOptions): Promise<void> {
+export async function registerSchema(session: Session, subject: string, file: string, options: TreeOptions): Promise<void> {
   await using client = await session.connect();
-  const { schemas } = client.admin;
-  const spec = await readSchemaFile(session, schemas, file, options);
-  const call = { ...session.call, normalize: options.normalize };
-  const before = await unlessMissing(schemas.lookUp(subject, spec, call));
-  const { version, id, type } = before ?? (await schemas.register(subject, spec, call).catch((error) => explainRefusal(subject, error)));
-  if (session.json) return void (await session.out.json({ subject, version, id, type, isNew: before === undefined }));
-  await session.out.line(`${printable(subject)} ${before ? 'already has this schema as' : 'has a new'} version ${version} (id ${id})`);
+  const done = await registerFile({ session, schemas: client.admin.schemas }, subject, file, options);
+  if (!session.json) return void (await session.out.line(registrationLine(done)));
+  const { version, id, type, isNew } = done;
+  const dependencies = done.dependencies.map(({ name, path, subject, version, id, isNew }) => ({
+    name,
+    file: path,
+    subject,
+    version,
+    id,
+    isNew,
+  }));
+  await session.out.json({ subject, version, id, type, isNew, ...(dependencies.length > 0 && { dependencies }) });
 }
 
 export async function checkSchema(
   session: Session,
   subject: string,
   file: string,
-  options: SchemaFileOptions & { readonly version?: Version },
+  options: TreeOptions & { readonly version?: Version },
 ): Promise<void> {
   await using client = await session.connect();
   const { schemas } = client.admin;
-  const spec = await readSchemaFile(session, schemas, file, options);
-  const { isCompatible, differences } = await schemas.check(subject, spec, {
-    ...session.call,
-    version: options.version,
-    normalize: options.normalize,
-  });
+  const tree = await readSchemaTree({ session, schemas }, subject, file, options);
+  const { isCompatible, differences, unregistered } = await checkTree({ session, schemas }, subject, tree, options);
   const level = await schemas.compatibility(subject, session.call);
   if (!isCompatible) session.exitCode = Exit.failed;
   // Without this note, a misspelt subject would silently pass every check.
   if (!(await exists(session, schemas, subject))) session.note(`${printable(subject)} has no versions, so any valid schema passes.`);
-  if (session.json) return void (await session.out.json({ subject, level, isCompatible, differences }));
-  const verdict = `${isCompatible ? 'compatible' : 'not compatible'} with ${printable(subject)} (${level})`;
-  await session.out.line([verdict, ...differenceLines(differences)].join('\n'));
+  if (session.json) {
+    const dependencies = unregistered.map(({ path, spec: _, registered: __, ...verdict }) => ({ ...verdict, file: path }));
+    return void (await session.out.json({ subject, level, isCompatible, differences, ...(dependencies.length > 0 && { dependencies }) }));
+  }
+  const verdict = (passes: boolean, name: string) => `${passes ? 'compatible' : 'not compatible'} with ${printable(name)}`;
+  const lines = unregistered.flatMap((each) => [
+    `${shownPath(each.path)} is not registered yet, and is ${verdict(each.isCompatible, each.subject)}`,
+    ...differenceLines(each.differences),
+  ]);
+  await session.out.line([`${verdict(isCompatible, subject)} (${level})`, ...differenceLines(differences), ...lines].join('\n'));
 }
 
 export async function deleteSchema(
@@ -133,13 +138,4 @@ export async function compatibility(
 
 async function exists(session: Session, schemas: SchemaAdmin, subject: string): Promise<boolean> {
   return (await unlessMissing(schemas.versions(subject, session.call))) !== undefined;
-}
-
-async function unlessMissing<T>(call: Promise<T>): Promise<T | undefined> {
-  try {
-    return await call;
-  } catch (error) {
-    if (error instanceof FlotillaError && error.code === 'SCHEMA_NOT_FOUND') return undefined;
-    throw error;
-  }
 }

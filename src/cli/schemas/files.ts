@@ -1,9 +1,10 @@
 /** Reads schemas from files in any supported encoding, and pretty-prints them. */
-import { extname } from 'node:path';
+import { extname, isAbsolute, relative } from 'node:path';
+import { printable } from '../../base/format-value.ts';
 import type { RegisteredSchema, SchemaAdmin, SchemaReference, SchemaType } from '../../client/index.ts';
 import type { ReferenceArgument, TypeWord } from '../arguments/schema-values.ts';
 import { Failure, UsageError } from '../failures.ts';
-import { fileName, textOf } from '../io.ts';
+import { fileName, fileText, textOf } from '../io.ts';
 import type { Session } from '../session.ts';
 
 export interface FileOptions {
@@ -13,22 +14,37 @@ export interface FileOptions {
 
 const byEnding: Readonly<Record<string, SchemaType>> = { '.avsc': 'AVRO', '.avro': 'AVRO', '.json': 'JSON', '.proto': 'PROTOBUF' };
 
-/** A reference without a version gets the latest one. `inherited` provides the references if the options give none. */
+/** A reference without a version gets the latest one. `readSchemaTree` also follows the files that the schema uses. */
 export async function readSchemaFile(
   session: Session,
   schemas: SchemaAdmin,
   file: string,
   options: FileOptions,
-  inherited: readonly SchemaReference[] = [],
 ): Promise<RegisteredSchema> {
-  const schema = (await textOf(session.streams, file)).replace(/\r\n?/g, '\n');
-  if (schema.trim() === '') throw new Failure(`There is no schema in ${fileName(file)}: it is empty.`);
+  const schema = cleaned(await textOf(session.streams, file), file);
   const type = (options.type?.toUpperCase() as SchemaType | undefined) ?? typeOf(file, schema);
   const references: SchemaReference[] = [];
-  for (const { name, subject, version } of options.reference ?? inherited) {
+  for (const { name, subject, version } of options.reference ?? []) {
     references.push({ name, subject, version: version === 'latest' ? (await schemas.get(subject, session.call)).version : version });
   }
   return { type, schema, references };
+}
+
+/** Reads a file that another schema file uses. */
+export async function schemaTextOf(path: string): Promise<string> {
+  return cleaned(await fileText(path), path);
+}
+
+function cleaned(text: string, file: string): string {
+  if (text.trim() === '') throw new Failure(`There is no schema in ${fileName(file)}: it is empty.`);
+  return text.replace(/\r\n?/g, '\n');
+}
+
+/** Shortens the path of a file below the working directory, for a message. */
+export function shownPath(path: string): string {
+  if (path === '-') return 'The schema';
+  const short = relative('.', path);
+  return printable(short.startsWith('..') || isAbsolute(short) ? path : short);
 }
 
 function typeOf(file: string, schema: string): SchemaType {

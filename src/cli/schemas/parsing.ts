@@ -1,4 +1,5 @@
 /** Fetches schemas from the registry, and parses them with their references. */
+import { FlotillaError } from '../../base/errors.ts';
 import type { RegisteredSchema, SchemaAdmin } from '../../client/index.ts';
 import { loadFormat } from '../../schema/formats.ts';
 import { sourceOf } from '../../schema/sources.ts';
@@ -26,4 +27,13 @@ export async function parseSchema(
   const resolving = sourceOf(schema, subject, (name, which) => schemas.get(name, { ...session.call, ...which }));
   const [format, source] = await Promise.all([loadFormat(schema.type), resolving]);
   return format.parse(source);
+}
+
+export async function unlessMissing<T>(call: Promise<T>): Promise<T | undefined> {
+  try {
+    return await call;
+  } catch (error) {
+    if (error instanceof FlotillaError && error.code === 'SCHEMA_NOT_FOUND') return undefined;
+    throw error;
+  }
 }

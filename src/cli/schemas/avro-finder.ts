@@ -1,0 +1,158 @@
+/** Finds the files that define the named types of an Avro schema. A type may be in a file with any name. */
+import { readdir, realpath, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { printable, quoted } from '../../base/format-value.ts';
+import { primitives } from '../../schema/avro/model.ts';
+import { parseJson, plainOf } from '../../schema/json-text.ts';
+import { MAX_SCHEMA_LENGTH, type NamedSource } from '../../schema/types.ts';
+import { schemaTextOf, shownPath } from './files.ts';
+import type { Finder, FoundFile, Need, SchemaFile } from './finder.ts';
+
+/** The longest schema in UTF-16, with CRLF. A larger file holds data. */
+const MAX_FILE_BYTES = 4 * MAX_SCHEMA_LENGTH;
+
+interface Names {
+  /** The types that the file defines outside any other type. */
+  readonly outer: string[];
+  readonly defined: Set<string>;
+  readonly used: Need[];
+}
+
+type Candidate = SchemaFile & Names;
+
+interface Listing {
+  readonly files: Candidate[];
+  /** Why .avsc files were left out. */
+  readonly problems: string[];
+}
+
+export class AvroFinder implements Finder {
+  readonly #includePaths: readonly string[];
+  readonly #listings = new Map<string, Listing>();
+  readonly #chosen = new Set<string>();
+
+  constructor(includePaths: readonly string[]) {
+    this.#includePaths = includePaths;
+  }
+
+  needsOf(text: string): Need[] {
+    const { defined, used } = namesIn(text);
+    return used.filter((need) => !need.some((name) => defined.has(name)));
+  }
+
+  namesOf({ source }: NamedSource): string[] {
+    return [...namesIn(source.schema).defined];
+  }
+
+  async find(need: Need, users: readonly SchemaFile[]): Promise<FoundFile> {
+    const leading = users.map((user) => ({ ...user, ...namesIn(user.text) }));
+    const neighbours = users.flatMap(({ path }) => (path === '-' ? [] : [dirname(path)])).reverse();
+    const directories = [...new Set([...this.#includePaths, ...neighbours])];
+    const listings: Listing[] = [];
+    for (const directory of directories) listings.push(await this.#listing(directory));
+    // Another version of a file that leads here would define its type twice.
+    const isRival = ({ defined }: Candidate) => leading.some(({ outer }) => outer.some((name) => defined.has(name)));
+    for (const name of need) {
+      const chosen = leading.find(({ outer }) => outer.includes(name)) ?? this.#choose(name, listings, isRival);
+      if (chosen !== undefined) return { ...chosen, name: chosen.outer[0] ?? name };
+    }
+    const enclosing = leading.find(({ defined }) => need.some((name) => defined.has(name)));
+    if (enclosing !== undefined) return { ...enclosing, name: need[0] };
+    const where = directories.length === 0 ? 'does not define it' : `no file in ${printable(directories.join(', '))} defines it`;
+    const problems = [...new Set(listings.flatMap((listing) => listing.problems))].slice(0, 3);
+    const advice = 'Correct the name, give its directory with --include-path, or give its subject with --reference.';
+    throw new FlotillaError(
+      'INVALID_SCHEMA',
+      [`${shownPath(users.at(-1)?.path ?? '-')} uses the type ${quoted(need[0])}, but ${where}. ${advice}`, ...problems].join('\n'),
+    );
+  }
+
+  /** A file of the type's own is preferred to one that has it inside another type. After that, the first directory wins. */
+  #choose(name: string, listings: readonly Listing[], isRival: (file: Candidate) => boolean): Candidate | undefined {
+    const isInside = (file: Candidate) => file.defined.has(name) && !isRival(file);
+    const preferences = [
+      (file: Candidate) => file.outer.includes(name),
+      (file: Candidate) => isInside(file) && this.#chosen.has(file.path),
+      isInside,
+    ];
+    const groups = preferences.flatMap((fits) => listings.map(({ files }) => files.filter(fits)));
+    const [first, ...others] = groups.find((files) => files.length > 0) ?? [];
+    if (first === undefined) return undefined;
+    const other = others.find(({ path, text }) => !this.#chosen.has(path) && compact(text) !== compact(first.text));
+    if (other !== undefined) {
+      const advice = 'Remove one, put the right one in a directory for --include-path, or give its subject with --reference.';
+      throw new FlotillaError(
+        'INVALID_SCHEMA',
+        `Both ${shownPath(first.path)} and ${shownPath(other.path)} define the type ${quoted(name)}. ${advice}`,
+      );
+    }
+    this.#chosen.add(first.path);
+    return first;
+  }
+
+  async #listing(directory: string): Promise<Listing> {
+    const listing = this.#listings.get(directory) ?? (await list(directory, this.#includePaths.includes(directory)));
+    this.#listings.set(directory, listing);
+    return listing;
+  }
+}
+
+async function list(directory: string, isRecursive: boolean, listing: Listing = { files: [], problems: [] }): Promise<Listing> {
+  const entries = await readdir(directory, { withFileTypes: true }).catch((error: unknown) => {
+    listing.problems.push(`A directory was skipped: ${printable(sentenceOf(error))}`);
+    return [];
+  });
+  for (const entry of entries.sort((one, other) => (one.name < other.name ? -1 : 1))) {
+    const path = join(directory, entry.name);
+    if (entry.name.startsWith('.') || entry.name === 'node_modules') continue;
+    if (entry.isDirectory() && isRecursive) await list(path, true, listing);
+    if (!/\.(?:avsc|avro|json)$/i.test(entry.name)) continue;
+    try {
+      const found = await stat(path);
+      if (!found.isFile() || found.size > MAX_FILE_BYTES) continue;
+      const text = await schemaTextOf(path);
+      listing.files.push({ path: await realpath(path), text, ...namesIn(text) });
+    } catch (error) {
+      if (/\.avsc$/i.test(entry.name)) listing.problems.push(`${shownPath(path)} was skipped: ${printable(sentenceOf(error))}`);
+    }
+  }
+  return listing;
+}
+
+function compact(text: string): string {
+  return text.replace(/("(?:[^"\\]|\\.)*")|\s+/g, '$1');
+}
+
+/** Ignores what is not a valid type, because the schema's parser explains that better. */
+function namesIn(text: string): Names {
+  const names: Names = { outer: [], defined: new Set(), used: [] };
+  const visit = (node: unknown, namespace: string, depth: number): void => {
+    if (typeof node === 'string') {
+      // `object` means that this is a JSON Schema.
+      if (node !== 'object' && !primitives.some((each) => each === node)) names.used.push([fullNameOf(node, namespace), node]);
+      return;
+    }
+    if (typeof node !== 'object' || node === null) return;
+    if (Array.isArray(node)) {
+      for (const branch of node) visit(branch, namespace, depth);
+      return;
+    }
+    const { type, name, namespace: given, fields, items, values } = Object(node);
+    if (type === 'array' || type === 'map') visit(type === 'array' ? items : values, namespace, depth + 1);
+    else if (!['record', 'error', 'enum', 'fixed'].includes(type)) visit(typeof type === 'string' ? type : undefined, namespace, depth + 1);
+    else if (typeof name === 'string') {
+      const fullName = fullNameOf(name, typeof given === 'string' ? given : namespace);
+      names.defined.add(fullName);
+      if (depth === 0) names.outer.push(fullName);
+      const inner = fullName.slice(0, Math.max(0, fullName.lastIndexOf('.')));
+      for (const field of Array.isArray(fields) ? fields : []) visit(Object(field).type, inner, depth + 1);
+    }
+  };
+  visit(plainOf(parseJson(text)), '', 0);
+  return names;
+}
+
+function fullNameOf(name: string, namespace: string): string {
+  return name.includes('.') || namespace === '' ? name.replace(/^\./, '') : `${namespace}.${name}`;
+}
