@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander';
 import { forms } from '../../values/json/forms.ts';
 import { type Choose, examples } from './choose.ts';
 import * as value from './options.ts';
+import { includePaths } from './schema-commands.ts';
 import { schemaChoice } from './schema-values.ts';
 
 export function defineRaft(program: Command, choose: Choose): void {
@@ -126,6 +127,7 @@ export function defineProduce(program: Command, choose: Choose): void {
     )
     .option('--key-schema [which]', 'Like --schema, but for keys and the subject TOPIC-key', schemaChoice)
     .option('--message <name>', 'Message type of the values, for a Protobuf --schema (default: the first)')
+    .addOption(includePaths())
     .addOption(form())
     .addOption(acks())
     .addOption(compression())

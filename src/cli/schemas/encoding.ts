@@ -12,9 +12,8 @@ import { Failure, UsageError } from '../failures.ts';
 import { buffer } from '../records/base64.ts';
 import type { LineRecord } from '../records/json.ts';
 import type { Session } from '../session.ts';
-import { explainRefusal } from './differences.ts';
-import { readSchemaFile } from './files.ts';
 import { fetchSchema, parseSchema } from './parsing.ts';
+import { registerFile } from './registration.ts';
 
 export interface EncodingOptions {
   /** `true` means the latest version. */
@@ -22,6 +21,7 @@ export interface EncodingOptions {
   readonly keySchema?: SchemaChoice | true;
   readonly message?: string;
   readonly form?: Form;
+  readonly includePath?: readonly string[];
 }
 
 type Encode = (json: Uint8Array) => Uint8Array;
@@ -31,10 +31,10 @@ export async function recordEncoder(
   session: Session,
   schemas: SchemaAdmin,
   topic: string,
-  { schema, keySchema, message, form }: EncodingOptions,
+  { schema, keySchema, message, form, includePath }: EncodingOptions,
 ): Promise<(record: LineRecord) => LineRecord> {
-  const key = keySchema && (await encoderOf(session, schemas, { topic, part: 'key', choice: keySchema, form }));
-  const value = schema && (await encoderOf(session, schemas, { topic, part: 'value', choice: schema, message, form }));
+  const key = keySchema && (await encoderOf(session, schemas, { topic, part: 'key', choice: keySchema, form, includePath }));
+  const value = schema && (await encoderOf(session, schemas, { topic, part: 'value', choice: schema, message, form, includePath }));
   return (record) => ({
     ...record,
     ...(key && record.key && { key: key(record.key) }),
@@ -52,11 +52,16 @@ interface Wanted {
   readonly choice: SchemaChoice | true;
   readonly message?: string | undefined;
   readonly form: Form | undefined;
+  readonly includePath: readonly string[] | undefined;
 }
 
-async function encoderOf(session: Session, schemas: SchemaAdmin, { topic, part, choice, message, form }: Wanted): Promise<Encode> {
+async function encoderOf(
+  session: Session,
+  schemas: SchemaAdmin,
+  { topic, part, choice, message, form, includePath }: Wanted,
+): Promise<Encode> {
   const subject = subjectOf(topic, part);
-  const found = await schemaOf(session, schemas, subject, choice === true ? { version: 'latest' } : choice);
+  const found = await schemaOf(session, schemas, subject, choice === true ? { version: 'latest' } : choice, includePath);
   if (message !== undefined && found.type !== 'PROTOBUF')
     throw new UsageError(`--message requires a Protobuf schema, but this one is ${found.type}.`);
   const schema = await parseSchema(session, schemas, found, subject);
@@ -78,10 +83,9 @@ async function encoderOf(session: Session, schemas: SchemaAdmin, { topic, part, 
   };
 }
 
-async function schemaOf(session: Session, schemas: SchemaAdmin, subject: string, choice: SchemaChoice) {
+async function schemaOf(session: Session, schemas: SchemaAdmin, subject: string, choice: SchemaChoice, includePath: Wanted['includePath']) {
   if (!('file' in choice)) return fetchSchema(session, schemas, subject, choice);
-  const spec = await readSchemaFile(session, schemas, choice.file, {});
-  return schemas.register(subject, spec, session.call).catch((error: unknown) => explainRefusal(subject, error));
+  return registerFile({ session, schemas }, subject, choice.file, { includePath });
 }
 
 function parsed(json: Uint8Array, part: RecordPart): unknown {

@@ -3,7 +3,7 @@ import type { DescFile, DescMessage, Registry } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import type { SchemaCodec } from '../types.ts';
-import { indexesOf, nestedAt, readIndexes, writeIndexes } from './message-indexes.ts';
+import { indexesOf, messageAt, readIndexes, writeIndexes } from './message-indexes.ts';
 import { checkWire } from './wire-check.ts';
 
 interface Body {
@@ -57,15 +57,9 @@ export class ProtobufCodec implements SchemaCodec {
   #split(body: Uint8Array): Body | string {
     const read = readIndexes(body);
     if (read === undefined) return "The message indexes that must follow the schema's id are missing or damaged.";
-    const [first = 0, ...rest] = read.indexes;
-    let message = this.#file.messages[first];
-    for (const index of rest) message = message && this.#nested(message, index);
+    const found = messageAt(this.#file.proto, read.indexes);
+    const message = found && this.registry.getMessage(found.name);
     if (message === undefined) return `The schema has no message at the indexes [${read.indexes.join(', ')}].`;
     return { message, bytes: body.subarray(read.length) };
-  }
-
-  #nested(parent: DescMessage, index: number): DescMessage | undefined {
-    const proto = nestedAt(parent.proto, index);
-    return proto && this.registry.getMessage(`${parent.typeName}.${proto.name}`);
   }
 }
