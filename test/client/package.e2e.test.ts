@@ -96,7 +96,8 @@ async function fillAndRead(wide) {
 }
 // Neither avsc nor re2js is installed here.
 await client.producer().send(defineTopic(topic, { value: jsonSchema({ type: 'object' }) }), { value: {} });
-const missing = await Promise.resolve('"int"').then(avro).catch((thrown) => thrown);
+await client.producer().send(defineTopic(topic, { value: avro('"int"', { subject: 'number' }) }), { value: 1 });
+const missing = await Promise.resolve().then(() => avro('"int"', { avsc: {} })).catch((thrown) => thrown);
 if (!missing.message.includes('npm install avsc')) throw missing;
 const error = await client.admin.deleteTopic('no-such-topic').catch((thrown) => thrown);
 if (!(error instanceof FlotillaError) || error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;

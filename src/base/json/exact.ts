@@ -8,7 +8,11 @@ import { JsonNumber, parseTree, plainOf, TooDeep } from './tree.ts';
 /** A double holds any 15 digits, if the exponent has two. */
 const LONG = 16;
 const MARK = '\x7f';
-const [QUOTE, MINUS, COLON, SPACE] = [0x22, 0x2d, 0x3a, 0x20];
+const QUOTE = 0x22;
+const MINUS = 0x2d;
+const ZERO = 0x30;
+const COLON = 0x3a;
+const SPACE = 0x20;
 const LONG_EXPONENT = /\d[eE][+-]?\d{3,}(?:[\s,\]}]|$)/;
 const BEFORE_A_COLON = /\s*:/y;
 
@@ -53,7 +57,6 @@ export function withNumbers(value: unknown, convert: (digits: string) => unknown
 
 function isInexact(digits: string): boolean {
   if (digits.length < LONG && !LONG_EXPONENT.test(digits)) return false;
-  if (digits.length > LONG + 1 && !digits.includes('.')) return true;
   const number = Number(digits);
   return String(number) !== digits || (Number.isInteger(number) && !Number.isSafeInteger(number));
 }
@@ -80,9 +83,11 @@ function withMarks(text: string): string {
     while (start > 0 && isDigit(text.charCodeAt(start - 1))) start--;
     while (at + 1 < text.length && isDigit(text.charCodeAt(at + 1))) at++;
     if (at + 1 - start < LONG || text.charCodeAt(start - 1) === QUOTE) continue;
+    // A double has at most 17 digits.
+    const isTooLong = at - start > 17 && text.charCodeAt(start) !== ZERO;
     if (text.charCodeAt(start - 1) === MINUS) start--;
     const end = endOfNumber(text, start);
-    if (end <= at || !isInexact(text.slice(start, end))) continue;
+    if (end <= at || !(isTooLong || isInexact(text.slice(start, end)))) continue;
     outside = followsAName(text, start) ? start : nextOutside(text, outside, start);
     if (outside !== start || !isValue(text, start, end)) continue;
     marked += `${text.slice(done, start)}"${MARK}${text.slice(start, end)}"`;
@@ -130,7 +135,7 @@ class Walk {
   }
 
   revive(value: unknown, depth: number): unknown {
-    if (typeof value === 'string') return this.#hasMarks && value[0] === MARK ? new JsonNumber(value.slice(1)) : value;
+    if (typeof value === 'string') return this.#hasMarks && value.charCodeAt(0) === 0x7f ? new JsonNumber(value.slice(1)) : value;
     if (typeof value === 'number') this.sawExtreme ||= !(Math.abs(value) > 1e-99 && Math.abs(value) < 1e99);
     else if (typeof value === 'object' && value !== null) this.#members(value as Record<string, unknown>, depth);
     return value;
@@ -140,15 +145,16 @@ class Walk {
     if (depth >= this.#maxDepth) throw new TooDeep();
     if (Array.isArray(parent)) {
       for (let at = 0; at < parent.length; at++) {
-        const revived = this.revive(parent[at], depth + 1);
-        if (revived !== parent[at]) parent[at] = revived;
+        const item = parent[at];
+        const revived = this.revive(item, depth + 1);
+        if (typeof item === 'string' && typeof revived === 'object') parent[at] = revived;
       }
       return;
     }
     for (const name in parent) {
       const member = parent[name];
       const revived = this.revive(member, depth + 1);
-      if (revived !== member) parent[name] = revived;
+      if (typeof member === 'string' && typeof revived === 'object') parent[name] = revived;
     }
   }
 }

@@ -2,10 +2,12 @@
 import { avroFormat, type ParsedAvro } from '../../schema/avro/format.ts';
 import { Mismatch } from '../../schema/mismatch.ts';
 import { avroValues } from '../../values/avro/converter.ts';
+import { avroWriter } from '../../values/avro/writer.ts';
+import { ValueError } from '../../values/errors.ts';
 import type { Spelling } from '../../values/json/forms.ts';
 import { tryFromJson } from '../../values/json/read.ts';
 import { isOwnJavaScript, toJson } from '../../values/json/write.ts';
-import { acceptsNull, type Type } from '../../values/types.ts';
+import { acceptsNull, type Type, type Value } from '../../values/types.ts';
 import { SchemaMismatch } from '../topics/serdes.ts';
 import { type OwnSchema, type SerdeFormat, unreadable } from './serde.ts';
 
@@ -17,10 +19,13 @@ export function avroSerdeFormat(own: OwnSchema, form: 'standard' | 'readable'): 
   const writers = [...new Set([shown, logical])];
   const spelling: Spelling = { form, isJavaScript: true };
   const needsConversion = !isOwnJavaScript(shown.type);
+  const direct = needsConversion ? undefined : directWriter(shown.type);
   return {
     type: 'AVRO',
     own,
     encode(given) {
+      const bytes = direct?.(given);
+      if (bytes !== undefined) return bytes;
       let mismatch: unknown;
       for (const { type, write } of writers) {
         const read = tryFromJson(type, given, spelling);
@@ -36,6 +41,25 @@ export function avroSerdeFormat(own: OwnSchema, form: 'standard' | 'readable'): 
       const read = shown.readerOf(writer.root);
       return needsConversion ? (body) => toJson(shown.type, read(body), spelling) : read;
     },
+  };
+}
+
+/** A refusal costs far more than a conversion, and a program that leaves out one field usually does so in every value. */
+const PAUSE_AFTER_REFUSAL = 1_000;
+
+/** Writes a value that needs no conversion. The function returns undefined for any other, and for some calls after that. */
+function directWriter(type: Type): (given: unknown) => Uint8Array | undefined {
+  const write = avroWriter(type, true);
+  let pause = 0;
+  return (given) => {
+    if (pause > 0) return void pause--;
+    try {
+      return write(given as Value);
+    } catch (error) {
+      if (!(error instanceof ValueError)) throw error;
+      pause = PAUSE_AFTER_REFUSAL;
+      return undefined;
+    }
   };
 }
 

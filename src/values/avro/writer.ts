@@ -25,9 +25,15 @@ type Write = (value: Value, output: AvroOutput) => void;
 const SHARED_BYTES = 64 * 1024;
 let spare: AvroOutput | undefined;
 
+/** The writers of the structs that have been met, and whether they refuse a struct that has more members than fields. */
+interface Structs {
+  readonly writers: Map<StructType, Write>;
+  readonly countsMembers: boolean;
+}
+
 /** The type must come from `AvroTypes`. The function throws a `ValueError`. */
-export function avroWriter(type: Type): (value: Value) => Uint8Array {
-  const write = compile(type, new Map());
+export function avroWriter(type: Type, countsMembers = false): (value: Value) => Uint8Array {
+  const write = compile(type, { writers: new Map(), countsMembers });
   return (value) => {
     // A getter in the value may write another value meanwhile.
     const output = spare ?? new AvroOutput(SHARED_BYTES);
@@ -44,10 +50,10 @@ export function avroWriter(type: Type): (value: Value) => Uint8Array {
   };
 }
 
-function compile(type: Type, structs: Map<StructType, Write>): Write {
+function compile(type: Type, structs: Structs): Write {
   switch (type.kind) {
     case 'struct':
-      return structs.get(type) ?? struct(type, structs);
+      return structs.writers.get(type) ?? struct(type, structs);
     case 'union':
       return union(type, structs);
     case 'array':
@@ -59,21 +65,22 @@ function compile(type: Type, structs: Map<StructType, Write>): Write {
   }
 }
 
-function struct(type: StructType, structs: Map<StructType, Write>): Write {
+function struct(type: StructType, structs: Structs): Write {
   let fields: ((struct: Struct, output: AvroOutput) => void) | undefined;
   const writers = () => Array.from(type.fields.values(), (field) => compile(field.type, structs));
   const write: Write = (value, output) => {
     if (typeof value !== 'object' || value === null) throw unexpected(type, value);
+    if (structs.countsMembers && Object.keys(value).length !== type.fields.size) throw unexpected(type, value);
     if (++output.depth > MAX_DEPTH && type.fields.size > 0) throw tooDeep();
     fields ??= structWriter([...type.fields.keys()], writers());
     fields(value as Struct, output);
     output.depth--;
   };
-  structs.set(type, write);
+  structs.writers.set(type, write);
   return write;
 }
 
-function union(type: UnionType, structs: Map<StructType, Write>): Write {
+function union(type: UnionType, structs: Structs): Write {
   const writers = type.branches.map((branch) => compile(branch.type, structs));
   const ofNull = type.branches.findIndex((branch) => branch.type.kind === 'null');
   const sole = soleBranch(type);

@@ -79,7 +79,9 @@ export const LOGICAL_MESSAGES: ReadonlyMap<string, LogicalMessage> = new Map<str
       toText: () => undefined,
       fromText(text) {
         const count = parseTime(TIMESTAMP, text);
-        return count === undefined ? undefined : timeText(TIMESTAMP, count);
+        // The library would take 30 February for a day in March. It refuses an empty text.
+        if (count === undefined) return parseDate(text.slice(0, 10)) === undefined ? '' : undefined;
+        return timeText(TIMESTAMP, count);
       },
     },
   ],
