@@ -13,11 +13,14 @@ const MINUS = 0x2d;
 const ZERO = 0x30;
 const COLON = 0x3a;
 const SPACE = 0x20;
+/** `JSON.parse` needs seconds for megabytes of these, so a text that has them is measured first. */
+const OPENING_BRACKETS = '['.repeat(16);
 const LONG_EXPONENT = /\d[eE][+-]?\d{3,}(?:[\s,\]}]|$)/;
 const BEFORE_A_COLON = /\s*:/y;
 
 /** Returns the same as `JSON.parse`, but a {@link JsonNumber} for each number that a double would change. Throws SyntaxError or TooDeep. */
 export function parseExact(text: string, maxDepth: number): unknown {
+  if (text.length > maxDepth && text.includes(OPENING_BRACKETS)) checkDepth(text, maxDepth);
   const marked = withMarks(text);
   const hasMarks = marked.length > text.length;
   if (!hasMarks || !(text.includes(MARK) || text.includes('\\u007'))) {
@@ -59,6 +62,15 @@ function isInexact(digits: string): boolean {
   if (digits.length < LONG && !LONG_EXPONENT.test(digits)) return false;
   const number = Number(digits);
   return String(number) !== digits || (Number.isInteger(number) && !Number.isSafeInteger(number));
+}
+
+function checkDepth(text: string, maxDepth: number): void {
+  for (let at = 0, depth = 0; at < text.length; at++) {
+    const sign = text[at];
+    if (sign === '"') at = (endOfString(text, at + 1) >>> 0) - 1;
+    else if (sign === ']' || sign === '}') depth--;
+    else if ((sign === '[' || sign === '{') && ++depth > maxDepth) throw new TooDeep();
+  }
 }
 
 function parseMarked(marked: string, text: string): unknown {

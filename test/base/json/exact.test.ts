@@ -62,3 +62,8 @@ test('a number that a double would change keeps its digits, and the others are n
   expect(JSON.stringify(parseExact(text, 2))).toBe(text);
   expect(() => parseExact(text, 1)).toThrow(TooDeep);
 });
+
+test('brackets that nest too deeply are refused before they are parsed, unless they are in a string', () => {
+  expect(() => parseExact('['.repeat(101), 100)).toThrow(TooDeep);
+  expect(parseExact(`["${'['.repeat(101)}"]`, 100)).toEqual(['['.repeat(101)]);
+});
