@@ -45,6 +45,8 @@ describe('CSV', () => {
     ['CR alone', CLEAN.replaceAll('\n', '\r')],
     ['no last line end', CLEAN.trimEnd()],
     ['tabs', CLEAN.replaceAll(',', '\t')],
+    ['a space after each comma', CLEAN.replaceAll(',', ', ').replace('a b', '"a b"')],
+    ['lines with only spaces', CLEAN.replaceAll('\n', '\n  \n')],
     ['bars', CLEAN.replaceAll(',', '|')],
     ['a line that names the separator', `sep=~\n${CLEAN.replaceAll(',', '~')}`],
     ['semicolons and decimal commas', german],

@@ -1,5 +1,5 @@
 /** A CSV file as people save it: the first row names the columns, and commas, semicolons, tabs or bars separate the cells. */
-import { quoted } from '../../base/format-value.ts';
+import { many, quoted } from '../../base/format-value.ts';
 import { Mismatch, within } from '../../schema/mismatch.ts';
 import { CellReader, type DecimalMark, fieldFinder } from '../cells.ts';
 import { ValueError } from '../errors.ts';
@@ -43,9 +43,12 @@ export class CsvFile {
       this.#separator = /^"?sep=(.)"?\r*$/i.exec(line)?.[1];
       if (this.#separator !== undefined) return undefined;
       this.#separator = separatorOf(line);
+      const [, ...later] = unquoted(line).split(this.#separator);
+      this.#splitter.skipsSpace = later.length > 0 && later.every((name) => name.startsWith(' '));
     }
     const cells = this.#splitter.take(line, this.#separator, what);
     if (cells === undefined || cells.every((cell) => cell === null)) return undefined;
+    if (cells.length === 1 && this.#width > 1 && line.trim() === '') return undefined;
     if (this.names !== undefined) return this.#fitted(cells, this.names, what);
     this.#width = cells.length;
     this.names = this.#namesOf(cells);
@@ -92,7 +95,7 @@ export class CsvFile {
     const count = used > names.length ? used : cells.length;
     const advice =
       names.length === 1 ? TITLE_ADVICE : `Quote cells with ${quoted(this.#separator ?? '')}. ${count > names.length ? TITLE_ADVICE : ''}`;
-    throw badCsv(`${what} has ${count} cells, and the first row has ${names.length}. ${advice}`.trimEnd());
+    throw badCsv(`${what} has ${many(count, 'cell')}, and the first row has ${names.length}. ${advice}`.trimEnd());
   }
 }
 
@@ -100,10 +103,14 @@ const TITLE_ADVICE = 'If the first row is a title, remove it or skip it with ski
 
 /** Spreadsheets write a semicolon in countries where the comma is the decimal mark. A name may then have a comma without quotes. */
 function separatorOf(line: string): string {
-  const bare = line.replaceAll(/"[^"]*"/g, '');
+  const bare = unquoted(line);
   const marks = [...new Set(bare.match(/[,;\t]/g) ?? bare.match(/\|/) ?? [','])];
   const count = (mark: string) => bare.split(mark).length;
   return marks.reduce((best, mark) => (count(mark) > count(best) ? mark : best));
+}
+
+function unquoted(line: string): string {
+  return line.replaceAll(/"[^"]*"/g, '');
 }
 
 function columnsOf(type: Type, names: readonly string[]): Field[] {

@@ -13,6 +13,8 @@ export class RowSplitter {
   /** A quoted cell that continues on the next line. */
   #open: string | undefined;
   #rowLength = 0;
+  /** Whether a space after a separator belongs to the separator. */
+  skipsSpace = false;
 
   /** True while a quoted cell continues on the next line. */
   get isInRow(): boolean {
@@ -34,6 +36,7 @@ export class RowSplitter {
     while (line[end - 1] === '\r') end--;
     for (let at = 0; at <= end; at++) {
       if (this.#cells.length >= MAX_COLUMNS) throw badCsv(`${what} has more than ${MAX_COLUMNS} cells.`);
+      if (this.skipsSpace && this.#open === undefined && at > 0 && line[at] === ' ') at++;
       if (this.#open === undefined && line[at] !== '"') {
         const next = line.indexOf(separator, at);
         this.#cells.push(line.slice(at, next < 0 ? end : next) || null);

@@ -19,8 +19,8 @@ export interface ScalarSpelling extends Spelling {
 }
 
 const NOT_FINITE = new Set<unknown>(['NaN', 'Infinity', '-Infinity']);
-/** Nothing, or the like of `10,67` and `$1 200`. The bytes of a real decimal hardly ever look like this. */
-const MISTYPED_NUMBER = /^(?:|[\d.,' $+-]{4,})$/;
+/** Text that a person or a spreadsheet wrote, such as `10,67`, `$1 200`, `n/a` or nothing. The bytes of a decimal seldom look like this. */
+const TYPED_TEXT = /^(?:[ -~\u00a0£¥]{3,}|[-?]*|NA)$/;
 
 export function readScalar(type: ScalarType, given: unknown, spelling: ScalarSpelling): Value | Mismatch {
   const value = scalarOf(type, given, spelling);
@@ -97,9 +97,9 @@ function decimalOf(type: DecimalType, given: unknown, spelling: ScalarSpelling):
   const bytes = isText && spelling.form === 'readable' ? undefined : bytesOf(given, spelling, type.size);
   const stored = bytes === undefined || type.scale === undefined ? undefined : fitted(Decimal.fromBytes(bytes, type.scale), type);
   if (stored === undefined || spelling.isDefault) return stored ?? fitted(written, type);
-  if (written === undefined && !(isText && MISTYPED_NUMBER.test(given))) return stored;
+  if (written === undefined && !(isText && TYPED_TEXT.test(given))) return stored;
   const advice = 'Write a number without quotes, or give the form readable or raw';
-  return new Ambiguous(`${quoted(given as string)} could be meant as a number, or as the bytes of ${stored}. ${advice}`);
+  return new Ambiguous(`${quoted(given as string)} may be text, or the bytes of the decimal ${stored}. ${advice}`);
 }
 
 function readUuid({ isBinary }: UuidType, given: unknown, spelling: Spelling): string | undefined {

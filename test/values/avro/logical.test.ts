@@ -61,10 +61,11 @@ describe('a logical type', () => {
   });
 
   test.each<[unknown, string, string]>([
-    [decimal(38, 2), '"10.67"', "'10.67' could be meant as a number, or as the bytes of 2112617324.07"],
-    [decimal(38, 2), '"10,67"', 'could be meant as a number'],
-    [decimal(38, 2), '""', 'could be meant as a number'],
-    [[decimal(38, 2), 'string'], '"10.67"', 'could be meant as a number'],
+    [decimal(38, 2), '"10.67"', "'10.67' may be text, or the bytes of the decimal 2112617324.07"],
+    [decimal(38, 2), '"10,67"', 'may be text'],
+    [decimal(38, 2), '"n/a"', 'may be text'],
+    [decimal(38, 2), '""', 'may be text'],
+    [[decimal(38, 2), 'string'], '"10.67"', 'may be text'],
     [decimal(4, 2), '100', 'expected a decimal with at most 4 digits, 2 after the point, got 100'],
     [decimal(4, 2), '0.001', 'expected a decimal'],
     [decimal(4, 2), '1e99999', 'expected a decimal'],
