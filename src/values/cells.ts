@@ -15,6 +15,8 @@ const BOOLEANS = new Map(Object.entries({ true: true, yes: true, 1: true, false:
 const NOT_FINITE = /^(?:NaN|-?Infinity)$/;
 /** Digits in groups of three, the mark between the groups, and perhaps a decimal mark with a fraction. */
 const GROUPED = /^([+-]?[1-9]\d{0,2}([.,' \u00a0\u202f’])\d{3}(?:\2\d{3})*)(?:(?!\2)([.,])(\d+))?$/;
+/** Excel saves a number of twelve or more digits like this. */
+const SHORTENED = /^-?\d[.,]\d{1,5}E\+(?:1[1-9]|[2-9]\d)$/;
 const YEAR_FIRST = /^(\d{4})([-/.])(\d\d?)\2(\d\d?)(?!\d)/;
 const DAY_FIRST = /^(\d\d?)\.(\d\d?)\.(\d{4})(?!\d)/;
 const YEAR_LAST = /^\d\d?[-/]\d\d?[-/]\d{2,4}(?!\d)/;
@@ -70,6 +72,8 @@ export class CellReader {
 
   #number(type: Type, text: string): unknown {
     if (NOT_FINITE.test(text) && type.kind.startsWith('float')) return text;
+    if (SHORTENED.test(text) && !type.kind.startsWith('float'))
+      return new Mismatch(`${quoted(text)} has lost digits, probably in a spreadsheet. Format the column as text, and enter it again`);
     const plain = this.#withPoint(text);
     if (plain instanceof Mismatch) return plain;
     const digits = Decimal.parse(plain)?.toString();
@@ -82,7 +86,7 @@ export class CellReader {
     const [, whole, between, mark, fraction] = GROUPED.exec(text) ?? [];
     const hasOneMark = (between === '.' || between === ',') && mark === undefined && text.indexOf(between) === text.lastIndexOf(between);
     if (hasOneMark && this.#mark === undefined && (between === ',' || this.#hasDoubtfulPoints))
-      return new Mismatch(`the mark in ${quoted(text)} may separate thousands or a fraction. Give the file's decimal mark`);
+      return new Mismatch(`the mark in ${quoted(text)} may separate thousands or a fraction. Give decimalMark: point or comma`);
     const isGrouped = whole !== undefined && !(hasOneMark && between === (this.#mark ?? '.'));
     const used = (isGrouped ? mark : /^[+-]?\d*([.,])\d+(?:e[+-]?\d+)?$/i.exec(text)?.[1]) as DecimalMark | undefined;
     this.#mark ??= used;
@@ -99,7 +103,7 @@ export function isText(type: Type): boolean {
 
 function dated(type: Type, text: string): string | Mismatch {
   if (YEAR_LAST.test(text))
-    return new Mismatch(`in ${quoted(text)}, the day or the month may come first. Write the year first: 2026-01-31`);
+    return new Mismatch(`in dates like ${quoted(text)}, the day or the month may come first. Write the year first: 2026-01-31`);
   const iso = (year: string, month: string, day: string) => `${year}-${month.padStart(2, '0')}-${day.padStart(2, '0')}`;
   const written = text
     .replace(YEAR_FIRST, (_, year: string, __, month: string, day: string) => iso(year, month, day))

@@ -6,7 +6,7 @@ import { listed } from '../schema/avro/model.ts';
 import { Mismatch, type Step } from '../schema/mismatch.ts';
 import { MAX_DEPTH } from '../schema/types.ts';
 import { Decimal } from './decimal.ts';
-import type { DecimalType, Type } from './types.ts';
+import { acceptsNull, type DecimalType, required, type Type } from './types.ts';
 
 /** INVALID_RECORD, with the place in the value. */
 export class ValueError extends FlotillaError {
@@ -54,11 +54,12 @@ const FIXED_TEXTS: Readonly<Partial<Record<Type['kind'], string>>> = {
   float32: 'a float',
   float64: 'a double',
   date: 'a date such as 2026-01-31',
-  time: 'a time such as 23:59:30',
   uuid: 'a uuid such as 123e4567-e89b-12d3-a456-426614174000',
   array: 'an array',
   json: 'any JSON',
 };
+
+const UNITS = { millis: 'milliseconds', micros: 'microseconds', nanos: 'nanoseconds' };
 
 export function expected(type: Type): string {
   switch (type.kind) {
@@ -66,13 +67,18 @@ export function expected(type: Type): string {
       return type.size === undefined ? 'bytes' : `${type.size} bytes`;
     case 'decimal':
       return expectedDecimal(type);
-    case 'timestamp':
-      return `a timestamp such as 2026-01-31T23:59:30${type.isLocal ? ', without a zone' : 'Z, with its zone'}`;
+    case 'time':
+      return `a time such as 23:59:30, in whole ${UNITS[type.unit]}`;
+    case 'timestamp': {
+      const zone = type.isLocal ? ', without a zone' : 'Z, with its zone';
+      return `a timestamp such as 2026-01-31T23:59:30${zone}, ${type.unit === 'nanos' ? 'in the years 1678 to 2261' : `in whole ${UNITS[type.unit]}`}`;
+    }
     case 'enum':
       return `one of ${listed([...type.symbols.keys()])}`;
     case 'struct':
       return `a record ${type.name}`;
     case 'union':
+      if (acceptsNull(type) && required(type) !== type) return `null or ${expected(required(type))}`;
       return `a union of ${listed(type.branches, ({ name }) => name)}`;
     default:
       return FIXED_TEXTS[type.kind] ?? `a ${type.kind}`;

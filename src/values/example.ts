@@ -7,7 +7,7 @@ import { acceptsNull, type Field, put, type ScalarType, type StructType, soleBra
 /** Beyond this many values, an example has only what its type requires. It ends at ten times as many. */
 const FULL_VALUES = 2_000;
 const MAX_DEPTH = 30;
-const MAX_FIXED_BYTES = 4_096;
+const BYTES_PER_VALUE = 8;
 
 /** Returns undefined if every value of the type is too large, as for a struct that must hold itself. */
 export function exampleOf(type: Type): Value | undefined {
@@ -18,6 +18,7 @@ class Example {
   #values = 0;
 
   of(type: Type, enclosing: readonly Type[]): Value | undefined {
+    this.#values += type.kind === 'bytes' ? (type.size ?? 0) / BYTES_PER_VALUE : 0;
     if (++this.#values > 10 * FULL_VALUES) return undefined;
     const extra = (inner: Type) => (this.#values > FULL_VALUES ? undefined : this.of(inner, enclosing));
     switch (type.kind) {
@@ -73,7 +74,7 @@ function scalarExample(type: ScalarType): Value | undefined {
     case 'enum':
       return type.symbols.keys().next().value;
     case 'bytes':
-      return (type.size ?? 0) > MAX_FIXED_BYTES ? undefined : new Uint8Array(type.size ?? 0);
+      return new Uint8Array(type.size ?? 0);
     case 'uuid':
       return '123e4567-e89b-12d3-a456-426614174000';
     case 'decimal':

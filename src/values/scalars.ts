@@ -4,6 +4,8 @@ import { type Decimal, MAX_DIGITS } from './decimal.ts';
 import type { DecimalType, IntegerType } from './types.ts';
 
 export const BITS: Readonly<Record<IntegerType['kind'], number>> = { int8: 8, int16: 16, int32: 32, int64: 64 };
+/** A double holds any number with this many digits. */
+export const DOUBLE_DIGITS = 15;
 const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
 export function isInteger(value: unknown, bits: number): value is number | bigint {

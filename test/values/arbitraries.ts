@@ -25,6 +25,7 @@ export const SCALARS: readonly Type[] = [
   { kind: 'decimal' },
   { kind: 'decimal', precision: 5, scale: 2 },
   { kind: 'decimal', precision: 38, scale: 18 },
+  { kind: 'decimal', precision: 38, scale: 0 },
   { kind: 'decimal', precision: 18, scale: 0, size: 8 },
 ];
 

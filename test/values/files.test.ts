@@ -5,6 +5,7 @@ import { CsvFile, type CsvOptions } from '../../src/values/csv/file.ts';
 import { toJson } from '../../src/values/json/write.ts';
 import { xmlFormat } from '../../src/values/xml/format.ts';
 import { arrayOf, avro, enumOf, mapOf, record } from '../schema/avro/schemas.ts';
+import { P3, parse } from '../schema/protobuf/schemas.ts';
 import { refusal } from '../schema/written.ts';
 import { converting } from './converting.ts';
 
@@ -75,6 +76,8 @@ describe('CSV', () => {
     ["a spreadsheet's serial number", CLEAN.replace('2026-01-31', '46053'), '$.day: expected a date'],
     ['a day that does not exist', CLEAN.replace('01-31', '02-30'), '$.day: expected a date'],
     ['a digit too many', CLEAN.replace('1234.50', '1234.505'), '$.price: expected a decimal with at most 38 digits, 2 after the point'],
+    ['an id that a spreadsheet has shortened', CLEAN.replace('9007199254740993', '9.0072E+15'), 'has lost digits'],
+    ['a missing cell', CLEAN.replace(',0.125', ''), 'Line 3 has 5 cells, and the first row has 6. Give each row all its cells'],
     ['a word for a decimal', CLEAN.replace('1234.50', 'n/a'), '$.price: expected a decimal'],
     ['an empty cell that is needed', CLEAN.replace('1234.50', ''), '$.price: the field is missing'],
     ['an unknown column', CLEAN.replace('note', 'remark'), '$.remark: record Bill has no such field'],
@@ -89,6 +92,11 @@ describe('CSV', () => {
     expect(await numbers('a;n\n;2.5\n;1.234\n;1,234')).toEqual([2.5, 1.234, 1234]);
     expect(await numbers('a,n\n,1.234\n,"1,234"')).toEqual([1.234, 1234]);
     expect(await numbers('a,n\n,1.234\n,"1,234"', { decimalMark: ',' })).toEqual([1234, 1.234]);
+  });
+
+  test('an empty cell leaves its field of a oneof unset', async () => {
+    const choice = converting(parse(`${P3}message M { oneof o { string a = 1; string b = 2; } }`));
+    expect(await read('a,b\nx,\n"",y', {}, choice)).toEqual([{ a: 'x' }, { b: 'y' }]);
   });
 
   test('a cell may hold JSON, a time or a branch of a union, and an empty one takes the default', async () => {

@@ -11,7 +11,7 @@ const converter = converting(
     message M {
       uint64 big = 1; repeated google.protobuf.Any any = 2; confluent.type.Decimal price = 3; google.type.Date day = 4;
       google.type.TimeOfDay time = 5; google.protobuf.Timestamp at = 6; map<string, google.protobuf.Int64Value> counts = 7; M next = 8;
-      oneof choice { string text = 9; google.type.Decimal rate = 10; }
+      oneof choice { string text = 9; google.type.Decimal rate = 10; State state = 11; } enum State { NEW = 0; }
     }`),
 );
 const again = (json: unknown, form?: 'readable') => converter.toJson(converter.fromJson(json), { form });
@@ -33,6 +33,15 @@ test.each([{ day: '2026-02-30' }, { price: 'ten' }, { time: '24:01' }, { at: '20
     expect(refusal(() => converter.fromJson({ next: json }))).toContain(`INVALID_RECORD: M.next.${Object.keys(json)[0]}`);
   },
 );
+
+test.each([
+  [{ state: 'y' }, "M.state: expected one of NEW, got 'y'"],
+  [{ at: { seconds: 1 } }, 'M.at: expected a timestamp such as'],
+  [{ day: 'today' }, 'M.day: expected a date such as'],
+  [{ any: [{ '@type': 'a/b.C', d: 1 }] }, 'Import its file in the schema'],
+])('the refusal of %j says what to write', (json, message) => {
+  expect(refusal(() => converter.fromJson(json))).toContain(message);
+});
 
 test('a 64-bit integer keeps its digits, however it is written, and a filter gets it as a number', () => {
   const body = converter.fromJson(parseExact('{"big":18446744073709551615,"counts":{"a":1.2345678901e18},"text":"7"}', 9));

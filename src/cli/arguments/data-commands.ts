@@ -1,6 +1,7 @@
 /** Defines the `raft`, `log`, `produce`, `consume` and `bench` commands for program.ts. */
 import { type Command, Option } from 'commander';
 import { forms } from '../../values/json/forms.ts';
+import { numberFormatNames } from '../../values/primitives.ts';
 import { type Choose, examples } from './choose.ts';
 import * as value from './options.ts';
 import { includePaths } from './schema-commands.ts';
@@ -107,6 +108,10 @@ const form = () =>
   )
     .choices(forms)
     .argParser(value.word(forms));
+const numberFormat = (part: 'key' | 'value') =>
+  new Option(`--${part}-format <type>`, `The ${part}s are numbers, as Kafka's serializers write them; Java's LongSerializer writes int64`)
+    .choices(numberFormatNames)
+    .argParser(value.word(numberFormatNames));
 const format = (about = 'Format of each line') => new Option('--format <format>', about).choices(FORMATS).argParser(value.word(FORMATS));
 
 export function defineProduce(program: Command, choose: Choose): void {
@@ -129,6 +134,8 @@ export function defineProduce(program: Command, choose: Choose): void {
     .option('--message <name>', 'Message type of the values, for a Protobuf --schema (default: the first)')
     .addOption(includePaths())
     .addOption(form())
+    .addOption(numberFormat('key'))
+    .addOption(numberFormat('value'))
     .addOption(acks())
     .addOption(compression())
     .addOption(encoding())
@@ -177,6 +184,8 @@ export function defineConsume(program: Command, choose: Choose): void {
     .option('--rack <name>', 'Reads from replicas in this rack (broker.rack) if they are caught up, otherwise from the leaders')
     .option('--schema', 'Decodes keys and values that refer to a registered schema, and prints them as JSON')
     .addOption(form())
+    .addOption(numberFormat('key'))
+    .addOption(numberFormat('value'))
     .addOption(format().default('value'))
     .addOption(encoding())
     .addHelpText(

@@ -12,18 +12,17 @@ import type {
   ReceivedRecord,
   Subscription,
 } from '../../client/index.ts';
-import type { Form } from '../../values/json/forms.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { count } from '../output/format.ts';
 import type { RecordEncoding } from '../records/base64.ts';
 import { decodedLine, lineFormat, type RecordFormat } from '../records/formats.ts';
-import { RecordDecoder } from '../schemas/decoding.ts';
+import { type DecodingOptions, RecordDecoder } from '../schemas/decoding.ts';
 import { type Call, callUntil, type Session } from '../session.ts';
 
 /** How often the group's offsets are polled. */
 const POLL_INTERVAL_MS = 250;
 
-export interface ConsumeOptions {
+export interface ConsumeOptions extends DecodingOptions {
   /** Default: 'end', or 'beginning' with `group` or `untilEnd`. */
   readonly from?: NormalizedOffsetSpec;
   readonly group?: string;
@@ -34,8 +33,6 @@ export interface ConsumeOptions {
   readonly encoding: RecordEncoding;
   readonly isolation?: Isolation;
   readonly rack?: string;
-  readonly schema?: boolean;
-  readonly form?: Form;
   readonly skipUnreadable?: boolean;
 }
 
@@ -43,7 +40,8 @@ export interface ConsumeOptions {
 type Print = (record: ConsumerRecord) => Promise<void> | undefined;
 
 export async function consume(session: Session, topic: string, options: ConsumeOptions): Promise<void> {
-  if (options.schema === true && options.encoding === 'base64') throw new UsageError('--schema prints JSON. Leave out --encoding base64.');
+  if (isDecoded(options) && options.encoding === 'base64')
+    throw new UsageError(`${options.schema ? '--schema' : 'A number format'} prints JSON. Leave out --encoding base64.`);
   if (options.form !== undefined && options.schema !== true) throw new UsageError('--form requires --schema.');
   if (options.group !== undefined) {
     await consumeAsMember(session, topic, { ...options, group: options.group });
@@ -90,11 +88,15 @@ export async function consume(session: Session, topic: string, options: ConsumeO
   }
 }
 
+function isDecoded({ schema, keyFormat, valueFormat }: DecodingOptions): boolean {
+  return schema === true || (keyFormat ?? valueFormat) !== undefined;
+}
+
 function printer(session: Session, client: Client, options: ConsumeOptions): Print {
   const format = session.json ? 'json' : options.format;
   const toLine = lineFormat({ ...options, format });
-  if (options.schema !== true) return (record) => session.out.line(toLine(record));
-  const decoder = new RecordDecoder(session, client.admin.schemas, options.form);
+  if (!isDecoded(options)) return (record) => session.out.line(toLine(record));
+  const decoder = new RecordDecoder(session, client.admin.schemas, options);
   return async (record) => session.out.line(decodedLine(format, record, await decoder.decode(record)));
 }
 

@@ -38,8 +38,8 @@ export async function produce(session: Session, topic: string, options: ProduceO
   await using client = await session.connect();
   const { partitions } = await client.admin.describeTopic(topic, session.call);
   const limits = await limitsOf(client.admin, topic, partitions.length, session.call);
-  const hasSchema = options.schema !== undefined || options.keySchema !== undefined;
-  const toRecord = hasSchema ? encoding(parse, await recordEncoder(session, client.admin.schemas, topic, options)) : parse;
+  const isEncoded = (options.schema ?? options.keySchema ?? options.valueFormat ?? options.keyFormat) !== undefined;
+  const toRecord = isEncoded ? encoding(parse, await recordEncoder(session, client.admin.schemas, topic, options)) : parse;
   await using producer = client.producer({ acks: options.acks, compression: options.compression });
   using _interrupt = closeAfterInterrupt(producer, session.signal);
   const sender = new RecordSender(producer, topic, limits);
@@ -68,14 +68,19 @@ function encoding(parse: ToRecord, encode: (record: LineRecord) => LineRecord): 
   };
 }
 
-/** Returns the parts of a record that are read as JSON and encoded with a schema. */
-function jsonPartsOf({ schema, keySchema, message, form, encoding }: ProduceOptions, format: RecordFormat): string[] {
-  const parts = [...(keySchema === undefined ? [] : ['key']), ...(schema === undefined ? [] : ['value'])];
+/** Returns the parts of a record that are read as JSON, and encoded with a schema or as a number. */
+function jsonPartsOf(
+  { schema, keySchema, keyFormat, valueFormat, message, form, encoding }: ProduceOptions,
+  format: RecordFormat,
+): string[] {
+  const parts = [...((keySchema ?? keyFormat) === undefined ? [] : ['key']), ...((schema ?? valueFormat) === undefined ? [] : ['value'])];
+  if ((keySchema && keyFormat) || (schema && valueFormat))
+    throw new UsageError('Give a key or a value either a schema or a number format.');
   if (parts.length > 0 && encoding === 'base64') throw new UsageError('A schema needs JSON input. Leave out --encoding base64.');
-  if (keySchema !== undefined && format === 'value')
-    throw new UsageError('--key-schema needs lines with keys. Use --format key-value or json.');
+  if (parts[0] === 'key' && format === 'value')
+    throw new UsageError(`--key-${keySchema ? 'schema' : 'format'} needs lines with keys. Use --format key-value or json.`);
   if (message !== undefined && schema === undefined) throw new UsageError('--message requires --schema.');
-  if (form !== undefined && parts.length === 0) throw new UsageError('--form requires --schema or --key-schema.');
+  if (form !== undefined && (schema ?? keySchema) === undefined) throw new UsageError('--form requires --schema or --key-schema.');
   return parts;
 }
 
@@ -119,7 +124,7 @@ function recordParser(session: Session, options: ProduceOptions): ToRecord {
   if (partition !== undefined && keepPartitions) throw new UsageError('Give --partition or --keep-partitions, not both.');
   const headers: readonly RecordHeader[] = (options.header ?? []).map(([key, value]) => ({ key, value: Buffer.from(value) }));
   const parse = lineParser({
-    ...{ format, encoding, nullMarker, keySeparator: keySeparator ?? '\t', jsonParts: jsonPartsOf(options, format) },
+    ...{ format, encoding, nullMarker, keySeparator: keySeparator ?? '\t', jsonParts: jsonPartsOf(options, format), form: options.form },
     keepPartitions: keepPartitions || partition !== undefined,
   });
   let line = 0;

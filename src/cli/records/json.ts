@@ -15,6 +15,8 @@ import { buffer, fromBase64, type RecordEncoding, toBase64 } from './base64.ts';
 const FIELDS: readonly string[] = [
   ...['topic', 'partition', 'offset', 'timestamp', 'key', 'value', 'headers'],
   ...['keyBase64', 'valueBase64', 'headersBase64'],
+  // A download from REST says how it has decoded the bytes.
+  ...['keyFormat', 'valueFormat', 'keySchemaId', 'valueSchemaId', 'keyMessage', 'valueMessage', 'form'],
 ];
 type Line = { readonly [Field in string]?: unknown };
 
@@ -86,15 +88,21 @@ export interface ReadOptions {
   readonly keepPartitions: boolean;
   /** The parts that are encoded with a schema. A string in these parts keeps its quotes. Default: none. */
   readonly jsonParts?: readonly string[];
+  /** The form of those parts. Default: standard. */
+  readonly form?: string | undefined;
 }
 
 /** Returns undefined for a blank line. Throws a {@link Failure} that says what is wrong with an invalid line. */
-export function readJson(json: string, { encoding, keepPartitions, jsonParts = [] }: ReadOptions): LineRecord | undefined {
+export function readJson(
+  json: string,
+  { encoding, keepPartitions, jsonParts = [], form = 'standard' }: ReadOptions,
+): LineRecord | undefined {
   // `trim` also removes a byte order mark, which concatenated files can have at the start of a line.
   const text = json.trim();
   if (text === '') return undefined;
   const line = parsed(text);
   const { key, value, headers, keyBase64, valueBase64, headersBase64 } = line;
+  for (const name of ['key', 'value']) checkDecoded(line, name, jsonParts.includes(name), form);
   const partition = partitionOf(line, keepPartitions);
   const timestamp = timestampOf(line['timestamp']);
   const part = (name: string, given: unknown) =>
@@ -106,6 +114,19 @@ export function readJson(json: string, { encoding, keepPartitions, jsonParts = [
     ...(storedTimeOf(line) ?? (timestamp !== undefined && { timestamp })),
     ...(partition !== undefined && { partition }),
   };
+}
+
+/** Without its bytes, a decoded part would be stored as text, or be read in the wrong form. */
+function checkDecoded(line: Line, name: string, isEncoded: boolean, form: string): void {
+  const format = line[`${name}Format`];
+  if (format === undefined || line[`${name}Base64`] !== undefined) return;
+  if (!isEncoded)
+    throw new Failure(
+      `The ${name} was decoded from ${formatValue(format)}. Encode it with a schema or a number format, or keep ${name}Base64.`,
+    );
+  const { form: own = 'standard' } = line;
+  if (own !== form && line[`${name}SchemaId`] !== undefined)
+    throw new Failure(`The line's form is ${formatValue(own)}. Give it with --form.`);
 }
 
 /** Requires a value and rejects unknown fields. Otherwise a typo would turn the record into a tombstone. */

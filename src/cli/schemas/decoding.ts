@@ -1,14 +1,18 @@
-/** `consume --schema`: decodes each key and value to JSON with the schema that it refers to. */
+/** `consume --schema`: decodes each key and value to JSON with the schema that it refers to, or as one of Kafka's numbers. */
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { printable } from '../../base/format-value.ts';
+import { exactNumber } from '../../base/json/exact.ts';
 import type { ConsumerRecord, SchemaAdmin } from '../../client/index.ts';
 import { type RecordPart, subjectOf, unframe } from '../../schema/framing.ts';
 import type { ParsedSchema } from '../../schema/types.ts';
 import { converterOf } from '../../values/converters.ts';
 import type { Form } from '../../values/json/forms.ts';
+import { toJson } from '../../values/json/write.ts';
+import { type NumberFormatName, numberFormats } from '../../values/primitives.ts';
 import { buffer } from '../records/base64.ts';
 import type { DecodedParts } from '../records/json.ts';
 import type { Session } from '../session.ts';
+import type { NumberOptions } from './encoding.ts';
 import { parseSchema } from './parsing.ts';
 
 /** The limit on cached schemas. Damaged records can refer to any number of ids. */
@@ -19,15 +23,20 @@ const MAX_NOTES = 10;
 /** Returns one line of JSON. @throws if the body does not match its schema, or the schema does not exist */
 type Decode = (body: Uint8Array) => string;
 
+export interface DecodingOptions extends NumberOptions {
+  readonly schema?: boolean;
+  readonly form?: Form;
+}
+
 export class RecordDecoder {
   readonly #session: Session;
   readonly #schemas: SchemaAdmin;
-  readonly #form: Form | undefined;
+  readonly #options: DecodingOptions;
   readonly #known = new Map<number | string, Decode>();
   #notes = 0;
 
-  constructor(session: Session, schemas: SchemaAdmin, form: Form | undefined) {
-    this.#form = form;
+  constructor(session: Session, schemas: SchemaAdmin, options: DecodingOptions) {
+    this.#options = options;
     this.#session = session;
     this.#schemas = schemas;
   }
@@ -40,14 +49,22 @@ export class RecordDecoder {
   async #decode(record: ConsumerRecord, part: RecordPart): Promise<string | undefined> {
     const bytes = record[part];
     if (bytes === null) return undefined;
+    const format = this.#options[`${part}Format`];
+    if (format !== undefined) return this.#decoded(record, part, () => numberText(format, bytes));
+    if (this.#options.schema !== true) return undefined;
     const framed = unframe(bytes, part, record.headers);
     if (framed === undefined) return part === 'key' ? undefined : this.#warn(record, part, 'It does not refer to a schema.');
     const name = 'id' in framed.name ? framed.name.id : framed.name.guid;
     const decode = this.#known.get(name) ?? (await this.#load(name, subjectOf(record.topic, part)));
+    const advice = bytes.length === 8 ? ` If it is a number, give --${part}-format int64.` : '';
+    return this.#decoded(record, part, () => decode(framed.body), advice);
+  }
+
+  #decoded(record: ConsumerRecord, part: RecordPart, decode: () => string, advice = ''): string | undefined {
     try {
-      return decode(framed.body);
+      return decode();
     } catch (error) {
-      return this.#warn(record, part, messageOf(error));
+      return this.#warn(record, part, messageOf(error) + advice);
     }
   }
 
@@ -58,7 +75,7 @@ export class RecordDecoder {
       const parsed = await parseSchema(this.#session, this.#schemas, schema, subject);
       const converter = await converterOf(parsed);
       decode = (body) =>
-        parsed.type === 'JSON' ? originalText(parsed, body) : JSON.stringify(converter.toJson(body, { form: this.#form }));
+        parsed.type === 'JSON' ? originalText(parsed, body) : JSON.stringify(converter.toJson(body, { form: this.#options.form }));
     } catch (error) {
       if (!(error instanceof FlotillaError && ['SCHEMA_NOT_FOUND', 'INVALID_SCHEMA'].includes(error.code))) throw error;
       decode = () => {
@@ -75,6 +92,11 @@ export class RecordDecoder {
     const more = this.#notes === MAX_NOTES ? '\nFurther records that cannot be decoded are not reported.' : '';
     this.#session.note(`The ${part} in ${topic}/${partition} at offset ${offset} is printed undecoded: ${printable(reason)}${more}`);
   }
+}
+
+function numberText(name: NumberFormatName, bytes: Uint8Array): string {
+  const { type, read } = numberFormats[name];
+  return JSON.stringify(toJson(type, read(bytes), { exact: exactNumber }));
 }
 
 function originalText(schema: ParsedSchema, body: Uint8Array): string {

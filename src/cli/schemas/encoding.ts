@@ -1,4 +1,4 @@
-/** `produce --schema`: encodes JSON input in Confluent's wire format. */
+/** `produce --schema`: encodes JSON input in Confluent's wire format, or as Kafka's numbers. */
 import { isUtf8 } from 'node:buffer';
 import { sentenceOf } from '../../base/errors.ts';
 import type { SchemaAdmin } from '../../client/index.ts';
@@ -7,6 +7,8 @@ import { converterOf } from '../../values/converters.ts';
 import type { ValueError } from '../../values/errors.ts';
 import { parseText } from '../../values/json/format.ts';
 import type { Form } from '../../values/json/forms.ts';
+import { fromJson } from '../../values/json/read.ts';
+import { type NumberFormatName, numberFormats } from '../../values/primitives.ts';
 import type { SchemaChoice } from '../arguments/schema-values.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { buffer } from '../records/base64.ts';
@@ -15,7 +17,12 @@ import type { Session } from '../session.ts';
 import { fetchSchema, parseSchema } from './parsing.ts';
 import { registerFile } from './registration.ts';
 
-export interface EncodingOptions {
+export interface NumberOptions {
+  readonly keyFormat?: NumberFormatName;
+  readonly valueFormat?: NumberFormatName;
+}
+
+export interface EncodingOptions extends NumberOptions {
   /** `true` means the latest version. */
   readonly schema?: SchemaChoice | true;
   readonly keySchema?: SchemaChoice | true;
@@ -31,10 +38,14 @@ export async function recordEncoder(
   session: Session,
   schemas: SchemaAdmin,
   topic: string,
-  { schema, keySchema, message, form, includePath }: EncodingOptions,
+  { schema, keySchema, message, form, includePath, keyFormat, valueFormat }: EncodingOptions,
 ): Promise<(record: LineRecord) => LineRecord> {
-  const key = keySchema && (await encoderOf(session, schemas, { topic, part: 'key', choice: keySchema, form, includePath }));
-  const value = schema && (await encoderOf(session, schemas, { topic, part: 'value', choice: schema, message, form, includePath }));
+  const key = keySchema
+    ? await encoderOf(session, schemas, { topic, part: 'key', choice: keySchema, form, includePath })
+    : keyFormat && numberEncoder(keyFormat, 'key');
+  const value = schema
+    ? await encoderOf(session, schemas, { topic, part: 'value', choice: schema, message, form, includePath })
+    : valueFormat && numberEncoder(valueFormat, 'value');
   return (record) => ({
     ...record,
     ...(key && record.key && { key: key(record.key) }),
@@ -44,6 +55,18 @@ export async function recordEncoder(
       ({ key: name }) => !(key && name === '__key_schema_id') && !(value && name === '__value_schema_id'),
     ),
   });
+}
+
+function numberEncoder(name: NumberFormatName, part: RecordPart): Encode {
+  const { type, write } = numberFormats[name];
+  return (json) => {
+    const value = parsed(json, part);
+    try {
+      return write(fromJson(type, value));
+    } catch (error) {
+      throw new Failure(`The ${part} is no ${name}: ${sentenceOf((error as ValueError).reason)}`);
+    }
+  };
 }
 
 interface Wanted {

@@ -65,6 +65,8 @@ export class CsvFile {
     if (this.#typed?.type !== type) this.#typed = { type, columns: columnsOf(required(type), this.names ?? []) };
     const json = {};
     for (const [at, field] of this.#typed.columns.entries()) {
+      // An empty text would count as one of several alternatives that is set.
+      if (field.group !== undefined && !cells[at]) continue;
       const member = this.cell(field.type, cells[at] ?? null, field.name);
       if (member !== undefined && (member !== null || !field.omitsNull)) put(json, field.name, member);
     }
@@ -93,9 +95,9 @@ export class CsvFile {
     const used = cells.findLastIndex((cell) => cell !== null) + 1;
     if (cells.length >= names.length && used <= names.length && cells.length <= this.#width) return cells.slice(0, names.length);
     const count = used > names.length ? used : cells.length;
-    const advice =
-      names.length === 1 ? TITLE_ADVICE : `Quote cells with ${quoted(this.#separator ?? '')}. ${count > names.length ? TITLE_ADVICE : ''}`;
-    throw badCsv(`${what} has ${many(count, 'cell')}, and the first row has ${names.length}. ${advice}`.trimEnd());
+    const tooMany = names.length === 1 ? TITLE_ADVICE : `Quote cells with ${quoted(this.#separator ?? '')}. ${TITLE_ADVICE}`;
+    const advice = count < names.length ? 'Give each row all its cells, also the empty ones.' : tooMany;
+    throw badCsv(`${what} has ${many(count, 'cell')}, and the first row has ${names.length}. ${advice}`);
   }
 }
 

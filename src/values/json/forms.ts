@@ -50,6 +50,8 @@ export interface UnionIndex {
   readonly byShape: ReadonlyMap<Shape, readonly number[]>;
   /** The branches that may accept a bare value of each shape, best first. */
   readonly candidates: ReadonlyMap<Shape, readonly number[]>;
+  /** The candidates for a number that a double would round: floats come last. */
+  readonly exactFirst: readonly number[];
   /** The forms in which a JavaScript value names its branch. */
   readonly isWrapped: Readonly<Record<Form, boolean>>;
 }
@@ -68,12 +70,14 @@ export function indexOf(union: UnionType): UnionIndex {
   const numbers = (byShape.get('number') ?? []).toSorted((a, b) => rank(a) - rank(b));
   const strings = byShape.get('string') ?? [];
   const decimals = strings.filter((at) => types[at]?.kind === 'decimal');
+  const isFloat = (at: number) => Number(types[at]?.kind.startsWith('float'));
   const isWrapped = new Set(types.map((type) => (isStoredAsBytes(type) ? 'bytes' : shapeOfType(type)))).size < types.length;
   const index: UnionIndex = {
     positions: new Map(union.branches.map(({ name }, at) => [name, at])),
     byShape,
     // A string may stand for a large integer, a date or NaN.
     candidates: new Map([...byShape, ['number', [...numbers, ...decimals]], ['string', [...strings, ...numbers]]]),
+    exactFirst: [...numbers, ...decimals].toSorted((a, b) => isFloat(a) - isFloat(b)),
     isWrapped: { raw: isWrapped, standard: isWrapped, readable: isWrapped || types.filter(isReadAsText).length > 1 },
   };
   indexes.set(union, index);

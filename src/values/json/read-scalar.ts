@@ -5,7 +5,7 @@ import { JsonNumber } from '../../base/json/tree.ts';
 import { Mismatch } from '../../schema/mismatch.ts';
 import { Decimal } from '../decimal.ts';
 import { expected, unexpected } from '../errors.ts';
-import { BITS, fitted, fromLatin1, isFloat32, isInteger, isUuid, uuidOf } from '../scalars.ts';
+import { BITS, DOUBLE_DIGITS, fitted, fromLatin1, isFloat32, isInteger, isUuid, uuidOf } from '../scalars.ts';
 import { parseDate, parseTime } from '../times.ts';
 import { type DecimalType, int64Of, type ScalarType, type TimeType, type UuidType, type Value } from '../types.ts';
 import type { Spelling } from './forms.ts';
@@ -19,8 +19,8 @@ export interface ScalarSpelling extends Spelling {
 }
 
 const NOT_FINITE = new Set<unknown>(['NaN', 'Infinity', '-Infinity']);
-/** Text that a person or a spreadsheet wrote, such as `10,67`, `$1 200`, `n/a` or nothing. The bytes of a decimal seldom look like this. */
-const TYPED_TEXT = /^(?:[ -~\u00a0£¥]{3,}|[-?]*|NA)$/;
+/** Text that a person or a spreadsheet wrote, such as `10,67`, `$1 200` or `n/a`. The bytes of a decimal seldom look like this. */
+const TYPED_TEXT = /^(?:[ -~\u00a0£¥]{3,}|[-?]+|NA)$/;
 
 export function readScalar(type: ScalarType, given: unknown, spelling: ScalarSpelling): Value | Mismatch {
   const value = scalarOf(type, given, spelling);
@@ -91,12 +91,19 @@ function bytesOf(given: unknown, { form, isJavaScript }: Spelling, size: number 
 
 function decimalOf(type: DecimalType, given: unknown, spelling: ScalarSpelling): Decimal | Mismatch | undefined {
   const isNumber = typeof given === 'number' || typeof given === 'bigint';
-  if (isNumber || given instanceof JsonNumber) return fitted(Decimal.parse(isNumber ? String(given) : given.text), type);
+  if (given instanceof JsonNumber) return fitted(Decimal.parse(given.text), type);
+  // JSON gives a number only if it is exact. In a program, a long one has probably been rounded already.
+  if (spelling.isJavaScript && typeof given === 'number' && Number(given.toPrecision(DOUBLE_DIGITS)) !== given)
+    return new Mismatch(`${given} has more than ${DOUBLE_DIGITS} digits, so it may have been rounded. Give a decimal as a string`);
+  if (isNumber) return fitted(Decimal.parse(String(given)), type);
   const isText = typeof given === 'string';
   const written = isText && !spelling.isDefault ? Decimal.parse(given) : undefined;
   const bytes = isText && spelling.form === 'readable' ? undefined : bytesOf(given, spelling, type.size);
   const stored = bytes === undefined || type.scale === undefined ? undefined : fitted(Decimal.fromBytes(bytes, type.scale), type);
-  if (stored === undefined || spelling.isDefault) return stored ?? fitted(written, type);
+  // The standard form writes a long decimal as text itself, and so many bytes are never all digits.
+  if (stored === undefined || (written !== undefined && String(given).length > DOUBLE_DIGITS)) return fitted(written, type);
+  if (spelling.isDefault) return stored;
+  if (given === '') return undefined;
   if (written === undefined && !(isText && TYPED_TEXT.test(given))) return stored;
   const advice = 'Write a number without quotes, or give the form readable or raw';
   return new Ambiguous(`${quoted(given as string)} may be text, or the bytes of the decimal ${stored}. ${advice}`);

@@ -3,6 +3,7 @@ import { JsonNumber } from '../../base/json/tree.ts';
 import { listed } from '../../schema/avro/model.ts';
 import { Mismatch, within } from '../../schema/mismatch.ts';
 import { MAX_DEPTH } from '../../schema/types.ts';
+import { Decimal } from '../decimal.ts';
 import { accepted, expected, tooDeep, unexpected } from '../errors.ts';
 import {
   type Branch,
@@ -132,7 +133,7 @@ class JsonReader {
   }
 
   #union(union: UnionType, given: unknown, depth: number): Value | Mismatch {
-    const { positions, candidates, isWrapped } = indexOf(union);
+    const { positions, candidates, exactFirst, isWrapped } = indexOf(union);
     const { isDefault, isJavaScript, form = 'standard' } = this.#spelling;
     let furthest: Mismatch | undefined;
     if (!isDefault && (isWrapped[form] || !isJavaScript) && isPlainObject(given)) {
@@ -144,7 +145,7 @@ class JsonReader {
         furthest = within(name, value);
       }
     }
-    const tried = candidates.get(shapeOf(given)) ?? [];
+    const tried = given instanceof JsonNumber && isRoundedByDouble(given) ? exactFirst : (candidates.get(shapeOf(given)) ?? []);
     for (const position of tried) {
       const value = this.#branch(union, position, given, depth);
       if (!(value instanceof Mismatch) || value instanceof Ambiguous || this.#budget.steps < 0) return value;
@@ -165,6 +166,11 @@ class JsonReader {
 function memberOf(members: Members, name: string): unknown {
   const member = members[name];
   return (typeof member === 'function' || name === '__proto__') && !Object.hasOwn(members, name) ? undefined : member;
+}
+
+function isRoundedByDouble({ text }: JsonNumber): boolean {
+  const rounded = Decimal.parse(String(Number(text)));
+  return rounded === undefined || Decimal.parse(text)?.compare(rounded) !== 0;
 }
 
 function shapeOf(given: unknown): Shape {

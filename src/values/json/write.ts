@@ -1,7 +1,8 @@
 /** Spells a typed value as JSON, or as a JavaScript value. `fromJson` reads the result as the same value. */
 import { toBase64 } from '../../base/base64.ts';
+import { JsonNumber } from '../../base/json/tree.ts';
 import type { Decimal } from '../decimal.ts';
-import { shortFloat, toLatin1, uuidBytes } from '../scalars.ts';
+import { DOUBLE_DIGITS, shortFloat, toLatin1, uuidBytes } from '../scalars.ts';
 import { dateText, timeText } from '../times.ts';
 import {
   type Branch,
@@ -18,10 +19,6 @@ import {
   type Variant,
 } from '../types.ts';
 import { indexOf, type Spelling, shapeOfType } from './forms.ts';
-
-/** A double holds any 15 digits, and JSON writes it without an exponent within this scale. */
-const DOUBLE_DIGITS = 15;
-const PLAIN_SCALE = 6;
 
 /** The value must fit the type, as it does if a format has read it. */
 export function toJson(type: Type, value: Value, spelling: Spelling = {}): unknown {
@@ -95,6 +92,7 @@ function scalarJson(type: ScalarType, value: Value, spelling: Spelling): unknown
     case 'float64':
       if (spelling.isJavaScript) return value;
       if (!Number.isFinite(value)) return String(value);
+      if (Object.is(value, -0)) return new JsonNumber('-0');
       return type.kind === 'float32' ? shortFloat(value as number) : value;
     case 'bytes':
       return bytesJson(value as Uint8Array, spelling);
@@ -126,6 +124,6 @@ function decimalJson(decimal: Decimal, { form, exact }: Spelling): unknown {
   if (exact !== undefined) return exact(text);
   if (form === 'readable') return text;
   // Without its trailing zeros, a decimal with a large scale is usually short.
-  const digits = decimal.scale <= PLAIN_SCALE ? text : text.replace(/(?<=[^0])0+$/, '');
-  return digits.replace(/^-?[0.]*|\./g, '').length <= DOUBLE_DIGITS && digits.length < 100 ? Number(text) : text;
+  const digits = String(decimal.unscaled).replace(/^-|(?<=[^0])0+$/g, '');
+  return digits.length <= DOUBLE_DIGITS && Math.abs(Number(text)) < 1e15 && decimal.scale < 100 ? Number(text) : text;
 }

@@ -2,9 +2,11 @@
 import type { Registry } from '@bufbuild/protobuf';
 import { concat } from '../../base/bytes.ts';
 import { isObject, withNumbers } from '../../base/json/exact.ts';
+import { Mismatch } from '../../schema/mismatch.ts';
 import type { ProtobufCodec } from '../../schema/protobuf/codec.ts';
 import { checked } from '../check.ts';
 import { Decimal } from '../decimal.ts';
+import { ValueError } from '../errors.ts';
 import type { Converter, Spelling } from '../json/forms.ts';
 import { fromJson } from '../json/read.ts';
 import { toJson } from '../json/write.ts';
@@ -38,7 +40,11 @@ export function protobufConverter(codec: ProtobufCodec, name: string | undefined
     get type() {
       return typeOf();
     },
-    read: (body) => fromJson(typeOf(), show(body, READABLE, true), READABLE),
+    read(body) {
+      const [held, own] = [codec.open(body).message, codec.messageNamed(name)];
+      if (held !== own) throw new ValueError(new Mismatch(`expected the message ${own.typeName}, got ${held.typeName}`));
+      return fromJson(typeOf(), show(body, READABLE, true), READABLE);
+    },
     write: (value) => encode(toJson(typeOf(), checked(typeOf(), value), READABLE)),
     toJson: (body, spelling = {}) => show(body, spelling, false),
     fromJson: encode,

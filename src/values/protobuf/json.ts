@@ -14,8 +14,12 @@ import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { isObject } from '../../base/json/exact.ts';
 import { checkWire } from '../../schema/protobuf/wire-check.ts';
 import { MAX_DEPTH } from '../../schema/types.ts';
+import { unexpected } from '../errors.ts';
+import { JSON_TYPE, required } from '../types.ts';
+import { LOGICAL_MESSAGES } from './logical.ts';
 import { fieldOf, holdsAnyJson } from './rewrite.ts';
-import { unwrapUnknownTypes, wrapUnknownTypes } from './unknown-any.ts';
+import { messageType } from './types.ts';
+import { ANY, unwrapUnknownTypes, wrapUnknownTypes } from './unknown-any.ts';
 
 /** The library visits every field of every message, set or not, so a small record with wide messages can be expensive. */
 const MAX_FIELDS = 1_000_000;
@@ -95,17 +99,32 @@ function partsOf(registry: Registry, root: DescMessage, whole: unknown): Part[] 
   return parts;
 }
 
-/** The library's errors name a type and its field, but not where in the value it is. */
+/** The library's errors do not say where in the value they are, and seldom what it expected. */
 function blame(registry: Registry, parts: readonly Part[]): string | undefined {
-  for (const { message, value, path } of parts) {
+  const errorOf = (message: DescMessage, value: unknown) => {
     try {
       fromJson(message, value as JsonValue, { registry });
+      return undefined;
     } catch (error) {
-      const [, name, reason] = /^(?:cannot decode (?:field \S*\.(\w+)|[^:]*?) from JSON: )?(.*)$/s.exec((error as Error).message) ?? [];
-      const field = name === undefined ? undefined : fieldOf(message, name);
-      const key = field !== undefined && isObject(value) && field.jsonName in value ? field.jsonName : field?.name;
-      return `${path}${key === undefined ? '' : `.${key}`}: ${reason}`;
+      return (error as Error).message.replace(/^cannot decode [^:]*? from JSON: /, '');
     }
+  };
+  for (const { message, value, path } of parts) {
+    const error = errorOf(message, value);
+    if (error === undefined) continue;
+    const type = messageType(message);
+    if (message.typeName === ANY && error.endsWith('not in the type registry'))
+      return `${path}: ${error}. Import its file in the schema, or give its bytes in base64 as "value"`;
+    if (type.kind === 'timestamp')
+      return `${path}: ${unexpected(type, value, 'a timestamp such as 2026-01-31T23:59:30Z, with its zone').reason}`;
+    if (type.kind !== 'struct') return `${path}: ${LOGICAL_MESSAGES.has(message.typeName) ? unexpected(type, value).reason : error}`;
+    const [key = '', member] =
+      Object.entries(isObject(value) ? value : {}).find((entry) => errorOf(message, Object.fromEntries([entry]))) ?? [];
+    const field = fieldOf(message, key);
+    if (field === undefined) return `${path}: ${error}`;
+    const own = required(type.fields.get(field.name)?.type ?? JSON_TYPE);
+    const isVague = field.fieldKind === 'enum' || (field.fieldKind === 'scalar' && /bigint/.test(error));
+    return `${path}.${key}: ${isVague ? unexpected(own, member).reason : errorOf(message, { [key]: member })}`;
   }
   return undefined;
 }

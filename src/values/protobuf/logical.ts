@@ -79,8 +79,8 @@ export const LOGICAL_MESSAGES: ReadonlyMap<string, LogicalMessage> = new Map<str
       toText: () => undefined,
       fromText(text) {
         const count = parseTime(TIMESTAMP, text);
-        // The library would take 30 February for a day in March. It refuses an empty text.
-        if (count === undefined) return parseDate(text.slice(0, 10)) === undefined ? '' : undefined;
+        // The library would take 30 February for a day in March. It refuses a small t.
+        if (count === undefined) return parseDate(text.slice(0, 10)) === undefined ? text.toLowerCase() : undefined;
         return timeText(TIMESTAMP, count);
       },
     },

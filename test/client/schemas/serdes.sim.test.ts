@@ -157,6 +157,7 @@ describe('avro', () => {
     expect(await values(name, avro(schema))).toEqual([standard, standard, standard]);
     expect(await values(name, avro(schema, { form: 'readable' }))).toEqual([readable, readable, readable]);
     await expect(send(name, avro(schema), { ...readable, price: '10.675' })).rejects.toMatchObject({ issues: [{ path: ['price'] }] });
+    await expect(send(name, avro(schema), { ...readable, price: 2 ** 50 + 0.75 })).rejects.toThrow('may have been rounded');
   });
 
   test("still converts with avsc if it is given avsc's options", async () => {

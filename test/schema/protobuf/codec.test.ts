@@ -144,7 +144,7 @@ describe('JSON', () => {
     [{ orderLines: [{}, { unitCount: -1 }] }, 'shop.Order.orderLines[1].unitCount: expected number (uint32)'],
     [{ next: { by_name: { a: { note: 5 } } } }, 'shop.Order.next.by_name[a].note: expected string'],
     [{ next: { totl: 1 } }, 'shop.Order.next: key "totl" is unknown'],
-    [{ at: 'yesterday' }, 'shop.Order.at: invalid RFC 3339'],
+    [{ at: 'yesterday' }, 'shop.Order.at: expected a timestamp such as'],
     [{ orderLines: {} }, 'shop.Order.orderLines: expected Array'],
     ['text', 'shop.Order: '],
     [null, 'shop.Order: '],

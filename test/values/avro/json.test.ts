@@ -68,7 +68,7 @@ describe('Avro as JSON', () => {
     [enumOf('E', ['A', 'B']), 'a', "$: expected one of A, B, got 'a'"],
     [mapOf('int'), new Map([['a', 1]]), '$: expected a map, got a Map'],
     [mapOf('int'), { 'a b': null }, "$['a b']: expected an int"],
-    [['null', 'int'], true, '$: expected a union of null, int, got true'],
+    [['null', 'int'], true, '$: expected null or an int (a whole number of 32 bits), got true'],
   ])('a value that does not fit is refused with its path (%#)', (schema, value, message) => {
     expect(refusal(() => codecOf(schema).fromJson(value))).toContain(`INVALID_RECORD: ${message}`);
   });

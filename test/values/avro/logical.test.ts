@@ -25,6 +25,7 @@ describe('a logical type', () => {
     [decimal(10, 2), '0200', 0, '0.00'],
     [decimal(38, 18), '1014d1120d7b160000', 1.5, '1.500000000000000000'],
     [decimal(20, 2), '10112210f47de98115', '12345678901234567.89', '12345678901234567.89'],
+    [decimal(38, 0), '0e0462d53c8abac0', '1234567890123456', '1234567890123456'],
     [cents, 'ffffff', -0.01, '-0.01'],
     [logical('bytes', 'big-decimal'), '06020f02', 1.5, '1.5'],
     [logical('int', 'date'), '01', -1, '1969-12-31'],
@@ -55,6 +56,8 @@ describe('a logical type', () => {
     [micros, '"2026-01-31 13:30:00,25+0130"', '2026-01-31T12:00:00.250Z'],
     [micros, '"2026-01-31t12:00:00.000001000z"', '2026-01-31T12:00:00.000001Z'],
     [logical('int', 'time-millis'), '"9:05"', '09:05:00'],
+    [['null', 'double', decimal(38, 2)], '12345678901234567.89', '12345678901234567.89'],
+    [['null', 'double', decimal(38, 2)], '100000000000000000000', 1e20],
     [['null', 'string', 'long'], '1766750400123456789', { long: '1766750400123456789' }],
   ])('%j takes %s without a form', (schema, text, readable) => {
     expect(of(schema).toJson(of(schema).fromJson(parseExact(text, 1)), { form: 'readable' })).toEqual(readable);
@@ -64,22 +67,27 @@ describe('a logical type', () => {
     [decimal(38, 2), '"10.67"', "'10.67' may be text, or the bytes of the decimal 2112617324.07"],
     [decimal(38, 2), '"10,67"', 'may be text'],
     [decimal(38, 2), '"n/a"', 'may be text'],
-    [decimal(38, 2), '""', 'may be text'],
+    [decimal(38, 2), '""', 'expected a decimal'],
     [[decimal(38, 2), 'string'], '"10.67"', 'may be text'],
     [decimal(4, 2), '100', 'expected a decimal with at most 4 digits, 2 after the point, got 100'],
     [decimal(4, 2), '0.001', 'expected a decimal'],
     [decimal(4, 2), '1e99999', 'expected a decimal'],
     [logical('int', 'date'), '"2026-02-29"', 'expected a date'],
     [micros, '"2026-01-31T12:00:00"', 'with its zone'],
-    [micros, '"2026-01-31T12:00:00.0000001Z"', 'expected a timestamp'],
+    [micros, '"2026-01-31T12:00:00.0000001Z"', 'in whole microseconds'],
     [micros, '"2026-01-31T24:00Z"', 'expected a timestamp'],
-    [logical('long', 'timestamp-nanos'), '"2263-01-01T00:00Z"', 'expected a timestamp'],
+    [logical('long', 'timestamp-nanos'), '"2263-01-01T00:00Z"', 'in the years 1678 to 2261'],
     [logical('long', 'local-timestamp-micros'), '"2026-01-31T12:00Z"', 'without a zone'],
     ['int', '1.0000000000000000001', 'expected an int'],
     ['double', '1e400', 'expected a double'],
     ['string', '1766750400123456789', 'expected a string, got 1766750400123456789 (a number)'],
   ])('%j refuses %s', (schema, text, message) => {
     expect(refusal(() => of(schema).fromJson(parseExact(text, 1)))).toContain(message);
+  });
+
+  test('a negative zero keeps its sign', () => {
+    const body = of('double').write(-0);
+    expect(of('double').fromJson(JSON.parse(JSON.stringify(of('double').toJson(body))))).toEqual(body);
   });
 
   test('with a form, a text has one meaning', () => {
