@@ -92,29 +92,31 @@ test('produce and consume round-trip JSON through a schema without losing digits
 });
 
 test('a large number goes to the long of a union, and decimals and dates are shown in the chosen form', async () => {
+  await run('topic create bills --partitions 1');
   const price = { name: 'price', type: { type: 'bytes', logicalType: 'decimal', precision: 38, scale: 2 } };
   const schema = file('bill.avsc', order({ name: 'n', type: ['null', 'string', 'long'] }, price));
-  await run(`produce orders --schema ${schema}`, '{"n":1766750400123456789,"price":0.5}');
-  expect((await run('produce orders --schema', '{"n":null,"price":"10.67"}')).err).toContain('$.price: ');
-  await run('produce orders --schema --form readable', '{"n":null,"price":"10.67"}');
+  await run(`produce bills --schema ${schema}`, '{"n":1766750400123456789,"price":0.5}');
+  expect((await run('produce bills --schema', '{"n":null,"price":"10.67"}')).err).toContain('$.price: ');
+  await run('produce bills --schema --form readable', '{"n":null,"price":"10.67"}');
   const lines = (first: string, second: string) => `{"n":{"long":"1766750400123456789"},"price":${first}}\n{"n":null,"price":${second}}\n`;
-  expect((await run('consume orders --schema --until-end')).out).toBe(lines('0.5', '10.67'));
-  expect((await run('consume orders --schema --form readable --until-end')).out).toBe(lines('"0.50"', '"10.67"'));
+  expect((await run('consume bills --schema --until-end')).out).toBe(lines('0.5', '10.67'));
+  expect((await run('consume bills --schema --form readable --until-end')).out).toBe(lines('"0.50"', '"10.67"'));
 
   const edited = '{"value":{"n":null,"price":1},"valueFormat":"avro","valueSchemaId":1,"form":"readable"}';
-  expect((await run('produce orders --format json', edited)).err).toContain('The value was decoded from');
-  expect((await run('produce orders --format json --schema', edited)).err).toContain('Give it with --form');
-  expect((await run('produce orders --format json --schema --form readable', edited)).code).toBe(0);
+  expect((await run('produce bills --format json', edited)).err).toContain('The value was decoded from');
+  expect((await run('produce bills --format json --schema', edited)).err).toContain('Give it with --form');
+  expect((await run('produce bills --format json --schema --form readable', edited)).code).toBe(0);
 });
 
 test("keys and values may be Kafka's numbers", async () => {
+  await run('topic create numbers --partitions 1');
   const numbers = '--format key-value --key-format int64 --value-format float32';
   const lines = '-9007199254740993\t0.1\n1234\t"NaN"\n';
-  await run(`produce orders ${numbers}`, lines);
-  expect((await run(`consume orders ${numbers} --until-end`)).out).toBe(lines);
-  expect((await run('consume orders --format key-value --encoding base64 --until-end')).out).toContain('AAAAAAAABNI=\t');
-  expect((await run('consume orders --schema --until-end')).err).toContain('give --key-format int64');
-  expect((await run(`produce orders ${numbers}`, '1.5\t1')).err).toContain('The key is no int64: expected a long');
+  await run(`produce numbers ${numbers}`, lines);
+  expect((await run(`consume numbers ${numbers} --until-end`)).out).toBe(lines);
+  expect((await run('consume numbers --format key-value --encoding base64 --until-end')).out).toContain('AAAAAAAABNI=\t');
+  expect((await run('consume numbers --schema --until-end')).err).toContain('give --key-format int64');
+  expect((await run(`produce numbers ${numbers}`, '1.5\t1')).err).toContain('The key is no int64: expected a long');
 });
 
 test('Protobuf with a reference and a chosen message', async () => {

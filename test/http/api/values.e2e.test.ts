@@ -142,6 +142,17 @@ describe('files', () => {
     expect(await stored(copy)).toEqual(await stored(topic));
   });
 
+  test.each([
+    ['jsonl', LINES, /,"valueBase64":"[^"]*"/, {}],
+    ['csv', 'text/csv', /"base64:[^"]*"/, LATEST],
+  ])('an edited %s download is encoded with its schema, in the form that it was read in', async (format, type, bytes, query) => {
+    const topic = await topicWith(BILL);
+    await topic.send({ value: { price: 1, day: 0, raw: '\u0001\u0002' } }, LATEST);
+    const file = await (await rig.api.fetch(`${topic.path}/download${queryOf({ format, form: 'readable' })}`)).text();
+    await topic.upload(type, file.replace(bytes, '').replace('1.00', '2.50'), query);
+    expect((await topic.read()).records[1]).toMatchObject({ valueSchemaId: topic.id, value: { price: 2.5, raw: '\u0001\u0002' } });
+  });
+
   test('a CSV download of an earlier release is read as far as it is exact', async () => {
     const topic = await rig.topic();
     const row = (value: string, format: string) => `0,0,"2026-01-31T12:00:00.000Z","ann",${value},,"text","${format}"\r\n`;

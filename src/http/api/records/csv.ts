@@ -11,13 +11,13 @@ import type { ShownRecord } from './shapes.ts';
 
 /** Earlier releases wrote only these columns. */
 const SHOWN_COLUMNS = 'partition,offset,timestamp,key,value,headers,keyFormat,valueFormat';
-const COLUMNS = `${SHOWN_COLUMNS},keyBase64,valueBase64`;
+const COLUMNS = `${SHOWN_COLUMNS},keyBase64,valueBase64,form`;
 const GUARDED_FORMULA = /(?:^|[;\t\r\n])'["\s]*[=+\-@＝＋－＠]|^'[\t\r\n]/;
 
 /** Without the byte order mark, Excel does not read the file as UTF-8. */
 export const CSV_HEAD = `\ufeff${COLUMNS}\r\n`;
 
-/** The last two cells have the exact bytes, if the text does not. */
+/** `keyBase64` and `valueBase64` have the exact bytes, if the text does not. */
 export function csvLine(shown: ShownRecord, record: ConsumerRecord): string {
   const { partition, offset, timestamp, headers, keyFormat, valueFormat } = shown;
   const [key, value] = (['key', 'value'] as const).map((part) => {
@@ -30,7 +30,7 @@ export function csvLine(shown: ShownRecord, record: ConsumerRecord): string {
     return { text: safe, exact: isKept ? null : `base64:${bufferOf(bytes).toString('base64')}` };
   });
   const headersText = headers.length === 0 ? null : JSON.stringify(headers).replaceAll(/;(?="*[=+@-])/g, '\\u003b');
-  const texts = [key?.text, value?.text, headersText, keyFormat, valueFormat, key?.exact, value?.exact].map((cell) =>
+  const texts = [key?.text, value?.text, headersText, keyFormat, valueFormat, key?.exact, value?.exact, shown.form].map((cell) =>
     quotedCell(cell ?? null),
   );
   const time = new Date(timestamp).toJSON();
@@ -79,9 +79,10 @@ export class CsvRecords {
 }
 
 function downloaded(cells: readonly Cell[]): object {
-  const [, offset, time, key, value, headers, keyFormat, valueFormat, keyBytes, valueBytes] = cells;
+  const [, offset, time, key, value, headers, keyFormat, valueFormat, keyBytes, valueBytes, form] = cells;
   return {
     offset: Number(offset),
+    form: form ?? undefined,
     timestamp: /^-?\d+$/.test(time ?? '') ? Number(time) : time,
     headers: headers ? parseBody(headers, 'The cell of its headers') : undefined,
     ...downloadedPart('key', key ?? '', keyFormat ?? 'text', keyBytes),

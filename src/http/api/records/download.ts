@@ -54,7 +54,10 @@ async function* matchesOf(gateway: Gateway, topic: string, request: Download, ma
     yield await matcher.select(chunk);
 }
 
-/** Formats a line for `flotilla produce --format json`. It adds the exact bytes if the JSON would not reproduce them. */
+/**
+ * Formats a line for `flotilla produce --format json`. It adds the exact bytes if the JSON would not reproduce them. It also says how they
+ * were decoded, for someone who edits the line and removes the bytes.
+ */
 function jsonLine(shown: ShownRecord, record: ConsumerRecord): string {
   const { topic, partition, offset, timestamp, key, value, headers } = shown;
   const base64 = (bytes: Uint8Array | null) => bytes && bufferOf(bytes).toString('base64');
@@ -66,5 +69,11 @@ function jsonLine(shown: ShownRecord, record: ConsumerRecord): string {
   const hasBinary = headers.some(({ format }) => format !== undefined);
   const headersBase64 = hasBinary ? record.headers.map((header) => ({ key: header.key, value: base64(header.value) })) : undefined;
   const bytes = { keyBase64: exact('key'), valueBase64: exact('value'), headersBase64 };
-  return `${JSON.stringify({ topic, partition, offset, timestamp, key, value, headers, ...bytes })}\n`;
+  const decoding = { ...decodingOf(shown, 'key'), ...decodingOf(shown, 'value'), form: shown.form };
+  return `${JSON.stringify({ topic, partition, offset, timestamp, key, value, headers, ...bytes, ...decoding })}\n`;
+}
+
+function decodingOf(shown: ShownRecord, part: 'key' | 'value'): Partial<ShownRecord> {
+  if (['null', 'text', 'json'].includes(shown[`${part}Format`])) return {};
+  return Object.fromEntries((['Format', 'SchemaId', 'Message'] as const).map((name) => [part + name, shown[`${part}${name}`]]));
 }
