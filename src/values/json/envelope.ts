@@ -93,7 +93,10 @@ function plainOf(schema: ConnectSchema, payload: unknown): unknown {
 
 function plainStruct({ name, fields = [] }: ConnectSchema, payload: Readonly<Record<string, unknown>>): unknown {
   const members = new Map(Object.entries(payload));
-  for (const field of fields) members.set(field.field, plainOf(field, members.get(field.field)) ?? (field.optional ? null : undefined));
+  for (const field of fields) {
+    const keepsNull = field.optional && (members.has(field.field) || field.default === undefined);
+    members.set(field.field, plainOf(field, members.get(field.field)) ?? (keepsNull ? null : undefined));
+  }
   const set = [...members].filter(([, member]) => name !== NAMES.union || member !== null);
   return set.length === 0 && name === NAMES.union ? null : Object.fromEntries(set);
 }
